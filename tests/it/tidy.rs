@@ -261,6 +261,29 @@ fn modules_of_the_exchange_form_no_circle() {
         "name these by their folders, not by the re-exports of lib.rs: {unknown:?}"
     );
     assert!(names["orders::order_manager"].contains("orders::risk"), "imports were not found");
+    assert_no_circle(names);
+}
+
+#[test]
+fn modules_of_the_day_and_of_the_supervisor_form_no_circle() {
+    for folder in ["day", "supervisor"] {
+        let mut names = BTreeMap::<String, BTreeSet<String>>::new();
+        for file in sources_below(&format!("src/node/{folder}")) {
+            let module = module_path(&file);
+            let Some(own) = module.get(2) else { continue }; // mod.rs uses all of them
+            let named = named_modules(&product_code(&file), &module).into_iter();
+            let inside = named.filter(|path| path.starts_with(&module[..2]));
+            let others =
+                inside.filter_map(|path| path.get(2).cloned()).filter(|other| other != own);
+            names.entry(own.clone()).or_default().extend(others);
+        }
+        assert!(names.values().any(|others| !others.is_empty()), "imports were not found");
+        assert_no_circle(names);
+    }
+}
+
+/// `names`: each module with those that it names.
+fn assert_no_circle(mut names: BTreeMap<String, BTreeSet<String>>) {
     // Remove the modules that name none of the rest, and those that none of the rest names. Only circles stay.
     loop {
         let before = names.clone();

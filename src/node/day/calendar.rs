@@ -6,9 +6,10 @@
 
 use super::closing;
 use super::loss::Loss;
+use super::plan::DayPlan;
 use crate::StartError;
 use rialto_base::types::*;
-use rialto_control::config::{Config, DayEnd, date_days, date_text};
+use rialto_control::config::{Config, DayEnd, date_text};
 use rialto_exchange::genesis::Genesis;
 use rialto_store::{FoundDay, Storage, StoreError, day_names, newest_days};
 use std::path::{Path, PathBuf};
@@ -39,34 +40,7 @@ pub enum Next {
     },
 }
 
-/// A day to open.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct DayPlan {
-    /// Its date, days since 1970-01-01.
-    pub days: u64,
-    /// Incarnation of its names.
-    pub incarnation: u8,
-    /// The closed day that it carries from; counts only while it is not begun.
-    pub from: Option<FoundDay>,
-    /// Its date has passed, or the calendar has it closed: it is opened to be ended.
-    pub overdue: bool,
-}
-
 impl DayPlan {
-    /// The day whose directory has this name, to open its files.
-    pub(crate) fn of_name(name: &str) -> DayPlan {
-        let (days, incarnation) = parse(name);
-        DayPlan { days, incarnation, from: None, overdue: false }
-    }
-
-    /// Name of its directory.
-    pub fn name(&self) -> String {
-        match self.incarnation {
-            b'A' => date_text(self.days),
-            letter => format!("{}-{}", date_text(self.days), letter as char),
-        }
-    }
-
     /// The same once more under the configured names, with what `given_up` left: the day cannot be opened
     /// because memory was lost, and the operator agreed.
     pub(crate) fn anew(self, config: &Config, now: Nanos, given_up: FoundDay) -> DayPlan {
@@ -138,7 +112,7 @@ pub fn next_day(config: &Config, storage: &dyn Storage, now: Nanos) -> Result<Ne
     let Some(last) = newest else {
         return new_day(config, storage, now, open(today, config.incarnation, false));
     };
-    let (days, incarnation) = parse(&last.date);
+    let DayPlan { days, incarnation, .. } = DayPlan::of_name(&last.date);
     if last.ended.is_none() {
         let overdue = is_overdue(config, days, incarnation, today);
         return Ok(Next::Open(open(days, incarnation, overdue)));
@@ -246,12 +220,6 @@ fn by_the_hours(config: &Config, now: Nanos, mut plan: DayPlan) -> Result<Next, 
         }
         plan.days += 1;
     }
-}
-
-/// Date and incarnation of a day's directory.
-fn parse(name: &str) -> (u64, u8) {
-    let (date, again) = name.split_at_checked(10).unwrap_or((name, ""));
-    (date_days(date).unwrap_or(0), again.as_bytes().get(1).copied().unwrap_or(b'A'))
 }
 
 #[cfg(test)]

@@ -3,7 +3,6 @@
 //!
 //! Consumes the configuration and the day's Genesis; produces sentences for an operator. Must not know agents.
 
-use super::genesis::set_bands_of_day;
 use rialto_base::types::*;
 use rialto_control::config::Config;
 use rialto_exchange::act::{Limit, Target};
@@ -225,4 +224,14 @@ fn users(of: &Genesis) -> BTreeMap<User, (Option<Alpha<4>>, Option<AccountName>)
     let firm = |index: u16| of.firms.get(usize::from(index)).copied();
     let account = |slot: AccountSlot| of.accounts.get(usize::from(slot.0)).map(|a| a.name);
     of.sessions.iter().map(|s| (s.user, (firm(s.firm), account(s.default_account)))).collect()
+}
+
+/// Gives `fresh`, made of `config`, price bands around the reference prices of `day`.
+fn set_bands_of_day(config: &Config, fresh: &mut Genesis, day: &Genesis) {
+    let references: BTreeMap<Symbol, Price> = day
+        .references
+        .iter()
+        .map(|r| (day.symbols[r.locate.0 as usize - 1].symbol, r.price))
+        .collect();
+    config.set_bands(fresh, |symbol, _| references.get(&symbol).copied());
 }

@@ -5,7 +5,7 @@
 //! written by somebody who knew of the loss; that one, or an earlier, is left over from another loss, and
 //! agrees to nothing.
 
-use super::calendar::DayPlan;
+use super::plan::DayPlan;
 use crate::StartError;
 use rialto_control::config::Config;
 use rialto_store::{Storage, StoreError};

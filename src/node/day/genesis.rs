@@ -5,9 +5,10 @@
 
 use super::OpenDay;
 use super::acts::ActNotes;
-use super::calendar::{DayPlan, next_day};
+use super::calendar::next_day;
 use super::carry::carry;
 use super::loss::Loss;
+use super::plan::DayPlan;
 use super::{changes, closing, identities, key_changes};
 use crate::day::{Next, keys};
 use crate::{CarryError, StartError};
@@ -19,7 +20,7 @@ use rialto_replay::applier::{NoExchange, read_genesis};
 use rialto_replay::chain::{Seal, SealState};
 use rialto_store::{DayView, FoundDay, LogIndex, Storage, StoreError, newest_days};
 use std::borrow::Cow;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 impl OpenDay {
@@ -103,16 +104,6 @@ fn link_to(storage: &dyn Storage, closed: Option<&FoundDay>) -> Result<Link, Sto
         Err(error) => tracing::error!("{error}. The audit chain begins again after day {day}"),
     }
     Ok(Link { day, ..Link::NONE })
-}
-
-/// Gives `fresh`, made of `config`, price bands around the reference prices of `day`.
-pub(crate) fn set_bands_of_day(config: &Config, fresh: &mut Genesis, day: &Genesis) {
-    let references: BTreeMap<Symbol, Price> = day
-        .references
-        .iter()
-        .map(|r| (day.symbols[r.locate.0 as usize - 1].symbol, r.price))
-        .collect();
-    config.set_bands(fresh, |symbol, _| references.get(&symbol).copied());
 }
 
 /// The Genesis and the register of the date `days`, with `left`, which `closed` has left. `fresh` makes its Genesis of a

@@ -4,8 +4,9 @@
 //! Consumes the configuration and what the accounts opened with; produces sentences for an operator. Must not know
 //! agents.
 
-use super::calendar::{DayPlan, Next, next_day};
+use super::calendar::{Next, next_day};
 use super::genesis::{as_of_day, as_of_next_day};
+use super::plan::DayPlan;
 use super::{changes, closing};
 use crate::StartError;
 use crate::day::rehearse;

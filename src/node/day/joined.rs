@@ -1,7 +1,7 @@
 //! What a cluster's node does to a day's files before the day is assembled: it writes the Genesis that the cluster has
 //! committed, or gives the day up. Each step can be repeated after a crash. Must not know Raft.
 
-use super::calendar::DayPlan;
+use super::plan::DayPlan;
 use super::recover::RecoveredDay;
 use super::{closing, give_up, spec};
 use crate::StartError;

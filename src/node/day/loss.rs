@@ -3,7 +3,7 @@
 //! The next day then has new session names, and the orders end, because any of them may have traded or been canceled.
 //! `restore` and `force` declare it with the day's file `lost`. On one machine `venue.incarnation` does it too.
 
-use super::calendar::DayPlan;
+use super::plan::DayPlan;
 use super::{closing, consent};
 use crate::StartError;
 use rialto_base::types::*;

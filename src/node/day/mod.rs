@@ -2,7 +2,7 @@
 //!
 //! | step | modules |
 //! |---|---|
-//! | which day is due | `calendar` |
+//! | which day is due | `calendar`, which makes a `plan` |
 //! | a new day begins | `genesis`, with what `carry`, `acts` and `lasting` bring from the day before; in a cluster `joined` |
 //! | an open day continues | `recover` |
 //! | its end was lost | `consent`, `loss`, `promise`, `give_up` |
@@ -27,6 +27,7 @@ pub(crate) mod ignored;
 mod joined;
 mod key_changes;
 pub(crate) mod loss;
+mod plan;
 pub(crate) mod promise;
 pub(crate) mod recover;
 mod lasting;
@@ -35,13 +36,14 @@ pub(crate) mod start;
 pub(crate) mod supervision;
 
 pub use acts::ActNotes;
-pub use calendar::{DayPlan, Next, next_day, taken_back};
+pub use calendar::{Next, next_day, taken_back};
 pub use close::{close_day, close_sealed_day, finish_sealed};
 pub use ending::Ending;
 pub use genesis::{act_notes, rehearse};
 pub use identities::{IDENTITIES_FILE, identities_bytes};
 pub use ignored::ignored_values;
 pub use loss::Loss;
+pub use plan::DayPlan;
 pub use recover::RecoveredDay;
 pub use start::{GATEWAY_RING_SLOTS, Node, NodeLinks, StartTimes};
 pub use supervision::{Supervisor, last_time, timekeeper};

@@ -19,6 +19,7 @@ mod recorder;
 mod services;
 mod status;
 mod telling;
+mod waiting;
 
 use super::text::grouped;
 use super::voice;

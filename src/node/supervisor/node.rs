@@ -1,6 +1,6 @@
 //! The supervisor's part of a cluster's node: joins the cluster, reports what changes, and ends the day with the others.
 
-use super::opening::{RETRY, not_as_it_is, not_now, publish_hours, serve_night, time_left};
+use super::waiting::{RETRY, not_as_it_is, not_now, publish_hours, serve_night, time_left};
 use super::{Options, STATUS_INTERVAL, load};
 use crate::cluster::home::Force;
 use crate::cluster::view::View;

@@ -1,25 +1,20 @@
 //! Opening a day: waits for its hour and for the host's addresses, and reads the configuration anew for each day.
 
 use super::link::KeptLink;
+use super::waiting::{RETRY, not_as_it_is, not_now, publish_hours, serve_night, time_left};
 use super::{Options, STATUS_INTERVAL, load, node};
 use crate::StartError;
 use crate::day::{Next, next_day, rehearse, timekeeper};
 use crate::say;
-use crate::text::with_causes;
 use crate::topology::{Joining, Venue, missing_address};
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::Nanos;
-use rialto_control::admin::night::Night;
+use rialto_control::config::Config;
 use rialto_control::config::spoken as hours;
-use rialto_control::config::{Config, HOURS_FILE};
 use rialto_control::host::aside::leave_order_path;
 use rialto_control::host::sandbox::Sandbox;
-use rialto_store::{FileStorage, Storage, files};
+use rialto_store::{FileStorage, files};
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::Duration;
-
-/// How often the configuration is looked at again while the next day cannot begin.
-pub(super) const RETRY: Duration = Duration::from_secs(2);
 
 /// Waits for the next trading day and starts it; `None` when told to stop. Each day after the first
 /// has a clock of its own, anchored anew, and the configuration of its time. What is wrong with that
@@ -161,45 +156,6 @@ fn refuse_partial(config: &Config) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Answers at the admin port. `times`: as in [`Night::serve`]. `is_new`: `config` was just read, and may have other operators.
-pub(super) fn serve_night(
-    night: &mut Option<Night>,
-    config: &Config,
-    (now, begins): (Nanos, Option<Nanos>),
-    is_new: bool,
-) {
-    if is_new && night.as_ref().is_none_or(|night| !night.is_of(config)) {
-        *night = None;
-        *night = Night::open(config);
-    }
-    night.iter_mut().for_each(|night| night.serve(now, begins));
-}
-
-/// Leaves the hours and the calendar for the services, if they have changed. A fault goes to `tell`, and stops nothing.
-pub(super) fn publish_hours(config: &Config, tell: &mut dyn FnMut(String)) {
-    let (path, bytes) = (config.data.join(HOURS_FILE), config.hours_file());
-    if FileStorage.read(&path).is_ok_and(|known| known == bytes) {
-        return;
-    }
-    let written = FileStorage
-        .create_dir_all(&config.data)
-        .and_then(|()| FileStorage.write_durably(&path, &bytes));
-    if let Err(error) = written {
-        tell(format!(
-            "{} cannot be written: {error}. The services may show old hours",
-            path.display()
-        ));
-    }
-}
-
-pub(super) fn not_now(error: &anyhow::Error) -> String {
-    format!("the day cannot begin: {}. The venue tries again every 2 s", with_causes(error))
-}
-
-pub(super) fn not_as_it_is(error: &anyhow::Error) -> String {
-    format!("the next day could not begin with the present configuration: {}", with_causes(error))
-}
-
 /// So long a start waits for an address: bonds, VLANs and DHCP may take that at boot. Then it fails, and a service
 /// manager starts it again.
 const ADDRESS_WAIT_NS: u64 = 60_000_000_000;
@@ -221,10 +177,4 @@ fn await_address(config: &Config, stop: &AtomicBool) -> bool {
         }
     }
     false
-}
-
-/// "13 h 05 min".
-pub(super) fn time_left(until: Nanos, clock: &SystemClock) -> String {
-    let minutes = until.since(clock.now()).div_ceil(60_000_000_000);
-    format!("{} h {:02} min", minutes / 60, minutes % 60)
 }

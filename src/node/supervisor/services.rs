@@ -12,7 +12,7 @@ const MISSED_MAX: u32 = 25;
 /// Datagrams that one look reads at most: any user of the host can send some.
 const DATAGRAMS_MAX: usize = 256;
 
-/// See the module's head.
+/// The port on which the services of this host report, and their last report.
 pub(super) struct Services {
     socket: UdpSocket,
     pub pulse: Pulse,

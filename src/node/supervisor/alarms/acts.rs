@@ -19,7 +19,7 @@ const CAUSES: [(&str, &str); 5] = [
     ("replayed", "copied and sent from another address"),
 ];
 
-/// See the module's head.
+/// What has been reported about the admin port, so that an operator hears each fault once.
 #[derive(Default)]
 pub(super) struct ActAlarms {
     /// The counts of [`CAUSES`] in the last line, and when it was written.
