@@ -36,6 +36,12 @@ impl Record {
         self.acted == Acted::NONE
     }
 
+    /// True when Genesis and the closing file can hold it. They leave out the fields that 0.3.0 lacks.
+    #[doc(hidden)]
+    pub fn can_last(&self) -> bool {
+        self.deed.has_released_kind()
+    }
+
     /// True when the deed took effect with this record.
     pub fn is_done(&self) -> bool {
         self.acted.outcome() == Outcome::Done

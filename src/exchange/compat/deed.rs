@@ -290,13 +290,6 @@ conversions! {
     Bust { number, symbol, price, quantity, buyer, seller } and standing = Standing::NONE;
 }
 
-impl act::Deed {
-    /// True when 0.3.0 can read all of it. A day of core version 3 takes no other deed.
-    pub fn is_released(&self) -> bool {
-        self.released().map(act::Deed::from) == Some(*self)
-    }
-}
-
 impl Deed {
     fn open(&self) -> act::Deed {
         (*self).into()
@@ -393,5 +386,41 @@ impl Setting {
     /// [`Setting::set_by`] for a released deed.
     pub fn of(deed: &Deed) -> Option<(Setting, u64)> {
         Setting::set_by(&deed.open())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Each number, with zeros and with one other byte at each place.
+    #[test]
+    fn the_view_has_exactly_the_deeds_that_core_version_3_takes() {
+        let mut kinds = std::collections::BTreeSet::new();
+        for number in 0..=u8::MAX {
+            for first in [0, 1, b'M', b'N', b'S'] {
+                for at in 2..Packed::BYTES {
+                    for byte in [0, 1] {
+                        let mut bytes = [0; Packed::BYTES];
+                        bytes[at] = byte;
+                        bytes[..2].copy_from_slice(&[number, first]);
+                        let Some(deed) = Packed(bytes).open() else { continue };
+                        let view = deed.released();
+                        assert_eq!(deed.has_released_kind(), view.is_some(), "{deed:?}");
+                        assert_eq!(
+                            deed.is_released(),
+                            view.map(act::Deed::from) == Some(deed),
+                            "{deed:?}"
+                        );
+                        kinds.insert((number, deed.is_released()));
+                    }
+                }
+            }
+        }
+        for kind in
+            [(5, true), (5, false), (21, true), (21, false), (27, true), (27, false), (28, false)]
+        {
+            assert!(kinds.contains(&kind), "{kind:?} was not tried");
+        }
     }
 }

@@ -63,12 +63,6 @@ impl act::Record {
         Some(Record { acted: self.acted, deed: self.deed.released()?, why: self.why })
     }
 
-    /// True when Genesis and the closing file can hold it. They leave out the fields that 0.3.0 lacks.
-    #[doc(hidden)]
-    pub fn can_last(&self) -> bool {
-        self.released().is_some()
-    }
-
     fn lasting(&self) -> Record {
         self.released().unwrap_or_else(|| panic!("{:?} cannot outlast its day", self.deed))
     }
@@ -76,6 +70,7 @@ impl act::Record {
 
 impl Administration {
     /// The standing deeds, in their order.
+    #[doc(hidden)]
     pub fn standing_records(
         &self,
     ) -> impl DoubleEndedIterator<Item = act::Record> + ExactSizeIterator + Clone + '_ {
@@ -87,6 +82,7 @@ impl Administration {
     /// # Panics
     ///
     /// If one is not a deed of 0.3.0.
+    #[doc(hidden)]
     pub fn add_standing(&mut self, records: impl IntoIterator<Item = act::Record>) {
         self.standing.extend(records.into_iter().map(|record| record.lasting()));
     }
@@ -98,11 +94,13 @@ impl Lasting {
     /// # Panics
     ///
     /// If its deed is not one of 0.3.0.
+    #[doc(hidden)]
     pub fn new(record: act::Record, configured: u64) -> Lasting {
         Lasting { record: record.lasting(), configured }
     }
 
     /// Who, when, what and why.
+    #[doc(hidden)]
     pub fn record(&self) -> act::Record {
         self.record.into()
     }

@@ -374,6 +374,9 @@ layout! {
 
 nested!(Party);
 
+/// That of `Bust`.
+const LAST_NUMBER_OF_VERSION_3: u8 = 27;
+
 /// In place of the number of a key: the session's key comes from `gateway.services_key`. No act has this time.
 pub const SERVICES_KEY_NUMBER: u64 = u64::MAX;
 
@@ -427,6 +430,22 @@ impl Deed {
                 | Breaker { .. }
                 | Hold { .. }
         )
+    }
+
+    /// True when 0.3.0 has a deed of this kind, perhaps with fewer fields.
+    pub(crate) fn has_released_kind(&self) -> bool {
+        self.pack().0[0] <= LAST_NUMBER_OF_VERSION_3
+    }
+
+    /// True when 0.3.0 can read all of it. A day of core version 3 takes no other deed.
+    pub fn is_released(&self) -> bool {
+        match *self {
+            Deed::AddAccount { number, .. } => number == AccountNumber::NONE,
+            Deed::Approve { standing, .. } | Deed::Bust { standing, .. } => {
+                standing == Standing::NONE
+            }
+            _ => self.has_released_kind(),
+        }
     }
 
     /// The deed without the values that the exchange sets, whatever the sender wrote.
