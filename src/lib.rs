@@ -116,4 +116,10 @@ pub mod config {
     pub use rialto_control::compat::{Config, Later, Tiers, TradingConfig};
     #[doc(inline)]
     pub use rialto_control::config::*;
+
+    #[doc(hidden)]
+    pub mod serve {
+        pub use rialto_control::compat::exchange_part;
+        pub use rialto_control::config::serve::*;
+    }
 }

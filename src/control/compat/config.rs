@@ -14,14 +14,18 @@ use rialto_exchange::genesis::{AccountSpec, Capacities, Opening, SymbolSpec, Tra
 use rialto_exchange::ticks::TickRange;
 use rialto_net::xdp::PathWish;
 use rialto_replay::guard::Operator;
+use std::borrow::Cow;
 use std::net::Ipv4Addr;
 use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 
 /// A checked configuration, with the fields that it had in 0.4.0.
 ///
-/// It also carries the later keys of its file, in `trading.tiers`. It dereferences to the type that has all of them. That, and each
-/// method, compares both configurations, which is O(accounts + symbols). After a field was changed, it copies this one once.
+/// It also carries the later keys of its file, in `trading.tiers`. The methods about times and addresses are O(1), and allocate.
+/// The others are O(accounts + symbols).
+///
+/// It dereferences to the type that rialto's own functions take, so that you can pass it to them. That type is no interface.
+/// Dereferencing is O(accounts + symbols). After a field was changed it makes a copy, which stays until this value is dropped.
 #[derive(Clone)]
 pub struct Config {
     /// File it was read from.
@@ -183,9 +187,23 @@ impl Later {
     }
 }
 
-/// Writes the conversions and the comparison from the fields that both types have alike. A new field of the open type does not
+/// Writes the conversions and the comparison from the fields that both types have alike. The lists grow with the venue.
+/// A new field of the open type does not
 /// compile until [`Rest`] has it.
 macro_rules! conversions {
+    (values: $($value:ident),*; lists: $($list:ident),*;) => {
+        conversions!($($value,)* $($list),*);
+
+        #[allow(clippy::clone_on_copy)]
+        impl Config {
+            /// The open configuration without its lists and trading rules, for methods that read none of them. O(1).
+            pub(super) fn without_lists(&self) -> open::Config {
+                let rest = Rest { later: self.trading.tiers.rest.later, ..Rest::default() };
+                let trading = TradingConfig { tiers: Tiers { rest, ..Tiers::default() }, ..TradingConfig::default() };
+                Config { $($value: self.$value.clone(),)* $($list: Vec::new(),)* trading, standing: Vec::new() }.into()
+            }
+        }
+    };
     ($($field:ident),*) => {
         impl From<open::Config> for Config {
             fn from(config: open::Config) -> Config {
@@ -246,10 +264,11 @@ macro_rules! conversions {
 }
 
 conversions! {
-    path, name, incarnation, data, hot, degraded_allowed, test_keys, keep_days, durability, zone_offset_minutes, zone,
-    calendar, schedule, day, capacities, spare, segment_bytes, hot_segments_max, reports_kept, orders_per_day, gateway,
-    services_key, feed, cluster, snapshot_every_seconds, audit, threads, observe, host, network, capture, symbols,
-    tick_ranges, bands, firms, accounts, openings, sessions, admin, operators, loss_ppm
+    values: path, name, incarnation, data, hot, degraded_allowed, test_keys, keep_days, durability, zone_offset_minutes,
+        zone, calendar, schedule, day, capacities, spare, segment_bytes, hot_segments_max, reports_kept, orders_per_day,
+        gateway, services_key, feed, cluster, snapshot_every_seconds, audit, threads, observe, host, network, capture,
+        admin, operators, loss_ppm;
+    lists: symbols, tick_ranges, bands, firms, accounts, openings, sessions;
 }
 
 /// The open configurations that were made from one view, oldest first.
@@ -259,18 +278,42 @@ conversions! {
 #[derive(Default)]
 struct Opened(OnceLock<Box<(open::Config, Opened)>>);
 
+impl Opened {
+    /// The configuration in this place and the places behind it. `view` fills the place if it is empty.
+    fn get_or_open(&self, view: &Config) -> &(open::Config, Opened) {
+        self.0.get_or_init(|| Box::new((view.clone().into(), Opened::default())))
+    }
+}
+
+impl Config {
+    /// The open configuration for one call. It keeps at most one copy, so a loop of changes and calls takes no further memory.
+    pub(super) fn current(&self) -> Cow<'_, open::Config> {
+        let (first, _) = self.trading.tiers.opened.get_or_open(self);
+        if self.shows(first) { Cow::Borrowed(first) } else { Cow::Owned(self.clone().into()) }
+    }
+}
+
 impl std::ops::Deref for Config {
     type Target = open::Config;
 
     fn deref(&self) -> &open::Config {
         let mut opened = &self.trading.tiers.opened;
         loop {
-            let open = || Box::new((self.clone().into(), Opened::default()));
-            let (config, later) = &**opened.0.get_or_init(open);
+            let (config, later) = opened.get_or_open(self);
             if self.shows(config) {
                 return config;
             }
             opened = later;
+        }
+    }
+}
+
+/// One after the other: the usual way would need a frame of the stack for each.
+impl Drop for Opened {
+    fn drop(&mut self) {
+        let mut next = self.0.take();
+        while let Some(mut place) = next {
+            next = place.1.0.take();
         }
     }
 }

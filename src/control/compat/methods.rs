@@ -8,26 +8,23 @@ use std::borrow::Cow;
 use std::net::SocketAddrV4;
 use std::path::Path;
 
+/// `to` names the method that gives the open configuration.
 macro_rules! forward {
-    ($($name:ident($($argument:ident: $ty:ty),*) -> $result:ty;)*) => {
+    (to $open:ident: $($name:ident($($argument:ident: $ty:ty),*) -> $result:ty;)*) => {
         impl Config {$(
             #[doc = concat!("[`", stringify!($name), "`](open::Config::", stringify!($name), ") of the open configuration.")]
             pub fn $name(&self, $($argument: $ty),*) -> $result {
-                open::Config::$name(self, $($argument),*)
+                self.$open().$name($($argument),*)
             }
         )*}
     };
 }
 
 forward! {
+    to without_lists:
     admin_addresses() -> Vec<SocketAddrV4>;
-    is_in_index(symbol: Symbol) -> bool;
     gateways() -> Vec<SocketAddrV4>;
     repair_servers() -> Vec<SocketAddrV4>;
-    room() -> Room;
-    genesis(now: Nanos, incarnation: u8, hash_seed: u64) -> Genesis;
-    genesis_of(days: u64, now: Nanos, incarnation: u8, hash_seed: u64) -> Genesis;
-    pages_warning() -> Option<String>;
     trading_day(now: Nanos) -> (u64, Nanos);
     midnight(days: u64) -> Nanos;
     utc_offset_minutes(now: Nanos) -> i32;
@@ -37,14 +34,24 @@ forward! {
     date_at(at: Nanos) -> u64;
     calendar_warnings(now: Nanos) -> Vec<String>;
     calendar_note(now: Nanos) -> Option<String>;
-    weak_keys() -> Vec<String>;
     two_people_warning() -> Option<&'static str>;
     lines() -> [LineConfig; 2];
+}
+
+forward! {
+    to current:
+    is_in_index(symbol: Symbol) -> bool;
+    room() -> Room;
+    genesis(now: Nanos, incarnation: u8, hash_seed: u64) -> Genesis;
+    genesis_of(days: u64, now: Nanos, incarnation: u8, hash_seed: u64) -> Genesis;
+    pages_warning() -> Option<String>;
+    weak_keys() -> Vec<String>;
     sizing() -> Sizing;
 }
 
 #[cfg(feature = "cli")]
 forward! {
+    to without_lists:
     hours_file() -> Vec<u8>;
 }
 
@@ -82,7 +89,7 @@ impl Config {
         known: &Register,
         has_name: impl Fn(AccountName) -> bool,
     ) -> Cow<'_, Config> {
-        match open::Config::named_as(self, known, has_name) {
+        match self.current().named_as(known, has_name) {
             Cow::Borrowed(_) => Cow::Borrowed(self),
             Cow::Owned(config) => Cow::Owned(config.into()),
         }
@@ -108,6 +115,12 @@ impl Config {
 
     /// [`with_hours`](open::Config::with_hours) of the open configuration.
     pub fn with_hours(&self, file: &[u8]) -> Result<Config, String> {
-        open::Config::with_hours(self, file).map(Config::from)
+        self.current().with_hours(file).map(Config::from)
     }
+}
+
+/// [`exchange_part`](open::serve::exchange_part) with the released type.
+#[doc(hidden)]
+pub fn exchange_part(path: &Path, values: Table) -> Result<Config, ConfigError> {
+    open::serve::exchange_part(path, values).map(Config::from)
 }

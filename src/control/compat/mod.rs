@@ -11,3 +11,4 @@ mod methods;
 mod tests;
 
 pub use config::{Config, Later, Tiers, TradingConfig};
+pub use methods::exchange_part;

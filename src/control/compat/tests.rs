@@ -1,6 +1,7 @@
 use super::Config;
 use crate::config as open;
 use crate::practice::EXAMPLE;
+use rialto_base::testing::MustReplace;
 use rialto_base::types::Nanos;
 use rialto_exchange::compat::act::Deed;
 use rialto_net::xdp::PathWish;
@@ -32,7 +33,12 @@ fn a_copy_of_the_view_keeps_the_keys_that_it_has_no_field_for() {
 #[test]
 fn each_use_sees_the_fields_as_they_are_now() {
     let mut view = Config::from(example());
-    let genesis = |view: &Config| view.genesis(Nanos(1 << 60), b'A', 1);
+    // By its own method, and as a function of rialto sees it.
+    let genesis = |view: &Config| {
+        let genesis = view.genesis(Nanos(1 << 60), b'A', 1);
+        assert_eq!(genesis, open::Config::genesis(view, Nanos(1 << 60), b'A', 1));
+        genesis
+    };
     let first = genesis(&view);
 
     view.accounts[0].cash.0 += 1;
@@ -60,4 +66,28 @@ fn an_unchanged_view_is_converted_once() {
     let view = Config::from(example());
     assert!(std::ptr::eq::<open::Config>(&*view, &*view));
     assert_eq!(view.trading, view.trading.clone());
+}
+
+#[test]
+fn times_and_addresses_need_no_lists() {
+    let text = EXAMPLE.must_replace(
+        "open = \"immediate\"",
+        "open = \"09:30\"\nclose = \"16:00\"\nzone_offset_minutes = -300",
+    );
+    let config = open::Config::parse("rialto.toml".as_ref(), &text).unwrap();
+    let (view, now, date) = (Config::from(config.clone()), Nanos(1 << 60), 20_000);
+    macro_rules! same {
+        ($($method:ident($($argument:expr),*)),*) => {$(
+            assert_eq!(view.$method($($argument),*), config.$method($($argument),*), stringify!($method));
+        )*};
+    }
+    same!(
+        trading_day(now),
+        midnight(date),
+        utc_offset_minutes(now),
+        day_times(date),
+        open_day_times(date)
+    );
+    same!(dates(date), date_at(now), calendar_warnings(now), calendar_note(now), hours_file());
+    same!(admin_addresses(), gateways(), repair_servers(), lines(), two_people_warning());
 }
