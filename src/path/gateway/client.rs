@@ -217,6 +217,7 @@ impl Client {
         }
     }
 
+    #[inline]
     fn restart_heartbeats(&mut self, live: Option<Nanos>) {
         self.heartbeat_step = 0;
         self.heartbeat_at = live.map_or(NEVER, |now| now.plus(HEARTBEAT_STEPS[0]));
