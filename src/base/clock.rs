@@ -27,7 +27,7 @@ pub trait Clock {
     }
 
     /// What this clock shows minus what the host's monotonic clock shows, in ns, modulo 2^64. It turns an
-    /// [`Arrival`](rialto_net::Arrival) into a time of this clock.
+    /// `Arrival` into a time of this clock.
     fn monotonic_offset(&self) -> u64 {
         0
     }

@@ -14,14 +14,13 @@ import struct
 import time
 from pathlib import Path
 
+import flow
 import pytest
 from appliance import BROKERS, FILE, GRUB_FILE, PAGE, Appliance, block, step
 from guest import Guest, lay_cables, until
 from harness import REPOSITORY, Host, Venue, Witnesses, program, rialto, run
 from image import IGB, SECOND_IGB, VIRTIO, image
 from trunk import tagged, vlan
-
-import flow
 
 TARGET = REPOSITORY / os.environ.get("CARGO_TARGET_DIR", "target")
 HOUR = Path(os.environ.get("RIALTO_SHARED", REPOSITORY / "../shared"), "data/aapl_2012-06-21_0930-1030_commands.csv.gz")

@@ -38,7 +38,7 @@ impl<P: Port, C: Commands> Ingress<P, C> {
     /// A turn begins in `epoch`. Messages, logins and logoffs that were under way may be lost: their repeats count as
     /// new. Cost: O(sessions).
     ///
-    /// A bound client must not pay for our outage. For [`CATCH_UP_NS`] it may exceed its burst by [`UNCOMMITTED_MAX`]
+    /// A bound client must not pay for our outage. For `CATCH_UP_NS` it may exceed its burst by [`UNCOMMITTED_MAX`]
     /// messages, and a datagram behind a gap is dropped and answered with K. Otherwise one new message that overtakes
     /// the repeats would make the exchange refuse them all with N.
     pub fn take_over(&mut self, epoch: u32, now: Nanos) {
