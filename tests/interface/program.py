@@ -39,6 +39,12 @@ class Program:
         if self._unsupported:
             raise Unsupported("\n".join(self._unsupported))
 
+    def add_hidden_paths(self) -> None:
+        """Also demands that each hidden item keeps its paths, whatever its type. Early releases documented most of them."""
+        for item, paths in self.library.hidden.items():
+            for path in paths:
+                self._add(path, [f"use {path}::{{self as _}};" if item.kind == "module" else f"use {path} as _;"])
+
     def source(self) -> str:
         return HEAD + "".join(f"const _: () = {{ {check} }}; // {subject}\n" for check, subject in self.checks.items())
 

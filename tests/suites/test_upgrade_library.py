@@ -1,4 +1,5 @@
 """A program that uses every documented item of the last release's libraries compiles with this version.
+Hidden items keep their paths.
 
 tests/interface writes the program. test_upgrade_breaks.py shows which changes it finds.
 """
@@ -48,6 +49,7 @@ def test_every_documented_item_can_be_used_as_before(name, tmp_path):
     project = Project(tmp_path, TARGET / "suites/upgrade", DEPENDENCIES[name])
     crate = "rialto" if "rialto" in project.dependencies else "rialto_client"
     program = Program(project.read(RELEASE), substitutes(crate))
+    program.add_hidden_paths()
     print(f"{len(program.checks)} checks")
     assert any(subject.endswith("::broker::BrokerConfig") for subject in program.checks.values())
     if breaks := project.breaks(program, REPOSITORY):
