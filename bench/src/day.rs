@@ -2,18 +2,21 @@
 //!
 //! One thread sends (`day/sender.rs`). This one is the operator: it acts, kills, ends the day, and checks what is stored.
 
+mod cpu;
 mod nodes;
 mod sender;
 
-use crate::wire::{Place, check_interrupt};
+use crate::wire::{Place, check_interrupt, program};
 use clap::Args;
+use cpu::{Cost, Meter};
 use nodes::Nodes;
 use rialto_base::clock::{Clock, SystemClock};
+use rialto_control::status::Status;
 use rialto_load::chart;
 use rialto_store::spare_bytes;
 use sender::{Progress, Sent};
 use serde_json::json;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
@@ -29,6 +32,10 @@ const RECORDS_BYTES: u64 = 210;
 const WAITING_BYTES_MAX: u64 = 4 * GB;
 /// The operator acts so many times.
 const ACTS: u64 = 12;
+/// The operator looks at the nodes this often.
+const LOOK: Duration = Duration::from_millis(200);
+/// A thread that wants a CPU for less than this in each of two seconds has caught up.
+const IDLE_NS: u64 = 100_000_000;
 
 #[derive(Args)]
 pub struct DayArgs {
@@ -45,6 +52,10 @@ pub struct DayArgs {
     /// host allows]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1_000..=2_000_000))]
     rate: Option<u64>,
+    /// Directory with `rialto` and `rialto-serve` of another release. They trade the same day first, and the processor
+    /// time is given as a multiple of theirs
+    #[arg(long, value_name = "DIR")]
+    against: Option<PathBuf>,
     /// File for the results as JSON
     #[arg(long, value_name = "FILE")]
     json: Option<PathBuf>,
@@ -63,14 +74,23 @@ struct Watched {
     unsaved_max: u64,
     /// How long each killed node took to be ready again, ms.
     starts_ms: Vec<u64>,
+    cpu: Meter,
+}
+
+/// A day after its closing auction.
+struct Traded {
+    sent: Sent,
+    watched: Watched,
+    cost: Cost,
 }
 
 pub fn run(args: &DayArgs) -> Result<()> {
     let voters = if args.voters == "3" { 3 } else { 1 };
     let (messages, kills) = (args.messages, args.kills.unwrap_or(if voters == 3 { 5 } else { 3 }));
     let has_records = check_room(messages, voters)?;
+    let own = [program("rialto")?, program("rialto-serve")?];
+    let other = args.against.as_deref().map(programs_in).transpose()?;
     let place = Place::around(())?;
-    let mut nodes = Nodes::start(&place, voters, has_records)?;
     let without = if has_records {
         ""
     } else {
@@ -79,9 +99,33 @@ pub fn run(args: &DayArgs) -> Result<()> {
     println!(
         "a day of {messages} messages on {voters} node(s) with {kills} kill(s); the services follow{without}"
     );
-    let done = trade(args, kills, &mut nodes)
-        .and_then(|(sent, watched)| conclude(args, &mut nodes, &sent, &watched));
-    done.inspect_err(|_| eprint!("{}", nodes.log_tail()))
+    let trade_on = |programs: [PathBuf; 2]| {
+        println!("{}:", programs[0].display());
+        place.clear()?;
+        let mut nodes = Nodes::start(&place, programs, voters, has_records)?;
+        let traded = trade(args, kills, &mut nodes).and_then(|(sent, mut watched)| {
+            let cost = catch_up(args, &nodes, &sent, &mut watched.cpu)?;
+            print!("{}", cost.text(voters - 1));
+            Ok(Traded { sent, watched, cost })
+        });
+        traded.inspect_err(|_| eprint!("{}", nodes.log_tail())).map(|traded| (nodes, traded))
+    };
+    let against = match other.map(trade_on).transpose()? {
+        Some((mut nodes, traded)) => nodes.stop().map(|()| Some(traded.cost))?,
+        None => None,
+    };
+    let (mut nodes, traded) = trade_on(own)?;
+    conclude(args, &mut nodes, &traded, against.as_ref())
+        .inspect_err(|_| eprint!("{}", nodes.log_tail()))
+}
+
+/// `rialto` and `rialto-serve` in `dir`.
+fn programs_in(dir: &Path) -> Result<[PathBuf; 2]> {
+    let [rialto, serve] = ["rialto", "rialto-serve"].map(|name| {
+        let path = dir.join(name);
+        path.canonicalize().map_err(|e| format!("--against needs {}: {e}", path.display()))
+    });
+    Ok([rialto?, serve?])
 }
 
 /// Err if the disk has no room for the logs. True if it has room for reports and day files too.
@@ -141,11 +185,11 @@ fn operate(
             Relaxed,
         );
         let (sent, statuses) = (progress.sent.load(Relaxed), nodes.statuses()?);
-        let waiting = statuses
-            .iter()
-            .filter_map(|status| status.agents.get("packer")?.get("waiting_bytes").copied())
-            .max();
-        progress.must_wait.store(waiting > Some(WAITING_BYTES_MAX), Relaxed);
+        progress.must_wait.store(unpacked_bytes(&statuses) > WAITING_BYTES_MAX, Relaxed);
+        // The wait for the opening auction is not counted: it takes as long for any number of messages.
+        if progress.is_open.load(Relaxed) {
+            watched.cpu.look(&nodes.roots(&statuses));
+        }
         progress
             .is_open
             .store(statuses.iter().any(|status| status.phase.as_deref() == Some("open")), Relaxed);
@@ -166,10 +210,43 @@ fn operate(
         } else if acts == ACTS && progress.wants_close.swap(false, Relaxed) {
             nodes.admin("close")?;
         } else {
-            std::thread::sleep(Duration::from_millis(100));
+            std::thread::sleep(LOOK);
         }
     }
     Ok(watched)
+}
+
+/// The most that a node has still to pack.
+fn unpacked_bytes(statuses: &[Status]) -> u64 {
+    let waiting = |status: &Status| status.agents.get("packer")?.get("waiting_bytes").copied();
+    statuses.iter().filter_map(waiting).max().unwrap_or(0)
+}
+
+/// Waits until every thread has done its work on the day so far, and returns what a message has cost. No figure of an older
+/// release says when that is. So it waits until no thread wants a CPU, and does not count that last wait.
+fn catch_up(args: &DayArgs, nodes: &Nodes, sent: &Sent, meter: &mut Meter) -> Result<Cost> {
+    let (clock, mut idle_seconds) = (SystemClock::new(), 0);
+    let (begun, mut cost) = (clock.now(), None);
+    while idle_seconds < 2 {
+        check_interrupt()?;
+        if clock.now().since(begun) > patience_ns(args) {
+            return Err("the threads of the nodes and the services do not become idle".into());
+        }
+        let statuses = nodes.statuses()?;
+        let is_idle =
+            meter.look(&nodes.roots(&statuses)) < IDLE_NS && unpacked_bytes(&statuses) == 0;
+        idle_seconds = if is_idle && cost.is_some() { idle_seconds + 1 } else { 0 };
+        if idle_seconds == 0 {
+            cost = Some(meter.cost(args.messages, sent.cpu_ns));
+        }
+        std::thread::sleep(Duration::from_secs(1));
+    }
+    Ok(cost.expect("the first look sets it"))
+}
+
+/// The longest wait for work that grows with the day.
+fn patience_ns(args: &DayArgs) -> u64 {
+    60_000_000_000 + 30_000 * args.messages
 }
 
 fn act(nodes: &Nodes, number: u64) -> Result<()> {
@@ -183,8 +260,23 @@ fn act(nodes: &Nodes, number: u64) -> Result<()> {
 }
 
 /// Ends the day, checks what is stored, and prints the result. Err: something is wrong. A missed aim is only printed.
-fn conclude(args: &DayArgs, nodes: &mut Nodes, sent: &Sent, watched: &Watched) -> Result<()> {
-    let (Sent { figures, tenths, auctions }, clock) = (sent, SystemClock::new());
+fn conclude(
+    args: &DayArgs,
+    nodes: &mut Nodes,
+    traded: &Traded,
+    against: Option<&Cost>,
+) -> Result<()> {
+    let Traded { sent: Sent { figures, tenths, auctions, .. }, watched, cost } = traded;
+    let clock = SystemClock::new();
+    let mut cpu = cost.json();
+    if let Some(against) = against {
+        let [all, leader] = cost.ratios(against).map(|ratio| (ratio * 1e3).round() / 1e3);
+        println!(
+            "processor time, as a multiple of the other release's: all threads {all:.2}, the leader's order path {leader:.2}"
+        );
+        (cpu["to_against"], cpu["leader_to_against"]) = (json!(all), json!(leader));
+        cpu["against"] = against.json();
+    }
     let (tally, mut faults) = (figures.tally, figures.faults.clone());
     println!(
         "sent {}, answered {}, rejected {}, lost {}, doubled {}",
@@ -207,7 +299,7 @@ fn conclude(args: &DayArgs, nodes: &mut Nodes, sent: &Sent, watched: &Watched) -
             }
         }
     };
-    let patience_ns = 60_000_000_000 + 30_000 * args.messages;
+    let patience_ns = patience_ns(args);
     step("executions in the opening and the closing auction", &mut || match auctions {
         [0, _] | [_, 0] => Err(format!("{auctions:?}")),
         [opening, closing] => Ok(format!("{opening} and {closing}")),
@@ -257,6 +349,7 @@ fn conclude(args: &DayArgs, nodes: &mut Nodes, sent: &Sent, watched: &Watched) -
         watched.starts_ms, watched.unsaved_max
     );
     let mut json = figures.json();
+    json["cpu"] = cpu;
     json["day"] = json!({
         "rate": mean.round(), "rate_first_tenth": first.round(), "rate_last_tenth": last.round(), "log_bytes": stored,
         "memory_growth_mb": grown, "starts_ms": watched.starts_ms, "snapshot_age_commands_max": watched.unsaved_max, "faults": faults,

@@ -109,6 +109,34 @@ pub fn own_memory(pid: u32) -> Option<u64> {
     own.trim_end_matches("kB").trim().parse::<u64>().ok().map(|kib| kib << 10)
 }
 
+/// What the scheduler has counted for one thread since it began.
+#[derive(Clone, Default, Debug)]
+pub struct ThreadTime {
+    pub id: u32,
+    /// At most 15 bytes of it.
+    pub name: String,
+    pub ran_ns: u64,
+    /// It could have run, and had no CPU.
+    pub waited_ns: u64,
+}
+
+/// The threads of process `pid`; none if it has ended.
+pub fn thread_times(pid: u32) -> Vec<ThreadTime> {
+    let read = |task: std::fs::DirEntry| {
+        let text = |file| std::fs::read_to_string(task.path().join(file)).ok();
+        let times = text("schedstat")?;
+        let mut times = times.split(' ').map(|word| word.parse().ok());
+        Some(ThreadTime {
+            id: task.file_name().to_str()?.parse().ok()?,
+            name: text("comm")?.trim_end().to_string(),
+            ran_ns: times.next()??,
+            waited_ns: times.next()??,
+        })
+    };
+    let tasks = std::fs::read_dir(format!("/proc/{pid}/task"));
+    tasks.into_iter().flatten().flatten().filter_map(read).collect()
+}
+
 /// setsockopt(2).
 pub fn set_option<T>(
     socket: &impl std::os::fd::AsRawFd,

@@ -1,9 +1,10 @@
 //! The processes of a day: the nodes, and the services beside the last one. All of them share the host's CPUs.
 
 use super::Result;
+use super::cpu::Role;
 use crate::real::{self, Rules};
 use crate::wire::cluster::free_ports;
-use crate::wire::{CONFIG, Place, Venue, check_interrupt, program};
+use crate::wire::{CONFIG, Place, Venue, check_interrupt};
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_client::subscriber::FeedAddresses;
 use rialto_control::status::Status;
@@ -44,6 +45,8 @@ pub struct Addresses {
 pub struct Nodes<'a> {
     place: &'a Place<()>,
     program: PathBuf,
+    /// The configuration that this release's `rialto init` writes.
+    founded: toml::Table,
     first_port: u16,
     voters: usize,
     running: Vec<Venue>,
@@ -53,15 +56,40 @@ pub struct Nodes<'a> {
     begun: rialto_base::types::Nanos,
 }
 
+/// Lets `program` found a venue of so many voters in `dir`, and returns the first node's configuration.
+fn found(program: &Path, dir: &Path, voters: u64) -> Result<toml::Table> {
+    let nodes = Vec::from_iter((1..=voters).map(|node| format!("127.0.0.{node}"))).join(",");
+    let output = Command::new(program).arg("init").arg(dir).args(["--nodes", &nodes]).output();
+    let output = output.map_err(|e| format!("start {}: {e}", program.display()))?;
+    if !output.status.success() {
+        let errors = String::from_utf8_lossy(&output.stderr);
+        return Err(format!(
+            "{} init (it needs 0.4.0 or later): {}",
+            program.display(),
+            errors.trim()
+        ));
+    }
+    let file = dir.join(if voters > 1 { "node1" } else { "" }).join(CONFIG);
+    let text = std::fs::read_to_string(&file).map_err(|e| format!("{}: {e}", file.display()))?;
+    text.parse().map_err(|e| format!("{}: {e}", file.display()))
+}
+
 impl<'a> Nodes<'a> {
-    /// Returns when all serve. `has_records`: the services also make the report and the day's files.
-    pub fn start(place: &'a Place<()>, voters: u64, has_records: bool) -> Result<Nodes<'a>> {
-        let (serve, program, clock) =
-            (program("rialto-serve")?, program("rialto")?, SystemClock::new());
+    /// Starts `rialto` and `rialto-serve` of one release, and returns when all serve. `has_records`: the services also make the
+    /// report and the day's files.
+    pub fn start(
+        place: &'a Place<()>,
+        [program, serve]: [PathBuf; 2],
+        voters: u64,
+        has_records: bool,
+    ) -> Result<Nodes<'a>> {
+        let (founded, clock) =
+            (found(&program, &place.dir.join("init"), voters)?, SystemClock::new());
         let (first_port, voters, begun) = (free_ports(3 * PORTS)?, voters as usize, clock.now());
         let mut nodes = Nodes {
             place,
             program,
+            founded,
             first_port,
             voters,
             running: Vec::new(),
@@ -112,15 +140,26 @@ impl<'a> Nodes<'a> {
         Addresses { gateways: all(0), feed, repair_rate: REPAIR_RATE }
     }
 
+    /// The lines that `rialto init` writes into `table`, without those that depend on the venue.
+    fn as_founded(&self, table: &str) -> String {
+        let keys = self.founded.get(table).and_then(toml::Value::as_table).into_iter().flatten();
+        let keys =
+            keys.filter(|(key, _)| !["listen", "orders_max", "acts_max"].contains(&key.as_str()));
+        keys.map(|(key, value)| format!("{key} = {value}\n")).collect()
+    }
+
     fn text(&self, node: usize, day_seconds: u64) -> String {
         let ([gateway, _, _, admin, public, repair], feed) =
             (self.ports(node), self.addresses().feed);
         let (hot, secret) =
             (self.place.hot.join(node.to_string()), |byte: u8| format!("{byte:02x}").repeat(32));
+        let [capacity, storage, audit, snapshot, overload] =
+            ["capacity", "storage", "audit", "snapshot", "gateway"]
+                .map(|table| self.as_founded(table));
         let mut text = format!(
             "[venue]\ndata = \"data\"\nhot = {hot:?}\ntest_keys = true\ntrial_day_seconds = {day_seconds}\nlinger_seconds = 1\n{}\
-             [capacity]\norders_max = 400000\nsegment_mib = 32\nhot_segments_max = 16\n[storage]\npack = true\n\
-             [gateway]\nlisten = \"{gateway}\"\nkey = \"{}\"\n\
+             [capacity]\norders_max = 400000\n{capacity}[storage]\n{storage}[audit]\n{audit}[snapshot]\n{snapshot}\
+             [gateway]\nlisten = \"{gateway}\"\nkey = \"{}\"\n{overload}\
              [feed]\na = \"{}\"\nb = \"{}\"\nrepair = \"{repair}\"\ninterface = \"127.0.0.1\"\nrepair_bytes_per_second = {REPAIR_RATE}\n\
              [admin]\nlisten = \"{admin}\"\ntwo_people = false\n[[operator]]\nname = \"OP-1\"\nkey = \"{}\"\n[serve]\npublic = \"{public}\"\n",
             real::VENUE_KEYS,
@@ -221,6 +260,17 @@ impl<'a> Nodes<'a> {
         pids.chain([self.services.as_ref().map(Venue::pid)])
             .filter_map(|pid| crate::host::own_memory(pid?))
             .sum()
+    }
+
+    /// The processes that were started, with their roles by `statuses`.
+    pub fn roots(&self, statuses: &[Status]) -> Vec<(u32, Role)> {
+        let role = |status: &Status| match &status.cluster {
+            Some(own) if own.leader != Some(own.row.id) => Role::Follower,
+            _ => Role::Leader,
+        };
+        let nodes =
+            self.running.iter().zip(statuses).map(|(node, status)| (node.pid(), role(status)));
+        nodes.chain(self.services.iter().map(|services| (services.pid(), Role::Services))).collect()
     }
 
     /// The index of the node that leads, once the cluster can bear its loss.
@@ -365,13 +415,15 @@ impl<'a> Nodes<'a> {
         self.until("the packer", limit_ns, || look().map_err(|e| e.to_string()))
     }
 
+    /// Stops all processes, and waits for their end.
+    pub fn stop(&mut self) -> Result<()> {
+        let nodes = std::mem::take(&mut self.running);
+        self.services.take().into_iter().chain(nodes).try_for_each(Venue::stop)
+    }
+
     /// Stops all processes, and executes `day` again.
     pub fn verify(&mut self, day: &str) -> Result<String> {
-        self.services
-            .take()
-            .into_iter()
-            .chain(std::mem::take(&mut self.running))
-            .try_for_each(Venue::stop)?;
+        self.stop()?;
         Ok(self.command(&format!("days verify {day}"))?.lines().next().unwrap_or_default().into())
     }
 }

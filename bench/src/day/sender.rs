@@ -55,6 +55,8 @@ pub struct Sent {
     pub tenths: Vec<Nanos>,
     /// Executions in the opening and in the closing auction.
     pub auctions: [u64; 2],
+    /// The sender's own processor time, ns.
+    pub cpu_ns: u64,
 }
 
 /// Gives each order an account and its kind.
@@ -206,5 +208,6 @@ pub fn run(args: &DayArgs, addresses: &Addresses, progress: &Progress) -> Result
     progress.wants_close.store(true, Relaxed);
     driver.wait(PATIENCE_NS, |driver| goes_on(driver).map(|_| driver.observer.auctions[1] > 0))?;
     driver.until(2 * SECOND, |_| false);
-    Ok(Sent { figures: driver.finish(0, PATIENCE_NS), tenths, auctions: driver.observer.auctions })
+    let (figures, auctions) = (driver.finish(0, PATIENCE_NS), driver.observer.auctions);
+    Ok(Sent { figures, tenths, auctions, cpu_ns: crate::host::Usage::now().cpu_ns })
 }

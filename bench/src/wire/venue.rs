@@ -212,13 +212,7 @@ impl Drop for Venue {
 
 /// CPU time of each thread of process `pid` so far, by name, ns.
 pub fn cpu_ns(pid: u32) -> Vec<(String, u64)> {
-    let read = |task: std::fs::DirEntry| {
-        let text = |file| std::fs::read_to_string(task.path().join(file)).ok();
-        let ns = text("schedstat")?.split(' ').next()?.parse().ok()?;
-        Some((text("comm")?.trim_end().to_string(), ns))
-    };
-    let tasks = std::fs::read_dir(format!("/proc/{pid}/task"));
-    tasks.into_iter().flatten().flatten().filter_map(read).collect()
+    crate::host::thread_times(pid).into_iter().map(|thread| (thread.name, thread.ran_ns)).collect()
 }
 
 /// Its output, line by line.
