@@ -4,12 +4,16 @@
 //! segments for the writers. Works in steps of less than 100 us, because it may share a CPU with the order
 //! path, or a thread with the archiver, for which orders wait under `Disk`. A segment grows as fast as the
 //! writer fills the one before it, and no faster than that needs.
+//!
+//! History stays hot as long as the tier has room: readers that lag find it in memory, and nobody still holds the segment
+//! whose file is used again.
 
 use super::draft::Draft;
 use super::pool::Taken;
 use super::segment::{Segment, file_name, list};
 use super::{Control, Log, StoreError};
 use rialto_base::agent::Agent;
+use rialto_base::counters::counters;
 use rialto_base::types::Nanos;
 use std::sync::Arc;
 
@@ -20,6 +24,18 @@ const RETRY_NS: u64 = 100_000_000;
 /// An archived segment is waited for so long before a new file is made: a few times what the archive takes to confirm.
 const PATIENCE_NS: u64 = 400_000_000;
 
+/// History leaves room for so many segments on the file system: what another venue needs for its start.
+const SPARE_SEGMENTS: u64 = 8;
+
+counters! {
+    /// What the preparer did since the start.
+    pub struct PreparerCounters("preparer") {
+        new_files: "segments made of new pages: until the hot tier has its size, and after each one that was held",
+        reused: "segments made of the file of the oldest one",
+        held: "segments that were unlinked and unmapped instead, because a reader still had them",
+    }
+}
+
 /// Prepares and unlinks the hot segments of both logs. Allocates memory and makes system calls: not
 /// on the hot path's thread.
 pub struct Preparer {
@@ -28,6 +44,9 @@ pub struct Preparer {
     /// Whether it rests between steps, and whether the next cycle is such a rest.
     rests: bool,
     rest_is_due: bool,
+    /// The tier's file system has once had no room, whatever it says of its size.
+    has_overflowed: bool,
+    counters: Arc<PreparerCounters>,
 }
 
 struct PreparedLog {
@@ -38,11 +57,12 @@ struct PreparedLog {
     retry_at: Nanos,
     /// Since when there is no archived segment for the next one.
     waits_since: Option<Nanos>,
+    counters: Arc<PreparerCounters>,
 }
 
 impl Preparer {
     pub(super) fn new(control: Arc<Control>, logs: [&Log; 2]) -> Result<Preparer, StoreError> {
-        let mut prepared = Vec::with_capacity(2);
+        let (mut prepared, counters) = (Vec::with_capacity(2), Arc::<PreparerCounters>::default());
         for log in logs {
             let hot = log.options.hot.as_deref().expect("a log opened for writing");
             let first_hot =
@@ -53,14 +73,28 @@ impl Preparer {
                 first_hot,
                 retry_at: Nanos(0),
                 waits_since: None,
+                counters: counters.clone(),
             });
         }
-        Ok(Preparer { control, logs: prepared, rests: false, rest_is_due: false })
+        Ok(Preparer {
+            control,
+            logs: prepared,
+            rests: false,
+            rest_is_due: false,
+            has_overflowed: false,
+            counters,
+        })
+    }
+
+    /// Its counters.
+    #[doc(hidden)]
+    pub fn counters(&self) -> Arc<PreparerCounters> {
+        self.counters.clone()
     }
 
     /// For a thread of its own that sleeps after a cycle without work: every other cycle is one, unless a writer
-    /// has no segment ready behind the one that it writes. Also takes archived segments as soon as they are
-    /// confirmed, instead of filling the hot tier first: new pages cost a CPU that the order path may want.
+    /// has no segment ready behind the one that it writes. If the file system has no room for the whole tier, it also
+    /// takes archived segments as soon as they are confirmed: a backlog, or another venue, may need that room.
     pub fn with_rests(mut self) -> Preparer {
         self.rests = true;
         self
@@ -82,9 +116,17 @@ impl Preparer {
             if now < self.logs[at].retry_at {
                 continue;
             }
-            match self.logs[at].step(&self.control, now, self.rests) {
+            let (rests, has_overflowed) = (self.rests, self.has_overflowed);
+            let unmade_bytes: u64 = self.logs.iter().map(PreparedLog::unmade_bytes).sum();
+            let wanted_bytes =
+                unmade_bytes + SPARE_SEGMENTS * self.logs[at].log.options.segment_bytes;
+            let is_tight = |free_bytes: Option<u64>| {
+                rests && (has_overflowed || free_bytes.is_some_and(|free| free < wanted_bytes))
+            };
+            match self.logs[at].step(&self.control, now, is_tight) {
                 Ok(done) => steps += done,
                 Err(error) => {
+                    self.has_overflowed |= error.is_no_room();
                     // A tier smaller than configured still works, with fewer archived segments hot.
                     if error.is_no_room() && self.make_room(at) {
                         steps += 1;
@@ -118,8 +160,22 @@ impl Preparer {
 }
 
 impl PreparedLog {
-    /// `patient`: an archived segment is waited for while there is time.
-    fn step(&mut self, control: &Control, now: Nanos, patient: bool) -> Result<usize, StoreError> {
+    /// Bytes by which this log may still grow in the hot tier.
+    fn unmade_bytes(&self) -> u64 {
+        let (options, made) =
+            (&self.log.options, self.log.pool.as_ref().map_or(0, |pool| pool.prepared()));
+        let held = made.saturating_sub(self.first_hot) + u64::from(self.draft.is_some());
+        (options.hot_segments_max as u64).saturating_sub(held) * options.segment_bytes
+    }
+
+    /// `is_tight` gets the free bytes of the tier's file system. If it says yes, the log keeps no history, and waits for an
+    /// archived segment while there is time.
+    fn step(
+        &mut self,
+        control: &Control,
+        now: Nanos,
+        is_tight: impl Fn(Option<u64>) -> bool,
+    ) -> Result<usize, StoreError> {
         let Some(pool) = &self.log.pool else { return Ok(0) };
         let options = &self.log.options;
         let log = options.log;
@@ -141,6 +197,13 @@ impl PreparedLog {
                 self.unlink_oldest(control)?;
                 return Ok(steps + 1);
             }
+            let patient =
+                is_tight(options.storage.file_system(hot).ok().and_then(|found| found.free_bytes));
+            if patient && self.is_history(self.first_hot + 1, control, writing) {
+                // Somebody else has taken the room since this history was made.
+                self.unlink_oldest(control)?;
+                return Ok(steps + 1);
+            }
             if free && (held == full || patient) {
                 self.waits_since = None;
                 self.reuse_oldest(control, next)?;
@@ -153,6 +216,7 @@ impl PreparedLog {
                 return Ok(steps);
             }
             self.waits_since = None;
+            self.counters.new_files.add(1);
         }
         let draft = match &mut self.draft {
             Some(draft) => draft,
@@ -187,8 +251,12 @@ impl PreparedLog {
             }
             _ => None,
         };
-        let Some(old) = old else { return self.unlink_oldest(control) };
+        let Some(old) = old else {
+            self.counters.held.add(1);
+            return self.unlink_oldest(control);
+        };
         self.draft = Draft::reuse(old, options, next)?;
+        if self.draft.is_some() { &self.counters.reused } else { &self.counters.held }.add(1);
         self.first_hot += 1;
         control.count_unlinked(options.log);
         Ok(())
@@ -214,9 +282,14 @@ impl PreparedLog {
 
     /// True when the oldest hot segment is on disk for sure, and no longer written.
     fn may_unlink(&self, control: &Control, writing: u64) -> bool {
-        let end = (self.first_hot + 1) * self.log.options.segment_bytes;
+        self.is_history(self.first_hot, control, writing)
+    }
+
+    /// The same of any `segment`.
+    fn is_history(&self, segment: u64, control: &Control, writing: u64) -> bool {
+        let end = (segment + 1) * self.log.options.segment_bytes;
         self.log.options.archive.is_some()
-            && self.first_hot < writing
+            && segment < writing
             && control.confirmed(self.log.options.log) >= end
     }
 }

@@ -63,26 +63,67 @@ fn whoever_has_a_segment_mapped_keeps_its_bytes() {
     assert_eq!(check_read(&mut slow, 2), 1_009);
 }
 
-/// At level memory the preparer has a thread of its own, and looks for a file between a segment's last group and the
-/// next one's first.
-#[test]
-fn a_segment_is_written_anew_as_soon_as_it_is_confirmed() {
-    let dir = scratch();
-    let spec = small(dir.path(), 64 << 10);
-    let mut store = Fixture::open(&spec).unwrap();
+/// Writes a record each millisecond for six seconds, with the preparer on a thread of its own as at level memory. `lag`: a reader
+/// of another process stays so many records behind. Returns the files that were made, reused and held.
+fn trade(spec: &DaySpec, lag: u64, after_five_seconds: impl Fn()) -> [u64; 3] {
+    let mut store = Fixture::open(spec).unwrap();
     let options = ArchiverOptions::for_policy(CommitPolicy::Memory);
     store.archiver = store.day.archiver(options).unwrap();
     let mut preparer = store.archiver.take_preparer().unwrap().with_rests();
-    let mut seen = BTreeSet::new();
-    // A record each millisecond fills a segment in half a second.
+    let view = DayView::open_in(spec.storage.clone(), store.day.dir()).unwrap();
+    let mut reader = view.log(LOG).reader().unwrap();
     for seq in 1..=6_000 {
         store.now += 1_000_000;
         store.append(seq).unwrap();
         store.commit();
         store.archiver.duty_cycle(Nanos(store.now));
         preparer.duty_cycle(Nanos(store.now));
-        seen.extend(inodes(&spec));
+        if seq == 5_000 {
+            after_five_seconds();
+        }
+        if seq > lag {
+            assert_eq!(reader.next().unwrap().unwrap().payload, payload(seq - lag));
+        }
     }
-    assert!(store.writer.position() > 8 * spec.segment_bytes);
-    assert!(seen.len() <= spec.hot_segments_max, "{} files for 3 segments", seen.len());
+    assert!(store.writer.position() > 10 * spec.segment_bytes);
+    let counters = preparer.counters();
+    [counters.new_files.get(), counters.reused.get(), counters.held.get()]
+}
+
+/// A segment has some 500 records.
+#[test]
+fn history_stays_hot_so_a_reader_that_lags_costs_no_segment() {
+    let with_lag = |lag| {
+        let dir = scratch();
+        trade(&DaySpec { hot_segments_max: 6, ..small(dir.path(), 64 << 10) }, lag, || ())
+    };
+    let [new_files, reused, held] = with_lag(1_000);
+    assert!(new_files <= 6 && reused >= 7 && held == 0, "{new_files} {reused} {held}");
+    // The oldest segment goes when the writer begins the fourth one behind it.
+    assert!(with_lag(1_800)[2] > 0, "the writer waits for nobody");
+}
+
+#[test]
+fn a_file_system_without_room_for_the_whole_tier_keeps_no_history() {
+    let with_room = |segments: u64| {
+        let (storage, spec) = simulated(1, 64 << 10);
+        storage
+            .set_faults(Tier::Memory, Faults { limit_bytes: segments << 16, ..Faults::default() });
+        trade(&DaySpec { hot_segments_max: 10, ..spec }, 0, || ())[0]
+    };
+    assert!(with_room(31) >= 7 && with_room(26) <= 3, "{} {}", with_room(31), with_room(26));
+}
+
+#[test]
+fn history_is_given_back_when_the_room_is_gone() {
+    let (storage, spec) = simulated(1, 64 << 10);
+    let limit = |segments: u64| {
+        storage
+            .set_faults(Tier::Memory, Faults { limit_bytes: segments << 16, ..Faults::default() });
+    };
+    let spec = DaySpec { hot_segments_max: 10, ..spec };
+    limit(40);
+    assert!(trade(&spec, 0, || limit(20))[0] >= 7);
+    let free_bytes = spec.storage.file_system(&spec.hot).unwrap().free_bytes.unwrap();
+    assert!(free_bytes >> 16 >= 11, "{free_bytes}");
 }
