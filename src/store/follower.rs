@@ -215,6 +215,14 @@ impl Follower {
         self.day.as_ref().is_some_and(FollowedDay::is_at_mark)
     }
 
+    /// True when the exchange's marks show no further record. Makes no system call, so it does not see that the exchange has
+    /// died or the day has ended: call [`Follower::next`] now and then all the same.
+    #[inline]
+    #[doc(hidden)]
+    pub fn is_caught_up(&mut self) -> bool {
+        self.day.as_mut().is_some_and(FollowedDay::is_caught_up)
+    }
+
     /// Where it stands: a follower that starts behind it tells what was not told. `None` before the first
     /// day.
     pub fn bookmark(&self) -> Option<Bookmark> {

@@ -32,6 +32,8 @@ mod segment;
 mod spare;
 mod storage;
 mod target;
+mod tile;
+mod waiting;
 #[cfg(test)]
 mod tests;
 mod view;

@@ -3,7 +3,7 @@
 //! Both forms have the same name, so a rename changes the form at once for every reader. Layout: `store.md`, Packed
 //! segment. Must not know when a segment may be packed.
 
-use super::columns;
+use super::columns::{self, Splitter};
 use super::record::{RECORD_ALIGN, checksum};
 use super::segment::{SEGMENT_HEADER_BYTES, sync_dir};
 use super::{OpenMode, Storage, StorageFile, StoreError};
@@ -51,7 +51,7 @@ pub struct PlainFile {
     file: Box<dyn StorageFile>,
     len: u64,
     /// Of a packed file.
-    blocks: Option<(Vec<Block>, Decompressor<'static>)>,
+    blocks: Option<(Vec<Block>, Unpacker)>,
     /// Plain bytes from `cached_at` on: the block that was read last, or the first page of a plain file.
     cached: Vec<u8>,
     cached_at: u64,
@@ -70,7 +70,7 @@ impl PlainFile {
         if cached.starts_with(&SIGNATURE) {
             let index = read_index(&*file, len, &cached)?;
             len = index.last().map_or(0, |last| last.plain_at + last.plain_len as u64);
-            blocks = Some((index, Decompressor::new()?));
+            blocks = Some((index, Unpacker::new()?));
             cached.clear();
         }
         Ok(PlainFile { file, len, blocks, cached, cached_at: 0, at: 0 })
@@ -90,7 +90,7 @@ impl PlainFile {
     /// about 0.2 ms, and the last one is kept.
     pub fn read_at(&mut self, into: &mut [u8], offset: u64) -> io::Result<usize> {
         if !(self.cached_at..self.cached_at + self.cached.len() as u64).contains(&offset) {
-            let Some((index, decompressor)) = &mut self.blocks else {
+            let Some((index, unpacker)) = &mut self.blocks else {
                 return self.file.read_at(into, offset);
             };
             if offset >= self.len {
@@ -100,7 +100,7 @@ impl PlainFile {
             let mut stored = vec![0; block.len];
             self.file.read_exact_at(&mut stored, block.at)?;
             self.cached_at = block.plain_at;
-            unpack(&block, &stored, decompressor, &mut self.cached)?;
+            unpacker.unpack(&block, &stored, &mut self.cached)?;
         }
         let rest = &self.cached[(offset - self.cached_at) as usize..];
         let len = rest.len().min(into.len());
@@ -140,50 +140,76 @@ fn read_index(file: &dyn StorageFile, len: u64, head: &[u8]) -> io::Result<Vec<B
     if fits && at == index_at { Ok(blocks) } else { Err(wrong()) }
 }
 
-/// Makes `out` the plain bytes of `block`. After an error it is empty.
-fn unpack(
-    block: &Block,
-    stored: &[u8],
-    decompressor: &mut Decompressor<'_>,
-    out: &mut Vec<u8>,
-) -> io::Result<()> {
-    out.clear();
-    let content = (checksum(stored) == block.checksum)
-        .then(|| decompressor.decompress(stored, CONTENT_BYTES_MAX).ok())
-        .flatten();
-    match content.as_deref() {
-        Some([BYTES, bytes @ ..]) if bytes.len() == block.plain_len => {
-            out.extend_from_slice(bytes);
-            return Ok(());
-        }
-        Some([COLUMNS, columns @ ..]) => {
-            out.resize(block.plain_len, 0);
-            if columns::join(columns, out).is_some() {
-                return Ok(());
-            }
-            out.clear();
-        }
-        _ => {}
+/// What unpacking keeps from block to block.
+struct Unpacker {
+    decompressor: Decompressor<'static>,
+    content: Vec<u8>,
+}
+
+impl Unpacker {
+    fn new() -> io::Result<Unpacker> {
+        Ok(Unpacker {
+            decompressor: Decompressor::new()?,
+            content: Vec::with_capacity(CONTENT_BYTES_MAX),
+        })
     }
-    Err(damaged(&format!("the block at offset {}", block.at)))
+
+    /// Makes `out` the plain bytes of `block`. After an error it is empty.
+    fn unpack(&mut self, block: &Block, stored: &[u8], out: &mut Vec<u8>) -> io::Result<()> {
+        out.resize(block.plain_len, 0);
+        let is_sound = checksum(stored) == block.checksum
+            && self.decompressor.decompress_to_buffer(stored, &mut self.content).is_ok();
+        let unpacked = match &self.content[..] {
+            [BYTES, bytes @ ..] if is_sound && bytes.len() == out.len() => {
+                out.copy_from_slice(bytes);
+                Some(())
+            }
+            [COLUMNS, columns @ ..] if is_sound => columns::join(columns, out),
+            _ => None,
+        };
+        unpacked.ok_or_else(|| {
+            out.clear();
+            damaged(&format!("the block at offset {}", block.at))
+        })
+    }
 }
 
 /// What packing keeps from block to block.
 struct Packing {
+    splitter: Splitter,
     compressor: Compressor<'static>,
-    decompressor: Decompressor<'static>,
+    unpacker: Unpacker,
     index: Vec<u8>,
     content: Vec<u8>,
+    /// The block that was made last.
+    stored: Vec<u8>,
     again: Vec<u8>,
 }
 
 impl Packing {
-    /// The block of the first bytes of `plain`, and how many these are. What is no whole record is kept as it is, up to
-    /// the next one: damage stays visible. Err: the block does not give those bytes again.
-    fn pack(&mut self, plain: &[u8]) -> io::Result<(Vec<u8>, usize)> {
+    fn new() -> io::Result<Packing> {
+        let (compressor, unpacker) = (Compressor::new(LEVEL)?, Unpacker::new()?);
+        let (splitter, index, content, stored, again) = Default::default();
+        Ok(Packing { splitter, compressor, unpacker, index, content, stored, again })
+    }
+
+    /// Makes the block of the records at the start of `plain`, and returns how many bytes these are. `None` if there is no
+    /// record, or one is damaged. It checks no checksum: the comparison computes each one anyway.
+    fn pack_records(&mut self, plain: &[u8]) -> Option<usize> {
         self.content.clear();
         self.content.push(COLUMNS);
-        let mut plain_len = columns::split(plain, &mut self.content);
+        let plain_len = self.splitter.split(plain, columns::placed, &mut self.content);
+        (plain_len > 0 && self.compress(&plain[..plain_len]).is_ok()).then_some(plain_len)
+    }
+
+    /// Makes the block of the first bytes of `plain`, and returns how many these are. What is no whole record is kept as it
+    /// is, up to the next one: damage stays visible. Err: the block does not give those bytes again.
+    fn pack(&mut self, plain: &[u8]) -> io::Result<usize> {
+        if let Some(plain_len) = self.pack_records(plain) {
+            return Ok(plain_len);
+        }
+        self.content.truncate(1);
+        let mut plain_len = self.splitter.split(plain, columns::whole, &mut self.content);
         if plain_len == 0 {
             let mut starts = (RECORD_ALIGN..plain.len()).step_by(RECORD_ALIGN);
             let next = starts.find(|&start| columns::whole(&plain[start..]).is_some());
@@ -191,15 +217,23 @@ impl Packing {
             self.content[0] = BYTES;
             self.content.extend_from_slice(&plain[..plain_len]);
         }
-        let stored = self.compressor.compress(&self.content)?;
-        let (len, checksum) = (stored.len(), checksum(&stored));
+        self.compress(&plain[..plain_len]).map(|()| plain_len)
+    }
+
+    /// Makes the block of `content` and adds it to the index. Err: it does not unpack to `plain`.
+    fn compress(&mut self, plain: &[u8]) -> io::Result<()> {
+        self.stored.clear();
+        self.stored.reserve(zstd::zstd_safe::compress_bound(self.content.len()));
+        let len = self.compressor.compress_to_buffer(&self.content, &mut self.stored)?;
+        let (plain_len, checksum) = (plain.len(), checksum(&self.stored));
         let block = Block { plain_at: 0, plain_len, at: 0, len, checksum };
-        let unpacked = unpack(&block, &stored, &mut self.decompressor, &mut self.again);
-        if unpacked.is_err() || self.again != plain[..plain_len] {
+        if self.unpacker.unpack(&block, &self.stored, &mut self.again).is_err()
+            || self.again != plain
+        {
             return Err(io::Error::other("a block does not unpack to the same bytes"));
         }
         self.index.extend([plain_len as u32, len as u32, checksum].map(u32::to_le_bytes).concat());
-        Ok((stored, plain_len))
+        Ok(())
     }
 }
 
@@ -213,8 +247,10 @@ pub struct Conversion {
     written: u64,
     /// The draft has all its bytes.
     is_written: bool,
-    /// Read and not yet written.
-    waiting: Vec<u8>,
+    /// Bytes of the plain file that the draft has.
+    converted: u64,
+    /// What was read of the file for the last block.
+    read: Vec<u8>,
     /// `None`: it unpacks.
     packing: Option<Packing>,
 }
@@ -230,21 +266,17 @@ impl Conversion {
         if from.form() == form {
             return Ok(None);
         }
-        let packing = || {
-            let (compressor, decompressor) = (Compressor::new(LEVEL)?, Decompressor::new()?);
-            let (index, content, again) = Default::default();
-            Ok(Packing { compressor, decompressor, index, content, again })
-        };
         let draft = Conversion::draft_of(path);
         let io = |error| StoreError::io("create", &draft, error);
-        let packing = (form == Form::Packed).then(packing).transpose().map_err(io)?;
+        let packing = (form == Form::Packed).then(Packing::new).transpose().map_err(io)?;
         Ok(Some(Conversion {
             path: path.into(),
             from,
             draft: storage.open(&draft, OpenMode::Create).map_err(io)?,
             written: if packing.is_some() { HEAD_BYTES as u64 } else { 0 },
             is_written: false,
-            waiting: Vec::new(),
+            converted: 0,
+            read: Vec::new(),
             packing,
         }))
     }
@@ -256,13 +288,23 @@ impl Conversion {
 
     /// Converts one block, in about 1 ms. False when the draft is complete. After an error the draft is removed.
     pub fn step(&mut self, storage: &dyn Storage) -> Result<bool, StoreError> {
-        self.write_block().map_err(|error| self.give_up(storage, error))
+        self.step_from(storage, &[])
     }
 
-    fn write_block(&mut self) -> io::Result<bool> {
-        let room = BLOCK_BYTES - self.waiting.len();
-        io::Read::read_to_end(&mut io::Read::take(&mut self.from, room as u64), &mut self.waiting)?;
-        if self.waiting.is_empty() {
+    /// As [`Conversion::step`]. `hot` has the same segment in memory, or is empty. Whole records are packed from there, and all
+    /// other bytes from the file. So damage in memory never replaces what the disk has.
+    pub(super) fn step_from(
+        &mut self,
+        storage: &dyn Storage,
+        hot: &[u8],
+    ) -> Result<bool, StoreError> {
+        self.write_block(hot).map_err(|error| self.give_up(storage, error))
+    }
+
+    fn write_block(&mut self, hot: &[u8]) -> io::Result<bool> {
+        let (at, len) =
+            (self.converted, (self.from.size() - self.converted).min(BLOCK_BYTES as u64));
+        if len == 0 {
             if let Some(Packing { index, .. }) = &self.packing {
                 let head =
                     [&SIGNATURE[..], &checksum(index).to_le_bytes(), &self.written.to_le_bytes()];
@@ -272,15 +314,28 @@ impl Conversion {
             self.is_written = true;
             return Ok(false);
         }
-        let packed =
-            self.packing.as_mut().map(|packing| packing.pack(&self.waiting)).transpose()?;
-        let (bytes, taken) = match &packed {
-            Some((stored, taken)) => (stored, *taken),
-            None => (&self.waiting, self.waiting.len()),
+        let hot = hot.get(at as usize..hot.len().min((at + len) as usize)).unwrap_or_default();
+        let taken = match self.packing.as_mut().and_then(|packing| packing.pack_records(hot)) {
+            Some(taken) => taken,
+            None => {
+                // The header has no record, and the records behind it may be in memory.
+                let len = if at == 0 && !hot.is_empty() {
+                    len.min(SEGMENT_HEADER_BYTES as u64)
+                } else {
+                    len
+                };
+                self.read.resize(len as usize, 0);
+                self.from.at = at;
+                io::Read::read_exact(&mut self.from, &mut self.read)?;
+                self.packing
+                    .as_mut()
+                    .map_or(Ok(self.read.len()), |packing| packing.pack(&self.read))?
+            }
         };
+        let bytes = self.packing.as_ref().map_or(&self.read, |packing| &packing.stored);
         self.draft.write_all_at(bytes, self.written)?;
         self.written += bytes.len() as u64;
-        self.waiting.drain(..taken);
+        self.converted += taken as u64;
         Ok(true)
     }
 
@@ -291,7 +346,7 @@ impl Conversion {
     }
 
     fn complete(&mut self, storage: &dyn Storage) -> io::Result<u64> {
-        while !self.is_written && self.write_block()? {}
+        while !self.is_written && self.write_block(&[])? {}
         self.draft.sync_all()?;
         let (draft, bytes) = (Conversion::draft_of(&self.path), self.draft.len()?);
         if PlainFile::open(storage, &draft)?.size() != self.from.size() {

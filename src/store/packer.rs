@@ -1,9 +1,11 @@
 //! The packer: packs the segments of the open day that are full and confirmed, and what the day before has left plain.
 //!
-//! It runs on a thread of low priority. Nobody waits for it, so it may lag at a peak.
+//! It runs on a thread of low priority. Nobody waits for it, so it may lag at a peak. It reads a segment from the hot tier
+//! as long as it is there.
 
 use super::packed::{Conversion, Form};
-use super::segment::{file_name, list};
+use super::pool::Lookup;
+use super::segment::{Segment, file_name, list};
 use super::{Control, Day, Log, LogIndex, Storage, StorageFile, StoreError, hot, newest_days};
 use rialto_base::agent::Agent;
 use rialto_base::counters::counters;
@@ -110,6 +112,21 @@ impl Packer {
         Some((Source::DayBefore, day_before.as_mut()?.paths.pop()?))
     }
 
+    /// Holds the hot segment only for this one block, so that the preparer can use its file again.
+    fn pack_block(&self, source: Source, conversion: &mut Conversion) -> Result<bool, StoreError> {
+        let hot = self.hot_segment(source);
+        let bytes = hot.as_ref().map_or(&[][..], |segment| segment.published(0, segment.bytes));
+        conversion.step_from(&*self.logs[0].options.storage, bytes)
+    }
+
+    fn hot_segment(&self, source: Source) -> Option<Arc<Segment>> {
+        let Source::Today(log) = source else { return None };
+        match self.logs[log as usize].pool.as_ref()?.get(self.next[log as usize]) {
+            Lookup::Found(segment) => Some(segment),
+            Lookup::Absent | Lookup::Busy => None,
+        }
+    }
+
     /// Begins a segment, packs one block of it, or completes it. False if there is nothing to do.
     fn step(&mut self) -> Result<bool, StoreError> {
         let storage = Arc::clone(&self.logs[0].options.storage);
@@ -120,7 +137,7 @@ impl Packer {
                 self.current = begun.map(|conversion| (source, conversion));
                 self.current.is_none().then_some(source)
             }
-            Some((source, mut conversion)) => match conversion.step(&*storage)? {
+            Some((source, mut conversion)) => match self.pack_block(source, &mut conversion)? {
                 true => {
                     self.current = Some((source, conversion));
                     None

@@ -7,6 +7,7 @@
 use super::pool::Lookup;
 use super::record::{Header, KIND_PAD};
 use super::segment::{SEGMENT_HEADER_BYTES, Segment, file_name};
+use super::waiting::Waiting;
 use super::window::Window;
 use super::{Control, Copied, Damage, Log, LogIndex, ReadError, Record, StoreError};
 use rialto_base::types::{Nanos, Seq};
@@ -175,6 +176,33 @@ impl Reader {
             window.forget();
         }
         false
+    }
+
+    /// Bytes from here to the bound, as of the last look at it. Reads nothing.
+    #[inline(always)]
+    #[doc(hidden)]
+    pub fn waiting_bytes(&self) -> u64 {
+        self.limit.saturating_sub(self.position())
+    }
+
+    /// The next records that are in memory already: up to the bound, and within one segment or one piece of a file. O(1).
+    #[inline]
+    #[doc(hidden)]
+    pub fn waiting(&self) -> Waiting<'_> {
+        let most = usize::try_from(self.waiting_bytes()).unwrap_or(usize::MAX);
+        let bytes = match &self.source {
+            _ if self.source_index != self.index => &[],
+            // Without a bound, a writer may be at work anywhere behind this place.
+            Some(Source::Hot(_)) if self.bound == Bound::Whole => &[],
+            Some(Source::Hot(segment)) => {
+                let offset = self.offset.min(segment.bytes);
+                segment.published(offset, most.min(segment.bytes - offset))
+            }
+            Some(Source::Archived(window)) => window.rest(self.offset),
+            None => &[][..],
+        };
+        let bytes = &bytes[..most.min(bytes.len())];
+        Waiting { bytes, end: self.position() + bytes.len() as u64 }
     }
 
     /// [`Reader::find`] in all cases: other segments, pads, damage.

@@ -243,7 +243,7 @@ impl Segment {
     pub(super) fn published(&self, offset: usize, len: usize) -> &[u8] {
         assert!(offset <= self.bytes && len <= self.bytes - offset);
         // SAFETY: inside the mapping, which lives as long as `self`. Callers ask only for the
-        // segment header, for records whose length they read with Acquire, or at recovery, when
+        // segment header, for records below a mark or whose length they read with Acquire, or at recovery, when
         // there is no writer: bytes that nobody writes any more.
         unsafe { std::slice::from_raw_parts(self.map.base().add(offset), len) }
     }

@@ -108,6 +108,15 @@ impl Window {
         self.slice(offset + HEADER_BYTES, header.len as usize - HEADER_BYTES)
     }
 
+    /// What the piece has from `offset` on, unchecked.
+    #[inline]
+    pub(super) fn rest(&self, offset: usize) -> &[u8] {
+        offset
+            .checked_sub(self.start)
+            .and_then(|at| self.piece.get(at..self.filled))
+            .unwrap_or_default()
+    }
+
     /// What was read counts no more: the file may have other bytes by now.
     pub(super) fn forget(&mut self) {
         self.filled = 0;

@@ -181,6 +181,12 @@ impl FollowedDay {
             && !self.idle.is_multiple_of(LOOK_AGAIN)
     }
 
+    /// See [`Follower::is_caught_up`](super::Follower::is_caught_up).
+    #[inline]
+    pub fn is_caught_up(&mut self) -> bool {
+        self.end == End::Marked && self.wanted.begun && self.reader.is_caught_up()
+    }
+
     /// See [`Follower::is_at_mark`](super::Follower::is_at_mark).
     pub fn is_at_mark(&self) -> bool {
         let committed = self.view.control().map(|page| page.committed(self.wanted.log).seq);

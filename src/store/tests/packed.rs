@@ -75,6 +75,22 @@ fn full_segments_are_packed_and_read_as_before() {
 }
 
 #[test]
+fn whole_records_are_packed_from_memory_and_all_else_from_the_disk() {
+    let (storage, _, store, positions) = archived(1, 200);
+    let (path, at) = (segment(&store, 0), positions[20] + 20);
+    let whole = storage.look(&path).unwrap();
+    let hot = store.day.hot_dir().join(file_name(LOG, 0));
+    assert!(storage.exists(&hot));
+    for damaged in [&path, &hot] {
+        storage.put(&path, &whole).unwrap();
+        storage.damage(damaged, at, 1);
+        pack_all(&mut Packer::new(&store.day, || {}));
+        assert_eq!(form(&*storage, &path), Form::Packed);
+        assert!(plain(&*storage, &path).unwrap() == whole, "{damaged:?}");
+    }
+}
+
+#[test]
 fn any_file_comes_back_byte_for_byte() {
     let (storage, spec) = simulated(1, 2 << 20);
     let mut store = Fixture::open(&spec).unwrap();
