@@ -372,6 +372,14 @@ impl OrderBook {
         }
     }
 
+    /// Asks for the lines that an order of `side` at `level` touches. Returns its queue, which is not read yet.
+    #[inline(always)]
+    pub(crate) fn soon_of(&self, side: Side, level: u32) -> Option<&Level> {
+        let page = self.page(side, level)?;
+        page.soon(level);
+        Some(page.level(level))
+    }
+
     /// Youngest order at `level`, [`NONE`] without. Only for asking ahead.
     #[inline(always)]
     pub(crate) fn tail(&self, level: u32) -> u32 {

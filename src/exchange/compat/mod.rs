@@ -5,6 +5,7 @@
 //! paths. The product does not use them: `clippy.toml` lists them.
 #![allow(clippy::disallowed_types, clippy::disallowed_methods, clippy::disallowed_fields)]
 
+pub(crate) mod ahead;
 mod deed;
 mod journal;
 mod record;

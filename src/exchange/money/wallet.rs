@@ -244,6 +244,12 @@ impl Wallet {
         soon(&self.positions, self.at(account, locate));
     }
 
+    /// Asks for what a firm has counted in a symbol. Both may be anybody's.
+    #[inline(always)]
+    pub(crate) fn soon_of_firm(&self, firm: u16, locate: Locate) {
+        soon(&self.firm_shares, self.at(AccountSlot(firm), locate));
+    }
+
     /// Firm of an account of ours.
     #[inline(always)]
     pub(crate) fn firm(&self, account: AccountSlot) -> u16 {

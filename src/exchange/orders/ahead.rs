@@ -1,143 +1,124 @@
-//! Look-ahead: the memory that coming commands will touch is asked for while earlier ones are applied.
+//! Look-ahead: the memory that waiting commands will touch is asked for before the first of them is applied.
 //!
-//! With a million resting orders nearly everything that a command touches is out of the processor's cache, and waiting
-//! for it takes more time than the work itself. What a command needs stands behind links (session, cell of the reference,
-//! order, its neighbours), so it is asked for in three steps. Consumes commands in the order of their turn; changes no
-//! state, so exchanges with and without look-ahead are the same.
+//! In a large venue most of what a command touches is out of the processor's cache, and waiting for it takes longer than the
+//! work. What a command needs stands behind links: session, cell of the reference, order, its neighbours. So each step is taken
+//! for a whole burst before the next one, and its misses overlap. The commands are first sorted by kind without a branch, so
+//! that the branches of the later loops are predicted. No state changes: exchanges with and without look-ahead are the same.
 
 use crate::Exchange;
-use crate::book::order_book::OrderBook;
-use crate::command::{Command, FLAG_ACCOUNT, MessageBody};
+use crate::book::price_level::Level;
+use crate::command::{Enter, FLAG_ACCOUNT, MessageHead, body};
 use rialto_base::types::*;
+use std::hint::select_unpredictable;
 
-/// Resting orders from which on it pays. Below, the tables are in the cache, and the questions alone cost 5 to 40%.
-/// Measured with 10 symbols and 3,000 to 300,000 resting orders.
-pub const RESTING_MIN: u32 = 100_000;
-/// Commands that are known before their turn.
-pub const DISTANCE: usize = 16;
-/// Turns before a command's own at which the second and the third step are taken.
-const SECOND: usize = 8;
-const THIRD: usize = 4;
+pub use crate::compat::ahead::{Ahead, DISTANCE, RESTING_MIN};
 
-/// What a command will touch, as far as it says so itself.
-#[derive(Clone, Copy)]
-struct Touched {
-    session: SessionSlot,
-    /// The reference whose order it changes; 0 = none.
-    old_urn: Urn,
-    /// Symbol of a new order, and its level; 0 and 0 = none. A replace names no symbol: then this is its price.
-    locate: Locate,
-    level: u32,
-    /// Account that it names.
-    account: Option<AccountSlot>,
+/// Commands that [`warm`] looks at in one call, at most.
+pub const BURST_MAX: usize = 32;
+/// Resting orders from which [`warm`] pays. With fewer the tables are in the cache, and it costs up to a fifth.
+pub const BURST_RESTING_MIN: u32 = 10_000;
+
+/// A list on the stack that is filled without a branch.
+struct List<T> {
+    items: [T; BURST_MAX],
+    len: usize,
 }
 
-const NOTHING: Touched = Touched {
-    session: SessionSlot(u16::MAX),
-    old_urn: Urn(0),
-    locate: Locate(0),
-    level: 0,
-    account: None,
-};
+impl<T: Copy> List<T> {
+    #[inline(always)]
+    fn new(blank: T) -> List<T> {
+        List { items: [blank; BURST_MAX], len: 0 }
+    }
 
-/// The coming commands.
-pub struct Ahead {
-    coming: [Touched; DISTANCE],
-    /// Commands told so far.
-    told: usize,
-}
+    /// Call it at most [`BURST_MAX`] times.
+    #[inline(always)]
+    fn push_if(&mut self, is_wanted: bool, item: T) {
+        self.items[self.len % BURST_MAX] = item;
+        self.len = self.len.wrapping_add(is_wanted.into());
+    }
 
-impl Default for Ahead {
-    fn default() -> Ahead {
-        Ahead { coming: [NOTHING; DISTANCE], told: 0 }
+    #[inline(always)]
+    fn all(&self) -> &[T] {
+        &self.items[..self.len.min(BURST_MAX)]
     }
 }
 
-impl Ahead {
-    /// Tells of the command whose turn comes [`DISTANCE`] after that of the next one. O(1).
-    #[inline]
-    pub fn tell(&mut self, exchange: &Exchange, command: &Command<'_>) {
-        let at = |behind: usize| self.told.wrapping_sub(behind) % DISTANCE;
-        self.coming[at(0)] = first(exchange, command);
-        second(exchange, &self.coming[at(DISTANCE - SECOND)]);
-        third(exchange, &self.coming[at(DISTANCE - THIRD)]);
-        self.told = self.told.wrapping_add(1);
-    }
-}
-
-/// Session, cells of the references, and level.
-#[inline(always)]
-fn first(exchange: &Exchange, command: &Command<'_>) -> Touched {
-    let Some((head, body)) = command.message() else { return NOTHING };
+/// Asks for the memory of the commands that `exchange` will apply next. It takes at most [`BURST_MAX`] of their `payloads`, as
+/// the command log has them. They may be any bytes: a wrong guess only wastes time.
+///
+/// It costs about 250 instructions for each command, and pays from four commands on. Never allocates.
+#[inline]
+pub fn warm<'a>(exchange: &Exchange, payloads: impl Iterator<Item = &'a [u8]>) {
     let Exchange { state, sessions, .. } = exchange;
-    let session = head.session;
-    sessions.soon(session);
-    let touched = Touched { session, ..NOTHING };
-    match body {
-        MessageBody::Enter(m) | MessageBody::EnterWith(m, _) => {
-            state.index.soon(session, m.urn);
-            let Some(locate) = state.market.locate(m.symbol) else { return touched };
-            let named = m.flags & FLAG_ACCOUNT != 0;
-            let account = if named { state.market.account(m.account) } else { None };
-            let level = state.books.book(locate).map_or(0, |book| ask_level(book, m.price));
-            Touched { locate, level, account, ..touched }
-        }
-        MessageBody::Replace(m) => {
-            state.index.soon(session, m.old_urn);
-            state.index.soon(session, m.urn);
-            // The symbol is the old order's: the price is looked for when that is known.
-            Touched { old_urn: m.old_urn, level: u32::try_from(m.price).unwrap_or(0), ..touched }
-        }
-        MessageBody::Cancel(m) => {
-            state.index.soon(session, m.urn);
-            Touched { old_urn: m.urn, ..touched }
-        }
-        _ => touched,
+    let (mut entering, mut leaving) =
+        (List::<&[u8]>::new(&[]), List::new((SessionSlot(0), Urn(0))));
+    for payload in payloads.take(BURST_MAX) {
+        // Each of these bodies begins with a reference: of the new order, or of the one that leaves.
+        let urn = payload.get(MessageHead::SIZE..).and_then(|body| body.first_chunk());
+        let (Some(head), Some(&urn)) = (MessageHead::get(payload), urn) else { continue };
+        let (letter, urn) = (head.body & !body::WITH_ORIGIN, Urn(u32::from_le_bytes(urn)));
+        sessions.soon(head.session);
+        state.index.soon(head.session, urn);
+        entering.push_if((letter == body::ENTER) | (letter == body::ENTER_WITH), payload);
+        leaving.push_if((letter == body::CANCEL) | (letter == body::REPLACE), (head.session, urn));
     }
+    follow_links(exchange, entering.all(), leaving.all());
 }
 
-/// Asks for the level of a price as it was sent; 0 = the book has none.
-#[inline(always)]
-fn ask_level(book: &OrderBook, price: u64) -> u32 {
-    let level = u32::try_from(price).ok().and_then(|price| book.level_of(Price(price)));
-    level.inspect(|&level| book.soon(level)).unwrap_or(0)
-}
-
-/// The order itself; of a new one its neighbours, account and position.
-#[inline(always)]
-fn second(exchange: &Exchange, touched: &Touched) {
+/// The steps of [`warm`] that need what the first one has asked for.
+#[inline(never)]
+fn follow_links(exchange: &Exchange, entering: &[&[u8]], leaving: &[(SessionSlot, Urn)]) {
     let Exchange { state, sessions, .. } = exchange;
-    let session = touched.session;
-    if touched.old_urn.0 != 0 {
-        return state.books.arena.soon(state.index.guess(session, touched.old_urn));
-    }
-    let Some(row) = sessions.get(session) else { return };
-    state.books.arena.soon(sessions.youngest(session));
-    if let Some(book) = state.books.book(touched.locate) {
-        state.books.arena.soon(book.tail(touched.level));
-        state.wallet.soon(touched.account.unwrap_or(row.default_account), touched.locate);
-    }
-}
-
-/// What lies around an order that is canceled or replaced.
-#[inline(always)]
-fn third(exchange: &Exchange, touched: &Touched) {
-    let state = &exchange.state;
-    if touched.old_urn.0 == 0 {
-        return;
-    }
     let arena = &state.books.arena;
-    let Some(order) = arena.get(state.index.guess(touched.session, touched.old_urn)) else {
-        return;
-    };
-    state.wallet.soon(order.account, order.locate);
-    for near in [order.next, order.previous, order.session_next, order.session_previous] {
-        arena.soon(near);
+    let (mut queues, mut crossing) =
+        (List::<Option<&Level>>::new(None), List::new((Locate(0), Side::Buy)));
+    for payload in entering {
+        let order = payload.get(MessageHead::SIZE..).and_then(Enter::get);
+        let (Some(head), Some(m)) = (MessageHead::get(payload), order) else { continue };
+        let (Some(row), Some(locate)) = (sessions.get(head.session), state.market.locate(m.symbol))
+        else {
+            continue;
+        };
+        let named =
+            if m.flags & FLAG_ACCOUNT != 0 { state.market.account(m.account) } else { None };
+        state.wallet.soon(named.unwrap_or(row.default_account), locate);
+        state.wallet.soon_of_firm(row.firm, locate);
+        arena.soon(sessions.youngest(head.session));
+        let Some(book) = state.books.book(locate) else { continue };
+        let side = select_unpredictable(m.side == b'B', Side::Buy, Side::Sell);
+        let level = book.ladder().level(Price(m.price as u32)).unwrap_or(0);
+        queues.push_if(true, book.soon_of(side, level));
+        crossing.push_if(book.crosses(side, level), (locate, side.opposite()));
     }
-    if let Some(book) = state.books.book(order.locate) {
-        book.soon(order.level);
-        if touched.level != 0 {
-            ask_level(book, touched.level.into());
+
+    let (mut leavers, mut makers) = (List::new(0), List::new(0));
+    for &(session, urn) in leaving {
+        let slot = state.index.guess(session, urn);
+        arena.soon(slot);
+        leavers.push_if(true, slot);
+    }
+    for &(locate, side) in crossing.all() {
+        let slot = state.books.book(locate).and_then(|book| book.first(side)).unwrap_or(0);
+        arena.soon(slot);
+        makers.push_if(true, slot);
+    }
+    queues.all().iter().flatten().for_each(|queue| arena.soon(queue.tail));
+
+    for order in leavers.all().iter().filter_map(|&slot| arena.get(slot)) {
+        state.wallet.soon(order.account, order.locate);
+        for near in [order.next, order.previous, order.session_next, order.session_previous] {
+            arena.soon(near);
+        }
+        if let Some(book) = state.books.book(order.locate) {
+            book.soon_of(order.side, order.level);
+        }
+    }
+    for order in makers.all().iter().filter_map(|&slot| arena.get(slot)) {
+        state.wallet.soon(order.account, order.locate);
+        sessions.soon(order.session);
+        state.index.soon(order.session, order.urn);
+        for near in [order.next, order.session_next, order.session_previous] {
+            arena.soon(near);
         }
     }
 }

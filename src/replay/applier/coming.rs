@@ -1,115 +1,65 @@
-//! The coming commands: a reader that knows some records before their turn.
+//! The coming commands: a reader that warms the exchange's memory for each burst of them.
 //!
-//! Consumes a command log; hands out its records in order, as the log's reader does. While many orders rest it reads up
-//! to [`DISTANCE`] records ahead, as far as there are any, and tells the exchange's look-ahead of them. That changes no
-//! result. Must not know who applies the records.
+//! Consumes a command log; hands out its records in order, as the log's reader does. When several wait in a large venue, the
+//! exchange's look-ahead first gets them where they lie in the log. That changes no result. Must not know who applies the
+//! records.
 
 use rialto_base::types::*;
 use rialto_exchange::Exchange;
-use rialto_exchange::ahead::{Ahead, DISTANCE, RESTING_MIN};
-use rialto_exchange::command::{COMMAND_BYTES_MAX, Command};
+use rialto_exchange::ahead::{BURST_RESTING_MIN, warm};
 use rialto_store::{ReadError, Reader, Record};
 
-/// Builds for tests read ahead however few orders rest, so that all of them go this way.
-const AHEAD_FROM: u32 = if cfg!(debug_assertions) { 0 } else { RESTING_MIN };
+/// Builds for tests look ahead however few orders rest, so that all of them go this way.
+const AHEAD_FROM: u32 = if cfg!(debug_assertions) { 0 } else { BURST_RESTING_MIN };
+/// A shorter burst has too few misses that could overlap: this is about four commands.
+const BURST_BYTES_MIN: u64 = 384;
 
 /// Reads a command log for whoever applies it.
 pub struct Coming {
     reader: Reader,
-    ahead: Ahead,
-    /// It reads ahead while at least so many orders rest.
-    ahead_from: u32,
-    /// A ring of the records that were read ahead. `read` were put into it, and `taken` were handed out; both wrap.
-    kept: Box<[Kept; DISTANCE]>,
-    read: usize,
-    taken: usize,
-}
-
-/// A record's copy: the log's own bytes are lent until the next one is read.
-struct Kept {
-    seq: Seq,
-    time: Nanos,
-    term: u32,
-    kind: u16,
-    flags: u16,
-    position: u64,
-    payload: Vec<u8>,
+    /// The log position up to which the look-ahead has seen the records.
+    warmed: u64,
 }
 
 impl Coming {
-    /// Reads on where `reader` stands. Allocates; later only for Genesis, the one command that is longer than
-    /// [`COMMAND_BYTES_MAX`].
+    /// Reads on where `reader` stands.
     pub fn new(reader: Reader) -> Coming {
-        let kept = |_| Kept {
-            seq: Seq(0),
-            time: Nanos(0),
-            term: 0,
-            kind: 0,
-            flags: 0,
-            position: 0,
-            payload: Vec::with_capacity(COMMAND_BYTES_MAX),
-        };
-        let kept = Box::new(std::array::from_fn(kept));
-        Coming { reader, ahead: Ahead::default(), ahead_from: AHEAD_FROM, kept, read: 0, taken: 0 }
+        Coming { reader, warmed: 0 }
     }
 
-    /// The next record to apply to `exchange`, `None` when there is none now. O(1).
+    /// The next record to apply to `exchange`, `None` when there is none now. O(1), and never allocates.
     #[inline(always)]
+    #[allow(clippy::absurd_extreme_comparisons)] // in builds for tests
     pub fn next(&mut self, exchange: &Exchange) -> Result<Option<Record<'_>>, ReadError> {
-        if exchange.open_orders() >= self.ahead_from {
-            self.read_ahead(exchange)?;
-        } else if self.read == self.taken {
-            return self.reader.next();
+        if exchange.open_orders() >= AHEAD_FROM
+            && self.reader.position() >= self.warmed
+            && self.reader.waiting_bytes() >= BURST_BYTES_MIN
+        {
+            self.look_ahead(exchange);
         }
-        if self.read == self.taken {
-            return Ok(None);
-        }
-        let kept = &self.kept[self.taken % DISTANCE];
-        let Kept { seq, time, term, kind, flags, position, ref payload } = *kept;
-        self.taken = self.taken.wrapping_add(1);
-        Ok(Some(Record { seq, time, term, kind, flags, payload, position }))
+        self.reader.next()
     }
 
     /// True when [`Coming::next`] would give `None`. Reads no record.
     #[inline(always)]
     pub fn is_caught_up(&mut self) -> bool {
-        self.read == self.taken && self.reader.is_caught_up()
+        self.reader.is_caught_up()
     }
 
-    /// Fills the ring, as far as the log has records.
     #[inline(never)]
-    fn read_ahead(&mut self, exchange: &Exchange) -> Result<(), ReadError> {
-        while self.read != self.taken.wrapping_add(DISTANCE) {
-            let Record { seq, time, term, kind, flags, payload, position } =
-                match self.reader.next() {
-                    Ok(Some(record)) => record,
-                    Ok(None) => break,
-                    // First those before it; then the reader finds the same again.
-                    Err(_) if self.read != self.taken => break,
-                    Err(error) => return Err(error),
-                };
-            let kept = &mut self.kept[self.read % DISTANCE];
-            (kept.seq, kept.time, kept.term, kept.kind) = (seq, time, term, kind);
-            (kept.flags, kept.position) = (flags, position);
-            kept.payload.clear();
-            kept.payload.extend_from_slice(payload);
-            self.read = self.read.wrapping_add(1);
-            if let Some(command) = &Command::decode(kind, payload) {
-                self.ahead.tell(exchange, command);
-            }
-        }
-        Ok(())
+    fn look_ahead(&mut self, exchange: &Exchange) {
+        let mut waiting = self.reader.waiting();
+        warm(exchange, &mut waiting);
+        self.warmed = waiting.position();
     }
 
-    /// Goes back to the record at `position`. What was read ahead is forgotten.
+    /// Goes back to the record at `position`.
     pub fn seek(&mut self, position: u64) {
-        self.taken = self.read;
         self.reader.seek(position);
     }
 
-    /// Record `seq` again, if the log has it. What was read ahead is forgotten: for a process that ends.
+    /// Record `seq` again, if the log has it: for a process that ends.
     pub fn again(&mut self, seq: Seq) -> Result<Option<Record<'_>>, ReadError> {
-        self.taken = self.read;
         if self.reader.seek_seq(seq)? { self.reader.next() } else { Ok(None) }
     }
 }
@@ -117,57 +67,45 @@ impl Coming {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use rialto_base::random::SplitMix64;
+    use rialto_exchange::ahead::BURST_MAX;
     use rialto_exchange::fixture;
-    use rialto_store::{Day, DaySpec, LogIndex};
+    use rialto_store::{CommitPolicy, Day, DaySpec, LogIndex};
 
     #[test]
-    fn records_come_in_order_and_a_damaged_one_after_those_before_it() {
+    fn each_burst_is_looked_at_once_and_a_lone_command_never() {
         let dir = tempfile::tempdir().unwrap();
         let day = Day::open(&DaySpec::small(dir.path()), Nanos(1)).unwrap();
         let log = day.log(LogIndex::Command);
         let mut writer = log.writer(&log.recover().unwrap()).unwrap();
         let exchange = Exchange::new(&fixture::genesis()).unwrap();
-        let mut coming = Coming::new(log.reader_unbounded().unwrap());
-        let mut expected = 0u64;
-        // Fewer, as many, and more than are read ahead; one of them longer than any command.
-        for count in [1, DISTANCE, 3 * DISTANCE + 1, 0, 2] {
-            for _ in 0..count {
-                let len = if writer.next_seq().0 == 9 { 5_000 } else { 40 };
-                let seq = writer.next_seq().0 as u8;
-                writer.append(7, 3, Nanos(5), 1, len, |out| out.fill(seq)).unwrap();
-            }
-            for _ in 0..count {
-                let record = coming.next(&exchange).unwrap().expect("it was written");
-                expected += 1;
-                assert_eq!((record.seq, record.kind, record.flags), (Seq(expected), 7, 3));
-                assert!(record.payload.iter().all(|&byte| byte == expected as u8));
-            }
-            assert!(coming.next(&exchange).unwrap().is_none());
-        }
-        // The book crosses the threshold in both directions, with a full ring and with one that is partly taken.
-        for _ in 0..5 * DISTANCE {
-            writer.append(7, 3, Nanos(5), 1, 40, |_| {}).unwrap();
-        }
-        for (ahead_from, count) in
-            [(0, 1), (1, DISTANCE + 3), (0, 2), (1, 5), (0, 1), (1, 4 * DISTANCE - 12)]
+        let (mut coming, mut random, mut seq) =
+            (Coming::new(log.reader().unwrap()), SplitMix64::new(1), 0);
+        // Commands that wait, and the looks that they get. The first record of a segment gets none.
+        for (count, looks) in
+            [(1, 0), (1, 0), (2, 0), (4, 1), (BURST_MAX, 1), (2 * BURST_MAX + 5, 3), (1, 0)]
         {
-            coming.ahead_from = ahead_from;
             for _ in 0..count {
-                expected += 1;
-                assert_eq!(coming.next(&exchange).unwrap().unwrap().seq, Seq(expected));
+                // Any bytes, under the letters that the look-ahead follows.
+                let mut payload: [u8; 80] = std::array::from_fn(|_| random.draw() as u8);
+                (payload[0], payload[1], payload[3]) =
+                    (payload[0] % 4, 0, b"OXUW"[payload[3] as usize % 4]);
+                payload[40..48].copy_from_slice(b"AAPL    ");
+                writer.append(2, 0, Nanos(5), 1, 80, |out| out.copy_from_slice(&payload)).unwrap();
             }
+            CommitPolicy::Memory.advance(day.control(), LogIndex::Command);
+            let mut looked = 0;
+            while !coming.is_caught_up() {
+                let before = coming.warmed;
+                seq += 1;
+                assert_eq!(coming.next(&exchange).unwrap().unwrap().seq, Seq(seq));
+                looked += usize::from(coming.warmed != before);
+            }
+            assert_eq!((seq + 1, looked), (writer.next_seq().0, looks), "{count}");
         }
-        assert!(coming.next(&exchange).unwrap().is_none());
-        assert_eq!(coming.again(Seq(3)).unwrap().unwrap().payload[0], 3);
+        assert_eq!(coming.again(Seq(3)).unwrap().unwrap().seq, Seq(3));
         let fourth = coming.next(&exchange).unwrap().unwrap().position;
         coming.seek(fourth);
         assert_eq!(coming.next(&exchange).unwrap().unwrap().seq, Seq(4));
-
-        // The reader stands before a record that is none.
-        let position = writer.append(7, 0, Nanos(5), 1, 8, |_| {}).unwrap().position;
-        let mut reader = log.reader().unwrap();
-        reader.seek_record(position, Seq(1));
-        rialto_store::CommitPolicy::Memory.advance(day.control(), LogIndex::Command);
-        assert!(Coming::new(reader).next(&exchange).is_err());
     }
 }
