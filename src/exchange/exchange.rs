@@ -8,7 +8,7 @@ use super::act::{Act, Journal};
 use super::command::*;
 use super::compat::JournalView;
 use super::event::*;
-use super::state::State;
+use super::state::{Agenda, State};
 use crate::act::roster::{Place, Roster};
 use crate::act::{apply as acts, controls};
 use crate::auction::{bands, calls};
@@ -23,6 +23,7 @@ use crate::orders::order_index::OrderIndex;
 use crate::orders::session::{CANCEL_ON_DISCONNECT, Sessions};
 use crate::orders::sweep_queue::Sweeps;
 use crate::orders::{agenda, mass, order_manager, steps, sweep};
+use crate::state::due::Due;
 use crate::state::market::{Day, LAPSED, Market, Stage};
 use crate::state::output::{Numbers, Output};
 use crate::state::state_hash;
@@ -99,7 +100,7 @@ impl Exchange {
             has_trading: genesis.trading.any(),
             seed: genesis.hash_seed,
             aside: Aside::new(genesis, genesis.rules()?),
-            agenda: Default::default(),
+            agenda: Agenda { due: Due::new(genesis.symbols_max()), ..Agenda::default() },
             calls: Vec::with_capacity(genesis.symbols_max()),
             windows: Vec::with_capacity(genesis.symbols_max()),
             index_references: weights.map(reference).collect(),
@@ -335,9 +336,10 @@ impl Exchange {
         (row.stage != Stage::None).then(|| self.state.call(locate).cross)
     }
 
-    /// Symbols in an auction, or in a call that can still have one. O(symbols).
+    /// Symbols in an auction, or in a call that can still have one. O(symbols in a call).
     pub fn calls(&self) -> usize {
-        let lapsed = self.state.calls.iter().filter(|call| call.ends == LAPSED).count();
+        let in_calls = self.state.agenda.due.all(Nanos(0));
+        let lapsed = in_calls.filter(|&locate| self.state.call(locate).ends == LAPSED).count();
         self.state.agenda.calls as usize - lapsed
     }
 

@@ -1,7 +1,8 @@
 //! The moving band of each symbol, and the breakers of the whole market.
 //!
 //! Consumes the prices of matches and the time of Ticks; produces the prices at which a symbol may trade, and halts of the
-//! market. The rules stand in `trading.md`. O(1) for a match, O(symbols) for a Tick.
+//! market. The rules stand in `trading.md`. O(1) for a match. A Tick reads the symbols of the index, and
+//! all symbols when a part of the window begins.
 
 use super::calls;
 use crate::act::deeds::WHOLE;
@@ -39,7 +40,10 @@ pub(crate) fn tick(state: &mut State, before: Nanos, now: Nanos) {
     let part = u64::from(state.trading.pauses.window_seconds) * NANOS_PER_SECOND / PARTS as u64;
     let number = |time: Nanos| time.0.checked_div(part).unwrap_or(0);
     let begun = number(now).saturating_sub(number(before)).min(PARTS as u64) as usize;
-    for locate in state.locates().filter(|_| begun > 0) {
+    if begun == 0 {
+        return;
+    }
+    for locate in state.locates() {
         let parts = &mut state.window_mut(locate).parts;
         let [sum, count] =
             parts.iter().fold([0, 0], |all, part| [all[0] + part[0], all[1] + part[1]]);

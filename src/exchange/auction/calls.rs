@@ -275,7 +275,9 @@ pub(crate) fn tick(state: &mut State, now: Nanos, is_new_second: bool) {
     let market = &state.market;
     let may_end =
         market.mode == Mode::Normal && matches!(market.phase, Phase::Open | Phase::Closed);
-    for locate in state.locates() {
+    let mut after = Locate(0);
+    while let Some(locate) = state.agenda.due.next(after, Nanos(0)) {
+        after = locate;
         if state.call(locate).stage != Stage::Collecting || state.market.symbol(locate).halted {
             continue;
         }

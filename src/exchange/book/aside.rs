@@ -241,6 +241,12 @@ impl Aside {
         self.timed.first(expiring).filter(|&slot| self.extras[slot as usize].expires <= now)
     }
 
+    /// When the first order of a symbol expires. Always `None` in an older day.
+    #[inline]
+    pub(crate) fn first_expiry(&self, locate: Locate) -> Option<Nanos> {
+        self.timed.first(self.of(locate).expiring).map(|slot| self.extras[slot as usize].expires)
+    }
+
     /// True when the order in `slot` must not trade at `now`, although no step has canceled it yet.
     pub(crate) fn has_expired(&self, slot: u32, order: &Order, now: Nanos) -> bool {
         order.is(kind::TIMED) && self.expires_on_time && self.extras[slot as usize].expires <= now

@@ -50,6 +50,7 @@ pub(crate) fn refresh(state: &mut State, locate: Locate) {
     let (stage, busy) = (state.call(locate).stage, next_work(state, locate).is_some());
     let stops_wait = stage == Stage::None && !state.aside.of(locate).triggered.is_empty();
     let refuses = stage >= Stage::Due || (stops_wait && state.rules.stops_first());
+    state.agenda.due.advance(locate, state.due_at(locate));
     let (row, agenda) =
         (state.market.symbol_mut(locate).expect("a symbol of ours"), &mut state.agenda);
     let follow =

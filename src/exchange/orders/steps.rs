@@ -19,7 +19,7 @@ use rialto_base::types::*;
 /// Units of finding an auction's price: among 10,000 orders it takes about as long as so many matches.
 const PRICE_UNITS: u32 = 64;
 
-/// A Tick of a day with rules of `trading.md`.
+/// A Tick of a day with rules of `trading.md`. It reads only the symbols that are in a call, or may have an expired order.
 pub(crate) fn tick<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, is_new_second: bool) {
     calls::watch_pace(state, out);
     let before = std::mem::replace(&mut state.agenda.ticked, out.time());
@@ -31,10 +31,13 @@ pub(crate) fn tick<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, is_
     if state.agenda.calls > 0 {
         calls::tick(state, out.time(), is_new_second);
     }
-    for locate in state.locates() {
+    let mut after = Locate(0);
+    while let Some(locate) = state.agenda.due.next(after, out.time()) {
         if state.aside.expired(Some(locate), out.time()).is_some() {
             refresh(state, locate);
         }
+        state.agenda.due.set(locate, state.due_at(locate));
+        after = locate;
     }
     note_wanted(state);
     if state.market.mode != Mode::Halt {

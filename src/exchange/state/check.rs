@@ -3,6 +3,7 @@
 //! the entities. Panics with what is wrong. Walks everything and allocates.
 
 use super::State;
+use super::due::NEVER;
 use super::market::Stage;
 use super::state_hash;
 use crate::act::Deed;
@@ -26,6 +27,10 @@ pub(crate) fn check(genesis: &Genesis, state: &State, sessions: &Sessions) {
     assert_eq!(resting.len(), state.books.open_orders() as usize, "orders of sessions");
     for locate in state.locates().filter(|&locate| state.call(locate).stage == Stage::None) {
         assert!(!is_crossed(state, locate), "book is crossed outside a call");
+    }
+    for locate in state.locates().filter(|&locate| state.due_at(locate) != NEVER) {
+        let due = state.agenda.due.next(Locate(locate.0 - 1), state.due_at(locate));
+        assert_eq!(due, Some(locate), "a Tick would miss this symbol");
     }
     assert!(resting.len() as u64 <= state.orders_max as u64, "more orders than orders_max");
     for order in &resting {

@@ -8,6 +8,7 @@
 //! the whole state, and `check` proves in tests that its parts agree.
 
 pub(crate) mod check;
+pub(crate) mod due;
 pub(crate) mod market;
 pub(crate) mod memory;
 pub(crate) mod names;
@@ -26,7 +27,8 @@ use crate::day::rules::Rules;
 use crate::money::wallet::Wallet;
 use crate::orders::order_index::OrderIndex;
 use crate::orders::sweep_queue::Sweeps;
-use crate::state::market::{Call, Market, Window};
+use crate::state::due::{Due, NEVER};
+use crate::state::market::{Call, Market, Stage, Window};
 use rialto_base::planted::{self, Bug};
 use rialto_base::types::*;
 
@@ -36,6 +38,8 @@ pub(crate) struct Agenda {
     /// By locate - 1: it has work for a step.
     pub(crate) busy: Vec<bool>,
     pub(crate) busy_count: u32,
+    /// For each symbol a time that is not later than [`State::due_at`].
+    pub(crate) due: Due,
     /// Symbols in a call or an auction.
     pub(crate) calls: u32,
     /// Symbols whose auction runs.
@@ -118,6 +122,16 @@ impl State {
 
     pub(crate) fn locates(&self) -> impl Iterator<Item = Locate> + use<> {
         (1..=self.calls.len() as u16).map(Locate)
+    }
+
+    /// From when a Tick has something to do for a symbol of ours: always in a call, else when its first order expires.
+    /// O(log its orders that expire).
+    #[inline]
+    pub(crate) fn due_at(&self, locate: Locate) -> Nanos {
+        match self.call(locate).stage {
+            Stage::None => self.aside.first_expiry(locate).unwrap_or(NEVER),
+            _ => Nanos(0),
+        }
     }
 
     /// True while mass cancels wait.

@@ -19,7 +19,6 @@ use crate::Exchange;
 use crate::book::arena::Order;
 use crate::day::genesis::GenesisError;
 use crate::day::rules::Rules;
-use crate::orders::ahead::DISTANCE;
 use bytes::{BufMut, TryGetError};
 
 /// Version of the newest layout. A day keeps the layout of its core version, so that the release before
@@ -67,6 +66,9 @@ impl From<TryGetError> for RestoreError {
         RestoreError::Length
     }
 }
+
+/// Saving asks for an order's line so many orders before its turn.
+const DISTANCE: usize = 16;
 
 /// Bytes of the fixed parts, for `exchange.md` and the checks of lengths.
 const HEAD_BYTES: usize = 80;
