@@ -65,6 +65,7 @@ REJECTED = {
     0x0024: "this order type is not offered",
     0x0025: "the account's shares for today are used up",
     0x0026: "price is outside the symbol's band",
+    0x0028: "the venue is overloaded, and the order would be late; try again",
     0x0029: "too many messages per second; slow down",
 }
 OTHER_CAUSES = {

@@ -326,6 +326,8 @@ impl RejectCode {
     pub const WOULD_TRADE: RejectCode = RejectCode(0x0012);
     /// The price test forbids the new price of a short sale. The standard's name: short sell restricted.
     pub const SHORT_TEST: RejectCode = RejectCode(0x0023);
+    /// The venue is overloaded, and refuses orders that would be executed late. The standard's name: symbol message rate.
+    pub const OVERLOADED: RejectCode = RejectCode(0x0028);
 }
 
 impl From<RejectReason> for RejectCode {

@@ -51,6 +51,12 @@ pub enum Verdict {
     Throttled = 2,
 }
 
+impl Verdict {
+    /// A further value of [`MessageHead::verdict`], from core version 5 on: the venue is overloaded, and this order or replace
+    /// would be executed late. It ends as a throttled one does, with a reason of its own.
+    pub const LATE: u8 = 3;
+}
+
 layout! {
     /// Head of every MESSAGE payload.
     pub struct MessageHead: 24 {

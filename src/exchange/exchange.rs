@@ -2,7 +2,7 @@
 //!
 //! Consumes commands, hands each to the part that knows it, and keeps nothing of them. Here stand the
 //! session's sequence rules (session.md 8 to 10, 18) and the commands about the day; orders are
-//! `order_manager`'s, mass actions `mass`'s and `sweep`'s, acts of operators `acts`'.
+//! `order_manager`'s, mass actions `mass`'s and `sweep`'s, acts of operators `act`'s.
 
 use super::act::{Act, Journal};
 use super::command::*;
@@ -251,6 +251,12 @@ impl Exchange {
         state_hash::finish(self.numbers.chain, entities.wrapping_add(self.sessions.hash()))
     }
 
+    /// The part of the state hash that runs over all events so far: see [`state_hash::chain_event`].
+    #[doc(hidden)]
+    pub fn event_chain(&self) -> u64 {
+        self.numbers.chain
+    }
+
     /// True while a mass action or a step of `trading.md` has work left that may go on: the timer issues
     /// `Command::Continue`.
     pub fn continue_wanted(&self) -> bool {
@@ -433,10 +439,8 @@ fn message<S: EventSink>(
     let Some(reports) = take_number(out, head) else { return };
     if head.verdict == Verdict::Ok as u8 {
         well_formed(state, out, slot, seq, body);
-    } else if head.verdict == Verdict::Throttled as u8 {
-        throttled(state, &mut out.lend(), slot, seq, body);
     } else {
-        malformed(&mut out.lend(), slot, seq, body);
+        refused(state, &mut out.lend(), head, body);
     }
     let next_report = out.sessions.row(slot).next_report;
     if next_report == reports {
@@ -548,12 +552,13 @@ fn well_formed<S: EventSink>(
         | MessageBody::MassCancel(_)
         | MessageBody::SwitchEntry(_)
         | MessageBody::Unparsed(_) => {
-            request(state, &mut out.lend(), slot, seq, body, false);
+            request(state, &mut out.lend(), slot, seq, body, None);
         }
     }
 }
 
-/// An order with conditions, a mass cancel or a switch of order entry. What stops trading also passes when the rate is used up.
+/// An order with conditions, a mass cancel or a switch of order entry. What stops trading also passes when the gateway has
+/// `refused` the block.
 #[cold]
 #[inline(never)]
 fn request<S: EventSink>(
@@ -562,7 +567,7 @@ fn request<S: EventSink>(
     slot: SessionSlot,
     seq: u64,
     body: &MessageBody,
-    throttled: bool,
+    refused: Option<RejectCode>,
 ) {
     let urn = match body {
         MessageBody::EnterWith(m, _) if out.rules.acts() => m.urn,
@@ -574,15 +579,15 @@ fn request<S: EventSink>(
         return;
     }
     let done = match body {
-        MessageBody::EnterWith(m, _) if throttled => {
-            return order_manager::reject_enter(state, out, slot, m, RejectReason::PortRate.into());
-        }
         MessageBody::EnterWith(m, with) => {
+            if let Some(reason) = refused {
+                return order_manager::reject_enter(state, out, slot, m, reason);
+            }
             let moved = order_manager::enter_any(state, out, slot, m, with);
             return steps::after_order(state, out, moved);
         }
         MessageBody::MassCancel(m) => sweep::of_session(state, out, slot, m),
-        MessageBody::SwitchEntry(m) if !throttled || m.enable == 0 => {
+        MessageBody::SwitchEntry(m) if refused.is_none() || m.enable == 0 => {
             controls::switch_entry(state, out, slot, m)
         }
         _ => Err(RejectReason::PortRate),
@@ -592,26 +597,32 @@ fn request<S: EventSink>(
     }
 }
 
-/// The session's rate is used up (session.md 18).
+/// The gateway's verdict is not Ok: the session's rate is used up, the venue is overloaded (session.md 18), or the block is
+/// malformed.
 #[cold]
 #[inline(never)]
-fn throttled<S: EventSink>(
+fn refused<S: EventSink>(
     state: &mut State,
     out: &mut Output<'_, S>,
-    slot: SessionSlot,
-    seq: u64,
+    head: &MessageHead,
     body: &MessageBody,
 ) {
+    let (slot, seq) = (head.session, head.client_seq);
+    let reason = match head.verdict {
+        verdict if verdict == Verdict::Throttled as u8 => RejectReason::PortRate.into(),
+        Verdict::LATE if out.rules.refuses_late_orders() => RejectCode::OVERLOADED,
+        _ => return malformed(out, slot, seq, body),
+    };
     match body {
         MessageBody::Enter(m) => {
             if consume(out, slot, m.urn) {
-                order_manager::reject_enter(state, out, slot, m, RejectReason::PortRate.into());
+                order_manager::reject_enter(state, out, slot, m, reason);
             }
         }
         MessageBody::Cancel(m) => order_manager::cancel(state, out, slot, m),
-        MessageBody::Replace(m) => order_manager::cancel_replaced(state, out, slot, m),
+        MessageBody::Replace(m) => order_manager::cancel_replaced(state, out, slot, m, reason),
         MessageBody::EnterWith(..) | MessageBody::MassCancel(_) | MessageBody::SwitchEntry(_) => {
-            request(state, out, slot, seq, body, true);
+            request(state, out, slot, seq, body, Some(reason));
         }
         MessageBody::Query | MessageBody::Unparsed(_) => {
             out.report(slot, false, NotApplied { from: seq, count: 1 });

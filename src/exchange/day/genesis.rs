@@ -19,7 +19,7 @@ pub(crate) use calls::FAILOVER_NS;
 pub use calls::{Auctions, Breakers, Pauses};
 pub use lasting::{Carried, LASTING_MAX, LastingOrders};
 pub use register::{COMPANY_BYTES_MAX, Register};
-pub use stored::{GenesisReader, Link, StoredGenesis, begun_by};
+pub use stored::{GenesisReader, Link, SealFormat, StoredGenesis, begun_by};
 pub use trading::{Trading, Volume};
 
 use super::rules::Rules;

@@ -176,6 +176,12 @@ impl Rules {
         self.at_least(4)
     }
 
+    /// A block may have the verdict [`Verdict::LATE`](crate::command::Verdict::LATE). Before, that value meant malformed.
+    #[doc(hidden)]
+    pub fn refuses_late_orders(self) -> bool {
+        self.at_least(5)
+    }
+
     /// False when a day that has issued so many references has no further one. From version 4 on every reference fits
     /// the 63 bits that databases have for it.
     #[inline(always)]

@@ -90,7 +90,9 @@ impl Naive {
 
     fn on_block(&mut self, slot: SessionSlot, head: &MessageHead, body: &MessageBody) {
         let ok = head.verdict == Verdict::Ok as u8;
-        let throttled = head.verdict == Verdict::Throttled as u8;
+        let late = head.verdict == Verdict::LATE && self.rules.refuses_late_orders();
+        let throttled = late || head.verdict == Verdict::Throttled as u8;
+        let reason = if late { RejectCode::OVERLOADED } else { RejectReason::PortRate.into() };
         match body {
             MessageBody::Enter(m) if ok => self.on_enter(slot, m, Conditions::NONE),
             MessageBody::EnterWith(..) if !self.rules.acts() => {
@@ -105,7 +107,7 @@ impl Naive {
             }
             MessageBody::Enter(m) | MessageBody::EnterWith(m, _) if throttled => {
                 if self.consume(slot, m.urn) {
-                    self.reject_enter(slot, m, RejectReason::PortRate as u16, None);
+                    self.reject_enter(slot, m, reason.0, None);
                 }
             }
             MessageBody::Replace(m) if throttled && self.keeps_old(m) => {
@@ -113,7 +115,7 @@ impl Naive {
                     _ if m.urn.0 <= self.state_of(slot).last_urn => {}
                     Some(old) => {
                         let old = self.orders[&old];
-                        self.reject_replace(slot, m, &old, RejectReason::PortRate.into());
+                        self.reject_replace(slot, m, &old, No { reason: reason.0, barred: None });
                     }
                     None => self.reject_late_replace(slot, m),
                 }
@@ -124,7 +126,8 @@ impl Naive {
                         self.report(slot, event::CancelRefused { urn: m.old_urn });
                     } else {
                         let by = event::CanceledBy::Throttle;
-                        let cause = Cause { reason: CancelReason::System as u8, by, refused: 0 };
+                        let refused = if late { reason.0 } else { 0 };
+                        let cause = Cause { reason: CancelReason::System as u8, by, refused };
                         self.cancel_resting(old, cause);
                     }
                 }

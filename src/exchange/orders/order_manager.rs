@@ -606,21 +606,24 @@ fn take_off_any<S: EventSink>(
     resting::take_off(state, out, slot, &order, by, cause);
 }
 
-/// A throttled replace: the old order is canceled if it is live, unless it is to be kept; in a halt it is refused like a cancel.
+/// A throttled or late replace: the old order is canceled if it is live, unless it is to be kept; in a halt it is refused like a cancel.
 pub(crate) fn cancel_replaced<S: EventSink>(
     state: &mut State,
     out: &mut Output<'_, S>,
     session: SessionSlot,
     m: &Replace,
+    reason: RejectCode,
 ) {
-    if keep_old(state, out, session, m, RejectReason::PortRate.into()) {
+    if keep_old(state, out, session, m, reason) {
         return;
     }
     let Some(slot) = state.index.get(&state.books.arena, session, m.old_urn) else { return };
     if refuses_cancels(state, state.books.arena.order(slot).locate) {
         return out.report(session, false, CancelRefused { urn: m.old_urn });
     }
-    cancel_all(state, out, slot, BY_THROTTLE);
+    // The cancel of a throttled replace has always been without a reason.
+    let refused = Some(reason).filter(|reason| *reason == RejectCode::OVERLOADED);
+    cancel_all(state, out, slot, Cause { refused, ..BY_THROTTLE });
 }
 
 /// Cancels all of a resting order and says so.

@@ -1,7 +1,7 @@
 //! Sequences, verdicts, logins, cancel on disconnect.
 
 use super::super::fixture;
-use super::{Case, check, check_on};
+use super::{Case, EventBody, Genesis, check, check_on, text};
 use crate::orders::mass::STEP_ORDERS;
 use rialto_base::types::*;
 
@@ -27,6 +27,32 @@ fn gaps_duplicates_and_jumps() {
             ("1 Q gen=2 seq=1", &[]),
             ("1 Q seq=1", &["s1 r2 a1 Query 1"]),
         ],
+    );
+}
+
+#[test]
+fn late_orders_are_refused_and_a_late_replace_cancels() {
+    let mut case = check(
+        &fixture::genesis(),
+        &[
+            ("0 O 1 B 1 AAPL 20000 verdict=3 id=LATE", &["s0 r2 a1 Rejected 1 0028 \"LATE\""]),
+            // Its repetition is no second order, although it is in time.
+            ("0 O 1 B 1 AAPL 20000", &["s0 a2 Applied 3"]),
+        ],
+    );
+    case.run("0 O 2 B 5 AAPL 20000");
+    let kept = case.run("0 U 2 3 9 20000 keep=1 verdict=3");
+    assert!(kept[0].contains("Rejected 3 0028"), "{kept:?}");
+    let replace = text::parse("0 U 2 4 9 20000 verdict=3", &mut case.clients);
+    let EventBody::Canceled(canceled) = case.apply(&replace)[0].body else { panic!() };
+    assert_eq!((canceled.leaves.0, canceled.reason, canceled.refused), (0, b'Z', 0x28));
+}
+
+#[test]
+fn before_version_5_the_verdict_of_a_late_order_means_malformed() {
+    check(
+        &Genesis { core_version: 4, ..fixture::genesis() },
+        &[("0 O 1 B 1 AAPL 20000 verdict=3", &["s0 r2 a1 NotApplied 1 1"])],
     );
 }
 

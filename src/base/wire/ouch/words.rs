@@ -234,12 +234,13 @@ pub fn cancel_text(reason: u8) -> &'static str {
 }
 
 /// Reasons of the standard that [`RejectReason`] does not have.
-const MORE_REASONS: [(RejectCode, &str); 5] = [
+const MORE_REASONS: [(RejectCode, &str); 6] = [
     (RejectCode::ISO, "intermarket sweep orders are not offered"),
     (RejectCode::MIN_QUANTITY, "minimum quantity must be the quantity, with immediate or cancel"),
     (RejectCode::CROSS, "orders for a cross are not offered"),
     (RejectCode::WOULD_TRADE, "the order is post-only, and would trade at the new price"),
     (RejectCode::SHORT_TEST, "the price test forbids a short sale at the new price"),
+    (RejectCode::OVERLOADED, "the venue is overloaded, and the order would be late; try again"),
 ];
 
 const REASONS: [(RejectReason, &str); 19] = [

@@ -12,7 +12,7 @@ use std::sync::Arc;
 /// that wrote it 10. Every later release begins with them, so that an older one can name it.
 const PREFIX_BYTES: usize = 16;
 
-/// The day before, in the audit chain (`docs/audit.md`). It is the last part of Genesis, and `apply` does not read it.
+/// The day before, in the audit chain (`docs/audit.md`). `apply` does not read it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Link {
     /// Name of that day's directory; blank if there was none.
@@ -31,6 +31,17 @@ impl Link {
     }
 }
 
+/// The format of a day's seal (`docs/audit.md`). Genesis has it, so that all nodes of a cluster sign the same statement.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+#[non_exhaustive]
+pub enum SealFormat {
+    /// One hash for each command.
+    #[default]
+    One = 1,
+    /// One hash for each piece of many commands. From core version 5 on.
+    Two = 2,
+}
+
 impl Genesis {
     /// Bytes for the log, as this release writes them. Those of a stored day are kept, not made again.
     pub fn encode(&self) -> Vec<u8> {
@@ -42,7 +53,7 @@ impl Genesis {
         core_version > 3 && !trading.lasting.carried.is_empty()
     }
 
-    fn encode_with(&self, Annex { identities, register, link }: &Annex) -> Vec<u8> {
+    fn encode_with(&self, Annex { identities, register, link, seal }: &Annex) -> Vec<u8> {
         let mut w = Vec::new();
         w.put_u16_le(self.core_version);
         let long = self.core_version > 1;
@@ -125,6 +136,9 @@ impl Genesis {
             if let Some(link) = link {
                 w.put_slice(&link.day.0);
                 w.put_slice(&link.digest);
+            }
+            if *seal != SealFormat::One {
+                w.put_u8(*seal as u8);
             }
             let length = w.len() as u32; // 60,000 accounts with 10,000 positions are 6 GB: refused before
             w[2..6].copy_from_slice(&length.to_le_bytes());
@@ -229,6 +243,13 @@ impl Genesis {
             true => Some(Link { day: Alpha(r.take()?), digest: r.take()? }),
             false => None,
         };
+        let seal = match core_version > 4 && r.0.has_remaining() {
+            true if r.take()? == [SealFormat::Two as u8] => SealFormat::Two,
+            true => {
+                return Err(GenesisError::Inconsistent("a format of the seal that does not exist"));
+            }
+            false => SealFormat::One,
+        };
         if r.0.has_remaining() {
             return Err(GenesisError::Length);
         }
@@ -251,7 +272,7 @@ impl Genesis {
             trading,
         };
         genesis.check()?;
-        Ok((genesis, Annex { identities, register: Arc::new(register), link }))
+        Ok((genesis, Annex { identities, register: Arc::new(register), link, seal }))
     }
 }
 
@@ -273,6 +294,7 @@ struct Annex {
     identities: Identities,
     register: Arc<Register>,
     link: Option<Link>,
+    seal: SealFormat,
 }
 
 impl StoredGenesis {
@@ -294,8 +316,21 @@ impl StoredGenesis {
         register: Register,
         link: Option<Link>,
     ) -> Result<StoredGenesis, GenesisError> {
+        StoredGenesis::sealed_as(genesis, identities, register, link, SealFormat::One)
+    }
+
+    /// The same with the format of its seal. A day without a link, or before core version 5, has the first one.
+    #[doc(hidden)]
+    pub fn sealed_as(
+        genesis: &Genesis,
+        identities: Identities,
+        register: Register,
+        link: Option<Link>,
+        seal: SealFormat,
+    ) -> Result<StoredGenesis, GenesisError> {
         genesis.check()?;
-        let annex = Annex { identities, register: Arc::new(register), link };
+        let seal = if link.is_some() && genesis.core_version > 4 { seal } else { SealFormat::One };
+        let annex = Annex { identities, register: Arc::new(register), link, seal };
         let bytes = genesis.encode_with(&annex);
         Ok(StoredGenesis(Arc::new(Stored { bytes, genesis: genesis.clone(), annex })))
     }
@@ -314,6 +349,11 @@ impl StoredGenesis {
     /// `None` for a day that began outside the audit chain.
     pub fn link(&self) -> Option<Link> {
         self.0.annex.link
+    }
+
+    /// How the day is sealed.
+    pub fn seal_format(&self) -> SealFormat {
+        self.0.annex.seal
     }
 
     /// What it says.
@@ -509,6 +549,24 @@ mod tests {
                 StoredGenesis::continuing(&sample(), Identities::default(), register.clone(), link);
             let stored = stored.unwrap();
             assert_eq!(GenesisReader::default().push(stored.bytes()), Ok(Some(stored)));
+        }
+    }
+
+    #[test]
+    fn only_a_linked_day_of_version_5_has_the_second_seal() {
+        use SealFormat::*;
+        let link = Some(Link::NONE);
+        for (core_version, link, format) in [(5, link, Two), (5, None, One), (4, link, One)] {
+            let genesis = Genesis { core_version, ..sample() };
+            let stored = StoredGenesis::sealed_as(
+                &genesis,
+                Identities::default(),
+                Register::default(),
+                link,
+                Two,
+            );
+            let read = GenesisReader::default().push(stored.unwrap().bytes()).unwrap().unwrap();
+            assert_eq!((read.link(), read.seal_format()), (link, format));
         }
     }
 

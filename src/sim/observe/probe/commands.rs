@@ -71,8 +71,15 @@ pub(super) fn command(
         _ => {
             let head = MessageHead {
                 session,
-                verdict: dice.pick(&[Verdict::Ok, Verdict::Ok, Verdict::Ok, Verdict::Throttled])
-                    as u8,
+                verdict: match dice.pick(&[
+                    Verdict::Ok,
+                    Verdict::Ok,
+                    Verdict::Ok,
+                    Verdict::Throttled,
+                ]) {
+                    Verdict::Throttled if s.next_client_seq.is_multiple_of(2) => Verdict::LATE,
+                    verdict => verdict as u8,
+                },
                 body: 0,
                 generation,
                 client_seq: s.next_client_seq.wrapping_add(dice.pick(&[
