@@ -242,7 +242,12 @@ impl Engine {
         self.outbound.counters()
     }
 
-    /// The exchange, to look at: tests and tools.
+    /// False while events wait in memory for room in the event log.
+    pub fn has_written_all(&self) -> bool {
+        !self.outbound.has_spilled()
+    }
+
+    /// The exchange, to look at.
     pub fn exchange(&self) -> &Exchange {
         self.applier.exchange()
     }

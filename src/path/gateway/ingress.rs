@@ -5,13 +5,14 @@
 //! ring or, with the sequencer on the same thread, into the log's record. One that comes before its
 //! turn (or finds no room) is kept, and follows at the end of the burst in order of client sequence.
 //! Order of the checks: address, token, MAC; shape of the datagram; sequence (duplicates and
-//! impossible jumps); rate. All that it knows of the exchange is the [`SessionBoard`]: committed
+//! impossible jumps); rate; overload. All that it knows of the exchange is the [`SessionBoard`]: committed
 //! values. Must not know what an order is worth, and sends nothing but H and J; reports and K are
 //! egress'.
 
 mod arrival;
 mod burst;
 mod logins;
+mod overload;
 mod sequence;
 mod standby;
 
@@ -26,6 +27,7 @@ use crate::sequencer::Commands;
 use arrival::Arrivals;
 use burst::{Burst, KEPT_BYTES, KeptBytes, NO_PREVIOUS};
 use logins::Reply;
+use overload::Overload;
 use rialto_base::agent::Agent;
 use rialto_base::counters::{Distribution, counters};
 use rialto_base::planted::{self, Bug};
@@ -56,6 +58,7 @@ counters! {
         messages: "blocks sequenced",
         malformed_messages: "blocks sequenced with verdict Malformed",
         throttled_messages: "blocks sequenced with verdict Throttled",
+        late_messages: "new orders and replaces that were refused because the venue is overloaded: gateway.wait_max_ms",
         duplicates: "blocks dropped: at or below what is applied or under way",
         jumps: "blocks dropped: more than 65,536 above the next, or behind a gap just after a take-over",
         floods: "datagrams dropped: second rate bucket empty, or more than 1,024 messages uncommitted",
@@ -116,6 +119,8 @@ struct IngressState<C> {
     users: usize,
     burst: Burst,
     arrivals: Arrivals,
+    /// `None`: orders may wait for any time.
+    overload: Option<Overload>,
     replies: Vec<Reply>,
     refusals: Arc<Refusals>,
     counters: Arc<IngressCounters>,
@@ -181,6 +186,7 @@ impl<P: Port, C: Commands> Ingress<P, C> {
             names,
             burst: Burst::new(),
             arrivals: Arrivals { offset: 0, drained: Nanos(0), waits: Distribution::new() },
+            overload: config.wait_max_ns.map(Overload::new),
             replies: Vec::with_capacity(BURST),
             refusals: Refusals::new(),
             counters: Arc::default(),

@@ -9,7 +9,7 @@
 //! ```
 //!
 //! Consumes datagrams and committed events; produces commands and datagrams. Must not know how the
-//! exchange decides: it gives a verdict on form and rate, never on sequence numbers or orders.
+//! exchange decides: it gives a verdict on form, rate and lateness, never on sequence numbers or orders.
 
 pub mod egress;
 pub mod ingress;
@@ -71,6 +71,8 @@ pub struct GatewayConfig {
     pub acts: bool,
     /// The day has rules of `trading.md`. Else a tag with a peak, a stop price or an expiry makes an order malformed.
     pub conditions: bool,
+    /// A new order is refused if it would wait longer, ns (session.md 18). `None` = never; it must be that before core version 5.
+    pub wait_max_ns: Option<u64>,
     /// Raft term modulo 2^32, 1 on one node: shown in A, J and K. A take-over replaces it.
     pub epoch: u32,
     /// Midnight of the trading date in the venue's zone: base of OUCH timestamps.
@@ -98,6 +100,7 @@ impl GatewayConfig {
             long_ids: true,
             acts: true,
             conditions: true,
+            wait_max_ns: None,
             epoch: 1,
             midnight,
             sessions: Vec::new(),

@@ -3,6 +3,7 @@
 //! Consumes checked datagrams whose turn has come; produces commands, each block with its verdict, and asks for K.
 //! Drops duplicates, impossible jumps, and what is beyond the rate. Must not know addresses or MACs.
 
+use super::overload::Message;
 use super::{FLIGHT_NS, IngressState};
 use crate::gateway::asks::Ask;
 use crate::gateway::translate::{body_and_origin_of, body_of, with_body};
@@ -10,7 +11,7 @@ use crate::gateway::{JUMP_MAX, UNCOMMITTED_MAX};
 use crate::sequencer::Commands;
 use rialto_base::types::*;
 use rialto_base::wire::mold::{self, Blocks, Header};
-use rialto_exchange::command::{Command, Logoff, MessageHead, Verdict};
+use rialto_exchange::command::{Command, Logoff, MessageBody, MessageHead, Verdict};
 
 /// Most blocks that one datagram can hold (all empty).
 const BLOCKS_MAX: usize = (mold::PAYLOAD_BYTES_MAX - mold::HEADER_BYTES) / mold::LENGTH_BYTES;
@@ -107,6 +108,7 @@ impl<C: Commands> IngressState<C> {
             taken => taken,
         };
         let generation = self.sessions[slot.0 as usize].binding.generation;
+        let is_late = self.overload.is_some() && self.is_late(&datagram, now);
         let defaults = self.defaults;
         let mut blocks = Blocks::of_parsed(bytes, header.count);
         if skip > 0 {
@@ -129,7 +131,7 @@ impl<C: Commands> IngressState<C> {
                 received,
             };
             let commands = &mut self.commands;
-            let plain = match is_throttled {
+            let plain = match is_throttled | is_late {
                 false => with_body(
                     block,
                     defaults,
@@ -138,17 +140,46 @@ impl<C: Commands> IngressState<C> {
                 ),
                 true => None,
             };
-            let put = plain.unwrap_or_else(|| self.put_any(head, block, is_throttled, now));
+            let put =
+                plain.unwrap_or_else(|| self.put_any(head, block, (is_throttled, is_late), now));
             debug_assert!(put, "there was room");
             self.counters.messages.add(1);
         }
         Turn::Done
     }
 
-    /// Sequences any block with its verdict, also one that is malformed, is beyond the rate, is a request about many
+    /// True if the venue is too far behind for the new orders of `datagram`, which is sequenced now.
+    #[inline(never)]
+    fn is_late(&mut self, datagram: &Datagram<'_>, now: Nanos) -> bool {
+        let IngressState { overload: Some(overload), board, sessions, .. } = self else {
+            return false;
+        };
+        let Datagram { slot, header, received, .. } = *datagram;
+        let last = Message {
+            slot,
+            generation: sessions[usize::from(slot.0)].binding.generation,
+            client_seq: header.sequence.saturating_add(u64::from(header.count) - 1),
+        };
+        overload.admit(last, (received, now), |message| {
+            // The exchange ignores the messages of a login that has ended.
+            let has_ended = || {
+                let (_, binding) = board.binding(message.slot);
+                !binding.bound || binding.generation != message.generation
+            };
+            board.applied(message.slot) >= message.client_seq || has_ended()
+        })
+    }
+
+    /// Sequences any block with its verdict, also one that is malformed, is beyond the rate, is late, is a request about many
     /// orders, or has an origin or instructions. False = no room.
     #[inline(never)]
-    fn put_any(&mut self, head: MessageHead, block: &[u8], is_throttled: bool, now: Nanos) -> bool {
+    fn put_any(
+        &mut self,
+        head: MessageHead,
+        block: &[u8],
+        (is_throttled, is_late): (bool, bool),
+        now: Nanos,
+    ) -> bool {
         let defaults = self.defaults;
         let (mut verdict, mut body) = body_of(block, defaults, self.conditions);
         let mut origin = None;
@@ -161,12 +192,18 @@ impl<C: Commands> IngressState<C> {
         if is_throttled {
             verdict = Verdict::Throttled;
         }
+        let adds_risk = matches!(
+            body,
+            MessageBody::Enter(_) | MessageBody::EnterWith(..) | MessageBody::Replace(_)
+        );
+        let is_late = is_late && adds_risk && verdict == Verdict::Ok;
         match verdict {
-            Verdict::Ok => {}
+            Verdict::Ok => self.counters.late_messages.add(is_late.into()),
             Verdict::Malformed => self.counters.malformed_messages.add(1),
             Verdict::Throttled => self.counters.throttled_messages.add(1),
         }
-        let head = MessageHead { verdict: verdict as u8, ..head };
+        let head =
+            MessageHead { verdict: if is_late { Verdict::LATE } else { verdict as u8 }, ..head };
         let command = match &origin {
             None => Command::Message(head, body),
             Some(origin) => Command::MessageFrom(head, body, origin),

@@ -1,11 +1,11 @@
-//! Room that is lacking at one moment and there at the next.
+//! Room that is lacking at one moment and there at the next, and a venue that falls behind.
 
 use super::*;
 use crate::gateway::{Rate, SessionConfig, UNCOMMITTED_MAX};
 use rialto_base::ring::{Consumer, ring};
 use rialto_base::wire::mold::PacketBuilder;
 use rialto_base::wire::session::make_token;
-use rialto_exchange::command::Command;
+use rialto_exchange::command::{Command, Verdict};
 use rialto_net::{MemoryNetwork, MemoryPort};
 use std::cell::Cell;
 use std::net::Ipv4Addr;
@@ -21,6 +21,13 @@ struct Room {
     until_no: Cell<Option<usize>>,
     /// Session and client sequence of each message.
     put: Vec<(u16, u64)>,
+    verdicts: Vec<u8>,
+}
+
+impl Room {
+    fn new(left: usize) -> Room {
+        Room { left, until_no: Cell::new(None), put: Vec::new(), verdicts: Vec::new() }
+    }
 }
 
 impl Commands for Room {
@@ -35,6 +42,7 @@ impl Commands for Room {
     fn put(&mut self, command: &Command<'_>, _now: Nanos) -> bool {
         let Command::Message(head, _) = command else { panic!("{command:?}") };
         self.put.push((head.session.0, head.client_seq));
+        self.verdicts.push(head.verdict);
         self.left -= 1;
         true
     }
@@ -72,7 +80,7 @@ impl Gate {
                 open: true,
             });
         }
-        let room = Room { left, until_no: Cell::new(None), put: Vec::new() };
+        let room = Room::new(left);
         let (asks, taken) = ring(1_024);
         let port = network.bind(GATEWAY).unwrap();
         let ingress = Ingress::new(&config, port, room, asks, board);
@@ -81,11 +89,15 @@ impl Gate {
 
     /// One datagram of session `slot` with the messages `first` and following.
     fn send(&mut self, slot: u16, first: u64, count: usize) {
+        self.send_blocks(slot, first, &vec![&b"Q"[..]; count]);
+    }
+
+    fn send_blocks(&mut self, slot: u16, first: u64, blocks: &[&[u8]]) {
         let port = &mut self.clients[usize::from(slot)];
         port.send(GATEWAY, |out| {
             let mut packet = PacketBuilder::new(out, token(slot), first);
-            for _ in 0..count {
-                assert!(packet.push(1, |block| block[0] = b'Q'));
+            for bytes in blocks {
+                assert!(packet.push(bytes.len(), |block| block.copy_from_slice(bytes)));
             }
             packet.finish()
         });
@@ -151,7 +163,7 @@ fn a_new_turn_takes_again_what_the_last_one_lost_and_drops_what_it_held() {
     assert_eq!(gate.cycle().len(), 6, "the rest waits for room");
     // Two were committed.
     gate.ingress.state.board.advance(SessionSlot(0), 2, 1);
-    gate.ingress.state.commands = Room { left: 100, until_no: Cell::new(None), put: Vec::new() };
+    gate.ingress.state.commands = Room::new(100);
     gate.ingress.take_over(2, NOW);
     assert_eq!(gate.cycle(), []);
     gate.send(0, 1, 8);
@@ -173,4 +185,51 @@ fn for_a_second_after_a_take_over_a_client_catches_up_in_order_and_above_its_bur
     gate.send(0, 400, 6);
     gate.ingress.duty_cycle(NOW.plus(1_000_000_000));
     assert_eq!((counters.messages.get(), counters.throttled_messages.get()), (307, 2));
+}
+
+const MS: u64 = 1_000_000;
+const ENTER: &[u8] = b"O\0\0\0\x01B\0\0\0\x0aALPH    \0\0\0\0\0\0\x27\x100YPNNone           \0\0";
+const CANCEL: &[u8] = b"X\0\0\0\x01\0\0\0\0";
+
+impl Gate {
+    fn with_wait_max(ms: u64) -> Gate {
+        let mut gate = Gate::new(10_000);
+        gate.ingress.state.overload = Some(Overload::new(ms * MS));
+        gate
+    }
+
+    /// Sends an order and a cancel at `ms`. Returns whether the order is late; the cancel never is.
+    fn is_late(&mut self, ms: u64, slot: u16, first: u64) -> bool {
+        self.send_blocks(slot, first, &[ENTER, CANCEL]);
+        self.ingress.duty_cycle(NOW.plus(ms * MS));
+        match std::mem::take(&mut self.ingress.state.commands.verdicts)[..] {
+            [0, 0] => false,
+            [Verdict::LATE, 0] => true,
+            ref verdicts => panic!("{verdicts:?}"),
+        }
+    }
+}
+
+#[test]
+fn orders_are_late_while_an_older_message_of_any_session_waits_too_long() {
+    let mut gate = Gate::with_wait_max(20);
+    assert_eq!([gate.is_late(0, 0, 1), gate.is_late(20, 1, 1)], [false, false]);
+    assert!(gate.is_late(21, 1, 3));
+    // Now the oldest one is that of 20 ms.
+    gate.ingress.state.board.advance(SessionSlot(0), 2, 1);
+    assert_eq!([gate.is_late(40, 0, 3), gate.is_late(45, 0, 5)], [false, true]);
+    gate.ingress.state.board.advance(SessionSlot(0), 6, 1);
+    gate.ingress.state.board.advance(SessionSlot(1), 4, 1);
+    assert!(!gate.is_late(900, 0, 7));
+    assert_eq!(gate.ingress.counters().late_messages.get(), 2);
+}
+
+#[test]
+fn a_message_that_will_never_be_applied_makes_no_order_late() {
+    let mut gate = Gate::with_wait_max(20);
+    assert!(!gate.is_late(0, 0, 1));
+    gate.ingress.state.board.bind(SessionSlot(0), &Binding::NONE);
+    assert!(!gate.is_late(100, 1, 1), "its session has ended");
+    gate.ingress.take_over(2, NOW.plus(200 * MS));
+    assert!(!gate.is_late(200, 1, 1), "it was lost with the last leader");
 }
