@@ -3,7 +3,7 @@
 use super::driver::{Books, Tally};
 use super::{Timing, Wrong};
 use hdrhistogram::Histogram;
-use rialto_base::types::RejectReason;
+use rialto_base::types::{RejectCode, RejectReason};
 use rialto_client::broker::reject_text;
 use rialto_client::subscriber::FeedCounters;
 use serde_json::{Value, json};
@@ -22,7 +22,7 @@ pub struct Figures {
     pub doubled: u64,
     /// The most frequent reason of a rejection, in words.
     pub rejection: Option<&'static str>,
-    /// Orders that were rejected because their session sent more than it may.
+    /// Orders that were rejected because their session sent more than it may, or the venue was overloaded.
     pub throttled: u64,
     /// What was lost or doubled, or differs between reports and feed. Empty if nothing.
     pub faults: Vec<String>,
@@ -96,7 +96,10 @@ impl Figures {
                 .iter()
                 .max_by_key(|(_, count)| **count)
                 .map(|(reason, _)| reject_text(*reason)),
-            throttled: reasons.get(&(RejectReason::PortRate as u16)).copied().unwrap_or(0),
+            throttled: [RejectReason::PortRate as u16, RejectCode::OVERLOADED.0]
+                .iter()
+                .filter_map(|reason| reasons.get(reason))
+                .sum(),
             faults,
             feed,
         }

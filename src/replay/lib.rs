@@ -10,6 +10,7 @@ pub mod applier;
 pub mod guard;
 pub mod replay;
 pub mod snapshot;
+pub mod snapshotter;
 pub mod feed_index;
 pub mod shadow;
 #[cfg(feature = "cli")]

@@ -4,22 +4,21 @@
 //! Maps both logs read-only; applies what is committed to an exchange of its own; holds each event
 //! against the event log, byte for byte. A difference is an alarm, and from then on there are no
 //! snapshots: what would be in them is not what the venue did. Nobody waits for it: behind, stopped
-//! or dead, it changes nothing. A snapshot is written only when the archive has both logs as far, so
-//! that no snapshot on a disk is ahead of the logs beside it. Must not know sockets or agents.
+//! or dead, it changes nothing. Must not know sockets or agents.
 
 mod rerun;
 
 pub use rerun::advance;
 
 use crate::applier::{NoExchange, Unreadable, read_genesis};
-use crate::snapshot::{self, Reach, Refusal, Trail};
+use crate::snapshot::{self, Reach, Refusal, Saved, Saver, Trail};
 use rerun::Rerun;
 use rialto_base::agent::Agent;
 use rialto_base::counters::counters;
 use rialto_base::types::*;
 use rialto_exchange::Exchange;
-use rialto_store::{Control, DayView, LogIndex, ReadError, Storage, StoreError};
-use std::path::{Path, PathBuf};
+use rialto_store::{DayView, LogIndex, ReadError, Storage, StoreError};
+use std::path::Path;
 use std::sync::Arc;
 
 counters! {
@@ -38,16 +37,10 @@ counters! {
 
 /// Commands done per duty cycle at most.
 const BATCH: usize = 1_024;
-/// Commands after which a snapshot is written before its time: what a start does again is bounded at
-/// peak rates, too.
-const EVERY_COMMANDS: u64 = 1_000_000;
-/// A tenth of those behind the newest snapshot is worth another one at once.
+/// A tenth of the commands between two snapshots is worth another one at once.
 const FAR: u64 = 10;
 /// While it is catching up, no sooner than this after the one before.
 const CATCHING_UP_NS: u64 = 1_000_000_000;
-
-/// While an exchange may write, so many segments find room behind a snapshot: the next two of each log.
-const ARCHIVE_SEGMENTS: u64 = 4;
 
 /// Why a day cannot be shadowed, or no longer.
 #[derive(Debug, thiserror::Error)]
@@ -83,29 +76,12 @@ pub enum ShadowError {
 
 /// The shadow of one day. See the module's head.
 pub struct Shadow {
-    storage: Arc<dyn Storage>,
-    dir: PathBuf,
-    control: Option<Arc<Control>>,
-    segment_bytes: u64,
     rerun: Rerun,
-    every_ns: u64,
-    every_commands: u64,
-    /// When the next snapshot is due; `None` until the first cycle.
-    due: Option<Nanos>,
+    saver: Saver,
     /// Not level with the log yet since it was started.
     catching_up: bool,
     /// The last cycle had a full batch of commands.
     is_working: bool,
-    /// When a snapshot was last written, or should have been.
-    saved_at: Nanos,
-    /// Command of the newest snapshot.
-    written: Seq,
-    /// Command of the last one that was tried: a disk that takes none is asked by time only.
-    tried: Seq,
-    /// The last one that was tried was not taken.
-    failed: bool,
-    /// A snapshot that waits for the archive: how far it reaches in both logs, and its bytes.
-    waiting: Option<([Reach; 2], Vec<u8>)>,
     fault: Option<ShadowError>,
     counters: Arc<ShadowCounters>,
 }
@@ -128,15 +104,7 @@ impl Shadow {
             Some(loaded) => (loaded.exchange, loaded.snapshot.trail, loaded.snapshot.reach),
             None => {
                 let trail = Trail::new(genesis.genesis().sessions_max());
-                let nothing = |log_id| Reach {
-                    log_id,
-                    seq: Seq(0),
-                    start: 0,
-                    end: 0,
-                    time: Nanos(0),
-                    checksum: 0,
-                };
-                let reach = logs.map(|log| nothing(log.options().log_id));
+                let reach = logs.map(|log| Reach::nothing(log.options().log_id));
                 let exchange = Exchange::of_day(&genesis).map_err(NoExchange::from)?;
                 (exchange, trail, reach)
             }
@@ -145,25 +113,10 @@ impl Shadow {
         let written = rerun.reach()[0].seq;
         let counters: Arc<ShadowCounters> = Arc::default();
         counters.snapshot_seq.set(written.0);
-        let shadow = Shadow {
-            storage,
-            dir: dir.to_path_buf(),
-            control: view.control().cloned(),
-            segment_bytes: logs[0].options().segment_bytes,
-            rerun,
-            every_ns,
-            every_commands: EVERY_COMMANDS,
-            due: None,
-            catching_up: true,
-            is_working: false,
-            saved_at: Nanos(0),
-            written,
-            tried: written,
-            failed: false,
-            waiting: None,
-            fault: None,
-            counters,
-        };
+        let (place, segment_bytes) = ((storage, dir.into()), logs[0].options().segment_bytes);
+        let saver = Saver::new(place, view.control().cloned(), segment_bytes, every_ns, written);
+        let shadow =
+            Shadow { rerun, saver, catching_up: true, is_working: false, fault: None, counters };
         Ok((shadow, refused))
     }
 
@@ -179,7 +132,7 @@ impl Shadow {
 
     /// Command of the newest snapshot, 0 = none.
     pub fn written(&self) -> Seq {
-        self.written
+        self.saver.written
     }
 
     /// Last command done.
@@ -194,35 +147,38 @@ impl Shadow {
 
     /// True when the day is over and its last snapshot is written.
     pub fn is_done(&self) -> bool {
-        self.exchange().day_over() && self.written == self.applied()
+        self.exchange().day_over() && self.saver.written == self.applied()
     }
 
     /// The next snapshot is due at once, if something was done since the last.
     pub fn want_snapshot(&mut self) {
-        self.due = Some(Nanos(0));
+        self.saver.hurry();
     }
 
     /// A snapshot is due before its time after this many commands, instead of a million.
     pub fn set_every_commands(&mut self, commands: u64) {
-        self.every_commands = commands;
+        self.saver.every_commands = commands;
     }
 
     /// True when so much is committed behind its newest snapshot that a start would feel it.
     pub fn is_far_behind(&self) -> bool {
-        let Some(control) = &self.control else { return false };
+        let Some(control) = &self.saver.control else { return false };
         self.is_far(control.committed(LogIndex::Command).seq)
     }
 
     /// Committed commands that it has not applied yet, and could. None wait behind a command that the engine stands before,
     /// or behind the end of the day.
     pub fn waiting_commands(&self) -> u64 {
-        let committed =
-            self.control.as_ref().map_or(0, |control| control.committed(LogIndex::Command).seq.0);
+        let committed = self
+            .saver
+            .control
+            .as_ref()
+            .map_or(0, |control| control.committed(LogIndex::Command).seq.0);
         if self.is_working { committed.saturating_sub(self.applied().0) } else { 0 }
     }
 
     fn is_far(&self, seq: Seq) -> bool {
-        seq.0.saturating_sub(self.tried.0) >= self.every_commands / FAR
+        seq.0.saturating_sub(self.saver.tried.0) >= self.saver.every_commands / FAR
     }
 
     /// Far from where it began: a snapshot at once when it is level with the log for the first time,
@@ -233,7 +189,7 @@ impl Shadow {
             return;
         }
         self.catching_up = done == BATCH;
-        let rested = now.since(self.saved_at) >= CATCHING_UP_NS;
+        let rested = now.since(self.saver.saved_at) >= CATCHING_UP_NS;
         if self.is_far(self.applied()) && (rested || !self.catching_up) {
             self.want_snapshot();
         }
@@ -244,63 +200,28 @@ impl Shadow {
         self.rerun.reach()[1].seq.0
     }
 
-    /// True when the archive has both logs as far as `reach`, or nobody writes them.
-    fn is_archived(&self, reach: &[Reach; 2]) -> bool {
-        let Some(control) = &self.control else { return true };
-        LogIndex::ALL.into_iter().all(|log| control.archived(log).seq >= reach[log as usize].seq)
-    }
-
-    /// Err when the disk would lack room for the archive behind `snapshot`: without it trading stops.
-    fn check_room(&self, snapshot: &[u8]) -> std::io::Result<()> {
-        let needed = snapshot.len() as u64 + ARCHIVE_SEGMENTS * self.segment_bytes;
-        let free = self.storage.file_system(&self.dir)?.free_bytes;
-        if self.control.is_some() && free.is_some_and(|free| free < needed) {
-            return Err(std::io::Error::other("the archive needs the rest of the disk"));
-        }
-        Ok(())
-    }
-
     /// Writes what is due, when it may.
     fn save(&mut self, now: Nanos) -> usize {
-        let over = self.exchange().day_over();
-        let due = *self.due.get_or_insert(now.plus(self.every_ns));
-        let changed = self.applied() > self.written && self.compared() > 0;
-        let many = self.applied().0 - self.tried.0 >= self.every_commands;
         // The last one of the day does not wait for its time, but it does for a disk that took none.
-        let last = over && !self.failed;
-        let ready = self.rerun.is_level() && changed && (now >= due || many || last);
-        if self.waiting.is_none() && ready {
-            self.waiting = Some((self.rerun.reach(), self.rerun.snapshot()));
-            self.tried = self.applied();
+        if self.exchange().day_over() && !self.saver.has_failed {
+            self.saver.hurry();
         }
-        let Some((reach, snapshot)) = &self.waiting else { return 0 };
-        if !self.is_archived(reach) {
-            self.counters.waits.add(1);
-            return 0;
+        if self.saver.is_due(self.applied(), now) && self.rerun.is_level() && self.compared() > 0 {
+            self.saver.offer(self.rerun.reach(), self.rerun.snapshot());
         }
-        let (room, seq) = (self.check_room(snapshot), reach[0].seq);
-        match room.and_then(|()| snapshot::write_encoded(&*self.storage, &self.dir, seq, snapshot))
-        {
-            Ok((_, bytes)) => {
-                self.written = seq;
-                self.failed = false;
+        match self.saver.save(now) {
+            Saved::Nothing => return 0,
+            Saved::Waits => {
+                self.counters.waits.add(1);
+                return 0;
+            }
+            Saved::Written(bytes) => {
                 self.counters.snapshots.add(1);
-                self.counters.snapshot_seq.set(self.written.0);
+                self.counters.snapshot_seq.set(self.saver.written.0);
                 self.counters.snapshot_bytes.set(bytes as u64);
-                // One too many does no harm.
-                let _ = snapshot::prune(&*self.storage, &self.dir);
             }
-            Err(error) => {
-                self.failed = true;
-                self.counters.failed.add(1);
-                tracing::warn!(
-                    "cannot write a snapshot: {error}. The shadow tries again at the next interval"
-                );
-            }
+            Saved::Failed => self.counters.failed.add(1),
         }
-        self.waiting = None;
-        self.saved_at = now;
-        self.due = Some(now.plus(self.every_ns));
         1
     }
 }
@@ -327,7 +248,7 @@ impl Agent for Shadow {
             Err(error) => {
                 self.counters.diverged.set(matches!(error, ShadowError::Diverged { .. }) as u64);
                 self.fault = Some(error);
-                self.waiting = None;
+                self.saver.withdraw();
                 0
             }
         }

@@ -51,6 +51,7 @@ const LAYERS: &[(&str, Rows)] = &[
             ("feed_index", &[]),
             ("snapshot", &["feed_index"]),
             ("shadow", &["guard", "applier", "snapshot"]),
+            ("snapshotter", &["snapshot"]),
             ("chain", &["guard"]),
             ("tracker", &[]),
         ],
@@ -140,6 +141,8 @@ const COLD: &[&str] = &[
     "src/replay/guard",
     "src/replay/shadow",
     "src/replay/shadow.rs",
+    "src/replay/snapshot/saver.rs",
+    "src/replay/snapshotter.rs",
     "src/replay/chain",
     "src/base/testing.rs",
     // Agents with threads of their own.

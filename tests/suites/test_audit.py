@@ -105,8 +105,10 @@ def change_events(directory, how):
 
 @pytest.fixture(scope="module")
 def stored():
-    """Three ended days and an open one. The first has a restart and a crash, the third a new key."""
-    with Venue(settings()) as venue:
+    """Three ended days and an open one. The first has a restart and a crash, the third a new key. The first has seal 1."""
+    made = settings()
+    config.add_firm(made, "LOAD", "L001", "LOAD01", cash="0.00", shares=0)  # all its orders are rejected
+    with Venue(made) as venue:
         (node,) = venue.nodes
         node.start()
         trade(node)
@@ -118,12 +120,15 @@ def stored():
         node.rialto("admin", "deposit", "B001", "--cash", 222, "--id", "second")
         node.rialto("admin", "add", "firm", "CHLI")
         node.kill()
+        node.config["audit"] = {"seal": 2}
         end_day(node)
         node.start()
         trade(node)
+        # Several pieces, and a restart within one.
+        node.spawn("load", "load", "--rate", 1_500, "--seconds", 2, "--user", "LOAD01").wait(0, 1)
         node.stop()
         end_day(node)
-        node.config["audit"] = {"key": "ad" * 32}
+        node.config["audit"]["key"] = "ad" * 32
         end_day(node)
         node.start()
         node.stop()
@@ -145,6 +150,7 @@ def test_the_public_key_is_enough(stored, copy):
     code, output, _ = days(data, "verify", "--key", stored / "audit.pub")
     digests = re.findall(r"^(\S+): good: .* sealed, digest (\w+)", output, re.MULTILINE)
     assert code == 0 and len(digests) == 3, output
+    assert [(data / name / "audit.seal").read_text().split()[2] for name in names] == ["1", "2", "2", "2"]
     own = script(data, stored / "audit.pub", *names[:3])
     assert own.stdout.splitlines() == [" ".join(pair) for pair in digests], own.stderr
     assert f"note: signed with key {old}" in days(data, "verify")[1]
@@ -153,11 +159,12 @@ def test_the_public_key_is_enough(stored, copy):
     assert "64 hexadecimal digits" in days(data, "verify", "--key", new[1:])[2]
 
 
-def test_a_changed_command_with_a_correct_checksum(stored, copy):
+@pytest.mark.parametrize("day", [0, 1], ids=["seal 1", "seal 2"])
+def test_a_changed_command_with_a_correct_checksum(stored, copy, day):
     data, names = copy
-    change_command(data / names[1])
-    rialto("replay", data / names[1], "--verify")
-    assert failures(data) == {names[1]: "its commands do not match its seal: a command was changed"}
+    change_command(data / names[day])
+    rialto("replay", data / names[day], "--verify")
+    assert failures(data) == {names[day]: "its commands do not match its seal: a command was changed"}
     assert "wrong commands" in script(data, stored / "audit.pub", *names[:3]).stderr
 
 
@@ -254,8 +261,9 @@ def test_a_seal_and_a_list_of_keys_that_cannot_be_read():
 
 
 @pytest.mark.parametrize("done", ["nothing", "changed", "changed without its seal", "another key"])
-def test_a_day_that_is_over_while_the_venue_is_down(done):
-    with Venue(settings()) as venue:
+@pytest.mark.parametrize("seal", [1, 2])
+def test_a_day_that_is_over_while_the_venue_is_down(done, seal):
+    with Venue(settings() | {"audit": {"seal": seal}}) as venue:
         (node,) = venue.nodes
         node.start()
         trade(node)
@@ -265,7 +273,7 @@ def test_a_day_that_is_over_while_the_venue_is_down(done):
         node.kill()
         (day,) = node.days()
         if done == "another key":
-            node.config["audit"] = {"key": "5e" * 32}
+            node.config["audit"]["key"] = "5e" * 32
         elif done != "nothing":
             change_command(day, *node.hot.glob("*-2*"))
         if done == "changed without its seal":

@@ -98,6 +98,31 @@ def test_a_frozen_leader_is_replaced():
         print(f"{verdict['report_copies'] + verdict['feed_copies']} messages came again, each with the same content")
 
 
+def test_the_shadow_moves_with_the_leader_and_followers_start_from_their_own_snapshots():
+    def has_one_shadow(leader):
+        seen = [node.status()["snapshot"] for node in cluster.nodes]
+        found = [(snapshot["shadow_pid"] is not None, snapshot["from_engine"]) for snapshot in seen]
+        return found == [(id == leader, id != leader) for id in (1, 2, 3)]
+
+    config = settings()
+    config["snapshot"]["shadow"] = "leader"
+    with automatic(config) as cluster:
+        clients = start(cluster)
+        for _ in range(2):
+            _, follower, _ = reaches(cluster, "full")
+            applied = cluster[follower].status()["commands_applied"]
+            until("a snapshot", lambda n=cluster[follower], a=applied: (n.status()["snapshot"]["command"] or 0) > a)
+            cluster[follower].kill()
+            cluster[follower].start()
+            assert "skipped snapshot" not in cluster[follower].process.output()
+            reaches(cluster, "full")
+            cluster.promote(follower)
+            until("only the leader has a shadow", lambda: has_one_shadow(cluster.leader()))
+            cluster.commits()
+        assert not any(node.status()["snapshot"]["diverged"] for node in cluster.nodes)
+        clients.judge()
+
+
 # Who ignores whom: 0 is the leader, 1 and 2 are the followers.
 PARTITIONS = {
     "the leader is cut off": {0: [1, 2], 1: [0], 2: [0]},

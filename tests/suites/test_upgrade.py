@@ -55,6 +55,8 @@ def test_three_voters_and_their_services_are_upgraded_under_load(cluster):
             node.services.process.stop()
             node.stop()
             node.program = program("rialto")
+            node.config["audit"] = {"seal": 2}
+            node.config["snapshot"]["shadow"] = "leader"
             node.start()
             node.services.start()
             assert "snapshot" in node.process.output()
@@ -80,7 +82,12 @@ def test_three_voters_and_their_services_are_upgraded_under_load(cluster):
     for node in cluster.nodes:
         until("the day's report", (node.directory / f"serve/private/reports/{day.name}/summary.csv").exists)
     cluster.stop()
+    # Each node has changed its release and its key at another command of that day.
+    (seal,) = {(node.days()[0] / "audit.seal").read_text() for node in cluster.nodes}
+    assert seal.startswith("rialto seal 1\n")
+    assert "sealed, digest" in run(RELEASED_RIALTO, "days", "--data", day.parent, "verify", day.name)
     for node in cluster.nodes:
+        assert (node.days()[1] / "audit.seal").read_text().startswith("rialto seal 2\n")
         node.rialto("days", "verify")
         assert core_version(node.days()[1]) == core_version(day) + 1
         assert holdings(node.days()[1], "A001") == holdings(day, "A001")

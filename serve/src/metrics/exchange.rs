@@ -81,7 +81,11 @@ fn single(status: &Status) -> Vec<Family> {
             "1 when the check of the exchange found another result than the exchange",
             flag(snapshot.diverged),
         ),
-        gauge("rialto_shadow_up", "1 while the shadow runs", flag(snapshot.shadow_pid.is_some())),
+        gauge(
+            "rialto_shadow_up",
+            "1 while the shadow runs, or the node needs none",
+            flag(snapshot.shadow_pid.is_some() || snapshot.from_engine),
+        ),
         gauge(
             "rialto_disk_full_in_seconds",
             "Time until the disk with the days is full, at the rate of the last 24 hours",

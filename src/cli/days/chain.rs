@@ -9,7 +9,7 @@ use rialto_exchange::genesis::Link;
 use rialto_node::text::grouped;
 use rialto_replay::applier::read_genesis;
 use rialto_replay::chain::{
-    PUBLIC_KEYS_FILE, Progress, PublicKey, SEAL_FILE, Seal, SealState, Statement, hex,
+    Hasher, PUBLIC_KEYS_FILE, Progress, PublicKey, SEAL_FILE, Seal, SealState, Statement, hex,
     parse_public_keys,
 };
 use rialto_replay::replay::voids;
@@ -147,12 +147,14 @@ pub fn has_seal(day: &FoundDay) -> bool {
 fn matches_log(day: &FoundDay, said: &Statement) -> anyhow::Result<String> {
     let view = DayView::open(&day.dir)?;
     let (is_over, sealed) = (day.state.is_over(), said.progress.commands);
-    let (mut commands, mut found) = (view.log(LogIndex::Command).reader()?, Progress::default());
-    while (is_over || found.commands < sealed)
+    let mut commands = view.log(LogIndex::Command).reader()?;
+    let mut hasher = Hasher::behind(Progress::none(said.progress.format));
+    while (is_over || hasher.commands() < sealed)
         && let Some(record) = commands.next()?
     {
-        found.add(&record);
+        hasher.add(&record);
     }
+    let found = hasher.progress();
     let fits = match said.state {
         SealState::Open => !is_over,
         SealState::Ended => day.state != State::GivenUp,

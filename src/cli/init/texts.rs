@@ -65,8 +65,12 @@ hot_segments_max = 32
 [storage]
 pack = true
 
+[audit]
+seal = 2
+
 [gateway]
 listen = "{ip}:9001"
+wait_max_ms = 1000        # an overloaded venue refuses new orders that would wait longer
 
 [feed]
 interface = "{ip}"
@@ -110,7 +114,7 @@ fn cluster(a: &Arguments, index: usize) -> String {
         )
     }));
     format!(
-        "\n[cluster]\nnode = {}\nvoters = {voters:?}\nfailover = \"auto\"\nmember = [\n{members}]\n",
+        "\n[snapshot]\nshadow = \"leader\"\n\n[cluster]\nnode = {}\nvoters = {voters:?}\nfailover = \"auto\"\nmember = [\n{members}]\n",
         index + 1
     )
 }

@@ -7,6 +7,7 @@ use anyhow::{Context, ensure};
 use clap::{Args, ValueEnum};
 use rialto_base::clock::SystemClock;
 use rialto_base::types::*;
+use rialto_client::broker::reject_text;
 use rialto_control::practice;
 use rialto_load::flow::{CommandReader, FlowCommand, Synthetic, SyntheticOptions};
 use rialto_load::{DAY_PEAK, Driver, Figures, Pace, chart, day_shape};
@@ -318,9 +319,11 @@ fn missed(figures: &Figures, unsent: u64, due: u64) -> Option<(Limit, String)> {
     }
     if refused > due / 100 {
         let refused = counted(refused, "message");
-        reasons.push(format!(
-            "the venue refused {refused} (raise `rate` and `burst` of the sessions)"
-        ));
+        let cause = match figures.rejection == Some(reject_text(RejectCode::OVERLOADED.0)) {
+            true => "it was overloaded: gateway.wait_max_ms",
+            false => "raise `rate` and `burst` of the sessions",
+        };
+        reasons.push(format!("the venue refused {refused} ({cause})"));
     }
     if tally.skipped > due / 100 {
         let skipped = counted(tally.skipped, "message");

@@ -10,7 +10,7 @@
 use crate::config::{self as open, *};
 use rialto_base::types::*;
 use rialto_exchange::compat::act::Deed;
-use rialto_exchange::genesis::{AccountSpec, Capacities, Opening, SymbolSpec, Trading};
+use rialto_exchange::genesis::{AccountSpec, Capacities, Opening, SealFormat, SymbolSpec, Trading};
 use rialto_exchange::ticks::TickRange;
 use rialto_net::xdp::PathWish;
 use rialto_replay::guard::Operator;
@@ -156,6 +156,12 @@ pub struct Later {
     pub line_paths: [Option<PathWish>; 2],
     /// `network.path_raft`. `None`: the path of the orders if Raft is on their interface, and sockets otherwise.
     pub raft_path: Option<PathWish>,
+    /// `gateway.wait_max_ms`: a new order that would wait longer is refused. `None` = orders wait for any time.
+    pub wait_max_ms: Option<u64>,
+    /// `snapshot.shadow = "leader"`: the other nodes of a cluster write snapshots from their own engines.
+    pub shadow_on_leader_only: bool,
+    /// `audit.seal`: the format of the seals of days that begin.
+    pub seal_format: SealFormat,
 }
 
 /// Shows no value, as some are secrets.
@@ -183,13 +189,15 @@ impl Later {
             line_interfaces: config.routes.line_interfaces,
             line_paths: config.routes.line_paths,
             raft_path: config.routes.raft_path,
+            wait_max_ms: config.wait_max_ms,
+            shadow_on_leader_only: config.shadow_on_leader_only,
+            seal_format: config.seal_format,
         }
     }
 }
 
 /// Writes the conversions and the comparison from the fields that both types have alike. The lists grow with the venue.
-/// A new field of the open type does not
-/// compile until [`Rest`] has it.
+/// A new field of the open type does not compile until [`Rest`] has it.
 macro_rules! conversions {
     (values: $($value:ident),*; lists: $($list:ident),*;) => {
         conversions!($($value,)* $($list),*);
@@ -228,7 +236,10 @@ macro_rules! conversions {
             fn from(view: Config) -> open::Config {
                 let TradingConfig { rules, opening_seconds, closing_seconds, breakers_until, tiers } = view.trading;
                 let Tiers { tiers, rest: Rest { later, names, doubts, is_partial }, .. } = tiers;
-                let Later { two_people_keys, second_key, pack, line_interfaces, line_paths, raft_path } = later;
+                let Later {
+                    two_people_keys, second_key, pack, line_interfaces, line_paths, raft_path, wait_max_ms, shadow_on_leader_only,
+                    seal_format,
+                } = later;
                 open::Config {
                     $($field: view.$field,)*
                     trading: open::TradingConfig { rules, opening_seconds, closing_seconds, breakers_until, tiers },
@@ -236,6 +247,9 @@ macro_rules! conversions {
                     two_people_keys,
                     cluster_second_key: second_key,
                     pack,
+                    wait_max_ms,
+                    shadow_on_leader_only,
+                    seal_format,
                     routes: Routes { line_interfaces, line_paths, raft_path },
                     names,
                     doubts,

@@ -381,6 +381,8 @@ pub struct Config {
     pub gateway: GatewayConfig,
     /// `gateway.services_key`: the keys of sessions for the services are derived from it. Never printed, never logged.
     pub services_key: Option<[u8; 32]>,
+    /// `gateway.wait_max_ms`: a new order that would wait longer is refused. `None` = orders wait for any time.
+    pub wait_max_ms: Option<u64>,
     /// Feed.
     pub feed: FeedConfig,
     /// The cluster of this node; `None` = one machine.
@@ -389,8 +391,12 @@ pub struct Config {
     pub cluster_second_key: Option<[u8; 32]>,
     /// Seconds from one snapshot of the day to the next; 0 = none are made.
     pub snapshot_every_seconds: u64,
+    /// `snapshot.shadow = "leader"`: the other nodes of a cluster write snapshots from their own engines.
+    pub shadow_on_leader_only: bool,
     /// The audit chain.
     pub audit: AuditConfig,
+    /// `audit.seal`: the format of the seals of days that begin.
+    pub seal_format: rialto_exchange::genesis::SealFormat,
     /// Threads.
     pub threads: Vec<ThreadConfig>,
     /// What is measured.

@@ -15,6 +15,7 @@ use super::table::{Fault, Section, directory};
 use super::trading::read_orders;
 use super::value::Table;
 use super::*;
+use rialto_exchange::genesis::SealFormat;
 
 /// One second of the peak (215,000 orders/s, about 1.4 feed messages of 38 bytes each) repaired
 /// within 5 s: 215,000 x 1.4 x 38 / 5 = 2.3 MB/s, doubled for headers and retries.
@@ -142,7 +143,12 @@ fn read_root(path: &Path, table: Table, purpose: Purpose, faults: &mut Faults) -
     // A file for the services may have that key alone.
     let reads_gateway = reads_gateway
         && (purpose == Purpose::Exchange || services_key.is_none() || !gateway.is_empty());
-    let gateway = if reads_gateway { read_gateway(gateway, faults) } else { Some(EXAMPLE_GATEWAY) };
+    let mut wait_max_ms = None;
+    let gateway = if reads_gateway {
+        read_gateway(gateway, &mut wait_max_ms, faults)
+    } else {
+        Some(EXAMPLE_GATEWAY)
+    };
     if gateway.as_ref().and_then(|g| g.key).is_some_and(|key| services_key == Some(Some(key))) {
         let allowed = "must differ from gateway.key, which the services must not know".into();
         faults.push(Fault { key: "gateway.services_key".into(), value: None, allowed });
@@ -174,9 +180,9 @@ fn read_root(path: &Path, table: Table, purpose: Purpose, faults: &mut Faults) -
         faults.push(Fault { key, value, allowed: "needs [cluster]".into() });
     }
     let capture = read_capture(base, capture, faults);
-    let snapshot_every_seconds = read_snapshot(snapshot, faults);
+    let (snapshot_every_seconds, shadow_on_leader_only) = read_snapshot(snapshot, faults);
     let pack = read_storage(storage, faults);
-    let audit = read_audit(audit, faults);
+    let (audit, seal_format) = read_audit(audit, faults);
     let observe = read_observe(observe, faults);
     // First: what else is wrong with the tables may come of it.
     let layout = Layout::chosen(&host).filter(|_| !threads.is_empty());
@@ -280,13 +286,16 @@ fn read_root(path: &Path, table: Table, purpose: Purpose, faults: &mut Faults) -
         orders_per_day: capacity.orders_per_day,
         gateway: gateway?,
         services_key: services_key.flatten(),
+        wait_max_ms,
         feed: feed?,
         cluster,
         cluster_second_key,
         network: network?,
         routes,
         snapshot_every_seconds: snapshot_every_seconds?,
+        shadow_on_leader_only: shadow_on_leader_only?,
         audit,
+        seal_format,
         threads,
         observe,
         host: host?,
@@ -391,7 +400,11 @@ fn read_capacity(table: Table, faults: &mut Faults) -> Option<Capacity> {
     })
 }
 
-fn read_gateway(table: Table, faults: &mut Faults) -> Option<GatewayConfig> {
+fn read_gateway(
+    table: Table,
+    wait_max_ms: &mut Option<u64>,
+    faults: &mut Faults,
+) -> Option<GatewayConfig> {
     let mut s = Section::new("gateway", table);
     let listen = s.host_address("listen", None);
     // Without a good `listen` there is one fault to tell, not two.
@@ -406,6 +419,9 @@ fn read_gateway(table: Table, faults: &mut Faults) -> Option<GatewayConfig> {
         );
     }
     let key = s.secret("key", false);
+    *wait_max_ms = s
+        .number("wait_max_ms", Some(0), 0..=60_000, "ms, 0 = orders wait for any time")
+        .filter(|ms| *ms > 0);
     // Read before; a misspelled key is told this name, too.
     s.secret("services_key", false);
     s.finish(faults);
@@ -472,11 +488,13 @@ fn read_capture(base: &Path, table: Table, faults: &mut Faults) -> Option<Captur
     })
 }
 
-fn read_snapshot(table: Table, faults: &mut Faults) -> Option<u64> {
+/// The seconds between two snapshots, and whether only a leader has a shadow.
+fn read_snapshot(table: Table, faults: &mut Faults) -> (Option<u64>, Option<bool>) {
     let mut s = Section::new("snapshot", table);
     let every = s.number("every_seconds", Some(15), 0..=86_400, "seconds, 0 = no snapshots");
+    let on_leader_only = read_one_of(&mut s, "shadow", false, &[("all", false), ("leader", true)]);
     s.finish(faults);
-    every
+    (every, on_leader_only)
 }
 
 /// Whether the logs are packed.
@@ -530,11 +548,15 @@ fn read_network(
     Some(NetworkConfig { path: path?, interface, queues, busy_poll })
 }
 
-fn read_audit(table: Table, faults: &mut Faults) -> AuditConfig {
+fn read_audit(table: Table, faults: &mut Faults) -> (AuditConfig, SealFormat) {
     let mut s = Section::new("audit", table);
     let key = s.secret("key", false);
+    let seal = s.number("seal", Some(1), 1..=2, "the format of a day's seal");
     s.finish(faults);
-    AuditConfig { key, seals: false }
+    (
+        AuditConfig { key, seals: false },
+        if seal == Some(2) { SealFormat::Two } else { SealFormat::One },
+    )
 }
 
 fn read_observe(table: Table, faults: &mut Faults) -> ObserveConfig {

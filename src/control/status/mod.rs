@@ -200,7 +200,10 @@ pub struct Snapshot {
     pub command: Option<u64>,
     pub age_s: Option<u64>,
     pub shadow_pid: Option<u32>,
-    /// The shadow computed other events than the venue.
+    /// This node needs no shadow now: it follows, and writes its snapshots from its own engine.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub from_engine: bool,
+    /// The shadow computed other events than the venue, or the event log is not what the engine has made.
     pub diverged: bool,
 }
 

@@ -88,7 +88,13 @@ pub(crate) fn make(
     let link = config.audit.seals.then(|| link_to(&**storage, plan.from.as_ref()));
     let closed = plan.from.as_ref().filter(|_| !fresh.trading.lasting.carried.is_empty());
     let identities = closed.map(|closed| identities::of_day(storage, closed)).unwrap_or_default();
-    Ok(StoredGenesis::continuing(&fresh, identities, register, link.transpose()?)?)
+    Ok(StoredGenesis::sealed_as(
+        &fresh,
+        identities,
+        register,
+        link.transpose()?,
+        config.seal_format,
+    )?)
 }
 
 /// The link of the day after `closed`. A seal that is missing or wrong does not stop trading: the link records it.

@@ -47,7 +47,8 @@ pub(crate) fn complete(
     recovered.take_back_events_of_crash()?;
     // After a power cut, a hot tier on the disk can have events whose commands it has lost.
     recovered.take_back_events_from(recovered.commands.next_seq)?;
-    let link = recovered.genesis.as_ref().and_then(|(genesis, _)| genesis.link());
+    let sealing =
+        recovered.genesis.as_ref().map(|(genesis, _)| (genesis.link(), genesis.seal_format()));
     let voids = recovered.guard.voids().clone();
     let (node, _) = Node::start(recovered, None, &mut StartTimes::new(clock))?;
     let Node { day, inbound, engine, mut archiver, preparer, .. } = node;
@@ -57,7 +58,9 @@ pub(crate) fn complete(
         let mut entropy = Entropy::system()
             .map_err(|cause| StartError::Host { what: "cannot get random numbers", cause })?;
         let key = keys::audit_key(config, &keys::gateway_key(config, day.storage(), &mut entropy)?);
-        if let Some(mut sealer) = Sealer::open(&day, key, link, &voids, false)? {
+        if let Some(mut sealer) =
+            Sealer::open(&day, key, sealing.unwrap_or_default(), &voids, false)?
+        {
             sealer.finish(SealState::GivenUp)?;
         }
     }

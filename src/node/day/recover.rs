@@ -259,6 +259,11 @@ pub(crate) fn engine(
 }
 
 impl Resumed {
+    /// A copy of the trail, and the last event that it has.
+    pub fn trail(&self) -> (Trail, Reach) {
+        (self.trail.clone(), self.events)
+    }
+
     pub fn egress<P: Port, C: rialto_base::clock::Clock>(
         &self,
         egress: &mut Egress<P, C>,

@@ -7,6 +7,7 @@ mod acts;
 pub(super) mod disk;
 mod feed;
 mod frames;
+mod overload;
 mod slow;
 
 use crate::text::{grouped, with_causes};
@@ -49,6 +50,7 @@ pub(super) struct Alarms {
     refusals: (u64, Option<Nanos>),
     /// Times that reports went ahead of the feed, until the last look.
     ahead_of_feed: u64,
+    overload: overload::Overload,
     slow: SlowAgents,
     frames: LostFrames,
     acts: acts::ActAlarms,
@@ -234,6 +236,11 @@ impl Alarms {
                  host are wrong"
             );
         }
+        if let Some(line) =
+            self.overload.look(counted("gateway_ingress", "late_messages"), venue.clock().now())
+        {
+            tracing::error!("{line}");
+        }
         if let Some(line) = self.slow.look(venue.runners(), venue.clock().now()) {
             tracing::warn!("{line}");
         }
@@ -254,7 +261,7 @@ impl Alarms {
 }
 
 /// One counter of an agent.
-fn count(counters: &[Arc<dyn CounterSet>], agent: &str, counter: &str) -> u64 {
+pub(super) fn count(counters: &[Arc<dyn CounterSet>], agent: &str, counter: &str) -> u64 {
     let mut found = 0;
     for set in counters.iter().filter(|set| set.agent() == agent) {
         set.visit(&mut |name, value| {

@@ -165,6 +165,11 @@ impl Shadows {
         }
     }
 
+    /// True if the present day's shadow has found a difference.
+    pub fn has_diverged(&self) -> bool {
+        self.diverged
+    }
+
     /// Ends the shadow: it may be in the middle of a snapshot, which leaves a file that nobody takes.
     pub fn none(&mut self) {
         self.say("none");
@@ -215,14 +220,20 @@ impl Shadows {
     }
 
     /// For status.json: the newest snapshot, its age, and whether a shadow runs.
-    pub fn status(&self) -> status::Snapshot {
+    pub fn status(&self, from_engine: bool) -> status::Snapshot {
         let newest = snapshot::list(&*files(), &self.dir).ok().and_then(|l| l.first().copied());
         let age = newest.and_then(|seq| {
             let meta = std::fs::metadata(self.dir.join(snapshot::name_of(seq))).ok()?;
             Some(meta.modified().ok()?.elapsed().unwrap_or_default().as_secs())
         });
         let command = newest.map(|seq| seq.0);
-        status::Snapshot { command, age_s: age, shadow_pid: self.pid, diverged: self.diverged }
+        status::Snapshot {
+            command,
+            age_s: age,
+            shadow_pid: self.pid,
+            from_engine,
+            diverged: self.diverged,
+        }
     }
 }
 

@@ -252,7 +252,9 @@ fn serve(
 ) -> anyhow::Result<Outcome> {
     let (scheduling, clock) = (scheduling(config, &venue, run.cpus), venue.clock());
     let file = venue.facts.day.join("status.json");
-    run.shadows.keep(&venue.facts.day, config.snapshot_every_seconds);
+    let mut has_shadow = wants_shadow(config, &venue);
+    let shadow_seconds = |is_wanted| if is_wanted { config.snapshot_every_seconds } else { 0 };
+    run.shadows.keep(&venue.facts.day, shadow_seconds(has_shadow));
     watch_disk(config, run, &clock);
     // Whoever waits for "ready" finds a status of this life.
     let first = status(
@@ -309,6 +311,12 @@ fn serve(
                  venue to begin the next day",
                 day_name(&venue)
             );
+        }
+        // A difference stays on record, whatever role the node gets.
+        if run.shadows.has_diverged() {
+            venue.bar_snapshots();
+        } else if std::mem::replace(&mut has_shadow, wants_shadow(config, &venue)) != has_shadow {
+            run.shadows.keep(&venue.facts.day, shadow_seconds(has_shadow));
         }
         run.shadows.look();
         ended = match &mut node {
@@ -389,6 +397,12 @@ fn serve(
         (false, false) if memory_gone => Outcome::MemoryGone,
         _ => Outcome::Stopped,
     })
+}
+
+/// False while the node writes its snapshots from its own engine.
+fn wants_shadow(config: &Config, venue: &Venue) -> bool {
+    !config.shadow_on_leader_only
+        || venue.cluster.as_ref().is_none_or(|shared| shared.serving_turn().is_some())
 }
 
 /// Trading goes on; somebody has to make room.

@@ -53,6 +53,9 @@ pub(super) fn status(
     (sandbox, shadows, disk): (&Sandbox, &Shadows, &Disk),
     (state, now): (State, Nanos),
 ) -> Status {
+    let mut snapshot =
+        shadows.status(config.snapshot_every_seconds > 0 && !super::wants_shadow(config, venue));
+    snapshot.diverged |= super::alarms::count(&venue.counters, "snapshotter", "diverged") > 0;
     let mut agents = BTreeMap::new();
     for set in &venue.counters {
         let mut values = BTreeMap::new();
@@ -143,7 +146,7 @@ pub(super) fn status(
         commands_applied: venue.status.applied().0,
         open_orders: venue.status.open_orders(),
         state_hash: StateHash { command: hashed.0, hash: format!("{hash:016x}") },
-        snapshot: shadows.status(),
+        snapshot,
         disk: disk.status(),
         sandbox: sandbox.is_wanted().then(|| layers.into()),
         capture: venue.capture().map(|c| Capture { on: c.is_on(), error: c.error() }),

@@ -6,9 +6,11 @@
 //! know threads or sockets.
 
 use super::front::{Front, FrontOptions, FrontPorts, PlacedFront, RELEASED_COUNTER};
+use super::loan::{self, Borrower};
 use super::{Joining, Switch};
 use crate::StartError;
 use crate::cluster::{DayLinks, Peer, Shared};
+use crate::day::recover::Resumed;
 use crate::day::start::{GATEWAY_RING_SLOTS, Node, NodeLinks, StartTimes, TERM};
 use crate::day::supervision::Supervised;
 use crate::day::{Ending, Supervisor, keys};
@@ -33,6 +35,7 @@ use rialto_path::sequencer::inbound::Commands;
 use rialto_path::timer;
 use rialto_replay::chain::Sealer;
 use rialto_replay::guard::Crash;
+use rialto_replay::snapshotter::Snapshotter;
 use rialto_store::{Cut, Day, LogIndex, Medium, Preparer, Storage};
 use std::os::fd::RawFd;
 use std::path::{Path, PathBuf};
@@ -86,6 +89,8 @@ pub struct Assembly {
     pub preparer: Option<Preparer>,
     /// With `AuditConfig::seals`. It gets a thread of its own, and goes to `close_sealed_day`.
     pub sealer: Option<Sealer>,
+    /// On a node of a cluster that has a shadow only while it leads. It gets a thread of its own.
+    pub snapshotter: Option<Borrower>,
     /// The day's logs; drop it after the agents.
     pub day: Day,
     /// The day's Genesis.
@@ -286,7 +291,7 @@ pub(super) fn assemble_late<C: Clock + Clone + Send + 'static>(
         (changes.unwrap_or_default(), ignored::of_day(&config, stored.genesis()))
     };
     opened.plan.keep_date(config, stored.genesis(), trusted.now());
-    let link = stored.link();
+    let sealing = (stored.link(), stored.seal_format());
     drop(stored); // of a large venue, hundreds of MB
     let OpenDay { recovered, found, cut, plan, storage } = opened;
     // The node's start makes the day depend on its memory. A day that does not yet must survive a card that does not
@@ -344,12 +349,19 @@ pub(super) fn assemble_late<C: Clock + Clone + Send + 'static>(
     acts.extend(engine.exchange().acts().records());
     keys::locked_out(config, &*storage, &acts).iter().for_each(|fault| tracing::error!("{fault}"));
     let sealer = config.audit.seals.then(|| keys::audit_key(config, &key));
-    let sealer = sealer.map(|key| Sealer::open(&day, key, link, &voids, status.day_ended()));
+    let sealer = sealer.map(|key| Sealer::open(&day, key, sealing, &voids, status.day_ended()));
     let sealer = sealer.transpose()?.flatten();
     let day_times = DayTimes { ends, ..config.open_day_times(plan.days) };
     let options = front_options(config, &genesis, &acts, key, day_times, begun);
     let node_counters: [Arc<dyn CounterSet>; 3] =
         [inbound.counters(), engine.counters(), engine.outbound_counters()];
+    let every_ns = config.snapshot_every_seconds * 1_000_000_000;
+    let snapshotter =
+        (joined.is_some() && config.shadow_on_leader_only && every_ns > 0).then(|| {
+            let resumed = links.resumed.as_ref().map(Resumed::trail);
+            Snapshotter::new(&day, engine.exchange(), resumed, (snapshot, every_ns))
+        });
+    let snapshotter = snapshotter.transpose()?;
     let admin = super::admin::Parts::of(config, &mut inbound, &links)?;
     let in_order = config.threads.iter().any(|thread| runs_in_order(&thread.agents));
     let wiring = Wiring { options, ports, line_b, switch, in_order };
@@ -377,7 +389,15 @@ pub(super) fn assemble_late<C: Clock + Clone + Send + 'static>(
     let admin = admin.map(|parts| parts.service(config, (&day, &engine), &board, switch, key));
     counters.extend(admin.iter().map(|admin| admin.counters() as Arc<dyn CounterSet>));
     let agent = |name, agent: Box<dyn Agent + Send>| PlacedAgent { name, agent, poll_fd: None };
-    agents.push(agent(AgentName::Engine, Box::new(engine)));
+    let (engine, snapshotter): (Box<dyn Agent + Send>, _) = match snapshotter {
+        None => (Box::new(engine), None),
+        Some(snapshotter) => {
+            counters.push(snapshotter.counters());
+            let (lender, borrower) = loan::lend(engine, snapshotter, switch);
+            (Box::new(lender), Some(borrower))
+        }
+    };
+    agents.push(agent(AgentName::Engine, engine));
     agents.push(agent(AgentName::Archiver, Box::new(archiver)));
     agents.sort_by_key(|placed| AgentName::ALL.iter().position(|name| *name == placed.name));
     // Behind those of ingress: in flow order, too.
@@ -422,6 +442,7 @@ pub(super) fn assemble_late<C: Clock + Clone + Send + 'static>(
         agents,
         preparer,
         sealer,
+        snapshotter,
         day,
         genesis,
         facts,
@@ -557,6 +578,14 @@ fn gateway_config(
     out.long_ids = genesis.rules().is_ok_and(|rules| rules.long_ids());
     out.acts = genesis.rules().is_ok_and(|rules| rules.acts());
     out.conditions = genesis.trading.any();
+    out.wait_max_ns = config.wait_max_ms.map(|ms| ms * 1_000_000);
+    if !genesis.rules().is_ok_and(|rules| rules.refuses_late_orders())
+        && out.wait_max_ns.take().is_some()
+    {
+        tracing::warn!(
+            "gateway.wait_max_ms applies from the next day on: an earlier release has begun this one"
+        );
+    }
     out.reports_kept = config.reports_kept.unwrap_or(out.reports_kept);
     out.accounts = genesis.accounts.iter().map(|a| a.name).collect();
     let revoked = keys::revoked_sessions(config, acts);

@@ -28,6 +28,7 @@ pub const BUDGETS_US: &[(&str, u64)] = &[
     ("sealer", 1_000_000),
     ("packer", 1_000_000),
     ("carrier", 1_000_000),
+    ("snapshotter", 1_000_000),
 ];
 
 /// Budget of `agent`, ns: that of the order path for one that stands in no table.

@@ -16,6 +16,7 @@ mod groups;
 mod host;
 mod join;
 mod lines;
+mod loan;
 mod notes;
 mod place;
 mod resting;
@@ -114,6 +115,7 @@ pub struct Venue {
     lines: Option<Lines>,
     recorder: Option<Recorder>,
     sealer: Option<SharedSealer>,
+    snapshots_bar: Option<loan::Bar>,
     /// No other venue of this host can have the feed's groups.
     _groups: GroupClaim,
     /// For the first second, where the start did not wait so long.
@@ -193,6 +195,11 @@ fn lock(config: &Config, notes: &mut Vec<String>) -> Result<Locked, StartError> 
 }
 
 impl Venue {
+    /// A shadow has found a difference, so the engine's state must not replace the snapshots that it has checked.
+    pub(crate) fn bar_snapshots(&self) {
+        self.snapshots_bar.iter().for_each(loan::Bar::set);
+    }
+
     /// Starts everything; returns when the venue serves.
     pub fn start(config: &Config, clock: SystemClock) -> Result<Venue, StartError> {
         Venue::start_in(config, clock, &mut Sandbox::new(SandboxWish::Off, Vec::new()))
@@ -291,7 +298,8 @@ impl Venue {
         let mut runners =
             Started { handles: Vec::new(), recorder: None, stop: stop.clone(), gate: gate.clone() };
         if let Some(mut preparer) = assembly.preparer.take() {
-            // New pages are dear: those that the logs need are made before anybody trades.
+            assembly.counters.push(preparer.counters());
+            // New pages are dear: those that the logs need first are made before anybody trades.
             while preparer.duty_cycle(clock.now()) > 0 {}
             // On a thread of its own: a slow fdatasync of the archiver must not delay the segment
             // that the order path writes next.
@@ -303,6 +311,13 @@ impl Venue {
         let sealer = assembly.sealer.take().map(|sealer| SharedSealer::new(sealer, give_way));
         if let Some(sealer) = &sealer {
             let handle = spawn("rialto-sealer", vec![Box::new(sealer.clone())], plain())
+                .map_err(|cause| StartError::Host { what: "cannot start a thread", cause })?;
+            runners.push(handle);
+        }
+        let snapshots_bar = assembly.snapshotter.as_ref().map(loan::Borrower::bar);
+        if let Some(snapshotter) = assembly.snapshotter.take() {
+            // Not at a low priority: a node that is elected waits until its engine is back.
+            let handle = spawn("rialto-snapshot", vec![Box::new(snapshotter)], plain())
                 .map_err(|cause| StartError::Host { what: "cannot start a thread", cause })?;
             runners.push(handle);
         }
@@ -389,6 +404,7 @@ impl Venue {
         Ok(Venue {
             runners,
             stop,
+            snapshots_bar,
             day: assembly.day,
             facts: assembly.facts,
             status: assembly.status,

@@ -1,10 +1,10 @@
 //! The file `audit.seal` of a day: a signed statement about its commands. Format: `docs/audit.md`.
 
 use super::keys::is_signed;
-use super::{Key, PublicKey, hex};
+use super::{Key, Progress, PublicKey, hex};
 use rialto_base::types::{Alpha, Seq, parse_hex};
-use rialto_exchange::genesis::Link;
-use rialto_store::{Record, Storage, StoreError};
+use rialto_exchange::genesis::{Link, SealFormat};
+use rialto_store::{Storage, StoreError};
 use sha2::{Digest, Sha256};
 use std::io::ErrorKind;
 use std::path::Path;
@@ -12,32 +12,10 @@ use std::path::Path;
 /// Its name in the day's directory.
 pub const SEAL_FILE: &str = "audit.seal";
 
-const HEAD: &str = "rialto seal 1";
+/// The first line, before the number of the format.
+const HEAD: &str = "rialto seal ";
 /// Stands for an empty value.
 const NONE: &str = "-";
-
-/// The hash over the first commands of a day. The default is that over none.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub struct Progress {
-    /// How many.
-    pub commands: u64,
-    /// SHA-256 of the hash before the last command, and of that command.
-    pub hash: [u8; 32],
-}
-
-impl Progress {
-    /// Takes the next command: the bytes of its record that the record's checksum covers. O(its length).
-    pub fn add(&mut self, record: &Record<'_>) {
-        let mut hash = Sha256::new_with_prefix(self.hash);
-        hash.update(record.seq.0.to_le_bytes());
-        hash.update(record.time.0.to_le_bytes());
-        hash.update(record.term.to_le_bytes());
-        hash.update(record.kind.to_le_bytes());
-        hash.update(record.flags.to_le_bytes());
-        hash.update(record.payload);
-        *self = Progress { commands: self.commands + 1, hash: hash.finalize().into() };
-    }
-}
 
 /// Whether a seal is the last one of its day.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -80,12 +58,18 @@ impl Statement {
     fn text(&self) -> String {
         let or_none = |text: String| if text.is_empty() { NONE.into() } else { text };
         let voids: Vec<String> = self.voids.iter().map(|seq| seq.0.to_string()).collect();
+        let Progress { format, hash, whole, .. } = self.progress;
+        let hashes = match format {
+            SealFormat::One => hex(&hash),
+            _ => format!("{} {}", hex(&hash), hex(&whole)),
+        };
         format!(
-            "{HEAD}\nday {}\nstate {}\ncommands {}\nhash {}\nvoid {}\nprevious {} {}\n",
+            "{HEAD}{}\nday {}\nstate {}\ncommands {}\nhash {}\nvoid {}\nprevious {} {}\n",
+            format as u8,
             self.day,
             self.state.text(),
             self.progress.commands,
-            hex(&self.progress.hash),
+            hashes,
             or_none(voids.join(" ")),
             or_none(self.previous.day.text()),
             hex(&self.previous.digest)
@@ -141,12 +125,20 @@ impl Seal {
     }
 
     fn parse(text: &str) -> Option<Seal> {
-        let mut lines = text.lines().skip(1);
+        let mut lines = text.lines();
+        let format = if lines.next()?.strip_prefix(HEAD)? == "2" {
+            SealFormat::Two
+        } else {
+            SealFormat::One
+        };
         let mut value = || Some(lines.next()?.split_once(' ')?.1);
         let (day, state) = (value()?.into(), value()?);
         let states = [SealState::Open, SealState::Ended, SealState::GivenUp];
         let state = states.into_iter().find(|known| known.text() == state)?;
-        let progress = Progress { commands: value()?.parse().ok()?, hash: parse_hex(value()?)? };
+        let (commands, hashes) = (value()?.parse().ok()?, value()?);
+        let (hash, whole) = hashes.split_once(' ').unwrap_or((hashes, hashes));
+        let progress =
+            Progress { format, commands, hash: parse_hex(hash)?, whole: parse_hex(whole)? };
         let voids = value()?.split(' ').filter(|word| *word != NONE);
         let voids = voids.map(|word| word.parse().ok().map(Seq)).collect::<Option<_>>()?;
         let (before, digest) = value()?.split_once(' ')?;

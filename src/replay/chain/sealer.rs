@@ -4,12 +4,12 @@
 //! noted as ended. A start continues after the stored seal. So the last seal is about the commands as they were made,
 //! and a log that was changed while the venue was down does not match it. Nobody waits for the sealer.
 
-use super::{Key, PUBLIC_KEYS_FILE, Progress, SEAL_FILE, Seal, SealState, Statement, hex};
+use super::{Hasher, Key, PUBLIC_KEYS_FILE, Progress, SEAL_FILE, Seal, SealState, Statement, hex};
 use crate::guard::Voids;
 use rialto_base::agent::Agent;
 use rialto_base::types::{Nanos, Seq};
 use rialto_exchange::command::kind;
-use rialto_exchange::genesis::Link;
+use rialto_exchange::genesis::{Link, SealFormat};
 use rialto_store::{Control, Day, Log, LogIndex, Reader, StoreError};
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -29,10 +29,11 @@ pub struct Sealer {
     dir: PathBuf,
     log: Log,
     control: Arc<Control>,
-    /// About the commands that are hashed so far.
+    /// With the progress of the stored seal.
     statement: Statement,
-    /// After those commands. It is opened at the first use: that reads a segment, which a start must not wait for.
-    reader: Option<Reader>,
+    /// The commands so far, and a reader after them. It is opened at the first use: that reads a segment, which a start must
+    /// not wait for.
+    hashing: Option<(Hasher, Reader)>,
     is_unreadable: bool,
     /// When the next open seal is due.
     due: Option<Nanos>,
@@ -41,13 +42,13 @@ pub struct Sealer {
 }
 
 impl Sealer {
-    /// Continues after the stored seal of `day`, whose logs are recovered. `link` is that of its Genesis. `has_ended`:
+    /// Continues after the stored seal of `day`, whose logs are recovered. `link` and `format` are those of its Genesis. `has_ended`:
     /// its log has the end of the day. `None`: the day must not be sealed, and the reason is logged. Err: the
     /// disk does not give the stored seal, which may be good and must stay.
     pub fn open(
         day: &Day,
         key: Key,
-        link: Option<Link>,
+        (link, format): (Option<Link>, SealFormat),
         voids: &Voids,
         has_ended: bool,
     ) -> Result<Option<Sealer>, StoreError> {
@@ -56,7 +57,7 @@ impl Sealer {
         let statement = Statement {
             day: name.clone(),
             state: SealState::Open,
-            progress: Progress::default(),
+            progress: Progress::none(format),
             voids: voids.commands().to_vec(),
             previous: link.unwrap_or(Link::NONE),
         };
@@ -66,7 +67,7 @@ impl Sealer {
             log: day.log(LogIndex::Command).clone(),
             control: day.control().clone(),
             statement,
-            reader: None,
+            hashing: None,
             is_unreadable: false,
             due: None,
             waiting: None,
@@ -94,7 +95,7 @@ impl Sealer {
                          they are stored now"
                     );
                 }
-                sealer.write_open(Progress::default());
+                sealer.write_open(Progress::none(format));
             }
         }
         Ok(Some(sealer))
@@ -121,7 +122,8 @@ impl Sealer {
     fn fitting(&self, seal: Option<Seal>, found: u64) -> Result<Seal, String> {
         let seal = seal.ok_or(format!("it has no file {SEAL_FILE}"))?;
         let Statement { day, previous, progress, .. } = &seal.statement;
-        if (day, previous) != (&self.statement.day, &self.statement.previous) {
+        let own = &self.statement;
+        if (day, previous, progress.format) != (&own.day, &own.previous, own.progress.format) {
             return Err(format!("its file {SEAL_FILE} belongs to another day"));
         }
         if progress.commands > found {
@@ -160,22 +162,38 @@ impl Sealer {
         }
     }
 
+    /// The hash over the commands so far.
+    fn progress(&self) -> Progress {
+        self.hashing.as_ref().map_or(self.statement.progress, |(hasher, _)| hasher.progress())
+    }
+
+    /// A hasher that has the commands of the stored seal; `None` while `reader` lacks some. Those of an incomplete piece are
+    /// hashed again, and must give the stored hash.
+    fn take_up(&self, mut reader: Reader) -> Result<Option<(Hasher, Reader)>, Unreadable> {
+        let stored = self.statement.progress;
+        let mut hasher = Hasher::behind(stored);
+        if !reader.seek_seq(Seq(hasher.commands() + 1))? {
+            return Ok(None);
+        }
+        while hasher.commands() < stored.commands {
+            let Some(record) = reader.next()? else { return Ok(None) };
+            hasher.add(&record);
+        }
+        if hasher.progress() != stored {
+            return Err("a command was changed after it was sealed".into());
+        }
+        Ok(Some((hasher, reader)))
+    }
+
     /// Hashes up to `most` commands, and returns how many.
     fn hash(&mut self, most: u64) -> Result<u64, Unreadable> {
-        let progress = &mut self.statement.progress;
-        let reader = match &mut self.reader {
-            Some(reader) => reader,
-            None => {
-                let mut reader = self.log.reader()?;
-                if !reader.seek_seq(Seq(progress.commands + 1))? {
-                    return Ok(0);
-                }
-                self.reader.insert(reader)
-            }
-        };
+        if self.hashing.is_none() {
+            self.hashing = self.take_up(self.log.reader()?)?;
+        }
+        let Some((hasher, reader)) = &mut self.hashing else { return Ok(0) };
         for done in 0..most {
             let Some(record) = reader.next()? else { return Ok(done) };
-            progress.add(&record);
+            hasher.add(&record);
             if record.kind == kind::END_OF_DAY {
                 self.due = Some(Nanos(0));
             }
@@ -187,12 +205,11 @@ impl Sealer {
     fn hash_rest(&mut self) -> Result<(), Unreadable> {
         self.hash(u64::MAX)?;
         let mut rest = self.log.reader_unbounded()?;
-        let position = self.reader.as_ref().ok_or("it is shorter than its seal")?.position();
-        rest.seek_record(position, Seq(self.statement.progress.commands + 1));
-        self.reader = Some(rest);
+        let (hasher, reader) = self.hashing.as_mut().ok_or("it is shorter than its seal")?;
+        rest.seek_record(reader.position(), Seq(hasher.commands() + 1));
+        *reader = rest;
         self.hash(u64::MAX)?;
-        let is_whole =
-            self.statement.progress.commands == self.control.written(LogIndex::Command).seq.0;
+        let is_whole = self.progress().commands == self.control.written(LogIndex::Command).seq.0;
         if is_whole { Ok(()) } else { Err("it ends before its last command".into()) }
     }
 
@@ -228,8 +245,8 @@ impl Sealer {
         };
         match hashed {
             Err(error) => self.report(&error),
-            Ok(()) if state == SealState::Open => self.write_open(self.statement.progress),
-            Ok(()) => return self.write(state, self.statement.progress),
+            Ok(()) if state == SealState::Open => self.write_open(self.progress()),
+            Ok(()) => return self.write(state, self.progress()),
         }
         Ok(())
     }
@@ -247,7 +264,7 @@ impl Sealer {
         }
         let done = self.hash(BATCH).inspect_err(|error| self.report(error)).unwrap_or(0);
         if self.waiting.is_none() && now >= *self.due.get_or_insert(now.plus(EVERY_NS)) {
-            (self.waiting, self.due) = (Some(self.statement.progress), None);
+            (self.waiting, self.due) = (Some(self.progress()), None);
         }
         let archived = self.control.archived(LogIndex::Command).seq.0;
         if let Some(progress) = self.waiting.take_if(|progress| progress.commands <= archived) {

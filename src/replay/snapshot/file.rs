@@ -131,7 +131,7 @@ pub fn write(
 }
 
 /// As [`write()`], for the `bytes` of the snapshot after command `seq`.
-pub(crate) fn write_encoded(
+pub(super) fn write_encoded(
     storage: &dyn Storage,
     dir: &Path,
     seq: Seq,

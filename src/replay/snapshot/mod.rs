@@ -4,17 +4,18 @@
 //! the exchange after a command, where that command and its last event stand in the logs, and the
 //! [`Trail`]: what egress, resender and repair would otherwise have to read the whole event log for.
 //! Layout and rules: `snapshot.md`. [`load`] and [`set_aside`] are what the venue does with them,
-//! [`crate::shadow`] who writes them. Must not know agents; whatever is in a file, the answer is a
+//! and [`crate::shadow`] and [`crate::snapshotter`] write them. Must not know agents; whatever is in a file, the answer is a
 //! snapshot or a reason against it, never a panic.
 
 mod file;
+mod saver;
 mod start;
 #[cfg(test)]
 mod tests;
 mod trail;
 
-pub(crate) use file::write_encoded;
 pub use file::{KEPT, Snapshot, SnapshotError, list, name_of, prune, read, write};
+pub(crate) use saver::{Saved, Saver};
 pub use start::{Loaded, Refusal, load, set_aside};
 pub use trail::{REPORT_STRIDE, SessionTrail, Trail};
 
@@ -39,6 +40,11 @@ pub struct Reach {
 }
 
 impl Reach {
+    /// No record of the log `log_id`.
+    pub(crate) fn nothing(log_id: u64) -> Reach {
+        Reach { log_id, seq: Seq(0), start: 0, end: 0, time: Nanos(0), checksum: 0 }
+    }
+
     /// Makes `record` the last one covered.
     #[inline]
     pub(crate) fn move_to(&mut self, record: &Record<'_>) {

@@ -49,12 +49,14 @@ fn node_config(id: u8, more: &str, is_cluster: bool) -> Config {
 pub(super) struct Machine {
     id: u8,
     pub(super) config: Config,
-    storage: Arc<MemoryStorage>,
+    pub(super) storage: Arc<MemoryStorage>,
     joining: Option<Joining>,
     pub(super) venue: Option<Assembly>,
     pub(super) stopped: Option<Stop>,
     /// Its engine notes wrong state hashes.
     miscounts: bool,
+    /// The thread of its snapshotter does not run.
+    pub(super) snapshotter_stands: bool,
 }
 
 impl Machine {
@@ -63,7 +65,7 @@ impl Machine {
         of_day.or(self.joining.as_ref().map(Joining::shared))
     }
 
-    fn report(&self) -> cluster::Report {
+    pub(super) fn report(&self) -> cluster::Report {
         self.shared().map(|shared| shared.report()).unwrap_or_default()
     }
 
@@ -78,6 +80,12 @@ impl Machine {
             let (now, before) = (clock.now(), venue.status.last_tick());
             venue.agents.iter_mut().for_each(|placed| _ = placed.agent.duty_cycle(now));
             venue.preparer.iter_mut().for_each(|preparer| _ = preparer.duty_cycle(now));
+            if let Some(snapshotter) = &mut venue.snapshotter {
+                venue.agents.iter_mut().for_each(|placed| placed.agent.housekeeping(now));
+                if !self.snapshotter_stands {
+                    snapshotter.duty_cycle(now);
+                }
+            }
             let (tick, hash) = venue.status.last_tick();
             if self.miscounts && tick != before.0 {
                 (0..32).for_each(|_| venue.status.note_tick(tick, !hash));
@@ -139,6 +147,7 @@ impl Cluster {
             venue: None,
             stopped: None,
             miscounts: false,
+            snapshotter_stands: false,
         };
         Cluster { machines: (1..=3).map(machine).collect(), world }
     }
@@ -192,7 +201,7 @@ impl Cluster {
         });
     }
 
-    fn trade(&mut self) {
+    pub(super) fn trade(&mut self) {
         let before = self.world.firms[1].reports.len();
         self.world.firms[0].broker.enter(&order(Side::Sell, 10_0000)).unwrap();
         self.world.firms[1].broker.enter(&order(Side::Buy, 10_0000)).unwrap();
@@ -434,7 +443,7 @@ impl Machine {
 }
 
 impl Cluster {
-    fn wait(&mut self, ns: u64) {
+    pub(super) fn wait(&mut self, ns: u64) {
         let until = self.world.clock.now().plus(ns);
         self.run_until(|cluster| cluster.world.clock.now() >= until);
     }

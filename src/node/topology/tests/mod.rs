@@ -7,6 +7,7 @@ mod cluster;
 mod disks;
 mod ending;
 mod joined;
+mod loan;
 #[cfg(debug_assertions)] // it needs the poisoned order
 mod void;
 
