@@ -20,13 +20,14 @@ use serde::{Deserialize, Serialize};
 /// Price and shares, as BBO has them: 0 and 0 = none.
 type Best = (Price, Quantity);
 
-/// A price level that the command touched, with its shares before.
+/// A price level that the command touched, with its shares before and after.
 #[derive(Clone, Copy)]
 struct Touched {
     locate: Locate,
     side: Side,
     price: Price,
     before: Quantity,
+    after: Quantity,
 }
 
 impl Touched {
@@ -104,7 +105,7 @@ impl Content {
         bars.advance(first.time, |due| say_candle(&due, names, *midnight, say));
         known().for_each(|(entry, event)| self.apply(entry.seq, entry.time, event));
         let prefix = self.prefix();
-        self.say_levels(prefix, say);
+        self.say_levels(prefix, first.seq, say);
         // The day's last message is a notice.
         known().for_each(|(_, event)| self.say_notice(prefix, event, say));
     }
@@ -115,9 +116,8 @@ impl Content {
             let index = usize::from(change.locate.0).checked_sub(1);
             let Some(book) = index.and_then(|index| books.get_mut(index)) else { return };
             let (locate, side, price) = (change.locate, change.side, change.price);
-            let before = shares(book.level(side, price).shares);
-            touched.push(Touched { locate, side, price, before });
-            book.change(seq, &change);
+            let [before, after] = book.change(seq, &change).map(shares);
+            touched.push(Touched { locate, side, price, before, after });
         });
         if let Some((locate, trade)) = Trade::of(seq, time, event) {
             bars.add(locate, &trade);
@@ -138,22 +138,29 @@ impl Content {
         }
     }
 
-    fn say_levels(&mut self, prefix: itch::Prefix, say: &mut impl Say) {
+    /// `first`: the command's first event.
+    fn say_levels(&mut self, prefix: itch::Prefix, first: Seq, say: &mut impl Say) {
         let Content { touched, books, names, said, .. } = self;
-        // Stable: of several changes the first one knows the shares before the command.
+        // Stable: of several changes the first one knows the shares before the command, and the last one those after it.
         touched.sort_by_key(Touched::place);
-        touched.dedup_by_key(|touched| touched.place());
+        touched.dedup_by(|later, kept| {
+            let is_same = later.place() == kept.place();
+            kept.after = if is_same { later.after } else { kept.after };
+            is_same
+        });
         let mut bytes = [0; levels::MESSAGE_BYTES_MAX];
         for of_symbol in touched.chunk_by(|one, next| one.locate == next.locate) {
             let index = usize::from(of_symbol[0].locate.0) - 1;
             let (book, symbol) = (&books[index], names[index]);
-            for &Touched { side, price, before, .. } in of_symbol {
-                let shares = shares(book.level(side, price).shares);
-                if shares != before {
-                    let message = price_level(prefix, symbol, side, price, shares);
+            for &Touched { side, price, before, after, .. } in of_symbol {
+                if after != before {
+                    let message = price_level(prefix, symbol, side, price, after);
                     let length = message.encode(&mut bytes);
                     say(FeedLevel::Two, &bytes[..length]);
                 }
+            }
+            if book.top_changed() < first {
+                continue;
             }
             let best = [Side::Buy, Side::Sell].map(|side| {
                 book.best(side)

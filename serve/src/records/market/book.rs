@@ -3,6 +3,7 @@
 use super::{Change, ChangeKind, Ring};
 use rialto_base::types::*;
 use serde::{Deserialize, Serialize};
+use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Shares and orders at one price.
@@ -99,33 +100,32 @@ impl Book {
         }))
     }
 
-    /// Shares and orders at a price. O(log levels).
-    pub fn level(&self, side: Side, price: Price) -> Level {
-        self.sides[side.index()].get(&key(side, price)).copied().unwrap_or_default()
-    }
-
-    /// Takes the next change of its symbol, of event `seq`. O(log levels).
-    pub fn change(&mut self, seq: Seq, change: &Change) {
-        let Change { side, shares, kind, .. } = *change;
-        let key = key(side, change.price);
-        let levels = &mut self.sides[side.index()];
-        match kind {
-            ChangeKind::Added => {
-                let level = levels.entry(key).or_default();
-                level.shares += u64::from(shares.0);
-                level.orders += 1;
+    /// Takes the next change of its symbol, of event `seq`. Returns the shares at its price before and after it. O(log levels).
+    pub fn change(&mut self, seq: Seq, change: &Change) -> [u64; 2] {
+        let Change { side, kind, .. } = *change;
+        let (key, shares) = (key(side, change.price), u64::from(change.shares.0));
+        let before_and_after = match (self.sides[side.index()].entry(key), kind) {
+            (entry, ChangeKind::Added) => {
+                let level = entry.or_default();
+                *level = Level { shares: level.shares + shares, orders: level.orders + 1 };
+                [level.shares - shares, level.shares]
             }
-            ChangeKind::Reduced | ChangeKind::Gone => {
-                if let Some(level) = levels.get_mut(&key) {
-                    level.shares -= u64::from(shares.0);
-                    level.orders -= u32::from(kind == ChangeKind::Gone);
-                    if level.orders == 0 {
-                        levels.remove(&key);
-                    }
+            (Entry::Occupied(mut entry), _) => {
+                let level = entry.get_mut();
+                let before = level.shares;
+                *level = Level {
+                    shares: before - shares,
+                    orders: level.orders - u32::from(kind == ChangeKind::Gone),
+                };
+                if level.orders == 0 {
+                    entry.remove();
                 }
+                [before, before - shares]
             }
-        }
+            (Entry::Vacant(_), _) => [0, 0],
+        };
         self.touch(seq, side, key);
+        before_and_after
     }
 
     fn touch(&mut self, seq: Seq, side: Side, key: Key) {
