@@ -49,6 +49,9 @@ pub trait Service {
     /// How long the thread sleeps when there is nothing to do, in a busy market.
     const IDLE: Duration = Duration::from_millis(1);
 
+    /// The driver asks the kernel whether the exchange still lives only after so long without an event, ns.
+    const QUIET_NS: u64 = 0;
+
     /// A day begins at `place`: at its start, or after the `saved` state. False when that state does not fit; the day is
     /// then read from its start.
     fn begin_day(
@@ -161,6 +164,8 @@ pub struct Driver<S> {
     fault: Option<String>,
     errors: u32,
     retry_at: Nanos,
+    /// Until then the exchange's marks are believed.
+    trusted_until: Nanos,
     /// It was told to begin with a certain day, and has not reached the log's end yet.
     may_skip: bool,
 }
@@ -181,6 +186,7 @@ impl<S: Service> Driver<S> {
             fault: None,
             errors: 0,
             retry_at: Nanos(0),
+            trusted_until: Nanos(0),
             may_skip: false,
         }
     }
@@ -237,6 +243,12 @@ impl<S: Service> Driver<S> {
             return false;
         }
         for _ in 0..BATCH {
+            if now < self.trusted_until && self.held.is_none() && self.follower.is_caught_up() {
+                self.catch_up();
+                self.may_skip = false;
+                return false;
+            }
+            self.trusted_until = now.plus(S::QUIET_NS);
             match self.step() {
                 Ok(has_read) => {
                     (self.fault, self.errors) = (None, 0);
@@ -279,11 +291,7 @@ impl<S: Service> Driver<S> {
         match item {
             Some(Item::Event(entry)) => return Ok(self.take(entry)),
             None => {
-                let is_whole = self.follower.is_at_mark() || self.service.is_whole(&self.command);
-                if is_whole {
-                    self.end_command();
-                }
-                self.service.caught_up(is_whole);
+                self.catch_up();
                 return Ok(false);
             }
             Some(Item::Begins { day, next }) => self.begin_day(day, next)?,
@@ -302,6 +310,15 @@ impl<S: Service> Driver<S> {
             }
         }
         Ok(true)
+    }
+
+    /// The log has nothing more now.
+    fn catch_up(&mut self) {
+        let is_whole = self.follower.is_at_mark() || self.service.is_whole(&self.command);
+        if is_whole {
+            self.end_command();
+        }
+        self.service.caught_up(is_whole);
     }
 
     /// Adds an event to its command. False when the event has to wait.

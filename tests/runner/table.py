@@ -200,7 +200,7 @@ GROUPS = {
               "pytest tests/suites/test_serve_kill.py", seconds=20, programs=SERVICES),
         Suite("gateways", "FIX, SoupBinTCP and drop copies while the services are killed 20 times and the leader 5 times; bad clients; QuickFIX through nights",
               "pytest tests/suites/test_gateways*.py", seconds=100, programs=f"{SERVICES} rialto-bench",
-              build="tests/suites/fix/prepare.sh", debian="libquickfix-dev g++ openssl"),
+              build="tests/suites/fix/prepare.sh", debian="libquickfix-dev g++ openssl strace"),
         Suite("serve_ops", "services in processes of their own; 12,000 unfinished requests in limited memory; SIGHUP",
               "pytest tests/suites/test_serve_operation.py", seconds=25, programs=SERVICES, debian="faketime openssl"),
         Suite("proxy", "page, API and streams behind nginx with the block of the docs, also under a path prefix",

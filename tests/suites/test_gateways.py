@@ -1,7 +1,9 @@
 """What docs/gateways.md promises operators and members, on one machine."""
 
+import collections
 import os
 import random
+import re
 import resource
 import select
 import shutil
@@ -9,6 +11,7 @@ import signal
 import socket
 import ssl
 import struct
+import tempfile
 import threading
 import time
 from contextlib import contextmanager
@@ -506,6 +509,36 @@ def test_the_next_day_has_new_numbers_and_the_lasting_orders(node):
     soup.settle()
     canceled = fix.ask("F", "canceled", {41: "replaced"})
     assert [canceled[tag] for tag in (150, 37, 14, 151, 6)] == ["4", first[37], "40", "0", "10.0025"]
+
+
+@pytest.fixture
+def in_memory():
+    """A directory whose file system allows mapped FIX numbers."""
+    with tempfile.TemporaryDirectory(dir="/dev/shm") as directory:
+        yield directory
+
+
+@pytest.mark.parametrize("spins", [False, True])
+def test_an_order_costs_no_kill_and_no_write_to_a_file(in_memory, node, spins):
+    node.config["serve"] |= {"gateway_spin": spins, "data": in_memory}
+    fix, _ = start(node)
+    trace, orders = node.directory / "trace", 1_000
+    calls = "trace=kill,pwrite64,epoll_wait,epoll_pwait"
+    strace = node.venue.spawn(
+        "strace", ["strace", "-f", "-y", "-e", calls, "-o", trace, "-p", node.services.process.pid]
+    )
+    strace.expect("attached")
+    began = time.monotonic()
+    for number in range(orders):
+        assert fix.ask("D", f"order-{number}", order("B", 1, 900))[150] == "0"
+    strace.stop(0, -signal.SIGTERM)
+    seconds, lines = time.monotonic() - began, trace.read_text().splitlines()
+    assert not [line for line in lines if "pwrite64(" in line and ".sent>" in line]
+    # Each thread asks at most every 20 ms whether the exchange lives.
+    kills = collections.Counter(line.split()[0] for line in lines if " kill(" in line)
+    assert max(kills.values(), default=0) <= 50 * seconds + 10
+    waits = [line for line in lines if "epoll_" in line and re.search(r", 0(, NULL, 8)?\) += 0$", line)]
+    assert not spins or waits
 
 
 def test_the_benchmark_gets_every_answer():

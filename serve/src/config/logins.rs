@@ -105,6 +105,8 @@ pub struct GatewaysConfig {
     pub logins: Vec<Login>,
     /// Threads for the logins that trade, 1 to 8.
     pub threads: usize,
+    /// Those threads do not sleep while they have a client.
+    pub spins: bool,
 }
 
 const COMP_ID: &str = "must have 1 to 32 printable ASCII characters without a blank";
@@ -153,7 +155,8 @@ pub(super) fn read(
     let cpus = std::thread::available_parallelism().map_or(1, usize::from);
     let threads =
         s.number_or("gateway_threads", (cpus / 4).clamp(1, 4) as u32, 1..=8, "threads") as usize;
-    GatewaysConfig { listen, comp_id, has_tls, logins, threads }
+    let spins = s.flag("gateway_spin", false);
+    GatewaysConfig { listen, comp_id, has_tls, logins, threads, spins }
 }
 
 fn read_logins(serve: &mut Section, exchange: &ExchangeConfig) -> Vec<Login> {

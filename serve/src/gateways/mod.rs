@@ -175,6 +175,8 @@ struct Shared {
     services_key: Option<[u8; 32]>,
     comp_id: String,
     currency: String,
+    /// A thread of logins that trade does not sleep while one of them has a client.
+    spins: bool,
     /// The venue has `test_keys`.
     is_practice: bool,
     /// Differs after each start of the host.
@@ -247,6 +249,7 @@ impl Gateways {
             services_key: config.exchange.services_key,
             comp_id: config.tcp.comp_id.clone(),
             currency: config.back_office.currency.clone(),
+            spins: config.tcp.spins,
             is_practice: config.exchange.test_keys,
             boot: crc32c::crc32c(
                 &std::fs::read("/proc/sys/kernel/random/boot_id").unwrap_or_default(),

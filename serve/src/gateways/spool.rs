@@ -4,6 +4,9 @@
 //! checksum (4) and its bytes. The file is synced only on request. Whoever opens it gets the records up to the first damaged one.
 //! Must not know what a record means.
 
+mod mapped;
+
+use mapped::Mapped;
 use std::fs::{DirBuilder, File};
 use std::io::{self, BufReader, Read};
 use std::os::unix::fs::{DirBuilderExt, FileExt};
@@ -85,8 +88,11 @@ pub fn scan(path: &Path, most: u64, mut each: impl FnMut(&[u8])) {
 /// See the module's head. Numbers begin at 1.
 pub struct Spool {
     path: PathBuf,
-    /// Opened at the first use.
+    /// Opened and cut at the first write.
     file: Option<File>,
+    /// It writes through memory if it can, and then has the file's end in `mapped`.
+    maps: bool,
+    mapped: Option<Mapped>,
     /// [`Block::before`] and [`Block::offset`] of each block but the last.
     blocks: Vec<(u64, u64)>,
     last: Block,
@@ -101,8 +107,16 @@ impl Spool {
     /// the next write. Cost: reads that much of the file.
     pub fn open(path: PathBuf, most: u64, mut each: impl FnMut(&[u8])) -> Spool {
         let (last, recent) = Default::default();
-        let mut spool =
-            Spool { path: path.clone(), file: None, blocks: Vec::new(), last, written: 0, recent };
+        let mut spool = Spool {
+            path: path.clone(),
+            file: None,
+            maps: false,
+            mapped: None,
+            blocks: Vec::new(),
+            last,
+            written: 0,
+            recent,
+        };
         scan(&path, most, |record| {
             each(record);
             spool.last.push(record);
@@ -114,9 +128,14 @@ impl Spool {
         spool
     }
 
+    /// For a spool that is flushed after each record: that then needs no system call. Its file ends in up to 64 KiB of zeros.
+    pub fn mapped(self) -> Spool {
+        Spool { maps: true, ..self }
+    }
+
     /// Forgets all records. The file keeps them until it gets the next one.
     pub fn clear(&mut self) {
-        *self = Spool::open(std::mem::take(&mut self.path), 0, |_| {});
+        *self = Spool { maps: self.maps, ..Spool::open(std::mem::take(&mut self.path), 0, |_| {}) };
     }
 
     /// The number of the last record; 0 = there is none.
@@ -135,11 +154,9 @@ impl Spool {
     /// Writes what the file lacks, so that it outlives this process. An error names the file.
     pub fn flush(&mut self) -> io::Result<()> {
         if self.written < self.last.bytes.len() {
-            let (from, offset) = (self.written, self.last.offset + self.written as u64);
-            match offset {
-                0 => self.replace_file().map_err(|error| self.named(error))?,
-                _ => self.with_file(|file, last| file.write_all_at(&last.bytes[from..], offset))?,
-            }
+            let offset = self.last.offset + self.written as u64;
+            let written = if offset == 0 { self.replace_file() } else { self.append(offset) };
+            written.map_err(|error| self.named(error))?;
             self.written = self.last.bytes.len();
         }
         Ok(())
@@ -148,10 +165,15 @@ impl Spool {
     /// The same, so that it outlives a power cut. Waits for the disk.
     pub fn sync(&mut self) -> io::Result<()> {
         self.flush()?;
-        if self.last() == 0 { Ok(()) } else { self.with_file(|file, _| file.sync_data()) }
+        if self.last() == 0 {
+            return Ok(());
+        }
+        self.open_for_writing()
+            .and_then(|file| self.file.insert(file).sync_data())
+            .map_err(|error| self.named(error))
     }
 
-    /// The size of its file after a flush.
+    /// The bytes of its records.
     pub fn bytes(&self) -> u64 {
         self.last.offset + self.last.bytes.len() as u64
     }
@@ -166,7 +188,7 @@ impl Spool {
             let after = self.blocks.partition_point(|(before, _)| *before < number);
             let (before, offset) = self.blocks[after - 1];
             let end = self.blocks.get(after).map_or(self.last.offset, |(_, offset)| *offset);
-            self.recent = self.with_file(|file, _| {
+            let read = |file: &File| {
                 let mut bytes = vec![0; (end - offset) as usize];
                 file.read_exact_at(&mut bytes, offset)?;
                 let mut block = Block { before, offset, ..Block::default() };
@@ -178,7 +200,10 @@ impl Spool {
                     true => Ok(block),
                     false => Err(io::Error::other("is damaged: start the services again")),
                 }
-            })?;
+            };
+            // A spool that only reads must not cut the file: another one may have it mapped.
+            let block = self.file.as_ref().map_or_else(|| read(&File::open(&self.path)?), read);
+            self.recent = block.map_err(|error| self.named(error))?;
         }
         Ok(self.recent.record(number))
     }
@@ -204,11 +229,26 @@ impl Spool {
         io::Error::other(format!("{}: {error}", self.path.display()))
     }
 
-    fn with_file<T>(&mut self, work: impl FnOnce(&File, &Block) -> io::Result<T>) -> io::Result<T> {
-        let open = || open_cut(&self.path, self.last.offset + self.written as u64);
-        let file = self.file.take().map_or_else(open, Ok);
-        let done = file.and_then(|file| work(self.file.insert(file), &self.last));
-        done.map_err(|error| self.named(error))
+    /// Writes the bytes that the file lacks, which begin at its `offset`.
+    fn append(&mut self, offset: u64) -> io::Result<()> {
+        let file = self.open_for_writing()?;
+        let (file, bytes) = (self.file.insert(file), &self.last.bytes[self.written..]);
+        let write = |mapped: &mut Option<Mapped>| {
+            mapped.as_mut().is_some_and(|mapped| mapped.write(bytes, offset))
+        };
+        if self.maps && !write(&mut self.mapped) {
+            // A disk that has no room for a step may have it for these bytes.
+            self.mapped = Mapped::at(file, offset, bytes.len()).ok();
+            self.maps = write(&mut self.mapped);
+        }
+        if self.maps { Ok(()) } else { file.write_all_at(bytes, offset) }
+    }
+
+    /// Takes the open file, or opens it and cuts off what is behind the records.
+    fn open_for_writing(&mut self) -> io::Result<File> {
+        self.file
+            .take()
+            .map_or_else(|| open_cut(&self.path, self.last.offset + self.written as u64), Ok)
     }
 }
 
@@ -236,6 +276,27 @@ mod tests {
         shorter.push(b"other");
         shorter.flush().unwrap();
         assert_eq!(Spool::open(path, u64::MAX, |_| {}).last(), 701);
+    }
+
+    #[test]
+    fn a_mapped_file_has_each_flushed_record_and_continues_behind_its_zeros() {
+        let dir = tempfile::tempdir().unwrap();
+        let open = || Spool::open(dir.path().join("a"), u64::MAX, |_| {}).mapped();
+        // Several steps of the file, and a process that ends without a word.
+        for numbers in [1..=12_000, 12_001..=12_005] {
+            let (mut spool, last) = (open(), *numbers.end());
+            for number in numbers {
+                spool.push(&record(number));
+                spool.flush().unwrap();
+                if number == 640 {
+                    assert_eq!(open().get(3).unwrap(), record(3), "a reader cuts nothing off");
+                }
+            }
+            std::mem::forget(spool);
+            let mut again = open();
+            assert_eq!(again.last(), last);
+            assert!((1..=last).all(|number| again.get(number).unwrap() == record(number)));
+        }
     }
 
     #[test]

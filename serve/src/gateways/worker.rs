@@ -1,7 +1,7 @@
 //! A thread that follows the event log for some logins, and serves their clients in turns.
 //!
 //! Everything that touches one login is on this thread, so nothing is locked. It sleeps in the kernel until a client writes or
-//! the exchange sends a report, and never waits for one peer.
+//! the exchange sends a report, unless it is told to spin. It never waits for one peer.
 
 use super::connection::Connection;
 use super::fix::Before;
@@ -268,7 +268,10 @@ impl Worker {
 
     /// How long the thread may sleep. Nothing wakes it for the events of a drop copy.
     fn pause(&self) -> Duration {
+        let spins =
+            self.shared.spins && self.logins.first().is_some_and(|login| !login.is_drop_copy);
         Duration::from_millis(match &self.day {
+            Some(day) if spins && day.is_used() && !day.venue.is_over => 0,
             _ if self.past.is_some() || !self.closing.is_empty() => 1,
             Some(day) if day.is_used() && !day.venue.is_over => 1,
             _ => 50,
@@ -316,6 +319,9 @@ impl Worker {
 }
 
 impl Service for Worker {
+    /// So no order pays for that system call.
+    const QUIET_NS: u64 = 20 * MS;
+
     fn begin_day(
         &mut self,
         place: &Bookmark,

@@ -143,7 +143,7 @@ pub struct Numbers {
 impl Numbers {
     /// As a login's `files` of the day with this number have them. Cost: reads them.
     pub fn open(files: &Path, day: u32) -> Numbers {
-        let mut spool = Spool::open(files.with_extension("sent"), u64::MAX, |_| {});
+        let mut spool = Spool::open(files.with_extension("sent"), u64::MAX, |_| {}).mapped();
         first_form::convert(&files.with_extension("numbers"), day, &mut spool);
         let last = Some(spool.last()).filter(|last| *last > 0);
         let last = last.and_then(|last| decode::<Sent>(spool.get(last).ok()?));
