@@ -286,6 +286,19 @@ fn core(args: &CoreArgs) -> Result<(), String> {
             }));
         }
     }
+    if let Some((real, core)) =
+        real.zip(objects.iter_mut().find(|object| object["scope"] == "core"))
+    {
+        let bursts = scope::bursts::measure(&real, args.compare.rounds().unwrap_or(args.reps))?;
+        let [plain, ahead] = bursts.ns.map(report::round);
+        eprintln!(
+            "from a log, in bursts of {}: {ahead} ns/op with look-ahead, {plain} without; with / without: {:.2}",
+            scope::bursts::BURST,
+            bursts.ratio
+        );
+        let ratio = (bursts.ratio * 100.0).round() / 100.0;
+        core["bursts"] = serde_json::json!({ "ns_per_op": ahead, "ns_per_op_without": plain, "to_without": ratio });
+    }
     let text = format!("{:#}\n", Value::Array(objects));
     match &args.json {
         None => Ok(()),

@@ -5,7 +5,7 @@
 
 use crate::host::{ThreadTime, thread_times};
 use serde_json::{Value, json};
-use std::collections::{BTreeMap, HashMap};
+use std::collections::BTreeMap;
 
 /// A thread has the name of its first agent. These agents are on the order path.
 const ORDER_PATH: [&str; 6] = ["ingress", "sequence", "engine", "publishe", "egress", "timer"];
@@ -25,8 +25,8 @@ pub enum Role {
 #[derive(Default)]
 pub struct Meter {
     /// At the last look: each thread by its id, and the time of each process, ns.
-    threads: HashMap<u32, ThreadTime>,
-    processes: HashMap<u32, u64>,
+    threads: BTreeMap<u32, ThreadTime>,
+    processes: BTreeMap<u32, u64>,
     has_looked: bool,
     used_ns: BTreeMap<(Role, String), u64>,
 }
@@ -102,7 +102,7 @@ fn row(pid: u32, thread: &ThreadTime, role: Role) -> String {
 }
 
 /// The parent of each process.
-fn parents() -> HashMap<u32, u32> {
+fn parents() -> BTreeMap<u32, u32> {
     let parent = |entry: std::fs::DirEntry| {
         let pid = entry.file_name().to_str()?.parse().ok()?;
         let stat = std::fs::read_to_string(entry.path().join("stat")).ok()?;

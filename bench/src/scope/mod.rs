@@ -1,5 +1,6 @@
 //! The layers of the exchange that a stream can be fed to.
 
+pub mod bursts;
 pub mod core;
 pub mod matching;
 pub mod venue;

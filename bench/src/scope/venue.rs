@@ -29,7 +29,7 @@ const STOP_DISTANCE: u32 = 5 * TICK;
 const GOOD_TILL_SECONDS: u32 = 2;
 
 /// The exchange with the real venue's market, and with its rules if `RULES`.
-pub struct Venue<const RULES: bool>(Core);
+pub struct Venue<const RULES: bool>(pub(super) Core);
 
 /// The day's values, made from a configuration as `rialto run` makes them.
 fn genesis(rules: Rules) -> Genesis {
@@ -53,7 +53,11 @@ fn genesis(rules: Rules) -> Genesis {
 
 /// Gives `command` the number after `seq` and its time. A Tick comes before it if one is due.
 #[inline(always)]
-fn stamp(seq: &mut u64, command: &Command<'_>, mut apply: impl FnMut(Seq, Nanos, &Command<'_>)) {
+pub(super) fn stamp(
+    seq: &mut u64,
+    command: &Command<'_>,
+    mut apply: impl FnMut(Seq, Nanos, &Command<'_>),
+) {
     *seq += 1;
     if seq.is_multiple_of(TICK_COMMANDS) {
         apply(Seq(*seq), MIDNIGHT.plus(*seq * STEP_NS), &Command::Tick);

@@ -25,6 +25,7 @@ mod raw;
 mod results;
 mod rows;
 mod search;
+mod stamps;
 pub mod steady;
 pub mod subscribers;
 pub mod sustain;

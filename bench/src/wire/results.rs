@@ -246,6 +246,7 @@ mod tests {
         }
         outcome.elapsed_ns = 1_000_000_000;
         Run {
+            wire: None,
             row,
             outcomes: vec![outcome],
             path: "udp".into(),

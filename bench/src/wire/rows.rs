@@ -20,6 +20,7 @@ use super::client::{Client, Outcome, PATIENCE_NS, SILENCE_NS, Seat, name};
 use super::flow::Flow;
 use super::place::{Cpus, Place, take_cpu};
 use super::raw::Floor;
+use super::stamps::{AtTheWire, Stamped};
 use super::steady::STEADY_RATE;
 use super::switches::{monotonic_ns, stolen_ms, this_thread, threads};
 use super::venue::{Setting, Venue};
@@ -144,7 +145,8 @@ pub struct Plan {
     pub sessions: u32,
     /// Parts in their order.
     pub parts: Vec<Part>,
-    /// Parts with a schedule have an [`Outcome::timeline`].
+    /// Parts with a schedule have an [`Outcome::timeline`]. The client is a socket in every row, and the last part is also timed
+    /// at the wire.
     pub keeps_timeline: bool,
     /// The venue's rules. The echoes get the same orders.
     pub rules: Rules,
@@ -168,6 +170,8 @@ pub struct Run {
     pub client_thread: u32,
     /// What a hypervisor kept from the CPUs during the parts, all CPUs together, ms.
     pub stolen_ms: u64,
+    /// With [`Plan::keeps_timeline`].
+    pub wire: Option<AtTheWire>,
 }
 
 /// Where orders come in.
@@ -277,6 +281,18 @@ fn asked(
         let client = scope.spawn(move || {
             enter(&place.wire.clients)?;
             take_cpu(plan.cpus.client, plan.cpus.fifo)?;
+            if plan.keeps_timeline {
+                let orders = plan
+                    .parts
+                    .iter()
+                    .map(|part| part.rate * (part.ms + 1_000) / 1_000)
+                    .sum::<u64>();
+                let local = SocketAddrV4::new(place.client(), KERNEL_CLIENT_PORT);
+                let mut port = Stamped::connect(local, gateway(place), orders as usize)?;
+                let run = parts(place, plan, row, &mut port, &mut || {}, venue)?;
+                let wire = run.outcomes.last().map(|last| port.last(last.sent as usize));
+                return Ok(Run { wire, ..run });
+            }
             with_port(place, plan, row, |port, errand| match port {
                 Either::Kernel(port) => parts(place, plan, row, port, errand, venue),
                 Either::Xdp(port) => parts(place, plan, row, port, errand, venue),
@@ -387,8 +403,17 @@ fn parts<P: Port>(
     let server = venue.as_ref().map_or(std::process::id(), |(venue, _)| venue.pid());
     let (path, threads) = (String::new(), threads(server));
     let client_thread = this_thread();
-    let mut run =
-        Run { row, outcomes, path, status: None, windows, threads, client_thread, stolen_ms };
+    let mut run = Run {
+        row,
+        outcomes,
+        path,
+        status: None,
+        windows,
+        threads,
+        client_thread,
+        stolen_ms,
+        wire: None,
+    };
     if let (Some((venue, _)), Some(first)) = (venue, first_status) {
         run.path = venue.path.clone();
         run.status = Some([first, venue.status()?.1]);

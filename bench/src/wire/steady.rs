@@ -1,7 +1,7 @@
 //! `steady`: the tail of an order's way at the average rate of a day, beside the bare echo of row c.
 //!
-//! Both servers get the same orders on the same schedule, in turns, round by round. Produces latencies from the
-//! time an order was due, of all orders and of the undisturbed ones, the venue's share of them within each round, and
+//! Both servers get the same orders on the same schedule, in turns, round by round. Produces latencies at the wire, and from
+//! the time an order was due: of all orders and of the undisturbed ones, the venue's share of them within each round, and
 //! who occupied the order path's CPU meanwhile, and for how long. See the README beside this crate.
 
 use clap::Args;
@@ -21,14 +21,17 @@ use super::{chart, write_json};
 pub const STEADY_RATE: u64 = 43_000;
 /// Quantiles that are told, with their names.
 const QUANTILES: [(&str, f64); 4] = [("p50", 0.5), ("p99", 0.99), ("p99.9", 0.999), ("max", 1.0)];
-/// Most that the venue may take of the echo's, by quantile, with undisturbed orders.
-const AIMS: [(usize, f64); 2] = [(1, 1.5), (2, 2.0)];
+/// Most that the venue may take of the echo's: of which orders, and at which quantile.
+const AIMS: [(Orders, usize, f64); 3] =
+    [(Orders::AtTheWire, 1, 2.0), (Orders::Undisturbed, 1, 1.5), (Orders::Undisturbed, 2, 2.0)];
 /// Fewer orders than this have no p99.9.
 const ORDERS_MIN: u64 = 1_000;
 
 /// Which orders a figure is of.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Orders {
+    /// All, by the kernel's stamps. The other figures count from the time that an order was due.
+    AtTheWire,
     All,
     Undisturbed,
     /// Also those for which the venue's background threads held the client up.
@@ -36,10 +39,16 @@ enum Orders {
 }
 
 impl Orders {
-    const ALL: [Orders; 3] = [Orders::All, Orders::Undisturbed, Orders::WithBackground];
+    const ALL: [Orders; 4] =
+        [Orders::AtTheWire, Orders::All, Orders::Undisturbed, Orders::WithBackground];
 
     fn title(self) -> &'static str {
-        ["all orders", "undisturbed", "undisturbed or server_on_client_cpu"][self as usize]
+        [
+            "all orders at the wire",
+            "all orders from their due time",
+            "undisturbed orders",
+            "undisturbed or server_on_client_cpu",
+        ][self as usize]
     }
 }
 
@@ -70,6 +79,7 @@ struct Served {
 impl Served {
     fn latencies(&self, orders: Orders) -> Option<&Histogram<u64>> {
         match orders {
+            Orders::AtTheWire => Some(&self.run.wire.as_ref()?.latency),
             Orders::All => Some(&self.run.outcomes[0].latency),
             Orders::Undisturbed => Some(&self.classified.as_ref().ok()?.undisturbed),
             Orders::WithBackground => Some(&self.classified.as_ref().ok()?.with_background),
@@ -94,9 +104,7 @@ pub fn run(args: &SteadyArgs) -> Result<(), String> {
         args.common.plan(vec![Part { rate: STEADY_RATE, packed: 1, ms: seconds * 1_000 }])?;
     let plan = Plan { keeps_timeline: true, ..plan };
     let place = Place::make()?;
-    println!(
-        "{STEADY_RATE} orders/s, one per datagram, {rounds} rounds of {seconds} s each; from due to answer"
-    );
+    println!("{STEADY_RATE} orders/s, one per datagram, {rounds} rounds of {seconds} s each");
     let mut all: Vec<[Served; 2]> = Vec::new();
     for round in 0..rounds {
         // Another one begins in each round.
@@ -166,11 +174,10 @@ fn ratios(all: &[[Served; 2]], orders: Orders) -> [f64; 4] {
 
 /// A ratio that is not known holds no aim.
 fn verdicts(all: &[[Served; 2]]) -> Vec<(String, bool)> {
-    let ratios = ratios(all, Orders::Undisturbed);
-    let aim = |(quantile, limit): (usize, f64)| {
-        let (ratio, name) = (ratios[quantile], QUANTILES[quantile].0);
+    let aim = |(orders, quantile, limit): (Orders, usize, f64)| {
+        let (ratio, name) = (ratios(all, orders)[quantile], QUANTILES[quantile].0);
         let text =
-            format!("{name} of undisturbed orders, rialto / echo: {ratio:.2} of at most {limit}");
+            format!("{name} of {}, rialto / echo: {ratio:.2} of at most {limit}", orders.title());
         (text, ratio <= limit)
     };
     let mut verdicts: Vec<(String, bool)> = AIMS.map(aim).into();
@@ -212,12 +219,14 @@ fn tell_round(round: u32, both: &[Served; 2]) {
         };
         let out = &served.run.outcomes[0];
         println!(
-            "round {round:>2} {name:<6} {}   {} orders, {} without an answer; hypervisor took {} ms",
-            times(Orders::All),
+            "round {round:>2} {name:<6} {}   {} orders, {} without an answer, {} stamps missing; hypervisor took {} ms",
+            times(Orders::AtTheWire),
             out.sent,
             out.unanswered,
+            served.run.wire.as_ref().map_or(0, |wire| wire.unstamped),
             served.run.stolen_ms
         );
+        println!("    from due    {}", times(Orders::All));
         match &served.classified {
             Err(why) => println!("    which orders were undisturbed is not known: {why}"),
             Ok(all) => {
@@ -230,7 +239,7 @@ fn tell_round(round: u32, both: &[Served; 2]) {
             }
         }
     }
-    let ratios = ratios(std::slice::from_ref(both), Orders::All);
+    let ratios = ratios(std::slice::from_ref(both), Orders::AtTheWire);
     println!("round {round:>2} ratio  {}", figures(ratios, multiple));
 }
 
@@ -246,7 +255,7 @@ fn tell_medians(all: &[[Served; 2]]) {
             }
             let times = std::array::from_fn(|q| median(known.iter().map(|ns| ns[q]).collect()));
             print!("  {name:<6} {}", figures(times, chart::time));
-            if orders != Orders::All {
+            if !matches!(orders, Orders::AtTheWire | Orders::All) {
                 let share = median(rounds().filter_map(|served| served.share(orders)).collect());
                 print!("   {:.1}% of the orders", 100.0 * share);
             }
@@ -297,6 +306,9 @@ fn as_json(plan: &Plan, all: &[[Served; 2]], verdicts: &[(String, bool)], quick:
             value[key] = by_quantile(served.quantiles(orders));
             value[key]["share"] = served.share(orders).into();
         }
+        value["wire"] = by_quantile(served.quantiles(Orders::AtTheWire));
+        value["wire"]["stamps_missing"] =
+            served.run.wire.as_ref().map(|wire| wire.unstamped).into();
         value["disturbed"] = match &served.classified {
             Ok(all) => Cause::ALL.iter().map(|cause| cause.name()).zip(all.disturbed).collect(),
             Err(why) => why.as_str().into(),
@@ -311,6 +323,7 @@ fn as_json(plan: &Plan, all: &[[Served; 2]], verdicts: &[(String, bool)], quick:
     json!({
         "rate": STEADY_RATE,
         "rounds": rounds,
+        "ratios_at_the_wire": by_quantile(Some(ratios(all, Orders::AtTheWire))),
         "ratios": by_quantile(Some(ratios(all, Orders::All))),
         "ratios_undisturbed": by_quantile(Some(ratios(all, Orders::Undisturbed))),
         "ratios_with_background": by_quantile(Some(ratios(all, Orders::WithBackground))),

@@ -91,7 +91,7 @@ struct Held {
 }
 
 /// A goal that is told counts as held when this share of the rate was answered in time.
-const REACHED: f64 = 0.99;
+pub const REACHED: f64 = 0.99;
 /// Packing of the second default goal.
 const PACKED: usize = 25;
 /// The generator does not keep its schedule if it sends half of the datagrams later than this, ns. One that keeps it

@@ -231,7 +231,7 @@ fn lines(child: &mut Child) -> Receiver<String> {
 }
 
 /// Whatever ends this process ends the child.
-fn die_with_parent(command: &mut Command) {
+pub fn die_with_parent(command: &mut Command) {
     use std::os::unix::process::CommandExt;
     // SAFETY: between fork and exec it makes one system call and touches no memory of others.
     unsafe {
@@ -266,16 +266,29 @@ pub fn configure_with(
     orders_max: u32,
     tables: &str,
 ) -> Result<(), String> {
+    write(dir, &(text(hot, client, setting, orders_max) + &threads(setting) + tables))
+}
+
+/// As [`configure`], with the threads of a venue that is told nothing about its CPUs, and the seal that `rialto init` chooses.
+pub fn configure_unpinned(
+    dir: &Path,
+    hot: &Path,
+    client: Ipv4Addr,
+    setting: &Setting,
+) -> Result<(), String> {
+    write(dir, &(text(hot, client, setting, 400_000) + "\n[audit]\nseal = 2\n"))
+}
+
+fn write(dir: &Path, text: &str) -> Result<(), String> {
     let config = dir.join(CONFIG);
     std::fs::create_dir_all(dir)
-        .and_then(|()| std::fs::write(&config, text(hot, client, setting, orders_max) + tables))
+        .and_then(|()| std::fs::write(&config, text))
         .map_err(|e| format!("write {}: {e}", config.display()))
 }
 
-/// The configuration: everything that orders pass on one spinning thread, services beside it.
-fn text(hot: &Path, client: Ipv4Addr, setting: &Setting, orders_max: u32) -> String {
-    let Setting { path, cpus, sessions, gateway, groups, .. } = setting;
-    let repair = repair_server(*gateway);
+/// Everything that orders pass is on one spinning thread, with the services beside it.
+fn threads(setting: &Setting) -> String {
+    let cpus = setting.cpus;
     // The CPUs need not be isolated: whoever asks for it here has been told.
     let realtime = cpus.fifo.map_or("", |_| "[host]\nrealtime = \"anywhere\"\n\n");
     let fifo = cpus.fifo.map_or(String::new(), |p| format!("priority = {p}\n"));
@@ -285,8 +298,22 @@ fn text(hot: &Path, client: Ipv4Addr, setting: &Setting, orders_max: u32) -> Str
             ("", "[[thread]]\nagents = [\"publisher\"]\n\n[[thread]]\nagents = [\"egress\"]\n\n")
         }
     };
-    let snapshots = if setting.snapshots { "" } else { "[snapshot]\nevery_seconds = 0\n\n" };
     let idle = if setting.yields { "yield" } else { "spin" };
+    format!(
+        "\n[observe]\nstages = true\n\n{realtime}\
+         [[thread]]\nagents = [\"ingress\", \"sequencer\", \"engine\", {with_path}\"timer\"]\n\
+         cpu = {}\nidle = \"{idle}\"\n{fifo}\n{threads}\
+         [[thread]]\nagents = [\"replayer\", \"retransmitter\"]\n\n\
+         [[thread]]\nagents = [\"archiver\"]\n",
+        cpus.server,
+    )
+}
+
+/// The configuration, without its threads.
+fn text(hot: &Path, client: Ipv4Addr, setting: &Setting, orders_max: u32) -> String {
+    let Setting { path, sessions, gateway, groups, .. } = setting;
+    let repair = repair_server(*gateway);
+    let snapshots = if setting.snapshots { "" } else { "[snapshot]\nevery_seconds = 0\n\n" };
     let shared_key = setting.cluster.as_ref().map(|_| format!("key = \"{}\"\n", "a1".repeat(32)));
     let (shared_key, mut t) = (shared_key.unwrap_or_default(), String::new());
     let services_key =
@@ -300,11 +327,7 @@ fn text(hot: &Path, client: Ipv4Addr, setting: &Setting, orders_max: u32) -> Str
          [capacity]\norders_max = {orders_max}\nsegment_mib = {}\nhot_segments_max = {}\n\n\
          [gateway]\nlisten = \"{gateway}\"\n{shared_key}{services_key}\n\
          [feed]\na = \"{}\"\nb = \"{}\"\nrepair = \"{repair}\"\ninterface = \"{}\"\n\n\
-         [network]\npath = \"{path}\"\nqueues = \"0-{}\"\n\n{snapshots}[observe]\nstages = true\n\n{realtime}\
-         [[thread]]\nagents = [\"ingress\", \"sequencer\", \"engine\", {with_path}\"timer\"]\n\
-         cpu = {}\nidle = \"{idle}\"\n{fifo}\n{threads}\
-         [[thread]]\nagents = [\"replayer\", \"retransmitter\"]\n\n\
-         [[thread]]\nagents = [\"archiver\"]\n",
+         [network]\npath = \"{path}\"\nqueues = \"0-{}\"\n\n{snapshots}",
         hot,
         SEGMENT_BYTES >> 20,
         HOT_BYTES / 2 / SEGMENT_BYTES,
@@ -312,7 +335,6 @@ fn text(hot: &Path, client: Ipv4Addr, setting: &Setting, orders_max: u32) -> Str
         groups[1],
         gateway.ip(),
         setting.queues - 1,
-        cpus.server,
     );
     if is_real {
         t += &real::tables(Rules::Venue, REFERENCE);

@@ -3,7 +3,9 @@
 //! Produces for each the round trip at a low rate, the highest rate that it sustains, and the CPU time of its nodes for
 //! one order. See the README beside this crate.
 
+mod melin;
 mod nodes;
+mod peer;
 
 use clap::Args;
 use rialto_control::host::wire::Bridge;
@@ -14,7 +16,7 @@ use super::client::{PATIENCE_NS, SILENCE_NS};
 use super::place::Place;
 use super::rows::Plan;
 use super::{search, sustain, write_json};
-use nodes::{Load, Site, Trial};
+use nodes::{Cpu, Load, Site, Trial};
 pub(crate) use nodes::{Yielding, free_ports};
 
 #[derive(Args)]
@@ -37,6 +39,10 @@ pub struct ClusterArgs {
     /// Measure instead how fast a new copy fetches and applies a day of so many orders
     #[arg(long, value_name = "ORDERS", conflicts_with_all = ["quick", "json", "against"], value_parser = clap::value_parser!(u64).range(100_000..=30_000_000))]
     catch_up: Option<u64>,
+    /// Measure instead three voters in turn with the exchange Melin 0.15.0, whose programs are in DIR: the round trip at 43,000
+    /// orders a second, and the highest rate held for 10 s
+    #[arg(long, value_name = "DIR", conflicts_with_all = ["catch_up", "against", "rate", "seconds", "packed"])]
+    peer: Option<std::path::PathBuf>,
     #[command(flatten)]
     against: AgainstArgs,
     #[command(flatten)]
@@ -98,15 +104,18 @@ fn median(values: impl Iterator<Item = f64>) -> f64 {
 
 pub fn run(args: &ClusterArgs) -> Result<(), String> {
     let plan = args.common.plan(Vec::new())?;
+    if let Some(dir) = &args.peer {
+        return peer::run(args, dir, plan);
+    }
     let against = args.against.plan(&plan)?;
     let cpus = core_affinity::get_core_ids().unwrap_or_default().into_iter().map(|core| core.id);
     let spare =
         Vec::from_iter(cpus.filter(|id| ![plan.cpus.server, plan.cpus.client].contains(id)));
-    let follower_cpus = spare.first_chunk().copied();
+    let cpus = spare.first_chunk().copied().map_or(Cpu::WithClient, Cpu::Own);
     let bridge = Bridge::new(4).inspect_err(|why| eprintln!("AF_XDP is not measured: {why}"));
     let mut all = Vec::new();
     for hosts in [None].into_iter().chain(bridge.ok().map(Some)) {
-        let site = Site { place: &Place::around(hosts)?, plan: &plan, follower_cpus };
+        let site = Site { place: &Place::around(hosts)?, plan: &plan, cpus };
         if let Some(orders) = args.catch_up {
             catch_up(orders, args.rounds, &site)?;
             continue;
@@ -116,7 +125,7 @@ pub fn run(args: &ClusterArgs) -> Result<(), String> {
         all.extend(ROWS.iter().zip(&rows).map(|(name, row)| as_json(*name, row, &rows)));
     }
     let mut conditions = crate::host::conditions(Some(plan.cpus.client), args.rounds as usize);
-    conditions["followers_share_cpu"] = follower_cpus.is_none().into();
+    conditions["followers_share_cpu"] = (cpus == Cpu::WithClient).into();
     (conditions["rate"], conditions["packed"]) = (args.rate.into(), args.packed.into());
     write_json(args.common.json.as_deref(), &json!({ "rows": all, "conditions": conditions }))
 }
@@ -229,11 +238,11 @@ fn tell(args: &ClusterArgs, site: &Site, rows: &[Row]) {
 
 /// What limits three voters on this host, in sentences.
 fn limits(site: &Site, row: &Row) -> String {
-    let mut text = String::from(match site.follower_cpus {
-        None => {
+    let mut text = String::from(match site.cpus {
+        Cpu::WithClient | Cpu::Shared => {
             "Both followers and the client take turns on one CPU, so an order also waits for their turns."
         }
-        Some(_) => "Each node's order path and the client have a CPU of their own.",
+        Cpu::Own(_) => "Each node's order path and the client have a CPU of their own.",
     });
     text += " The sender's CPU also does the receiver's work in the kernel, and all nodes write to one disk.\n";
     let Some((rate, trial)) = &row.highest else { return text + "No rate held." };

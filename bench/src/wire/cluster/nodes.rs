@@ -16,7 +16,7 @@ use crate::wire::login;
 use crate::wire::place::{Cpus, Place, check_interrupt, take_cpu};
 use crate::wire::rows::{GROUPS, Plan, XDP_CLIENT_PORT, enter, with_xdp_port};
 use crate::wire::sustain::THREAD;
-use crate::wire::venue::{Setting, Venue, configure, cpu_ns, repair_server};
+use crate::wire::venue::{Setting, Venue, configure, configure_unpinned, cpu_ns, repair_server};
 
 /// Longer than usual: nodes that share a CPU must not hold elections when one of them has to wait for it.
 const ELECTION_MS: u64 = 500;
@@ -33,8 +33,18 @@ pub struct Site<'a> {
     /// With a bridge: the client's host, then those of the nodes, all with AF_XDP. Without: sockets on loopback.
     pub place: &'a Place<Option<Bridge>>,
     pub plan: &'a Plan,
-    /// CPUs of the two followers. `None`: the host has too few, and they share the client's.
-    pub follower_cpus: Option<[usize; 2]>,
+    pub cpus: Cpu,
+}
+
+/// Where the nodes and the client run.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Cpu {
+    /// The leader and the client have the plan's CPUs, and the two followers these.
+    Own([usize; 2]),
+    /// The host has too few for that: the followers share the client's.
+    WithClient,
+    /// Nothing is pinned, and every node has its shadow.
+    Shared,
 }
 
 /// Orders on a schedule.
@@ -140,7 +150,9 @@ impl Site<'_> {
     ) -> Result<Trial, String> {
         let client = move || {
             self.host(0).map(enter).transpose()?;
-            take_cpu(self.plan.cpus.client, self.plan.cpus.fifo)?;
+            if self.cpus != Cpu::Shared {
+                take_cpu(self.plan.cpus.client, self.plan.cpus.fifo)?;
+            }
             if self.place.wire.is_some() {
                 let local = SocketAddrV4::new(self.ip(0), XDP_CLIENT_PORT);
                 return with_xdp_port(local, self.plan, |port, errand| {
@@ -157,7 +169,7 @@ impl Site<'_> {
 
     /// Writes the configurations of `nodes` new nodes. The first `voters` of them vote.
     fn configure(&self, voters: usize, nodes: usize) -> Result<Vec<Setting>, String> {
-        let Site { place, plan, follower_cpus } = self;
+        let Site { place, plan, cpus } = *self;
         place.clear()?;
         place.settle()?;
         let (ids, first_port) = (1..=nodes, free_ports(12)?);
@@ -181,8 +193,11 @@ impl Site<'_> {
                  election_ms = {ELECTION_MS}\n{members}",
                 "c1".repeat(32)
             );
-            let own_cpu =
-                if id == 1 { Some(plan.cpus.server) } else { follower_cpus.map(|c| c[id - 2]) };
+            let own_cpu = match cpus {
+                _ if id == 1 => Some(plan.cpus.server),
+                Cpu::Own(of_followers) => Some(of_followers[id - 2]),
+                Cpu::WithClient | Cpu::Shared => None,
+            };
             let setting = Setting {
                 program: plan.program.clone(),
                 path: if place.wire.is_some() { plan.path } else { PathWish::Udp },
@@ -192,13 +207,14 @@ impl Site<'_> {
                 groups: GROUPS,
                 queues: 1,
                 apart: false,
-                snapshots: false,
+                snapshots: cpus == Cpu::Shared,
                 yields: own_cpu.is_none(),
                 services: false,
                 cluster: (voters > 0).then_some(cluster),
-                rules: crate::real::Rules::Plain,
+                rules: plan.rules,
             };
             let (dir, hot) = (place.dir.join(id.to_string()), place.hot.join(id.to_string()));
+            let configure = if cpus == Cpu::Shared { configure_unpinned } else { configure };
             configure(&dir, &hot, self.ip(0), &setting)?;
             settings.push(setting);
         }
@@ -236,8 +252,10 @@ impl Site<'_> {
         nodes: &[Venue],
         load: Load,
     ) -> Result<Trial, String> {
-        let (mut port, clock) = (Yielding(port, self.follower_cpus.is_none()), SystemClock::new());
-        let seats = login::seats(&mut port, gateway, &clock, self.plan.sessions, &mut *errand)?;
+        let (mut port, clock) =
+            (Yielding(port, !matches!(self.cpus, Cpu::Own(_))), SystemClock::new());
+        let mut seats = login::seats(&mut port, gateway, &clock, self.plan.sessions, &mut *errand)?;
+        seats.iter_mut().for_each(|seat| seat.flow.follow(self.plan.rules));
         let mut client = Client::new(port, gateway, clock, seats);
         for _ in 0..10 {
             errand();

@@ -44,6 +44,9 @@ pub struct GatewaysArgs {
     /// Then measure again with this `rialto` and the `rialto-serve` beside it, and compare FIX under load
     #[arg(long, value_name = "PROGRAM")]
     against: Option<PathBuf>,
+    /// Let the gateway's thread spin (`serve.gateway_spin`). That needs a third CPU
+    #[arg(long, conflicts_with = "against")]
+    spin: bool,
     /// Only check with a few orders that every one is answered
     #[arg(long)]
     quick: bool,
@@ -86,6 +89,9 @@ fn run_with(args: &GatewaysArgs, (program, serve): (PathBuf, PathBuf)) -> Result
     };
     let mut serve = Command::new(serve);
     let mut tables = String::from("\n[serve]\nouch = \"127.0.0.1:0\"\nfix = \"127.0.0.1:0\"\n");
+    if args.spin {
+        tables += "gateway_spin = true\ngateway_threads = 1\n";
+    }
     let protocols = LOGINS.into_iter().flat_map(|(name, count)| vec![name; count as usize]);
     for (user, protocol) in (PAIR..).map(login::user).zip(protocols) {
         tables += &format!("\n[[serve.login]]\nuser = \"{user}\"\nprotocol = \"{protocol}\"\n");

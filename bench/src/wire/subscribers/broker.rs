@@ -14,6 +14,7 @@ use std::os::fd::RawFd;
 use crate::wire::client::{Outcome, PATIENCE_NS, Seat, answer, session_of};
 use crate::wire::login;
 use crate::wire::place::check_interrupt;
+use crate::wire::stamps::{receive, stamp_arrivals};
 
 /// Where it sends from, on a host of its own.
 pub const PORT: u16 = 7_100;
@@ -163,78 +164,4 @@ impl Broker {
 
 fn slot(sent: &mut [[Nanos; 2]], session: usize, urn: u32, cancels: usize) -> &mut Nanos {
     &mut sent[session * REFERENCES + urn as usize % REFERENCES][cancels]
-}
-
-/// Has the kernel say when each datagram came (SO_TIMESTAMPNS, socket(7)): before it is queued for any CPU.
-fn stamp_arrivals(socket: RawFd) -> Result<(), String> {
-    let on: libc::c_int = 1;
-    // SAFETY: the option takes one int, which outlives the call.
-    let set = unsafe {
-        libc::setsockopt(
-            socket,
-            libc::SOL_SOCKET,
-            libc::SO_TIMESTAMPNS,
-            (&raw const on).cast(),
-            size_of_val(&on) as libc::socklen_t,
-        )
-    };
-    match set {
-        0 => Ok(()),
-        _ => Err(format!("SO_TIMESTAMPNS: {}", std::io::Error::last_os_error())),
-    }
-}
-
-/// One datagram, without waiting: its length, and when it came by the kernel's wall clock.
-fn receive(socket: RawFd, buffer: &mut [u8]) -> Option<(usize, Option<Nanos>)> {
-    // Of u64, as the kernel aligns what it writes there.
-    let mut control = [0u64; 8];
-    let mut vector = libc::iovec { iov_base: buffer.as_mut_ptr().cast(), iov_len: buffer.len() };
-    // SAFETY: a C structure for which zero is a valid value.
-    let mut header: libc::msghdr = unsafe { std::mem::zeroed() };
-    header.msg_iov = &raw mut vector;
-    header.msg_iovlen = 1;
-    header.msg_control = control.as_mut_ptr().cast();
-    header.msg_controllen = size_of_val(&control) as _;
-    // SAFETY: the header names one buffer and one control buffer with their lengths; all outlive the call.
-    let length = unsafe { libc::recvmsg(socket, &raw mut header, libc::MSG_DONTWAIT) };
-    let length = usize::try_from(length).ok()?;
-    // SAFETY: the kernel has set the control buffer's used length; the macros stay within it.
-    let arrived = unsafe {
-        let first = libc::CMSG_FIRSTHDR(&raw const header);
-        let is_time = !first.is_null()
-            && (*first).cmsg_level == libc::SOL_SOCKET
-            && (*first).cmsg_type == libc::SCM_TIMESTAMPNS;
-        is_time.then(|| libc::CMSG_DATA(first).cast::<libc::timespec>().read_unaligned())
-    };
-    let arrived =
-        arrived.map(|time| Nanos(time.tv_sec as u64 * 1_000_000_000 + time.tv_nsec as u64));
-    Some((length.min(buffer.len()), arrived))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use std::net::UdpSocket;
-    use std::os::fd::AsRawFd;
-
-    #[test]
-    fn the_kernel_says_when_a_datagram_came() {
-        let socket = UdpSocket::bind("127.0.0.1:0").unwrap();
-        stamp_arrivals(socket.as_raw_fd()).unwrap();
-        let clock = SystemClock::new();
-        let before = clock.wall();
-        let mut buffer = [0; DATAGRAM_BYTES];
-        assert_eq!(receive(socket.as_raw_fd(), &mut buffer), None);
-        socket.send_to(b"report", socket.local_addr().unwrap()).unwrap();
-        let (length, arrived) = loop {
-            if let Some(received) = receive(socket.as_raw_fd(), &mut buffer) {
-                break received;
-            }
-        };
-        assert_eq!(&buffer[..length], b"report");
-        // The kernel begins to stamp some time after the first socket has asked for it.
-        if let Some(arrived) = arrived {
-            assert!(before <= arrived && arrived <= clock.wall());
-        }
-    }
 }

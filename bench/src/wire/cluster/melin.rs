@@ -1,0 +1,159 @@
+//! The peer of `cluster --peer`: three nodes of the exchange Melin 0.15.0, asked by its own benchmark program.
+//!
+//! Consumes a directory with its programs; produces what that benchmark measured. Only their command lines and their output are
+//! used.
+
+use std::fs::File;
+use std::io::{Read, Write};
+use std::net::TcpStream;
+use std::path::{Path, PathBuf};
+use std::process::{Child, Command, Stdio};
+use std::time::Duration;
+
+use serde_json::Value;
+
+use super::peer::Answered;
+use crate::wire::place::check_interrupt;
+use crate::wire::venue::die_with_parent;
+
+const PROGRAMS: [&str; 3] = ["melin-server", "melin-bench", "melin-keygen"];
+/// No pinning, no spinning, no limit of an account's orders, and an answer when two nodes have the order in memory.
+const SERVER: &str = "--cores 0,0,0,0,0,0,0,0,0,0,0 --yield-idle --no-mlock --ack-policy ram --max-orders-per-second 0 \
+    --max-orders-per-account 0 --accounts 10000 --authorized-keys authorized_keys";
+/// With fewer orders in flight it does not reach its highest rate.
+const CLIENTS: &str = "--key bench.key --clients 4 --window 4096 --bench-threads 1";
+/// The leader's address for its replicas, and that of its health.
+const REPLICATION: &str = "127.0.0.1:9877";
+const HEALTH: &str = "127.0.0.1:9878";
+/// Looks at its health, 100 ms apart, until both replicas are level.
+const LOOKS_MAX: u32 = 600;
+
+/// Where its programs are.
+pub struct Melin(PathBuf);
+
+/// Processes that end with this value.
+struct Nodes(Vec<Child>);
+
+impl Drop for Nodes {
+    fn drop(&mut self) {
+        for node in &mut self.0 {
+            // One that has ended already is what is wanted.
+            let _ = node.kill().and_then(|()| node.wait());
+        }
+    }
+}
+
+impl Melin {
+    /// The programs in `dir`, or in its `bin`. Err says how to install them.
+    pub fn find(dir: &Path) -> Result<Melin, String> {
+        let has_all = |dir: &PathBuf| PROGRAMS.iter().all(|name| dir.join(name).is_file());
+        let found = [dir.into(), dir.join("bin")].into_iter().find(has_all);
+        found.and_then(|dir| dir.canonicalize().ok()).map(Melin).ok_or_else(|| {
+            format!(
+                "--peer: {0} lacks one of {1}. This installs them: cargo install --locked --root {0} melin-server@0.15.0 \
+                 melin-bench@0.15.0 melin-admin@0.15.0",
+                dir.display(),
+                PROGRAMS.join(", ")
+            )
+        })
+    }
+
+    fn command(&self, program: &str, words: &str, dir: &Path) -> Command {
+        let mut command = Command::new(self.0.join(program));
+        command.args(words.split_whitespace()).current_dir(dir).stdin(Stdio::null());
+        die_with_parent(&mut command);
+        command
+    }
+
+    /// Runs a program to its end, and returns what it printed.
+    fn run(&self, program: &str, words: &str, dir: &Path) -> Result<String, String> {
+        let output = self
+            .command(program, words, dir)
+            .output()
+            .map_err(|e| format!("start {program}: {e}"))?;
+        match output.status.success() {
+            true => Ok(String::from_utf8_lossy(&output.stdout).into_owned()),
+            false => Err(format!(
+                "{program} {words}: {}",
+                String::from_utf8_lossy(&output.stderr).trim()
+            )),
+        }
+    }
+
+    /// Starts three new nodes in the empty `dir`, and offers them `rate` orders a second for `ms`. It uses fixed ports of
+    /// loopback, so the caller needs a network namespace of its own.
+    pub fn trial(&self, dir: &Path, rate: u64, ms: u64) -> Result<Answered, String> {
+        let _nodes = self.start(dir)?;
+        let words = format!(
+            "--addr 127.0.0.1:9876 {CLIENTS} --target-rate {rate} --warmup-duration 1s --duration {ms}ms \
+             --cooldown-duration 100ms --json result.json"
+        );
+        self.run("melin-bench", &words, dir)?;
+        let text = std::fs::read_to_string(dir.join("result.json"))
+            .map_err(|e| format!("result.json: {e}"))?;
+        answered(&text)
+            .ok_or_else(|| "the results of melin-bench are not those of version 0.15.0".into())
+    }
+
+    fn start(&self, dir: &Path) -> Result<Nodes, String> {
+        let io = |error: std::io::Error| format!("{}: {error}", dir.display());
+        self.run("melin-keygen", "bench trader", dir)?;
+        self.run("melin-keygen", "replica replication", dir)?;
+        let traders =
+            self.run("melin-bench", &format!("{CLIENTS} --print-authorized-keys"), dir)?;
+        let replica = std::fs::read_to_string(dir.join("replica.pub")).map_err(io)?;
+        let keys = format!("{traders}replication {} replica\n", replica.trim());
+        std::fs::write(dir.join("authorized_keys"), keys).map_err(io)?;
+        let (mut nodes, log) = (Nodes(Vec::new()), File::create(dir.join("log")).map_err(io)?);
+        for id in 1..=3 {
+            let role = match id {
+                1 => format!("--replication-bind {REPLICATION}"),
+                _ => format!(
+                    "--replica-of {REPLICATION} --replication-key replica.key --bind 127.0.0.1:988{id} --health-bind 127.0.0.1:989{id}"
+                ),
+            };
+            let mut command = self.command(
+                "melin-server",
+                &format!("{SERVER} --journal {id}.journal {role}"),
+                dir,
+            );
+            command.stdout(log.try_clone().map_err(io)?).stderr(log.try_clone().map_err(io)?);
+            nodes.0.push(command.spawn().map_err(|e| format!("start melin-server: {e}"))?);
+        }
+        for _ in 0..LOOKS_MAX {
+            check_interrupt()?;
+            if is_ready().unwrap_or(false) {
+                return Ok(nodes);
+            }
+            std::thread::sleep(Duration::from_millis(100));
+        }
+        let log = std::fs::read_to_string(dir.join("log")).map_err(io)?;
+        Err(format!(
+            "the peer's leader has no two replicas after {} s. Its log:\n{log}",
+            LOOKS_MAX / 10
+        ))
+    }
+}
+
+/// True when the leader trades, and both replicas have all of its journal.
+fn is_ready() -> std::io::Result<bool> {
+    let (mut stream, mut metrics) = (TcpStream::connect(HEALTH)?, String::new());
+    stream.set_read_timeout(Some(Duration::from_secs(2)))?;
+    stream.write_all(b"GET /metrics HTTP/1.1\r\n\r\n")?;
+    stream.read_to_string(&mut metrics)?;
+    let wanted =
+        ["melin_trading_active 1", "melin_replicas_connected 2", "melin_replication_lag 0"];
+    Ok(wanted.iter().all(|wanted| metrics.lines().any(|line| line == *wanted)))
+}
+
+/// Reads the JSON of `melin-bench`.
+fn answered(text: &str) -> Option<Answered> {
+    let result: Value = serde_json::from_str(text).ok()?;
+    let ns = |key: &str| Some(result["latency"][key].as_f64()? * 1e3);
+    Some(Answered {
+        rate: result["throughput_ops"].as_f64()?,
+        lost: 0,
+        p50: ns("p50_us")?,
+        p99: ns("p99_us")?,
+    })
+}
