@@ -1,6 +1,6 @@
 //! What the look-ahead gains on the real venue when it is fed as an engine is: from a command log, in bursts.
 //!
-//! The stream is written to a log in memory once. Each pass moves the commit mark by one burst, and applies what waits. Passes
+//! Each pass writes the stream to a log in memory. Then it moves the commit mark by one burst, and applies what waits. Passes
 //! with the engine's reader, which looks ahead, take turns with passes that read the log plainly.
 
 use std::path::Path;
@@ -41,11 +41,14 @@ struct Written {
 
 /// `plan` has the outcome on the real venue. Err: a pass gives another one.
 pub fn measure(plan: &Plan, rounds: usize) -> Result<Bursts, String> {
-    let written = write(plan).map_err(|error| format!("the log of the bursts: {error}"))?;
+    let commands = Venue::<true>::translate(plan);
     let mut all = Vec::new();
     for round in 0..rounds.max(1) {
         let mut ns = [0.0; 2];
         for at in [round % 2, 1 - round % 2] {
+            // A commit mark never goes back, so no log serves twice.
+            let written = write(plan, &commands)
+                .map_err(|error| format!("the log of the bursts: {error}"))?;
             ns[at] = pass(plan, &written, at == 1)?;
         }
         all.push(ns);
@@ -58,7 +61,7 @@ pub fn measure(plan: &Plan, rounds: usize) -> Result<Bursts, String> {
     Ok(Bursts { ns: [median(|ns| ns[0]), median(|ns| ns[1])], ratio: median(|ns| ns[1] / ns[0]) })
 }
 
-fn write(plan: &Plan) -> Result<Written, Box<dyn std::error::Error>> {
+fn write(plan: &Plan, commands: &[Command<'_>]) -> Result<Written, Box<dyn std::error::Error>> {
     let spec = DaySpec {
         storage: Arc::new(MemoryStorage::new(1, Path::new("/memory"))),
         hot: "/memory/hot".into(),
@@ -71,7 +74,6 @@ fn write(plan: &Plan) -> Result<Written, Box<dyn std::error::Error>> {
     let mut writer = day.log(LOG).writer(&day.log(LOG).recover()?)?;
     let mut preparer = day.archiver(ArchiverOptions::AT_ONCE)?;
     let (mut seq, mut marks) = (Venue::<true>::fresh(plan).0.seq, Vec::new());
-    let commands = Venue::<true>::translate(plan);
     let (prefill, timed) = commands.split_at(plan.stream.prefill);
     for burst in [prefill].into_iter().chain(timed.chunks(BURST)) {
         for command in burst {

@@ -241,6 +241,15 @@ mod tests {
     use crate::stream::preset::Preset;
 
     #[test]
+    fn bursts_from_a_log_have_the_same_outcome_in_every_pass() {
+        let recipe = Recipe { symbols: 3, resting: 300, timed: 3_000, ..Preset::Venue.recipe() };
+        let plain = Plan::of(generate(&recipe));
+        let plan = Plan { expected: rehearse(&plain).1.outcome(&plain), ..plain };
+        assert!(plan.expected.fills.fills > 0);
+        crate::scope::bursts::measure(&plan, 2).unwrap();
+    }
+
+    #[test]
     fn a_short_stream_meets_each_rule_and_the_model_agrees() {
         // The model is slow with many orders.
         let recipe = Recipe { symbols: 3, resting: 300, timed: 8_000, ..Preset::Venue.recipe() };
