@@ -96,6 +96,13 @@ groups:
           summary: A line of the feed has no link, or loses packets
           description: >-
             Subscribers depend on the other line. `journalctl -u rialto | grep "of the feed"` names the line and its address.
+      - alert: RialtoOverloaded
+        expr: increase(rialto_agent_events_total{agent="gateway_ingress",what="late_messages"}[1m]) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: The venue has refused new orders that would have waited longer than gateway.wait_max_ms
+          description: >-
+            Cancels pass. `rialto minutes` shows when the venue was slow, and `rialto doctor` which settings of the host are wrong.
       - alert: RialtoSlow
         # Set the limit that your brokers expect. In a cluster it must be above the round trip between the voters.
         expr: rialto_inside_recent_seconds{percentile="99"} > 0.01

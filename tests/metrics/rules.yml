@@ -55,6 +55,15 @@ tests:
       - expr: count by (instance) (ALERTS{alertstate="firing",alertname="RialtoSlow"})
         eval_time: 115s
         exp_samples: [{ labels: '{instance="b"}', value: 1 }]
+  - name: host a refuses orders now, host b did so a while ago
+    interval: 5s
+    input_series:
+      - { series: 'rialto_agent_events_total{job="rialto",instance="a",agent="gateway_ingress",what="late_messages"}', values: "0x20 70x3" }
+      - { series: 'rialto_agent_events_total{job="rialto",instance="b",agent="gateway_ingress",what="late_messages"}', values: "0 70x23" }
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertstate="firing",alertname="RialtoOverloaded"})
+        eval_time: 115s
+        exp_samples: [{ labels: '{instance="a"}', value: 1 }]
   - name: a line of host a has no link, one of host b is slow, host c has mended its line
     interval: 5s
     input_series:

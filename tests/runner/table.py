@@ -169,6 +169,8 @@ GROUPS = {
               root=True),
         Suite("drills", "full, frozen and lost disks, two exchanges on one directory, a crashed shadow",
               "tests/drills.sh", seconds=100, debian="e2fsprogs", root=True),
+        Suite("overload", "a venue that is behind refuses new orders in every protocol, and applies cancels",
+              "pytest tests/suites/test_overload.py", seconds=20, programs=SERVICES),
         Suite("long_day", "restarts late in a long day", "tests/long_day.sh", seconds=40),
         Suite("unheard", "standard output and error are full, closed or not read; the day changes",
               "tests/unheard.sh"),

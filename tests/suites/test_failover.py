@@ -101,7 +101,7 @@ def test_a_frozen_leader_is_replaced():
 def test_the_shadow_moves_with_the_leader_and_followers_start_from_their_own_snapshots():
     def has_one_shadow(leader):
         seen = [node.status()["snapshot"] for node in cluster.nodes]
-        found = [(snapshot["shadow_pid"] is not None, snapshot["from_engine"]) for snapshot in seen]
+        found = [(snapshot["shadow_pid"] is not None, snapshot.get("from_engine", False)) for snapshot in seen]
         return found == [(id == leader, id != leader) for id in (1, 2, 3)]
 
     config = settings()

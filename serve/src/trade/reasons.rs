@@ -39,6 +39,7 @@ pub fn code(reason: u16) -> &'static str {
     match RejectCode(reason) {
         RejectCode::WOULD_TRADE => "post_only",
         RejectCode::SHORT_TEST => "short_test",
+        RejectCode::OVERLOADED => "overloaded",
         _ => CODES.iter().find(|(known, _)| *known as u16 == reason).map_or("rejected", |of| of.1),
     }
 }

@@ -34,6 +34,7 @@ impl Cause {
         let is = |reasons: &[RejectReason]| reasons.iter().any(|own| *own as u16 == reason);
         match reason {
             0 => Cause::TooLate,
+            _ if reason == RejectCode::OVERLOADED.0 => Cause::Stale,
             _ if is(&[Symbol]) => Cause::Symbol,
             _ if is(&[DestinationClosed, Halted]) => Cause::Closed,
             _ if is(&[SharesThreshold, MaxNotional, AggregateExposure, VolumeLimit]) => {
