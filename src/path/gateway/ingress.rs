@@ -185,7 +185,12 @@ impl<P: Port, C: Commands> Ingress<P, C> {
             users: names.len(),
             names,
             burst: Burst::new(),
-            arrivals: Arrivals { offset: 0, drained: Nanos(0), waits: Distribution::new() },
+            arrivals: Arrivals {
+                offset: 0,
+                drained: Nanos(0),
+                paused: None,
+                waits: Distribution::new(),
+            },
             overload: config.wait_max_ns.map(Overload::new),
             replies: Vec::with_capacity(BURST),
             refusals: Refusals::new(),

@@ -3,6 +3,7 @@
 //! Consumes the ports' times of arrival; produces times of the venue's clock, and the distribution of the waits. Must not
 //! know what a datagram says.
 
+use rialto_base::clock::monotonic_ns;
 use rialto_base::counters::Distribution;
 use rialto_base::types::Nanos;
 use rialto_net::Arrival;
@@ -11,12 +12,16 @@ use std::sync::Arc;
 /// A datagram can have been on its way through the kernel for some time when a poll finds nothing. An arrival that lies
 /// further before such a poll comes from a clock that was set.
 const ON_ITS_WAY_NS_MAX: u64 = 1_000_000_000;
+/// A poll follows its cycle's reading of the clock within microseconds. An arrival so much later proves a pause between the two.
+const PAUSE_NS_MIN: u64 = 100_000;
 
 pub(super) struct Arrivals {
     /// [`rialto_base::clock::Clock::monotonic_offset`] of the venue's clock.
     pub(super) offset: u64,
     /// The last poll that found nothing.
     pub(super) drained: Nanos,
+    /// The time of the last cycle that was paused before its poll.
+    pub(super) paused: Option<Nanos>,
     /// From arrival to the poll that took the datagram, ns.
     pub(super) waits: Arc<Distribution>,
 }
@@ -24,17 +29,31 @@ pub(super) struct Arrivals {
 impl Arrivals {
     /// The time of receipt of a datagram that the poll at `now` took; its wait is counted. `None`: it is not known.
     #[inline(always)]
-    pub(super) fn receipt(&self, arrival: Arrival, now: Nanos) -> Option<Nanos> {
+    pub(super) fn receipt(&mut self, arrival: Arrival, now: Nanos) -> Option<Nanos> {
         if arrival == Arrival::UNKNOWN {
             return None;
         }
+        let mut received = Nanos(arrival.0.wrapping_add(self.offset));
         // It may have come after the cycle read the clock.
-        let received = Nanos(arrival.0.wrapping_add(self.offset)).min(now);
+        if received > now {
+            if received.since(now) >= PAUSE_NS_MIN {
+                self.paused = Some(now);
+            }
+            received = now;
+        }
         if self.drained.since(received) > ON_ITS_WAY_NS_MAX {
             return None;
         }
         self.waits.record(now.since(received));
         Some(received)
+    }
+
+    /// The present time in the cycle that began at `now`. It reads the clock only if that cycle was paused.
+    pub(super) fn present(&self, now: Nanos) -> Nanos {
+        match self.paused == Some(now) {
+            true => Nanos(monotonic_ns().wrapping_add(self.offset)).max(now),
+            false => now,
+        }
     }
 }
 
@@ -43,11 +62,33 @@ mod tests {
     use super::*;
 
     #[test]
+    fn an_arrival_long_after_the_cycles_time_shows_that_this_time_is_old() {
+        // The cycle read the clock two seconds ago.
+        let (offset, host_ns) = (10_000_000_000, monotonic_ns());
+        let now = Nanos(host_ns + offset - 2_000_000_000);
+        let mut arrivals =
+            Arrivals { offset, drained: now, paused: None, waits: Distribution::new() };
+        let mut age_after = |later_ns: u64| {
+            let arrival = Arrival((now.0 + later_ns).wrapping_sub(offset));
+            assert_eq!(arrivals.receipt(arrival, now), Some(now));
+            arrivals.present(now).since(now)
+        };
+        assert_eq!(age_after(5_000), 0);
+        assert!(age_after(300_000_000) >= 2_000_000_000);
+        assert_eq!(
+            arrivals.present(now.plus(1)),
+            now.plus(1),
+            "the next cycle reads the clock itself"
+        );
+    }
+
+    #[test]
     fn a_long_wait_is_believed_unless_a_poll_found_nothing_meanwhile() {
         const SECOND: u64 = 1_000_000_000;
-        let arrivals = Arrivals {
+        let mut arrivals = Arrivals {
             offset: 100 * SECOND,
             drained: Nanos(150 * SECOND),
+            paused: None,
             waits: Distribution::new(),
         };
         let receipt = |at| {

@@ -151,7 +151,7 @@ impl<C: Commands> IngressState<C> {
     /// True if the venue is too far behind for the new orders of `datagram`, which is sequenced now.
     #[inline(never)]
     fn is_late(&mut self, datagram: &Datagram<'_>, now: Nanos) -> bool {
-        let IngressState { overload: Some(overload), board, sessions, .. } = self else {
+        let IngressState { overload: Some(overload), board, sessions, arrivals, .. } = self else {
             return false;
         };
         let Datagram { slot, header, received, .. } = *datagram;
@@ -160,7 +160,7 @@ impl<C: Commands> IngressState<C> {
             generation: sessions[usize::from(slot.0)].binding.generation,
             client_seq: header.sequence.saturating_add(u64::from(header.count) - 1),
         };
-        overload.admit(last, (received, now), |message| {
+        overload.admit(last, (received, arrivals.present(now)), |message| {
             // The exchange ignores the messages of a login that has ended.
             let has_ended = || {
                 let (_, binding) = board.binding(message.slot);
