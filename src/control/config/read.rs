@@ -419,9 +419,8 @@ fn read_gateway(
         );
     }
     let key = s.secret("key", false);
-    *wait_max_ms = s
-        .number("wait_max_ms", Some(0), 0..=60_000, "ms, 0 = orders wait for any time")
-        .filter(|ms| *ms > 0);
+    *wait_max_ms =
+        s.number("wait_max_ms", Some(0), 0..=60_000, "ms (0 = no limit)").filter(|ms| *ms > 0);
     // Read before; a misspelled key is told this name, too.
     s.secret("services_key", false);
     s.finish(faults);
@@ -551,7 +550,7 @@ fn read_network(
 fn read_audit(table: Table, faults: &mut Faults) -> (AuditConfig, SealFormat) {
     let mut s = Section::new("audit", table);
     let key = s.secret("key", false);
-    let seal = s.number("seal", Some(1), 1..=2, "the format of a day's seal");
+    let seal = s.number("seal", Some(1), 1..=2, "a format");
     s.finish(faults);
     (
         AuditConfig { key, seals: false },
