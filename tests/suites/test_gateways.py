@@ -451,6 +451,13 @@ def test_a_disk_that_takes_nothing_loses_nothing(node):
     for n in range(10):
         fix.request("D", f"{n}", order("B", 1, 100))
         soup.enter("S", 1, 100)
+    # A mapped file of FIX numbers has 64 KiB of room in advance. Each Heartbeat takes some of it.
+    for n in range(10_000):
+        if not fix.socket:
+            break
+        fix.send({35: 1, 112: f"fill-{n}"})
+        fix.poll(0.002)
+        soup.poll(0.001)
     fix.is_closed()
     soup.settle()  # its connection stays, although not even the log can be written
     resource.prlimit(services.pid, resource.RLIMIT_FSIZE, (resource.RLIM_INFINITY,) * 2)
