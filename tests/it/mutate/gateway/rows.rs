@@ -19,6 +19,10 @@ pub(super) fn expect_everything(tally: &mut Tally) {
         tally.expect(format!("datagrams {row}"));
     }
     tally.excuse("gateway_ingress no_entropy", "kept for readers of status.json");
+    tally.excuse(
+        "gateway_ingress late_messages",
+        "only time makes an order late, and this venue has no wait_max_ms",
+    );
     let alone = "the publisher runs before egress on the same thread: `fair` has them apart";
     tally.excuse("gateway_egress ahead_of_feed", alone);
     tally.excuse("gateway_egress expelled", "no operator acts here: `sessions` has these cases");
