@@ -87,13 +87,22 @@ struct Page {
     logs: [LogCell; 2],
     counters: [AtomicU64; 64],
     owner: [AtomicU64; OWNER_BYTES_MAX / 8],
+    publishing: PublishingCell,
+}
+
+#[repr(C, align(128))]
+struct PublishingCell {
+    published: AtomicU64,
+    /// `started` of the writing process that moves `published`. A process of an earlier release leaves both as they are.
+    started: AtomicU64,
 }
 
 const _: () = {
     assert!(offset_of!(LogCell, committed) == 128 && offset_of!(LogCell, archived) == 256);
     assert!(offset_of!(LogCell, log_id) == 384 && size_of::<LogCell>() == 512);
     assert!(offset_of!(Page, logs) == 128 && offset_of!(Page, counters) == 1152);
-    assert!(offset_of!(Page, owner) == 1664 && size_of::<Page>() <= PAGE_BYTES);
+    assert!(offset_of!(Page, owner) == 1664 && offset_of!(Page, publishing) == 2688);
+    assert!(size_of::<Page>() <= PAGE_BYTES);
 };
 const PAGE_BYTES: usize = 4096;
 
@@ -310,6 +319,34 @@ impl Control {
     #[inline]
     pub fn counter(&self, index: usize) -> &AtomicU64 {
         &self.page().counters[index]
+    }
+
+    /// The event up to which all public messages have left this node or its leader. Moves by whole commands, and is 0
+    /// from a start until the feed begins. `None`: the process that wrote the day last keeps no such mark.
+    #[inline]
+    pub fn published(&self) -> Option<Seq> {
+        let cell = &self.page().publishing;
+        let is_kept = cell.started.load(Ordering::Acquire) == self.started().0;
+        is_kept.then(|| Seq(cell.published.load(Ordering::Acquire)))
+    }
+
+    /// This process will move the [published](Control::published) mark. Call it before the first event is committed. Panics
+    /// when opened read-only.
+    #[doc(hidden)]
+    pub fn begin_publishing(&self) {
+        let cell = &self.page_mut().publishing;
+        cell.published.store(0, Ordering::Relaxed);
+        cell.started.store(self.started().0, Ordering::Release);
+    }
+
+    /// Moves the published mark; only the publisher's thread. An older mark is ignored. Panics when opened read-only.
+    #[inline]
+    #[doc(hidden)]
+    pub fn set_published(&self, event: Seq) {
+        let published = &self.page_mut().publishing.published;
+        if event.0 > published.load(Ordering::Relaxed) {
+            published.store(event.0, Ordering::Release);
+        }
     }
 
     /// Groups archived, segments prepared, hot segments unlinked, in this run and earlier ones.

@@ -223,6 +223,14 @@ impl Follower {
         self.day.as_mut().is_some_and(FollowedDay::is_caught_up)
     }
 
+    /// The event up to which the venue's feed has left. A program that tells members of later events is ahead of the public.
+    /// `None`: there is nothing to wait for, because the day is read from its archive, or an earlier release writes it. No
+    /// system call.
+    #[inline]
+    pub fn published(&self) -> Option<Seq> {
+        self.day.as_ref()?.published()
+    }
+
     /// Where it stands: a follower that starts behind it tells what was not told. `None` before the first
     /// day.
     pub fn bookmark(&self) -> Option<Bookmark> {

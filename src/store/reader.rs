@@ -365,7 +365,8 @@ impl Reader {
     }
 
     /// Number of the next record to read; 0 = not known.
-    pub(super) fn next_seq(&self) -> Seq {
+    #[doc(hidden)]
+    pub fn next_seq(&self) -> Seq {
         Seq(self.expected)
     }
 

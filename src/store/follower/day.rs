@@ -193,6 +193,12 @@ impl FollowedDay {
         self.end == End::Marked && committed == Some(self.wanted.told)
     }
 
+    /// See [`Follower::published`](super::Follower::published).
+    #[inline]
+    pub fn published(&self) -> Option<Seq> {
+        self.view.control().filter(|_| self.end == End::Marked)?.published()
+    }
+
     /// Records that could be told now.
     pub fn left(&self) -> u64 {
         let last = match self.end {
