@@ -61,9 +61,16 @@ impl Sheet {
         self.values.get(key).map(String::as_str).ok_or_else(missing)
     }
 
-    /// The member's session over UDP. Errors as those of [`settings::session`].
+    /// The member's session over UDP, with the packet MAC if the venue requires it. Errors as those of [`settings::session`].
     pub fn session(&self) -> Result<BrokerConfig, Error> {
-        settings::session(self.value("gateways")?, self.value("user")?, self.value("key")?)
+        let session =
+            settings::session(self.value("gateways")?, self.value("user")?, self.value("key")?)?;
+        Ok(BrokerConfig { packet_mac: self.requires_mac(), ..session })
+    }
+
+    /// True if the venue refuses this member's logins without the packet MAC.
+    pub fn requires_mac(&self) -> bool {
+        self.value("packet_mac").is_ok_and(|text| text == "required")
     }
 
     /// The venue's feed. `interface` and errors as in [`settings::feed`].
@@ -96,6 +103,9 @@ mod tests {
         );
         let sheet = read(&text).unwrap();
         assert_eq!(sheet.session().unwrap().gateways.len(), 2);
+        assert!(!sheet.session().unwrap().packet_mac);
+        let required = text.replacen("gateways", "packet_mac = \"required\"\ngateways", 1);
+        assert!(read(&required).unwrap().session().unwrap().packet_mac);
         assert_eq!(sheet.accounts.find("0012345"), AccountName::new("QXRT"));
         assert!(sheet.feed(None).unwrap_err().to_string().ends_with("feed_a is missing"));
         let told = read(&format!("user = \"A\"\nkey = {key}")).err().unwrap().to_string();

@@ -73,7 +73,8 @@ impl Broker {
         waiting(py, || {
             let sheet = Sheet::read(path)?;
             let mut config = sheet.session()?;
-            (config.cancel_on_disconnect, config.packet_mac) = (cancel_on_disconnect, packet_mac);
+            config.cancel_on_disconnect = cancel_on_disconnect;
+            config.packet_mac |= packet_mac;
             Ok(Broker(Arc::new(blocking::Broker::connect_with(config, options)?), sheet.accounts))
         })
     }

@@ -96,7 +96,8 @@ pub fn refusal_text(code: RefusedCode) -> &'static str {
     match code {
         RefusedCode::NotAuthorised => {
             "not authorised: check user name, key and source address, and that the gateway \
-             address is the exchange's gateway.public. An operator may have replaced the key"
+             address is the exchange's gateway.public. An operator may have replaced the key, or may \
+             require the packet MAC"
         }
         RefusedCode::NoSession => {
             "no session: the day is over or the user is closed, or its firm is blocked"
