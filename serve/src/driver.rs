@@ -1,14 +1,19 @@
 //! The thread of a service that keeps the state of a day in memory: the records, the books for snapshots, the feeds.
 //!
 //! Consumes the data directory of an exchange, which may start before, after or never, end, restart, begin the next day, or
-//! lose events with its memory. Gives its [`Service`] whole commands only. Saves the service's state now and then and at the
+//! lose events with its memory. Gives its [`Service`] whole commands only, and only those whose public messages have left.
+//! Saves the service's state now and then and at the
 //! end, and continues after that state at the next start. Retries after errors of the log and after panics. Must not know
 //! what an event or a state means.
 
+mod behind_feed;
 mod pause;
+
+pub use behind_feed::ahead_of_feed;
 
 use crate::events::{self, Entry, Item};
 use crate::saved::{Found, Saver};
+use behind_feed::BehindFeed;
 use pause::Pause;
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::{Nanos, Seq};
@@ -161,6 +166,7 @@ pub struct Driver<S> {
     command: Vec<Entry>,
     /// An event that was read before it was due.
     held: Option<Entry>,
+    behind_feed: BehindFeed,
     fault: Option<String>,
     errors: u32,
     retry_at: Nanos,
@@ -183,6 +189,7 @@ impl<S: Service> Driver<S> {
             place: None,
             command: Vec::new(),
             held: None,
+            behind_feed: BehindFeed::new(name),
             fault: None,
             errors: 0,
             retry_at: Nanos(0),
@@ -218,11 +225,16 @@ impl<S: Service> Driver<S> {
                 pause.worked(now);
             }
             if !has_more {
-                std::thread::sleep(pause.length(S::IDLE, now));
+                std::thread::sleep(self.feed_pause().unwrap_or_else(|| pause.length(S::IDLE, now)));
             }
         }
         self.service.stop();
         self.save_last();
+    }
+
+    /// While an event waits for its public message: how long the thread may sleep.
+    pub fn feed_pause(&self) -> Option<Duration> {
+        self.behind_feed.pause()
     }
 
     /// Reads a batch, and lets the service work. False when the thread may sleep.
@@ -242,6 +254,7 @@ impl<S: Service> Driver<S> {
         if now < self.retry_at {
             return false;
         }
+        self.behind_feed.set_time(now);
         for _ in 0..BATCH {
             if now < self.trusted_until && self.held.is_none() && self.follower.is_caught_up() {
                 self.catch_up();
@@ -326,12 +339,17 @@ impl<S: Service> Driver<S> {
         if self.begins_command(&entry) {
             self.end_command();
         }
-        let is_due = self.service.is_due(entry.time);
+        let is_due =
+            self.service.is_due(entry.time) && self.behind_feed.clears(entry.seq, &self.follower);
         if is_due {
             self.command.push(entry);
         } else {
+            let lacks_history =
+                self.feed_pause().is_some() && self.behind_feed.was_found(entry.seq);
             self.held = Some(entry);
-            self.service.caught_up(self.command.is_empty());
+            if !lacks_history {
+                self.service.caught_up(self.command.is_empty());
+            }
         }
         is_due
     }
@@ -368,6 +386,7 @@ impl<S: Service> Driver<S> {
         if (next == Seq(1) || saved.is_some()) && self.service.begin_day(&place, &genesis, saved) {
             tracing::info!("{name}: following day {day} from event {} on", next.0);
             self.saver.begin(place.seq.0);
+            self.behind_feed.begin_day(&self.follower);
             self.place = Some(place);
         } else {
             tracing::info!(

@@ -19,6 +19,11 @@ impl Counter {
         self.0.store(self.0.load(Relaxed).wrapping_add(n), Relaxed);
     }
 
+    /// Adds `n` to a counter that several threads add to, with a locked instruction.
+    pub fn add_shared(&self, n: u64) {
+        self.0.fetch_add(n, Relaxed);
+    }
+
     /// Replaces the value: a gauge.
     #[inline]
     pub fn set(&self, value: u64) {

@@ -73,6 +73,7 @@ bugs! {
         StopChainEnds: "matching: the matches of a stop trigger no further stop",
         CarriedShowsAll: "closing: an iceberg goes to the next day without its peak",
         SessionDownEarly: "timer: a session is dead after half its dead time",
+        ReportBeforeFeed: "egress: a report does not wait for its public message",
     }
     /// Those that the world of a cluster must find.
     CLUSTER {
@@ -86,6 +87,7 @@ bugs! {
         SameIncarnation: "cluster: after `force --accept-loss` the day continues under the same names",
         HiddenOnFeed: "exchange: a hidden order that rests is added on the feed",
         OlderGeneration: "cluster: a node that hears of an older generation joins it",
+        MarkWhileSilent: "publisher: a silent node takes all events that it has for published",
         TrustsClock: "clock: every reading of the host's clock is believed",
         TrustsDisk: "disk: a data directory that has gone back to an earlier state is believed",
         TrustsHeartbeats: "health: a leader is well while its heartbeats are answered, and timers are fixed",

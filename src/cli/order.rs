@@ -83,6 +83,9 @@ pub struct Arguments {
     /// operator has added or given a new key. Without it, $RIALTO_SESSION_KEY can hold the key of --user
     #[arg(long, global = true, value_name = "FILE", requires = "user")]
     key_file: Option<PathBuf>,
+    /// Use the packet MAC. Without this option it is used if the configuration or the sheet requires it
+    #[arg(long, global = true)]
+    mac: bool,
     /// Give up after this time without an answer
     #[arg(long, global = true, value_name = "MS", default_value_t = 3_000)]
     timeout_ms: u64,
@@ -242,7 +245,7 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
     }
     let output = Output { json: a.json };
     let login = login(&a).and_then(|login| Ok((login.account(&a.verb)?, login)));
-    let (account, Login { user, key, gateways, config, numbers }) = match login {
+    let (account, Login { user, key, gateways, needs_mac, config, numbers }) = match login {
         Ok(login) => login,
         Err(error) => {
             eprintln!("rialto: {}", with_causes(&error));
@@ -272,7 +275,11 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
         _ => StartAt::Rebuild,
     };
     let tail = config.as_ref().and_then(details::Tail::open);
-    let config = BrokerConfig { start_at, ..BrokerConfig::new(user, key, gateways.clone()) };
+    let config = BrokerConfig {
+        start_at,
+        packet_mac: a.mac || needs_mac,
+        ..BrokerConfig::new(user, key, gateways.clone())
+    };
     let port = UdpPort::bind(SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, 0))?;
     let mut broker = Broker::new(config, port)?;
     if matches!(a.verb, Verb::List { take_over: false }) {
@@ -344,6 +351,8 @@ struct Login {
     user: User,
     key: [u8; 32],
     gateways: Vec<SocketAddrV4>,
+    /// The venue is known to require the packet MAC.
+    needs_mac: bool,
     /// What says so; `None` when the options did.
     config: Option<Config>,
     /// Those of the sheet, or those with which the day on this host began.
@@ -352,13 +361,14 @@ struct Login {
 
 impl Login {
     fn of_sheet(sheet: Sheet) -> anyhow::Result<Login> {
-        let BrokerConfig { user, key, gateways, .. } = sheet.session()?;
-        Ok(Login { user, key, gateways, config: None, numbers: sheet.accounts })
+        let BrokerConfig { user, key, gateways, packet_mac: needs_mac, .. } = sheet.session()?;
+        Ok(Login { user, key, gateways, needs_mac, config: None, numbers: sheet.accounts })
     }
 
     fn of_config(user: User, key: [u8; 32], config: Config) -> Login {
         let numbers = list::first_numbers(&config).unwrap_or_default();
-        Login { user, key, gateways: config.gateways(), config: Some(config), numbers }
+        let needs_mac = config.required_macs.of(&user);
+        Login { user, key, gateways: config.gateways(), needs_mac, config: Some(config), numbers }
     }
 
     /// The letters of the account that `verb` names.
@@ -394,6 +404,7 @@ fn login(a: &Arguments) -> anyhow::Result<Login> {
             user,
             key,
             gateways: a.gateway.clone(),
+            needs_mac: false,
             config: None,
             numbers: AccountNumbers::default(),
         });

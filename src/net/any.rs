@@ -1,6 +1,6 @@
 //! [`AnyPort`]: every kind of port in one type.
 
-use super::{Arrival, CapturedPort, LossyPort, MemoryPort, Port, UdpPort, XdpPort};
+use super::{Arrival, Backlog, CapturedPort, LossyPort, MemoryPort, Port, UdpPort, XdpPort};
 use std::net::SocketAddrV4;
 use std::os::fd::RawFd;
 
@@ -65,6 +65,24 @@ impl AnyPort {
         })
     }
 
+    /// If this port and all of `first` are on one card, nothing that this port sends from now on overtakes what they have
+    /// queued, and the result is true. See [`XdpPort::keep_behind`] for what the caller must ensure.
+    #[doc(hidden)]
+    pub fn keep_behind(&mut self, first: &[&AnyPort]) -> bool {
+        let own = match self {
+            AnyPort::Xdp(port) => &mut **port,
+            AnyPort::LossyXdp(port) => port.inner_mut(),
+            _ => return false,
+        };
+        let shares_card = first
+            .iter()
+            .all(|port| matches!(port, AnyPort::Xdp(port) if own.shares_card_with(port)));
+        if shares_card {
+            own.keep_behind();
+        }
+        shares_card
+    }
+
     /// Receives with an indirect call for each datagram. So lossy, captured and simulated ports are compiled once, and
     /// not for each receiver.
     #[inline(never)]
@@ -108,6 +126,17 @@ impl Port for AnyPort {
     }
     fn dropped(&self) -> u64 {
         each!(self, port => port.dropped())
+    }
+    #[inline(always)]
+    fn backlog(&self) -> Backlog {
+        match self {
+            AnyPort::Xdp(port) => port.backlog(),
+            other => apart(move || each!(other, port => port.backlog())),
+        }
+    }
+    #[inline(never)]
+    fn is_refused(&self) -> bool {
+        each!(self, port => port.is_refused())
     }
     fn renew(&mut self) {
         each!(self, port => port.renew())

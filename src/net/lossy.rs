@@ -62,6 +62,10 @@ impl LossyPort<CapturedPort<UdpPort>> {
 
 #[cfg(feature = "af_xdp")]
 impl LossyPort<XdpPort> {
+    pub(crate) fn inner_mut(&mut self) -> &mut XdpPort {
+        &mut self.inner
+    }
+
     /// A second handle on the same endpoint.
     pub fn try_clone(&self) -> std::io::Result<Self> {
         Ok(self.beside(self.inner.try_clone()?))
@@ -108,6 +112,14 @@ impl<P: Port> Port for LossyPort<P> {
 
     fn dropped(&self) -> u64 {
         self.inner.dropped()
+    }
+
+    fn backlog(&self) -> crate::Backlog {
+        self.inner.backlog()
+    }
+
+    fn is_refused(&self) -> bool {
+        self.inner.is_refused()
     }
 
     fn renew(&mut self) {

@@ -23,6 +23,24 @@ impl Arrival {
     pub const UNKNOWN: Arrival = Arrival(0);
 }
 
+/// How far the host is with the datagrams of one handle of a port. Both numbers only rise.
+#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
+#[doc(hidden)]
+pub struct Backlog {
+    /// Datagrams that the handle has queued.
+    pub queued: u64,
+    /// At least so many of them, the oldest, were taken or refused by the kernel or the driver.
+    pub taken: u64,
+}
+
+impl Backlog {
+    /// True when no datagram waits.
+    #[inline]
+    pub fn is_empty(self) -> bool {
+        self.taken == self.queued
+    }
+}
+
 /// A UDP endpoint. Never blocks, never fails: what the host refuses is counted.
 pub trait Port {
     /// Receives at most one burst ([`BURST`]): calls `on_datagram(payload, from)` for each and
@@ -58,6 +76,21 @@ pub trait Port {
     /// Datagrams that were sent but not taken by the host (its queue and ours full, no route,
     /// refused by a filter ...). What happens after the host took them is not known.
     fn dropped(&self) -> u64;
+
+    /// What the host has taken, as of the last [`Port::flush`]. No system call. The default is for a port whose flush leaves
+    /// nothing behind.
+    #[doc(hidden)]
+    #[inline]
+    fn backlog(&self) -> Backlog {
+        Backlog::default()
+    }
+
+    /// True while the host refuses what the port sends, or its card has no link. Such datagrams may count as taken in
+    /// [`Port::backlog`], or stay in it for good. No system call.
+    #[doc(hidden)]
+    fn is_refused(&self) -> bool {
+        false
+    }
 
     /// Asks the host again for what it may have taken away: the interface through which the port sends to groups, or
     /// its membership in one. Does nothing where nothing can have been lost. Costs system calls: for housekeeping.

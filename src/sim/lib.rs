@@ -19,6 +19,7 @@
 
 pub mod actors;
 pub mod cluster;
+mod ahead;
 pub mod deeds;
 mod dice;
 pub mod observe;
@@ -154,6 +155,11 @@ pub struct Tally {
 /// What the world does to the exchange, told to the observer when it happens.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Happening {
+    /// Egress has counted so many more reports as sent before their public messages.
+    AheadOfFeed {
+        /// How many.
+        reports: u64,
+    },
     /// The exchange serves, on this day.
     Up {
         /// Directory of its logs.

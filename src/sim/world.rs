@@ -487,6 +487,10 @@ impl<'p> World<'p> {
             return;
         }
         let (observer, now) = (&mut self.observer, Nanos(self.now));
+        let reports = self.exchange.as_mut().map_or(0, |exchange| exchange.ahead_of_feed.take());
+        if reports > 0 {
+            observer.on(&Happening::AheadOfFeed { reports }, now);
+        }
         let mut read = false;
         self.taps.each(|sent, local, peer, bytes| {
             read |= !sent && local == GATEWAY;

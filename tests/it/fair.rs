@@ -96,16 +96,30 @@ impl Scene {
 }
 
 #[test]
-fn a_report_leaves_after_its_public_message() {
-    let mut apart = Scene::new(APART);
-    for _ in 0..3 {
-        apart.enter();
-        assert_eq!(apart.cycles(4), [Heard::Feed, Heard::Report]);
+fn a_report_leaves_after_its_public_message_however_the_agents_are_placed() {
+    // An engine on another thread may commit between the turns of publisher and egress.
+    for threads in [APART, ""] {
+        let mut scene = Scene::new(threads);
+        for _ in 0..3 {
+            scene.enter();
+            assert_eq!(scene.cycles(4), [Heard::Feed, Heard::Report]);
+        }
     }
-    // The order of the agents is all that sees to it on one thread.
-    let mut together = Scene::new("");
-    together.enter();
-    assert_eq!(together.cycles(4), [Heard::Report, Heard::Feed], "this test would not notice");
+}
+
+#[test]
+fn the_services_see_the_mark_only_when_the_message_has_left() {
+    let mut scene = Scene::new("");
+    let publisher = scene.take_publisher();
+    let page = scene.world.venue().day.control().clone();
+    let committed = || page.committed(rialto::store::LogIndex::Event).seq;
+    let before = page.published().unwrap();
+    scene.enter();
+    scene.cycles(2);
+    assert!(committed() > before && page.published() == Some(before));
+    scene.world.process.as_mut().unwrap().agents.push(publisher);
+    assert_eq!(scene.cycles(1), [Heard::Feed]);
+    assert_eq!(page.published(), Some(committed()));
 }
 
 #[test]
@@ -113,18 +127,19 @@ fn a_feed_that_stands_still_holds_no_report_for_ever() {
     let mut scene = Scene::new(APART);
     let publisher = scene.take_publisher();
     scene.enter();
-    scene.cycles(2);
-    scene.world.clock.advance(99 * MS);
-    assert_eq!(scene.cycles(2), []);
+    for _ in 0..100 {
+        assert_eq!(scene.cycles(2), []);
+        scene.world.clock.advance(MS);
+    }
     assert_eq!(scene.ahead_of_feed(), 0);
-    scene.world.clock.advance(MS);
     assert_eq!(scene.cycles(2), [Heard::Report]);
     // From here on none waits, until the feed has caught up.
     scene.enter();
     assert_eq!(scene.cycles(3), [Heard::Report]);
-    assert_eq!(scene.ahead_of_feed(), 1);
+    assert_eq!(scene.ahead_of_feed(), 2);
     scene.world.process.as_mut().unwrap().agents.push(publisher);
     assert!(scene.cycles(2).contains(&Heard::Feed));
     scene.enter();
     assert_eq!(scene.cycles(4), [Heard::Feed, Heard::Report]);
+    assert_eq!(scene.ahead_of_feed(), 2);
 }

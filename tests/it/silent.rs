@@ -262,7 +262,9 @@ fn a_silent_node_repairs_up_to_the_leaders_number_and_takes_over_from_there() {
     let agents = &mut world.process.as_mut().unwrap().agents;
     let at = agents.iter().position(|placed| placed.agent.name() == "publisher").unwrap();
     let publisher = agents.remove(at);
-    rest_orders(&mut world, &mut client, 3_000);
+    rest_orders(&mut world, &mut client, 1);
+    world.run(150 * MS); // egress gives up on the feed
+    rest_orders(&mut world, &mut client, 2_999);
     switch.silence();
     world.process.as_mut().unwrap().agents.insert(at, publisher);
     let (leaders, last) = (early + 2_500, early + 3_000);

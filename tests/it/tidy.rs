@@ -60,10 +60,11 @@ const LAYERS: &[(&str, Rows)] = &[
         "path",
         &[
             ("board", &[]),
+            ("feed_wait", &[]),
             ("sequencer", &[]),
             // Where both share a thread, ingress drives the inbound sequencer: its commands' fields
             // are written into the log's record and nowhere before.
-            ("gateway", &["board", "sequencer"]),
+            ("gateway", &["board", "sequencer", "feed_wait"]),
             // The engine drives the outbound sequencer: the sink of apply is where events get their place.
             ("engine", &["board", "sequencer"]),
             ("publisher", &[]),
@@ -316,7 +317,8 @@ const SERVICES: &[&str] = &[
     "control::config",
     "control::status",
     "control::admin",
-    // Rules that both share: a report's bytes, those of every feed and its repair, and which CPUs are left for others.
+    // Rules that both share: when a report may leave, its bytes, those of every feed and its repair, and which CPUs are left for others.
+    "path::feed_wait",
     "path::gateway::write_report",
     "path::publisher::Heartbeat",
     "path::publisher::feed",
@@ -459,7 +461,8 @@ const SERVE: &[(&str, &[&str])] = &[
             "http",
             "records",
             "values",
-            // The counters that `feeds` and `report` keep for this purpose.
+            // The counters that `driver`, `feeds` and `report` keep for this purpose.
+            "driver::ahead_of_feed",
             "feeds::Counts",
             "report::Backlog",
             "report::Standing",

@@ -20,6 +20,7 @@ pub const XDP_REDIRECT: u32 = 4;
 /// `SOL_XDP` option of Linux 6.17: frames that one `sendto` takes from the TX ring in copy mode.
 pub const XDP_MAX_TX_SKB_BUDGET: libc::c_int = 9;
 
+pub const SO_INCOMING_NAPI_ID: libc::c_int = 56;
 pub const SO_PREFER_BUSY_POLL: libc::c_int = 69;
 pub const SO_BUSY_POLL_BUDGET: libc::c_int = 70;
 
@@ -32,6 +33,9 @@ pub const BPF_LINK_CREATE: libc::c_int = 28;
 pub const BPF_LINK_UPDATE: libc::c_int = 29;
 pub const BPF_LINK_DETACH: libc::c_int = 34;
 
+pub const BPF_MAP_TYPE_ARRAY: u32 = 2;
+/// Flag of an array: a process may map its values.
+pub const BPF_F_MMAPABLE: u32 = 1 << 10;
 pub const BPF_MAP_TYPE_XSKMAP: u32 = 17;
 pub const BPF_PROG_TYPE_XDP: u32 = 6;
 pub const BPF_ATTACH_TYPE_XDP: u32 = 37;
@@ -43,6 +47,8 @@ pub const CAP_BPF: u32 = 39;
 
 pub const SIOCETHTOOL: libc::c_ulong = 0x8946;
 pub const ETHTOOL_GDRVINFO: u32 = 0x0000_0003;
+pub const ETHTOOL_GRINGPARAM: u32 = 0x0000_0010;
+pub const ETHTOOL_GRXRINGS: u32 = 0x0000_002d;
 pub const ETHTOOL_GFLAGS: u32 = 0x0000_0025;
 /// Among those flags: the card removes the VLAN tags of received frames.
 pub const ETH_FLAG_RXVLAN: u32 = 1 << 8;

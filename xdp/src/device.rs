@@ -110,8 +110,9 @@ impl Interface {
                 flags.ifr_ifru.ifru_flags,
             )
         };
-        let (receive_queues, transmit_queues) = ask.queues();
-        Ok(Interface {
+        let queues = ask.queues();
+        let (receive_queues, transmit_queues) = queues.unwrap_or((1, 1));
+        let mut interface = Interface {
             name: name.to_owned(),
             index: index as u32,
             mac: MacAddress(std::array::from_fn(|i| hardware[i] as u8)),
@@ -121,7 +122,23 @@ impl Interface {
             receive_queues,
             transmit_queues,
             driver: ask.driver(),
-        })
+        };
+        if queues.is_none()
+            && let Some(count) = interface.queues_of_members()
+        {
+            (interface.receive_queues, interface.transmit_queues) = (count, count);
+        }
+        Ok(interface)
+    }
+
+    /// Entries of each receive ring of the card (`ethtool -g`). `None`: the driver does not say. Two system calls.
+    pub fn receive_ring(&self) -> Option<u32> {
+        // struct ethtool_ringparam
+        const RX_PENDING: usize = 5;
+        let mut words = [0; 9];
+        words[0] = abi::ETHTOOL_GRINGPARAM;
+        Ask::new(&self.name).ok()?.ioctl_with(abi::SIOCETHTOOL, words.as_mut_ptr().cast()).ok()?;
+        Some(words[RX_PENDING])
     }
 
     /// Longest frame, bytes, that arrives whole in a chunk of `chunk_bytes`. The kernel keeps 256 bytes in front of it.
@@ -212,18 +229,33 @@ impl Ask {
         Ok(request)
     }
 
-    /// (receive, transmit). A driver that has no channels to tell has one of each.
-    fn queues(&self) -> (u32, u32) {
+    /// (receive, transmit); `None` when the driver does not say.
+    fn queues(&self) -> Option<(u32, u32)> {
         let mut channels =
             abi::EthtoolChannels { cmd: abi::ETHTOOL_GCHANNELS, ..Default::default() };
         let data = std::ptr::from_mut(&mut channels).cast();
-        match self.ioctl_with(abi::SIOCETHTOOL, data) {
-            Ok(_) => (
-                channels.rx_count.saturating_add(channels.combined_count).max(1),
-                channels.tx_count.saturating_add(channels.combined_count).max(1),
-            ),
-            Err(_) => (1, 1),
+        if self.ioctl_with(abi::SIOCETHTOOL, data).is_err() {
+            return self.receive_rings().map(|rings| (rings, rings));
         }
+        Some((
+            channels.rx_count.saturating_add(channels.combined_count).max(1),
+            channels.tx_count.saturating_add(channels.combined_count).max(1),
+        ))
+    }
+
+    /// The queues over which the card spreads its frames. sfc reports these, and no channels.
+    fn receive_rings(&self) -> Option<u32> {
+        /// `struct ethtool_rxnfc`
+        #[repr(C)]
+        struct Rings {
+            cmd: u32,
+            flow_type: u32,
+            count: u64,
+            rest: [u64; 22],
+        }
+        let mut rings = Rings { cmd: abi::ETHTOOL_GRXRINGS, flow_type: 0, count: 0, rest: [0; 22] };
+        self.ioctl_with(abi::SIOCETHTOOL, std::ptr::from_mut(&mut rings).cast()).ok()?;
+        u32::try_from(rings.count).ok().filter(|count| *count > 0)
     }
 
     fn driver(&self) -> String {

@@ -136,6 +136,11 @@ pub enum Error {
         /// Name of the interface.
         interface: String,
     },
+    /// The native hook would run on the interface's members, where its sockets get no frame: [`crate::Interface::is_bond`].
+    Bond {
+        /// Name of the interface.
+        interface: String,
+    },
 }
 
 impl Error {
@@ -239,6 +244,11 @@ impl fmt::Display for Error {
                 f,
                 "the driver of {interface}, virtio_net, can lose all that is sent without a copy when it is a \
                  module; use a kernel that has it built in"
+            ),
+            Error::Bond { interface } => write!(
+                f,
+                "{interface} is a bond, or has member interfaces like one. Only the generic mode works \
+                 there: allow that mode, or put the address on a card"
             ),
             Error::Verifier { log } => {
                 write!(f, "the kernel refused the XDP program (Linux 5.11 or newer?): {log}")

@@ -75,6 +75,8 @@
 //!   [`Program::attach`] try again for ten seconds.
 //! * Many drivers reset the card when the first program comes and when the last one goes. [`open_keeping`]
 //!   replaces a program that is still there, which none of them minds.
+//! * On a bond the native hook runs on the members, and the kernel drops what they redirect to the bond's socket. So [`open`]
+//!   takes only the generic mode there.
 //! * `tcpdump` does not see frames that were redirected to a socket.
 //! * Two interfaces of a veth pair leave UDP checksums unfinished, and no NIC is bound to drop wrong
 //!   ones: see [`packet::Parser::verify_udp_checksum`].
@@ -93,6 +95,7 @@ mod abi;
 mod arrival;
 mod device;
 mod error;
+mod members;
 mod neighbour;
 mod netlink;
 mod open;
@@ -109,11 +112,16 @@ pub use abi::HUGE_PAGE_BYTES;
 pub use device::{Interface, InterfaceAddress, MacAddress};
 pub use error::{Error, Result};
 pub use neighbour::{CardLosses, LinkState, Neighbours, Resolution, Route};
-pub use open::{Config, LinkWait, Mode, Opened, Refusal, open, open_keeping, open_waiting};
-pub use program::{Attach, DESTINATIONS_MAX, Filter, Link, Program, TestSocket, Verdict};
+pub use open::{
+    Config, IDLE_TRANSMIT_FRAMES, LinkWait, Mode, Opened, Refusal, open, open_keeping,
+    open_waiting, open_with_one_sender,
+};
+pub use program::{
+    Attach, DESTINATIONS_MAX, Filter, Link, Program, ProgramCounts, TestSocket, Verdict,
+};
 pub use socket::{
     BusyPoll, Copying, MemoryCard, Rx, RxCounters, Socket, SocketConfig, Statistics, TooLong, Tx,
-    TxCounters,
+    TxCounters, can_be_polled,
 };
 pub use umem::{Frame, HugePages, Pages, Umem, UmemConfig};
 pub use vlan::Vlan;

@@ -13,10 +13,12 @@ use crate::netlink::{Answer, IFINFOMSG_BYTES, Netlink, Request, attribute};
 
 /// `linux/rtnetlink.h`
 const RTA_DST: u16 = 1;
+const RTA_SRC: u16 = 2;
 const RTA_OIF: u16 = 4;
 const RTA_GATEWAY: u16 = 5;
 const RTA_PREFSRC: u16 = 7;
 const RTA_METRICS: u16 = 8;
+const RTA_IP_PROTO: u16 = 27;
 /// Among the metrics.
 const RTAX_MTU: u16 = 2;
 /// `linux/neighbour.h`
@@ -83,7 +85,7 @@ pub enum LinkState {
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
 #[non_exhaustive]
 pub struct CardLosses {
-    /// The card had no buffer for them.
+    /// The card had no buffer for them. With sfc and ena this includes frames of protocols that the kernel does not know.
     pub missed: u64,
     /// Wrong checksum or alignment on the wire. Frames that are only too short or too long for the card are not counted:
     /// they are other hosts' traffic.
@@ -97,6 +99,10 @@ pub struct Neighbours {
     /// Has the kernel look for a neighbour where this process may not ask for that.
     knock: UdpSocket,
     interface: u32,
+    /// The address that the datagrams are sent from, if the caller has said it.
+    source: Option<Ipv4Addr>,
+    /// See [`reports_overruns_as_drops`].
+    overruns_are_drops: bool,
     own_mac: Option<MacAddress>,
     losses: Option<CardLosses>,
     path_mtu: Option<u32>,
@@ -115,9 +121,23 @@ impl Neighbours {
         let knock = UdpSocket::bind((Ipv4Addr::UNSPECIFIED, 0))
             .and_then(|socket| socket.set_nonblocking(true).map(|()| socket))
             .map_err(|error| Error::os("opening a socket for", &interface.name, error))?;
-        let (interface, cache) = (interface.index, Vec::with_capacity(cache_max));
-        let (own_mac, losses, path_mtu) = (None, None, None);
-        Ok(Neighbours { netlink, knock, interface, own_mac, losses, path_mtu, cache, cache_max })
+        Ok(Neighbours {
+            netlink,
+            knock,
+            interface: interface.index,
+            source: None,
+            overruns_are_drops: reports_overruns_as_drops(&interface.driver),
+            own_mac: None,
+            losses: None,
+            path_mtu: None,
+            cache: Vec::with_capacity(cache_max),
+            cache_max,
+        })
+    }
+
+    /// From now on routes are those of UDP datagrams from `source`, so the host's rules for that address apply (`ip rule`).
+    pub fn send_from(&mut self, source: Ipv4Addr) {
+        self.source = Some(source);
     }
 
     /// Whether the interface is up and has a carrier; false, too, when it is gone. Two system calls.
@@ -132,7 +152,7 @@ impl Neighbours {
             answer => answer.map_err(|error| Error::os("asking for", "the link", error))?,
         };
         self.own_mac = answer.as_ref().and_then(own_mac_of);
-        self.losses = answer.as_ref().and_then(losses_of);
+        self.losses = answer.as_ref().and_then(|answer| losses_of(answer, self.overruns_are_drops));
         Ok(if answer.is_some_and(|it| it.link_is_up()) { LinkState::Up } else { LinkState::Down })
     }
 
@@ -212,7 +232,14 @@ impl Neighbours {
         let mut fixed = [0; FIXED_BYTES];
         fixed[0] = libc::AF_INET as u8;
         fixed[1] = 32; // bits of the destination that count
-        let request = Request::new(libc::RTM_GETROUTE, 0, &fixed).attribute(RTA_DST, &ip.octets());
+        fixed[2] = self.source.map_or(0, |_| 32); // and of the source
+        let mut request =
+            Request::new(libc::RTM_GETROUTE, 0, &fixed).attribute(RTA_DST, &ip.octets());
+        if let Some(source) = self.source {
+            request = request
+                .attribute(RTA_SRC, &source.octets())
+                .attribute(RTA_IP_PROTO, &[libc::IPPROTO_UDP as u8]);
+        }
         let answer = match self.netlink.ask(request) {
             Ok(answer) => answer,
             Err(error) => match error.raw_os_error() {
@@ -318,12 +345,19 @@ fn own_mac_of(answer: &Answer) -> Option<MacAddress> {
     <[u8; 6]>::try_from(address).ok().map(MacAddress)
 }
 
+/// True if the driver counts the frames for which its card had no buffer as `rx_dropped`, and nowhere else. Source:
+/// `efx_ef10_update_stats_common` and `ena_get_stats64`, Linux 6.12.
+fn reports_overruns_as_drops(driver: &str) -> bool {
+    matches!(driver, "sfc" | "sfc_siena" | "ena")
+}
+
 /// The card's losses in the kernel's answer about a link.
-fn losses_of(answer: &Answer) -> Option<CardLosses> {
+fn losses_of(answer: &Answer, overruns_are_drops: bool) -> Option<CardLosses> {
     let (words, _) = attribute(answer.body.get(IFINFOMSG_BYTES..)?, IFLA_STATS64)?.as_chunks();
     let [over, crc, frame, fifo, missed] = words.get(11..)?.first_chunk()?.map(u64::from_ne_bytes);
     // igb and igc count a missed frame under `fifo` too.
-    let missed = missed.max(fifo).wrapping_add(over);
+    let dropped = if overruns_are_drops { u64::from_ne_bytes(*words.get(6)?) } else { 0 };
+    let missed = missed.max(fifo).wrapping_add(over).wrapping_add(dropped);
     Some(CardLosses { missed, damaged: crc.wrapping_add(frame) })
 }
 
@@ -373,6 +407,28 @@ mod tests {
         assert_eq!(mtu_of(&answer(&mtu)), Some(1_420));
         assert_eq!(mtu_of(&answer(&mtu[..6])), None);
         assert_eq!(mtu_of(&answer(&[])), None);
+    }
+
+    #[test]
+    fn an_overrun_is_counted_wherever_the_driver_reports_it() {
+        // Words of `struct rtnl_link_stats64`: rx_dropped is 6, rx_fifo_errors 14, rx_missed_errors 15.
+        for (driver, words, missed) in [
+            ("ice", &[15][..], 7),
+            ("igb", &[14, 15], 7),
+            ("ice", &[6], 0),
+            ("sfc", &[6], 7),
+            ("ena", &[6], 7),
+        ] {
+            let statistics: Vec<u8> =
+                (0..24).flat_map(|at| (7 * u64::from(words.contains(&at))).to_ne_bytes()).collect();
+            let head = [(4 + statistics.len() as u16).to_ne_bytes(), IFLA_STATS64.to_ne_bytes()];
+            let body = [&[0; IFINFOMSG_BYTES], head.as_flattened(), &statistics].concat();
+            let losses = losses_of(
+                &Answer { kind: libc::RTM_NEWLINK, body },
+                reports_overruns_as_drops(driver),
+            );
+            assert_eq!(losses.unwrap().missed, missed, "{driver} {words:?}");
+        }
     }
 
     #[test]

@@ -146,7 +146,7 @@ pub struct Opened {
 /// `Err` at once when no mode can help (no such interface or queue, a capability missing, memory);
 /// [`Error::NoMode`] when each was refused: the last rung, an ordinary UDP socket, is the caller's.
 pub fn open(config: &Config) -> Result<Opened> {
-    open_any(config, &mut None, None)
+    open_any(config, Senders::All, &mut None, None)
 }
 
 /// The same, and waits for the link where there was one before and it goes away meanwhile.
@@ -170,8 +170,40 @@ pub fn open_keeping(
     longest: Duration,
     tell: &mut dyn FnMut(LinkState),
 ) -> Result<Opened> {
-    open_any(config, kept, Some(Wait { longest, tell }))
+    open_any(config, Senders::All, kept, Some(Wait { longest, tell }))
 }
+
+/// As [`open_keeping`], for a caller that transmits on the first queue alone. The other sockets get only the few transmit
+/// frames that a probe needs, and their queues need not be able to transmit.
+pub fn open_with_one_sender(
+    config: &Config,
+    kept: &mut Option<Link>,
+    longest: Duration,
+    tell: &mut dyn FnMut(LinkState),
+) -> Result<Opened> {
+    open_any(config, Senders::First, kept, Some(Wait { longest, tell }))
+}
+
+/// Which sockets the caller transmits on.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Senders {
+    All,
+    First,
+}
+
+impl Senders {
+    /// Whether the caller transmits on the socket at this index of [`Config::queues`].
+    fn includes(self, index: usize) -> bool {
+        self == Senders::All || index == 0
+    }
+
+    fn transmit_frames(self, config: &Config, index: usize) -> u32 {
+        if self.includes(index) { config.transmit_frames } else { IDLE_TRANSMIT_FRAMES }
+    }
+}
+
+/// Transmit frames of each socket but the first of [`open_with_one_sender`].
+pub const IDLE_TRANSMIT_FRAMES: u32 = 64;
 
 /// A wait for the carrier.
 struct Wait<'a> {
@@ -179,7 +211,12 @@ struct Wait<'a> {
     tell: &'a mut dyn FnMut(LinkState),
 }
 
-fn open_any(config: &Config, kept: &mut Option<Link>, wait: Option<Wait>) -> Result<Opened> {
+fn open_any(
+    config: &Config,
+    senders: Senders,
+    kept: &mut Option<Link>,
+    wait: Option<Wait>,
+) -> Result<Opened> {
     let last = config.queues.iter().max();
     let Some(&last) = last else {
         return Err(Error::config("queues", "names no queue"));
@@ -201,6 +238,19 @@ fn open_any(config: &Config, kept: &mut Option<Link>, wait: Option<Wait>) -> Res
     for &mode in &config.modes {
         // Asked anew on each rung: a driver may change its queues with the program.
         let interface = Interface::named(&config.interface)?;
+        let mut sending =
+            config.queues.iter().enumerate().filter(|(index, _)| senders.includes(*index));
+        if let Some((_, &queue)) = sending.find(|(_, queue)| **queue >= interface.queues()) {
+            return Err(Error::WrongQueue {
+                count: interface.queues(),
+                interface: interface.name,
+                queue,
+            });
+        }
+        if mode != Mode::Generic && interface.is_bond() {
+            refused.push(Refusal { mode, reason: Error::Bond { interface: interface.name } });
+            continue;
+        }
         // A caller that allows no other mode still gets it.
         let is_last = config.modes.last() == Some(&mode);
         if mode == Mode::NativeZeroCopy && !is_last && interface.zero_copy_is_unreliable() {
@@ -211,7 +261,10 @@ fn open_any(config: &Config, kept: &mut Option<Link>, wait: Option<Wait>) -> Res
             continue;
         }
         let opened = program.attach_keeping(&interface, mode.attach(), kept).and_then(|link| {
-            Ok((open_mode(config, &mut wait, mode, &interface, &program, &mut unused)?, link))
+            Ok((
+                open_mode(config, senders, &mut wait, mode, &interface, &program, &mut unused)?,
+                link,
+            ))
         });
         match opened {
             Ok(((sockets, pages), link)) => {
@@ -229,43 +282,49 @@ fn open_any(config: &Config, kept: &mut Option<Link>, wait: Option<Wait>) -> Res
 /// refused, for the next one.
 fn open_mode(
     config: &Config,
+    senders: Senders,
     wait: &mut Option<Wait>,
     mode: Mode,
     interface: &Interface,
     program: &Program,
     unused: &mut Option<Umem>,
 ) -> Result<(Vec<Socket>, Pages)> {
-    let sockets_per_umem = if config.share_umem { config.queues.len() as u32 } else { 1 };
-    let frames = config.receive_frames.saturating_add(config.transmit_frames);
+    let sockets_per_umem = if config.share_umem { config.queues.len() } else { 1 };
+    let frames =
+        |index| config.receive_frames.saturating_add(senders.transmit_frames(config, index));
     let umem_config = UmemConfig {
         frame_size: config.frame_size,
-        frame_count: frames.saturating_mul(sockets_per_umem),
+        frame_count: (0..sockets_per_umem).map(frames).fold(0, u32::saturating_add),
         huge_pages: config.huge_pages,
     };
-    let socket_config = SocketConfig {
-        receive_frames: config.receive_frames,
-        transmit_frames: config.transmit_frames,
-        copying: mode.copying(),
-        need_wakeup: config.need_wakeup,
-        busy_poll: config.busy_poll,
-    };
     let mut sockets: Vec<Socket> = Vec::with_capacity(config.queues.len());
-    for &queue in &config.queues {
+    for (index, &queue) in config.queues.iter().enumerate() {
         let umem = match sockets.first() {
             Some(first) if config.share_umem => first.rx.umem().clone(),
             _ => memory(&umem_config, unused)?,
         };
+        let socket_config = SocketConfig {
+            receive_frames: config.receive_frames,
+            transmit_frames: senders.transmit_frames(config, index),
+            copying: mode.copying(),
+            need_wakeup: config.need_wakeup,
+            busy_poll: config.busy_poll,
+        };
         let socket = Socket::bind(interface, queue, &umem, &socket_config);
         sockets.push(socket.inspect_err(|_| *unused = Some(umem))?);
     }
+    // The sockets of an earlier mode are gone, and so are their counts.
+    program.counts().inspect(|counts| counts.reset_redirected());
     for socket in &sockets {
         program.insert(socket)?;
     }
+    program.counts().inspect(|counts| counts.reset_without_socket());
     if let Some(wait) = wait {
         wait_for_link(wait, || link_is_up(&interface.name).unwrap_or(true));
     }
     if let Some(deadline) = config.probe {
-        for socket in &mut sockets {
+        for socket in sockets.iter_mut().filter(|socket| socket.queue() < interface.transmit_queues)
+        {
             socket.tx.probe(&packet::probe(interface.mac), deadline)?;
         }
     }

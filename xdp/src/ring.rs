@@ -243,6 +243,12 @@ impl<T: Copy> Consumer<T> {
         if available > self.shared.size { 0 } else { available }
     }
 
+    /// As [`Consumer::available`], and always looks at the kernel's index.
+    pub(crate) fn waiting(&mut self) -> u32 {
+        self.produced = self.shared.producer().load(Ordering::Acquire);
+        self.available()
+    }
+
     /// Takes the oldest entry. Its slot goes back to the kernel with `publish`.
     #[inline]
     pub(crate) fn pop(&mut self) -> Option<T> {

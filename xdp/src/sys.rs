@@ -33,6 +33,11 @@ impl Mapping {
         Mapping::new(length, libc::MAP_SHARED | libc::MAP_POPULATE, fd.as_raw_fd(), offset)
     }
 
+    /// The values of the BPF array `fd`, which fit one page.
+    pub(crate) fn array(fd: BorrowedFd<'_>) -> Result<Mapping> {
+        Mapping::new(page_size(), libc::MAP_SHARED | libc::MAP_POPULATE, fd.as_raw_fd(), 0)
+    }
+
     fn new(length: usize, flags: libc::c_int, fd: RawFd, offset: libc::off_t) -> Result<Mapping> {
         let protection = libc::PROT_READ | libc::PROT_WRITE;
         // SAFETY: no address is asked for, so no mapping that exists is touched.

@@ -72,6 +72,30 @@ fn stopped_at_any_place_a_service_gets_each_command_once_and_whole() {
 }
 
 #[test]
+fn a_service_gets_a_command_after_its_public_messages_or_after_100_ms() {
+    const MS: u64 = 1_000_000;
+    let home = tempfile::tempdir().unwrap();
+    let mut exchange = Written::begin(home.path(), 5, 500);
+    let [history, published, unpublished] = [50, 100, 150].map(|count| exchange.whole(count));
+    exchange.page().begin_publishing();
+    exchange.write(history);
+    let mut driver = start(home.path());
+    let mut last_at = |ms: u64| {
+        while driver.read(Nanos(ms * MS)) {}
+        driver.service.ends.last().unwrap().0 as usize
+    };
+    assert_eq!(last_at(0), history, "an earlier process may have told these");
+
+    exchange.write(unpublished);
+    assert!((1..1_002).all(|ms| last_at(ms) == history), "a slow start is no exception");
+    exchange.page().set_published(Seq(published as u64));
+    assert!((1_002..1_102).all(|ms| last_at(ms) == published));
+    let before = ahead_of_feed();
+    assert_eq!(last_at(1_102), unpublished);
+    assert_eq!(ahead_of_feed() - before, (unpublished - published) as u64);
+}
+
+#[test]
 fn events_of_unknown_kinds_split_no_command() {
     let home = tempfile::tempdir().unwrap();
     let (exchange, ends) = written(home.path());

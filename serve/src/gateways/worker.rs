@@ -102,7 +102,13 @@ fn serve(
         let standby =
             shared.node.turn().is_none().then_some("this host does not lead: use another one");
         let has_more = worker.turn(&clock, poll, standby) || has_events;
-        let pause = if has_more { Duration::ZERO } else { worker.pause() };
+        let mut pause = if has_more { Duration::ZERO } else { worker.pause() };
+        if let Some(short) = driver.feed_pause().filter(|short| *short < pause) {
+            // Nothing wakes the thread when the feed has left, and epoll sleeps for whole milliseconds.
+            std::thread::sleep(short);
+            pause = Duration::ZERO;
+        }
+        let worker = &mut driver.service;
         match poll.poll(&mut events, Some(pause)) {
             Err(error) if error.kind() != io::ErrorKind::Interrupted => return Err(error),
             _ => {}

@@ -39,7 +39,14 @@ impl Part {
         service: &'static str,
         read: impl Fn(Nanos) -> Vec<Family> + Send + Sync + 'static,
     ) -> Part {
-        Part { service, read: Box::new(move |now| Some(read(now))) }
+        let read = move |now| {
+            let help =
+                "Events that the process of this service has taken before their public messages";
+            let mut ahead = Family::counter("rialto_service_ahead_of_feed", help);
+            ahead.put(&[("service", service)], Some(crate::driver::ahead_of_feed() as f64));
+            Some(read(now).into_iter().chain([ahead]).collect())
+        };
+        Part { service, read: Box::new(read) }
     }
 
     /// Of the public listener.

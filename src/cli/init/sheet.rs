@@ -59,6 +59,9 @@ pub fn of(
         ("feed_b", config.feed.b.to_string()),
         ("repair", list(repair.unwrap_or(vec![config.feed.repair_address()]))),
     ];
+    lines.extend(
+        config.required_macs.of(&session.spec.user).then(|| ("packet_mac", "required".into())),
+    );
     // Each node's services listen on the same port.
     let on_all_nodes = |key| {
         let own: SocketAddrV4 = text(serve, key)?.parse().ok()?;

@@ -72,6 +72,13 @@ seal = 2
 listen = "{ip}:9001"
 wait_max_ms = 1000        # an overloaded venue refuses new orders that would wait longer
 
+[network]
+queues = "all"            # with path = "af_xdp", no broker comes through the kernel
+
+[host]
+card_cpus = "auto"        # with a layout, the card's interrupts get a CPU of their own,
+local_memory = true       # and the engine's memory lies on the node of its CPU
+
 [feed]
 interface = "{ip}"
 a = "239.192.0.1:9101"

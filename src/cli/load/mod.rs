@@ -80,6 +80,9 @@ pub struct Arguments {
     /// The feed's repair server; for a cluster, one for each node
     #[arg(long, value_name = "IP:PORT", requires = "group_a", value_parser = rialto_control::config::parse_address)]
     request: Vec<SocketAddrV4>,
+    /// Use the packet MAC in every session. Without this option it is used where the configuration requires it
+    #[arg(long)]
+    mac: bool,
     /// Do not listen to the feed
     #[arg(long, conflicts_with = "group_a")]
     no_feed: bool,

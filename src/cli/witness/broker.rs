@@ -173,7 +173,7 @@ fn sessions(a: &Arguments, config: &Config) -> anyhow::Result<Vec<Session>> {
         }
         let mut settings = BrokerConfig::new(user, session.key, config.gateways());
         settings.window = a.window;
-        settings.packet_mac = a.mac;
+        settings.packet_mac = a.mac || config.required_macs.of(&user);
         settings.cancel_on_disconnect = a.cancel_on_disconnect.is_some();
         settings.dead_time_ms = a.cancel_on_disconnect.unwrap_or(0);
         settings.start_at = if a.live { StartAt::Live } else { StartAt::Rebuild };

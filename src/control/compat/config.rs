@@ -162,6 +162,8 @@ pub struct Later {
     pub shadow_on_leader_only: bool,
     /// `audit.seal`: the format of the seals of days that begin.
     pub seal_format: SealFormat,
+    /// `network.queues = "all"`.
+    pub reads_all_queues: bool,
 }
 
 /// Shows no value, as some are secrets.
@@ -175,6 +177,8 @@ impl std::fmt::Debug for Later {
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(super) struct Rest {
     pub later: Later,
+    pub required_macs: RequiredMacs,
+    pub locality: Locality,
     pub names: Names,
     pub doubts: Vec<String>,
     pub is_partial: bool,
@@ -192,6 +196,7 @@ impl Later {
             wait_max_ms: config.wait_max_ms,
             shadow_on_leader_only: config.shadow_on_leader_only,
             seal_format: config.seal_format,
+            reads_all_queues: config.reads_all_queues,
         }
     }
 }
@@ -217,6 +222,8 @@ macro_rules! conversions {
             fn from(config: open::Config) -> Config {
                 let rest = Rest {
                     later: Later::of(&config),
+                    required_macs: config.required_macs,
+                    locality: config.locality,
                     names: config.names,
                     doubts: config.doubts,
                     is_partial: config.is_partial,
@@ -235,10 +242,10 @@ macro_rules! conversions {
         impl From<Config> for open::Config {
             fn from(view: Config) -> open::Config {
                 let TradingConfig { rules, opening_seconds, closing_seconds, breakers_until, tiers } = view.trading;
-                let Tiers { tiers, rest: Rest { later, names, doubts, is_partial }, .. } = tiers;
+                let Tiers { tiers, rest: Rest { later, required_macs, locality, names, doubts, is_partial }, .. } = tiers;
                 let Later {
                     two_people_keys, second_key, pack, line_interfaces, line_paths, raft_path, wait_max_ms, shadow_on_leader_only,
-                    seal_format,
+                    seal_format, reads_all_queues,
                 } = later;
                 open::Config {
                     $($field: view.$field,)*
@@ -250,6 +257,9 @@ macro_rules! conversions {
                     wait_max_ms,
                     shadow_on_leader_only,
                     seal_format,
+                    reads_all_queues,
+                    required_macs,
+                    locality,
                     routes: Routes { line_interfaces, line_paths, raft_path },
                     names,
                     doubts,
@@ -262,7 +272,7 @@ macro_rules! conversions {
             /// True when converting this view gives `config`. Allocates nothing.
             fn shows(&self, config: &open::Config) -> bool {
                 let (own, other) = (&self.trading, &config.trading);
-                let Rest { later, names, doubts, is_partial } = &own.tiers.rest;
+                let Rest { later, required_macs, locality, names, doubts, is_partial } = &own.tiers.rest;
                 $(self.$field == config.$field &&)*
                     own.rules == other.rules
                     && own.opening_seconds == other.opening_seconds
@@ -271,6 +281,7 @@ macro_rules! conversions {
                     && own.tiers.tiers == other.tiers
                     && self.standing.iter().map(Deed::pack).eq(config.standing.iter().map(|deed| deed.pack()))
                     && *later == Later::of(config)
+                    && (required_macs, locality) == (&config.required_macs, &config.locality)
                     && (names, doubts, is_partial) == (&config.names, &config.doubts, &config.is_partial)
             }
         }

@@ -279,6 +279,7 @@ pub(super) fn read_sessions(
     accounts: &[AccountSpec],
     numbers: &AccountNumbers,
     services_key: Option<Option<Key>>,
+    macs: &mut super::RequiredMacs,
     faults: &mut Faults,
 ) -> Vec<SessionConfig> {
     let mut sessions: Vec<SessionConfig> = Vec::new();
@@ -335,6 +336,10 @@ pub(super) fn read_sessions(
         let allow = s.networks("allow");
         let rate = s.number("rate", Some(RATE_DEFAULT), 1..=10_000_000, "messages per second");
         let burst = s.number("burst", Some(BURST_DEFAULT), 1..=10_000_000, "messages");
+        let needs_mac = s.flag("require_mac", macs.by_default);
+        if let Some(user) = user.filter(|_| needs_mac != macs.by_default) {
+            macs.exceptions.insert(user, needs_mac);
+        }
         // An open day has the account in its Genesis, and needs only the key.
         let default_account = account.unwrap_or(AccountSlot(u16::MAX));
         let read = || {

@@ -26,7 +26,11 @@ pub enum Addition {
 }
 
 /// Keys of the configuration that no deed has, and what to do instead.
-const ELSEWHERE: [(&str, &str); 7] = [
+const ELSEWHERE: [(&str, &str); 8] = [
+    (
+        "require_mac",
+        "an added session follows gateway.require_mac. To differ, add a [[session]] to the configuration for the next day",
+    ),
     (
         "company",
         "cannot be set here. Add the symbol, then put it into the configuration for the next day",

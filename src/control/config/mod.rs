@@ -26,6 +26,7 @@ mod lines;
 #[cfg(feature = "cli")]
 #[doc(hidden)]
 pub mod lists;
+mod macs;
 mod names;
 mod network;
 mod placement;
@@ -67,8 +68,9 @@ pub use hours::DayTimes;
 pub use keys::key_mark;
 pub use levels::{FeedLevel, LevelConfig};
 pub use lines::{LineConfig, Routes};
+pub use macs::RequiredMacs;
 pub(crate) use names::Names;
-pub use placement::{AgentName, Idle, ThreadConfig};
+pub use placement::{AgentName, Idle, Locality, ThreadConfig};
 pub use ports::{SERVE_PUBLIC, SERVE_TRADE, overlap};
 pub use read::HOST_STATE;
 pub use sizing::Sizing;
@@ -383,6 +385,8 @@ pub struct Config {
     pub services_key: Option<[u8; 32]>,
     /// `gateway.wait_max_ms`: a new order that would wait longer is refused. `None` = orders wait for any time.
     pub wait_max_ms: Option<u64>,
+    /// Which sessions must use the packet MAC.
+    pub required_macs: RequiredMacs,
     /// Feed.
     pub feed: FeedConfig,
     /// The cluster of this node; `None` = one machine.
@@ -405,6 +409,10 @@ pub struct Config {
     pub host: HostConfig,
     /// The way that datagrams take.
     pub network: NetworkConfig,
+    /// `network.queues = "all"`: the venue reads every queue that a card has at the start, and not [`NetworkConfig::queues`].
+    pub reads_all_queues: bool,
+    /// Where the cards' interrupts and the order path's memory are.
+    pub locality: Locality,
     /// Where the feed's lines and Raft take another way than the orders.
     pub routes: Routes,
     /// Capture; `None` = there is none, and it cannot be switched on.

@@ -111,6 +111,16 @@ pub struct ThreadConfig {
     pub cycle_budget_ns: u64,
 }
 
+/// Where the cards' interrupts and the order path's memory are. The default leaves both to the kernel.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+#[non_exhaustive]
+pub struct Locality {
+    /// `host.card_cpus`, ascending: they take the interrupts of the venue's cards, and no background work.
+    pub card_cpus: Vec<usize>,
+    /// `host.local_memory`: tables, frames and logs lie on the memory node of the engine's CPU.
+    pub has_local_memory: bool,
+}
+
 /// Budget of a cycle when nothing else is said: a quarter of the 200 us that a broker would notice.
 const BUDGET_US: u64 = 50;
 
@@ -138,6 +148,17 @@ impl Layout {
         let text = host.get("layout")?.as_str()?;
         let found = Layout::ALL.iter().find(|(name, _)| *name == text)?;
         matches!(found.1, Layout::Cpus(_)).then_some(found.0)
+    }
+
+    /// The CPU for the interrupts of the cards with `card_cpus = "auto"`. It is next to those of the threads, and so mostly on
+    /// their memory node. A host of two has none to spare, so the order thread's own takes them.
+    pub(super) fn card_cpu(self) -> Option<usize> {
+        match self {
+            Layout::Shared => None,
+            Layout::Cpus(0..8) => Some(1),
+            Layout::Cpus(8..16) => Some(3),
+            Layout::Cpus(_) => Some(15),
+        }
     }
 
     /// Its threads, the order path first.
@@ -290,6 +311,8 @@ mod tests {
                 assert!(cpus.is_empty() && threads.iter().all(|t| t.idle == Idle::Park));
                 continue;
             };
+            let card = layout.card_cpu().unwrap();
+            assert!(0 < card && card < all && cpus.contains(&card) == (all == 2), "{text}");
             assert!(cpus.iter().all(|&cpu| cpu < all && cpu >= all / 2), "{text}: {cpus:?}");
             for thread in &threads {
                 assert_eq!(

@@ -143,11 +143,9 @@ fn read_root(path: &Path, table: Table, purpose: Purpose, faults: &mut Faults) -
     // A file for the services may have that key alone.
     let reads_gateway = reads_gateway
         && (purpose == Purpose::Exchange || services_key.is_none() || !gateway.is_empty());
-    let mut wait_max_ms = None;
-    let gateway = if reads_gateway {
-        read_gateway(gateway, &mut wait_max_ms, faults)
-    } else {
-        Some(EXAMPLE_GATEWAY)
+    let (gateway, GatewayRules { wait_max_ms, mut required_macs }) = match reads_gateway {
+        true => read_gateway(gateway, faults),
+        false => (Some(EXAMPLE_GATEWAY), GatewayRules::default()),
     };
     if gateway.as_ref().and_then(|g| g.key).is_some_and(|key| services_key == Some(Some(key))) {
         let allowed = "must differ from gateway.key, which the services must not know".into();
@@ -174,6 +172,7 @@ fn read_root(path: &Path, table: Table, purpose: Purpose, faults: &mut Faults) -
         };
         read_cluster(cluster, &node, &mut cluster_second_key, faults)
     });
+    let reads_all_queues = network.get("queues").and_then(Value::as_str) == Some(ALL_QUEUES);
     let network = read_network(network, gateway.as_ref().zip(feed.as_ref()), &mut routes, faults);
     if let Some(path) = routes.raft_path.filter(|_| !has_cluster) {
         let (key, value) = ("network.path_raft".into(), Some(path.text().into()));
@@ -194,7 +193,7 @@ fn read_root(path: &Path, table: Table, purpose: Purpose, faults: &mut Faults) -
         });
     }
     let threads = read_threads(threads, layout.is_none(), faults);
-    let (threads, host) = read_host(base, host, threads, faults);
+    let (threads, host, locality) = read_host(base, host, threads, faults);
     let receives = |t: &&ThreadConfig| t.agents.contains(&AgentName::Ingress);
     if network.as_ref().is_some_and(|n| n.busy_poll)
         && threads.iter().find(receives).is_some_and(|t| t.idle != Idle::Spin)
@@ -243,7 +242,15 @@ fn read_root(path: &Path, table: Table, purpose: Purpose, faults: &mut Faults) -
     if has_fees && let Some((fees, tiers)) = read_fees(fees, (&firms, &accounts), numbers, faults) {
         (trading.rules.fees, trading.tiers) = (Some(fees), tiers);
     }
-    let sessions = read_sessions(sessions, &mut firms, &accounts, numbers, services_key, faults);
+    let sessions = read_sessions(
+        sessions,
+        &mut firms,
+        &accounts,
+        numbers,
+        services_key,
+        &mut required_macs,
+        faults,
+    );
     let signers = read_operators(operators, faults);
     let strangers = signers
         .iter()
@@ -287,10 +294,13 @@ fn read_root(path: &Path, table: Table, purpose: Purpose, faults: &mut Faults) -
         gateway: gateway?,
         services_key: services_key.flatten(),
         wait_max_ms,
+        required_macs,
         feed: feed?,
         cluster,
         cluster_second_key,
         network: network?,
+        reads_all_queues,
+        locality,
         routes,
         snapshot_every_seconds: snapshot_every_seconds?,
         shadow_on_leader_only: shadow_on_leader_only?,
@@ -400,11 +410,14 @@ fn read_capacity(table: Table, faults: &mut Faults) -> Option<Capacity> {
     })
 }
 
-fn read_gateway(
-    table: Table,
-    wait_max_ms: &mut Option<u64>,
-    faults: &mut Faults,
-) -> Option<GatewayConfig> {
+/// The keys of `[gateway]` for which [`GatewayConfig`] has no field.
+#[derive(Default)]
+struct GatewayRules {
+    wait_max_ms: Option<u64>,
+    required_macs: RequiredMacs,
+}
+
+fn read_gateway(table: Table, faults: &mut Faults) -> (Option<GatewayConfig>, GatewayRules) {
     let mut s = Section::new("gateway", table);
     let listen = s.host_address("listen", None);
     // Without a good `listen` there is one fault to tell, not two.
@@ -419,12 +432,15 @@ fn read_gateway(
         );
     }
     let key = s.secret("key", false);
-    *wait_max_ms =
+    let required_macs =
+        RequiredMacs { by_default: s.flag("require_mac", false), ..RequiredMacs::default() };
+    let wait_max_ms =
         s.number("wait_max_ms", Some(0), 0..=60_000, "ms (0 = no limit)").filter(|ms| *ms > 0);
     // Read before; a misspelled key is told this name, too.
     s.secret("services_key", false);
     s.finish(faults);
-    Some(GatewayConfig { listen: listen?, public: public?, key })
+    let gateway = listen.zip(public).map(|(listen, public)| GatewayConfig { listen, public, key });
+    (gateway, GatewayRules { wait_max_ms, required_macs })
 }
 
 fn read_feed(table: Table, routes: &mut Routes, faults: &mut Faults) -> Option<FeedConfig> {
@@ -508,6 +524,9 @@ fn read_storage(table: Table, faults: &mut Faults) -> bool {
 /// values that it undoes are.
 pub const HOST_STATE: &str = "/run/rialto/configure.json";
 
+/// The value of `network.queues` that is no list.
+const ALL_QUEUES: &str = "all";
+
 fn read_network(
     table: Table,
     addresses: Option<(&GatewayConfig, &FeedConfig)>,
@@ -525,9 +544,9 @@ fn read_network(
     let interface = s.text_with("interface", Some(None), allowed, |t| {
         (!t.is_empty() && t.len() < 16).then(|| Some(t.to_string()))
     });
-    let allowed = "must be a list of receive queues such as \"0-1\"";
+    let allowed = "must be \"all\", or a list of receive queues such as \"0-1\"";
     let queues = s.text_with("queues", Some(vec![0]), allowed, |t| {
-        let queues = cpu_list(t)?;
+        let queues = if t == ALL_QUEUES { vec![0] } else { cpu_list(t)? };
         (!queues.is_empty() && queues.len() <= 64)
             .then(|| queues.into_iter().map(|q| q as u32).collect())
     });
@@ -571,13 +590,58 @@ fn read_host(
     table: Table,
     tables: Option<Vec<ThreadConfig>>,
     faults: &mut Faults,
-) -> (Vec<ThreadConfig>, Option<HostConfig>) {
+) -> (Vec<ThreadConfig>, Option<HostConfig>, Locality) {
     let mut s = Section::new("host", table);
     let layout = read_one_of(&mut s, "layout", Layout::Shared, &Layout::ALL);
     let threads = tables.unwrap_or_else(|| layout.unwrap_or(Layout::Shared).threads());
     let host = read_host_values(base, &mut s, &threads);
+    let housekeeping = host.as_ref().and_then(|host| host.housekeeping.as_deref());
+    let card_cpus =
+        read_card_cpus(&mut s, layout.unwrap_or(Layout::Shared), &threads, housekeeping);
+    let locality = Locality { card_cpus, has_local_memory: s.flag("local_memory", false) };
     s.finish(faults);
-    (threads, host)
+    (threads, host, locality)
+}
+
+/// `layout` is `Shared` also with `[[thread]]` tables.
+fn read_card_cpus(
+    s: &mut Section,
+    layout: Layout,
+    threads: &[ThreadConfig],
+    housekeeping: Option<&[usize]>,
+) -> Vec<usize> {
+    let is_pinned = threads.iter().any(|thread| thread.cpu.is_some());
+    let allowed = "must be a list of CPUs such as \"3\". \"auto\" works with host.layout, and not with pinned [[thread]] tables";
+    let cpus = s.text_with("card_cpus", Some(Vec::new()), allowed, |text| match text {
+        "auto" if layout == Layout::Shared && is_pinned => None,
+        "auto" => Some(Vec::from_iter(layout.card_cpu())),
+        list => cpu_list(list),
+    });
+    let cpus = cpus.unwrap_or_default();
+    if let Some(cpu) =
+        cpus.iter().find(|cpu| housekeeping.is_some_and(|shared| shared.contains(cpu)))
+    {
+        s.fault("card_cpus", None, format!("has CPU {cpu}, which host.housekeeping gives to background work: change one of them"));
+    }
+    // The kernel's work for the card would wait behind such a thread.
+    let is_in_the_way = |thread: &&ThreadConfig| {
+        !thread.agents.contains(&AgentName::Ingress) || thread.priority.is_some()
+    };
+    let mut taken = threads.iter().filter(is_in_the_way).filter_map(|thread| thread.cpu);
+    if let Some(cpu) = taken.find(|cpu| cpus.contains(cpu)) {
+        let allowed = format!(
+            "has CPU {cpu}, where a thread is pinned. Only the thread of ingress may share it, and only without a priority"
+        );
+        s.fault("card_cpus", None, allowed);
+    }
+    if !cpus.is_empty() && !is_pinned {
+        s.fault(
+            "card_cpus",
+            None,
+            "needs threads with CPUs of their own: set host.layout, or remove this key",
+        );
+    }
+    cpus
 }
 
 fn read_one_of<T: Copy>(

@@ -251,9 +251,47 @@ fn the_host_of_a_venue() {
         ("housekeeping = \"3-1\"", "host.housekeeping = \"3-1\": must be a list of CPUs"),
         ("housekeeping = \"0-2\"", "host.housekeeping: must not name CPU 2"),
         ("huge_pages = -1", "host.huge_pages = -1: must be a whole number"),
+        ("card_cpus = \"auto\"", "\"auto\" works with host.layout"),
+        ("card_cpus = \"1\"\nhousekeeping = \"0-1\"", "host.card_cpus: has CPU 1, which"),
     ] {
         let error = host(keys).unwrap_err();
         assert!(error.contains(why), "{keys}: {error}");
+    }
+}
+
+#[test]
+fn the_card_has_a_cpu_only_where_the_file_says_so() {
+    let card_cpus = |keys: &str| {
+        let config = Config::parse(Path::new("x.toml"), &format!("{GOOD}\n[host]\n{keys}"));
+        config.map(|config| config.locality.card_cpus).map_err(|error| error.to_string())
+    };
+    for (keys, cpus) in [
+        ("layout = \"8\"", &[][..]),
+        ("layout = \"8\"\ncard_cpus = \"auto\"", &[3]),
+        ("layout = \"2\"\ncard_cpus = \"auto\"", &[1]),
+        ("layout = \"8\"\ncard_cpus = \"1-2\"", &[1, 2]),
+        ("card_cpus = \"auto\"", &[]),
+    ] {
+        assert_eq!(card_cpus(keys).as_deref(), Ok(cpus), "{keys}");
+    }
+    assert!(
+        card_cpus("layout = \"8\"\ncard_cpus = \"5\"").unwrap_err().contains("a thread is pinned")
+    );
+    assert!(card_cpus("card_cpus = \"1\"").unwrap_err().contains("set host.layout"));
+}
+
+#[test]
+fn a_session_requires_the_mac_by_its_own_key_or_by_that_of_the_gateway() {
+    for (gateway, session, needs) in [
+        ("", "", [false, false]),
+        ("require_mac = true", "", [true, true]),
+        ("require_mac = true", "require_mac = false", [false, true]),
+        ("", "require_mac = true", [true, false]),
+    ] {
+        let text = GOOD.must_replace("[gateway]\n", &format!("[gateway]\n{gateway}\n"));
+        let text = text.must_replace("[[session]]\n", &format!("[[session]]\n{session}\n"));
+        let macs = Config::parse(Path::new("x.toml"), &text).unwrap().required_macs;
+        assert_eq!(["ALFA01", "ADDED1"].map(|user| macs.of(&User::new(user).unwrap())), needs);
     }
 }
 

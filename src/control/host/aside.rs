@@ -50,7 +50,7 @@ fn beside(config: &Config, own: &[usize]) -> Vec<usize> {
     }
 }
 
-/// Of the CPUs `own`: those of `host.housekeeping`, else those that no thread names, else those on which none spins.
+/// Of the CPUs `own`: those of `host.housekeeping`, else those that no thread and no card has, else those on which none spins.
 fn left(config: &Config, own: &[usize]) -> Vec<usize> {
     if let Some(housekeeping) = &config.host.housekeeping {
         return cpus::common(own, housekeeping);
@@ -59,7 +59,7 @@ fn left(config: &Config, own: &[usize]) -> Vec<usize> {
         let threads = config.threads.iter().filter(|thread| !spins || thread.idle == Idle::Spin);
         threads.filter_map(|thread| thread.cpu).collect::<Vec<_>>()
     };
-    match cpus::without(own, &named(false)) {
+    match cpus::without(own, &[&named(false)[..], &config.locality.card_cpus].concat()) {
         rest if rest.is_empty() => cpus::without(own, &named(true)),
         rest => rest,
     }
@@ -114,6 +114,7 @@ mod tests {
         assert_eq!(beside(&two, "", &[0, 1, 2]), [2]);
         assert_eq!(beside(&two, "", &[0, 1]), [0], "one that sleeps shares its CPU");
         assert_eq!(beside(&one, "", &[1]), [0; 0]);
+        assert_eq!(beside(&one, "[host]\ncard_cpus = \"2\"", &[0, 1, 2]), [0]);
         let housekeeping = "[host]\nhousekeeping = \"2-3\"";
         assert_eq!(beside(&one, housekeeping, &[0, 1, 2]), [2]);
         assert_eq!(beside("", housekeeping, &[0, 1, 2]), [0, 1, 2], "orders may run on any");

@@ -1,10 +1,12 @@
 //! A network card's settings by ioctl SIOCETHTOOL. Structures are arrays of 32-bit words here: every
 //! field of those used is one word, as linux/ethtool.h lays them out.
 
-use super::netdev;
+use super::queues::SPREAD_OVER_ALL;
 use super::value::{NicItem, Unread};
+use super::{cpus, netdev};
 use std::io;
 use std::mem::size_of;
+use std::net::Ipv4Addr;
 use std::os::fd::AsRawFd;
 
 // Source: linux/sockios.h and linux/ethtool.h.
@@ -14,10 +16,12 @@ const GCOALESCE: u32 = 0x0e;
 const GRINGPARAM: u32 = 0x10;
 const GPAUSEPARAM: u32 = 0x12;
 const GSTRINGS: u32 = 0x1b;
+const GRXRINGS: u32 = 0x2d;
 const GRXCLSRLCNT: u32 = 0x2e;
 const GRXCLSRULE: u32 = 0x2f;
 const GRXCLSRLALL: u32 = 0x30;
 const GSSET_INFO: u32 = 0x37;
+const GRXFHINDIR: u32 = 0x38;
 const GFEATURES: u32 = 0x3a;
 const SFEATURES: u32 = 0x3b;
 const GCHANNELS: u32 = 0x3c;
@@ -57,13 +61,14 @@ fn place(item: NicItem) -> Option<Place> {
     }
 }
 
-fn feature(item: NicItem) -> Option<&'static str> {
+/// The features of an item. Each is one bit of its value, the lowest first.
+fn features(item: NicItem) -> Option<&'static [&'static str]> {
     match item {
-        NicItem::Gro => Some("rx-gro"),
-        NicItem::Lro => Some("rx-lro"),
-        NicItem::UdpGroForwarding => Some("rx-udp-gro-forwarding"),
-        NicItem::RxChecksum => Some("rx-checksum"),
-        NicItem::RxVlanOffload => Some("rx-vlan-hw-parse"),
+        NicItem::Gro => Some(&["rx-gro"]),
+        NicItem::Lro => Some(&["rx-lro"]),
+        NicItem::UdpGroForwarding => Some(&["rx-udp-gro-forwarding"]),
+        NicItem::RxChecksum => Some(&["rx-checksum"]),
+        NicItem::RxVlanOffload => Some(&["rx-vlan-hw-parse", "rx-vlan-stag-hw-parse"]),
         _ => None,
     }
 }
@@ -73,12 +78,22 @@ pub(super) fn read(interface: &str, item: NicItem) -> Result<String, Unread> {
     if let Some(place) = place(item) {
         return Ok(card.get(&place)?[place.word].to_string());
     }
-    if let Some(name) = feature(item) {
-        return Ok(u32::from(card.feature(name)?.active).to_string());
+    if let Some(names) = features(item) {
+        let mut value = 0;
+        for (bit, name) in names.iter().enumerate() {
+            let feature = card.feature(name)?;
+            // Tag removal that is requested can come back with the next change of any feature.
+            let is_on = match item {
+                NicItem::RxVlanOffload if feature.can_change => feature.active || feature.requested,
+                _ => feature.active && bit == 0,
+            };
+            value |= u32::from(is_on) << bit;
+        }
+        return Ok(value.to_string());
     }
     match item {
-        // Some drivers pair their queues (combined), others count receive queues apart.
-        NicItem::Channels => card.channels().map(|c| (c[CHANNELS_RX] + c[COMBINED]).to_string()),
+        NicItem::Channels => card.receive_queues().map(|count| count.to_string()),
+        NicItem::Spread => card.spread(),
         NicItem::ChannelsMax => {
             card.channels().map(|c| c[CHANNELS_RX_MAX].max(c[COMBINED_MAX]).to_string())
         }
@@ -103,6 +118,9 @@ pub(super) fn read(interface: &str, item: NicItem) -> Result<String, Unread> {
 }
 
 pub(super) fn write(interface: &str, item: NicItem, value: &str) -> Result<(), Unread> {
+    if item == NicItem::Spread {
+        return Card::open(interface)?.set_spread(value);
+    }
     let value: u32 = value
         .parse()
         .map_err(|_| Unread::Refused(io::Error::other(format!("{value} is not a number"))))?;
@@ -120,14 +138,16 @@ pub(super) fn write(interface: &str, item: NicItem, value: &str) -> Result<(), U
         words[0] = GCHANNELS + 1;
         return card.call(&mut words);
     }
-    match feature(item) {
-        Some(name) => card.set_feature(name, value != 0),
+    match features(item) {
+        Some(names) => card.set_features(names, value),
         None => Err(Unread::Absent(format!("{} cannot be set", item.text()))),
     }
 }
 
 struct Feature {
     index: usize,
+    can_change: bool,
+    requested: bool,
     active: bool,
 }
 
@@ -185,6 +205,49 @@ impl Card {
         Ok(words)
     }
 
+    fn receive_queues(&self) -> Result<u32, Unread> {
+        // Some drivers pair their queues (combined), others count receive queues apart.
+        self.channels().map(|c| c[CHANNELS_RX] + c[COMBINED]).or_else(|_| {
+            // sfc has no channels. struct ethtool_rxnfc: cmd, flow_type, data (64 bits), ...
+            let mut words = [0; 48];
+            words[0] = GRXRINGS;
+            self.call(&mut words)?;
+            Ok(words[2] + words[3])
+        })
+    }
+
+    /// struct ethtool_rxfh_indir: cmd, size, then the queue for each value of the hash.
+    fn indirection(&self) -> Result<Vec<u32>, Unread> {
+        let mut words = vec![GRXFHINDIR, 0];
+        self.call(&mut words)?;
+        words.resize(2 + words[1] as usize, 0);
+        self.call(&mut words)?;
+        Ok(words)
+    }
+
+    fn spread(&self) -> Result<String, Unread> {
+        let mut queues: Vec<usize> = self.indirection()?[2..].iter().map(|q| *q as usize).collect();
+        queues.sort_unstable();
+        queues.dedup();
+        let is_all = queues.len() >= self.receive_queues()? as usize;
+        Ok(if is_all { SPREAD_OVER_ALL.into() } else { cpus::list(&queues) })
+    }
+
+    fn set_spread(&self, value: &str) -> Result<(), Unread> {
+        // A size of 0 gives the table back to the driver.
+        let mut words = vec![0, 0];
+        if value != SPREAD_OVER_ALL {
+            let not_a_list = || Unread::Refused(io::Error::other(format!("{value} is not a list")));
+            let queues = cpus::parse_list(value).ok_or_else(not_a_list)?;
+            words = self.indirection()?;
+            for (entry, queue) in words[2..].iter_mut().zip(queues.iter().cycle()) {
+                *entry = *queue as u32;
+            }
+        }
+        words[0] = GRXFHINDIR + 1;
+        self.call(&mut words)
+    }
+
     fn timestamps(&self) -> Result<[u32; 11], Unread> {
         let mut words = [0; 11];
         words[0] = GTSINFO;
@@ -214,21 +277,24 @@ impl Card {
         words[..2].copy_from_slice(&[GFEATURES, blocks as u32]);
         self.call(&mut words)?;
         // Each block: available, requested, active, never_changed.
-        let active = words[2 + index / 32 * 4 + 2] >> (index % 32) & 1 == 1;
-        Ok(Feature { index, active })
+        let [can_change, requested, active] =
+            [0, 1, 2].map(|word| words[2 + index / 32 * 4 + word] >> (index % 32) & 1 == 1);
+        Ok(Feature { index, can_change, requested, active })
     }
 
-    fn set_feature(&self, name: &str, on: bool) -> Result<(), Unread> {
-        let feature = self.feature(name)?;
-        let blocks = feature.index / 32 + 1;
+    /// Sets them in one call, each to its bit of `value`.
+    fn set_features(&self, names: &[&str], value: u32) -> Result<(), Unread> {
         let mut all = [GSSET_INFO, 0, 1 << 4, 0, 0];
         self.call(&mut all)?;
-        let blocks = blocks.max((all[4] as usize).div_ceil(32));
+        let blocks = (all[4] as usize).div_ceil(32);
         let mut words = vec![0u32; 2 + blocks * 2];
         words[..2].copy_from_slice(&[SFEATURES, blocks as u32]);
-        // Each block: valid, requested.
-        words[2 + feature.index / 32 * 2] = 1 << (feature.index % 32);
-        words[3 + feature.index / 32 * 2] = u32::from(on) << (feature.index % 32);
+        for (bit, name) in names.iter().enumerate() {
+            let Feature { index, .. } = self.feature(name)?;
+            // Each block: valid, requested.
+            words[2 + index / 32 * 2] |= 1 << (index % 32);
+            words[3 + index / 32 * 2] |= (value >> bit & 1) << (index % 32);
+        }
         self.call(&mut words)
     }
 
@@ -240,6 +306,9 @@ impl Card {
         const WORDS: usize = size_of::<[u32; 48]>() / 4;
         const FLOW: usize = 4;
         const PORTS: usize = FLOW + 1 + 2;
+        // Of the source address, the destination address, and both ports.
+        const MASKS: usize = FLOW + 1 + (52 + 20) / 4;
+        const FLOW_RSS: u32 = 0x2000_0000;
         const QUEUE: usize = (16 + 152) / 4;
         const PLACE: usize = QUEUE + 2;
         const COUNT: usize = (16 + 168) / 4;
@@ -259,10 +328,21 @@ impl Card {
             rule[PLACE] = *place;
             self.call(&mut rule)?;
             let bytes = rule[PORTS].to_ne_bytes();
-            if rule[FLOW] & 0xff == UDP_V4 {
-                let port = u16::from_be_bytes([bytes[2], bytes[3]]);
-                rules.push(format!("{port}:{}", rule[QUEUE]));
+            let port = u16::from_be_bytes([bytes[2], bytes[3]]);
+            let drops = rule[QUEUE..QUEUE + 2] == [u32::MAX; 2];
+            if rule[FLOW] & 0xff != UDP_V4 || drops {
+                continue;
             }
+            let source_port = rule[MASKS + 2].to_ne_bytes()[..2] != [0; 2];
+            let only = match (
+                rule[MASKS] != 0 || source_port || rule[FLOW] & FLOW_RSS != 0,
+                rule[MASKS + 1],
+            ) {
+                (false, 0) => String::new(),
+                (false, u32::MAX) => format!(":{}", Ipv4Addr::from(rule[FLOW + 2].to_ne_bytes())),
+                _ => ":some".into(),
+            };
+            rules.push(format!("{port}:{}{only}", rule[QUEUE]));
         }
         Ok(rules.join(" "))
     }

@@ -102,6 +102,13 @@ impl Machine {
         }
     }
 
+    /// Major and minor number of [`Machine::kernel`]; (0, 0) if it has none.
+    pub fn kernel_version(&self) -> (u32, u32) {
+        let parts = self.kernel.split(|c: char| !c.is_ascii_digit());
+        let mut numbers = parts.map_while(|number| number.parse().ok());
+        numbers.next().zip(numbers.next()).unwrap_or_default()
+    }
+
     /// Whether this process has it; `None` when that is unknown.
     pub fn has(&self, capability: Capability) -> Option<bool> {
         self.capabilities.as_ref().ok().map(|bits| bits >> capability as u32 & 1 == 1)

@@ -4,11 +4,12 @@
 //! doctor holds against the host and configure writes into it.
 
 use super::cpus;
+use super::memory_node::memory_cpu;
 use crate::config::{
-    Config, Durability, Idle, LockMemory, RAFT_FILE_BYTES, Realtime, ThreadConfig,
+    AgentName, Config, Durability, Idle, LockMemory, RAFT_FILE_BYTES, Realtime, ThreadConfig,
 };
 use rialto_base::table::large_pages;
-use rialto_net::xdp::{CHUNK_BYTES, PathWish, RECEIVE_FRAMES, TRANSMIT_FRAMES};
+use rialto_net::xdp::{CHUNK_BYTES, PathWish};
 use std::path::PathBuf;
 
 /// What the command line says beside the configuration.
@@ -23,12 +24,20 @@ pub struct HostOptions {
 /// Demands on a host.
 #[derive(Clone, Debug)]
 pub struct Needs {
-    /// CPUs that `[[thread]]` tables name, ascending: nothing else should run there.
+    /// CPUs of threads and cards, ascending: nothing else should run there.
     pub application: Vec<usize>,
+    /// Those of them that have a thread.
+    pub thread_cpus: Vec<usize>,
+    /// Those of them that take the interrupts of the cards (`host.card_cpus`).
+    pub card_cpus: Vec<usize>,
+    /// The CPU on whose node the venue puts its memory (`host.local_memory`).
+    pub memory_cpu: Option<usize>,
     /// CPUs for everything else; `None` = all that are online and not `application`.
     pub housekeeping: Option<Vec<usize>>,
     /// The thread that receives polls the card itself (`network.busy_poll`).
     pub polls_card: bool,
+    /// Another thread than that one sends.
+    pub sends_apart: bool,
     /// A thread has a SCHED_FIFO priority.
     pub has_priority: bool,
     /// The venue locks all of its memory, where it may.
@@ -59,15 +68,13 @@ pub struct Needs {
     pub listen: std::net::Ipv4Addr,
     /// The way that datagrams take.
     pub path: PathWish,
-    /// Receive queues that the venue reads.
-    pub queues: u32,
-    /// Frames of the UMEM, bytes in all; 0 without AF_XDP.
-    pub umem_bytes: u64,
+    /// Receive queues that the venue reads, ascending; `None` = all.
+    pub queues: Option<Vec<usize>>,
+    /// One of the venue's interfaces may use AF_XDP.
+    pub bypasses: bool,
     /// Bytes of a frame of the UMEM that a packet can use.
     pub frame_bytes: u64,
-    /// Entries of the ring that hands frames to the card.
-    pub fill_entries: u32,
-    /// Huge pages of 2 MiB that must be there.
+    /// Huge pages of 2 MiB that the configuration asks for (`host.huge_pages`).
     pub huge_pages: u64,
     /// Those that the exchange's tables take beside them where the kernel gives none unasked: of venue and shadow.
     pub table_pages: u64,
@@ -81,11 +88,8 @@ pub struct Needs {
     pub others: Vec<Needs>,
 }
 
-/// Memory of the frames of a queue.
-const UMEM_BYTES: u64 = (RECEIVE_FRAMES as u64 + TRANSMIT_FRAMES as u64) * CHUNK_BYTES as u64;
 /// What every driver uses of a chunk: the whole KiB behind the kernel's 256 bytes ([`af_xdp::Interface::receive_max`]).
 const FRAME_BYTES: u64 = CHUNK_BYTES as u64 - 1_024;
-const FILL_ENTRIES: u32 = RECEIVE_FRAMES;
 /// Segments of each log that must fit in memory before a start, if the configuration allows so many.
 const SEGMENTS_MIN: usize = 4;
 
@@ -95,24 +99,33 @@ impl Needs {
         let sizing = config.sizing();
         let by_class = config.host.realtime != Realtime::Off;
         let has_priority = |t: &ThreadConfig| by_class && t.priority.is_some();
-        let mut application: Vec<usize> = config.threads.iter().filter_map(|t| t.cpu).collect();
-        application.sort_unstable();
-        application.dedup();
+        let ascending = |mut cpus: Vec<usize>| {
+            cpus.sort_unstable();
+            cpus.dedup();
+            cpus
+        };
+        let thread_cpus = ascending(config.threads.iter().filter_map(|t| t.cpu).collect());
+        let card_cpus = config.locality.card_cpus.clone();
+        let application = ascending([&thread_cpus[..], &card_cpus].concat());
+        let receives_and_sends = |t: &ThreadConfig| {
+            [AgentName::Ingress, AgentName::Egress].iter().all(|agent| t.agents.contains(agent))
+        };
         let interface = options.interface.clone().or_else(|| config.network.interface.clone());
         let path = options.path.unwrap_or(config.network.path);
-        let queues = config.network.queues.len() as u32;
+        let listed = |queues: Vec<usize>| (!config.reads_all_queues).then_some(queues);
         let others = other_interfaces(config);
-        // At most: interfaces on one card share its memory.
-        let bypassed = others.iter().filter(|other| other.path != PathWish::Udp).count() as u64;
-        let umem_bytes =
-            UMEM_BYTES * (bypassed + if path == PathWish::Udp { 0 } else { queues.into() });
+        let bypasses = path != PathWish::Udp || others.iter().any(|it| it.path != PathWish::Udp);
         let mut ports = vec![config.gateway.listen.port(), config.feed.repair.port()];
         let raft = config.cluster.as_ref().map(|cluster| cluster.own().raft);
         ports.extend(raft.filter(|raft| raft.ip() == config.gateway.listen.ip()).map(|r| r.port()));
         let needs = Needs {
             application,
+            thread_cpus,
+            card_cpus,
+            memory_cpu: memory_cpu(config),
             housekeeping: config.host.housekeeping.clone(),
             polls_card: path != PathWish::Udp && config.network.busy_poll,
+            sends_apart: !config.threads.iter().any(receives_and_sends),
             has_priority: config.threads.iter().any(has_priority),
             locks_memory: match config.host.lock_memory {
                 LockMemory::Auto => config.threads.iter().any(|t| t.idle == Idle::Spin),
@@ -132,11 +145,10 @@ impl Needs {
             interface,
             listen: *config.gateway.listen.ip(),
             path,
-            queues,
-            umem_bytes,
+            queues: listed(config.network.queues.iter().map(|queue| *queue as usize).collect()),
+            bypasses,
             frame_bytes: FRAME_BYTES,
-            fill_entries: FILL_ENTRIES,
-            huge_pages: config.host.huge_pages.max(umem_bytes.div_ceil(2 << 20)),
+            huge_pages: config.host.huge_pages,
             table_pages: 2 * (large_pages(sizing.tables) + large_pages(sizing.accounts)),
             ports,
             key: "gateway.listen",
@@ -150,7 +162,7 @@ impl Needs {
             path,
             ports: Option::into_iter(port).collect(),
             interface: None,
-            queues: 1,
+            queues: port.map_or(Some(vec![0]), |_| listed(vec![0])),
             polls_card: false,
             ..needs.clone()
         };

@@ -11,10 +11,12 @@ use std::path::PathBuf;
 pub enum NicItem {
     /// Name of the driver (GDRVINFO).
     Driver,
-    /// Receive queues in use, paired with a transmit queue or not (GCHANNELS).
+    /// Receive queues in use, paired with a transmit queue or not (GCHANNELS, else GRXRINGS).
     Channels,
     /// Receive queues at most.
     ChannelsMax,
+    /// The queues over which the card spreads datagrams: a list such as `2-3`, or `all` (GRXFHINDIR).
+    Spread,
     /// Receive ring, descriptors (GRINGPARAM).
     RingRx,
     /// Transmit ring, descriptors.
@@ -39,7 +41,8 @@ pub enum NicItem {
     UdpGroForwarding,
     /// 1 = the card checks received checksums (`rx-checksum`).
     RxChecksum,
-    /// 1 = the card removes the VLAN tags of received frames (`rx-vlan-hw-parse`).
+    /// Which tags the card removes from received frames: 1 for 802.1Q (`rx-vlan-hw-parse`), plus 2 for 802.1ad
+    /// (`rx-vlan-stag-hw-parse`). They are one value because bnxt flips both while only one is off.
     RxVlanOffload,
     /// 1 = it sends pause frames when its ring is full (GPAUSEPARAM, rx_pause and tx_pause).
     PauseRx,
@@ -49,7 +52,8 @@ pub enum NicItem {
     PauseAuto,
     /// 1 = energy-efficient Ethernet (GEEE).
     Eee,
-    /// Numbers of UDP destination port and queue of each steering rule, `9001:0 9002:0` (GRXCLSRLALL).
+    /// Numbers of UDP destination port and queue of each steering rule, `9001:0 9002:0` (GRXCLSRLALL). A rule that
+    /// takes only a part of a port's datagrams has a third field: their destination address, or `some`.
     SteeringRules,
     /// 1 = it stamps received packets (GTSINFO, SOF_TIMESTAMPING_RX_HARDWARE).
     HardwareTimestamps,

@@ -102,6 +102,15 @@ impl<P: Port> Port for CapturedPort<P> {
         self.port.dropped()
     }
 
+    #[inline]
+    fn backlog(&self) -> crate::Backlog {
+        self.port.backlog()
+    }
+
+    fn is_refused(&self) -> bool {
+        self.port.is_refused()
+    }
+
     fn renew(&mut self) {
         self.port.renew();
     }

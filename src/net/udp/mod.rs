@@ -15,7 +15,7 @@ use std::os::fd::{AsFd, AsRawFd, RawFd};
 
 use socket2::Socket;
 
-use super::port::{Arrival, BURST, DATAGRAM_BYTES_MAX, Port};
+use super::port::{Arrival, BURST, Backlog, DATAGRAM_BYTES_MAX, Port};
 use bundles::Bundles;
 use messages::Messages;
 pub use open::facing;
@@ -316,6 +316,16 @@ impl Port for UdpPort {
 
     fn dropped(&self) -> u64 {
         self.outgoing.dropped()
+    }
+
+    /// Without the bundles of a [bundled](UdpPort::bundled) port, which leave with each flush.
+    #[inline]
+    fn backlog(&self) -> Backlog {
+        self.outgoing.backlog()
+    }
+
+    fn is_refused(&self) -> bool {
+        self.outgoing.was_last_refused()
     }
 
     /// A sender: only when the kernel refused datagrams since the last call. A member of a group leaves it and joins

@@ -6,7 +6,7 @@
 use std::net::SocketAddrV4;
 
 use super::messages::Messages;
-use crate::port::{BURST, DATAGRAM_BYTES_MAX};
+use crate::port::{BURST, Backlog, DATAGRAM_BYTES_MAX};
 
 /// Datagrams that wait at most for a kernel without room; the next one is dropped and counted.
 /// Four bursts: more would be old news by the time they leave.
@@ -25,6 +25,10 @@ pub(super) struct TransmitQueue {
     queued: usize,
     /// Queued since the last attempt to send.
     fresh: usize,
+    /// Taken or refused by the kernel.
+    done: u64,
+    /// `done` after the last datagram that the kernel refused; 0 = none.
+    last_refused: u64,
     /// Given up.
     dropped: u64,
     /// Of these, refused by the kernel.
@@ -35,12 +39,30 @@ impl TransmitQueue {
     /// Empty; all memory allocated and touched.
     pub(super) fn new() -> TransmitQueue {
         let messages = Messages::new();
-        TransmitQueue { messages, first: 0, queued: 0, fresh: 0, dropped: 0, refused: 0 }
+        TransmitQueue {
+            messages,
+            first: 0,
+            queued: 0,
+            fresh: 0,
+            done: 0,
+            last_refused: 0,
+            dropped: 0,
+            refused: 0,
+        }
     }
 
     #[inline]
     pub(super) fn queued(&self) -> usize {
         self.queued
+    }
+
+    #[inline]
+    pub(super) fn backlog(&self) -> Backlog {
+        Backlog { queued: self.done + self.queued as u64, taken: self.done }
+    }
+
+    pub(super) fn was_last_refused(&self) -> bool {
+        self.last_refused != 0 && self.last_refused == self.done
     }
 
     #[inline]
@@ -103,6 +125,7 @@ impl TransmitQueue {
                     self.forget(1);
                     self.dropped += 1;
                     self.refused += 1;
+                    self.last_refused = self.done;
                     retried = false;
                 }
             }
@@ -115,6 +138,7 @@ impl TransmitQueue {
         assert!(count <= self.queued);
         self.first = (self.first + count) % QUEUED_MAX;
         self.queued -= count;
+        self.done += count as u64;
         if self.queued == 0 {
             // Start over at the first slots: they are warm in the cache.
             self.first = 0;
@@ -159,7 +183,7 @@ mod tests {
         let mut queue = TransmitQueue::new();
         push(&mut queue, 0..10);
         assert_eq!(flush(&mut queue, &[Ok(3), Err(libc::EAGAIN)]), [0, 1, 2]);
-        assert_eq!(queue.queued(), 7);
+        assert_eq!(queue.backlog(), Backlog { queued: 10, taken: 3 });
         push(&mut queue, 10..12);
         assert_eq!(flush(&mut queue, &[]), (3..12).collect::<Vec<_>>());
         assert_eq!((queue.queued(), queue.dropped()), (0, 0));

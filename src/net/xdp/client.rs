@@ -1,6 +1,6 @@
 //! The ports of a client on one interface, all for one thread.
 
-use super::{Errand, Nic, NicConfig, Path, PathWish, XdpError};
+use super::{Attachment, Errand, Nic, NicConfig, Path, PathWish, XdpError};
 use crate::{AnyPort, Port, UdpPort};
 use std::net::{Ipv4Addr, SocketAddrV4};
 
@@ -19,7 +19,8 @@ pub struct ClientPorts {
 
 impl ClientPorts {
     /// Opens `count` unicast ports, at least one, and joins `groups`, on the interface that has the address `own`. AF_XDP
-    /// takes 16 ports in all, and uses the interface's first queue.
+    /// takes 16 ports in all, and reads every queue of the interface, with 16 MiB of locked memory for each. If the host
+    /// refuses that, it reads the first queue alone; [`Errand::bypass_counters`] then shows what arrives on the others.
     ///
     /// # Errors
     /// If the host refuses a socket, or every path that `wish` allows.
@@ -60,15 +61,20 @@ impl ClientPorts {
         addresses: &[SocketAddrV4],
         groups: &[SocketAddrV4],
     ) -> Result<ClientPorts, XdpError> {
-        let (interface, destinations) =
-            (af_xdp::Interface::with_address(own)?.name, [addresses, groups].concat());
-        let mut nic = Nic::open(&NicConfig {
-            interface,
-            queues: vec![0],
+        let interface = af_xdp::Interface::with_address(own)?;
+        let config = NicConfig {
+            queues: Attachment::of(&interface)?.queues(),
+            interface: interface.name,
             modes: wish.modes(),
-            destinations,
+            destinations: [addresses, groups].concat(),
             busy_poll: false,
-        })?;
+        };
+        let mut nic = match Nic::open(&config) {
+            Err(XdpError::Host(_)) if config.queues.len() > 1 => {
+                Nic::open(&NicConfig { queues: vec![0], ..config })?
+            }
+            opened => opened?,
+        };
         let mut unicast =
             addresses.iter().map(|&address| nic.bind(address)).collect::<Result<Vec<_>, _>>()?;
         let groups =

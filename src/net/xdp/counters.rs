@@ -1,6 +1,6 @@
 //! What the NIC's duties count: one set, which all three write.
 //!
-//! Each counter has one writer. Also sorts refused frames by what is wrong with them. Must not know how a frame is
+//! Each counter has one writer, except those of datagrams through the kernel. Also sorts refused frames by what is wrong with them. Must not know how a frame is
 //! judged.
 
 use af_xdp::packet::Refused;
@@ -35,6 +35,21 @@ counters! {
     pub struct CardCounters("card") {
         frames_missed: "frames for which the card had no buffer",
         frames_damaged: "frames with a wrong checksum or alignment on the wire",
+    }
+}
+
+counters! {
+    /// Whether datagrams take the way past the kernel. Those to and from this host's own address are not counted.
+    #[non_exhaustive]
+    pub struct BypassCounters("bypass") {
+        frames_redirected: "frames that the XDP program has redirected",
+        frames_vanished: "of these, frames that no socket got and no socket counted as lost",
+        frames_on_other_queues: "frames on a queue that is not read, which the program left to the kernel",
+        received_by_kernel: "datagrams that came through the kernel's network stack",
+        sent_by_kernel: "datagrams sent through the kernel, because the queues cannot reach their receiver",
+        sent_unresolved: "datagrams sent through the kernel while the receiver's Ethernet address was not known",
+        ahead_of_feed: "datagrams sent through the kernel before the feed's frames, because the card took none for 100 ms",
+        queues_not_polled: "queues on which busy polling has no effect",
     }
 }
 

@@ -4,10 +4,12 @@
 //! whose ordinary sockets have something. Must not touch a frame, nor share a thread with the order path.
 
 use super::beside::{Beside, tell_ready};
-use super::counters::{CardCounters, LINK_GONE, NicCounters};
+use super::counters::{BypassCounters, CardCounters, LINK_GONE, NicCounters};
 use super::neighbours::pack;
 use super::nic::NicShared;
-use af_xdp::{CardLosses, Copying, LinkState, Neighbours, Statistics};
+use af_xdp::{
+    CardLosses, Copying, LinkState, Neighbours, ProgramCounts, Statistics, can_be_polled,
+};
 use rialto_base::agent::Agent;
 use rialto_base::types::Nanos;
 use std::os::fd::{AsFd, OwnedFd};
@@ -22,8 +24,12 @@ const REFRESH_NS: u64 = 100_000_000;
 pub struct Errand {
     pub(super) shared: Arc<NicShared>,
     pub(super) neighbours: Neighbours,
-    /// Of the card below a VLAN interface, which counts the losses.
-    pub(super) below: Option<Neighbours>,
+    /// The cards that receive for the interface, each with its own counts at the last look.
+    pub(super) cards: Vec<(Neighbours, Option<CardLosses>)>,
+    pub(super) counts: Option<ProgramCounts>,
+    pub(super) busy_poll: bool,
+    /// Frames that were not accounted for at the last look.
+    pub(super) vanished: u64,
     pub(super) kernel: Vec<Beside>,
     /// Readable when something has come to one of them that was not told yet.
     pub(super) arrivals: OwnedFd,
@@ -32,8 +38,6 @@ pub struct Errand {
     pub(super) copying: Copying,
     pub(super) counters: Arc<NicCounters>,
     pub(super) card: Arc<CardCounters>,
-    /// The card's own counts at the last look.
-    pub(super) losses: Option<CardLosses>,
     pub(super) next_refresh: Nanos,
 }
 
@@ -43,13 +47,46 @@ impl Errand {
         self.card.clone()
     }
 
+    /// Which datagrams did not take the way past the kernel. The counts of frames are updated every 100 ms.
+    pub fn bypass_counters(&self) -> Arc<BypassCounters> {
+        self.shared.bypass.clone()
+    }
+
     fn count_losses(&mut self) {
-        let below = self.below.as_mut().and_then(|card| card.link().ok().and(card.card_losses()));
-        let Some(now) = below.or(self.neighbours.card_losses()) else { return };
-        // Some drivers count from 0 again after a reset.
-        if let Some(before) = self.losses.replace(now) {
-            self.card.frames_missed.add(now.missed.saturating_sub(before.missed));
-            self.card.frames_damaged.add(now.damaged.saturating_sub(before.damaged));
+        for (card, last) in &mut self.cards {
+            let Some(now) = card.link().ok().and(card.card_losses()) else { continue };
+            // Some drivers count from 0 again after a reset.
+            if let Some(before) = last.replace(now) {
+                self.card.frames_missed.add(now.missed.saturating_sub(before.missed));
+                self.card.frames_damaged.add(now.damaged.saturating_sub(before.damaged));
+            }
+        }
+    }
+
+    /// Compares what the program has redirected with what the sockets have received or lost.
+    fn check_program(&mut self) {
+        let Some(counts) = &self.counts else { return };
+        let bypass = &self.shared.bypass;
+        bypass.frames_redirected.set(counts.redirected());
+        bypass.frames_on_other_queues.set(counts.without_socket());
+        // Read before the losses, which only rise.
+        let undelivered = self.shared.undelivered.load(Ordering::Relaxed);
+        let statistics = self.sockets.iter().filter_map(|fd| Statistics::read(fd.as_fd()).ok());
+        let lost: u64 = statistics.map(|socket| socket.rx_dropped + socket.rx_ring_full).sum();
+        // A frame counts when it is missing at two looks: the CPU of the driver may have stood still at one.
+        let vanished = undelivered.saturating_sub(lost);
+        bypass.frames_vanished.raise(vanished.min(self.vanished));
+        self.vanished = vanished;
+    }
+
+    /// The kernel knows whether it can poll a socket only after a frame. So one that has had none says no.
+    fn check_polling(&self) {
+        let is_unpolled = |fd: &OwnedFd| can_be_polled(fd.as_fd()).is_ok_and(|can| !can);
+        if self.busy_poll
+            && self.counters.frames_received.get() > 0
+            && self.sockets.iter().all(is_unpolled)
+        {
+            self.shared.bypass.queues_not_polled.set(self.sockets.len() as u64);
         }
     }
 }
@@ -70,6 +107,8 @@ impl Agent for Errand {
                 Ok(LinkState::Gone) => LINK_GONE,
             });
             self.count_losses();
+            self.check_program();
+            self.check_polling();
             if let Some(mac) = self.neighbours.own_mac() {
                 self.shared.own_mac.store(pack(mac), Ordering::Relaxed);
             }

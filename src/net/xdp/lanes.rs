@@ -16,6 +16,8 @@ use std::net::SocketAddrV4;
 pub const CHUNK_BYTES: u32 = 4_096;
 /// Frames that one queue receives with: 20 ms at peak.
 pub const RECEIVE_FRAMES: u32 = 4_096;
+/// Frames beyond the entries of the card's ring: those that wait for the ports.
+const BEYOND_RING_FRAMES: u32 = RECEIVE_FRAMES / 2;
 /// Frames that may wait for a port whose thread is not the receiving duty's.
 const SHARE_FRAMES: u32 = RECEIVE_FRAMES / 8;
 /// Frames that all lanes together transmit with.
@@ -24,6 +26,20 @@ pub const TRANSMIT_FRAMES: u32 = 4_096;
 /// duty cycle; beyond it counts what it drops, and repair makes up for it.
 #[doc(hidden)]
 pub const PORT_FRAMES: usize = 512;
+
+/// Frames that each queue of a card receives with, if its ring has `ring` entries. In zero-copy mode the ring is filled with
+/// these frames. A driver that cannot fill it asks for a system call in every poll.
+pub(super) fn receive_frames(ring: Option<u32>) -> u32 {
+    RECEIVE_FRAMES.max(ring.unwrap_or(0).saturating_add(BEYOND_RING_FRAMES))
+}
+
+/// Bytes of all frames of a card of which so many `queues` are read, each with a ring of `ring` entries.
+#[doc(hidden)]
+pub fn packet_memory_bytes(queues: u64, ring: Option<u32>) -> u64 {
+    let idle = queues.saturating_sub(1) * u64::from(af_xdp::IDLE_TRANSMIT_FRAMES);
+    let frames = queues * u64::from(receive_frames(ring)) + u64::from(TRANSMIT_FRAMES) + idle;
+    frames * u64::from(CHUNK_BYTES)
+}
 
 /// A frame on its way to a port.
 pub(super) struct Received {
@@ -137,5 +153,17 @@ impl Plan {
 
     pub(super) fn set_urgency(&mut self, index: usize, urgency: u8) {
         self.lanes[index].urgency = urgency;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_queue_has_more_frames_than_the_ring_of_its_card() {
+        let frames = [None, Some(512), Some(2_048), Some(4_096), Some(8_160), Some(8_192)]
+            .map(receive_frames);
+        assert_eq!(frames, [4_096, 4_096, 4_096, 6_144, 10_208, 10_240]);
     }
 }

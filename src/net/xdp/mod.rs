@@ -13,6 +13,7 @@ mod bell;
 mod beside;
 mod client;
 mod counters;
+mod detour;
 mod errand;
 mod lanes;
 mod neighbours;
@@ -23,12 +24,14 @@ mod transmit;
 
 pub use attachment::Attachment;
 pub use client::ClientPorts;
-pub use counters::{CardCounters, LINK_GONE, NicCounters};
+pub use counters::{BypassCounters, CardCounters, LINK_GONE, NicCounters};
 pub use errand::Errand;
 #[doc(hidden)]
 pub use lanes::CHUNK_BYTES;
 #[doc(hidden)]
 pub use lanes::PORT_FRAMES;
+#[doc(hidden)]
+pub use lanes::packet_memory_bytes;
 pub use lanes::{RECEIVE_FRAMES, TRANSMIT_FRAMES};
 #[doc(hidden)]
 pub use nic::LINK_AWAY;
@@ -38,11 +41,12 @@ pub use receive::Receive;
 pub use transmit::Transmit;
 
 use super::capture::CapturedPort;
-use super::port::{Arrival, BURST, DATAGRAM_BYTES_MAX, Port};
+use super::port::{Arrival, BURST, Backlog, DATAGRAM_BYTES_MAX, Port};
 use super::udp::UdpPort;
 use af_xdp::packet::{Address, Template, UdpChecksum, VLAN_TAG_BYTES};
 use af_xdp::{Frame, MacAddress, Umem};
 use beside::{Beside, epoll};
+use detour::Held;
 use lanes::Lanes;
 use neighbours::{NeighbourTable, Peers, pack, unpack};
 use nic::NicShared;
@@ -198,6 +202,14 @@ pub struct XdpPort {
     peers: Peers,
     kernel: CapturedPort<UdpPort>,
     kernel_waits: Arc<AtomicBool>,
+    /// The kernel's socket was open before the program came, and has not been read to its end since.
+    has_older_datagrams: bool,
+    /// See [`XdpPort::keep_behind`].
+    keeps_behind: bool,
+    /// Datagrams for the kernel that wait for the transmitting duty, oldest first.
+    held: Vec<Held>,
+    /// Frames that were given to the transmitting duty.
+    written: u64,
     /// The last look found frames.
     had_frames: bool,
     poll_fd: Option<Arc<OwnedFd>>,
@@ -249,6 +261,10 @@ impl XdpPort {
             peers: Peers::Known,
             kernel,
             kernel_waits,
+            has_older_datagrams: false,
+            keeps_behind: false,
+            held: Vec::new(),
+            written: 0,
             had_frames: false,
             poll_fd,
             dropped: 0,
@@ -347,44 +363,11 @@ impl XdpPort {
             if lanes.written.push((frame, bytes as u16)).is_err() {
                 self.dropped += 1;
             }
+            self.written = self.written.wrapping_add(1);
             return;
         }
         let is_known = template.is_some();
         self.post_without_frame(to, length, is_known);
-    }
-
-    /// [`XdpPort::post`] of what the queues cannot carry. `is_known`: the receiver's Ethernet address is known.
-    #[cold]
-    #[inline(never)]
-    fn post_without_frame(&mut self, to: SocketAddrV4, length: usize, is_known: bool) {
-        assert!(length <= DATAGRAM_BYTES_MAX, "{length} bytes claimed");
-        let payload = match self.empty.last_mut() {
-            _ if length == 0 => return,
-            // The kernel sends a longer one in fragments, as it does for ordinary sockets.
-            Some(frame) => &self.umem.buffer(frame)[usize::from(self.payload_at)..][..length],
-            None if is_known && self.payload_max > 0 => return self.dropped += 1,
-            None => &self.scratch[..length],
-        };
-        self.kernel.send(to, |out| {
-            out[..length].copy_from_slice(payload);
-            length
-        });
-    }
-
-    /// What waits in the kernel's socket; seldom anything. Not generic, so that it is compiled once.
-    #[cold]
-    fn receive_through_kernel(
-        &mut self,
-        on_datagram: &mut dyn FnMut(&[u8], SocketAddrV4, Arrival),
-    ) -> usize {
-        // Before the look: what comes behind it is told anew.
-        self.kernel_waits.swap(false, Ordering::AcqRel);
-        let received = self.kernel.receive_timed(on_datagram);
-        if !self.kernel.is_drained() {
-            // Of what stays there nobody tells a second time.
-            self.kernel_waits.store(true, Ordering::Release);
-        }
-        received
     }
 }
 
@@ -438,6 +421,9 @@ impl Port for XdpPort {
             self.own_mac = own_mac;
             self.templates.follow(unpack(own_mac));
         }
+        if !self.held.is_empty() {
+            self.release_held();
+        }
         self.kernel.flush();
         if let Some(duties) = &mut self.duties {
             duties.1.duty_cycle(rialto_base::types::Nanos(0));
@@ -458,6 +444,28 @@ impl Port for XdpPort {
 
     fn dropped(&self) -> u64 {
         self.dropped + self.kernel.dropped()
+    }
+
+    /// The transmitting duty gives a frame back after its system call. The driver may not have read the frame even then. Which
+    /// port the unread frames belong to is not known, so all of them count for this one.
+    #[inline(always)]
+    fn backlog(&self) -> Backlog {
+        if self.payload_max == 0 {
+            return self.kernel.backlog();
+        }
+        let with_duty = PORT_FRAMES.wrapping_sub(self.empty.len()) as u64;
+        let unread = u64::from(self.shared.unread.load(Ordering::Acquire));
+        Backlog {
+            queued: self.written,
+            taken: self.written.saturating_sub(with_duty.wrapping_add(unread)),
+        }
+    }
+
+    fn is_refused(&self) -> bool {
+        match self.payload_max {
+            0 => self.kernel.is_refused(),
+            _ => self.shared.counters.link_down.get() != 0,
+        }
     }
 
     /// An interface that was removed may come back, but not with these queues: from then on the kernel's socket sends.

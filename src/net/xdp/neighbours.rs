@@ -50,6 +50,8 @@ struct Place {
     ip: AtomicU32,
     /// 0 = not known, or the kernel has to send: the way there takes shorter packets than the venue's.
     mac: AtomicU64,
+    /// The kernel has to send for good: its route takes another interface, or shorter packets.
+    is_detour: AtomicBool,
     /// Rounds without an answer.
     rounds: AtomicU32,
     /// Sent to since the last round.
@@ -103,6 +105,16 @@ impl NeighbourTable {
         None
     }
 
+    /// Of an address that [`NeighbourTable::find`] has not found: true if the kernel will also send the later datagrams. False
+    /// while it is being looked up, and for a stranger who has no place.
+    pub(super) fn is_detour(&self, ip: Ipv4Addr, peers: Peers) -> bool {
+        let key = u32::from(ip);
+        match self.row(key).iter().find(|place| place.ip.load(Ordering::Acquire) == key) {
+            Some(place) => place.is_detour.load(Ordering::Relaxed),
+            None => peers == Peers::Known,
+        }
+    }
+
     #[cold]
     fn want(&self, key: u32, peers: Peers) {
         for place in &self.row(key)[..peers.ways()] {
@@ -150,10 +162,13 @@ impl NeighbourTable {
                 return;
             }
             looked_up += 1;
-            match kernel.resolve(Ipv4Addr::from(key)) {
+            let resolution = kernel.resolve(Ipv4Addr::from(key));
+            let is_narrow = kernel.path_mtu().is_some_and(|mtu| mtu < self.packet_max);
+            let is_detour = is_narrow || matches!(resolution, Ok(Resolution::OtherInterface(_)));
+            place.is_detour.store(is_detour, Ordering::Relaxed);
+            match resolution {
                 Ok(Resolution::Known(mac)) => {
                     place.rounds.store(0, Ordering::Relaxed);
-                    let is_narrow = kernel.path_mtu().is_some_and(|mtu| mtu < self.packet_max);
                     place.mac.store(if is_narrow { 0 } else { pack(mac) }, Ordering::Release);
                 }
                 // Being asked for again: what was known stays good until the kernel says otherwise.
@@ -186,6 +201,7 @@ impl NeighbourTable {
     fn free(&self, place: &Place) {
         place.rounds.store(0, Ordering::Relaxed);
         place.unused.store(0, Ordering::Relaxed);
+        place.is_detour.store(false, Ordering::Relaxed);
         place.mac.store(0, Ordering::Release);
         place.ip.store(0, Ordering::Release);
     }

@@ -11,9 +11,9 @@
 //! lanes cost some ns; the same ports work when agents have threads of their own.
 
 use super::beside::epoll;
-use super::counters::NicCounters;
+use super::counters::{BypassCounters, NicCounters};
 use super::errand::Errand;
-use super::lanes::{CHUNK_BYTES, Plan, RECEIVE_FRAMES, TRANSMIT_FRAMES};
+use super::lanes::{CHUNK_BYTES, Plan, RECEIVE_FRAMES, TRANSMIT_FRAMES, receive_frames};
 use super::neighbours::{NeighbourTable, pack, unpack};
 use super::receive::Receive;
 use super::transmit::Transmit;
@@ -24,14 +24,14 @@ use crate::port::{BURST, Port};
 use af_xdp::packet::Parser;
 use af_xdp::{
     Config, Filter, HugePages, Interface, Link, LinkState, MacAddress, MemoryCard, Mode,
-    Neighbours, Opened, Pages, Rx, Socket, SocketConfig, Tx, Umem, UmemConfig,
+    Neighbours, Opened, Pages, ProgramCounts, Rx, Socket, SocketConfig, Tx, Umem, UmemConfig,
 };
 use rialto_base::counters::CounterSet;
 use rialto_base::types::Nanos;
 use std::io::ErrorKind;
 use std::net::{Ipv4Addr, SocketAddrV4, UdpSocket};
 use std::os::fd::{AsFd, AsRawFd, OwnedFd, RawFd};
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -41,13 +41,16 @@ const PROBE: Duration = Duration::from_secs(1);
 #[doc(hidden)]
 pub const LINK_AWAY: Duration = Duration::from_secs(60);
 
+/// The id in a tag that only gives a priority. The kernel takes such a frame as one without a tag (IEEE 802.1Q, 9.6).
+const PRIORITY_TAG: u16 = 0;
+
 /// What a NIC is opened for.
 #[derive(Clone, Debug)]
 pub struct NicConfig {
     /// Its interface. For a VLAN interface, see [`Attachment`].
     pub interface: String,
     /// Queues to receive on; the first one transmits. A datagram on another queue reaches us through
-    /// the kernel.
+    /// the kernel. [`Attachment::queues`] has all of them.
     pub queues: Vec<u32>,
     /// Rungs of the ladder that may be taken, in this order.
     pub modes: Vec<Mode>,
@@ -68,10 +71,16 @@ pub struct Nic {
     sockets: Vec<OwnedFd>,
     /// `None`: the queues are in memory.
     link: Option<Link>,
-    parser: Parser,
+    /// Of the program; `None` if that redirects nothing.
+    counts: Option<ProgramCounts>,
+    /// What has the program and the sockets.
+    device: Interface,
+    /// The tag of the frames that it sends and receives.
+    vlan: Option<u16>,
+    busy_poll: bool,
     neighbours: Neighbours,
-    /// Of the card, if the interface is a VLAN on it.
-    below: Option<Neighbours>,
+    /// Of the cards that receive for the interface, which count the losses.
+    cards: Vec<Neighbours>,
     mode: Mode,
     /// Addresses of the interface before it was opened.
     addresses: Vec<Ipv4Addr>,
@@ -94,6 +103,13 @@ pub(super) struct NicShared {
     pub(super) looked: AtomicU64,
     /// The duties write them. Ports read whether the interface was removed.
     pub(super) counters: Arc<NicCounters>,
+    pub(super) bypass: Arc<BypassCounters>,
+    /// Frames in the TX ring that the driver has not read, as the transmitting duty has seen it last.
+    pub(super) unread: AtomicU32,
+    /// The driver has frames to read, and has read none for 100 ms.
+    pub(super) is_stuck: AtomicBool,
+    /// Frames that the program has redirected and that have not reached an RX ring. The receiving duty writes it.
+    pub(super) undelivered: AtomicU64,
 }
 
 impl Nic {
@@ -125,38 +141,78 @@ impl Nic {
         tell: &mut dyn FnMut(LinkState),
     ) -> Result<Nic, XdpError> {
         let interface = Interface::named(&config.interface)?;
-        let Attachment { device, vlan, stripping_card } = Attachment::of(&interface)?;
-        let stripped = stripping_card.map(XdpError::StripsTags);
+        let attachment = Attachment::of(&interface)?;
+        let nic = Nic::attach(config, interface.clone(), &attachment, kept, tell)?;
+        let needs_tags = attachment.vlan.is_some() && !config.destinations.is_empty();
+        if !(needs_tags && attachment.device.strips_tags()) {
+            return Ok(nic);
+        }
+        // The attach has turned the removal of tags on again, as bnxt does. So the program would take no frame.
+        drop(nic);
+        let queues = vec![0];
+        let stripping_card = Some(attachment.device.name.clone());
+        let on_vlan =
+            Attachment { device: interface.clone(), vlan: None, stripping_card, ..attachment };
+        Nic::attach(&NicConfig { queues, ..config.clone() }, interface, &on_vlan, kept, tell)
+    }
+
+    fn attach(
+        config: &NicConfig,
+        interface: Interface,
+        attachment: &Attachment,
+        kept: &mut Option<Link>,
+        tell: &mut dyn FnMut(LinkState),
+    ) -> Result<Nic, XdpError> {
+        let Attachment { device, vlan, stripping_card, bond, cards } = attachment.clone();
+        let bond = bond.map(|interface| af_xdp::Error::Bond { interface }.into());
+        let only_generic: Option<XdpError> = bond.or(stripping_card.map(XdpError::StripsTags));
         let mut modes = config.modes.clone();
-        modes.retain(|mode| stripped.is_none() || *mode == Mode::Generic);
-        let stripped = match stripped {
+        modes.retain(|mode| only_generic.is_none() || *mode == Mode::Generic);
+        let only_generic = match only_generic {
             Some(error) if modes.is_empty() => return Err(error),
             other => other.filter(|_| modes != config.modes).map(|error| error.to_string()),
         };
-        let filter = match &config.destinations[..] {
-            [] => Filter::nothing(),
-            destinations => Filter::new(destinations, vlan)?.only_tagged().timed(),
+        let filter = match (&config.destinations[..], vlan) {
+            ([], _) => Filter::nothing(),
+            (destinations, Some(_)) => {
+                Filter::new(destinations, vlan)?.only_tagged().timed().counted()
+            }
+            (destinations, None) => {
+                Filter::new(destinations, Some(PRIORITY_TAG))?.timed().counted()
+            }
         };
+        let ring = device.receive_ring().filter(|_| modes.contains(&Mode::NativeZeroCopy));
         let sockets_config = Config {
             queues: config.queues.clone(),
             frame_size: CHUNK_BYTES,
             modes,
-            receive_frames: RECEIVE_FRAMES,
+            receive_frames: receive_frames(ring),
             transmit_frames: TRANSMIT_FRAMES,
             share_umem: config.queues.len() > 1,
             busy_poll: config.busy_poll.then(Default::default),
             probe: Some(PROBE),
             ..Config::new(&device.name, filter)
         };
-        let opened = af_xdp::open_keeping(&sockets_config, kept, LINK_AWAY, tell)?;
+        let opened = af_xdp::open_with_one_sender(&sockets_config, kept, LINK_AWAY, tell)?;
         let refused = opened.refused.iter().map(|r| format!("{}: {}", Path::of(r.mode), r.reason));
-        let refused = stripped.into_iter().chain(refused).collect();
-        let Opened { sockets, link, mode, .. } = opened;
+        let refused = only_generic.into_iter().chain(refused).collect();
+        let Opened { sockets, link, mode, program, .. } = opened;
         let addresses = interface.addresses.iter().map(|address| address.ip).collect();
-        let nic = Nic::over(sockets, interface, mode, &config.destinations)?;
-        let below = vlan.map(|_| Neighbours::open(&device, 0)).transpose()?;
-        let parser = Parser { vlan, ..nic.parser };
-        Ok(Nic { link: Some(link), addresses, refused, below, parser, ..nic })
+        let mut nic = Nic::over(sockets, interface, mode, &config.destinations)?;
+        if let Some(own) = config.destinations.iter().find(|to| !to.ip().is_multicast()) {
+            nic.neighbours.send_from(*own.ip());
+        }
+        Ok(Nic {
+            link: Some(link),
+            counts: program.counts().cloned(),
+            device,
+            vlan,
+            busy_poll: config.busy_poll,
+            cards: cards.iter().map(|card| Neighbours::open(card, 0)).collect::<Result<_, _>>()?,
+            addresses,
+            refused,
+            ..nic
+        })
     }
 
     /// A NIC without a kernel, for benchmarks and tests: its frames come from and go to the returned card. It needs no
@@ -226,12 +282,16 @@ impl Nic {
             umem: rx[0].umem().clone(),
             table: NeighbourTable::new(interface.mtu),
             own_mac: AtomicU64::new(pack(interface.mac)),
-            interface,
+            interface: interface.clone(),
             plan: Mutex::new(plan),
             poll_fd: Arc::new(poll_fd),
             destinations: destinations.to_vec(),
             looked: AtomicU64::new(0),
             counters: Arc::default(),
+            bypass: Arc::default(),
+            unread: AtomicU32::new(0),
+            is_stuck: AtomicBool::new(false),
+            undelivered: AtomicU64::new(0),
         };
         Ok(Nic {
             shared: Arc::new(shared),
@@ -240,9 +300,12 @@ impl Nic {
             others: txs,
             sockets,
             link: None,
-            parser: Parser { verify_udp_checksum: true, ..Parser::default() },
+            counts: None,
+            device: interface,
+            vlan: None,
+            busy_poll: false,
             neighbours,
-            below: None,
+            cards: Vec::new(),
             mode,
             addresses: Vec::new(),
             capture: None,
@@ -253,6 +316,11 @@ impl Nic {
     /// The path that datagrams take, as it is told.
     pub fn path(&self) -> Path {
         Path::of(self.mode)
+    }
+
+    /// What has the program and the sockets: see [`Attachment::device`].
+    pub fn device(&self) -> &Interface {
+        &self.device
     }
 
     /// Whether the frames lie on huge pages.
@@ -271,7 +339,7 @@ impl Nic {
     /// too: nobody else can take it, and what does not come by the queues comes through there.
     pub fn bind(&mut self, address: SocketAddrV4) -> Result<XdpPort, XdpError> {
         let socket = self.socket(*address.ip(), || UdpPort::bind(address))?;
-        self.port(address, socket.timed(), true, (self.parser.vlan, 64))
+        self.port(address, socket.timed(), true, (self.vlan, 64))
     }
 
     /// A port at the address of `socket`, which must be one of the destinations, for datagrams that the first port's
@@ -279,8 +347,9 @@ impl Nic {
     /// while the first port is flooded or does not read. `is_woken`: its frames wake its thread, for two system calls.
     /// A thread that never sleeps, or that has the first port, does not need that.
     pub fn adopt(&mut self, socket: UdpPort, is_woken: bool) -> Result<XdpPort, XdpError> {
-        let mut port = self.port(socket.local(), socket, true, (self.parser.vlan, 64))?;
+        let mut port = self.port(socket.local(), socket, true, (self.vlan, 64))?;
         port.urgency(0);
+        port.has_older_datagrams = true;
         self.shared.plan().protect_last(is_woken);
         Ok(port)
     }
@@ -289,13 +358,13 @@ impl Nic {
     /// beside it holds the membership.
     pub fn join(&mut self, group: SocketAddrV4, own: Ipv4Addr) -> Result<XdpPort, XdpError> {
         let socket = self.socket(own, || UdpPort::join(group, own))?;
-        self.port(group, socket, true, (self.parser.vlan, 1))
+        self.port(group, socket, true, (self.vlan, 1))
     }
 
     /// A port that sends to groups from `own` address, at most `ttl` routers far.
     pub fn multicast_sender(&mut self, own: Ipv4Addr, ttl: u8) -> Result<XdpPort, XdpError> {
         let socket = self.socket(own, || UdpPort::multicast_sender(own, u32::from(ttl)))?;
-        self.sender(own, socket, (self.parser.vlan, ttl))
+        self.sender(own, socket, (self.vlan, ttl))
     }
 
     /// The same from an address of any VLAN of the card, or of none: see [`Attachment::vlan`]. The kernel's socket beside it is
@@ -371,8 +440,9 @@ impl Nic {
     /// a thread that has time. No port can be made afterwards. Err: the host has no descriptor left.
     pub fn start(self) -> Result<Duties, XdpError> {
         let copying = self.tx.copying();
-        let Nic { shared, rx, mut tx, others, sockets, link, parser, neighbours, capture, .. } =
+        let Nic { shared, rx, mut tx, others, sockets, link, counts, neighbours, capture, .. } =
             self;
+        let parser = Parser { vlan: self.vlan.or(Some(PRIORITY_TAG)), verify_udp_checksum: true };
         let counters = shared.counters.clone();
         let mut plan = shared.plan();
         plan.started = true;
@@ -398,6 +468,9 @@ impl Nic {
         let receive = Receive {
             rx,
             turn: 0,
+            polled_first: 0,
+            counts: counts.clone(),
+            redirected: 0,
             endpoints,
             burst,
             parser,
@@ -410,21 +483,31 @@ impl Nic {
             kernel: kernel.clone(),
             present,
         };
-        let transmit = Transmit { tx, lanes, owes: false, counters: counters.clone(), tap: sent };
+        let transmit = Transmit {
+            tx,
+            lanes,
+            owes: false,
+            unread: 0,
+            standstill: (0, 0),
+            shared: shared.clone(),
+            tap: sent,
+        };
         let park_fds = vec![arrivals.as_raw_fd()];
         let next_refresh = Nanos(0);
         let told = counters.clone();
         let errand = Errand {
             shared,
             neighbours,
-            below: self.below,
+            cards: self.cards.into_iter().map(|card| (card, None)).collect(),
+            counts,
+            busy_poll: self.busy_poll,
+            vanished: 0,
             kernel,
             arrivals,
             sockets,
             copying,
             counters: told,
             card: Arc::default(),
-            losses: None,
             next_refresh,
         };
         Ok(Duties { receive, transmit, errand, park_fds, counters })
@@ -453,6 +536,11 @@ impl Duties {
 }
 
 impl NicShared {
+    /// True for an address of the interface, and for loopback. The kernel carries these datagrams by design.
+    pub(super) fn is_own(&self, ip: Ipv4Addr) -> bool {
+        ip.is_loopback() || self.interface.addresses.iter().any(|own| own.ip == ip)
+    }
+
     /// The interface's Ethernet address, as the errand has seen it last.
     #[inline]
     pub(super) fn own_mac(&self) -> MacAddress {

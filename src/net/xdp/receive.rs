@@ -10,7 +10,7 @@ use super::nic::NicShared;
 use crate::Arrival;
 use crate::capture::{Direction, Tap};
 use af_xdp::packet::Parser;
-use af_xdp::{Link, MacAddress, Rx, Tx};
+use af_xdp::{Link, MacAddress, ProgramCounts, Rx, Tx};
 use rialto_base::agent::Agent;
 use rialto_base::types::Nanos;
 use std::os::fd::{AsFd, OwnedFd};
@@ -36,6 +36,11 @@ pub struct Receive {
     pub(super) rx: Vec<Rx>,
     /// The queue that comes first among those whose frames arrived at the same time, or have no time.
     pub(super) turn: usize,
+    /// The queue that was polled first in the last cycle.
+    pub(super) polled_first: usize,
+    pub(super) counts: Option<ProgramCounts>,
+    /// The program's count at the last housekeeping. Those frames have had the time to reach a ring.
+    pub(super) redirected: u64,
     #[expect(dead_code, reason = "keeps the sockets of the other queues")]
     pub(super) others: Vec<Tx>,
     pub(super) tap: Option<Tap>,
@@ -46,6 +51,15 @@ pub struct Receive {
 }
 
 impl Receive {
+    /// Gives each queue its emptied frames, and returns whether none has a new one. With busy polling this runs the driver,
+    /// and a frame gets its time of arrival only then. So the queues take turns to be the first.
+    #[inline(never)]
+    fn poll_in_turn(&mut self) -> bool {
+        self.polled_first = (self.polled_first + 1) % self.rx.len();
+        let (last, first) = self.rx.split_at_mut(self.polled_first);
+        first.iter_mut().chain(last).fold(true, |is_drained, rx| is_drained & poll(rx))
+    }
+
     /// Takes a burst, and wakes the ports that got some of it.
     #[inline(never)]
     fn deliver_all(&mut self, now: Nanos) -> usize {
@@ -143,6 +157,14 @@ impl Receive {
     }
 }
 
+/// Tells the kernel what the cycle before has taken, and returns whether no frame waits. These stores go to lines that the
+/// kernel reads on another CPU, and no order should wait for them.
+#[inline(always)]
+fn poll(rx: &mut Rx) -> bool {
+    rx.publish();
+    rx.is_drained()
+}
+
 impl Agent for Receive {
     fn name(&self) -> &'static str {
         "nic_receive"
@@ -157,13 +179,10 @@ impl Agent for Receive {
                 endpoint.held -= 1;
             }
         }
-        let mut is_drained = true;
-        for rx in &mut self.rx {
-            // What the cycle before has taken: these stores go to lines that the kernel reads on another CPU, and no order
-            // should wait for them.
-            rx.publish();
-            is_drained &= rx.is_drained();
-        }
+        let is_drained = match &mut self.rx[..] {
+            [only] => poll(only),
+            _ => self.poll_in_turn(),
+        };
         if !is_drained {
             return self.deliver_all(now);
         }
@@ -175,6 +194,11 @@ impl Agent for Receive {
         let told = || self.rx.iter().map(Rx::counters);
         self.counters.wakeups.set(told().map(|rx| rx.wakeups).sum());
         self.counters.wakeup_refusals.set(told().map(|rx| rx.wakeup_errors).sum());
+        if let Some(counts) = &self.counts {
+            let due = std::mem::replace(&mut self.redirected, counts.redirected());
+            let arrived = self.rx.iter_mut().map(Rx::arrived).sum();
+            self.shared.undelivered.store(due.saturating_sub(arrived), Ordering::Relaxed);
+        }
         // In the errand's place, when it has no CPU: where every CPU has a thread that spins before
         // everybody else, nobody would read what came through the kernel.
         if now.since(Nanos(self.shared.looked.load(Ordering::Relaxed))) > ERRAND_LATE_NS {

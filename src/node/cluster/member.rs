@@ -27,7 +27,6 @@ use rialto_control::config::ClusterConfig;
 use rialto_exchange::command::{Command, MessageHead, kind};
 use rialto_net::{AnyPort, BURST, Port};
 use rialto_path::board::EngineStatus;
-use rialto_path::publisher::Released;
 use rialto_path::sequencer::inbound::{BATCH, Commands, Inbound, OWN_BATCH};
 use rialto_replay::guard::Voids;
 use rialto_store::Control;
@@ -49,8 +48,6 @@ pub struct DayLinks {
     pub control: Arc<Control>,
     /// Where times of receipt are noted for egress.
     pub receipts: Arc<ReceiptBoard>,
-    /// How far the feed has left.
-    pub released: Released,
     /// Called with the term when the front must serve, and with `None` when it must be silent.
     pub switch: Box<dyn FnMut(Option<u32>) + Send>,
     /// Void commands of the day.

@@ -8,6 +8,7 @@ use super::hashes::Hashes;
 use super::home::Identity;
 use super::link::{BODY_BYTES_MAX, CONSOLE, Head, Kind, Link, PeerCounters, Refusal, put};
 use super::path::{LONG_EVERY, Path};
+use super::place::Place;
 use super::report::{Instruction, Level, Report, STALLED_MS_MAX};
 use super::settings::Settings;
 use super::shared::{Shared, Stop};
@@ -19,6 +20,7 @@ use rialto_base::types::Nanos;
 use rialto_control::config::MEMBERS_MAX;
 use rialto_net::Port;
 use rialto_path::board::EngineStatus;
+use rialto_path::publisher::Released;
 use rialto_replay::guard::Voids;
 use rialto_store::Log;
 use std::collections::{BTreeMap, VecDeque};
@@ -28,8 +30,10 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 const MS: u64 = 1_000_000;
-/// Reports in one election timeout.
+/// Reports in one election timeout, at least.
 const REPORTS: u64 = 5;
+/// Longest time between two reports. A follower's services wait for the leader's mark in them, and give up after 100 ms.
+const REPORT_NS_MAX: u64 = 20 * MS;
 /// A report counts for so many election timeouts.
 const FRESH_TIMEOUTS: u64 = 5;
 /// Numbers of queries that are remembered, to drop their repeats.
@@ -55,6 +59,8 @@ pub struct Peer {
     /// As it is on the disk.
     identity: Identity,
     engine: Option<Arc<EngineStatus>>,
+    /// How far the day's feed has left, here or on the leader, with a place in that day.
+    released: Option<(Place, Released)>,
     keeper: Timekeeper,
     day_clock: Option<DayClock>,
     paths: BTreeMap<u8, Path>,
@@ -86,6 +92,7 @@ impl Peer {
             shared,
             identity,
             engine: None,
+            released: None,
             day_clock: None,
             paths: BTreeMap::new(),
             hashes: Hashes::default(),
@@ -102,16 +109,17 @@ impl Peer {
         }
     }
 
-    /// The node's day is assembled: this is its command log, with its void commands and its engine.
+    /// The node's day is assembled: this is its command log, with its void commands, its engine and its feed.
     pub fn attach(
         &mut self,
         commands: Log,
         voids: Voids,
         engine: Arc<EngineStatus>,
+        released: (Place, Released),
         clock: DayClock,
         ingress: Arc<dyn CounterSet>,
     ) {
-        self.ingress = Some(ingress);
+        (self.ingress, self.released) = (Some(ingress), Some(released));
         self.day_clock = Some(clock);
         engine.want_ticks();
         (self.server.today, self.engine) = (Some((commands, voids)), Some(engine));
@@ -174,6 +182,7 @@ impl Peer {
             api_keys: board.services.unwrap_or(0),
             services_stopped: (board.services == Some(0)).into(),
             market: self.settings.market,
+            released: self.released_at(board.partial.place).map_or(0, Released::get),
             ..board.partial
         };
         if now.since(board.reported) > fresh_ns {
@@ -272,6 +281,23 @@ impl Peer {
         }
     }
 
+    /// How far the feed has left, if `place` is in the attached day. A report can be older than that day.
+    fn released_at(&self, place: Place) -> Option<&Released> {
+        let (own, released) = self.released.as_ref()?;
+        ((own.day, own.log) == (place.day, place.log)).then_some(released)
+    }
+
+    /// Takes over how far the feed has left, unless this node serves or `other` has another day.
+    fn follow_feed(&self, other: &Report) {
+        let is_silent = self.shared.turn.load(Ordering::Acquire).is_multiple_of(2);
+        if let Some(released) = self.released_at(other.place)
+            && is_silent
+            && other.group.origin == self.report.group.origin
+        {
+            released.follow(other.released);
+        }
+    }
+
     fn take(
         &mut self,
         head: &Head,
@@ -295,6 +321,9 @@ impl Peer {
                     && report.serves();
                 if is_rival && self.shared.turn.load(Ordering::Acquire) == 0 && !own.serves() {
                     self.shared.stop_for(Stop::Rival(member.id));
+                }
+                if !is_foreign {
+                    self.follow_feed(&report);
                 }
                 let heard = if is_foreign { Heard::Foreign } else { Heard::Report(report) };
                 self.heard.insert(member.id, (heard, now));
@@ -350,7 +379,7 @@ impl Agent for Peer {
         if self.shared.stop().is_some() {
             return self.link.port.receive(|_, _| {});
         }
-        let interval_ns = self.settings.cluster.election_ms * MS / REPORTS;
+        let interval_ns = REPORT_NS_MAX.min(self.settings.cluster.election_ms * MS / REPORTS);
         if self.reported.is_none_or(|at| now < at || now.since(at) >= interval_ns) {
             self.reported = Some(now);
             self.exchange(now);

@@ -48,8 +48,8 @@ pub(super) struct Alarms {
     capture_lacks: bool,
     /// Refused logins told of, and when.
     refusals: (u64, Option<Nanos>),
-    /// Times that reports went ahead of the feed, until the last look.
-    ahead_of_feed: u64,
+    /// Reports that had gone ahead of the feed at the last line about them, and when that was.
+    ahead_of_feed: (u64, Option<Nanos>),
     overload: overload::Overload,
     slow: SlowAgents,
     frames: LostFrames,
@@ -175,10 +175,18 @@ impl Alarms {
         }
     }
 
-    /// True when reports have gone ahead of the feed since the last look.
-    fn unfair(&mut self, ahead_of_feed: u64) -> bool {
-        // Another day's count begins anew.
-        ahead_of_feed > std::mem::replace(&mut self.ahead_of_feed, ahead_of_feed)
+    /// How many reports have gone ahead of the feed since the last line, if one is due: at most one in [`REFUSALS_NS`].
+    fn unfair(&mut self, ahead_of_feed: u64, now: Nanos) -> Option<u64> {
+        let (told, at) = &mut self.ahead_of_feed;
+        if ahead_of_feed < *told {
+            (*told, *at) = (0, None); // another day
+        }
+        let is_early = at.is_some_and(|at| at <= now && now.since(at) < REFUSALS_NS);
+        if ahead_of_feed == *told || is_early {
+            return None;
+        }
+        *at = Some(now);
+        Some(ahead_of_feed - std::mem::replace(told, ahead_of_feed))
     }
 
     pub(super) fn look(&mut self, venue: &Venue) {
@@ -229,11 +237,14 @@ impl Alarms {
             }
         }
         self.feed.look(&venue.lines(), |name| counted("publisher", name), venue.clock().now());
-        if self.unfair(count(&venue.counters, "gateway_egress", "ahead_of_feed")) {
+        if let Some(reports) =
+            self.unfair(counted("gateway_egress", "ahead_of_feed"), venue.clock().now())
+        {
             tracing::error!(
-                "the publisher's thread stands still: reports waited 100 ms for the feed, and now leave before their \
-                 public messages until it has caught up. `rialto doctor` shows which settings of this \
-                 host are wrong"
+                "{} reports have left before their public messages, because the feed stood still for 100 ms. Either the \
+                 publisher's thread stands still, or no line takes its packets. `rialto doctor` shows which settings of \
+                 this host are wrong",
+                grouped(reports)
             );
         }
         if let Some(line) =
@@ -288,7 +299,7 @@ fn unreadable(counters: &[Arc<dyn CounterSet>]) -> Vec<&'static str> {
 
 /// Refused kicks between two looks (200 ms) that raise an alarm.
 const KICK_REFUSALS: u64 = 20;
-/// Between two lines about refused logins.
+/// Between two lines about refused logins, and about reports ahead of the feed.
 const REFUSALS_NS: u64 = 10_000_000_000;
 /// Commands that a start executes again in a second, as `rialto-bench day` measures it from packed logs.
 const RESTART_COMMANDS: u64 = 1_000_000;

@@ -5,7 +5,7 @@
 //! a simulator assembles the very same agents. Produces an [`Assembly`]: nothing runs yet. Must not
 //! know threads or sockets.
 
-use super::front::{Front, FrontOptions, FrontPorts, PlacedFront, RELEASED_COUNTER};
+use super::front::{Front, FrontOptions, FrontPorts, PlacedFront};
 use super::loan::{self, Borrower};
 use super::{Joining, Switch};
 use crate::StartError;
@@ -29,7 +29,7 @@ use rialto_exchange::genesis::{AccountSpec, Genesis, SessionSpec};
 use rialto_net::AnyPort;
 use rialto_path::board::{EngineStatus, SessionBoard};
 use rialto_path::gateway::{self, Entropy, Network, Rate};
-use rialto_path::publisher::{PublisherConfig, Released};
+use rialto_path::publisher::{PublisherConfig, Released, Stage};
 use rialto_path::retransmitter::{self, RetransmitterConfig};
 use rialto_path::sequencer::inbound::Commands;
 use rialto_path::timer;
@@ -318,6 +318,8 @@ pub(super) fn assemble_late<C: Clock + Clone + Send + 'static>(
     let shares_thread =
         config.threads.iter().any(|t| both.iter().all(|name| t.agents.contains(name)));
     let gateway_slots = (!shares_thread).then_some(GATEWAY_RING_SLOTS);
+    // The start commits events too, and the services must not tell those before the publisher does.
+    recovered.day.control().begin_publishing();
     let (node, links) = Node::start(recovered, gateway_slots, &mut times)?;
     let Node { day, genesis, mut inbound, engine, mut archiver, preparer, status } = node;
     if spins_with_priority(config) {
@@ -363,13 +365,13 @@ pub(super) fn assemble_late<C: Clock + Clone + Send + 'static>(
         });
     let snapshotter = snapshotter.transpose()?;
     let admin = super::admin::Parts::of(config, &mut inbound, &links)?;
-    let in_order = config.threads.iter().any(|thread| runs_in_order(&thread.agents));
-    let wiring = Wiring { options, ports, line_b, switch, in_order };
+    let wiring = Wiring { options, ports, line_b, switch };
     let (front, cluster) = match joined {
         None => (wiring.place(inbound, links, &mut times)?, None),
         Some(Joining { mut member, mut peer, .. }) => {
             member.attach(inbound, day_links(&links, switch, voids.commands().len()));
-            let (shared, raft_fd) = (member.shared().clone(), member.poll_fd());
+            let (shared, raft_fd, place) =
+                (member.shared().clone(), member.poll_fd(), member.place());
             let counters = [member.counters(), peer.counters()];
             let mut front = wiring.place(member, links, &mut times)?;
             front.counters.extend(counters);
@@ -378,6 +380,7 @@ pub(super) fn assemble_late<C: Clock + Clone + Send + 'static>(
                 commands,
                 voids,
                 status.clone(),
+                (place, front.released.clone()),
                 (Box::new(move || own.now()), clock_ahead_ns),
                 front.counters[0].clone(),
             );
@@ -465,8 +468,6 @@ struct Wiring<'a> {
     ports: FrontPorts<AnyPort>,
     line_b: Option<AnyPort>,
     switch: &'a Switch,
-    /// See [`runs_in_order`].
-    in_order: bool,
 }
 
 impl Wiring<'_> {
@@ -487,14 +488,17 @@ impl Wiring<'_> {
     }
 
     fn open<C: Clock + Clone + Send + 'static>(
-        self,
+        mut self,
         commands: impl Commands + Send + 'static,
         links: NodeLinks,
         times: &mut StartTimes<C>,
     ) -> Result<PlacedFront, StartError> {
+        // The transmitting duty of the orders' card follows egress on its thread, and sends the feed's frames first.
+        let lines = Vec::from_iter([&self.ports.feed].into_iter().chain(&self.line_b));
+        let stage = if self.ports.egress.keep_behind(&lines) { Stage::Queued } else { Stage::Sent };
         let mut front = Front::open(self.options, self.ports, commands, links, self.switch, times)?;
         self.line_b.into_iter().for_each(|port| front.publisher.set_port_b(port));
-        Ok(if self.in_order { front } else { front.public_first() }.place(self.switch))
+        Ok(front.public_first(stage).place(self.switch))
     }
 }
 
@@ -504,19 +508,11 @@ fn day_links(links: &NodeLinks, switch: &Switch, voids: usize) -> DayLinks {
         engine: links.status.clone(),
         control: links.control.clone(),
         receipts: links.receipts.clone(),
-        released: Released::in_page(links.control.clone(), RELEASED_COUNTER),
         switch: Box::new(move |term| {
             term.map_or_else(|| switch.silence(), |term| switch.serve(term))
         }),
         voids: voids as u32,
     }
-}
-
-/// True when the publisher runs before egress in each cycle of a thread of these agents: then every public message
-/// leaves before the report by itself.
-fn runs_in_order(agents: &[AgentName]) -> bool {
-    let place = |name| agents.iter().position(|agent| *agent == name);
-    matches!((place(AgentName::Publisher), place(AgentName::Egress)), (Some(p), Some(e)) if p < e)
 }
 
 /// The gateway's agents share one endpoint.
@@ -574,6 +570,7 @@ fn gateway_config(
     let mut out = gateway::GatewayConfig::new(config.gateway.public, key, genesis.midnight);
     out.services_key = config.services_key;
     out.epoch = TERM;
+    out.added_need_mac = config.required_macs.by_default;
     out.tokens_in_log = genesis.core_version == 1;
     out.long_ids = genesis.rules().is_ok_and(|rules| rules.long_ids());
     out.acts = genesis.rules().is_ok_and(|rules| rules.acts());
@@ -618,6 +615,7 @@ fn gateway_config(
                 .collect(),
             rate: known.map_or(Rate::default(), |s| Rate { per_second: s.rate, burst: s.burst }),
             open: known.is_some(),
+            needs_mac: config.required_macs.of(&spec.user),
         });
     }
     out

@@ -3,7 +3,6 @@
 //! Consumes opened cards; produces agents and counters. Each card has rings and frames of its own, so a card that takes
 //! nothing holds up no other. Must not know what the ports carry.
 
-use af_xdp::Interface;
 use rialto_base::agent::Agent;
 use rialto_base::counters::CounterSet;
 use rialto_base::types::Nanos;
@@ -26,9 +25,13 @@ pub(super) enum Purpose {
     LineB,
 }
 
-/// For each purpose, the names of the two sets of counters of a card that was opened for it.
-pub const CARD_COUNTERS: [[&str; 2]; 4] =
-    [["nic", "card"], ["nic_raft", "card_raft"], ["nic_a", "card_a"], ["nic_b", "card_b"]];
+/// For each purpose, the names of the three sets of counters of a card that was opened for it.
+pub const CARD_COUNTERS: [[&str; 3]; 4] = [
+    ["nic", "card", "bypass"],
+    ["nic_raft", "card_raft", "bypass_raft"],
+    ["nic_a", "card_a", "bypass_a"],
+    ["nic_b", "card_b", "bypass_b"],
+];
 
 impl Purpose {
     /// The key of `[network]` that has its path.
@@ -40,8 +43,6 @@ impl Purpose {
 /// A card whose ports are being made.
 pub(super) struct Card {
     pub(super) nic: Nic,
-    /// What has the program.
-    pub(super) device: Interface,
     /// The first one that needed it.
     pub(super) purpose: Purpose,
     pub(super) has_raft: bool,
@@ -51,7 +52,7 @@ pub(super) struct Card {
 impl Card {
     /// The error for a purpose that cannot share it.
     pub(super) fn in_use(&self) -> XdpError {
-        XdpError::CardInUse { card: self.device.name.clone(), path: self.nic.path() }
+        XdpError::CardInUse { card: self.nic.device().name.clone(), path: self.nic.path() }
     }
 }
 
@@ -86,9 +87,10 @@ impl CardDuties {
             (CardDuties::default(), Vec::new(), Vec::<Duty>::new());
         for Card { nic, purpose, has_line, .. } in cards {
             let Duties { receive, transmit, errand, park_fds, counters } = nic.start()?;
-            let [nic_name, card_name] = CARD_COUNTERS[purpose as usize];
+            let [nic_name, card_name, bypass_name] = CARD_COUNTERS[purpose as usize];
             all.counters.push(Arc::new(Renamed(nic_name, counters.clone())));
             all.counters.push(Arc::new(Renamed(card_name, errand.card_counters())));
+            all.counters.push(Arc::new(Renamed(bypass_name, errand.bypass_counters())));
             all.nics.push(counters);
             all.park_fds.extend(park_fds);
             if purpose == Purpose::Orders {
@@ -151,7 +153,12 @@ impl Agent for LineTransmit {
             self.next_retry = now.plus(RETRY_NS);
         }
         let send = |card: &mut Transmit| {
-            if retries || card.has_frames() { card.duty_cycle(now) } else { 0 }
+            if retries || card.has_frames() {
+                return card.duty_cycle(now);
+            }
+            // Reports wait until the driver has read the feed's frames.
+            card.look_at_driver();
+            0
         };
         let cards = self.cards.iter_mut();
         let sent =
@@ -215,9 +222,8 @@ mod tests {
         let [(mut a, mut stuck), (mut b, mut good)] =
             [Purpose::LineA, Purpose::LineB].map(|purpose| {
                 let (mut nic, wire) = Nic::in_memory(mac, &[], (own, mac)).unwrap();
-                let (port, device) =
-                    (nic.line(own, None, 1).unwrap(), Interface::named("lo").unwrap());
-                cards.push(Card { nic, device, purpose, has_raft: false, has_line: true });
+                let port = nic.line(own, None, 1).unwrap();
+                cards.push(Card { nic, purpose, has_raft: false, has_line: true });
                 (port, wire)
             });
         let mut duty =

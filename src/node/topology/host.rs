@@ -9,6 +9,7 @@ use af_xdp::Link;
 use rialto_base::clock::SystemClock;
 use rialto_control::config::{Config, HotTier};
 use rialto_control::host::doctor::size;
+use rialto_control::host::memory_node::NearMemory;
 use rialto_control::host::needs::hot_bytes_min;
 use rialto_net::capture::Capture;
 use rialto_net::{AnyPort, UdpPort};
@@ -64,6 +65,7 @@ impl Joining {
         let ports =
             cluster::Ports { raft, peer: AnyPort::Udp(bind("cluster.member.peer", own.peer)?) };
         groups::refuse_taken(config)?;
+        let _near = NearMemory::prefer(config);
         Joining::open(
             config,
             clock,

@@ -59,10 +59,11 @@ use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::counters::{CounterSet, Distribution};
 use rialto_base::types::Nanos;
 use rialto_control::config::{AgentName, Config, Durability, Idle, LockMemory, SandboxWish};
-use rialto_control::host::Live;
 use rialto_control::host::aside::give_way;
+use rialto_control::host::memory_node::NearMemory;
 use rialto_control::host::realtime::{Locked, isolated, lock_memory};
 use rialto_control::host::sandbox::Sandbox;
+use rialto_control::host::{Live, doctor};
 use rialto_net::Port;
 use rialto_net::capture::{CaptureCounters, CycleStart};
 use rialto_net::xdp::Path;
@@ -262,6 +263,8 @@ impl Venue {
         let admin_port =
             admin::bind(config).map_err(|error| host::port_in_use(config).unwrap_or(error))?;
         let capture = capture::capture(config);
+        // This thread makes the tables, frames and rings, on whatever CPU it has.
+        let near = NearMemory::prefer(config);
         let (mut assembly, way) =
             host::assemble_here(config, clock, capture.as_ref(), kept, joined)?;
         if let Some(listening) = &mut listening {
@@ -280,6 +283,8 @@ impl Venue {
         let usable = usable_cores(config.threads.iter().filter_map(|thread| thread.cpu));
         let mut placement = Placement::of(config, &usable, &isolated(&Live::host()));
         let memory_locked = lock(config, &mut placement.notes)?;
+        placement.notes.extend(near.refusal());
+        placement.notes.extend(doctor::placement_faults(config));
         let raised = placement.raise();
         // Threads inherit what their maker has given up.
         let hot = assembly.day.hot_dir();
@@ -308,6 +313,9 @@ impl Venue {
                 .map_err(|cause| StartError::Host { what: "cannot start a thread", cause })?;
             runners.push(handle);
         }
+        // The preparer keeps the policy, as it makes the pages of the logs. Page cache and buffers of the others stay where they run.
+        let near_node = near.node();
+        drop(near);
         let sealer = assembly.sealer.take().map(|sealer| SharedSealer::new(sealer, give_way));
         if let Some(sealer) = &sealer {
             let handle = spawn("rialto-sealer", vec![Box::new(sealer.clone())], plain())
@@ -392,6 +400,8 @@ impl Venue {
                 placed.extend(duties.take(At::After, &[found.name]));
             }
             placed.extend(duties.take(At::End, &thread.agents));
+            // With locked memory this thread makes the pages of the new one's stack.
+            let _near = thread.cpu.and(near_node).map(NearMemory::on);
             let handle = spawn(thread_name(thread), placed, options)
                 .map_err(|cause| StartError::Host { what: "cannot start a thread", cause })?;
             runners.push(handle);

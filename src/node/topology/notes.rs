@@ -32,6 +32,7 @@ pub fn host_notes(config: &Config) -> Vec<String> {
     }
     let usable = usable_cores(config.threads.iter().filter_map(|thread| thread.cpu));
     notes.extend(Placement::of(config, &usable, &isolated(&Live::host())).notes);
+    notes.extend(rialto_control::host::doctor::placement_faults(config));
     notes
 }
 

@@ -99,7 +99,7 @@ pub(super) fn open(
     }
     // After the sockets have their addresses: a card may lose them with the program.
     let Opening { kept, cards, .. } = opening;
-    let is_unused = |link: &mut Link| !cards.iter().any(|card| link.is_on(&card.device));
+    let is_unused = |link: &mut Link| !cards.iter().any(|card| link.is_on(card.nic.device()));
     kept.extract_if(.., is_unused).for_each(Link::detach);
     let way = Way { path, raft: raft_path, why, cards, lines: told, senders };
     Ok(((Ports { gateway, feed, repair }, line_b), way))
@@ -167,7 +167,7 @@ struct Opening<'a> {
 }
 
 impl Opening<'_> {
-    /// Opens the card of `interface`. Only that of the orders has several queues, and busy polling.
+    /// Opens the card of `interface`. Only that of the orders has the list `network.queues`, and busy polling.
     fn card(
         &mut self,
         purpose: Purpose,
@@ -176,10 +176,18 @@ impl Opening<'_> {
         destinations: Vec<SocketAddrV4>,
     ) -> Result<Card, XdpError> {
         let (network, is_orders) = (&self.config.network, purpose == Purpose::Orders);
-        let device = Attachment::of(interface)?.device;
+        let attachment = Attachment::of(interface)?;
+        let queues = if self.config.reads_all_queues && !destinations.is_empty() {
+            attachment.queues()
+        } else if is_orders {
+            network.queues.clone()
+        } else {
+            vec![0]
+        };
+        let device = attachment.device;
         let nic_config = NicConfig {
             interface: interface.name.clone(),
-            queues: if is_orders { network.queues.clone() } else { vec![0] },
+            queues,
             modes: wish.modes(),
             destinations,
             busy_poll: is_orders && network.busy_poll,
@@ -195,7 +203,7 @@ impl Opening<'_> {
                 .iter()
                 .for_each(|why| tracing::info!("network.{} {wish}: {why}", purpose.key()));
         }
-        Ok(Card { nic, device, purpose, has_raft: purpose == Purpose::Raft, has_line: false })
+        Ok(Card { nic, purpose, has_raft: purpose == Purpose::Raft, has_line: false })
     }
 
     /// The ports of gateway and repair on their card. That takes Raft's datagrams too, if `raft` is on the same interface.
@@ -246,7 +254,7 @@ impl Opening<'_> {
         address: SocketAddrV4,
     ) -> Result<(), XdpError> {
         let device = Attachment::of(interface)?.device;
-        match self.cards.iter().find(|card| card.device.index == device.index) {
+        match self.cards.iter().find(|card| card.nic.device().index == device.index) {
             Some(card) if card.has_raft && wish.allows(card.nic.path()) => {}
             Some(card) => return Err(card.in_use()),
             None => {
@@ -306,7 +314,7 @@ impl Opening<'_> {
         interface: &Interface,
     ) -> Result<(XdpPort, usize), XdpError> {
         let Attachment { device, vlan, .. } = Attachment::of(interface)?;
-        let open = self.cards.iter().position(|card| card.device.index == device.index);
+        let open = self.cards.iter().position(|card| card.nic.device().index == device.index);
         let at = open.unwrap_or(self.cards.len());
         if open.is_none() {
             let card = self.card(purpose, interface, line.path, Vec::new())?;

@@ -294,6 +294,7 @@ mod tests {
             allow: Vec::new(),
             rate: Rate::default(),
             open: true,
+            needs_mac: false,
         };
         Client::new(&session, &config)
     }

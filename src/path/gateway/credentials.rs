@@ -10,7 +10,9 @@
 use super::{GatewayConfig, Network, Rate, SessionConfig};
 use crate::board::Grant;
 use rialto_base::types::*;
-use rialto_base::wire::session::{Key, credentials_mark, hmac_sha256, services_key};
+use rialto_base::wire::session::{
+    FLAG_PACKET_MAC, Key, credentials_mark, hmac_sha256, services_key,
+};
 use rialto_exchange::act::{Allow, SERVICES_KEY_NUMBER};
 use rialto_exchange::event::LoggedIn;
 use std::net::Ipv4Addr;
@@ -95,9 +97,12 @@ impl Credentials {
         true
     }
 
-    /// True when the login was checked against another key or `allow` list than the session has.
+    /// True when the login was checked against another key or `allow` list than the session has, or lacks the packet MAC that
+    /// the session now needs.
     pub(super) fn withdrawn(&self, slot: SessionSlot, login: &LoggedIn) -> bool {
-        login.credentials != [0; 4] && login.credentials != self.of(slot).mark
+        let terms = self.of(slot);
+        login.credentials != [0; 4] && login.credentials != terms.mark
+            || terms.lacks_mac(login.flags)
     }
 }
 
@@ -109,6 +114,11 @@ impl Terms {
             Some(allow) => allow.networks().map(network).any(|network| network.contains(ip)),
             None => self.configured.allow.iter().any(|network| network.contains(ip)),
         }
+    }
+
+    /// True when the session needs the packet MAC, and a login with these flags has none.
+    pub(super) fn lacks_mac(&self, flags: u8) -> bool {
+        self.configured.needs_mac && flags & FLAG_PACKET_MAC == 0
     }
 
     /// False when the user is closed. One that an act has added needs no configuration.
@@ -163,6 +173,7 @@ mod tests {
             allow: allow.iter().map(network).collect(),
             rate: Rate::default(),
             open,
+            needs_mac: false,
         });
         Credentials::new(&config).of(SessionSlot(0)).mark
     }

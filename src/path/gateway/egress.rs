@@ -13,9 +13,9 @@ mod table;
 
 use super::GatewayConfig;
 use super::asks::{self, Ask};
-use super::behind::BehindFeed;
 use super::packets;
 use crate::board::SessionBoard;
+use crate::feed_wait::{Clearance, FeedWait};
 use rialto_base::agent::Agent;
 use rialto_base::clock::Clock;
 use rialto_base::counters::{Distribution, ReceiptBoard, counters};
@@ -49,7 +49,7 @@ counters! {
         replay_handed_on: "replay requests for older reports, handed to the replayer",
         replay_lost: "replay requests that found the resender's ring full",
         undecodable: "event records that are none of ours, passed over",
-        ahead_of_feed: "times that reports waited for the feed in vain, and went ahead of it until it had caught up",
+        ahead_of_feed: "reports that were sent while the feed stood still before their events",
     }
 }
 
@@ -74,8 +74,11 @@ pub struct Egress<P: Port, C: Clock> {
     read: Seq,
     /// The same at the end of the last duty cycle, for the timer.
     progress: Arc<AtomicU64>,
-    /// `None`: the publisher runs before this agent in each cycle of the same thread.
-    behind: Option<BehindFeed>,
+    /// The publisher's mark: the last event that may be read.
+    published: Arc<AtomicU64>,
+    feed_wait: FeedWait,
+    /// A recovery has read beyond the mark. Heartbeats, K and replays would tell of those events.
+    is_beyond_mark: bool,
     asks: Consumer,
     replays: Producer,
     table: Table,
@@ -123,7 +126,9 @@ impl<P: Port, C: Clock> Egress<P, C> {
             events,
             read: Seq(0),
             progress: Arc::default(),
-            behind: None,
+            published: Arc::new(AtomicU64::new(u64::MAX)),
+            feed_wait: FeedWait::default(),
+            is_beyond_mark: false,
             asks,
             replays,
             table,
@@ -134,10 +139,15 @@ impl<P: Port, C: Clock> Egress<P, C> {
     }
 
     /// From now on no event is read, and so nothing of it told, before its public messages have left: `published` is
-    /// the number of the last event of which they have. Where the publisher does not run before this agent on the
-    /// same thread.
+    /// the number of the last event of which they have.
     pub fn stay_behind(&mut self, published: Arc<AtomicU64>) {
-        self.behind = Some(BehindFeed::new(published));
+        self.published = published;
+    }
+
+    #[inline(always)]
+    fn published(&self) -> Seq {
+        // Acquire: the public messages were queued or sent before this number was stored.
+        Seq(self.published.load(Ordering::Acquire))
     }
 
     /// The number of the last event that it had read at the end of its last duty cycle.
@@ -210,6 +220,8 @@ impl<P: Port, C: Clock> Egress<P, C> {
         self.table.urgent.clear();
         self.table.measured.clear();
         self.table.deadlines.note_all(now);
+        self.is_beyond_mark = true;
+        self.feed_wait.reset();
         Ok(count)
     }
 
@@ -233,18 +245,44 @@ impl<P: Port, C: Clock> Egress<P, C> {
         Ok(done)
     }
 
-    /// Takes some events into the tables, and sends their reports.
+    /// Takes some events whose public messages have left into the tables, and sends their reports.
+    #[inline(always)]
+    fn follow_published(&mut self, now: Nanos) -> usize {
+        let published = self.published();
+        if published <= self.read {
+            return self.wait_for_feed(published, now);
+        }
+        self.feed_wait.reset();
+        self.follow_events(published, now)
+    }
+
+    /// The next event is beyond the mark `published`. Reads on only when the wait has timed out.
     #[inline(never)]
-    fn follow_events(&mut self, now: Nanos) -> usize {
+    fn wait_for_feed(&mut self, published: Seq, now: Nanos) -> usize {
+        let clearance = self.feed_wait.clear(Seq(self.read.0 + 1), published, now);
+        if clearance == Clearance::Wait {
+            return 0;
+        }
+        let before = self.counters.reports.get();
+        let done = self.follow_events(Seq(u64::MAX), now);
+        if clearance == Clearance::AheadOfFeed {
+            self.counters.ahead_of_feed.add(self.counters.reports.get() - before);
+        }
+        done
+    }
+
+    /// After a recovery: true while the mark has not reached the last event that was read.
+    #[cold]
+    fn waits_for_mark(&mut self, now: Nanos) -> bool {
+        self.is_beyond_mark =
+            self.feed_wait.clear(self.read, self.published(), now) == Clearance::Wait;
+        self.is_beyond_mark
+    }
+
+    /// Takes some events up to `last` into the tables, and sends their reports.
+    #[inline(never)]
+    fn follow_events(&mut self, last: Seq, now: Nanos) -> usize {
         let mut done = 0;
-        let last = match &mut self.behind {
-            None => Seq(u64::MAX),
-            Some(behind) => {
-                let ahead = &self.counters.ahead_of_feed;
-                let last = behind.last(&mut self.events, self.read, now, ahead);
-                last.unwrap_or_else(|error| unreadable(&error))
-            }
-        };
         while done < BATCH && self.read < last {
             let record = match self.events.next() {
                 Ok(Some(record)) => record,
@@ -446,10 +484,10 @@ impl<P: Port, C: Clock> Agent for Egress<P, C> {
     }
 
     fn duty_cycle(&mut self, now: Nanos) -> usize {
-        let mut done = 0;
-        if self.behind.is_some() || !self.events.is_caught_up() || !self.table.dirty.is_empty() {
-            done = self.follow_events(now);
+        if self.is_beyond_mark && self.waits_for_mark(now) {
+            return 0;
         }
+        let mut done = if self.events.is_caught_up() { 0 } else { self.follow_published(now) };
         let drained = done < BATCH;
         if !self.asks.is_empty() {
             done += self.take_asks(now);
@@ -511,6 +549,7 @@ mod tests {
             allow: Vec::new(),
             rate: Rate::default(),
             open: true,
+            needs_mac: false,
         }));
         config
     }

@@ -19,7 +19,6 @@ pub mod session_auth;
 pub mod throttle;
 
 mod asks;
-mod behind;
 mod client;
 mod credentials;
 mod packets;
@@ -73,6 +72,8 @@ pub struct GatewayConfig {
     pub conditions: bool,
     /// A new order is refused if it would wait longer, ns (session.md 18). `None` = never; it must be that before core version 5.
     pub wait_max_ns: Option<u64>,
+    /// Sessions that acts add accept only logins with the packet MAC.
+    pub added_need_mac: bool,
     /// Raft term modulo 2^32, 1 on one node: shown in A, J and K. A take-over replaces it.
     pub epoch: u32,
     /// Midnight of the trading date in the venue's zone: base of OUCH timestamps.
@@ -101,6 +102,7 @@ impl GatewayConfig {
             acts: true,
             conditions: true,
             wait_max_ns: None,
+            added_need_mac: false,
             epoch: 1,
             midnight,
             sessions: Vec::new(),
@@ -115,8 +117,16 @@ impl GatewayConfig {
     /// a session's downstream name differs from it only in the user.
     pub fn add_spare_sessions(&mut self, slots: usize, name: SessionName) {
         let (user, rate) = (User::BLANK, Rate::default());
-        let spare =
-            SessionConfig { user, name, key: [0; 32], allow: Vec::new(), rate, open: false };
+        let needs_mac = self.added_need_mac;
+        let spare = SessionConfig {
+            user,
+            name,
+            key: [0; 32],
+            allow: Vec::new(),
+            rate,
+            open: false,
+            needs_mac,
+        };
         self.sessions.resize(slots.max(self.sessions.len()), spare);
     }
 
@@ -144,6 +154,8 @@ pub struct SessionConfig {
     pub rate: Rate,
     /// False: J 'S' to every login (the user is closed).
     pub open: bool,
+    /// True: J 'A' to a login that does not ask for the packet MAC.
+    pub needs_mac: bool,
 }
 
 impl std::fmt::Debug for SessionConfig {
@@ -155,6 +167,7 @@ impl std::fmt::Debug for SessionConfig {
             .field("allow", &self.allow)
             .field("rate", &self.rate)
             .field("open", &self.open)
+            .field("needs_mac", &self.needs_mac)
             .finish_non_exhaustive()
     }
 }

@@ -30,10 +30,12 @@ pub enum Why {
     Bound,
     /// An act has blocked the user's firm.
     Blocked,
+    /// The session needs the packet MAC, and the login does not ask for it.
+    Mac,
 }
 
 impl Why {
-    const ALL: [Why; 9] = [
+    const ALL: [Why; 10] = [
         Why::User,
         Why::Source,
         Why::Form,
@@ -43,12 +45,13 @@ impl Why {
         Why::Closed,
         Why::Bound,
         Why::Blocked,
+        Why::Mac,
     ];
 
     /// What J says (session.md, Own blocks).
     pub fn code(self) -> RefusedCode {
         match self {
-            Why::User | Why::Source | Why::Form | Why::Key => RefusedCode::NotAuthorised,
+            Why::User | Why::Source | Why::Form | Why::Key | Why::Mac => RefusedCode::NotAuthorised,
             Why::Time => RefusedCode::Time,
             Why::DayOver | Why::Closed | Why::Blocked => RefusedCode::NoSession,
             Why::Bound => RefusedCode::BoundElsewhere,
@@ -76,6 +79,9 @@ impl Why {
                  it from the next day on"
             }
             Why::Bound => "another program is logged in as this user",
+            Why::Mac => {
+                "this session requires the packet MAC (require_mac), and the client has not turned on packet_mac"
+            }
             Why::Blocked => {
                 "the user's firm is blocked; `rialto admin history` says by whom and why"
             }

@@ -162,6 +162,9 @@ impl Authenticator {
         if terms.grant.blocked {
             return LoginVerdict::Refuse(Why::Blocked);
         }
+        if terms.lacks_mac(login.flags) {
+            return LoginVerdict::Refuse(Why::Mac);
+        }
         if binding.bound && login.flags & FLAG_GIVE_WAY != 0 {
             return LoginVerdict::Refuse(Why::Bound);
         }
@@ -334,6 +337,7 @@ mod tests {
                 allow: vec![Network { address: Ipv4Addr::new(10, 0, 1, 0), prefix: 24 }],
                 rate: Rate::default(),
                 open: true,
+                needs_mac: false,
             });
         }
         config
@@ -403,6 +407,21 @@ mod tests {
         closed.sessions[1].open = false;
         let mut auth = Authenticator::new(&closed);
         assert_eq!(judge(&mut auth, &good, CLIENT, 2), refuse(Why::Closed));
+    }
+
+    #[test]
+    fn a_session_that_requires_the_mac_takes_no_login_without_it() {
+        use rialto_base::wire::session::FLAG_PACKET_MAC;
+        let mut config = config();
+        config.sessions[1].needs_mac = true;
+        let mut auth = Authenticator::new(&config);
+        let plain = login(&auth, CLIENT);
+        assert_eq!(judge(&mut auth, &plain, CLIENT, 2), LoginVerdict::Refuse(Why::Mac));
+        assert_eq!(judge(&mut auth, &plain, CLIENT, 1), LoginVerdict::Refuse(Why::Key));
+        let with_mac = Login { flags: FLAG_PACKET_MAC, ..plain };
+        assert_eq!(judge(&mut auth, &with_mac, CLIENT, 2), LoginVerdict::Valid(SessionSlot(1)));
+        let other = login_as(&auth, "ZULU01", CLIENT);
+        assert_eq!(judge(&mut auth, &other, CLIENT, 1), LoginVerdict::Valid(SessionSlot(0)));
     }
 
     #[test]

@@ -26,9 +26,10 @@ mod standby;
 
 pub use heartbeat::Heartbeat;
 pub use packet::FeedPacket;
+pub use progress::Stage;
 pub use released::Released;
 
-use progress::Progress;
+use progress::{Place, Progress};
 use rialto_base::agent::Agent;
 use rialto_base::counters::counters;
 use rialto_base::planted::{self, Bug};
@@ -36,7 +37,7 @@ use rialto_base::types::{Nanos, Seq, SessionName};
 use rialto_base::wire::itch::AnyMessage;
 use rialto_base::wire::mold::{END_OF_SESSION, HEARTBEAT};
 use rialto_exchange::event::{Event, EventBody, EventHead};
-use rialto_net::Port;
+use rialto_net::{Backlog, Port};
 use rialto_store::{Log, LogIndex, ReadError, Reader, Record, StoreError};
 use standby::Recent;
 use std::net::SocketAddrV4;
@@ -132,6 +133,19 @@ impl<P: Port> Lines<P> {
         }
     }
 
+    /// Of lines A and B.
+    #[inline(always)]
+    fn backlogs(&self) -> [Backlog; 2] {
+        let a = self.port_a.backlog();
+        [a, self.port_b.as_ref().map_or(a, P::backlog)]
+    }
+
+    #[inline(never)]
+    fn are_refused(&self) -> [bool; 2] {
+        let a = self.port_a.is_refused();
+        [a, self.port_b.as_ref().map_or(a, P::is_refused)]
+    }
+
     #[inline(always)]
     fn flush(&mut self) {
         self.port_a.flush();
@@ -158,8 +172,9 @@ pub struct Publisher<P: Port> {
     end_said: Option<Nanos>,
     /// Packets sent; the counter is for others to read.
     packets: u64,
-    /// For an egress on another thread; `None`: nobody waits.
-    progress: Option<Progress>,
+    /// The last event of the last command whose messages are all in the ports.
+    whole: Seq,
+    progress: Progress,
     /// For the next take-over; `None`: the front is never silent.
     recent: Option<Recent>,
     counters: Arc<PublisherCounters>,
@@ -189,7 +204,8 @@ impl<P: Port> Publisher<P> {
             ended: false,
             end_said: None,
             packets: 0,
-            progress: None,
+            whole: Seq(0),
+            progress: Progress::default(),
             recent: None,
             counters: Arc::default(),
         })
@@ -264,11 +280,10 @@ impl<P: Port> Publisher<P> {
         self.counters.clone()
     }
 
-    /// From now on this publisher tells in the value returned how far it is: the number of the last event such that
-    /// every public message of it, and of all events before, was handed to the host. Moves by whole commands. For
-    /// whoever must not speak before the feed does.
-    pub fn tell_progress(&mut self) -> Arc<AtomicU64> {
-        self.progress.get_or_insert_default().told()
+    /// The publisher's mark, for an egress that must not speak before the feed does: the number of the last event such that
+    /// every public message of it, and of all events before, has reached `stage`. It begins at 0, and moves by whole commands.
+    pub fn tell_progress(&mut self, stage: Stage) -> Arc<AtomicU64> {
+        self.progress.tell_at(stage)
     }
 
     /// Number of the next message.
@@ -287,7 +302,7 @@ impl<P: Port> Publisher<P> {
             ended,
             packets,
             counters,
-            progress,
+            whole,
             recent,
             ..
         } = self;
@@ -304,22 +319,21 @@ impl<P: Port> Publisher<P> {
                         return (read.max(1), false); // the command may go on in the next segment
                     }
                     packet.flush(&mut send);
+                    *whole = last_read(reader);
                     return (read, true);
                 }
                 // Our own memory is damaged: a wrong feed is worse than none.
                 Err(error) => panic!("publisher cannot read the event log: {error}"),
             };
             let head = EventHead::get(record.payload).expect("an event has a head");
-            if let Some(progress) = progress {
-                progress.read(record.seq, head.command);
-            }
             // Below: sent before a restart, or says nothing (0).
             if head.feed < packet.next() {
+                if packet.is_empty() {
+                    *whole = before_command(record.seq, &head);
+                }
                 continue;
             }
             assert_eq!(head.feed, packet.next(), "feed numbers leave no gap");
-            let first = packet.first();
-            let was_empty = packet.is_empty();
             *ended |= with_message(
                 &record,
                 config.midnight,
@@ -330,32 +344,43 @@ impl<P: Port> Publisher<P> {
                         message.size(),
                         #[inline(always)]
                         |out| _ = message.encode(out),
-                        &mut send,
+                        // A full packet leaves with all earlier commands.
+                        |bytes| {
+                            *whole = before_command(record.seq, &head);
+                            send(bytes);
+                        },
                     );
                     if let Some(recent) = recent {
                         recent.push(head.command, message);
                     }
                 },
             );
-            if let Some(progress) = progress
-                && (was_empty || packet.first() != first)
-            {
-                progress.packet_begins();
-            }
         }
         (RECORDS_PER_CYCLE, false)
     }
 
-    /// Counts and releases what has left since `before` packets had.
+    /// Counts what was given to the ports since `before` packets were. It is released when the host has taken it.
     #[inline(always)]
-    fn note_left(&mut self, before: u64) {
+    fn note_queued(&mut self, before: u64) {
         // Messages still in the open packet have not left.
         let left = self.packet.first() - 1;
         self.counters.packets.add(self.packets - before);
         self.counters.messages.add(left - self.left);
-        self.counters.last_message.set(left);
+        if self.packets > before {
+            self.counters.last_message.set(left);
+        }
         self.left = left;
-        self.released.advance(left);
+        self.progress.queue(Place { event: self.whole, message: left });
+    }
+
+    /// Releases what the host has taken.
+    #[inline(never)]
+    fn release(&mut self) {
+        if let Some(place) =
+            self.progress.confirm(self.lines.backlogs(), || self.lines.are_refused())
+        {
+            self.released.advance(place);
+        }
     }
 
     /// Heartbeats while the day lasts, then the end of session for 30 s, then silence.
@@ -373,6 +398,17 @@ impl<P: Port> Publisher<P> {
         self.lines.send(&self.packet.head_only(count));
         self.counters.heartbeats.add(1);
     }
+}
+
+/// The last event before the command that event `seq` with this head belongs to.
+#[inline(always)]
+fn before_command(seq: Seq, head: &EventHead) -> Seq {
+    Seq(seq.0.saturating_sub(u64::from(head.index) + 1))
+}
+
+#[inline(always)]
+fn last_read(reader: &Reader) -> Seq {
+    Seq(reader.next_seq().0.saturating_sub(1))
 }
 
 /// Calls `then` once, with the message of a record that has a feed number; returns whether it is the day's last. Each kind
@@ -421,11 +457,11 @@ impl<P: Port> Agent for Publisher<P> {
             self.speak_when_silent(now);
         }
         self.lines.flush();
-        if let Some(progress) = &mut self.progress {
-            progress.tell(drained, self.packet.is_empty());
+        if !is_idle {
+            self.note_queued(packets);
         }
-        if self.packets > packets {
-            self.note_left(packets);
+        if self.progress.is_pending() {
+            self.release();
         }
         // Behind the flush: what the lines have not taken was not said.
         if let Some(said) = self.end_said {

@@ -1,11 +1,12 @@
 //! How far the feed has left: shared between publisher and repair.
 //!
 //! Consumes the publisher's progress, or on a silent node the leader's; produces the highest number that repair may tell, so that
-//! nobody hears a message privately before all hear it. In the control page it also outlives the
-//! process: a restart then knows what may not have left. When this run said the end, and when repair
+//! nobody hears a message privately before all hear it. In the control page it also names the event up to which the services
+//! may tell, and it outlives the process: a restart then knows what may not have left. When this run said the end, and when repair
 //! had all of it, is for whoever ends the day. Must not know messages.
 
-use rialto_base::types::Nanos;
+use super::progress::Place;
+use rialto_base::types::{Nanos, Seq};
 use rialto_store::Control;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -91,12 +92,21 @@ impl Released {
         self.cell().fetch_max(feed_number, Ordering::AcqRel);
     }
 
-    /// Messages up to `feed` have left; a lower number than before (sent again) changes nothing.
+    /// The feed has left up to `place`; an earlier place than before (sent again) changes nothing.
     /// Only the publisher calls it.
-    #[inline]
-    pub(super) fn advance(&self, feed: u64) {
-        if feed > self.get() {
-            self.set(feed);
+    #[inline(always)]
+    pub(super) fn advance(&self, place: Place) {
+        if place.message > self.get() {
+            self.set(place.message);
+        }
+        self.advance_event(place.event);
+    }
+
+    /// All public messages up to `event` have left, here or on the leader. Only the publisher calls it.
+    #[inline(always)]
+    pub(super) fn advance_event(&self, event: Seq) {
+        if let Inner::Page(control, _) = &self.left {
+            control.set_published(event);
         }
     }
 

@@ -3,7 +3,11 @@
 //! Consumes the event log as far as the leader's feed has left; keeps the last [`RESENT_MESSAGES`] messages in
 //! memory. They may lie hours apart in the log, so a take-over does not read them again. Must not know who leads.
 
-use super::{Heartbeat, Publisher, RECORDS_PER_CYCLE, RESENT_MESSAGES, with_message};
+use super::{
+    Heartbeat, Publisher, RECORDS_PER_CYCLE, RESENT_MESSAGES, before_command, last_read,
+    with_message,
+};
+use rialto_base::planted::{self, Bug};
 use rialto_base::types::{Nanos, Seq};
 use rialto_base::wire::itch::AnyMessage;
 use rialto_exchange::event::EventHead;
@@ -43,29 +47,51 @@ impl<P: Port> Publisher<P> {
     }
 
     /// A cycle of a silent front: reads on, and stops before the first message that the leader has not released.
-    /// Returns the records read.
+    /// Moves the mark up to there. Returns the records read.
     pub fn follow_silently(&mut self) -> Result<usize, ReadError> {
         let released = self.released.get();
+        let (read, whole) = self.read_released(released)?;
+        self.whole = whole.unwrap_or(self.whole);
+        // In an earlier turn this node may have read messages that never left.
+        if let Some(whole) = whole.filter(|_| self.packet.next() <= released + 1) {
+            self.progress.tell(whole);
+            self.released.advance_event(whole);
+        }
+        Ok(read)
+    }
+
+    /// Returns the records read, and the last event of the last command that was read whole, if that is known.
+    fn read_released(&mut self, released: u64) -> Result<(usize, Option<Seq>), ReadError> {
         let recent = self.recent.get_or_insert_with(Recent::new);
+        let mut whole = None;
         for read in 0..RECORDS_PER_CYCLE {
-            let Some(record) = self.reader.next()? else { return Ok(read) };
+            let Some(record) = self.reader.next()? else {
+                return Ok((
+                    read,
+                    if self.reader.is_held_up() { whole } else { Some(last_read(&self.reader)) },
+                ));
+            };
             let head = EventHead::get(record.payload).expect("an event has a head");
+            whole = Some(before_command(record.seq, &head));
             if head.feed >= self.packet.next() {
                 if head.feed > released {
                     let (position, seq) = (record.position, record.seq);
                     self.reader.seek_record(position, seq);
-                    return Ok(read);
+                    if planted::is(Bug::MarkWhileSilent) {
+                        whole = self
+                            .log
+                            .control()
+                            .map(|page| page.committed(rialto_store::LogIndex::Event).seq);
+                    }
+                    return Ok((read, whole));
                 }
                 assert_eq!(head.feed, self.packet.next(), "feed numbers leave no gap");
                 let keep = |message| recent.push(head.command, message);
                 self.ended |= with_message(&record, self.config.midnight, keep);
                 self.packet.restart(head.feed + 1);
             }
-            if let Some(progress) = &mut self.progress {
-                progress.read(record.seq, head.command);
-            }
         }
-        Ok(RECORDS_PER_CYCLE)
+        Ok((RECORDS_PER_CYCLE, whole))
     }
 
     /// A turn begins: sends the messages in memory again, about 30 packets a line. The next cycles send what follows
@@ -88,7 +114,8 @@ impl<P: Port> Publisher<P> {
         packet.flush(&mut send);
         lines.flush();
         self.left = first - 1;
-        self.note_left(before);
+        self.note_queued(before);
+        self.release();
         self.heartbeat = Heartbeat::new();
         if self.packets > before {
             self.heartbeat.on_message(now);

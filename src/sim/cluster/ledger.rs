@@ -7,6 +7,7 @@ use super::clients::origin_of;
 use super::{Checked, SECOND, ensure};
 use crate::actors::{FORGED, outcome_of};
 use crate::observe::bytes;
+use crate::observe::fairness::Fairness;
 use crate::observe::grants::derived_key;
 use crate::observe::public::Public;
 use crate::{Traded, key, user};
@@ -49,6 +50,7 @@ struct DayRecords {
     key_numbers: BTreeMap<User, u64>,
     recorder: Recorder,
     public: Public,
+    fairness: Fairness,
     /// State hashes that engines published, by command.
     hashes: BTreeMap<Seq, u64>,
     /// Its closing balances, as a file.
@@ -171,6 +173,10 @@ impl Ledger {
                     let before = self.acts.insert((day.into(), act.acted.by, act.acted.id), act);
                     ensure!(before.is_none(), "an act is applied twice", "{act:?}");
                 }
+                let (head, of_day) = (&event.head, genesis.genesis());
+                let session = (head.session != NO_SESSION)
+                    .then(|| of_day.downstream_name_of(user(head.session.0.into())));
+                records.fairness.on_event(head, session, of_day.feed_session());
                 records.public.on_event(&event, time, genesis.genesis())?;
                 self.on_event(&event, time, &genesis)
             }
@@ -292,6 +298,25 @@ impl Ledger {
         }
         let mut numbered = (head.sequence..).zip(blocks).filter(|_| head.sequence > 0);
         numbered.try_for_each(|(number, block)| self.check_content(name, number, block))
+    }
+
+    /// How many reports of a datagram that a node sent are ahead of their public messages. Call it for each, in their order.
+    pub(super) fn early_reports(&mut self, datagram: &[u8], is_to_group: bool) -> u64 {
+        self.days.values_mut().map(|day| day.fairness.on_sent(datagram, is_to_group)).sum()
+    }
+
+    /// A node lets its services tell the events up to `published`.
+    pub(super) fn check_mark(&self, cursor: &Cursor, published: Seq) -> Checked {
+        let is_true =
+            self.days.get(&cursor.day).is_none_or(|day| day.fairness.is_published(published));
+        ensure!(
+            is_true,
+            "the services may tell what the feed has not sent",
+            "{}, event {}",
+            cursor.day,
+            published.0
+        );
+        Ok(())
     }
 
     /// A node sent this datagram to the operators.

@@ -7,6 +7,8 @@ use super::ledger::{Cursor, Ledger, UNREADABLE};
 use super::plan::{HOT, MEMORY, Plan, host};
 use super::{Checked, MS, ensure};
 use crate::Dice;
+use crate::ahead::AheadOfFeed;
+use crate::observe::fairness::UNCOUNTED;
 use crate::panics::panic_text;
 use crate::world::clock::ProcessClock;
 use rialto_base::agent::{Agent, HOUSEKEEPING_INTERVAL_NS};
@@ -47,6 +49,9 @@ struct Running {
     /// The turn in which the front serves.
     turn: Option<u32>,
     cursor: Cursor,
+    ahead_of_feed: AheadOfFeed,
+    /// Reports that egress has counted as ahead of the feed, less those that were seen to be.
+    counted_ahead: u64,
     /// Last: agents hold mappings of its files.
     day: Day,
 }
@@ -211,6 +216,7 @@ impl Node {
         let placed = self.config.threads.iter().map(|thread| assembly.take(&thread.agents));
         let mut agents: Vec<Vec<_>> =
             placed.map(|all| all.into_iter().map(|one| one.agent).collect()).collect();
+        let ahead_of_feed = AheadOfFeed::among(&assembly.counters);
         let Assembly { preparer, admin, cluster, status, supervisor, facts, day, .. } = assembly;
         self.clock = self.clock.clone().ahead_by(facts.clock_ahead_ns);
         let cluster = cluster.expect("a node that has joined");
@@ -226,6 +232,8 @@ impl Node {
             status,
             supervisor,
             turn: None,
+            ahead_of_feed,
+            counted_ahead: 0,
             cursor: Cursor::new(&facts.day, &self.view(&facts.day)?)?,
             day,
         }));
@@ -281,6 +289,21 @@ impl Node {
         *turn = shared.serving_turn();
         let Some(term) = shared.serving_term() else { return Ok(None) };
         ledger.on_serving(cursor, term, status.applied(), now).map(|()| Some(term))
+    }
+
+    /// Call it when the ledger has all that the node has sent. `early` of its last reports were ahead of their public messages.
+    pub(super) fn check_fairness(&mut self, ledger: &Ledger, early: u64) -> Checked {
+        let Process::Running(running) = &mut self.process else { return Ok(()) };
+        if early > 0 {
+            let counted = running.counted_ahead + running.ahead_of_feed.take();
+            ensure!(early <= counted, UNCOUNTED, "{early} reports, {counted} counted");
+            running.counted_ahead = counted - early;
+        }
+        running
+            .day
+            .control()
+            .published()
+            .map_or(Ok(()), |mark| ledger.check_mark(&running.cursor, mark))
     }
 
     /// True when its disk has a directory for the day with this name.

@@ -200,7 +200,7 @@ impl World {
             Some((.., latest)) if self.now >= latest => Step::Crashed,
             _ => machine.node.step(self.now)?,
         };
-        self.observe(index)?;
+        self.observe(index, matches!(step, Step::Crashed))?;
         match step {
             Step::Worked(work) => return Ok(work),
             Step::Crashed => self.crash(index),
@@ -217,7 +217,7 @@ impl World {
     }
 
     /// Compares what a node has logged and sent with the ledger.
-    fn observe(&mut self, index: usize) -> Checked {
+    fn observe(&mut self, index: usize, has_crashed: bool) -> Checked {
         self.network.swap_taps(&mut self.taps);
         if self.is_fenced(index) {
             return Ok(());
@@ -249,16 +249,20 @@ impl World {
         {
             self.agenda.push((self.now, self.episodes.sudden_outage(self.leader)));
         }
-        let mut result = Ok(());
+        let (mut result, mut early) = (Ok(()), 0);
         self.taps.each(|sent, from, to, datagram| {
             let is_for_clients = to.ip().octets()[..3] != host(id).octets()[..3];
             if sent && is_for_clients && result.is_ok() {
+                early += self.ledger.early_reports(datagram, to.ip().is_multicast());
                 result = self.ledger.on_sent(datagram);
             } else if sent && Some(from) == admin && result.is_ok() {
                 result = self.ledger.on_answer(datagram);
             }
         });
-        result
+        result?;
+        self.counts.add("reports ahead of the feed", early);
+        // A crash may come between a report and its count.
+        self.machines[index].node.check_fairness(&self.ledger, if has_crashed { 0 } else { early })
     }
 
     /// Notes changes of roles, and mends the cuts that are over.

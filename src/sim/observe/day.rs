@@ -7,6 +7,7 @@ mod commands;
 
 use super::acts::{self, Acts};
 use super::estate::{self, Estate};
+use super::fairness::{self, Fairness};
 use super::feed::{FeedPath, FeedWatch, Note};
 use super::given_up::GivenUp;
 use super::grants::Grants;
@@ -97,6 +98,9 @@ pub struct DayWatch {
     /// The day was closed then, having been served for so long.
     closed: Option<(Nanos, u64)>,
     polls: Polls,
+    fairness: Fairness,
+    /// Reports that egress has counted as ahead of the feed, less those that were seen to be.
+    pub counted_ahead: u64,
     /// The commands that each start found.
     starts: Vec<u64>,
 }
@@ -166,6 +170,8 @@ impl DayWatch {
             power_lost: false,
             closed: None,
             polls: Polls::default(),
+            fairness: Fairness::default(),
+            counted_ahead: 0,
             starts: Vec::new(),
         }
     }
@@ -352,10 +358,19 @@ impl DayWatch {
     }
 
     fn read_events(&mut self, view: &DayView, faults: &mut Faults) {
-        let Some(midnight) = self.ledger.genesis.as_ref().map(|g| g.midnight) else { return };
+        let Some(genesis) = &self.ledger.genesis else { return };
+        let (midnight, feed_name) = (genesis.midnight, genesis.feed_session());
+        let names = Vec::from_iter(
+            (0..self.sessions.len()).map(|slot| genesis.downstream_name_of(user(slot))),
+        );
         let mut ledger = std::mem::take(&mut self.ledger);
         let causes = std::mem::take(&mut self.causes);
         ledger.read_events(view, faults, |_, kept, event, faults| {
+            self.fairness.on_event(
+                &event.head,
+                names.get(usize::from(event.head.session.0)).copied(),
+                feed_name,
+            );
             if let Some(feed) = &mut self.feed {
                 feed.on_event(event, kept.time, (midnight, self.clocks_agree), faults);
             }
@@ -379,6 +394,7 @@ impl DayWatch {
         let mut to_sessions: Vec<Vec<(Nanos, bool)>> = vec![Vec::new(); self.sessions.len()];
         for s in &sent {
             self.take_in(s.at, faults);
+            self.judge_fairness(s, faults);
             if s.local == GATEWAY {
                 if let Some((slot, new)) = self.judge_from_gateway(s, faults) {
                     to_sessions[slot].push((s.at, new));
@@ -407,6 +423,14 @@ impl DayWatch {
             session.judge_rhythm(sends, now, faults);
             session.judge_pace(now, faults);
             session.judge_ends(ran, faults);
+        }
+    }
+
+    fn judge_fairness(&mut self, s: &Sent, faults: &mut Faults) {
+        let early = self.fairness.on_sent(&s.bytes, s.peer.ip().is_multicast());
+        match self.counted_ahead.checked_sub(early) {
+            Some(left) => self.counted_ahead = left,
+            None => faults.at(fairness::UNCOUNTED, format!("{early} reports to {}", s.peer), s.at),
         }
     }
 

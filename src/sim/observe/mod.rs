@@ -12,6 +12,7 @@
 //! | `upstream` | commands that no client sent |
 //! | `session` | reports, K, A: other bytes, other numbers, to strangers, before the commit; used references |
 //! | `feed` | the same for the feed; messages that never left |
+//! | `fairness` | reports that leave before their public messages, and are not counted |
 //! | `pace`, `rhythm`, `live` | what was told too late or never: K, A, J 'S', ends, heartbeats; reports, messages |
 //! | `probe` | rules of the exchange that no command of the log meets, on copies |
 //! | `acts`, `grants` | acts that no operator sent, answers that the log does not have; keys, rates and blocks by time |
@@ -26,6 +27,7 @@ mod acts;
 pub(super) mod bytes;
 mod day;
 mod estate;
+pub(super) mod fairness;
 mod feed;
 mod formula;
 mod given_up;
@@ -332,6 +334,11 @@ impl Observer for Observers {
             Happening::Unread { since } => {
                 if now.since(*since) >= AWAY_NS {
                     self.faults.deaf.push(Deaf { from: *since, until: now, others: true });
+                }
+            }
+            Happening::AheadOfFeed { reports } => {
+                if let Some(day) = self.day() {
+                    day.counted_ahead += reports;
                 }
             }
             Happening::Voided { command } => {

@@ -4,6 +4,7 @@ use super::clock::ProcessClock;
 use super::poison::next_message;
 use super::{MS, World};
 use crate::Happening;
+use crate::ahead::AheadOfFeed;
 use crate::panics::panic_text;
 use rialto_base::agent::{Agent, HOUSEKEEPING_INTERVAL_NS};
 use rialto_base::types::*;
@@ -36,6 +37,7 @@ pub(super) struct Exchange {
     ending: Ending,
     supervisor: rialto_node::day::Supervisor,
     pub facts: Facts,
+    pub ahead_of_feed: AheadOfFeed,
     /// Last: agents hold mappings of its files.
     pub day: Day,
 }
@@ -58,8 +60,19 @@ impl Exchange {
         if let Some(preparer) = assembly.preparer.take() {
             threads.push(thread(vec![Box::new(preparer)]));
         }
+        let ahead_of_feed = AheadOfFeed::among(&assembly.counters);
         let Assembly { status, ending, supervisor, facts, day, .. } = assembly;
-        Exchange { threads, clock, offset_ns, status, ending, supervisor, facts, day }
+        Exchange {
+            threads,
+            clock,
+            offset_ns,
+            status,
+            ending,
+            supervisor,
+            facts,
+            ahead_of_feed,
+            day,
+        }
     }
 
     /// A thread for this agent alone.

@@ -247,7 +247,8 @@ fn attack<'scope, 'env>(
     let text = |what: &'static str| move |e: std::io::Error| format!("{what}: {e}");
     let venue = [args.gateway, args.repair];
     let judge = |vlan| Judge::new(&venue, vlan).map_err(|e| e.to_string());
-    let (judge, in_vlan) = (judge(None)?, judge(Some(VLAN))?);
+    // As the venue does, the first also takes frames with a priority tag.
+    let (judge, in_vlan) = (judge(Some(0))?, judge(Some(VLAN))?);
     let sender = Sender::open(&args.interface).map_err(text("the sending socket"))?;
     let driver = Driver::open(&args.inside, &args.inside_interface);
     let driver = driver.map_err(text("the receiving interface"))?;
@@ -269,7 +270,7 @@ fn attack<'scope, 'env>(
     let (lost_before, nic_before) = (lost_on_wire()?, counters()?);
     println!("listening");
     let heard = Arc::new(Mutex::new(Heard::default()));
-    let (ear, model) = (heard.clone(), Model { destinations: venue.to_vec(), vlan: None });
+    let (ear, model) = (heard.clone(), Model { destinations: venue.to_vec(), vlan: Some(0) });
     let listening = scope.spawn(move || {
         loop {
             let ending = stop.load(Ordering::Relaxed);

@@ -119,6 +119,7 @@ impl Options {
                 allow: vec![self.allow],
                 rate: self.slow.filter(|slow| slow.0 == i).map_or(self.rate, |slow| slow.1),
                 open: self.closed != Some(i),
+                needs_mac: false,
             })
             .collect();
         config

@@ -11,10 +11,12 @@
 //!   protocol other than 17          -> PASS
 //!   destination is none of ours     -> PASS
 //!   bpf_redirect_map(map, context->rx_queue_index, PASS)      an empty place: PASS
+//!   count the verdict                                                     (only if counted)
 //!   redirected                      -> put the time before the frame      (only if timed)
 //! ```
 
 use super::Filter;
+use super::counts::{REDIRECTED_AT, WITHOUT_SOCKET_AT};
 use crate::abi::{XDP_PASS, XDP_REDIRECT};
 use crate::arrival::NOTE_BYTES;
 
@@ -26,6 +28,7 @@ mod op {
     pub(super) const LOAD_IMMEDIATE_64: u8 = 0x18;
     pub(super) const STORE_U64: u8 = 0x7b;
     pub(super) const STORE_IMMEDIATE_U64: u8 = 0x7a;
+    pub(super) const ATOMIC_ADD_U64: u8 = 0xdb;
     pub(super) const MOVE: u8 = 0xbf;
     pub(super) const MOVE_IMMEDIATE: u8 = 0xb7;
     pub(super) const ADD_IMMEDIATE: u8 = 0x07;
@@ -41,6 +44,8 @@ mod op {
 
 /// `BPF_PSEUDO_MAP_FD`: the immediate is a descriptor of a map.
 const PSEUDO_MAP_FD: u8 = 1;
+/// `BPF_PSEUDO_MAP_VALUE`: the same, and the instruction loads the address of the array's first value.
+const PSEUDO_MAP_VALUE: u8 = 2;
 /// `BPF_FUNC_redirect_map`.
 const REDIRECT_MAP: i32 = 51;
 /// `BPF_FUNC_ktime_get_ns`: CLOCK_MONOTONIC.
@@ -62,6 +67,7 @@ enum Label {
     Pass,
     Ipv4,
     Redirect,
+    HasSocket,
     Redirected,
     /// The destination after this one.
     Next(usize),
@@ -100,6 +106,18 @@ impl Assembler {
         self.emit(op::MOVE, 4, 2, 0, 0);
         self.emit(op::ADD_IMMEDIATE, 4, 0, 0, bytes);
         self.jump(op::JUMP_GREATER, 4, 3, 0, Label::Pass);
+    }
+
+    /// Adds 1 to the count of the verdict in r0, in the array `counts`. Continues only after REDIRECT. Uses r1 and r2.
+    fn count(&mut self, counts: libc::c_int) {
+        self.emit(op::LOAD_IMMEDIATE_64, 1, PSEUDO_MAP_VALUE, 0, counts);
+        self.emit(0, 0, 0, 0, 0); // second half of the 64-bit load
+        self.emit(op::MOVE_IMMEDIATE, 2, 0, 0, 1);
+        self.jump(op::JUMP_EQUAL_32, 0, 0, XDP_REDIRECT as i32, Label::HasSocket);
+        self.emit(op::ATOMIC_ADD_U64, 1, 2, WITHOUT_SOCKET_AT, 0);
+        self.jump(op::JUMP, 0, 0, 0, Label::Pass);
+        self.label(Label::HasSocket);
+        self.emit(op::ATOMIC_ADD_U64, 1, 2, REDIRECTED_AT, 0);
     }
 
     /// Puts the note of `arrival` before a frame whose verdict, in r0, is REDIRECT. A frame that goes to the kernel stays as
@@ -142,8 +160,8 @@ fn network_u16(value: u16) -> i32 {
     i32::from(u16::from_ne_bytes(value.to_be_bytes()))
 }
 
-/// The instructions for `filter`, redirecting through the map with descriptor `map`.
-pub(super) fn program(filter: &Filter, map: libc::c_int) -> Vec<u64> {
+/// The instructions for `filter`, redirecting through the map with descriptor `map`, and counting in the array `counts`.
+pub(super) fn program(filter: &Filter, map: libc::c_int, counts: Option<libc::c_int>) -> Vec<u64> {
     let mut a = Assembler::default();
     if filter.destinations().is_empty() {
         return a.finish();
@@ -189,6 +207,9 @@ pub(super) fn program(filter: &Filter, map: libc::c_int) -> Vec<u64> {
     a.emit(op::LOAD_U32, 2, 6, CONTEXT_RX_QUEUE_INDEX, 0);
     a.emit(op::MOVE_IMMEDIATE, 3, 0, 0, XDP_PASS as i32);
     a.emit(op::CALL, 0, 0, 0, REDIRECT_MAP);
+    if let Some(counts) = counts {
+        a.count(counts);
+    }
     if filter.is_timed {
         a.note_arrival();
     }

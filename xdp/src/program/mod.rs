@@ -6,6 +6,7 @@
 //! host, and is attached with a BPF link: when the process ends, however it ends, it is gone.
 
 mod assemble;
+mod counts;
 mod link;
 
 use std::net::{Ipv4Addr, SocketAddrV4};
@@ -16,6 +17,7 @@ use crate::error::{Error, Result};
 use crate::socket::Socket;
 use crate::sys;
 
+pub use counts::ProgramCounts;
 pub use link::{Attach, Link};
 
 /// Most destinations of a [`Filter`]: the program compares them one after the other.
@@ -28,6 +30,7 @@ pub struct Filter {
     vlan: Option<u16>,
     takes_untagged: bool,
     is_timed: bool,
+    is_counted: bool,
 }
 
 impl Filter {
@@ -61,7 +64,13 @@ impl Filter {
 
     /// Leaves every frame to the kernel. For a card that only transmits: without a copy, that needs a program too.
     pub fn nothing() -> Filter {
-        Filter { destinations: Vec::new(), vlan: None, takes_untagged: true, is_timed: false }
+        Filter {
+            destinations: Vec::new(),
+            vlan: None,
+            takes_untagged: true,
+            is_timed: false,
+            is_counted: false,
+        }
     }
 
     /// With a VLAN, frames without a tag stay with the kernel: they belong to another network.
@@ -73,6 +82,11 @@ impl Filter {
     /// [`crate::Rx::take`], and remove the note with [`crate::Rx::take_arrival`]. It costs the kernel one reading of its clock.
     pub fn timed(self) -> Filter {
         Filter { is_timed: true, ..self }
+    }
+
+    /// The program counts the frames that match: see [`Program::counts`]. It costs the kernel one atomic addition for each.
+    pub fn counted(self) -> Filter {
+        Filter { is_counted: true, ..self }
     }
 
     /// The destinations.
@@ -111,6 +125,7 @@ pub struct Program {
     program: OwnedFd,
     map: OwnedFd,
     queues: u32,
+    counts: Option<ProgramCounts>,
 }
 
 impl Program {
@@ -131,9 +146,16 @@ impl Program {
         // SAFETY: no addresses in these attributes.
         let map = unsafe { sys::bpf_fd(abi::BPF_MAP_CREATE, &mut attributes) }
             .map_err(|error| denied(error, "making a map of sockets"))?;
-        let instructions = assemble::program(filter, map.as_raw_fd());
+        let counts = filter.is_counted.then(ProgramCounts::new).transpose()?;
+        let instructions =
+            assemble::program(filter, map.as_raw_fd(), counts.as_ref().map(ProgramCounts::fd));
         let program = load(&instructions)?;
-        Ok(Program { program, map, queues })
+        Ok(Program { program, map, queues, counts })
+    }
+
+    /// `None` unless its filter is [counted](Filter::counted).
+    pub fn counts(&self) -> Option<&ProgramCounts> {
+        self.counts.as_ref()
     }
 
     /// Lets frames that match and arrive on the socket's queue go to `socket`.

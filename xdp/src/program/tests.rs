@@ -20,7 +20,7 @@ fn filters_are_checked() {
 fn jumps_stay_within_the_program_and_lead_forward() {
     for (count, vlan) in [(1, None), (16, None), (16, Some(7))] {
         let filter = Filter::new(&destinations(count), vlan).unwrap();
-        let instructions = assemble::program(&filter, 3);
+        let instructions = assemble::program(&filter, 3, None);
         let expected = 28 + 2 * (count - 1) + if vlan.is_some() { 10 } else { 0 };
         assert_eq!(instructions.len(), expected, "{count} {vlan:?}");
         for (at, instruction) in instructions.iter().enumerate() {

@@ -50,6 +50,7 @@ impl Socket {
             need_wakeup: true,
             busy_poll: false,
             index_lags: false,
+            frames_expected: config.frames_expected(umem),
         });
         let mut frames = umem.take(config.receive_frames + config.transmit_frames)?;
         let to_send = frames.split_off(config.receive_frames as usize);

@@ -31,6 +31,9 @@ pub use rx::{Rx, RxCounters};
 pub use statistics::Statistics;
 pub use tx::{TooLong, Tx, TxCounters};
 
+/// An error advises no larger MTU. ice and i40e take no more with XDP: 3,072 bytes less two tags, header and checksum.
+const ADVISED_MTU_MAX: u32 = 3_046;
+
 /// Preferred busy polling (Linux 5.11): the thread that polls drives the driver's receive work, and
 /// interrupts stay off. Needs `CAP_NET_ADMIN`, and on a real NIC `napi_defer_hard_irqs` and
 /// `gro_flush_timeout` of the interface. Set these two only when a thread really polls all the
@@ -48,6 +51,12 @@ impl Default for BusyPoll {
     fn default() -> BusyPoll {
         BusyPoll { micros: 20, budget: 64 }
     }
+}
+
+/// Whether busy polling on the socket `fd` drives its queue. Ask after the socket has received a frame. Some drivers do not
+/// tell the kernel which poller a queue has, and polling then does nothing. One system call.
+pub fn can_be_polled(fd: BorrowedFd<'_>) -> std::io::Result<bool> {
+    sys::get_option(fd, libc::SOL_SOCKET, abi::SO_INCOMING_NAPI_ID, 0u32).map(|id| id != 0)
 }
 
 /// Whether the kernel copies frames or the NIC writes into the UMEM itself.
@@ -74,6 +83,15 @@ pub struct SocketConfig {
     pub need_wakeup: bool,
     /// Preferred busy polling.
     pub busy_poll: Option<BusyPoll>,
+}
+
+impl SocketConfig {
+    /// Frames for which each half has room without allocating. Not all of a UMEM that many queues share, because that memory
+    /// would grow with the square of their number.
+    fn frames_expected(&self, umem: &Umem) -> usize {
+        let own = self.receive_frames.saturating_add(self.transmit_frames);
+        umem.frame_count().min(own.saturating_mul(4)) as usize
+    }
 }
 
 impl Default for SocketConfig {
@@ -111,6 +129,8 @@ pub(crate) struct Shared {
     pub(crate) busy_poll: bool,
     /// The kernel shows how far it has read the TX ring only when it has read all of it.
     pub(crate) index_lags: bool,
+    /// See [`SocketConfig::frames_expected`].
+    pub(crate) frames_expected: usize,
 }
 
 impl Socket {
@@ -184,6 +204,7 @@ impl Socket {
             need_wakeup: config.need_wakeup,
             busy_poll: config.busy_poll.is_some(),
             index_lags: is_older_kernel && !zero_copy,
+            frames_expected: config.frames_expected(umem),
         });
         let frame_max = interface.frame_max();
         Ok(Socket {
@@ -228,7 +249,7 @@ fn check(interface: &Interface, queue: u32, umem: &Umem, config: &SocketConfig) 
             return Err(Error::config(field, format!("{frames} is not 1..=2^20")));
         }
     }
-    if queue >= interface.queues() {
+    if queue >= interface.receive_queues {
         return Err(Error::WrongQueue {
             interface: interface.name.clone(),
             queue,
@@ -242,7 +263,7 @@ fn check(interface: &Interface, queue: u32, umem: &Umem, config: &SocketConfig) 
         return Err(Error::MtuTooLarge {
             interface: interface.name.clone(),
             mtu: interface.mtu,
-            max: Some(umem.receive_max() - ETHERNET_BYTES - VLAN_BYTES),
+            max: Some((umem.receive_max() - ETHERNET_BYTES - VLAN_BYTES).min(ADVISED_MTU_MAX)),
         });
     }
     // The card would split long frames. A mode that copies does not.

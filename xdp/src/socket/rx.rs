@@ -47,7 +47,7 @@ impl Rx {
         ring: Consumer<libc::xdp_desc>,
         fill: Producer<u64>,
     ) -> Rx {
-        let spare = Vec::with_capacity(shared.umem.frame_count() as usize);
+        let spare = Vec::with_capacity(shared.frames_expected);
         Rx { shared, ring, fill, spare, counters: RxCounters::default() }
     }
 
@@ -102,6 +102,11 @@ impl Rx {
     #[inline]
     pub fn is_drained(&mut self) -> bool {
         self.ring.available() == 0
+    }
+
+    /// Frames that the kernel has given this half since it was opened: those that were taken, and those that wait.
+    pub fn arrived(&mut self) -> u64 {
+        self.counters.frames + self.counters.invalid + u64::from(self.ring.waiting())
     }
 
     /// The bytes of a frame.

@@ -128,7 +128,7 @@ impl Tx {
         frames: Vec<Frame>,
         frame_max: u32,
     ) -> Tx {
-        let mut free = Vec::with_capacity(shared.umem.frame_count() as usize);
+        let mut free = Vec::with_capacity(shared.frames_expected);
         let in_flight_max = frames.len().next_power_of_two() as u32;
         free.extend(frames.into_iter().rev());
         let progress = Progress { index_lags: shared.index_lags, unseen: 0 };
@@ -267,6 +267,12 @@ impl Tx {
         self.wake(unread)
     }
 
+    /// Frames that the kernel has been shown and has not read yet. No system call.
+    #[inline]
+    pub fn unread(&mut self) -> u32 {
+        self.ring.unread()
+    }
+
     fn wake(&mut self, mut unread: u32) -> u32 {
         for _ in 0..KICKS_MAX {
             self.counters.kicks += 1;
@@ -308,8 +314,13 @@ impl Tx {
         while let Some(address) = self.completion.pop() {
             count = count.wrapping_add(1);
             match umem.frame(address) {
-                // Within capacity: there are no more frames than the UMEM has.
-                Some(frame) if self.free.len() < self.free.capacity() => self.free.push(frame),
+                // There are no more frames than the UMEM has.
+                Some(frame)
+                    if self.free.len() < self.free.capacity()
+                        || self.free.len() < umem.frame_count() as usize =>
+                {
+                    self.free.push(frame)
+                }
                 _ => self.counters.invalid += 1,
             }
         }

@@ -35,6 +35,7 @@ const TESTS: &[(&str, fn())] = &[
     ("traffic::no_allocation", traffic::no_allocation),
     ("queues::two", queues::two),
     ("queues::one_of_two", queues::one_of_two),
+    ("queues::members", queues::members),
     ("queues::generic_two", queues::generic_two),
     ("queues::generic_one_of_two", queues::generic_one_of_two),
     ("queues::arrivals", queues::arrivals),

@@ -50,7 +50,7 @@ pub fn two() {
 pub fn one_of_two() {
     let network = Network::new(2);
     let mut one = config(&[SERVER], Mode::NativeCopy);
-    one.filter = one.filter.timed(); // which must leave the kernel's frames as they are
+    one.filter = one.filter.timed().counted(); // which must leave the kernel's frames as they are
     let mut opened = network.right.open(&one);
     let ordinary = network.right.udp(RIGHT_IP, SERVER.port());
     ordinary.set_nonblocking(true).unwrap();
@@ -67,6 +67,27 @@ pub fn one_of_two() {
         ours + kernels == 32
     });
     assert!(ours > 0 && kernels > 0, "{ours} {kernels}");
+    let counts = opened.program.counts().unwrap();
+    assert_eq!((counts.redirected(), counts.without_socket()), (ours as u64, kernels as u64));
+    assert_eq!(opened.sockets[0].rx.arrived(), ours as u64);
+}
+
+/// A bridge stands for a bond, which not every kernel has.
+pub fn members() {
+    let network = Network::new(1);
+    network.right.ip("link add master0 up type bridge");
+    network.right.ip(&format!("link set {} master master0", crate::network::INTERFACE));
+    let mut wanted = config(&[SERVER], Mode::NativeCopy);
+    wanted.interface = "master0".into();
+    wanted.modes.push(Mode::Generic);
+    let opened = network.right.open(&wanted);
+    assert_eq!(opened.mode, Mode::Generic);
+    assert!(matches!(opened.refused[0].reason, af_xdp::Error::Bond { .. }), "{:?}", opened.refused);
+    let members = network.right.run(|| opened.interface.members()).unwrap();
+    assert_eq!(
+        Vec::from_iter(members.iter().map(|member| member.index)),
+        [network.right.interface().index]
+    );
 }
 
 /// Under both hooks a frame has a time that lies between its sending and its receipt, but only if the filter asks for it.

@@ -58,6 +58,11 @@ impl Written {
         LogIndex::ALL.iter().for_each(|log| _ = CommitPolicy::Memory.advance(page, *log));
     }
 
+    /// The day's control page.
+    pub(crate) fn page(&self) -> &rialto_store::Control {
+        self.day.control()
+    }
+
     /// Takes everything that was written to the disk.
     pub(crate) fn archive(&mut self) {
         self.archiver.drain().unwrap();

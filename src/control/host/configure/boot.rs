@@ -32,9 +32,9 @@ pub fn boot_words(host: &Host) -> Result<Vec<String>, String> {
         "transparent_hugepage=madvise",
     ];
     words.extend(always.map(String::from));
-    if host.needs.huge_pages > 0 {
+    if host.packet_pages() > 0 {
         words.push("default_hugepagesz=2M".into());
-        words.push(format!("hugepages={}", host.needs.huge_pages));
+        words.push(format!("hugepages={}", host.packet_pages()));
     }
     Ok(words)
 }

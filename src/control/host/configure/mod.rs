@@ -335,7 +335,7 @@ fn fault(stage: &Stage, setting: &Setting, why: String) -> Fault {
              then reboot"
         }
         Key::File(path) if path.starts_with("/proc/irq") => {
-            "the CPUs in host.housekeeping cannot take more interrupts: add CPUs"
+            "the CPUs in host.housekeeping or host.card_cpus cannot take more interrupts: add CPUs"
         }
         Key::Nic(..) => "the driver refuses this value; the card's other settings stay applied",
         Key::File(_) => "dmesg may show why",

@@ -2,9 +2,9 @@
 
 use super::record::Kind;
 use crate::host::cpus;
-use crate::host::doctor::{Host, IDLE_EXIT_US_MAX, ring_wanted};
+use crate::host::doctor::{Host, IDLE_EXIT_US_MAX};
+use crate::host::queues::SPREAD_OVER_ALL;
 use crate::host::surface::{Key, NicItem};
-use rialto_net::xdp::PathWish;
 
 /// A group of values that are applied together.
 #[derive(Clone, Copy)]
@@ -35,9 +35,10 @@ impl std::fmt::Debug for Stage {
 /// All, in the order in which they are applied. The card comes first: its queues bring interrupts,
 /// which `irq-affinity` then moves. Flow control is the very first: a link that comes back after the change of queues or
 /// rings negotiates what was set before it went down.
-pub const STAGES: [Stage; 14] = [
+pub const STAGES: [Stage; 15] = [
     of_cards("pause", "no flow control, no sleeping link", pause),
-    of_cards("channels", "as many queues as the venue reads", channels),
+    of_cards("channels", "no more queues than the venue needs", channels),
+    of_cards("spread", "datagrams only on the queues that the venue reads", spread),
     of_cards("rings", "rings long enough for a burst", rings),
     of_cards("coalescing", "the card tells of each frame at once", coalescing),
     of_cards(
@@ -46,7 +47,11 @@ pub const STAGES: [Stage; 14] = [
         offloads,
     ),
     of_cards("napi", "deferred interrupts with busy polling, else none", napi),
-    of_host("irq-affinity", "interrupts on housekeeping CPUs", interrupts),
+    of_host(
+        "irq-affinity",
+        "the cards' interrupts on their CPUs, all others on housekeeping CPUs",
+        interrupts,
+    ),
     of_host("work-queues", "the kernel's work on housekeeping CPUs", work_queues),
     of_host("governor", "application CPUs at full clock", governor),
     of_host("idle-states", "application CPUs do not sleep deep", idle_states),
@@ -58,7 +63,7 @@ pub const STAGES: [Stage; 14] = [
 
 /// What the stage `sysctl` sets, under /proc/sys. The same values stand in sysconfig/sysctl.d.
 pub(super) const SYSCTLS: &[(&str, u64, Rule)] = &[
-    ("kernel/timer_migration", 0, Rule::Exact),
+    ("kernel/timer_migration", 1, Rule::Exact),
     ("kernel/numa_balancing", 0, Rule::Exact),
     ("kernel/nmi_watchdog", 0, Rule::Exact),
     ("kernel/soft_watchdog", 0, Rule::Exact),
@@ -100,10 +105,8 @@ pub(super) struct Plan {
 impl Stage {
     pub(super) fn plan(&self, host: &Host) -> Plan {
         let mut plan = Plan::default();
-        (self.plan)(&mut plan, host);
-        for (other, _) in host.others().iter().filter(|(_, is_new)| self.is_of_cards && *is_new) {
-            (self.plan)(&mut plan, other);
-        }
+        let hosts = if self.is_of_cards { host.all_cards() } else { vec![host.clone()] };
+        hosts.iter().for_each(|host| (self.plan)(&mut plan, host));
         plan
     }
 }
@@ -173,29 +176,46 @@ impl Plan {
 }
 
 fn channels(plan: &mut Plan, host: &Host) {
-    if host.needs.path == PathWish::Udp {
-        return plan.unavailable("channels", "the configured path is UDP sockets");
+    let wanted = match host.channels_wanted() {
+        Ok(wanted) => wanted,
+        Err(reason) => return plan.unavailable("channels", reason),
+    };
+    // The kernel removes no queue over which the card was told to spread.
+    let spread = host.queues().ok().and_then(|queues| queues.spread).unwrap_or_default();
+    if let Ok(name) = &host.interface
+        && spread.iter().any(|queue| *queue as u64 >= wanted)
+    {
+        let key = Key::Nic(name.clone(), NicItem::Spread);
+        plan.value(host, key, Kind::Choice, SPREAD_OVER_ALL, |_| false);
     }
-    if host.needs.ports.is_empty() {
-        return; // it only sends
-    }
-    let most = host.card(NicItem::ChannelsMax).ok().and_then(|text| text.parse::<u64>().ok());
-    let wanted = u64::from(host.needs.queues).min(most.unwrap_or(u64::MAX));
     plan.card(host, NicItem::Channels, wanted, Rule::Exact);
+}
+
+/// For a card that keeps queues which the venue does not read: it cannot have fewer, or they lie below those that are read.
+fn spread(plan: &mut Plan, host: &Host) {
+    match host.queues().and_then(|queues| Ok((host.interface.clone()?, queues.spread_wanted()))) {
+        Ok((name, Some(wanted))) => {
+            plan.value(host, Key::Nic(name, NicItem::Spread), Kind::Choice, wanted, |_| false);
+        }
+        Ok((_, None)) => plan.kept += 1,
+        Err(reason) => plan.unavailable("spread", reason),
+    }
 }
 
 fn rings(plan: &mut Plan, host: &Host) {
     for (item, most) in
         [(NicItem::RingRx, NicItem::RingRxMax), (NicItem::RingTx, NicItem::RingTxMax)]
     {
-        let most = host.card(most).ok().and_then(|text| text.parse().ok()).unwrap_or(u64::MAX);
-        plan.card(host, item, ring_wanted(host.needs.fill_entries, most), Rule::AtLeast);
+        plan.card(host, item, host.ring_wanted(most), Rule::AtLeast);
     }
 }
 
 fn coalescing(plan: &mut Plan, host: &Host) {
     for item in [NicItem::AdaptiveRx, NicItem::AdaptiveTx, NicItem::RxUsecs] {
         plan.card(host, item, 0, Rule::Exact);
+    }
+    if host.driver().sends_on_completion() {
+        plan.card(host, NicItem::TxUsecs, 0, Rule::Exact);
     }
 }
 
@@ -204,23 +224,23 @@ fn offloads(plan: &mut Plan, host: &Host) {
         plan.card(host, item, 0, Rule::Exact);
     }
     plan.card(host, NicItem::RxChecksum, 1, Rule::Exact);
-    if host.needs.umem_bytes > 0 {
+    if host.needs.bypasses {
         plan.card(host, NicItem::RxVlanOffload, 0, Rule::Exact);
     }
 }
 
 /// Negotiation first: while it is on, igb, igc and ixgbe ignore the two directions. `fini` restores it last.
 fn pause(plan: &mut Plan, host: &Host) {
-    // These two negotiate it with the link, and refuse every change of that here.
-    if !matches!(host.card(NicItem::Driver).as_deref(), Ok("i40e" | "ice")) {
+    if !host.driver().always_negotiates_pause() {
         plan.card(host, NicItem::PauseAuto, 0, Rule::Exact);
     }
-    for item in [NicItem::PauseRx, NicItem::PauseTx, NicItem::Eee] {
+    // sfc refuses to turn receive off while transmit is on.
+    for item in [NicItem::PauseTx, NicItem::PauseRx, NicItem::Eee] {
         plan.card(host, item, 0, Rule::Exact);
     }
 }
 
-/// Only with a real card that somebody polls; everywhere else both are 0. 2 and 200 us: the values
+/// Only with a card whose polling works; everywhere else both are 0. 2 and 200 us: the values
 /// that the kernel's own text on busy polling gives (Documentation/networking/napi.rst).
 fn napi(plan: &mut Plan, host: &Host) {
     let name = match &host.interface {
@@ -228,8 +248,7 @@ fn napi(plan: &mut Plan, host: &Host) {
         Err(reason) => return plan.unavailable("napi", reason),
     };
     let dir = format!("/sys/class/net/{name}");
-    let polled = host.needs.polls_card && host.surface.exists(&format!("{dir}/device"));
-    let (times, ns) = if polled { (2, 200_000) } else { (0, 0) };
+    let (times, ns) = if host.is_polled() { (2, 200_000) } else { (0, 0) };
     let key = |name: &str| Key::file(format!("{dir}/{name}"));
     plan.number(host, key("napi_defer_hard_irqs"), times, Rule::Exact);
     plan.number(host, key("gro_flush_timeout"), ns, Rule::Exact);
@@ -241,8 +260,16 @@ fn interrupts(plan: &mut Plan, host: &Host) {
     plan.value(host, key, Kind::Mask, cpus::mask(&rest), |mask| {
         cpus::parse_mask(mask).is_some_and(|set| cpus::common(&set, application).is_empty())
     });
+    let of_cards = host.interrupts_for_card_cpus();
     for number in host.interrupts() {
         let key = Key::file(format!("/proc/irq/{number}/smp_affinity_list"));
+        if of_cards.contains(&number) {
+            let own = &host.needs.card_cpus;
+            plan.value(host, key, Kind::List, cpus::list(own), |list| {
+                cpus::parse_list(list).is_some_and(|set| cpus::without(&set, own).is_empty())
+            });
+            continue;
+        }
         let allowed = host.surface.read(&key).ok().and_then(|list| cpus::parse_list(&list));
         let near = cpus::common(&rest, &allowed.unwrap_or_default());
         let wanted = if near.is_empty() { &rest } else { &near };
@@ -288,7 +315,7 @@ fn idle_states(plan: &mut Plan, host: &Host) {
 }
 
 fn huge_pages(plan: &mut Plan, host: &Host) {
-    let key = Key::file("/sys/kernel/mm/hugepages/hugepages-2048kB/nr_hugepages");
+    let key = Key::file(format!("{}/nr_hugepages", host.huge_pages_dir()));
     match host.huge_pages() {
         0 => plan.unavailable(key.to_string(), "the configuration asks for none"),
         pages => plan.number(host, key, pages, Rule::AtLeast),

@@ -189,7 +189,7 @@ fn init_applies_and_fini_restores_everything() {
         ("/sys/devices/system/cpu/cpu2/cpufreq/scaling_governor", "performance"),
         ("/sys/devices/system/cpu/cpu2/cpuidle/state1/disable", "1"),
         ("/sys/kernel/mm/transparent_hugepage/enabled", "always [madvise] never"),
-        ("/sys/kernel/mm/hugepages/hugepages-2048kB/nr_hugepages", "16"),
+        ("/sys/kernel/mm/hugepages/hugepages-2048kB/nr_hugepages", "20"),
         ("/sys/class/net/eth1/napi_defer_hard_irqs", "2"),
         ("/ethtool/eth1/channels", "1"),
         ("/ethtool/eth1/ring-rx", "4096"),
@@ -220,7 +220,7 @@ fn the_boot_line_goes_with_the_configuration() {
         "isolcpus=managed_irq,domain,2-3 nohz_full=2-3 rcu_nocbs=2-3 irqaffinity=0-1 "
     ));
     assert!(
-        words.ends_with(" transparent_hugepage=madvise default_hugepagesz=2M hugepages=16"),
+        words.ends_with(" transparent_hugepage=madvise default_hugepagesz=2M hugepages=20"),
         "{words}"
     );
     let needs = Needs { application: vec![0, 1, 2, 3], ..f.needs.clone() };
@@ -236,7 +236,7 @@ fn the_file_for_grub_says_the_same() {
     let words: Vec<&str> = lines.flat_map(|line| line.trim_end_matches('"').split(' ')).collect();
     let f = Fixture::new();
     f.live.write(&Key::file("/sys/devices/system/cpu/online"), "0-15").unwrap();
-    let needs = Needs { application: (8..15).collect(), ..f.needs.clone() };
+    let needs = Needs { application: (8..16).collect(), ..f.needs.clone() };
     assert_eq!(words, boot_words(&Host::new(&f, &f.machine, &needs)).unwrap());
 }
 
@@ -333,7 +333,7 @@ fn a_value_that_the_kernel_cuts_is_a_fault() {
     f.refuse(&key, 0);
     let outcomes = f.init();
     let told: Vec<String> = faults(&outcomes).iter().map(|fault| fault.to_string()).collect();
-    assert!(told[0].contains("= 16: the kernel set it to 7; there is not enough"), "{told:?}");
+    assert!(told[0].contains("= 20: the kernel set it to 7; there is not enough"), "{told:?}");
     // It cannot be rolled back either here; then it stays recorded.
     assert!(told[1].contains("the old value could not be restored"), "{told:?}");
     f.refused.borrow_mut().clear();
@@ -357,7 +357,7 @@ fn what_the_kernel_does_not_let_go_is_not_available() {
         .map(|(what, _)| what.as_str())
         .collect();
     assert!(here.contains(&fixed.to_string().as_str()) && here.contains(&irq.to_string().as_str()));
-    assert_eq!(f.text("/proc/sys/kernel/timer_migration"), "0", "the stage goes on");
+    assert_eq!(f.text("/proc/sys/kernel/timer_migration"), "1", "the stage goes on");
     let record = f.keeper.load().unwrap().unwrap();
     assert!(record.entries.iter().all(|entry| entry.key != fixed && entry.key != irq));
     f.fini();

@@ -3,6 +3,7 @@
 use super::Host;
 use super::row::{Row, ask, stage};
 use crate::host::cpus;
+use crate::host::memory_node::{has_several_nodes, node_of};
 
 /// Idle states that take longer than this to leave cost jitter, us: a kernel wake-up costs as much.
 pub(in crate::host) const IDLE_EXIT_US_MAX: u64 = 2;
@@ -26,7 +27,7 @@ fn there(host: &Host) -> Row {
         "CPUs of [[thread]]",
         "online, usable by this process",
         "a thread whose CPU is missing runs on any CPU",
-        "set cpu in [[thread]] to a CPU that `cat /sys/devices/system/cpu/online` lists",
+        "set cpu in [[thread]] and host.card_cpus to a CPU that `cat /sys/devices/system/cpu/online` lists",
     );
     let application = match host.application() {
         Ok(cpus) => cpus,
@@ -47,7 +48,7 @@ fn there(host: &Host) -> Row {
         // there.
         let isolated = host.surface.text("/sys/devices/system/cpu/isolated").unwrap_or_default();
         let isolated = cpus::parse_list(&isolated).unwrap_or_default();
-        let barred = cpus::without(&cpus::without(application, &allowed), &isolated);
+        let barred = cpus::without(&cpus::without(&host.needs.thread_cpus, &allowed), &isolated);
         if !barred.is_empty() {
             let barred = cpus::list(&barred);
             return Row {
@@ -210,7 +211,7 @@ fn siblings(host: &Host) -> Row {
         "hyper-threads",
         "off, or siblings offline",
         "two threads that share a core can halve each other's speed",
-        "echo off > /sys/devices/system/cpu/smt/control",
+        "turn hyper-threads off",
     );
     match host.surface.text("/sys/devices/system/cpu/smt/active") {
         Err(reason) => return ask.none(reason.to_string()),
@@ -221,7 +222,7 @@ fn siblings(host: &Host) -> Row {
         Ok(cpus) => cpus,
         Err(reason) => return ask.none(reason),
     };
-    let mut shared = Vec::new();
+    let (mut shared, mut spare) = (Vec::new(), Vec::new());
     for cpu in application {
         let path = format!("/sys/devices/system/cpu/cpu{cpu}/topology/thread_siblings_list");
         let list = host.surface.text(&path).ok().and_then(|list| cpus::parse_list(&list));
@@ -229,46 +230,65 @@ fn siblings(host: &Host) -> Row {
         if !others.is_empty() {
             shared.push(format!("CPU {cpu} with {}", cpus::list(&others)));
         }
+        spare.extend(others);
     }
-    ask.warn_unless(
-        shared.is_empty(),
-        match shared.is_empty() {
-            true => "the application's CPUs have no sibling online".into(),
-            false => some_of(&shared),
-        },
-    )
+    if shared.is_empty() {
+        return ask.ok("the application's CPUs have no sibling online");
+    }
+    spare.sort_unstable();
+    spare.dedup();
+    Row { mend: without_siblings(&spare, application), ..ask.warn(some_of(&shared)) }
 }
 
-fn memory_node(host: &Host) -> Row {
+/// The remedy for these `siblings` of the application's CPUs. `smt/control` takes the upper CPU of each core offline, which
+/// in a layout is the venue's own.
+fn without_siblings(siblings: &[usize], application: &[usize]) -> String {
+    if siblings.contains(&0) || !cpus::common(siblings, application).is_empty() {
+        return "this host has too few cores for these threads: choose host.layout by the number of cores (lscpu), \
+                then echo off > /sys/devices/system/cpu/smt/control"
+            .into();
+    }
+    format!("chcpu --disable {}", cpus::list(siblings))
+}
+
+pub(super) fn memory_node(host: &Host) -> Row {
     let ask = ask(
         "memory node",
         "one, the same as the network card's",
         "each access to the memory of another node takes 50 to 100 ns longer",
-        "set cpu in all [[thread]] tables to CPUs of one node; lscpu shows the nodes",
+        "write [[thread]] tables and host.card_cpus with CPUs of the card's node; lscpu shows the nodes",
     );
-    let application = match host.application() {
-        Ok(cpus) => cpus,
-        Err(reason) => return ask.none(reason),
-    };
-    let mut nodes = Vec::new();
-    for cpu in application {
-        let dir = format!("/sys/devices/system/cpu/cpu{cpu}");
-        let names = host.surface.names(dir.as_ref());
-        nodes.extend(names.iter().filter_map(|n| n.strip_prefix("node")?.parse::<i64>().ok()));
+    if let Err(reason) = host.application() {
+        return ask.none(reason);
     }
-    nodes.sort_unstable();
-    nodes.dedup();
+    let distinct = |mut nodes: Vec<usize>| {
+        nodes.sort_unstable();
+        nodes.dedup();
+        nodes
+    };
+    let threads = host.needs.thread_cpus.iter();
+    let nodes = distinct(threads.filter_map(|cpu| node_of(host.surface, *cpu)).collect());
     if nodes.is_empty() {
         return ask.none("this kernel reports no memory nodes");
     }
-    let card = host.interface.as_ref().ok().and_then(|name| {
-        let node = host.surface.text(&format!("/sys/class/net/{name}/device/numa_node")).ok()?;
-        node.parse::<i64>().ok().filter(|&node| node >= 0)
-    });
-    let list = nodes.iter().map(i64::to_string).collect::<Vec<_>>().join(", ");
-    let good = nodes.len() == 1 && card.is_none_or(|card| card == nodes[0]);
-    let card = card.map_or(String::new(), |card| format!("; the card is on {card}"));
-    ask.warn_unless(good, format!("node {list}{card}"))
+    if has_several_nodes(host.surface) && host.needs.memory_cpu.is_none() {
+        let seen = format!("threads on node {}, their memory on any node", cpus::list(&nodes));
+        return Row { mend: "set host.local_memory = true".into(), ..ask.fail(seen) };
+    }
+    // A card without a node has -1.
+    let node_of_card = |card: &Host| {
+        let path = format!("/sys/class/net/{}/device/numa_node", card.interface.as_ref().ok()?);
+        host.surface.text(&path).ok()?.parse().ok()
+    };
+    let cards = distinct(host.cards().iter().filter_map(node_of_card).collect());
+    let good = cpus::without(&cards, &nodes).is_empty();
+    let cards = if cards.is_empty() {
+        String::new()
+    } else {
+        format!("; the card is on {}", cpus::list(&cards))
+    };
+    let seen = format!("node {}{cards}", cpus::list(&nodes));
+    if nodes.len() > 1 { ask.fail(seen) } else { ask.warn_unless(good, seen) }
 }
 
 /// The first three of a list, and how many more there are.

@@ -4,10 +4,13 @@ use super::Host;
 use super::cpu::some_of;
 use super::row::{Row, ask, stage};
 use crate::host::cpus;
+use rialto_net::xdp::PathWish;
 use std::fmt::Display;
 
 pub(super) fn rows(host: &Host) -> Vec<Row> {
-    vec![by_default(host), routed(host), balancer(host), card(host)]
+    let mut rows = vec![by_default(host), routed(host), balancer(host)];
+    rows.extend(host.of_each_card(|it| vec![card(it)]));
+    rows
 }
 
 fn by_default(host: &Host) -> Row {
@@ -43,7 +46,8 @@ fn routed(host: &Host) -> Row {
         return ask.none("/proc/irq lists no interrupts");
     }
     let (mut read, mut on, mut managed, mut own) = (0, Vec::new(), Vec::new(), 0);
-    for number in &numbers {
+    let of_cards = host.interrupts_for_card_cpus();
+    for number in numbers.iter().filter(|number| !of_cards.contains(number)) {
         let dir = format!("/proc/irq/{number}");
         let Ok(list) = host.surface.text(&format!("{dir}/effective_affinity_list")) else {
             continue;
@@ -68,7 +72,7 @@ fn routed(host: &Host) -> Row {
             }
         }
     }
-    if read == 0 {
+    if read == 0 && of_cards.is_empty() {
         ask.none("this kernel does not report the CPUs of interrupts")
     } else if !on.is_empty() {
         ask.warn(some_of(&on))
@@ -106,6 +110,14 @@ fn balancer(host: &Host) -> Row {
             host.surface.text(&format!("/proc/{pid}/comm")).is_ok_and(|c| c == "irqbalance")
         });
     let Some(pid) = pid else { return ask.ok("not running") };
+    if !host.interrupts_for_card_cpus().is_empty() {
+        // A ban would drive the cards' interrupts off their CPUs too.
+        let mend = "systemctl disable --now irqbalance".into();
+        return Row {
+            mend,
+            ..ask.warn(format!("running, process {pid}: it ignores host.card_cpus"))
+        };
+    }
     let banned = host.surface.text("/etc/default/irqbalance").unwrap_or_default();
     let banned = banned.lines().find_map(|l| l.strip_prefix("IRQBALANCE_BANNED_CPULIST="));
     let banned = banned.and_then(|list| cpus::parse_list(list.trim_matches('"')));
@@ -117,47 +129,66 @@ fn balancer(host: &Host) -> Row {
     }
 }
 
+/// Without busy polling, every order is received in the card's interrupt, and in zero-copy mode every report is sent there.
 pub(super) fn card(host: &Host) -> Row {
-    let ask = ask(
-        "interrupts of the card",
-        "CPUs of its memory node, not application",
-        "they would interrupt the processing of orders, or use the memory of another node",
-        stage("irq-affinity"),
-    );
+    let own = &host.needs.card_cpus;
+    let asking = |fix: String| {
+        ask(
+            "interrupts of the card",
+            match own.is_empty() {
+                true => "a CPU of their own, on the card's memory node".into(),
+                false => format!("CPU {}, on the card's memory node", cpus::list(own)),
+            },
+            "each order would wait for other work on that CPU, or for the memory of another node",
+            fix,
+        )
+    };
+    let ask = asking(stage("irq-affinity"));
     let name = match &host.interface {
         Ok(name) => name,
         Err(reason) => return ask.none(reason),
     };
-    let device = format!("/sys/class/net/{name}/device");
-    // virtio: the interrupts belong to the PCI function above it.
-    let numbers = [format!("{device}/msi_irqs"), format!("{device}/../msi_irqs")]
-        .into_iter()
-        .map(|dir| host.surface.names(dir.as_ref()))
-        .find(|numbers| !numbers.is_empty());
-    let Some(numbers) = numbers else {
+    let numbers = host.card_interrupts();
+    if numbers.is_empty() {
         return ask.none(format!("{name} has no interrupts of its own (a virtual interface)"));
-    };
+    }
     let application = match host.application() {
         Ok(cpus) => cpus,
         Err(reason) => return ask.none(reason),
     };
-    let near = host
-        .surface
-        .text(&format!("{device}/local_cpulist"))
-        .ok()
-        .and_then(|list| cpus::parse_list(&list))
-        .filter(|cpus| !cpus.is_empty());
-    let mut bad = Vec::new();
-    for number in &numbers {
-        let path = format!("/proc/irq/{number}/effective_affinity_list");
-        let Ok(list) = host.surface.text(&path) else { continue };
-        let cpus = cpus::parse_list(&list).unwrap_or_default();
-        if is_on(host, number, &cpus, application) {
-            bad.push(format!("{number} on application CPU {}", cpus::list(&cpus)));
-        } else if near.as_ref().is_some_and(|near| cpus::common(&cpus, near).is_empty()) {
-            bad.push(format!("{number} on far CPU {}", cpus::list(&cpus)));
-        }
+    let list = |path: String| {
+        let list = host.surface.text(&path).ok().and_then(|list| cpus::parse_list(&list));
+        list.filter(|cpus| !cpus.is_empty())
+    };
+    // The interrupts that are, and will stay, on one of `cpus`.
+    let those_on = |cpus: &[usize]| -> Vec<String> {
+        let told = |number: &u32| {
+            let effective = list(format!("/proc/irq/{number}/effective_affinity_list"))?;
+            is_on(host, number, &effective, cpus)
+                .then(|| format!("{number} on CPU {}", cpus::list(&effective)))
+        };
+        numbers.iter().filter_map(told).collect()
+    };
+    let needs_own = host.needs.path != PathWish::Udp && !host.is_polled();
+    let background = those_on(&host.needs.housekeeping_of(&host.online));
+    if own.is_empty() && needs_own && !background.is_empty() {
+        let fix =
+            format!("set host.card_cpus = \"auto\" or a free CPU, then {}", stage("irq-affinity"));
+        return asking(fix).fail(format!("{}, among background work", some_of(&background)));
     }
-    let good = bad.is_empty();
-    ask.warn_unless(good, if good { format!("{} of them", numbers.len()) } else { some_of(&bad) })
+    let astray = match own.is_empty() {
+        true => those_on(application),
+        false => those_on(&cpus::without(&host.online, own)),
+    };
+    if !astray.is_empty() {
+        let seen = some_of(&astray);
+        return if own.is_empty() && !needs_own { ask.warn(seen) } else { ask.fail(seen) };
+    }
+    let near = list(format!("/sys/class/net/{name}/device/local_cpulist"));
+    let far = near.map_or(Vec::new(), |near| those_on(&cpus::without(&host.online, &near)));
+    if !far.is_empty() {
+        let fix = "set host.card_cpus to a CPU of the card's node; lscpu shows the nodes";
+        return asking(fix.into()).warn(format!("{}, on another node", some_of(&far)));
+    }
+    ask.ok(format!("{} of them", numbers.len()))
 }

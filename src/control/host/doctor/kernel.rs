@@ -12,8 +12,8 @@ pub(super) fn rows(host: &Host) -> Vec<Row> {
         number(
             host,
             "kernel.timer_migration",
-            "0",
-            "the kernel moves timers of idle CPUs to busy ones, also to those that process orders",
+            "1",
+            "a timer that is set on an isolated CPU stays there, and interrupts the processing of orders",
         ),
         number(
             host,
@@ -90,7 +90,7 @@ fn real_time(host: &Host) -> Row {
         true => "off, as a spinning [[thread]] has a priority",
         false => "any, as no spinning [[thread]] has a priority",
     };
-    let fair = has_fair_server(&host.machine.kernel);
+    let fair = host.machine.kernel_version() >= (6, 12);
     let (seen, mend) = match fair {
         true => (
             fair_servers(host),
@@ -115,13 +115,6 @@ fn real_time(host: &Host) -> Row {
 /// A directory for each CPU, with the ns that ordinary threads get of each second although a real-time
 /// one wants all of it. Source: `kernel/sched/debug.c`.
 const FAIR_SERVER: &str = "/sys/kernel/debug/sched/fair_server";
-
-/// Whether a kernel is 6.12 or later.
-fn has_fair_server(release: &str) -> bool {
-    let mut numbers =
-        release.split(|c: char| !c.is_ascii_digit()).map_while(|n| n.parse::<u32>().ok());
-    (numbers.next(), numbers.next()) >= (Some(6), Some(12))
-}
 
 /// Whether those of the application's CPUs are off, and what they give away.
 fn fair_servers(host: &Host) -> Result<(bool, String), String> {

@@ -19,7 +19,7 @@ pub(super) fn rows(host: &Host, ns: u64) -> (Vec<Row>, Vec<Hiccups>) {
     let measured = match host.application() {
         Ok(_) if ns == 0 && host.venue_runs() => Err(VENUE_RUNS.to_string()),
         Ok(_) if ns == 0 => Err("not measured (--seconds 0)".to_string()),
-        Ok(cpus) => Ok(crate::host::cpus::common(cpus, &host.online)),
+        Ok(_) => Ok(crate::host::cpus::common(&host.needs.thread_cpus, &host.online)),
         Err(reason) => Err(reason),
     };
     let before = Seen::now(host);

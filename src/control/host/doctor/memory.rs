@@ -76,7 +76,7 @@ fn hot_tier(host: &Host) -> Row {
 fn memory(host: &Host) -> Row {
     // What the hot tier has already is not available any more.
     let left = host.needs.hot_bytes.saturating_sub(host.machine.hot_used);
-    let needed = left + host.needs.table_bytes + (host.needs.huge_pages << 21);
+    let needed = left + host.needs.table_bytes + (host.packet_pages() << 21);
     let ask = ask(
         "memory",
         format!("{} available", size(needed)),
@@ -125,10 +125,10 @@ fn disk(host: &Host) -> Row {
 }
 
 fn locked(host: &Host) -> Row {
-    let needs = host.needs;
+    let (needs, packet_bytes) = (host.needs, host.packet_memory(false).sum::<u64>());
     let ask = ask(
         "locked memory",
-        match needs.umem_bytes {
+        match packet_bytes {
             0 if needs.locks_memory => "no limit, or CAP_IPC_LOCK".into(),
             0 => "enough for packet memory".into(),
             bytes => format!("{} or CAP_IPC_LOCK", size(bytes)),
@@ -151,8 +151,8 @@ fn locked(host: &Host) -> Row {
         }
         _ if needs.must_lock_memory => ask.fail_unless(unlimited, seen),
         PathWish::Udp => ask.warn_unless(unlimited, seen),
-        PathWish::Auto => ask.warn_unless(host.machine.memlock >= needs.umem_bytes, seen),
-        _ => ask.fail_unless(host.machine.memlock >= needs.umem_bytes, seen),
+        PathWish::Auto => ask.warn_unless(host.machine.memlock >= packet_bytes, seen),
+        _ => ask.fail_unless(host.machine.memlock >= packet_bytes, seen),
     }
 }
 
@@ -199,7 +199,7 @@ fn huge_pages(host: &Host) -> Row {
     if needed == 0 {
         return ask.none("the configuration asks for none (host.huge_pages, AF_XDP)");
     }
-    let dir = "/sys/kernel/mm/hugepages/hugepages-2048kB";
+    let dir = host.huge_pages_dir();
     let count = |name: &str| {
         let text = host.surface.text(&format!("{dir}/{name}")).map_err(|e| e.to_string())?;
         text.parse::<u64>().map_err(|_| format!("{text:?} is not a number"))

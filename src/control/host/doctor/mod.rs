@@ -6,6 +6,7 @@
 //! *fail*: the exchange as configured will not start, or breaks a promise of its configuration.
 //! *warn*: it works, slower or with more jitter.
 
+mod card;
 mod cpu;
 mod interrupts;
 mod kernel;
@@ -18,16 +19,18 @@ mod time;
 
 pub(super) use cpu::IDLE_EXIT_US_MAX;
 pub use memory::size;
-pub(super) use nic::ring_wanted;
 pub use row::{Report, Row, State};
 
 use super::cpus;
 use super::machine::Machine;
-use super::needs::Needs;
-use super::surface::{Key, NicItem, Surface, has_transparent_pages};
+use super::memory_node::preferred_node;
+use super::needs::{HostOptions, Needs};
+use super::surface::{Key, Live, NicItem, Surface, has_transparent_pages};
+use crate::config::Config;
 use std::net::Ipv4Addr;
 
 /// A host as seen for one configuration: what doctor and configure look at.
+#[derive(Clone)]
 pub struct Host<'a> {
     pub(super) surface: &'a dyn Surface,
     pub(super) machine: &'a Machine,
@@ -38,6 +41,8 @@ pub struct Host<'a> {
     pub(super) interface: Result<String, String>,
     /// The interface that has the address: the card, or a VLAN on it.
     pub(super) addressed: Result<String, String>,
+    /// `interface` is a member of a bond.
+    pub(super) is_member: bool,
 }
 
 impl<'a> Host<'a> {
@@ -46,7 +51,8 @@ impl<'a> Host<'a> {
         let online = surface.text("/sys/devices/system/cpu/online").ok();
         let online = online.and_then(|text| cpus::parse_list(&text)).unwrap_or_default();
         let (interface, addressed) = (Err(String::new()), Err(String::new()));
-        let mut host = Host { surface, machine, needs, online, interface, addressed };
+        let mut host =
+            Host { surface, machine, needs, online, interface, addressed, is_member: false };
         host.addressed = host.find_interface();
         host.interface =
             host.addressed.clone().map(|name| host.card_of_vlan(&name).unwrap_or(name));
@@ -85,7 +91,22 @@ impl<'a> Host<'a> {
     /// the exchange's tables.
     pub fn huge_pages(&self) -> u64 {
         let tables = if has_transparent_pages(self.surface) { 0 } else { self.needs.table_pages };
-        self.needs.huge_pages + tables
+        self.packet_pages() + tables
+    }
+
+    /// Huge pages of 2 MiB for the frames of all cards once they are configured, or `host.huge_pages` if that is more.
+    pub(super) fn packet_pages(&self) -> u64 {
+        self.needs
+            .huge_pages
+            .max(self.packet_memory(true).map(|bytes| bytes.div_ceil(2 << 20)).sum())
+    }
+
+    /// The directory of the huge pages that the venue draws on: those of its memory node, if it has chosen one.
+    pub(super) fn huge_pages_dir(&self) -> String {
+        match self.needs.memory_cpu.and_then(|cpu| preferred_node(self.surface, cpu)) {
+            Some(node) => format!("/sys/devices/system/node/node{node}/hugepages/hugepages-2048kB"),
+            None => "/sys/kernel/mm/hugepages/hugepages-2048kB".into(),
+        }
     }
 
     /// Whether a venue of this configuration runs in this network namespace: then its address for
@@ -178,7 +199,9 @@ pub fn examine(surface: &dyn Surface, machine: &Machine, needs: &Needs, measure_
     report.group(needs.group, nic::rows(&host));
     for (other, is_new) in host.others() {
         let mut rows = if is_new { nic::rows(&other) } else { vec![nic::link(&other)] };
-        rows.extend(is_new.then(|| interrupts::card(&other)));
+        if is_new {
+            rows.extend(other.of_each_card(|card| vec![interrupts::card(card)]));
+        }
         rows.extend(other.needs.ports.is_empty().then(|| network::multicast(&other)));
         report.group(other.needs.group, rows);
     }
@@ -187,6 +210,22 @@ pub fn examine(surface: &dyn Surface, machine: &Machine, needs: &Needs, measure_
     report.group("interference now", rows);
     report.hiccups = hiccups;
     report
+}
+
+/// What this host and `config` get wrong about the card's CPU, polling and memory nodes: a sentence for each such row that
+/// fails, for the log of a start. Costs a few dozen small files and ioctls.
+pub fn placement_faults(config: &Config) -> Vec<String> {
+    let needs = Needs::of(config, Default::default(), &HostOptions::default());
+    if needs.application.is_empty() && !needs.polls_card {
+        return Vec::new();
+    }
+    let (surface, machine) = (Live::host(), Machine::here(&needs.hot, &needs.data));
+    let host = Host::new(&surface, &machine, &needs);
+    let of_card = |card: &Host| [interrupts::card(card), nic::polling(card)];
+    let mut rows = Vec::from_iter(host.all_cards().iter().flat_map(of_card));
+    rows.push(cpu::memory_node(&host));
+    let failed = rows.into_iter().filter(|row| row.state == State::Fail);
+    failed.map(|row| format!("{}: {}. To fix it: {}", row.name, row.seen, row.mend)).collect()
 }
 
 #[cfg(test)]

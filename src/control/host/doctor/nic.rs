@@ -2,8 +2,8 @@
 
 use super::Host;
 use super::row::{Row, ask, stage};
-use crate::host::netdev;
 use crate::host::surface::NicItem;
+use crate::host::{cpus, netdev};
 use rialto_net::xdp::PathWish;
 
 /// Headers of Ethernet, IPv4 and UDP in front of a datagram of 1,472 bytes.
@@ -13,27 +13,23 @@ const VLAN_BYTES: u64 = 4;
 const DATAGRAM_MTU: u64 = 1_472 + 28;
 
 pub(super) fn rows(host: &Host) -> Vec<Row> {
-    vec![
-        link(host),
-        mtu(host),
-        xdp(host),
-        channels(host),
-        steering(host),
-        rings(host),
-        coalescing(host),
-        deferred(host),
-        offloads(host),
-        checksum(host),
-        tags(host),
-        pause(host),
-        energy(host),
-        timestamps(host),
-    ]
-}
-
-fn value(host: &Host, which: NicItem) -> Result<u64, String> {
-    let text = host.card(which)?;
-    text.parse().map_err(|_| format!("{text:?} is not a number"))
+    let mut rows = vec![link(host), mtu(host), xdp(host), members(host), other_traffic(host)];
+    rows.extend(host.of_each_card(|card| {
+        vec![
+            channels(card),
+            rings(card),
+            coalescing(card),
+            polling(card),
+            deferred(card),
+            offloads(card),
+            checksum(card),
+            tags(card),
+            pause(card),
+            energy(card),
+            timestamps(card),
+        ]
+    }));
+    rows
 }
 
 fn file(host: &Host, name: &str) -> Result<String, String> {
@@ -76,8 +72,60 @@ pub(super) fn link(host: &Host) -> Row {
     }
 }
 
+fn members(host: &Host) -> Row {
+    let ask = ask(
+        "members of the bond",
+        "two or more, all up",
+        "the bond has no card to go on with if one fails",
+        "check the cables, and cat /proc/net/bonding/*",
+    );
+    let states: Vec<(String, String)> = (host.members().iter())
+        .map(|it| {
+            (it.interface.clone().unwrap_or_default(), file(it, "operstate").unwrap_or_default())
+        })
+        .collect();
+    if states.is_empty() {
+        return ask.none("the interface is not a bond");
+    }
+    let seen: Vec<String> = states.iter().map(|(name, state)| format!("{name} {state}")).collect();
+    ask.warn_unless(
+        states.len() > 1 && states.iter().all(|(_, state)| state == "up"),
+        seen.join(", "),
+    )
+}
+
+fn other_traffic(host: &Host) -> Row {
+    const LISTEN: &str = "0A";
+    let ask = ask(
+        "other traffic",
+        "no TCP server on this card",
+        "SSH, HTTP and FIX share the queues and the CPU of the orders, so a download delays them",
+        "let these servers listen on the address of another card",
+    );
+    if host.needs.ports.is_empty() || !host.cards().iter().any(Host::is_device) {
+        return ask.none("no real card receives here");
+    }
+    let sockets = match host.surface.text("/proc/net/tcp") {
+        Ok(sockets) => sockets,
+        Err(reason) => return ask.none(reason.to_string()),
+    };
+    let servers = sockets.lines().filter(|line| line.split_whitespace().nth(3) == Some(LISTEN));
+    let mut ports: Vec<u16> = (servers.filter_map(super::local_address))
+        .filter(|(ip, _)| ip.is_unspecified() || *ip == host.needs.listen)
+        .map(|(_, port)| port)
+        .collect();
+    ports.sort_unstable();
+    ports.dedup();
+    let ports: Vec<String> = ports.iter().map(u16::to_string).collect();
+    match ports.is_empty() {
+        true => ask.ok("none"),
+        false => ask.warn(format!("TCP port {}", ports.join(", "))),
+    }
+}
+
 fn mtu(host: &Host) -> Row {
-    let largest = host.needs.frame_bytes - ETHERNET_BYTES - VLAN_BYTES;
+    let of_frame = host.needs.frame_bytes - ETHERNET_BYTES - VLAN_BYTES;
+    let largest = host.driver().mtu_max().unwrap_or(of_frame).min(of_frame);
     let ask = ask(
         "MTU",
         match host.needs.path {
@@ -115,6 +163,13 @@ fn xdp(host: &Host) -> Row {
         PathWish::Generic => return ask.none("the configured path is the generic hook"),
         _ => {}
     }
+    if !host.members().is_empty() {
+        let row = match path {
+            PathWish::Auto | PathWish::AfXdp => ask.warn("a bond: the generic hook only"),
+            _ => ask.fail("a bond: the generic hook only"),
+        };
+        return Row { mend: "for the native modes, put the address on a card".into(), ..row };
+    }
     let features = host.card(NicItem::XdpFeatures).and_then(|text| {
         let digits = text.trim_start_matches("0x");
         u64::from_str_radix(digits, 16).map_err(|_| format!("{text:?} is not a number"))
@@ -145,78 +200,44 @@ fn xdp(host: &Host) -> Row {
 }
 
 fn channels(host: &Host) -> Row {
-    let queues = u64::from(host.needs.queues);
+    let read = host.needs.queues.as_deref().map_or("all".into(), cpus::list);
     let ask = ask(
         "channels",
-        format!("{queues}, as many as the venue reads"),
-        "frames in a queue that the venue does not read take the slower way through the kernel",
-        stage("channels"),
-    );
-    if host.needs.path == PathWish::Udp {
-        return ask.none("the configured path is UDP sockets: the kernel reads all queues");
-    }
-    if host.needs.ports.is_empty() {
-        return ask.none("this card only sends");
-    }
-    let seen = value(host, NicItem::Channels).map(|n| {
-        let ruled = !steered(host).unwrap_or_default().is_empty();
-        (n == queues || n > queues && ruled, n.to_string())
-    });
-    ask.warn_unless_read(seen)
-}
-
-/// Ports with a rule, as `port:queue`.
-fn steered(host: &Host) -> Result<Vec<String>, String> {
-    let rules = host.card(NicItem::SteeringRules)?;
-    let ours = |rule: &&str| {
-        let port = rule.split(':').next().and_then(|port| port.parse().ok());
-        port.is_some_and(|port| host.needs.ports.contains(&port))
-    };
-    Ok(rules.split_whitespace().filter(ours).map(str::to_string).collect())
-}
-
-fn steering(host: &Host) -> Row {
-    let ports: Vec<String> = host.needs.ports.iter().map(u16::to_string).collect();
-    let ask = ask(
-        "steering rules",
-        format!("ports {} to a queue", ports.join(", ")),
-        "without rules, the card spreads orders over all queues",
+        format!("orders only on the queues that the venue reads: {read}"),
+        "a broker on another queue comes through the kernel, and loses races against later orders",
         format!(
-            "ethtool -N INTERFACE flow-type udp4 dst-port {} action 0, before the start",
-            ports.first().map_or("PORT", String::as_str)
+            "set network.queues = \"all\"; or {} --stage spread; or correct the rules of ethtool -n",
+            stage("channels")
         ),
     );
-    if host.needs.path == PathWish::Udp {
-        return ask.none("the configured path is UDP sockets");
+    let queues = match host.queues() {
+        Ok(queues) => queues,
+        Err(reason) => return ask.none(reason),
+    };
+    let (count, missing, unread) = (queues.count, queues.missing(), queues.unread());
+    if !missing.is_empty() {
+        let why = "the venue cannot open a queue that the card does not have".into();
+        return Row {
+            why,
+            ..ask.fail(format!("{count}: there is no queue {}", cpus::list(&missing)))
+        };
     }
-    if ports.is_empty() {
-        return ask.none("this card only sends");
+    match (unread.is_empty(), queues.is_steered()) {
+        (true, true) => ask.ok(format!("{count}, with a steering rule for each port")),
+        (true, false) => ask.ok(count.to_string()),
+        (false, _) => ask.fail(format!("{count}: orders also reach queue {}", cpus::list(&unread))),
     }
-    if value(host, NicItem::Channels).is_ok_and(|n| n <= u64::from(host.needs.queues)) {
-        return ask.none("not needed with one queue");
-    }
-    let seen = steered(host).map(|rules| {
-        let seen = if rules.is_empty() { "none for these ports".into() } else { rules.join(" ") };
-        (rules.len() >= ports.len(), seen)
-    });
-    ask.warn_unless_read(seen)
-}
-
-/// Entries that a ring should have: as many as the fill ring, or all that the card can.
-pub(in crate::host) fn ring_wanted(fill: u32, most: u64) -> u64 {
-    u64::from(fill).min(most)
 }
 
 fn rings(host: &Host) -> Row {
-    let most = value(host, NicItem::RingRxMax).unwrap_or(u64::MAX);
-    let wanted = ring_wanted(host.needs.fill_entries, most);
+    let wanted = host.ring_wanted(NicItem::RingRxMax);
     let ask = ask(
         "receive ring",
         format!("{wanted} or more"),
         "if a burst has more frames than the ring, frames are dropped",
         stage("rings"),
     );
-    let seen = value(host, NicItem::RingRx).map(|rx| {
+    let seen = host.card_number(NicItem::RingRx).map(|rx| {
         let tx = host.card(NicItem::RingTx).unwrap_or_else(|_| "unknown".into());
         (rx >= wanted, format!("{rx} (transmit {tx})"))
     });
@@ -224,18 +245,45 @@ fn rings(host: &Host) -> Row {
 }
 
 fn coalescing(host: &Host) -> Row {
+    let sends_late = host.driver().sends_on_completion();
     let ask = ask(
         "coalescing",
-        "adaptive off, receive 0 us",
-        "the card delays received frames to collect more of them",
+        if sends_late {
+            "adaptive off, receive and transmit 0 us"
+        } else {
+            "adaptive off, receive 0 us"
+        },
+        "the card delays frames to collect more of them",
         stage("coalescing"),
     );
-    let seen = value(host, NicItem::RxUsecs).map(|usecs| {
-        let adaptive = value(host, NicItem::AdaptiveRx).unwrap_or(0);
+    let seen = host.card_number(NicItem::RxUsecs).map(|usecs| {
+        let adaptive = host.card_number(NicItem::AdaptiveRx).unwrap_or(0);
         let word = if adaptive == 0 { "fixed" } else { "adaptive" };
-        (usecs == 0 && adaptive == 0, format!("{word}, {usecs} us"))
+        let transmit = host.card_number(NicItem::TxUsecs).ok().filter(|us| sends_late && *us > 0);
+        let late = transmit.map_or(String::new(), |us| format!(", transmit {us} us"));
+        (usecs == 0 && adaptive == 0 && transmit.is_none(), format!("{word}, {usecs} us{late}"))
     });
     ask.warn_unless_read(seen)
+}
+
+pub(super) fn polling(host: &Host) -> Row {
+    let ask = ask(
+        "busy polling",
+        "works, by one thread",
+        "a driver that cannot be polled still needs its interrupts; two threads that poll one queue wait for each other",
+        "remove network.busy_poll, and set host.card_cpus",
+    );
+    if !host.needs.polls_card || !host.is_device() {
+        return ask.none("network.busy_poll is off, or the interface is virtual");
+    }
+    let (driver, kernel) = (host.driver().name, &host.machine.kernel);
+    match (host.is_polled(), host.needs.sends_apart) {
+        (false, _) if host.is_member => ask.fail("has no effect on a bond"),
+        (false, _) => ask
+            .fail(format!("has no effect with {driver} and {} in Linux {kernel}", host.needs.path)),
+        (true, true) => ask.fail("the threads of ingress and of egress both drive the queue"),
+        (true, false) => ask.ok(format!("works with {driver}")),
+    }
 }
 
 /// Both settings go together, and only with somebody who polls: measured on a virtual pair, deferring
@@ -256,14 +304,10 @@ fn deferred(host: &Host) -> Row {
         (Ok(times), Ok(ns)) => (times, ns),
         (Err(reason), _) | (_, Err(reason)) => return ask.none(reason),
     };
-    let real = host
-        .interface
-        .as_ref()
-        .is_ok_and(|name| host.surface.exists(&format!("/sys/class/net/{name}/device")));
     let good = match (times, ns) {
         (0, 0) => true,
         (0, _) | (_, 0) => false,
-        _ => host.needs.polls_card && real,
+        _ => host.is_polled(),
     };
     ask.warn_unless(good, format!("{times} times, {ns} ns"))
 }
@@ -281,7 +325,7 @@ fn offloads(host: &Host) -> Row {
         ("UDP forwarding", NicItem::UdpGroForwarding),
     ];
     let read: Vec<(&str, Result<u64, String>)> =
-        all.into_iter().map(|(name, which)| (name, value(host, which))).collect();
+        all.into_iter().map(|(name, which)| (name, host.card_number(which))).collect();
     if let Some(Err(reason)) = read.iter().map(|(_, v)| v).find(|v| v.is_err())
         && read.iter().all(|(_, v)| v.is_err())
     {
@@ -298,7 +342,8 @@ fn offloads(host: &Host) -> Row {
 }
 
 fn checksum(host: &Host) -> Row {
-    let seen = value(host, NicItem::RxChecksum)
+    let seen = host
+        .card_number(NicItem::RxChecksum)
         .map(|on| (on == 1, if on == 1 { "on".to_string() } else { "off".to_string() }));
     ask(
         "receive checksums",
@@ -317,11 +362,11 @@ fn tags(host: &Host) -> Row {
          gets only the generic mode",
         stage("offloads"),
     );
-    if host.needs.umem_bytes == 0 {
+    if !host.needs.bypasses {
         return ask.none("the configured path is UDP sockets");
     }
     let seen = |on| (on == 0, if on == 0 { "stay" } else { "are removed" }.to_string());
-    ask.warn_unless_read(value(host, NicItem::RxVlanOffload).map(seen))
+    ask.warn_unless_read(host.card_number(NicItem::RxVlanOffload).map(seen))
 }
 
 fn pause(host: &Host) -> Row {
@@ -331,15 +376,16 @@ fn pause(host: &Host) -> Row {
         "one slow receiver on the switch can stop all traffic of this card",
         stage("pause"),
     );
-    let seen = value(host, NicItem::PauseRx).and_then(|rx| {
-        let tx = value(host, NicItem::PauseTx)?;
+    let seen = host.card_number(NicItem::PauseRx).and_then(|rx| {
+        let tx = host.card_number(NicItem::PauseTx)?;
         Ok((rx == 0 && tx == 0, if rx + tx == 0 { "off".into() } else { "on".to_string() }))
     });
     ask.warn_unless_read(seen)
 }
 
 fn energy(host: &Host) -> Row {
-    let seen = value(host, NicItem::Eee)
+    let seen = host
+        .card_number(NicItem::Eee)
         .map(|on| (on == 0, if on == 0 { "off".to_string() } else { "on".to_string() }));
     ask(
         "energy-efficient Ethernet",
@@ -357,7 +403,7 @@ fn timestamps(host: &Host) -> Row {
         "without them, software takes the time of receipt, some microseconds late",
         "use a card with a PTP clock; nothing else depends on it",
     );
-    let seen = value(host, NicItem::HardwareTimestamps).map(|on| {
+    let seen = host.card_number(NicItem::HardwareTimestamps).map(|on| {
         let clock = host.card(NicItem::PtpClock).unwrap_or_default();
         match (on, clock.as_str()) {
             (0, _) => (false, "none".to_string()),

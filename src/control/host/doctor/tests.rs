@@ -1,9 +1,9 @@
 //! Every row against a tuned host, an untuned one, and one that tells nothing.
 
+mod hosts;
+
 use super::*;
-use crate::config::Config;
 use crate::host::machine::{Capability, ClockState, Room};
-use crate::host::{HostOptions, Live};
 use rialto_net::xdp::PathWish;
 use std::path::{Path, PathBuf};
 
@@ -78,10 +78,11 @@ pub(in crate::host) const TUNED: &[(&str, &str)] = &[
     ("/proc/irq/41/effective_affinity_list", "1"),
     ("/proc/irq/41/smp_affinity_list", "0-1"),
     ("/proc/irq/41/eth1-rx-0/keep", ""),
+    ("/proc/net/tcp", "  sl  local_address rem_address   st\n   0: 0900000A:0016 00000000:0000 0A"),
     ("/proc/77/comm", "chronyd"),
     ("/proc/sys/kernel/nmi_watchdog", "0"),
     ("/proc/sys/kernel/soft_watchdog", "0"),
-    ("/proc/sys/kernel/timer_migration", "0"),
+    ("/proc/sys/kernel/timer_migration", "1"),
     ("/proc/sys/kernel/numa_balancing", "0"),
     ("/proc/sys/kernel/sched_rt_runtime_us", "950000"),
     ("/sys/kernel/debug/sched/fair_server/cpu2/runtime", "0"),
@@ -128,7 +129,7 @@ pub(in crate::host) const UNTUNED: &[(&str, &str)] = &[
     ("/ethtool/eth1/lro", "1"),
     ("/ethtool/eth1/rx-checksum", "0"),
     ("/ethtool/eth1/rx-vlan-offload", "1"),
-    ("/ethtool/eth1/driver", "igb"),
+    ("/ethtool/eth1/driver", "ixgbe"),
     ("/ethtool/eth1/pause-auto", "1"),
     ("/ethtool/eth1/pause-rx", "1"),
     ("/ethtool/eth1/eee", "1"),
@@ -142,10 +143,11 @@ pub(in crate::host) const UNTUNED: &[(&str, &str)] = &[
     ("/proc/irq/default_smp_affinity", "f"),
     ("/proc/irq/41/effective_affinity_list", "2"),
     ("/proc/irq/41/smp_affinity_list", "0-3"),
+    ("/proc/net/tcp", "   0: 00000000:0016 00000000:0000 0A"),
     ("/proc/88/comm", "irqbalance"),
     ("/proc/sys/kernel/nmi_watchdog", "1"),
     ("/proc/sys/kernel/soft_watchdog", "1"),
-    ("/proc/sys/kernel/timer_migration", "1"),
+    ("/proc/sys/kernel/timer_migration", "0"),
     ("/proc/sys/kernel/numa_balancing", "1"),
     ("/proc/sys/vm/stat_interval", "1"),
     ("/proc/sys/vm/compaction_proactiveness", "20"),
@@ -225,10 +227,10 @@ fn a_tuned_host_has_nothing_to_mend() {
     let report = examine(&Live::under(dir.path()), &good_machine(), &needs, 0);
     let left: Vec<_> = states(&report).into_iter().filter(|(_, s)| *s != State::Ok).collect();
     let none = State::NotApplicable;
-    // Nothing was measured, and one queue needs no rule.
+    // Nothing was measured, and the card is no bond.
     let measured = [("gaps", none), ("interrupts per second", none), ("stolen time", none)];
-    assert_eq!(left, [&[("steering rules", none)], &measured[..]].concat());
-    assert_eq!(report.rows.len(), 64, "a row was lost, or is new: then count it here");
+    assert_eq!(left, [&[("members of the bond", none)], &measured[..]].concat());
+    assert_eq!(report.rows.len(), 66, "a row was lost, or is new: then count it here");
 }
 
 #[test]
@@ -249,10 +251,12 @@ fn each_card_is_examined_and_configured_once_also_below_a_vlan() {
         Config::parse(Path::new("x.toml"), &(text + "\n[network]\npath_b = \"af_xdp\"\n")).unwrap();
     let options = HostOptions { interface: Some("eth1".into()), path: None };
     let needs = Needs::of(&config, PathBuf::from("/dev/shm/rialto"), &options);
-    assert_eq!((needs.strictest_path(), needs.huge_pages), (PathWish::AfXdp, 16));
     let interfaces =
         vec![("eth1.5".into(), [10, 5, 0, 1].into()), ("eth2.6".into(), [10, 6, 0, 1].into())];
     let (surface, machine) = (Live::under(dir.path()), Machine { interfaces, ..good_machine() });
+
+    let pages = Host::new(&surface, &machine, &needs).packet_pages();
+    assert_eq!((needs.strictest_path(), pages), (PathWish::AfXdp, 16));
 
     let judged = |machine: &Machine| -> Vec<String> {
         let rows = examine(&surface, machine, &needs, 0).rows.into_iter();
@@ -290,6 +294,7 @@ fn an_untuned_host_is_told_row_by_row() {
     let fails: Vec<&str> =
         states(&report).into_iter().filter(|(_, s)| *s == State::Fail).map(|(n, _)| n).collect();
     let failed = [
+        "memory node",
         "AF_XDP",
         "hot tier (/dev/shm)",
         "locked memory",
@@ -297,6 +302,7 @@ fn an_untuned_host_is_told_row_by_row() {
         "multicast",
         "link",
         "MTU",
+        "channels",
     ];
     assert_eq!(fails, failed);
     let fine: Vec<&str> =
@@ -304,13 +310,22 @@ fn an_untuned_host_is_told_row_by_row() {
     // What is there or only told; everything else is warned of.
     assert_eq!(
         fine,
-        ["CPUs of [[thread]]", "turbo", "real-time throttling", "mitigations", "PTP clocks"]
+        [
+            "CPUs of [[thread]]",
+            "turbo",
+            "real-time throttling",
+            "mitigations",
+            "busy polling",
+            "PTP clocks"
+        ]
     );
     for row in report.rows.iter().filter(|row| row.state >= State::Warn) {
         assert!(!row.why.is_empty() && !row.mend.is_empty() && !row.seen.is_empty(), "{row:?}");
     }
     assert_eq!(row(&report, "interrupts").seen, "41 eth1-rx-0 on CPU 2");
     assert_eq!(row(&report, "hyper-threads").seen, "CPU 3 with 1");
+    assert_eq!(row(&report, "hyper-threads").mend, "chcpu --disable 1");
+    assert_eq!(row(&report, "other traffic").seen, "TCP port 22");
     assert_eq!(row(&report, "deferred interrupts").seen, "0 times, 200000 ns");
 }
 

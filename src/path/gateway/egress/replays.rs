@@ -20,6 +20,7 @@ impl<P: Port, C: Clock> Egress<P, C> {
     /// Takes one request: what memory has is sent from there, older reports are the resender's.
     pub(super) fn begin_replay(&mut self, ask: ReplayAsk, now: Nanos) {
         let kept = self.table.memory.kept();
+        let is_ahead = self.read > self.published();
         let packets_max = self.table.replay_packets_max;
         let Some(client) = self.table.clients.get_mut(ask.session.0 as usize) else { return };
         let known = ask.from >= 1 && ask.from < client.next_report;
@@ -32,6 +33,9 @@ impl<P: Port, C: Clock> Egress<P, C> {
             return;
         }
         let end = client.next_report.min(ask.from + ask.count as u64);
+        if is_ahead {
+            self.counters.ahead_of_feed.add(end - ask.from);
+        }
         if client.next_report - ask.from <= kept && ask.from >= client.remembered_from {
             if client.replays.len() == REPLAYS_MAX {
                 self.counters.replay_refused.add(1);

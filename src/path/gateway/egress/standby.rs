@@ -24,9 +24,6 @@ impl<P: Port, C: Clock> Egress<P, C> {
         table.epoch = epoch;
         table.ending = table.board.day_over();
         table.board.forget_end_told();
-        if let Some(behind) = &mut self.behind {
-            behind.restart();
-        }
         Ok(())
     }
 }

@@ -78,6 +78,7 @@ impl Gate {
                 allow: Vec::new(),
                 rate,
                 open: true,
+                needs_mac: false,
             });
         }
         let room = Room::new(left);

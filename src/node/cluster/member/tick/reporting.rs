@@ -92,12 +92,7 @@ impl Member {
             report.backlog_percent = commands.max(events) as u32;
             report.archive_error =
                 control.archive_failed().or(control.archive_waits()).unwrap_or(0) as u32;
-            if self.draft.is_none() {
-                let same_day = members()
-                    .filter(|other| (other.place.day, other.place.log) == (place.day, place.log));
-                same_day.for_each(|other| day.released.follow(other.released));
-            }
-            (report.released, report.voids) = (day.released.get(), day.voids);
+            report.voids = day.voids;
         }
         report.behind = match newest.day == place.day {
             _ if is_excused => 0,
