@@ -89,6 +89,25 @@ groups:
           summary: Frames were refused or lost on their way through the card
           description: >-
             Brokers send lost orders again, which takes time. `journalctl -u rialto | grep "frames were"` names the cause.
+      - alert: RialtoBypassMissed
+        expr: >-
+          increase(rialto_agent_events_total{agent=~"bypass.*",
+          what=~"frames_(vanished|on_other_queues)|(received|sent)_by_kernel|queues_not_polled"}[1m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: Datagrams do not take AF_XDP, so some brokers are slower than others
+          description: >-
+            `journalctl -u rialto | grep agents.bypass` names the likely cause. `rialto doctor` checks the card.
+      - alert: RialtoAheadOfFeed
+        expr: >-
+          increase(rialto_agent_events_total{what="ahead_of_feed"}[1m]) > 0
+          or increase(rialto_service_ahead_of_feed_total[1m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: Private messages may have left before their public ones
+          description: >-
+            The publisher made no progress for 100 ms, or a follower did not hear the leader. Note the time for your regulator.
+            `rialto doctor` checks the CPUs.
       - alert: RialtoLineDown
         expr: rialto_line_up == 0 or increase(rialto_agent_events_total{agent="publisher",what=~"dropped_[ab]"}[1m]) > 0
         labels: { severity: warning }

@@ -64,6 +64,20 @@ tests:
       - expr: count by (instance) (ALERTS{alertstate="firing",alertname="RialtoOverloaded"})
         eval_time: 115s
         exp_samples: [{ labels: '{instance="a"}', value: 1 }]
+  - name: brokers of host a miss the bypass, host b only resolves addresses; reports of host c and FIX of host d are early
+    interval: 5s
+    input_series:
+      - { series: 'rialto_agent_events_total{job="rialto",instance="a",agent="bypass",what="received_by_kernel"}', values: "0+5x24" }
+      - { series: 'rialto_agent_events_total{job="rialto",instance="b",agent="bypass",what="sent_unresolved"}', values: "0+5x24" }
+      - { series: 'rialto_agent_events_total{job="rialto",instance="c",agent="gateway_egress",what="ahead_of_feed"}', values: "0x20 7x3" }
+      - { series: 'rialto_service_ahead_of_feed_total{job="rialto",instance="d",service="gateways"}', values: "0x20 7x3" }
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertstate="firing",alertname="RialtoBypassMissed"})
+        eval_time: 115s
+        exp_samples: [{ labels: '{instance="a"}', value: 1 }]
+      - expr: count by (instance) (ALERTS{alertstate="firing",alertname="RialtoAheadOfFeed"})
+        eval_time: 115s
+        exp_samples: [{ labels: '{instance="c"}', value: 1 }, { labels: '{instance="d"}', value: 1 }]
   - name: a line of host a has no link, one of host b is slow, host c has mended its line
     interval: 5s
     input_series:
