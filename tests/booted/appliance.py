@@ -90,10 +90,27 @@ class Appliance:
         for vlan in vlans:
             files[f"20-{vlan.name}.netdev"] = f"[NetDev]\nName={vlan.name}\nKind=vlan\n[VLAN]\nId={vlan.number}\n"
             files[f"20-{vlan.name}.network"] = f"[Match]\nName={vlan.name}\n[Network]\nAddress={vlan.address}/24\n"
-        for name, text in files.items():
-            self.guest.run(f"printf %s {shlex.quote(text)} | install -D -m 644 /dev/stdin /etc/systemd/network/{name}")
+        self.write_network(files)
         self.guest.run("networkctl reload")
         until("the VLANs have their addresses", lambda: all(v.address in self.guest.run("ip -br a") for v in vlans))
+
+    def add_bond(self, members: list[Card]) -> None:
+        """From the next boot on, the card's address is on an active-backup bond of these cards."""
+        bond = "[NetDev]\nName=bond0\nKind=bond\n[Bond]\nMode=active-backup\nMIIMonitorSec=100ms\n"
+        files = {"05-bond0.netdev": bond}
+        files["05-bond0.network"] = f"[Match]\nName=bond0\n[Network]\nAddress={self.card.address}/24\n"
+        files |= {f"05-{it.name}.network": f"[Match]\nName={it.name}\n[Network]\nBond=bond0\n" for it in members}
+        self.guest.run("rm -f /etc/systemd/network/20-*")
+        self.write_network(files)
+
+    def write_network(self, files: dict[str, str]) -> None:
+        for name, text in files.items():
+            self.guest.run(f"printf %s {shlex.quote(text)} | install -D -m 644 /dev/stdin /etc/systemd/network/{name}")
+
+    def doctor(self) -> list[dict[str, str]]:
+        """The rows of step 6, whatever its exit code."""
+        rows: list[dict[str, str]] = json.loads(self.guest.ssh(f"{step(6)} --json --seconds 0").stdout)["rows"]
+        return rows
 
     def save(self) -> None:
         self.guest.run(f"printf %s {shlex.quote(tomli_w.dumps(self.config))} >{FILE}; sync")

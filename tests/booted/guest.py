@@ -7,7 +7,8 @@ import ctypes
 import socket
 import subprocess
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from pathlib import Path
 from typing import TypeVar
 
@@ -32,6 +33,23 @@ def lay_cables() -> None:
             f"address add {card.outside}/24 dev {card.tap}",
             f"link set {card.tap} up",
         ]
+    ip(*lines)
+
+
+@contextmanager
+def switch(first: Card, second: Card) -> Iterator[None]:
+    """Plugs the cables of both cards into one bridge, which takes over the outside address of the first."""
+    address = f"{first.outside}/24"
+    ports = [f"link set {card.tap} master switch" for card in (first, second)]
+    ip("link add switch up type bridge mcast_snooping 0", *ports)
+    ip(f"address delete {address} dev {first.tap}", f"address add {address} dev switch")
+    try:
+        yield
+    finally:
+        ip("link delete switch", f"address add {address} dev {first.tap}")
+
+
+def ip(*lines: str) -> None:
     subprocess.run(["ip", "-batch", "-"], input="\n".join(lines), text=True, check=True)
 
 
@@ -52,6 +70,8 @@ class Guest:
         self.disk = directory / "disk.raw"
         self.qemu: subprocess.Popen[bytes] | None = None
         self.boots = 0
+        self.has_two_nodes = False
+        """From the next boot on, each CPU has a memory node of its own."""
         subprocess.run(["cp", "--sparse=always", image.disk, self.disk], check=True)
 
     def power_on(self) -> None:
@@ -67,7 +87,7 @@ class Guest:
             ("-machine", "q35,hpet=off,sata=off,smbus=off"),
             ("-accel", "tcg,thread=multi"),
             ("-cpu", CPU),
-            ("-smp", "2"),
+            ("-smp", "2,sockets=2" if self.has_two_nodes else "2"),
             ("-m", "4G"),
             ("-display", "none"),
             ("-vga", "std"),
@@ -86,6 +106,11 @@ class Guest:
             ("-serial", "chardev:console"),
             ("-monitor", "unix:monitor,server=on,wait=off"),
         ]
+        for node in range(2 * self.has_two_nodes):
+            options += [
+                ("-object", f"memory-backend-ram,id=memory{node},size=2G"),
+                ("-numa", f"node,nodeid={node},cpus={node},memdev=memory{node}"),
+            ]
         self.boots += 1
         if self.boots == 1:
             options += [

@@ -8,16 +8,18 @@ import copy
 import itertools
 import json
 import os
+import re
 import signal
 import socket
 import struct
 import time
+from collections import Counter
 from pathlib import Path
 
 import flow
 import pytest
 from appliance import BROKERS, FILE, GRUB_FILE, PAGE, Appliance, block, step
-from guest import Guest, lay_cables, until
+from guest import Guest, lay_cables, switch, until
 from harness import REPOSITORY, Host, Venue, Witnesses, program, rialto, run
 from image import IGB, SECOND_IGB, VIRTIO, image
 from trunk import tagged, vlan
@@ -82,12 +84,14 @@ def test_the_steps_of_the_page_give_a_venue_on_the_best_path_that_is_safe(host, 
     guest.run(step(5))
     assert "rialto: " not in guest.run("journalctl -b -u rialto-configure -o cat")
     print("\n" + "\n".join(line for line in guest.run(step(6)).splitlines() if line.startswith("WARN")))
-    rows = json.loads(guest.run(f"{step(6)} --json --seconds 0"))["rows"]
+    rows = host.doctor()
     guest.run(step(7))
     assert [row for row in rows if row["state"] == "fail"] == []
     # What `configure` has just applied, `doctor` does not recommend.
     assert [row for row in rows if row["state"] == "warn" and "configure init" in row["mend"]] == []
+    assert [row["wanted"][:5] for row in rows if row["name"] == "interrupts of the card"] == ["CPU 1"]
     assert host.path in host.ready(1)
+    assert "interrupts of the card" not in host.journal(), "attaching the program has moved them"
     assert ("can lose all that is sent without a copy" in host.journal()) == (host.card == VIRTIO)
     assert "the memory for packets is on huge pages" in host.journal()
     assert_healthy(host)
@@ -123,7 +127,7 @@ def test_datagrams_of_every_size_are_answered(host):
     until("they are counted as frames of AF_XDP", lambda: host.status()["agents"]["nic"]["frames_received"] > 1378, 5)
     agents = host.status()["agents"]
     assert agents["nic"]["frames_refused"] == agents["nic"]["kernel_lost"] == 0
-    assert "frames were" not in host.journal()
+    assert "frames were" not in host.journal() and "through the kernel" not in host.journal()
 
 
 def test_long_frames_of_other_traffic_arrive(host):
@@ -158,13 +162,14 @@ def test_the_recorded_hour_gives_its_fills_and_its_book(host):
 class Flow:
     """Brokers and a subscriber outside, for one day."""
 
-    def __init__(self, host, venue):
+    def __init__(self, host, venue, interface=None):
         self.host, self.venue = host, venue
         settings = copy.deepcopy(host.config)
         settings["session"] = [s for s in settings["session"] if s["user"] in BROKERS]
         del settings["host"]
+        settings.pop("thread", None)
         venue.add(settings)
-        self.witnesses = Witnesses(venue, Host(host.card.outside, host.card.tap))
+        self.witnesses = Witnesses(venue, Host(host.card.outside, interface or host.card.tap))
         self.witnesses.subscriber("SUB1")
         self.witnesses.brokers(1, 100, seed=1)
         self.day = host.day()
@@ -290,7 +295,7 @@ def test_two_cards_and_vlans(host):
         host.save()
         assert host.path in restart("systemctl start rialto-configure rialto")
         until("all three are without a copy", lambda: paths() == [host.path.strip("()")] * 3, 20)
-        rows = json.loads(guest.run(f"{step(6)} --json --seconds 0"))["rows"]
+        rows = host.doctor()
         assert [row for row in rows if row["state"] == "warn" and "configure init" in row["mend"]] == []
         assert {row["seen"] for row in rows if row["name"] == "VLAN tags"} == {"stay"}
         assert {row["group"] for row in rows if row["name"] == "VLAN tags"} == {"card", "card of line B"}
@@ -343,3 +348,86 @@ def test_stopping_the_units_gives_the_host_back(host):
     assert host.guest.ssh("ls /run/rialto/*.json").returncode != 0, "old values are left"
     if host.card == IGB:
         assert "Autonegotiate:\ton" in host.guest.run(f"ethtool -a {IGB.name}")
+
+
+def pages_by_node(host):
+    """For each kind of the venue's memory, its KiB on node 0 and on node 1. Mappings below 1 MiB and programs are left out."""
+    kinds = {"logs": Counter(), "frames": Counter(), "tables": Counter()}
+    for line in host.guest.run("cat /proc/$(systemctl show rialto -P MainPID)/numa_maps").splitlines():
+        page = re.search(r"kernelpagesize_kB=(\d+)", line)
+        kib = Counter({int(node): int(count) * int(page[1]) for node, count in re.findall(r" N(\d)=(\d+)", line)})
+        kind = "frames" if " huge" in line else "logs" if "/dev/shm" in line else None if "file=" in line else "tables"
+        if kind and kib.total() >= 1024:
+            kinds[kind] += kib
+    return {kind: (kib[0], kib[1]) for kind, kib in kinds.items()}
+
+
+@pytest.mark.parametrize("host", [IGB], ids=["igb"], indirect=True)
+def test_a_bond_on_a_host_with_two_memory_nodes(host):
+    """The order thread has CPU 1 and node 1. Everything else starts on CPU 0, whose node is 0."""
+    guest, feed = host.guest, host.config["feed"]
+    host.config["gateway"]["listen"] = f"{IGB.address}:9001"
+    feed |= {"interface": IGB.address, "repair": f"{IGB.address}:9103"}
+    for key in ("interface_a", "interface_b"):
+        feed.pop(key, None)
+    for each in host.config["session"]:
+        each["allow"] = [IGB.outside]
+    # As layout "2", but asleep when idle: the clients outside need the host's CPUs too.
+    path = ["ingress", "sequencer", "engine", "publisher", "egress", "timer"]
+    host.config["thread"] = [
+        {"agents": path, "cpu": 1},
+        {"agents": ["resender", "retransmitter"]},
+        {"agents": ["archiver"]},
+    ]
+    del host.config["host"]["layout"]
+    host.config["host"]["card_cpus"] = "1"
+    host.save()
+    host.add_bond([IGB, SECOND_IGB])
+    guest.run("systemctl enable rialto")
+    guest.has_two_nodes = True
+
+    def active():
+        return guest.run("cat /sys/class/net/bond0/bonding/active_slave")
+
+    with switch(IGB, SECOND_IGB), Venue() as outside:
+        guest.reboot()
+        assert "(af_xdp:generic)" in host.ready(1)
+        rows = {row["name"]: row for row in host.doctor()}
+        assert [row for row in rows.values() if row["state"] == "fail"] == []
+        assert [row for row in rows.values() if row["state"] == "warn" and "configure init" in row["mend"]] == []
+        assert rows["members of the bond"]["seen"] == "igb0 up, igb1 up"
+        assert rows["igb0: channels"]["seen"] == rows["igb1: channels"]["seen"] == "1"
+        assert rows["igb1: interrupts of the card"]["wanted"].startswith("CPU 1")
+
+        day = Flow(host, outside, "switch")
+        for _ in range(2):
+            card = next(card for card in (IGB, SECOND_IGB) if card.name == active())
+            guest.set_cable(card, plugged=False)
+            until("the other card is active", lambda card=card: active() not in ("", card.name))
+            host.trades()
+            guest.set_cable(card, plugged=True)
+            until("the card is back", lambda: "down" not in guest.run("cat /sys/class/net/igb?/operstate"))
+        day.witnesses.stop()
+        bypass = host.status()["agents"]["bypass"]
+        assert bypass["frames_redirected"] > 0 == bypass["frames_vanished"] == bypass["received_by_kernel"]
+
+        pages = pages_by_node(host)
+        print(f"\nKiB on the other node and on the engine's: {pages}")
+        assert all(near > 10 * far for far, near in pages.values())
+        assert rows["memory node"]["seen"].startswith("node 1")
+        guest.run("systemctl stop rialto")
+        day.audit()
+
+        # A card that keeps its queues spreads over those that the venue reads.
+        host.config["network"]["queues"], host.config["host"]["local_memory"] = "1", False
+        host.save()
+        failed = {row["name"] for row in host.doctor() if row["state"] == "fail"}
+        assert failed == {"memory node", "igb0: channels", "igb1: channels"}
+        guest.run("systemctl restart rialto-configure")
+        assert {row["name"] for row in host.doctor() if row["state"] == "fail"} == {"memory node"}
+        until("the bond has a link", active)
+        starts = host.starts()
+        guest.run("systemctl start rialto")
+        host.ready(starts + 1)
+        session(host, "HOUR01").client.logoff()
+        assert "set host.local_memory = true" in host.journal() and "through the kernel" not in host.journal()

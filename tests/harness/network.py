@@ -3,14 +3,16 @@
 import ctypes
 import os
 import socket
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
+from typing import TypeVar
 
 from .process import Word, run
 
 CLONE_NEWNET = 0x40000000
+T = TypeVar("T")
 
 
 @dataclass(frozen=True)
@@ -42,24 +44,32 @@ class Host:
             *(f"add rule ip ignore input ip saddr {other.address} drop" for other in others),
         )
 
-    def udp_socket(self, kind: int = socket.SOCK_DGRAM) -> socket.socket:
-        """A socket on this host, for the test's own process."""
+    def call(self, work: Callable[[], T]) -> T:
+        """Runs `work` in the test's own process, on a thread that is on this host. So are the sockets that it makes."""
 
-        def inside() -> socket.socket:
+        def inside() -> T:
             with open(f"/run/netns/{self.namespace}") as namespace:
                 assert ctypes.CDLL(None).setns(namespace.fileno(), CLONE_NEWNET) == 0, "setns"
-            return socket.socket(socket.AF_INET, kind, socket.IPPROTO_UDP)
+            return work()
 
         # Only this thread enters the namespace, and it ends here.
         with ThreadPoolExecutor(1) as thread:
             return thread.submit(inside).result()
 
+    def udp_socket(self, kind: int = socket.SOCK_DGRAM) -> socket.socket:
+        """A socket on this host, for the test's own process."""
+        return self.call(lambda: socket.socket(socket.AF_INET, kind, socket.IPPROTO_UDP))
+
 
 LOOPBACK = Host("127.0.0.1", "lo")
 
 
+def _namespace(name: str) -> str:
+    return f"rialto-{name}-{os.getpid()}"
+
+
 def _add_namespace(name: str, undo: ExitStack) -> str:
-    name = f"rialto-{name}-{os.getpid()}"
+    name = _namespace(name)
     run("ip", "netns", "add", name)
     undo.callback(run, "ip", "netns", "delete", name)
     return name
@@ -76,8 +86,11 @@ def _first_network(hosts: Sequence[Host]) -> None:
         host.ip("route", "add", "224.0.0.0/4", "dev", host.interface)
 
 
-def _pair(a: Host, b: Host) -> None:
-    a.ip("link", "add", a.interface, "type", "veth", "peer", "name", b.interface, "netns", str(b.namespace))
+def _pair(a: Host, b: Host, queues: int | None = None) -> None:
+    each: list[Word] = ["numrxqueues", queues, "numtxqueues", queues] if queues else []
+    a.ip(
+        "link", "add", a.interface, *each, "type", "veth", "peer", "name", b.interface, *each, "netns", str(b.namespace)
+    )
     for host in (a, b):
         _bring_up(host)
 
@@ -97,12 +110,12 @@ def _on_network(number: int, hosts: Sequence[Host]) -> list[Host]:
 
 
 @contextmanager
-def veth_pair() -> Iterator[tuple[Host, Host]]:
-    """Two hosts joined by a veth pair, which carries multicast and native XDP."""
+def veth_pair(queues: int | None = None) -> Iterator[tuple[Host, Host]]:
+    """Two hosts joined by a veth pair, which carries multicast and native XDP. `queues`: of each end; else one."""
     with ExitStack() as undo:
         names = _add_namespace("a", undo), _add_namespace("b", undo)
         a, b = Host("10.79.0.2", "w0", names[0]), Host("10.79.0.1", "w1", names[1])
-        _pair(a, b)
+        _pair(a, b, queues)
         _first_network([a, b])
         yield a, b
 
@@ -115,6 +128,11 @@ def bridged(count: int) -> Iterator[list[Host]]:
         _bridge("bridge", hosts, undo)
         _first_network(hosts)
         yield hosts
+
+
+def bridge_port(number: int) -> Host:
+    """The other end of the cable of host `number` of `bridged`, from 1: the first place outside of that host."""
+    return Host("0.0.0.0", f"port{number}", _namespace("bridge"))
 
 
 def another_pair(number: int, a: Host, b: Host) -> list[Host]:

@@ -37,10 +37,10 @@ PLANTED = (
 )
 OVERSIGHT = PLANTED.replace("cargo build", "cargo test -p rialto-exchange --lib") + " oversight::finds_each_planted_bug"
 # These show within a few seeds, so the build is not optimised. Of one machine: in core, snapshot, store, gateway and feed.
-SOME_BUGS = "SkipDedupe ForgetHold NoSync AppliedTooFar FeedChangesAtRestart"
+SOME_BUGS = "SkipDedupe ForgetHold NoSync AppliedTooFar FeedChangesAtRestart ReportBeforeFeed"
 SOME_CLUSTER_BUGS = (
     "AppendBeforeCommit ConfirmBeforeStore ConfirmBeforeSync VoteAfterLoss ServeEarly EntryTwice HiddenOnFeed "
-    "SameIncarnation OlderGeneration"
+    "SameIncarnation OlderGeneration MarkWhileSilent"
 )
 
 
@@ -95,7 +95,7 @@ GROUPS = {
               "python3 tests/sim.py cluster", IDLE, 40),
         Suite("fresh", "2,000 new seeds of each simulator; prints those that fail for tests/seeds.txt",
               "nice -n 19 python3 tests/sim.py fresh", BACKGROUND, 1000, long=True),
-        Suite("sim_planted", "the simulators find nine planted bugs of the cluster, and five of one machine; a venue shows that of keys",
+        Suite("sim_planted", "the simulators find ten planted bugs of the cluster, and six of one machine; a venue shows that of keys",
               f"for bugs in '--cluster --bugs {SOME_CLUSTER_BUGS}' '--bugs {SOME_BUGS}'; do "
               "nice -n 19 target/planted/debug/rialto sim --jobs 2 $bugs; done; "
               'RIALTO_PROGRAMS="$PWD/target/planted/debug" pytest tests/suites/test_planted.py', BACKGROUND, 100,
@@ -145,8 +145,8 @@ GROUPS = {
         Suite("docs", "every command and program that README.md, docs/connect.md and docs/founding.md show",
               "python3 tests/docs.py", seconds=60, build=FETCH,
               programs="rialto examples/first_order examples/market_maker examples/slicer examples/feed_printer"),
-        Suite("card", "the XDP program stays over a restart and a day change; a refused start; alarms for frames; the wait of a frozen venue",
-              "pytest tests/suites/test_card.py", seconds=40, root=True),
+        Suite("card", "the XDP program stays over a restart and a day change; a refused start; queues, a bridge and alarms for frames; the wait of a frozen venue",
+              "pytest tests/suites/test_card.py tests/suites/test_bypass.py", seconds=60, debian="ethtool", root=True),
         Suite("clients", "an engine and a subscriber over AF_XDP at both ends",
               "tests/clients.sh", seconds=15, programs="rialto examples/bypass", root=True),
         Suite("kit", "clients in Rust, C, Python and Java through loss, a bust, a failover, a restart and a night; the dissector",
@@ -237,7 +237,7 @@ GROUPS = {
               debian="systemd man-db dpkg-dev python3", release=True, root=True),
         Suite("host", "doctor and configure on this machine, killed during a change; all settings are restored",
               "tests/host.sh", ALONE, 40, root=True, isolated=False),
-        Suite("booted", "docs/appliance.md in QEMU: zero-copy on igb, a copy on virtio-net; kill, cable, reboot, power cut; two cards and VLANs",
+        Suite("booted", "docs/appliance.md in QEMU: zero-copy on igb, a copy on virtio-net; kill, cable, reboot, power cut; two cards, VLANs, a bond, two memory nodes",
               "pytest tests/booted", ALONE, 1800, programs=SERVICES, root=True, long=True, isolated=False, live=True,
               recording=True, release=True, build="tests/booted/qemu.sh",
               debian="mmdebstrap debian-archive-keyring e2fsprogs fdisk openssh-client dpkg-dev"),
@@ -249,6 +249,8 @@ GROUPS = {
               programs=BENCH, release=True, root=True),
         Suite("lines", "orders and lines A and B on three networks, also in a cluster; a line is down, missing, removed or slow, and no repair is needed",
               "pytest tests/suites/test_lines.py -s", ALONE, 70, debian="nftables", root=True),
+        Suite("fair", "in a capture of 100,000 orders (--long: 10 million) nothing private is before its public message: each protocol, path and layout, and a cluster",
+              "pytest tests/suites/test_fair.py -s", ALONE, 150, programs=SERVICES, debian="tcpdump", root=True),
         Suite("subscribers", "1,000 subscribers, 50 of them in repair, while orders are answered",
               '"$RIALTO_PROGRAMS/rialto-bench" subscribers --quick', ALONE, 40, programs=BENCH, release=True, root=True),
         Suite("steady", "every order is answered at 43,000 a second, beside an echo",

@@ -1,0 +1,91 @@
+"""What leaves a host, as tcpdump sees it at the other end of the cable. Times are the kernel's, in ns."""
+
+import bisect
+import signal
+import socket
+import struct
+from collections import defaultdict
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+
+from .network import Host
+from .venue import Venue
+
+SO_TIMESTAMPNS = 35
+UDP, TCP = 17, 6
+
+
+@dataclass(frozen=True)
+class Datagram:
+    time: int
+    source_port: int
+    port: int
+    payload: bytes
+
+
+@dataclass
+class Stream:
+    """One direction of a TCP connection."""
+
+    data: bytearray = field(default_factory=bytearray)
+    _offsets: list[int] = field(default_factory=list)
+    _times: list[int] = field(default_factory=list)
+    _first: int | None = None
+
+    def time_of(self, offset: int) -> int:
+        """When this byte came first."""
+        return self._times[bisect.bisect_right(self._offsets, offset) - 1]
+
+    def add(self, time: int, sequence: int, payload: bytes) -> None:
+        """Takes the next segment. Bytes that it has already are ignored."""
+        self._first = sequence if self._first is None else self._first
+        known = len(self.data) - (sequence - self._first) % 2**32
+        assert known >= 0, "the capture lacks a segment"
+        if known < len(payload):
+            self._offsets.append(len(self.data))
+            self._times.append(time)
+            self.data += payload[known:]
+
+
+class Capture:
+    """Records the IPv4 frames that come in at `ends`, until `read`."""
+
+    def __init__(self, venue: Venue, *ends: Host) -> None:
+        # While a socket asks for times, the kernel stamps each frame as the sender hands it over, and not when tcpdump gets it.
+        self._stamps = socket.socket(type=socket.SOCK_DGRAM)
+        self._stamps.setsockopt(socket.SOL_SOCKET, SO_TIMESTAMPNS, 1)
+        self._files = [venue.directory / f"{n}.pcap" for n in range(len(ends))]
+        options = "-Q", "in", "-Z", "root", "-B", 1 << 17, "--time-stamp-precision=nano"
+        self._processes = [
+            venue.spawn(f"tcpdump-{file.stem}", end.command("tcpdump", "-i", end.interface, *options, "-w", file, "ip"))
+            for end, file in zip(ends, self._files, strict=True)
+        ]
+        for process in self._processes:
+            process.expect("listening on")
+
+    def read(self) -> tuple[list[Datagram], dict[tuple[int, int], Stream]]:
+        """Stops. Returns the datagrams, and the streams by their source and destination port."""
+        self._stamps.close()
+        for process in self._processes:
+            process.signal(signal.SIGINT)
+            process.wait()
+            process.expect("^0 packets dropped by kernel")
+        datagrams: list[Datagram] = []
+        streams: dict[tuple[int, int], Stream] = defaultdict(Stream)
+        for time, protocol, packet in sorted(self._packets()):
+            source_port, port, sequence = struct.unpack_from(">HHI", packet)
+            if protocol == UDP:
+                datagrams.append(Datagram(time, source_port, port, packet[8:]))
+            elif payload := packet[(packet[12] >> 4) * 4 :]:
+                streams[source_port, port].add(time, sequence, payload)
+        return datagrams, streams
+
+    def _packets(self) -> Iterator[tuple[int, int, bytes]]:
+        for file in self._files:
+            with file.open("rb") as pcap:
+                pcap.read(24)
+                while head := pcap.read(16):
+                    seconds, ns, size, _ = struct.unpack("=IIII", head)
+                    ip = pcap.read(size)[14:]
+                    if ip[9] in (UDP, TCP):
+                        yield seconds * 10**9 + ns, ip[9], ip[(ip[0] & 15) * 4 : int.from_bytes(ip[2:4])]
