@@ -544,7 +544,7 @@ fn read_network(
     let interface = s.text_with("interface", Some(None), allowed, |t| {
         (!t.is_empty() && t.len() < 16).then(|| Some(t.to_string()))
     });
-    let allowed = "must be \"all\", or a list of receive queues such as \"0-1\"";
+    let allowed = "must be \"all\", or a list of at most 64 receive queues, such as \"0-1\"";
     let queues = s.text_with("queues", Some(vec![0]), allowed, |t| {
         let queues = if t == ALL_QUEUES { vec![0] } else { cpu_list(t)? };
         (!queues.is_empty() && queues.len() <= 64)
@@ -611,7 +611,7 @@ fn read_card_cpus(
     housekeeping: Option<&[usize]>,
 ) -> Vec<usize> {
     let is_pinned = threads.iter().any(|thread| thread.cpu.is_some());
-    let allowed = "must be a list of CPUs such as \"3\". \"auto\" works with host.layout, and not with pinned [[thread]] tables";
+    let allowed = "must be a list of CPUs in quotes, such as \"3\". \"auto\" works with host.layout, and not with pinned [[thread]] tables";
     let cpus = s.text_with("card_cpus", Some(Vec::new()), allowed, |text| match text {
         "auto" if layout == Layout::Shared && is_pinned => None,
         "auto" => Some(Vec::from_iter(layout.card_cpu())),

@@ -12,7 +12,7 @@ pub fn boot_words(host: &Host) -> Result<Vec<String>, String> {
     let rest = host.needs.housekeeping_of(&host.online);
     if rest.is_empty() {
         return Err(
-            "the [[thread]] tables use all CPUs: leave at least one for the rest of the system"
+            "the threads and host.card_cpus use all CPUs: leave at least one for the rest of the system"
                 .into(),
         );
     }

@@ -167,7 +167,7 @@ impl Plan {
         if rest.is_empty() {
             self.unavailable(
                 "CPUs",
-                "the [[thread]] tables use all CPUs: leave at least one for the rest of the system",
+                "the threads and host.card_cpus use all CPUs: leave at least one for the rest of the system",
             );
             return None;
         }

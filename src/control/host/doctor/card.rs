@@ -111,7 +111,12 @@ impl<'a> Host<'a> {
         {
             return Err("ice keeps its queues while the module irdma is loaded".into());
         }
-        Ok(wanted.min(self.card_number(NicItem::ChannelsMax)?))
+        match self.card_number(NicItem::ChannelsMax)? {
+            most if most < wanted => {
+                Err(format!("network.queues needs {wanted} queues, and the card can have {most}"))
+            }
+            _ => Ok(wanted),
+        }
     }
 
     /// Entries that the ring with this maximum should have: 20 ms at peak, or all that the card can.

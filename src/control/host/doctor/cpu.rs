@@ -11,6 +11,7 @@ pub(in crate::host) const IDLE_EXIT_US_MAX: u64 = 2;
 pub(super) fn rows(host: &Host) -> Vec<Row> {
     vec![
         there(host),
+        card_cpus(host),
         isolated(host),
         full_ticks(host),
         callbacks(host),
@@ -27,10 +28,10 @@ fn there(host: &Host) -> Row {
         "CPUs of [[thread]]",
         "online, usable by this process",
         "a thread whose CPU is missing runs on any CPU",
-        "set cpu in [[thread]] and host.card_cpus to a CPU that `cat /sys/devices/system/cpu/online` lists",
+        "set cpu in [[thread]] to a CPU that `cat /sys/devices/system/cpu/online` lists",
     );
     let application = match host.application() {
-        Ok(cpus) => cpus,
+        Ok(_) => &host.needs.thread_cpus,
         Err(reason) => return ask.none(reason),
     };
     if host.online.is_empty() {
@@ -48,7 +49,7 @@ fn there(host: &Host) -> Row {
         // there.
         let isolated = host.surface.text("/sys/devices/system/cpu/isolated").unwrap_or_default();
         let isolated = cpus::parse_list(&isolated).unwrap_or_default();
-        let barred = cpus::without(&cpus::without(&host.needs.thread_cpus, &allowed), &isolated);
+        let barred = cpus::without(&cpus::without(application, &allowed), &isolated);
         if !barred.is_empty() {
             let barred = cpus::list(&barred);
             return Row {
@@ -60,6 +61,31 @@ fn there(host: &Host) -> Row {
         }
     }
     ask.ok(format!("{} online", cpus::list(application)))
+}
+
+pub(super) fn card_cpus(host: &Host) -> Row {
+    let ask = ask(
+        "host.card_cpus",
+        "online, and a CPU is left for the system",
+        "the card's interrupts would share a CPU with background work",
+        "name a CPU that `cat /sys/devices/system/cpu/online` lists, and leave another one free",
+    );
+    let own = &host.needs.card_cpus;
+    if own.is_empty() || host.online.is_empty() {
+        return ask.none("the key names no CPU, or the host does not list its own");
+    }
+    let missing = cpus::without(own, &host.online);
+    if !missing.is_empty() {
+        return ask.fail(format!(
+            "no CPU {}; online are {}",
+            cpus::list(&missing),
+            cpus::list(&host.online)
+        ));
+    }
+    match host.needs.housekeeping_of(&host.online).is_empty() {
+        true => ask.fail("no CPU is left for the system"),
+        false => ask.ok(format!("{} online", cpus::list(own))),
+    }
 }
 
 /// CPUs of a list of the kernel's, against the application's.

@@ -223,7 +223,7 @@ pub fn placement_faults(config: &Config) -> Vec<String> {
     let host = Host::new(&surface, &machine, &needs);
     let of_card = |card: &Host| [interrupts::card(card), nic::polling(card)];
     let mut rows = Vec::from_iter(host.all_cards().iter().flat_map(of_card));
-    rows.push(cpu::memory_node(&host));
+    rows.extend([cpu::memory_node(&host), cpu::card_cpus(&host)]);
     let failed = rows.into_iter().filter(|row| row.state == State::Fail);
     failed.map(|row| format!("{}: {}. To fix it: {}", row.name, row.seen, row.mend)).collect()
 }

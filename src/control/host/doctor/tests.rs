@@ -227,10 +227,13 @@ fn a_tuned_host_has_nothing_to_mend() {
     let report = examine(&Live::under(dir.path()), &good_machine(), &needs, 0);
     let left: Vec<_> = states(&report).into_iter().filter(|(_, s)| *s != State::Ok).collect();
     let none = State::NotApplicable;
-    // Nothing was measured, and the card is no bond.
+    // Nothing was measured; the card is polled, and is no bond.
     let measured = [("gaps", none), ("interrupts per second", none), ("stolen time", none)];
-    assert_eq!(left, [&[("members of the bond", none)], &measured[..]].concat());
-    assert_eq!(report.rows.len(), 66, "a row was lost, or is new: then count it here");
+    assert_eq!(
+        left,
+        [&[("host.card_cpus", none), ("members of the bond", none)], &measured[..]].concat()
+    );
+    assert_eq!(report.rows.len(), 67, "a row was lost, or is new: then count it here");
 }
 
 #[test]

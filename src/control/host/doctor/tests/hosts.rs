@@ -79,6 +79,14 @@ fn a_card_among_background_work_fails_until_it_has_a_cpu() {
 }
 
 #[test]
+fn the_cards_cpus_exist_and_leave_one_for_the_system() {
+    for (cpus, state) in [("0-1", State::Ok), ("99", State::Fail), ("0-1,4-7", State::Fail)] {
+        let host = Tuned::with(&format!("{LAYOUT}\ncard_cpus = \"{cpus}\""), "", "eth1", &[]);
+        assert_eq!(host.row("host.card_cpus").state, state, "{cpus}");
+    }
+}
+
+#[test]
 fn a_bond_is_examined_and_configured_in_its_members() {
     let host = Tuned::with(
         WITH_CARD_CPU,
