@@ -86,7 +86,43 @@ impl<T: Send> Sender<T> {
     }
 }
 
+/// The head of a receiver while it takes many values. It is stored at the end, also after a panic: no value is read twice.
+struct Taking<'a> {
+    head: usize,
+    own: &'a mut usize,
+    shared: &'a AtomicUsize,
+}
+
+impl Drop for Taking<'_> {
+    #[inline(always)]
+    fn drop(&mut self) {
+        *self.own = self.head;
+        self.shared.store(self.head, Ordering::Release);
+    }
+}
+
 impl<T: Send> Receiver<T> {
+    /// Calls `each` with every value that waits now, oldest first, and frees their places at the end. Returns how many.
+    #[inline(always)]
+    #[doc(hidden)]
+    pub fn pop_all(&mut self, mut each: impl FnMut(T)) -> usize {
+        let (shared, first) = (&*self.shared, self.head);
+        let tail = shared.tail.0.load(Ordering::Acquire);
+        if first == tail {
+            return 0;
+        }
+        self.tail = tail;
+        let places = &*shared.places;
+        let mut taking = Taking { head: first, own: &mut self.head, shared: &shared.head.0 };
+        while taking.head != tail {
+            let place = &places[taking.head & (places.len() - 1)];
+            taking.head = taking.head.wrapping_add(1);
+            // SAFETY: as in `pop`.
+            each(place.with(|place| unsafe { (*place).assume_init_read() }));
+        }
+        tail.wrapping_sub(first)
+    }
+
     /// Whether nothing waits.
     #[inline(always)]
     #[doc(hidden)]
@@ -134,6 +170,20 @@ mod tests {
             assert!(receiver.is_empty());
             assert_eq!(receiver.pop(), None);
         }
+    }
+
+    #[test]
+    fn all_at_once_come_in_order_and_none_twice_after_a_panic() {
+        let (mut sender, mut receiver) = lane(4);
+        let mut taken = Vec::new();
+        (0..4).for_each(|value| sender.push(value).unwrap());
+        assert_eq!(receiver.pop(), Some(0));
+        assert_eq!(receiver.pop_all(|value| taken.push(value)), 3);
+        (4..7).for_each(|value| sender.push(value).unwrap());
+        let fails = || receiver.pop_all(|_| std::panic::resume_unwind(Box::new(())));
+        assert!(std::panic::catch_unwind(std::panic::AssertUnwindSafe(fails)).is_err());
+        assert_eq!(receiver.pop_all(|value| taken.push(value)), 2);
+        assert_eq!((taken, receiver.pop()), (vec![1, 2, 3, 5, 6], None));
     }
 
     #[test]

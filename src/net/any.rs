@@ -134,7 +134,6 @@ impl Port for AnyPort {
             other => apart(move || each!(other, port => port.backlog())),
         }
     }
-    #[inline(never)]
     fn is_refused(&self) -> bool {
         each!(self, port => port.is_refused())
     }

@@ -282,6 +282,30 @@ fn a_counted_segment_is_in_the_writers_channel() {
     });
 }
 
+/// A receiver that takes all that waits gets each value once, in order.
+#[test]
+fn lane_hands_over_many_at_once() {
+    let mut model = loom::model::Builder::new();
+    model.preemption_bound = Some(4);
+    model.check(|| {
+        let (mut sender, mut receiver) = lane::lane(2);
+        let writer = thread::spawn(move || {
+            for value in 1..=3u64 {
+                while sender.push(value).is_err() {
+                    thread::yield_now();
+                }
+            }
+        });
+        let mut taken = Vec::new();
+        while taken.len() < 3 {
+            receiver.pop_all(|value| taken.push(value));
+            thread::yield_now();
+        }
+        writer.join().unwrap();
+        assert_eq!(taken, [1, 2, 3]);
+    });
+}
+
 /// Values through a lane of two places: each arrives once, in order; what stays inside is dropped once.
 #[test]
 fn lane_hands_over_and_drops_the_rest() {

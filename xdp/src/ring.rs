@@ -257,6 +257,18 @@ impl<T: Copy> Consumer<T> {
         Some(value)
     }
 
+    /// Takes all entries that wait, oldest first. Their slots go back to the kernel with `publish`.
+    #[inline(always)]
+    pub(crate) fn pop_all(&mut self) -> impl ExactSizeIterator<Item = T> {
+        let (count, first) = (self.available(), self.consumed);
+        self.consumed = first.wrapping_add(count);
+        let (entries, mask) = (self.shared.entries, self.shared.size.wrapping_sub(1));
+        // SAFETY: masked, the entries lie within the ring, and the kernel has released them to us. The iterator borrows the
+        // ring, so nothing is published while it lives.
+        (0..count)
+            .map(move |at| unsafe { entries.add((first.wrapping_add(at) & mask) as usize).read() })
+    }
+
     /// The oldest entry, which stays in the ring.
     #[inline(always)]
     pub(crate) fn peek(&mut self) -> Option<T> {

@@ -217,7 +217,16 @@ impl Umem {
     /// The caller must have got the address from the kernel, once.
     #[inline]
     pub(crate) fn frame(&self, address: u64) -> Option<Frame> {
-        self.received(address, 0)
+        self.frame_at()(address)
+    }
+
+    /// [`Umem::frame`] for a loop: it reads nothing of the UMEM again.
+    #[inline(always)]
+    pub(crate) fn frame_at(&self) -> impl Fn(u64) -> Option<Frame> {
+        let (umem, bytes) = (self.inner.id, self.inner.bytes);
+        move |address| {
+            (address < bytes).then_some(Frame { umem, address: address as u32, length: 0 })
+        }
     }
 
     /// The frame with the window that a descriptor names; None when it is not within one chunk.

@@ -329,10 +329,11 @@ impl XdpPort {
     /// Takes the frames that the transmitting duty has given back.
     #[inline(never)]
     fn take_empty(&mut self) {
-        while let Some(frame) = self.lanes.empty.pop() {
-            assert!(self.empty.len() < self.empty.capacity(), "more frames than the port has");
-            self.empty.push(frame);
-        }
+        let empty = &mut self.empty;
+        self.lanes.empty.pop_all(|frame| {
+            assert!(empty.len() < empty.capacity(), "more frames than the port has");
+            empty.push(frame);
+        });
     }
 
     /// Where the next datagram is written: into the last empty frame, or into `scratch` if there is none.

@@ -140,7 +140,6 @@ impl<P: Port> Lines<P> {
         [a, self.port_b.as_ref().map_or(a, P::backlog)]
     }
 
-    #[inline(never)]
     fn are_refused(&self) -> [bool; 2] {
         let a = self.port_a.is_refused();
         [a, self.port_b.as_ref().map_or(a, P::is_refused)]
@@ -376,9 +375,7 @@ impl<P: Port> Publisher<P> {
     /// Releases what the host has taken.
     #[inline(never)]
     fn release(&mut self) {
-        if let Some(place) =
-            self.progress.confirm(self.lines.backlogs(), || self.lines.are_refused())
-        {
+        if let Some(place) = self.progress.confirm(self.lines.backlogs()) {
             self.released.advance(place);
         }
     }
@@ -471,6 +468,7 @@ impl<P: Port> Agent for Publisher<P> {
     }
 
     fn housekeeping(&mut self, _now: Nanos) {
+        self.progress.are_refused = self.lines.are_refused();
         let Lines { port_a, port_b, .. } = &mut self.lines;
         port_a.renew();
         if let Some(port_b) = port_b {

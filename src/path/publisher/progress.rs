@@ -40,6 +40,8 @@ pub(super) struct Progress {
     is_pending: bool,
     /// An earlier value of `queued`, with the datagrams that each line had queued then. Under load the lines are never empty.
     awaited: Option<(Place, [u64; 2])>,
+    /// Which lines [refuse](rialto_net::Port::is_refused) their packets, as of the last housekeeping.
+    pub(super) are_refused: [bool; 2],
 }
 
 impl Progress {
@@ -65,14 +67,9 @@ impl Progress {
         self.is_pending
     }
 
-    /// The place that has left since the last call, if any. Call it once a cycle, after the flush. `are_refused` tells
-    /// which lines [refuse](rialto_net::Port::is_refused) their packets.
+    /// The place that has left since the last call, if any. Call it once a cycle, after the flush.
     #[inline(always)]
-    pub(super) fn confirm(
-        &mut self,
-        [a, b]: [Backlog; 2],
-        are_refused: impl FnOnce() -> [bool; 2],
-    ) -> Option<Place> {
+    pub(super) fn confirm(&mut self, [a, b]: [Backlog; 2]) -> Option<Place> {
         let sent = if a.is_empty() && b.is_empty() {
             self.is_pending = false;
             self.awaited = None;
@@ -81,7 +78,7 @@ impl Progress {
             let newest = (self.queued, [a.queued, b.queued]);
             match &mut self.awaited {
                 Some((_, [on_a, on_b]))
-                    if waits([a.taken < *on_a, b.taken < *on_b], are_refused()) =>
+                    if waits([a.taken < *on_a, b.taken < *on_b], self.are_refused) =>
                 {
                     return None;
                 }
@@ -126,14 +123,14 @@ mod tests {
     }
 
     fn check_with(are_refused: [bool; 2], rows: &[(u64, [u64; 2], u64)]) {
-        let (mut progress, mut queued) = (Progress::default(), 0);
+        let (mut progress, mut queued) = (Progress { are_refused, ..Progress::default() }, 0);
         let told = progress.tell_at(Stage::Sent);
         for &(event, taken, mark) in rows {
             if event > 0 {
                 queued = event;
                 progress.queue(Place { event: Seq(event), message: event });
             }
-            progress.confirm(taken.map(|taken| Backlog { queued, taken }), || are_refused);
+            progress.confirm(taken.map(|taken| Backlog { queued, taken }));
             assert_eq!(told.load(Ordering::Relaxed), mark, "{rows:?}");
         }
     }

@@ -308,27 +308,25 @@ impl Tx {
     }
 
     /// Takes frames back that were sent. Returns how many.
-    #[inline]
+    #[inline(never)]
     pub fn complete(&mut self) -> usize {
-        let (mut count, umem) = (0usize, &self.shared.umem);
-        while let Some(address) = self.completion.pop() {
-            count = count.wrapping_add(1);
-            match umem.frame(address) {
+        let addresses = self.completion.pop_all();
+        let count = addresses.len();
+        if count == 0 {
+            return 0;
+        }
+        let (free, umem) = (&mut self.free, &self.shared.umem);
+        let (frame_at, most) = (umem.frame_at(), umem.frame_count() as usize);
+        for address in addresses {
+            match frame_at(address) {
                 // There are no more frames than the UMEM has.
-                Some(frame)
-                    if self.free.len() < self.free.capacity()
-                        || self.free.len() < umem.frame_count() as usize =>
-                {
-                    self.free.push(frame)
-                }
-                _ => self.counters.invalid += 1,
+                Some(frame) if free.len() < most => free.push(frame),
+                _ => self.counters.invalid = self.counters.invalid.wrapping_add(1),
             }
         }
-        if count != 0 {
-            self.completion.publish();
-            self.in_flight = self.in_flight.saturating_sub(count as u32);
-            self.counters.completed += count as u64;
-        }
+        self.completion.publish();
+        self.in_flight = self.in_flight.saturating_sub(count as u32);
+        self.counters.completed = self.counters.completed.wrapping_add(count as u64);
         count
     }
 
