@@ -86,7 +86,7 @@ def _first_network(hosts: Sequence[Host]) -> None:
         host.ip("route", "add", "224.0.0.0/4", "dev", host.interface)
 
 
-def _pair(a: Host, b: Host, queues: int | None = None) -> None:
+def _pair(a: Host, b: Host, *, queues: int | None = None) -> None:
     each: list[Word] = ["numrxqueues", queues, "numtxqueues", queues] if queues else []
     a.ip(
         "link", "add", a.interface, *each, "type", "veth", "peer", "name", b.interface, *each, "netns", str(b.namespace)
@@ -115,7 +115,7 @@ def veth_pair(queues: int | None = None) -> Iterator[tuple[Host, Host]]:
     with ExitStack() as undo:
         names = _add_namespace("a", undo), _add_namespace("b", undo)
         a, b = Host("10.79.0.2", "w0", names[0]), Host("10.79.0.1", "w1", names[1])
-        _pair(a, b, queues)
+        _pair(a, b, queues=queues)
         _first_network([a, b])
         yield a, b
 
