@@ -67,7 +67,10 @@ exchange_alive
 for cause in refused_length refused_ip_checksum refused_udp_checksum refused_source frames_for_other_hosts; do
     grep -q "ERROR .* frames were refused: .*$cause" "$venue/exchange.err" || fail "no alarm names $cause"
 done
-! grep -E 'panicked|ERROR' "$venue/exchange.err" | grep -v ' frames were ' || fail "the exchange told of trouble"
+# Fragments and frames with IP options miss the program, and the kernel delivers them.
+grep -q "ERROR .* datagrams came through the kernel" "$venue/exchange.err" || fail "no alarm names the way through the kernel"
+! grep -E 'panicked|ERROR' "$venue/exchange.err" | grep -v ' frames were \| datagrams came through the kernel' ||
+    fail "the exchange told of trouble"
 exchange_stop
 audit
 for figure in faults missing doubled without_conclusion; do
