@@ -40,7 +40,7 @@ def test_only_hot_callers_have_their_own_copy_of_generic_code():
         return len(re.findall(rf"::{function}(?!\w|::\{{)", symbols))
 
     assert 1 <= copies("Exchange::apply_message") <= 4, "all but engine, shadow and replay call Exchange::apply_dyn"
-    assert copies("XdpPort::receive_through_kernel") == 1
+    assert copies("XdpPort>::receive_through_kernel") == 1
 
 
 def test_the_program_has_no_debug_data():
