@@ -6,13 +6,15 @@ import socket
 import struct
 from collections import defaultdict
 from collections.abc import Iterator
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 
 from .network import Host
 from .venue import Venue
 
 SO_TIMESTAMPNS = 35
 UDP, TCP = 17, 6
+SYN = 2
+Segment = tuple[int, int, bytes]
 
 
 @dataclass(frozen=True)
@@ -23,28 +25,24 @@ class Datagram:
     payload: bytes
 
 
-@dataclass
 class Stream:
-    """One direction of a TCP connection."""
+    """One direction of a TCP connection, from its segments in any order: offset, time and payload of each."""
 
-    data: bytearray = field(default_factory=bytearray)
-    _offsets: list[int] = field(default_factory=list)
-    _times: list[int] = field(default_factory=list)
-    _first: int | None = None
+    def __init__(self, source_port: int, port: int, segments: list[Segment]) -> None:
+        self.source_port, self.port, self.data = source_port, port, bytearray()
+        self._offsets: list[int] = []
+        self._times: list[int] = []
+        for offset, time, payload in sorted(segments):
+            known = len(self.data) - offset
+            assert known >= 0, f"from port {source_port} to {port} the capture lacks bytes {len(self.data)} to {offset}"
+            if known < len(payload):
+                self._offsets.append(len(self.data))
+                self._times.append(time)
+                self.data += payload[known:]
 
     def time_of(self, offset: int) -> int:
         """When this byte came first."""
         return self._times[bisect.bisect_right(self._offsets, offset) - 1]
-
-    def add(self, time: int, sequence: int, payload: bytes) -> None:
-        """Takes the next segment. Bytes that it has already are ignored."""
-        self._first = sequence if self._first is None else self._first
-        known = len(self.data) - (sequence - self._first) % 2**32
-        assert known >= 0, "the capture lacks a segment"
-        if known < len(payload):
-            self._offsets.append(len(self.data))
-            self._times.append(time)
-            self.data += payload[known:]
 
 
 class Capture:
@@ -63,22 +61,27 @@ class Capture:
         for process in self._processes:
             process.expect("listening on")
 
-    def read(self) -> tuple[list[Datagram], dict[tuple[int, int], Stream]]:
-        """Stops. Returns the datagrams, and the streams by their source and destination port."""
+    def read(self) -> tuple[list[Datagram], list[Stream]]:
+        """Stops. Returns the datagrams, and the streams of the connections that began meanwhile."""
         self._stamps.close()
         for process in self._processes:
             process.signal(signal.SIGINT)
             process.wait()
             process.expect("^0 packets dropped by kernel")
         datagrams: list[Datagram] = []
-        streams: dict[tuple[int, int], Stream] = defaultdict(Stream)
+        # A later connection can have the same ports, so each is known by its first sequence number too.
+        firsts: dict[tuple[int, int], int] = {}
+        segments: dict[tuple[int, int, int], list[Segment]] = defaultdict(list)
         for time, protocol, packet in sorted(self._packets()):
             source_port, port, sequence = struct.unpack_from(">HHI", packet)
             if protocol == UDP:
                 datagrams.append(Datagram(time, source_port, port, packet[8:]))
+            elif packet[13] & SYN:
+                firsts[source_port, port] = sequence + 1
             elif payload := packet[(packet[12] >> 4) * 4 :]:
-                streams[source_port, port].add(time, sequence, payload)
-        return datagrams, streams
+                first = firsts[source_port, port]
+                segments[source_port, port, first].append(((sequence - first) % 2**32, time, payload))
+        return datagrams, [Stream(source_port, port, its) for (source_port, port, _), its in segments.items()]
 
     def _packets(self) -> Iterator[tuple[int, int, bytes]]:
         for file in self._files:

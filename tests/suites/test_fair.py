@@ -162,7 +162,8 @@ def private_times(datagrams, streams, executions_port):
     for datagram in (it for it in datagrams if it.source_port == 9001):
         for _, report in blocks(datagram.payload, 20):
             yield "UDP", ouch_key(report, sessions.setdefault(datagram.port, {})), datagram.time
-    for (source_port, port), stream in streams.items():
+    for stream in streams:
+        source_port, port = stream.source_port, stream.port
         if source_port == OUCH[1]:
             way, references = "SoupBinTCP" + " drop copy" * (b"ALFADC" in stream.data[:40]), {}
             for at, packet in blocks(stream.data, 0):
