@@ -148,7 +148,8 @@ ip -n "$space" link set h1 up
 there() { ip netns exec "$space" "$@"; }
 there sh -c 'echo 100000 >/sys/class/net/h0/gro_flush_timeout'
 card() {
-    there "$rialto" doctor --config "$config" --interface h0 --path auto --seconds 0 --json >"$work/card"
+    # Exit code 1: a row fails.
+    there "$rialto" doctor --config "$config" --interface h0 --path auto --seconds 0 --json >"$work/card" || [ $? = 1 ]
     python3 -c '
 import json, sys
 for r in json.load(open(sys.argv[1]))["rows"]:
@@ -157,7 +158,7 @@ for r in json.load(open(sys.argv[1]))["rows"]:
 }
 card >"$work/card-before"
 grep -q "^deferred interrupts warn 0 times, 100000 ns" "$work/card-before" || { cat "$work/card-before"; fail "half a pair"; }
-grep -q "^channels warn 4" "$work/card-before" || { cat "$work/card-before"; fail "channels"; }
+grep -q "^channels fail 4: orders also reach queue 1-3" "$work/card-before" || { cat "$work/card-before"; fail "channels"; }
 stages="--stage channels --stage rings --stage coalescing --stage offloads --stage pause --stage napi"
 # shellcheck disable=SC2086 # several words
 there "$rialto" configure init --config "$config" --interface h0 --path auto --state "$work/card.json" $stages
