@@ -1,4 +1,4 @@
-"""Runs seeds of the two simulators (src/sim/sim.md): always the same ones for CI, or new ones to search for faults."""
+"""Simulates one machine and clusters (src/sim/sim.md): with the same seeds for CI, or with new ones to search for faults."""
 
 import argparse
 import os
@@ -12,7 +12,7 @@ from concurrent.futures import ThreadPoolExecutor
 from harness import LONG, REPOSITORY, program
 
 FIRST_SEEDS = {"machine": 1000 if LONG else 60, "cluster": 3000 if LONG else 150}
-"""How many seeds from 1 on each simulator runs, beside those of tests/seeds.txt."""
+"""How many seeds from 1 on each kind runs, beside those of tests/seeds.txt."""
 JOBS = len(os.sched_getaffinity(0))
 BATCH = 50 * JOBS
 """Fresh seeds between two looks at the time: a minute or less."""
@@ -44,7 +44,7 @@ def fixed(world: str) -> None:
 
 
 def fresh(first: int, count: int, minutes: float) -> None:
-    """Runs `count` seeds of each simulator, or as many as fit into the time. A failure does not end the search."""
+    """Runs `count` seeds of each kind, or as many as fit into the time. A failure does not end the search."""
     deadline, has_failed = time.monotonic() + minutes * 60, False
     lines: dict[str, str] = {}
     print(f"seeds from {first} on")
@@ -55,7 +55,7 @@ def fresh(first: int, count: int, minutes: float) -> None:
             has_failed |= done.returncode != 0
             for seed, rule in re.findall(r"^seed (\d+):? ([^:\n]*)", done.stdout, re.MULTILINE):
                 lines.setdefault(f"{world} {seed}", rule)
-        print(f"{begin + size - first} seeds of each simulator, {len(lines)} failed")
+        print(f"{begin + size - first} seeds of each kind, {len(lines)} failed")
         if time.monotonic() > deadline:
             break
     if lines:
@@ -67,9 +67,9 @@ def main() -> None:
     if sys.argv[1] != "fresh":
         argparse.ArgumentParser(prog="tests/run sim --").parse_args(sys.argv[2:])
         return fixed(sys.argv[1])
-    parser = argparse.ArgumentParser(prog="tests/run fresh --", description="Runs new seeds of both simulators.")
+    parser = argparse.ArgumentParser(prog="tests/run fresh --", description="Runs new seeds of one machine and of a cluster.")
     length = parser.add_mutually_exclusive_group()
-    length.add_argument("--seeds", type=int, default=2000, help="of each simulator (default: 2000)")
+    length.add_argument("--seeds", type=int, default=2000, help="of each kind (default: 2000)")
     length.add_argument("--minutes", type=float, help="run for this time instead, and up to a minute longer")
     parser.add_argument("--first", type=int, default=random.randrange(10**4, 2**32), help="default: a random seed")
     given = parser.parse_args(sys.argv[2:])

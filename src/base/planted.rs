@@ -90,7 +90,17 @@ bugs! {
         MarkWhileSilent: "publisher: a silent node takes all events that it has for published",
         TrustsClock: "clock: every reading of the host's clock is believed",
         TrustsDisk: "disk: a data directory that has gone back to an earlier state is believed",
+        MarkStandsStill: "disk: the mark of a directory is renewed only at a start and at a stop",
         TrustsHeartbeats: "health: a leader is well while its heartbeats are answered, and timers are fixed",
+    }
+    /// Those that the model of the cluster must find, beside `VoteAfterLoss` and `TrustsDisk`.
+    MODEL {
+        ProgressKept: "cluster: a leader goes on counting what a voter confirmed before it lost its Raft file",
+        RemovalNotTaken: "cluster: an only voter waits for the removed one to commit the removal",
+        SnapshotAtOnce: "cluster: a voter confirms a snapshot before it has fetched the commands",
+        GenerationsOf030: "cluster: generations are ordered by their number, and two of one number ignore each other",
+        GenerationsOf040: "cluster: a forced generation wins only against one of its own number",
+        TrustsEmptyDisk: "cluster: a generation begins by itself although a voter has lost its days",
     }
     /// Those that a test must find.
     TESTED {
@@ -121,7 +131,7 @@ mod chosen {
 
     /// The bug with this name, such as `NoSync`.
     pub fn named(name: &str) -> Option<Bug> {
-        [Bug::ALL, Bug::CLUSTER, Bug::TESTED]
+        [Bug::ALL, Bug::CLUSTER, Bug::MODEL, Bug::TESTED]
             .concat()
             .into_iter()
             .find(|bug| format!("{bug:?}") == name)

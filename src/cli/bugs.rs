@@ -3,43 +3,36 @@
 //! Only in binaries with the feature `planted-bugs`. A seed counts when it fails with the bug and not
 //! without it.
 
-use super::plan::{run_cluster_to_its_end, run_to_its_end};
+use super::plan::run_to_its_end;
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::planted::{self, Bug};
 use rialto_sim::{Plan, Reduction, Violation};
 use std::process::ExitCode;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-/// A simulated world, and the bugs that it must find.
+/// A kind of simulated venue, and the bugs that it must show.
 pub struct World {
     bugs: &'static [Bug],
     /// Each bug is found within so many seeds, or not at all.
     seeds_max: u64,
-    run: fn(u64) -> Option<Failure>,
+    draw: fn(u64, Reduction) -> Plan,
 }
 
 /// The first violation of a seed, and the rounds up to it.
 type Failure = (Violation, u64);
 
 /// One machine.
-pub const MACHINE: World = World {
-    bugs: Bug::ALL,
-    seeds_max: 500,
-    run: |seed| {
-        let outcome = run_to_its_end(&Plan::draw(seed, Reduction::default()), false);
-        Some((outcome.violations.into_iter().next()?, outcome.counts.rounds))
-    },
-};
+pub const MACHINE: World = World { bugs: Bug::ALL, seeds_max: 500, draw: Plan::draw };
 
 /// A cluster.
-pub const CLUSTER: World = World {
-    bugs: Bug::CLUSTER,
-    seeds_max: 200,
-    run: |seed| {
-        let outcome = run_cluster_to_its_end(seed);
-        Some((outcome.violation?, outcome.counts.get("rounds")))
-    },
-};
+pub const CLUSTER: World = World { bugs: Bug::CLUSTER, seeds_max: 200, draw: Plan::draw_cluster };
+
+impl World {
+    fn run(&self, seed: u64) -> Option<Failure> {
+        let outcome = run_to_its_end(&(self.draw)(seed, Reduction::default()), false);
+        Some((outcome.violations.into_iter().next()?, outcome.counts.rounds))
+    }
+}
 
 /// Runs the `chosen` bugs, without any all of this world; exit code 1 when one was not found.
 pub fn run(world: &World, chosen: &[Bug], first: u64, jobs: usize) -> anyhow::Result<ExitCode> {
@@ -78,9 +71,9 @@ fn hunt(world: &World, bug: Bug, first: u64) -> Option<(u64, Failure)> {
     likely.filter(|_| first == 1).into_iter().chain(first..first + world.seeds_max).find_map(
         |seed| {
             planted::plant(Some(bug));
-            let failure = (world.run)(seed);
+            let failure = world.run(seed);
             planted::plant(None);
-            Some((seed, failure?)).filter(|_| (world.run)(seed).is_none())
+            Some((seed, failure?)).filter(|_| world.run(seed).is_none())
         },
     )
 }

@@ -3,7 +3,6 @@
 use anyhow::{Context, bail};
 use clap::{Args, ValueEnum};
 use rialto_control::host::doctor::size;
-use rialto_control::practice;
 use rialto_control::status::{State, Status};
 use rialto_net::capture::Switch;
 use rialto_node::say;
@@ -44,7 +43,7 @@ const STEPS: u32 = 40;
 const STALE: Duration = Duration::from_secs(3);
 
 pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
-    let config = practice::load(&a.config)?;
+    let config = crate::cli::today::load(&a.config)?;
     let data = &config.data;
     match a.verb {
         Verb::Status => tell(data),

@@ -275,7 +275,7 @@ fn addresses(a: &Arguments) -> anyhow::Result<(FeedAddresses, Option<Configured>
 
 /// The exchange's configuration, the feed of the wanted level in it, and that feed's repair servers.
 fn configured(a: &Arguments) -> anyhow::Result<(Config, FeedConfig, Vec<SocketAddrV4>)> {
-    let exchange = practice::load(&a.config)?;
+    let exchange = crate::cli::today::load(&a.config)?;
     let Some(level) = a.level.beside() else {
         let (feed, servers) = (exchange.feed, exchange.repair_servers());
         return Ok((exchange, feed, servers));

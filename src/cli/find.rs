@@ -12,7 +12,6 @@ use anyhow::{Context, ensure};
 use clap::Args;
 use ids::{ApiId, Wanted};
 use rialto_base::types::*;
-use rialto_control::practice;
 use rialto_exchange::command::Command;
 use rialto_exchange::event::Event;
 use rialto_exchange::genesis::Genesis;
@@ -73,7 +72,7 @@ struct Findings {
 }
 
 pub fn run(a: Arguments, config: &Path, json: bool) -> anyhow::Result<ExitCode> {
-    let all = find(&practice::load(config)?.data, &a)?;
+    let all = find(&crate::cli::today::load(config)?.data, &a)?;
     if json {
         say!("{:#}", serde_json::to_value(&all)?);
     } else if all.found.is_empty() {

@@ -1,5 +1,5 @@
 //! Commands of the binary: a file or a folder for each, with its arguments, its help and its work. `plan`,
-//! `record` and `text` are shared by several commands.
+//! `record`, `text` and `today` are shared by several commands.
 
 #[cfg(feature = "planted-bugs")]
 mod bugs;
@@ -32,6 +32,7 @@ mod serve;
 mod shadow;
 mod sim;
 mod text;
+mod today;
 mod witness;
 mod void;
 

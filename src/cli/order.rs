@@ -18,7 +18,6 @@ use rialto_base::wire::session::RefusedCode;
 use rialto_client::Sheet;
 use rialto_client::broker::{Broker, BrokerConfig, OrderFilter, StartAt, refusal_text};
 use rialto_control::config::Config;
-use rialto_control::practice;
 use rialto_net::UdpPort;
 use rialto_node::text::with_causes;
 use session::Session;
@@ -409,7 +408,7 @@ fn login(a: &Arguments) -> anyhow::Result<Login> {
             numbers: AccountNumbers::default(),
         });
     }
-    let config = practice::load(&a.config).with_context(|| {
+    let config = crate::cli::today::load(&a.config).with_context(|| {
         format!(
             "no gateway and key from {}; name another file with --config, a member's sheet with --sheet, or use --gateway with \
              --user and --key-file",

@@ -1,7 +1,7 @@
 //! Runs one plan of the simulator, and tells when it does not end: for `rialto sim` and its `--bugs`.
 
 use rialto_sim as sim;
-use rialto_sim::{Outcome, Plan, cluster};
+use rialto_sim::{Outcome, Plan};
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::Duration;
 
@@ -11,15 +11,7 @@ const REAL_TIME_MAX: Duration = Duration::from_secs(180);
 /// Runs a plan. A step of it that never ends cannot be a violation: it is told here, and the process
 /// ends with exit code 1.
 pub(super) fn run_to_its_end(plan: &Plan, history: bool) -> Outcome {
-    watched(plan.seed, plan.command(), || sim::run(plan, history))
-}
-
-/// The same for one seed of a cluster.
-pub(super) fn run_cluster_to_its_end(seed: u64) -> cluster::Outcome {
-    watched(seed, cluster::command(seed), || cluster::run(seed))
-}
-
-fn watched<T>(seed: u64, command: String, run: impl FnOnce() -> T) -> T {
+    let (seed, command) = (plan.seed, plan.command());
     let (ended, waits) = mpsc::channel::<()>();
     let guard = std::thread::spawn(move || {
         if waits.recv_timeout(REAL_TIME_MAX) == Err(RecvTimeoutError::Timeout) {
@@ -29,7 +21,7 @@ fn watched<T>(seed: u64, command: String, run: impl FnOnce() -> T) -> T {
             std::process::exit(1);
         }
     });
-    let outcome = run();
+    let outcome = sim::run(plan, history);
     drop(ended);
     // It has nothing to say.
     let _ = guard.join();

@@ -1,7 +1,5 @@
 //! `rialto sim`: the venue's agents on one thread, with simulated network, storage and time.
 
-mod cluster;
-
 use super::plan::run_to_its_end;
 use anyhow::Context;
 use clap::Args;
@@ -29,8 +27,8 @@ const FAILURES_MAX: u64 = 5;
                   datagrams\n  rialto sim --cluster --seeds 300  clusters with failovers"
 )]
 pub struct Arguments {
-    /// Simulates clusters of several nodes instead of one machine. A failure prints its history.
-    #[arg(long, conflicts_with_all = ["off", "incidents", "run_ms", "no_shrink"])]
+    /// Simulates clusters of several nodes instead of one machine.
+    #[arg(long)]
     cluster: bool,
     /// Number of seeds to run.
     #[arg(long, default_value_t = 100, conflicts_with = "seed")]
@@ -87,35 +85,41 @@ pub fn run(arguments: Arguments) -> anyhow::Result<ExitCode> {
             planted::plant(Some(named(name)?));
         }
     }
+    let draw = if arguments.cluster { Plan::draw_cluster } else { Plan::draw };
     match arguments.seed {
-        Some(seed) if arguments.cluster => Ok(cluster::one(seed)),
-        None if arguments.cluster => cluster::many(&arguments),
-        Some(seed) => one(seed, reduction),
-        None => many(&arguments, &reduction),
+        Some(seed) => one(&draw(seed, Reduction::default()), reduction),
+        None => many(&arguments, draw, &reduction),
     }
 }
 
-fn one(seed: u64, reduction: Reduction) -> anyhow::Result<ExitCode> {
-    let all: Vec<usize> =
-        Plan::draw(seed, Reduction::default()).incidents.iter().map(|i| i.number).collect();
+fn one(whole: &Plan, reduction: Reduction) -> anyhow::Result<ExitCode> {
+    let (seed, all) = (whole.seed, Vec::from_iter(whole.incidents.iter().map(|i| i.number)));
     if let Some(unknown) = reduction.incidents.iter().flatten().find(|n| !all.contains(n)) {
         anyhow::bail!("--incidents {unknown}: seed {seed} has only the incidents {all:?}");
     }
-    let plan = Plan::draw(seed, reduction);
+    let plan = whole.under(reduction);
     println!("{}", plan.command());
     let outcome = run_to_its_end(&plan, true);
-    print_history(&outcome.history);
+    match plan.cluster {
+        Some(_) => println!("{}", outcome.history.join("\n")),
+        None => print_history(&outcome.history),
+    }
     let mut summary = Summary::default();
     summary.add(&outcome);
     println!("{summary}");
     Ok(ExitCode::from(u8::from(!outcome.violations.is_empty())))
 }
 
-fn many(arguments: &Arguments, reduction: &Reduction) -> anyhow::Result<ExitCode> {
+fn many(
+    arguments: &Arguments,
+    draw: fn(u64, Reduction) -> Plan,
+    reduction: &Reduction,
+) -> anyhow::Result<ExitCode> {
     let clock = SystemClock::new();
     let begun = clock.now();
     let (next, failures) = (AtomicU64::new(0), AtomicU64::new(0));
-    let (whole, poor) = (*reduction == Reduction::default(), AtomicBool::new(false));
+    let (whole, poor) =
+        (*reduction == Reduction::default() && !arguments.cluster, AtomicBool::new(false));
     let work = || {
         let mut summary = Summary::default();
         loop {
@@ -123,7 +127,7 @@ fn many(arguments: &Arguments, reduction: &Reduction) -> anyhow::Result<ExitCode
             if index >= arguments.seeds || failures.load(Ordering::Relaxed) >= FAILURES_MAX {
                 return summary;
             }
-            let plan = Plan::draw(arguments.first + index, reduction.clone());
+            let plan = draw(arguments.first.wrapping_add(index), reduction.clone());
             let outcome = run_to_its_end(&plan, false);
             summary.add(&outcome);
             if !outcome.violations.is_empty() {
@@ -153,12 +157,15 @@ fn many(arguments: &Arguments, reduction: &Reduction) -> anyhow::Result<ExitCode
     let real_ns = clock.now().since(begun).max(1);
     println!("{summary}");
     let times = summary.counts.simulated_ns / real_ns;
-    println!(
-        "real time            {:>10}.{} s  simulated time is {times} x real, {} jobs",
-        real_ns / 1_000_000_000,
-        real_ns / 100_000_000 % 10,
-        arguments.jobs.max(1)
-    );
+    // For clusters the same seeds give the same text.
+    if !arguments.cluster {
+        println!(
+            "real time            {:>10}.{} s  simulated time is {times} x real, {} jobs",
+            real_ns / 1_000_000_000,
+            real_ns / 100_000_000 % 10,
+            arguments.jobs.max(1)
+        );
+    }
     Ok(ExitCode::from(u8::from(poor.into_inner() || summary.violations > 0)))
 }
 
@@ -171,7 +178,7 @@ fn tell_failure(plan: &Plan, outcome: &Outcome, smaller: bool) {
         return;
     }
     let (reduction, outcome) = sim::shrink(plan, outcome);
-    let plan = Plan::draw(plan.seed, reduction);
+    let plan = plan.under(reduction);
     println!("smallest plan found: {} incidents", plan.incidents.len());
     print_history(&outcome.history);
     println!("  again: {}\n", plan.command());

@@ -4,7 +4,6 @@ use super::cluster::Cluster;
 use anyhow::{Context, bail};
 use clap::Args;
 use rialto_base::types::Seq;
-use rialto_control::config::Config;
 use rialto_node::cluster::home::Mark;
 use rialto_node::cluster::view::NoVoid;
 use rialto_node::say;
@@ -103,7 +102,7 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
 
 /// A command that crashes only a minority is not the cause: the other nodes have applied it.
 fn check_majority(path: &Path, place: &Place, command: Seq) -> anyhow::Result<()> {
-    let config = Config::load(path)
+    let config = crate::cli::today::load_file(path)
         .context("the day is a cluster's, so --config must name this node's file")?;
     let mut cluster = Cluster::open(&config, path)?;
     let reports = cluster.look();

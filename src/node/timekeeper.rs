@@ -123,6 +123,14 @@ impl Timekeeper {
         (last.waits, last.is_agreed, *doubt) = (false, true, doubt.and(Some(last.steady)));
     }
 
+    /// The trusted time for a command beside the venue, without a change to its files. `None`: there is none, as in
+    /// [`Reading::waits`].
+    pub fn peek(&self) -> Option<Nanos> {
+        let state = self.lock();
+        let Reading { host, time, waits, .. } = state.last;
+        if state.is_confirmed(host) { Some(host) } else { (!waits).then_some(time) }
+    }
+
     /// An operator says that `host`, the time of the host's clock, is right. The venue of `data` takes that at its next
     /// reading, if it is within [`DOUBT_NS`].
     pub fn confirm(storage: &dyn Storage, data: &Path, host: Nanos) -> std::io::Result<()> {
@@ -180,10 +188,12 @@ impl State {
         );
     }
 
+    fn is_confirmed(&self, host: Nanos) -> bool {
+        self.times_in(CONFIRMED_FILE).iter().any(|&at| (at..at.plus(DOUBT_NS)).contains(&host))
+    }
+
     fn take_confirmation(&self, host: Nanos) -> bool {
-        let given = self.times_in(CONFIRMED_FILE);
-        given.iter().any(|&at| (at..at.plus(DOUBT_NS)).contains(&host))
-            && self.storage.unlink(&self.data.join(CONFIRMED_FILE)).is_ok()
+        self.is_confirmed(host) && self.storage.unlink(&self.data.join(CONFIRMED_FILE)).is_ok()
     }
 
     /// Keeps the file up to date. If the disk refuses that, only the next process lacks the doubt.

@@ -10,12 +10,12 @@
 //! | `deeds` | random acts, and requests of sessions |
 //! | `traded` | counts of auctions, stops and the like |
 //! | `plan` | what a seed draws: features, faults, incidents, configuration |
-//! | `world` | processes, threads, time, crashes: runs a plan |
+//! | `world` | machines, processes, time, crashes: runs a plan, of one machine or of a cluster |
 //! | `shrink` | a failing plan -> a smaller one |
 //! | `actors` | brokers, subscribers, hostile peers, operators |
 //! | `observe` | what must hold, checked from outside |
 //! | `oversight` | what a supervisor demands of the matches |
-//! | `cluster` | a second, small world: several nodes, failovers |
+//! | `cluster` | what the run of a cluster comes to |
 
 pub mod actors;
 pub mod cluster;

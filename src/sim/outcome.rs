@@ -1,6 +1,6 @@
 //! Outcome: what a run, or many, came to.
 
-use super::{CRASHES_MIN, ORDERS_MIN, Tally, Violation};
+use super::{CRASHES_MIN, ORDERS_MIN, Tally, Violation, cluster};
 use rialto_net::NetworkCounts;
 use std::fmt;
 
@@ -110,6 +110,8 @@ pub struct Outcome {
     pub network: NetworkCounts,
     /// What the actors did.
     pub tally: Tally,
+    /// What happened in a cluster; empty for a machine alone.
+    pub cluster: cluster::Counts,
     /// What did not hold; the run ends with the first.
     pub violations: Vec<Violation>,
     /// What happened, line by line, when asked for.
@@ -140,6 +142,8 @@ pub struct Summary {
     pub network: NetworkCounts,
     /// Sums.
     pub tally: Tally,
+    /// Sums.
+    pub cluster: cluster::Counts,
     /// Sum of the trace hashes: the same for the same seeds in any order.
     pub trace: u64,
 }
@@ -156,6 +160,7 @@ impl Summary {
         self.counts.add(&outcome.counts);
         self.network.add(&outcome.network);
         self.tally.add(&outcome.tally);
+        self.cluster.merge(&outcome.cluster);
         self.trace = self.trace.wrapping_add(outcome.trace);
     }
 
@@ -172,12 +177,16 @@ impl Summary {
         self.counts.add(&other.counts);
         self.network.add(&other.network);
         self.tally.add(&other.tally);
+        self.cluster.merge(&other.cluster);
         self.trace = self.trace.wrapping_add(other.trace);
     }
 }
 
 impl fmt::Display for Summary {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if self.cluster.get("seeds") > 0 {
+            return self.cluster.fmt(f);
+        }
         let (c, n, t) = (&self.counts, &self.network, &self.tally);
         let hours = c.simulated_ns as f64 / 3.6e12;
         writeln!(f, "seeds                {:>12}", self.seeds)?;

@@ -5,16 +5,17 @@
 //! off entirely in a share of the seeds, because a fault that always happens hides what only shows
 //! without it. Must not know agents.
 
+pub(crate) mod cluster;
 mod features;
 mod incidents;
 mod settings;
 mod trading;
 
+pub use cluster::ClusterPlan;
 pub use features::{Feature, Features};
 pub use incidents::{Incident, What};
 pub use settings::config_text;
-pub(super) use settings::{ROOM_FOR_ACTS, admin_text, hex, threads};
-pub(super) use trading::{REFERENCE, trading_text};
+use trading::{REFERENCE, trading_text};
 
 use super::{ADMIN, Dice, GATEWAY, GROUP_A, GROUP_B, REPAIR};
 use rialto_control::config::Durability;
@@ -25,6 +26,8 @@ use std::str::FromStr;
 
 /// One millisecond, in ns.
 pub const MS: u64 = 1_000_000;
+/// One second, in ns.
+pub(crate) const SECOND: u64 = 1_000 * MS;
 /// Orders that a seed enters at least, and deaths of the exchange that it has, unless something was
 /// taken away from it.
 pub const ORDERS_MIN: u64 = 1_000;
@@ -38,6 +41,8 @@ pub struct Plan {
     pub seed: u64,
     /// What was taken away from it.
     pub reduction: Reduction,
+    /// Its nodes; `None` for a machine alone. A cluster has clients, sizes and faults of the network of its own.
+    pub cluster: Option<ClusterPlan>,
     /// What is on.
     pub features: Features,
     /// When a command counts as committed.
@@ -70,6 +75,8 @@ pub struct Plan {
     pub run_ns: u64,
     /// Longest time that an idle venue is not stepped, ns.
     pub idle_ns: u64,
+    /// Shortest time of a round, ns.
+    pub busy_ns_min: u64,
     /// Agents by thread, as indices into the order of flow.
     pub threads: Vec<Vec<usize>>,
     /// Faults of the network.
@@ -123,24 +130,50 @@ impl Plan {
         self.reports_kept.max(512).next_power_of_two() as u64
     }
 
-    /// What `seed` draws, less what `reduction` takes away.
+    /// The machine that `seed` draws, less what `reduction` takes away.
     pub fn draw(seed: u64, reduction: Reduction) -> Plan {
-        let mut features = Features::draw(&mut Dice::new(seed, "features"));
-        for feature in &reduction.off {
-            features.remove(*feature);
-        }
+        let features = Features::draw(&mut Dice::new(seed, "features")).without(&reduction.off);
         let mut plan = settings::draw(seed, features);
         plan.network = network(&mut Dice::new(seed, "network"), &plan);
         plan.incidents = incidents::draw(seed, &plan);
+        plan.reduce(reduction)
+    }
+
+    /// The cluster that `seed` draws, less what `reduction` takes away.
+    pub fn draw_cluster(seed: u64, reduction: Reduction) -> Plan {
+        let features = cluster::features(seed).without(&reduction.off);
+        let nodes = ClusterPlan::draw(seed, features);
+        let run_ns = Dice::new(seed, "length").between(4_000, 8_000) * MS;
+        let plan = Plan {
+            durability: nodes.durability,
+            segment_bytes: nodes.segment_bytes,
+            hot_segments_max: nodes.config(1).hot_segments_max,
+            start: cluster::START,
+            run_ns,
+            idle_ns: MS,
+            busy_ns_min: 10_000,
+            incidents: cluster::incidents(seed, features, run_ns),
+            cluster: Some(nodes),
+            ..settings::draw(seed, features)
+        };
+        plan.reduce(reduction)
+    }
+
+    /// The plan of the same seed and kind under another reduction.
+    pub fn under(&self, reduction: Reduction) -> Plan {
+        let draw = if self.cluster.is_some() { Plan::draw_cluster } else { Plan::draw };
+        draw(self.seed, reduction)
+    }
+
+    fn reduce(mut self, reduction: Reduction) -> Plan {
         if let Some(ms) = reduction.run_ms {
-            plan.run_ns = plan.run_ns.min(ms * MS);
-            plan.orders = 0;
+            self.run_ns = self.run_ns.min(ms * MS);
+            self.orders = 0;
         }
         if let Some(kept) = &reduction.incidents {
-            plan.incidents.retain(|i| kept.contains(&i.number));
+            self.incidents.retain(|i| kept.contains(&i.number));
         }
-        plan.reduction = reduction;
-        plan
+        Plan { reduction, ..self }
     }
 
     /// True when `feature` is on.
@@ -163,7 +196,8 @@ impl Plan {
 
     /// The command that runs exactly this again.
     pub fn command(&self) -> String {
-        format!("rialto sim --seed {}{}", self.seed, self.reduction)
+        let kind = if self.cluster.is_some() { " --cluster" } else { "" };
+        format!("rialto sim{kind} --seed {}{}", self.seed, self.reduction)
     }
 }
 
@@ -288,7 +322,9 @@ mod tests {
     #[test]
     fn every_feature_is_on_in_some_seeds_and_off_in_others() {
         for feature in Feature::ALL {
-            let on = (0..300).filter(|s| Plan::draw(*s, Reduction::default()).has(feature)).count();
+            let of_clusters = feature > Feature::Pack;
+            let draw = if of_clusters { Plan::draw_cluster } else { Plan::draw };
+            let on = (0..300).filter(|s| draw(*s, Reduction::default()).has(feature)).count();
             assert!((20..=280).contains(&on), "{}: on in {on} of 300", feature.text());
         }
     }

@@ -10,22 +10,21 @@ use super::{Feature, Outcome};
 /// Runs spent on one failure.
 const RUNS_MAX: usize = 150;
 
-struct Shrinker {
-    seed: u64,
-    start: u64,
+struct Shrinker<'p> {
+    plan: &'p Plan,
     rule: &'static str,
     best: Reduction,
     runs: usize,
 }
 
-impl Shrinker {
+impl Shrinker<'_> {
     /// True when the plan still breaks the rule under `reduction`: then it is the best so far.
     fn try_it(&mut self, reduction: Reduction) -> Option<Outcome> {
         if self.runs == RUNS_MAX {
             return None;
         }
         self.runs += 1;
-        let outcome = run(&Plan::draw(self.seed, reduction.clone()), false);
+        let outcome = run(&self.plan.under(reduction.clone()), false);
         let same = outcome.violations.first().is_some_and(|v| v.rule == self.rule);
         same.then(|| {
             self.best = reduction;
@@ -38,7 +37,7 @@ impl Shrinker {
         while let Some(outcome) =
             self.try_it(Reduction { run_ms: Some(failed_ms), ..self.best.clone() })
         {
-            let at = outcome.violations[0].at.0.saturating_sub(self.start) / MS + 1;
+            let at = outcome.violations[0].at.0.saturating_sub(self.plan.start) / MS + 1;
             if at >= failed_ms {
                 break;
             }
@@ -80,13 +79,12 @@ impl Shrinker {
 pub fn shrink(plan: &Plan, outcome: &Outcome) -> (Reduction, Outcome) {
     if let Some(violation) = outcome.violations.first() {
         let best = plan.reduction.clone();
-        let mut shrinker =
-            Shrinker { seed: plan.seed, start: plan.start, rule: violation.rule, best, runs: 0 };
+        let mut shrinker = Shrinker { plan, rule: violation.rule, best, runs: 0 };
         shrinker.time(violation.at.0.saturating_sub(plan.start));
         shrinker.incidents(plan.incidents.iter().map(|i| i.number).collect());
         shrinker.features(plan.features.list().collect());
         // Fewer faults may fail earlier.
-        let outcome = run(&Plan::draw(plan.seed, shrinker.best.clone()), true);
+        let outcome = run(&plan.under(shrinker.best.clone()), true);
         return (shrinker.best, outcome);
     }
     (plan.reduction.clone(), run(plan, true))

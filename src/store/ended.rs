@@ -85,8 +85,8 @@ pub(super) fn first_day(
     Ok(None)
 }
 
-/// The day in `dir`, when it was begun.
-pub(super) fn find_day(storage: &dyn Storage, dir: &Path) -> Result<Option<FoundDay>, StoreError> {
+/// The day in `dir`; `None` if it was never begun. Err: its file `ended` is damaged, or its log cannot be read.
+pub fn find_day(storage: &dyn Storage, dir: &Path) -> Result<Option<FoundDay>, StoreError> {
     let ended = read_ended(storage, dir)?;
     if ended.is_none() && !is_begun(storage, dir)? {
         return Ok(None);

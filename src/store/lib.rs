@@ -46,7 +46,7 @@ pub use control::{Backlog, Control, Mark};
 #[doc(hidden)]
 pub use day::make_dir;
 pub use day::{Day, DaySpec, Medium, give_back_unwritten, is_day};
-pub use ended::{FoundDay, all_days, day_names, newest_days};
+pub use ended::{FoundDay, all_days, day_names, find_day, newest_days};
 pub use error::{AppendError, Damage, ReadError, StoreError};
 pub use follower::{Followed, Follower, Lag, Start, UpTo};
 pub use hot::memory_free_bytes;

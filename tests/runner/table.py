@@ -36,6 +36,7 @@ PLANTED = (
     "CARGO_BUILD_BUILD_DIR=${CARGO_TARGET_DIR:-target} cargo build --features planted-bugs --target-dir target/planted"
 )
 OVERSIGHT = PLANTED.replace("cargo build", "cargo test -p rialto-exchange --lib") + " oversight::finds_each_planted_bug"
+MODEL = "cargo build -p rialto-model --profile model"
 # These show within a few seeds, so the build is not optimised. Of one machine: in core, snapshot, store, gateway and feed.
 SOME_BUGS = "SkipDedupe ForgetHold NoSync AppliedTooFar FeedChangesAtRestart ReportBeforeFeed"
 SOME_CLUSTER_BUGS = (
@@ -89,18 +90,20 @@ GROUPS = {
               "cargo test -p rialto-c", BACKGROUND, 60, programs="", build="cargo test -p rialto-c --no-run"),
         Suite("loom", "rings, lanes and the publishing of log records, in every order of the threads' steps",
               "nice -n 19 cargo test -p rialto-loom", BACKGROUND, 40, programs="", build="cargo test -p rialto-loom --no-run"),
+        Suite("model", "the rules that rialto adds to Raft, in every order of steps; without each rule there is a counterexample",
+              f'nice -n 19 {MODEL.replace("build", "run")} --quiet --', BACKGROUND, 300, programs="", build=MODEL),
         Suite("sim", "whole venues simulated under faults: 60 fixed seeds (--long: 1,000), and all that have ever failed",
               "python3 tests/sim.py machine", IDLE, 90),
         Suite("sim_cluster", "the same for clusters, with 150 seeds (--long: 3,000); the same trace for the same seed",
               "python3 tests/sim.py cluster", IDLE, 40),
-        Suite("fresh", "2,000 new seeds of each simulator; prints those that fail for tests/seeds.txt",
+        Suite("fresh", "2,000 new seeds of one machine and of a cluster; prints those that fail for tests/seeds.txt",
               "nice -n 19 python3 tests/sim.py fresh", BACKGROUND, 1000, long=True),
-        Suite("sim_planted", "the simulators find ten planted bugs of the cluster, and six of one machine; a venue shows that of keys",
+        Suite("sim_planted", "the simulator finds ten planted bugs of the cluster, and six of one machine; a venue shows that of keys",
               f"for bugs in '--cluster --bugs {SOME_CLUSTER_BUGS}' '--bugs {SOME_BUGS}'; do "
               "nice -n 19 target/planted/debug/rialto sim --jobs 2 $bugs; done; "
               'RIALTO_PROGRAMS="$PWD/target/planted/debug" pytest tests/suites/test_planted.py', BACKGROUND, 100,
               programs="", build=PLANTED),
-        Suite("planted", "both simulators find each planted bug, from seed 1 on; oversight finds those of the rules",
+        Suite("planted", "the simulator finds each planted bug, from seed 1 on; oversight finds those of the rules",
               f"{OVERSIGHT}; for world in --cluster ''; do nice -n 19 target/planted/release/rialto sim $world --bugs --jobs 2; done",
               BACKGROUND, 480, programs="", long=True, build=f"{PLANTED} --release && {OVERSIGHT} --no-run"),
         Suite("mutate", "1 million mutants for each decoder, through a venue, repair and a cluster (--long: 10 million)",
@@ -129,8 +132,8 @@ GROUPS = {
         Suite("upgrade", "a cluster of the last release is upgraded under load; programs that use its library still compile; its examples trade",
               "pytest tests/suites/test_upgrade*.py", ALONE, 600, programs=SERVICES,
               build="tests/last_release.sh && tests/suites/kit/prepare.sh", debian="git g++", pypi="quickfix-tls", long=True),
-        Suite("backup", "backup and restore of one machine and of a cluster; copied data; a day that is taken back",
-              "pytest tests/suites/test_backup.py", seconds=30, debian="faketime nftables", root=True),
+        Suite("backup", "backup and restore of one machine and of a cluster; data that are put back; two leaders; a day that is taken back; 12 seeds of damaged files (--long: 200)",
+              "pytest tests/suites/test_backup*.py", seconds=200, debian="faketime nftables rsync", root=True),
         Suite("audit", "changed, missing and swapped days are found, also by a regulator's script; the export of a firm",
               "pytest tests/suites/test_audit.py", seconds=35, debian="faketime openssl xz-utils"),
         Suite("statements", "reports have the ids of orders over HTTP; each firm fetches its own rows",

@@ -8,7 +8,6 @@ use anyhow::Context;
 use rialto_base::types::*;
 use rialto_control::admin::form::{self, Asked};
 use rialto_control::admin::{Error, Tape, Venue};
-use rialto_control::practice;
 use rialto_exchange::act::{Deed, Refusal, Standing};
 use rialto_node::say;
 use rialto_node::text::counted;
@@ -26,7 +25,7 @@ fn tape(console: &mut Console) -> anyhow::Result<(Tape, Venue)> {
         return Err(Error::Refused(Refusal::NotAllowed).into());
     }
     let needs = "a bust reads the day's logs: use a host of the venue with --config, or the operator's page";
-    let data = practice::load(&console.config).context(needs)?.data;
+    let data = crate::cli::today::load(&console.config).context(needs)?.data;
     let day = newest_days(&*files(), &data).context(needs)?.0.context(needs)?;
     let view = DayView::open(&day.dir).context(needs)?;
     Ok((Tape::new(view, venue.day, console.client.history(Seq(0), usize::MAX)?)?, venue))

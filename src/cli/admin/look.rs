@@ -9,7 +9,6 @@ use crate::cli::text::{money, time_of_day};
 use anyhow::{Context, anyhow};
 use rialto_base::types::{AccountNumbers, Nanos, Seq};
 use rialto_control::admin::{AccountRow, Error, FirmRow, SessionRow, SymbolRow};
-use rialto_control::practice;
 use rialto_exchange::act::{Outcome, Record, Recorder};
 use rialto_exchange::event::Event;
 use rialto_exchange::roster::Roster;
@@ -89,8 +88,11 @@ pub fn stored_history(
     last: Option<usize>,
     json: bool,
 ) -> anyhow::Result<ExitCode> {
-    let dir =
-        if Path::new(day).is_dir() { day.into() } else { practice::load(config)?.data.join(day) };
+    let dir = if Path::new(day).is_dir() {
+        day.into()
+    } else {
+        crate::cli::today::load(config)?.data.join(day)
+    };
     let view = DayView::open(&dir).with_context(|| {
         format!("{} cannot be read as a day's directory; `rialto days` lists them", dir.display())
     })?;

@@ -12,6 +12,7 @@ mod look;
 mod notes;
 mod verbs;
 
+use super::cluster::Cluster;
 use super::{find, void};
 use anyhow::{Context, bail, ensure};
 use clap::Args;
@@ -106,6 +107,8 @@ struct Console {
     /// Empty until [`Console::read_numbers`].
     names: Names,
     has_numbers: bool,
+    /// The configuration, if the addresses are from there.
+    venue: Option<Config>,
 }
 
 pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
@@ -128,21 +131,33 @@ fn perform(verb: Verb, common: &Common) -> anyhow::Result<ExitCode> {
         !only_looks || (common.why.is_none() && common.act_id.is_none()),
         "--why and --act-id belong to acts, and this command changes nothing"
     );
-    match verb {
-        Verb::Find(arguments) => find::run(arguments, &common.config, common.json),
+    let verb = match verb {
+        Verb::Find(arguments) => return find::run(arguments, &common.config, common.json),
         Verb::Look(verbs::Look::History { day: Some(day), last }) => {
-            look::stored_history(&common.config, &day, last, common.json)
+            return look::stored_history(&common.config, &day, last, common.json);
         }
-        Verb::Look(look) => look::run(look, &mut Console::open(common)?),
-        Verb::Limit(arguments) => limit::run(&arguments, &mut Console::open(common)?),
-        Verb::Apply(arguments) => file::run(&arguments, common.act_id, &mut Console::open(common)?),
-        Verb::Bust(bust) => bust::run(&bust, &mut Console::open(common)?),
+        verb => verb,
+    };
+    let mut console = Console::open(common)?;
+    let code = match verb {
+        Verb::Find(_) => unreachable!("it needs no console"),
+        Verb::Look(look) => look::run(look, &mut console),
+        Verb::Limit(arguments) => limit::run(&arguments, &mut console),
+        Verb::Apply(arguments) => file::run(&arguments, common.act_id, &mut console),
+        Verb::Bust(bust) => bust::run(&bust, &mut console),
         Verb::Act(act) => {
-            let mut console = Console::open(common)?;
             let deed = deeds::of(&act, &mut console)?;
             answer::perform(&mut console, &[deed])
         }
+    }?;
+    // Afterwards, so that a halt is not held up.
+    if !only_looks && let Some(fault) = console.two_leaders() {
+        let text =
+            format!("the act has reached only one leader. Name each with --address. {fault}");
+        rialto_node::voice::complain(&format!("rialto: {text}"));
+        return Ok(ExitCode::FAILURE);
     }
+    Ok(code)
 }
 
 impl Console {
@@ -153,7 +168,8 @@ impl Console {
                 Why::BYTES_MAX
             )
         })?;
-        let client = connect(common)?.with_timeout(Duration::from_millis(common.timeout_ms));
+        let (client, venue) = connect(common)?;
+        let client = client.with_timeout(Duration::from_millis(common.timeout_ms));
         let id = common.act_id.map_or_else(admin::new_id, Ok)?;
         Ok(Console {
             client,
@@ -164,7 +180,15 @@ impl Console {
             matches: None,
             names: Names::default(),
             has_numbers: false,
+            venue,
         })
+    }
+
+    /// What to tell the operator if the venue is a cluster in which two leaders serve. Takes 400 ms if a node does not answer.
+    fn two_leaders(&self) -> Option<String> {
+        let mut cluster = Cluster::open(self.venue.as_ref()?, &self.config).ok()?;
+        let reports = cluster.look();
+        cluster.view(&reports).two_leaders()
     }
 
     /// Asks the port for the accounts' numbers, once.
@@ -191,14 +215,15 @@ impl Console {
     }
 }
 
-fn connect(common: &Common) -> anyhow::Result<Client> {
+/// The client, and the configuration if its addresses are from there.
+fn connect(common: &Common) -> anyhow::Result<(Client, Option<Config>)> {
     let key = common.key_file.as_deref().map(void::read_key).transpose()?;
     let name: Option<Operator> =
         common.operator.as_deref().map(|name| deeds::name("--operator", name)).transpose()?;
     if let (Some(name), Some(key), false) = (name, key, common.address.is_empty()) {
-        return Ok(Client::new(common.address.clone(), name, key)?);
+        return Ok((Client::new(common.address.clone(), name, key)?, None));
     }
-    let config = practice::load(&common.config).map_err(|error| {
+    let config = crate::cli::today::load(&common.config).map_err(|error| {
         let error = with_causes(&error.into());
         anyhow::anyhow!(
             "{error}\nWithout the configuration, give --address, --operator and --key-file"
@@ -206,8 +231,8 @@ fn connect(common: &Common) -> anyhow::Result<Client> {
     })?;
     let (name, key) = signer(&config, name, key)?;
     Ok(match common.address.is_empty() {
-        true => Client::of(&config, name, key)?,
-        false => Client::new(common.address.clone(), name, key)?,
+        true => (Client::of(&config, name, key)?, Some(config)),
+        false => (Client::new(common.address.clone(), name, key)?, None),
     })
 }
 

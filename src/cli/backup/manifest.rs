@@ -3,7 +3,8 @@
 //! A changed file is first written beside the old one. The new list then replaces the old list, and only after that do the
 //! files get their names. So a backup that is interrupted leaves the one before it complete.
 
-use crate::cli::days::{pour, space, sum, sync};
+use super::day::DayEnd;
+use crate::cli::days::{pour, space, sum, sum_on_disk, sync};
 use anyhow::{Context, ensure};
 use rialto_store::{FileStorage, OpenMode, Storage, StorageFile};
 use serde::{Deserialize, Serialize};
@@ -14,13 +15,19 @@ use std::path::{Path, PathBuf};
 
 pub(super) const FILE: &str = "backup.json";
 
-/// See the module's head.
-#[derive(Default, Serialize, Deserialize)]
+/// The content of `backup.json`.
+#[derive(Clone, Default, Serialize, Deserialize)]
 pub(super) struct Manifest {
     /// By their paths in the backup.
     pub files: BTreeMap<String, Entry>,
     /// The last incarnation that a restore from this backup has used, as a letter's number; 0 = none.
     pub restored_as: u8,
+    /// The days that were found good, by name. Since 0.5.0.
+    #[serde(default)]
+    pub days: BTreeMap<String, DayEnd>,
+    /// CRC32C of this list's text without it. Since 0.5.0.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub checksum: Option<u32>,
 }
 
 /// One file.
@@ -31,6 +38,15 @@ pub(super) struct Entry {
     pub mode: u32,
     /// When the original and the copy were last changed, ns; 0 = not known.
     pub changed: [i64; 2],
+    /// The copy's [`stamp`] when it was last found good; 0 = not known. Since 0.5.0.
+    #[serde(default)]
+    pub stamp: i64,
+}
+
+/// When a file's inode was last changed, ns; `None` if it is not there. Unlike [`changed`], no tool can set that back.
+pub(super) fn stamp(path: &Path) -> Option<i64> {
+    let meta = path.metadata().ok()?;
+    Some(meta.ctime().wrapping_mul(1_000_000_000).wrapping_add(meta.ctime_nsec()))
 }
 
 /// When a file was last changed, ns; `None` if it is not there.
@@ -47,7 +63,7 @@ pub(super) fn draft_of(path: &Path) -> PathBuf {
     draft.into()
 }
 
-/// Copies a file, which may grow meanwhile, and reads the copy again. Returns its length and checksum.
+/// Copies a file, which may grow meanwhile, and reads the copy from the disk. Returns its length and checksum.
 pub(super) fn transfer(from: &mut File, to: &Path, mode: u32) -> anyhow::Result<(u64, u32)> {
     let dir = to.parent().filter(|dir| *dir != Path::new("")).unwrap_or(Path::new("."));
     space::check(dir, from.metadata()?.len())?;
@@ -64,7 +80,11 @@ pub(super) fn transfer(from: &mut File, to: &Path, mode: u32) -> anyhow::Result<
         std::io::Result::Ok(written)
     };
     let written = write().with_context(|| format!("cannot copy to {}", to.display()))?;
-    ensure!(sum(to)? == written, "{} is not what was written: check the disk", to.display());
+    ensure!(
+        sum_on_disk(to)? == written,
+        "{} is not what was written: check the disk",
+        to.display()
+    );
     sync(dir).map(|()| written)
 }
 
@@ -92,7 +112,23 @@ impl Manifest {
         Ok((lock, Some(manifest)))
     }
 
-    pub fn write(&self, dir: &Path) -> anyhow::Result<()> {
+    /// True if it is not what was written.
+    pub fn is_damaged(&self) -> bool {
+        self.checksum.is_some_and(|noted| self.sum().ok() != Some(noted))
+    }
+
+    fn sum(&self) -> serde_json::Result<u32> {
+        Ok(crc32c::crc32c(&serde_json::to_vec(&Manifest { checksum: None, ..self.clone() })?))
+    }
+
+    /// Replaces the list in `dir`, at once and durably.
+    pub fn write(&mut self, dir: &Path) -> anyhow::Result<()> {
+        self.checksum = Some(self.sum()?);
+        self.write_unchecked(dir)
+    }
+
+    /// The same, but it keeps its checksum: a list that is damaged, or of an earlier release, must not pass for a checked one.
+    pub fn write_unchecked(&self, dir: &Path) -> anyhow::Result<()> {
         let path = dir.join(FILE);
         let written = FileStorage.write_secretly(&path, &serde_json::to_vec(self)?);
         written.with_context(|| format!("cannot write {}", path.display()))

@@ -1,8 +1,9 @@
 //! `rialto restore`: puts a backup into an empty data directory, and declares that all after it is lost.
 
 use super::manifest::{self, Manifest, draft_of, transfer};
-use super::{Progress, beside_config, end_of, services_dir};
+use super::{Progress, beside_config, comparison, end_of, services_dir};
 use crate::cli::days::{refuse_running, sync};
+use crate::cli::today;
 use anyhow::{Context, bail, ensure};
 use clap::Args;
 use rialto_control::config::Config;
@@ -21,7 +22,7 @@ use std::process::ExitCode;
 /// Puts a backup into an empty data directory, and says what is lost
 ///
 /// The next start begins a new incarnation with the cash and shares of the backup. A configuration file that is missing
-/// is put back too.
+/// is put back too. One that is there is compared with the backup's, and refused if it is another venue's.
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:
   rialto restore --from /backup/rialto
@@ -36,6 +37,9 @@ pub struct Arguments {
     /// Carry the orders that are good till canceled. The market then begins halted
     #[arg(long)]
     keep_orders: bool,
+    /// Use the configuration that is there, also if its name, its keys or its tables do not fit the backup
+    #[arg(long)]
+    keep_config: bool,
 }
 
 pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
@@ -47,6 +51,10 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
             manifest::FILE
         )
     })?;
+    let is_damaged = manifest.is_damaged();
+    if is_damaged {
+        say!("warning: {} is damaged. Each file that it names is still checked", manifest::FILE);
+    }
     let mut progress = Progress::default();
     // Never over a file that is there: it is newer than the backup.
     let mut put = |name: &str, to: &Path| {
@@ -72,17 +80,21 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
         progress.add(name, entry.sum.0);
         Ok(true)
     };
-    if put("config/rialto.toml", &a.config)? {
-        // An included file may name further ones.
-        for _ in 0..2 {
-            beside_config(&a.config)
-                .iter()
-                .try_for_each(|(name, path)| put(name, path).map(drop))?;
-        }
+    let was_missing = put("config/rialto.toml", &a.config)?;
+    if was_missing {
         say!("{} was missing, and is now that of the backup", a.config.display());
     }
-    let config = practice::load(&a.config)?;
+    if comparison::is_as_saved(&manifest, "config/rialto.toml", &a.config) {
+        // An included file may name further ones.
+        for (name, path) in [(); 2].into_iter().flat_map(|()| beside_config(&a.config)) {
+            if put(&name, &path)? && !was_missing {
+                say!("{} was missing, and is now that of the backup", path.display());
+            }
+        }
+    }
+    let config = today::load(&a.config)?;
     check(&config, a.keep_orders)?;
+    comparison::compare(&config, (&a.from, &manifest), a.keep_config)?;
     let (data, stage, serve) =
         (&config.data, config.data.join(RESTORE_STAGE), services_dir(&config)?);
     DirBuilder::new()
@@ -110,8 +122,14 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
     let letter = Loss { incarnation: used + 1, keeps_orders: a.keep_orders }
         .declare(&FileStorage, newest)?;
     manifest.restored_as = letter;
-    if let Err(error) = manifest.write(&a.from) {
+    let is_checked = manifest.checksum.is_some() && !is_damaged;
+    let noted =
+        if is_checked { manifest.write(&a.from) } else { manifest.write_unchecked(&a.from) };
+    if let Err(error) = noted {
         say!("warning: {error}. A second restore from this backup would use the same incarnation");
+    }
+    if config.cluster.is_some() {
+        rialto_node::cluster::home::set_incomplete(&FileStorage, &stage, true)?;
     }
     days.iter().try_for_each(|day| sync(&day.dir))?;
     // The keys first, then the newest day: a start after an interruption must not take an older day for the last one.
@@ -137,7 +155,7 @@ fn check(config: &Config, keeps_orders: bool) -> anyhow::Result<()> {
     refuse_running(config)?;
     if let Some(day) = day_names(&FileStorage, &config.data)?.pop() {
         bail!(
-            "{} has day {day}, and a restore replaces nothing. Move that directory away first",
+            "{0} has day {day}, and a restore replaces nothing. Move {0} away first",
             config.data.display()
         );
     }

@@ -7,7 +7,7 @@ use rialto_control::config::Config;
 use rialto_control::config::spoken as hours;
 use rialto_node::cluster::home::{self, Force, Identity};
 use rialto_node::cluster::view::NoForce;
-use rialto_node::cluster::{Place, day_name};
+use rialto_node::cluster::{Group, Place, day_name};
 use rialto_node::day::{Loss, last_time};
 use rialto_node::say;
 use rialto_node::text::grouped;
@@ -99,26 +99,27 @@ pub(super) fn run(
         say!(
             "start node {id} within {} minutes: it then is the only voter, in generation {}",
             Force::MINUTES,
-            force.after + 1
+            Group { generation: force.after, ..identity.group }.number() + 1
         );
         return Ok(());
     }
-    await_leader(cluster, force.after + 1)
+    await_leader(cluster, force.after)
 }
 
-fn await_leader(cluster: &mut Cluster<'_>, generation: u32) -> anyhow::Result<()> {
+/// Waits until this node leads a forced generation that is later than `after`.
+fn await_leader(cluster: &mut Cluster<'_>, after: u32) -> anyhow::Result<()> {
     let (id, begun) = (cluster.config.node, cluster.ms());
     // The node applies its day again, from the last snapshot on.
     while cluster.ms() - begun < 6 * INSTRUCTION_MS {
         let reports = cluster.look_until(|view| view.report(id).is_some());
         let is_new = |node: &&rialto_node::cluster::Report| {
-            node.id == id && node.group.generation == generation
+            node.id == id && node.group.generation > after && node.group.is_forced()
         };
         // A leader without a day may be about to begin one.
         if let Some(node) = reports.iter().filter(is_new).find(|node| node.serves())
             && (node.place.is_open() || cluster.ms() - begun > INSTRUCTION_MS / 2)
         {
-            say!("node {id} leads as the only voter, in generation {generation}");
+            say!("node {id} leads as the only voter, in generation {}", node.group.number());
             return Ok(());
         }
         std::thread::sleep(Duration::from_millis(REPEAT_MS));

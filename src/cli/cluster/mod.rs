@@ -3,6 +3,7 @@
 mod force;
 mod table;
 
+use super::today;
 use anyhow::{Context, bail};
 use clap::{Args, Subcommand};
 use rialto_base::clock::{Clock, SystemClock};
@@ -46,7 +47,7 @@ pub struct Arguments {
 enum Command {
     /// Prints one row for each node, and each voter's criteria for leading
     ///
-    /// Exit code 0: the cluster has a leader. Exit code 1: it has none.
+    /// Exit code 0: the cluster has a leader. Exit code 1: it has none, or two.
     Status {
         /// Print JSON
         #[arg(long)]
@@ -86,9 +87,9 @@ enum Command {
 }
 
 pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
-    let config = Config::load(&a.config)?;
+    let config = today::load_file(&a.config)?;
     let mut cluster = Cluster::open(&config, &a.config)?;
-    match a.command {
+    let done = match a.command {
         Command::Status { json } => {
             let reports = cluster.look();
             let view = cluster.view(&reports);
@@ -96,19 +97,24 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
                 true => say!("{}", serde_json::to_string_pretty(&view.status())?),
                 false => table::print(&view),
             }
-            return Ok(ExitCode::from(u8::from(view.leader.is_none())));
+            let two_leaders = view.two_leaders();
+            two_leaders.iter().filter(|_| json).for_each(|fault| eprintln!("{fault}"));
+            return Ok(ExitCode::from(u8::from(view.leader.is_none() || two_leaders.is_some())));
         }
-        Command::Promote { id } => promote(&mut cluster, id)?,
+        Command::Promote { id } => promote(&mut cluster, id),
         Command::AddVoter { id } => {
-            change_voters(&mut cluster, Instruction { verb: Verb::AddVoter, id })?
+            change_voters(&mut cluster, Instruction { verb: Verb::AddVoter, id })
         }
         Command::RemoveVoter { id } => {
-            change_voters(&mut cluster, Instruction { verb: Verb::RemoveVoter, id })?
+            change_voters(&mut cluster, Instruction { verb: Verb::RemoveVoter, id })
         }
         Command::Force { accept_loss, keep_orders } => {
-            force::run(&config, &mut cluster, (accept_loss, keep_orders))?
+            force::run(&config, &mut cluster, (accept_loss, keep_orders))
         }
-    }
+    };
+    // That matters more than any other result.
+    cluster.refuse_two_leaders()?;
+    done?;
     Ok(ExitCode::SUCCESS)
 }
 
@@ -175,6 +181,19 @@ impl<'a> Cluster<'a> {
         'a: 'v,
     {
         View::new(self.config, &self.own, reports)
+    }
+
+    /// Err if two leaders serve. One that hears the other gives way, and gets [`REFUSAL_MS`] for that.
+    fn refuse_two_leaders(&mut self) -> anyhow::Result<()> {
+        let begun = self.ms();
+        loop {
+            let reports = self.look();
+            match self.view(&reports).two_leaders() {
+                None => return Ok(()),
+                Some(fault) if self.ms() - begun >= REFUSAL_MS => bail!(fault),
+                Some(_) => std::thread::sleep(Duration::from_millis(REPEAT_MS)),
+            }
+        }
     }
 
     fn check_member(&self, id: u8) -> anyhow::Result<()> {

@@ -7,7 +7,11 @@ use rialto_node::text::grouped;
 /// Prints the cluster, its nodes, the criteria of its voters, and what is wrong.
 pub(super) fn print(view: &View<'_>) {
     let cluster = view.status();
-    let leader = cluster.leader.map_or("no leader".into(), |id| format!("leader {id}"));
+    let leader = match cluster.leader {
+        _ if cluster.serving.len() > 1 => "TWO LEADERS".into(),
+        Some(id) => format!("leader {id}"),
+        None => "no leader".into(),
+    };
     let day = cluster.day.as_deref().unwrap_or("none");
     say!(
         "{leader}, level {}, term {}, generation {}, day {day}\n",
@@ -70,7 +74,7 @@ pub(super) fn print(view: &View<'_>) {
     if view.leader.is_some_and(|leader| !leader.place.is_open()) {
         lines.push("No day is open, so orders get no answer. The leader's log says when the next day begins".into());
     }
-    lines.extend(cluster.leader.is_none().then(|| advice(view)));
+    lines.extend(view.two_leaders().or_else(|| cluster.leader.is_none().then(|| advice(view))));
     if !lines.is_empty() {
         say!("\n{}", lines.join("\n"));
     }

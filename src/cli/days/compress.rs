@@ -194,6 +194,7 @@ fn header(name: &str, bytes: u64, meta: &std::fs::Metadata) -> anyhow::Result<[u
 
 /// What such a file holds. Cost: reads all of it.
 fn read(path: &Path) -> anyhow::Result<Vec<Part>> {
+    super::copy::forget_copy(path);
     let damaged = || format!("{} is damaged", path.display());
     let file = File::open(path).with_context(|| format!("cannot read {}", path.display()))?;
     let mut from = GzDecoder::new(BufReader::new(file));

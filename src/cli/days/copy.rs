@@ -8,9 +8,10 @@ use super::space;
 use anyhow::{Context, ensure};
 use rialto_control::host::doctor::size;
 use rialto_node::text::counted;
+use rialto_store::{FileStorage, OpenMode, Storage};
 use std::fs::{DirBuilder, File};
-use std::io::sink;
-use std::os::unix::fs::DirBuilderExt;
+use std::io::{ErrorKind, Read, sink};
+use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 
 /// Copies what is missing, and compares everything. Cost: reads the day twice and the copy once.
@@ -19,6 +20,7 @@ pub fn copy(day: &FoundDay, to: &Path) -> anyhow::Result<String> {
     if target.exists() {
         ensure!(!is_same(&target, &day.dir), "{} is the day itself", target.display());
         for name in names(&day.dir)? {
+            forget_copy(&target.join(&name));
             let equal = plain_sum(&target.join(&name))? == plain_sum(&day.dir.join(&name))?;
             ensure!(equal, "{} differs from the original", target.join(&name).display());
         }
@@ -34,13 +36,13 @@ pub fn copy(day: &FoundDay, to: &Path) -> anyhow::Result<String> {
         let (from, into) = (day.dir.join(&name), partial.join(&name));
         let expected = plain_sum(&from)?;
         // One that has its name was complete: it is compared, not trusted.
-        if into.exists() && sum(&into)? == expected {
+        if into.exists() && sum_on_disk(&into)? == expected {
             kept += 1;
         } else {
             // The exchange may have written there meanwhile. What an interrupted copy has left is written over.
             space::check(to, expected.0.saturating_sub(len(&draft_of(&into))))?;
             copy_file(&from, &into)?;
-            let copied = sum(&into)?;
+            let copied = sum_on_disk(&into)?;
             ensure!(
                 copied == expected,
                 "{} is not what was written: check the disk",
@@ -96,7 +98,40 @@ pub fn sum(path: &Path) -> anyhow::Result<(u64, u32)> {
     read.with_context(|| format!("cannot read {}", path.display()))
 }
 
-/// The same of the plain form of a segment.
+/// The same, read from the disk and not from the kernel's copy in memory. Only that shows what a write has left.
+pub fn sum_on_disk(path: &Path) -> anyhow::Result<(u64, u32)> {
+    const BLOCK: usize = 4_096;
+    const BUFFER: usize = 1 << 20;
+    let direct = || {
+        let mut file = File::options().read(true).custom_flags(libc::O_DIRECT).open(path)?;
+        let mut buffer = vec![0; BUFFER + BLOCK];
+        let aligned = buffer.as_ptr().align_offset(BLOCK);
+        let (buffer, mut bytes, mut sum) = (&mut buffer[aligned..][..BUFFER], 0, 0);
+        loop {
+            let len = file.read(buffer)?;
+            (bytes, sum) = (bytes + len as u64, crc32c::crc32c_append(sum, &buffer[..len]));
+            if len == 0 || bytes >= file.metadata()?.len() {
+                return std::io::Result::Ok((bytes, sum));
+            }
+        }
+    };
+    match direct() {
+        // The file system has no direct reads.
+        Err(error) if error.kind() == ErrorKind::InvalidInput => {
+            forget_copy(path);
+            sum(path)
+        }
+        read => read.with_context(|| format!("cannot read {}", path.display())),
+    }
+}
+
+/// Asks the kernel to drop its copy of a file that was synced, so that the next read comes from the disk.
+pub fn forget_copy(path: &Path) {
+    // The read that follows reports a file that cannot be opened.
+    FileStorage.open(path, OpenMode::Read).iter().for_each(|file| file.forget_copy(0, 0));
+}
+
+/// The same as [`sum`], of the plain form of a segment.
 pub fn plain_sum(path: &Path) -> anyhow::Result<(u64, u32)> {
     let read = plain(path).and_then(|mut file| pour(&mut file, &mut sink()));
     read.with_context(|| format!("cannot read {}", path.display()))

@@ -15,8 +15,9 @@ mod take_back;
 mod verify;
 
 pub(super) use compress::{names, pour};
-pub(super) use copy::{sum, sync};
-pub(super) use take_back::refuse_running;
+pub(super) use copy::{sum, sum_on_disk, sync};
+pub(super) use remove::was_removed;
+pub(super) use take_back::{places_aside, refuse_running};
 pub(super) use verify::conserved;
 
 use anyhow::{Context, bail};
@@ -121,13 +122,13 @@ enum Verb {
     /// Removes old days; without --yes it only shows which
     ///
     /// Never removes an open day, the newest ended day (the next day needs its balances), or a day that a service of
-    /// `rialto serve` has not finished.
+    /// `rialto serve` has not finished. The age counts from the venue's trusted time.
     Remove(remove::Arguments),
     /// Tells the venue that this host's clock is right, after a jump or at a start after more than 30 days
     ///
     /// Without it the venue waits for five minutes. In a cluster the time of most voters counts instead.
     ConfirmClock,
-    /// Takes back the newest day, if it has no match and no act. The venue must be stopped
+    /// Takes back the newest day, if no shares and no cash have moved in it. The venue must be stopped
     ///
     /// For a day that a wrong clock has begun. The orders that it took over go to the next day instead.
     TakeBack {
@@ -141,7 +142,7 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
     let config = match (&a.data, &a.verb) {
         (Some(_), verb) if !matches!(verb, Some(Verb::Remove(_))) => None,
         (Some(_), _) if practice::is_built_in(&a.config) => None,
-        _ => Some(practice::load(&a.config)?),
+        _ => Some(crate::cli::today::load(&a.config)?),
     };
     let data = a.data.clone().or(config.as_ref().map(|config| config.data.clone()));
     let data = data.unwrap_or_default();

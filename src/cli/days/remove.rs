@@ -5,21 +5,29 @@
 //! `<serve.data>/read/<service>`, each with the name of the last day that the service has finished.
 
 use super::FoundDay;
-use super::found::all;
+use super::found::{State, all};
 use anyhow::{Context, bail, ensure};
 use clap::Args;
 use rialto_base::clock::{Clock, SystemClock};
-use rialto_control::config::{Config, date_days};
+use rialto_base::types::Nanos;
+use rialto_control::config::{Config, date_days, date_text};
 use rialto_control::host::doctor::size;
+use rialto_node::day::last_time;
 use rialto_node::say;
 use rialto_node::text::counted;
-use std::io::ErrorKind;
+use rialto_node::timekeeper::Timekeeper;
+use rialto_store::{DayView, LogIndex, files};
+use std::fs::File;
+use std::io::{ErrorKind, Write};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 const DAY_NS: u64 = 86_400_000_000_000;
 /// End of the name that a day has while it is removed.
 const REMOVED: &str = ".removed";
+/// In the data directory, a line for each day that was removed: its name, the id of its command log, and its last command. So a
+/// backup whose newest day is gone can still tell that the venue continues it.
+const REMOVED_DAYS: &str = "removed";
 
 #[derive(Args, Debug)]
 pub struct Arguments {
@@ -65,11 +73,25 @@ pub fn run(
     if a.yes {
         complete(data)?;
     }
-    let now = SystemClock::new().wall();
-    let today = config.map_or(now.0 / DAY_NS, |config| config.trading_day(now).0);
+    let (days, clock) = (all(data)?, SystemClock::new());
+    let date = |time: Nanos| config.map_or(time.0 / DAY_NS, |config| config.trading_day(time).0);
+    let by_host = judge(&days, date(clock.wall()), keep, &read);
+    let old = match trusted_time(data, &days, clock) {
+        Some(now) => judge(&days, date(now), keep, &read),
+        None if by_host.iter().all(|(_, stays)| stays.is_some()) => by_host.clone(),
+        None => bail!(
+            "nothing was removed: this host's clock shows {}, more than 30 days after the newest day. Correct the clock. \
+             If it is right, run `rialto days confirm-clock`, and repeat this command within five minutes",
+            date_text(date(clock.wall()))
+        ),
+    };
+    if old.len() < by_host.len() {
+        say!(
+            "warning: this host's clock is ahead of the venue's time, which counts. So {} would be old, and stay",
+            counted((by_host.len() - old.len()) as u64, "more day")
+        );
+    }
     let (mut removed, mut bytes) = (0, 0);
-    let days = all(data)?;
-    let old = judge(&days, today, keep, &read);
     let any_old = !old.is_empty();
     for (day, why) in old {
         match why {
@@ -96,6 +118,16 @@ pub fn run(
         (_, false) => say!("nothing was changed; --yes removes {sum}"),
     }
     Ok(ExitCode::SUCCESS)
+}
+
+/// The time from which the age of `days` in `data` counts; `None` if the host's clock is doubtful and nothing else tells the time.
+fn trusted_time(data: &Path, days: &[FoundDay], clock: SystemClock) -> Option<Nanos> {
+    let Some(newest) = days.last() else { return Some(clock.wall()) };
+    // Its name, because a wrong clock may have ended it.
+    let begun = Nanos(newest.name.get(..10).and_then(date_days).unwrap_or(0) * DAY_NS);
+    let trusted = Timekeeper::open(clock, (files(), data), begun, true).peek();
+    let running = (newest.state == State::Running).then(|| last_time(&files(), &newest.dir));
+    trusted.into_iter().chain(running.flatten()).min()
 }
 
 /// Every day that was more than `keep` days before `today` (days since 1970), with the reason why it stays, if there is one.
@@ -159,10 +191,32 @@ fn services_in(place: &Path) -> anyhow::Result<Vec<Service>> {
 /// Removes a day's directory. It loses its name first, so that no reader finds half a day.
 fn remove(data: &Path, day: &FoundDay) -> anyhow::Result<()> {
     ensure!(day.state.is_over(), "day {} is {}", day.name, day.state.text());
+    note_removal(data, day);
     let going = data.join(format!("{}{REMOVED}", day.name));
     let cannot = || format!("cannot remove {}", day.dir.display());
     std::fs::rename(&day.dir, &going).with_context(cannot)?;
     std::fs::remove_dir_all(&going).with_context(cannot)
+}
+
+/// Adds `day` to the file [`REMOVED_DAYS`], unless its log cannot be read. Only a backup reads that file, so a full disk must not
+/// keep the day.
+fn note_removal(data: &Path, day: &FoundDay) {
+    let Ok(view) = DayView::open(&day.dir) else { return };
+    let Ok(last) = view.last(LogIndex::Command) else { return };
+    let log_id = view.log(LogIndex::Command).options().log_id;
+    let line = format!("{} {log_id:016x} {}\n", day.name, last.0);
+    let file = File::options().append(true).create(true).open(data.join(REMOVED_DAYS));
+    let _ =
+        file.and_then(|mut file| file.write_all(line.as_bytes()).and_then(|()| file.sync_all()));
+}
+
+/// True if `days remove` has removed the day `name` from `data`, with this id of its command log and at least so many commands.
+pub fn was_removed(data: &Path, name: &str, log_id: u64, commands: u64) -> bool {
+    let text = std::fs::read_to_string(data.join(REMOVED_DAYS)).unwrap_or_default();
+    let head = format!("{name} {log_id:016x} ");
+    text.lines()
+        .filter_map(|line| line.strip_prefix(&head)?.parse().ok())
+        .any(|had: u64| had >= commands)
 }
 
 /// Completes removals that were interrupted: nothing else finds those files, which may fill the disk.

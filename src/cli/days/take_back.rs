@@ -2,7 +2,9 @@
 
 use super::sync;
 use anyhow::{Context, bail, ensure};
+use rialto_control::admin::night;
 use rialto_control::config::Config;
+use rialto_exchange::act::{Deed, Record, Recorder};
 use rialto_exchange::event::{Event, EventBody};
 use rialto_node::cluster::home;
 use rialto_node::day::taken_back;
@@ -10,7 +12,16 @@ use rialto_node::say;
 use rialto_node::text::counted;
 use rialto_node::topology::hot_place;
 use rialto_store::{DayView, FileStorage, LogIndex, OpenMode, Storage, newest_days};
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
+
+/// Where the files of the day `name` go when it is taken back: to the first of these that is free. A node may have fetched the day
+/// again from one that still had it. The list has no end.
+pub fn places_aside(data: &Path, name: &str) -> impl Iterator<Item = PathBuf> + use<> {
+    let first = taken_back(data, name);
+    let further = move |count| first.with_extension(format!("taken-back-{count}"));
+    [taken_back(data, name)].into_iter().chain((2..).map(further))
+}
 
 /// Err if a process of this venue has a day open, or is a node of its cluster.
 pub fn refuse_running(config: &Config) -> anyhow::Result<()> {
@@ -36,19 +47,24 @@ pub fn run(config: &Config, name: &str) -> anyhow::Result<ExitCode> {
         "day {name} was not stopped in good order. Start the venue, and stop it"
     );
     let (mut events, mut orders) = (DayView::open(&day.dir)?.log(LogIndex::Event).reader()?, 0);
+    let (mut recorder, mut acts) = (Recorder::default(), Vec::new());
     while let Some(record) = events.next()? {
-        match Event::decode(record.kind, record.payload).map(|event| event.body) {
-            Some(EventBody::Executed(_)) => bail!("day {name} has a match, so it stands"),
-            Some(EventBody::Enacted(_)) => bail!("day {name} has an act, so it stands"),
-            Some(EventBody::Accepted(order)) => orders += u64::from(order.received.0 != 0),
+        let Some(event) = Event::decode(record.kind, record.payload) else { continue };
+        acts.extend(recorder.take(&event.body).filter(Record::is_done));
+        match event.body {
+            EventBody::Executed(_) => bail!("day {name} has a match, so it stands"),
+            EventBody::Accepted(order) => orders += u64::from(order.received.0 != 0),
             _ => {}
         }
     }
-    let (hot, aside) = (hot_place(config), taken_back(&config.data, name));
-    // The node may have fetched the day again from one that still had it.
-    let again = (2..).map(|count| aside.with_extension(format!("taken-back-{count}")));
-    let aside =
-        [aside.clone()].into_iter().chain(again).find(|path| !path.exists()).unwrap_or_default();
+    let moves = |act: &&Record| matches!(act.deed, Deed::Deposit { .. } | Deed::Withdraw { .. });
+    if let Some(act) = acts.iter().find(moves) {
+        bail!("day {name} has an act that moved cash or shares, so it stands: {}", act.deed);
+    }
+    acts.retain(|act| !matches!(act.deed, Deed::Show { .. }));
+    acts.extend(night::blocks(&FileStorage, &day.dir)?);
+    let hot = hot_place(config);
+    let aside = places_aside(&config.data, name).find(|path| !path.exists()).unwrap_or_default();
     home::forget(&FileStorage, &config.data, &hot)?;
     home::remove_unserved(&FileStorage, &hot.join(format!("{}-{name}", config.name)))?;
     std::fs::rename(&day.dir, &aside)
@@ -60,6 +76,9 @@ pub fn run(config: &Config, name: &str) -> anyhow::Result<ExitCode> {
         aside.display()
     );
     say!("the next day begins with the balances and the open orders of the day before it");
+    for act in acts {
+        say!("warning: this act no longer holds. Repeat it if you need it: {}", act.deed);
+    }
     if config.cluster.is_some() {
         say!("do the same on every node before you start any of them");
     }

@@ -104,6 +104,31 @@ pub fn files_named_by(path: &Path) -> Vec<(String, PathBuf)> {
     (1..).map(|number| format!("include-{number}")).zip(included).chain(named).collect()
 }
 
+/// The keys in which two configurations differ, such as `venue.name` or `account`. Each is given as the texts of its file and of
+/// those that it includes. A text that is not valid TOML has no keys.
+#[doc(hidden)]
+pub fn differing_keys(one: &[String], other: &[String]) -> Vec<String> {
+    let keys_of = |texts: &[String]| {
+        let mut values = Table::new();
+        for text in texts {
+            // A key that two files have is for `config check` to report.
+            let _ = merge(&mut values, value::parse(text).unwrap_or_default());
+        }
+        let mut keys = Table::new();
+        for (name, value) in values {
+            match value {
+                Value::Table(table) => keys
+                    .extend(table.into_iter().map(|(key, value)| (format!("{name}.{key}"), value))),
+                list => _ = keys.insert(name, list),
+            }
+        }
+        keys
+    };
+    let (one, other) = (keys_of(one), keys_of(other));
+    let names = std::collections::BTreeSet::from_iter(one.keys().chain(other.keys()));
+    names.into_iter().filter(|name| one.get(*name) != other.get(*name)).cloned().collect()
+}
+
 fn own_values(path: &Path, text: &str) -> Result<Table, ConfigError> {
     value::parse(text).map_err(|e| {
         // The error's own text shows the line, which may have a key.
@@ -127,6 +152,19 @@ impl Config {
     pub fn load_for_open_day(path: &Path) -> Option<Config> {
         let values = values_of(path, &read_text(path).ok()?).ok()?;
         read_partly(path, values, Purpose::Exchange).0?.if_private().ok()
+    }
+
+    /// The same for a command that needs no hours either: it also does without a calendar that has errors.
+    #[doc(hidden)]
+    pub fn load_for_commands(path: &Path) -> Option<Config> {
+        Config::load_for_open_day(path).or_else(|| {
+            let mut values = values_of(path, &read_text(path).ok()?).ok()?;
+            let Some(Value::Table(venue)) = values.get_mut("venue") else { return None };
+            venue.remove("calendar")?;
+            let mut config = read_partly(path, values, Purpose::Exchange).0?.if_private().ok()?;
+            config.is_partial = true;
+            Some(config)
+        })
     }
 
     /// Checks a text; `path` is named in faults, and anchors relative paths.

@@ -62,7 +62,7 @@ pub use dates::{civil_date, date_days, date_text};
 pub use fees::Tiers;
 #[cfg(feature = "cli")]
 #[doc(hidden)]
-pub use file::files_named_by;
+pub use file::{differing_keys, files_named_by};
 pub use hours::DayTimes;
 #[doc(hidden)]
 pub use keys::key_mark;

@@ -10,6 +10,9 @@ use sha2::{Digest, Sha256};
 pub struct Cluster {
     /// `None` unless a leader serves, or waits for the next day.
     pub leader: Option<u8>,
+    /// The nodes that serve. Two mean that the venue has two histories. Since 0.5.0.
+    #[serde(default)]
+    pub serving: Vec<u8>,
     pub term: u64,
     pub generation: u32,
     /// `full`, `no-spare`, `cancels-only`, `halted` or `no-leader`.

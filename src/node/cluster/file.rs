@@ -27,13 +27,29 @@ const STATE_BYTES: usize = 4_096;
 const SLOT_BYTES: usize = 1_280;
 const CHECKSUM_BYTES: usize = 4;
 const MEMORY_AT: usize = CHECKSUM_BYTES + State::SIZE;
+/// Where a file at level `disk` has a [`Birth`] beside each copy of its state. A tool that replaces the file gives it another birth.
+pub const BIRTH_AT: [usize; 2] = [2_048, STATE_BYTES + 2_048];
+
+layout! {
+    /// Which file a state was saved in.
+    pub struct Birth: 16 {
+        /// The file's `Storage::birth`.
+        0 file: u64,
+        /// `State::count`. 0.4.0 moves these bytes to its new file unread, and they must not count then.
+        8 count: u64,
+    }
+}
 
 layout! {
     /// The state of the cluster after an entry. It is all that Raft's snapshot has: the commands are fetched.
     pub struct Point: 44 {
+        /// Index of the entry.
         0 index: u64,
+        /// Its term.
         8 term: u64,
+        /// Where the command log ends after it.
         16 place: Place,
+        /// The voters after it.
         33 voters: Voters,
     }
 }
@@ -68,6 +84,7 @@ impl Point {
 layout! {
     /// Everything in the file except the entries.
     pub struct State: 212 {
+        /// `RIALTOR1`.
         0 magic: [u8; 8],
         /// Of the two copies, the one with the higher count is valid.
         8 count: u64,
@@ -77,20 +94,27 @@ layout! {
         24 boot: u64,
         /// A node that forgets its entries or its vote takes a new id.
         32 id: u64,
+        /// Entries that the ring holds.
         40 slots: u32,
         /// 1 if the node takes part in Raft.
         44 joined: u8,
         /// The last leader that it knows of.
         45 leader: u8,
+        /// Whom it has voted for in its term; 0 = nobody.
         46 vote: u8,
+        /// Its term.
         47 term: u64,
+        /// Index of the last entry that it knows to be committed.
         55 commit: u64,
+        /// Index of its last entry.
         63 last: u64,
         /// The newest log that the node was told of when it joined. It may have confirmed that much before.
         71 floor_term: u64,
+        /// Index of the same entry.
         79 floor_index: u64,
         /// The ring has the entries after this point.
         87 base: Point,
+        /// The newest group that it knows.
         131 group: Group,
         /// The entries up to here were stored before this copy of the state. A power cut can tear the later ones.
         204 whole: u64,
@@ -105,6 +129,7 @@ layout! {
         0 origin: u64,
         /// See `Report::resumed`.
         8 resumed: u64,
+        /// The voters; 0 = none.
         16 ids: [u8; 3],
         /// The highest `Report::saves` of each.
         19 saves: [u8; 24],
@@ -120,7 +145,7 @@ impl Memory {
     }
 
     /// Takes the counts of the voters of `group` from recent `reports`.
-    pub(super) fn learn(&mut self, group: &Group, reports: &[Report]) {
+    pub fn learn(&mut self, group: &Group, reports: &[Report]) {
         let old = if self.origin == group.origin { *self } else { Memory::default() };
         *self = Memory { origin: group.origin, ids: group.voters.ids, ..old };
         for (id, out) in self.ids.into_iter().zip(self.saves.chunks_exact_mut(8)) {
@@ -164,19 +189,34 @@ pub(super) fn unseal(bytes: &[u8], len: usize) -> Option<&[u8]> {
 
 /// The content of a Raft file that an earlier process has left.
 pub struct Survivor {
-    pub(super) state: State,
+    /// Its newest valid state.
+    pub state: State,
     pub(super) bytes: Vec<u8>,
     /// The point after each entry.
     points: Vec<Point>,
+    /// It is not the file that the process wrote, but a copy of it.
+    pub(super) is_copy: bool,
 }
 
 impl Survivor {
     /// Reads the file at `path`; `None` if there is none, or if it has no valid state.
     pub(super) fn read(storage: &dyn Storage, path: &Path) -> io::Result<Option<Survivor>> {
-        match storage.read(path) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
-            read => Ok(Survivor::of(read?)),
-        }
+        let found = match storage.read(path) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => None,
+            read => Survivor::of(read?),
+        };
+        let Some(found) = found else { return Ok(None) };
+        let (count, birth) = (found.state.count, storage.birth(path)?);
+        let noted = unseal(&found.bytes[BIRTH_AT[count as usize % 2]..], Birth::SIZE);
+        let noted = noted.and_then(Birth::get).filter(|noted| noted.count == count);
+        let is_copy =
+            noted.is_some_and(|noted| noted.file != birth) && !planted::is(Bug::TrustsDisk);
+        Ok(Some(Survivor { is_copy, ..found }))
+    }
+
+    /// A file with this state and these entries, without their bytes: enough for the decisions of `force`.
+    pub fn without_bytes(state: State, points: Vec<Point>) -> Survivor {
+        Survivor { state, bytes: Vec::new(), points, is_copy: false }
     }
 
     fn of(bytes: Vec<u8>) -> Option<Survivor> {
@@ -205,7 +245,7 @@ impl Survivor {
         if point.term > state.term {
             (state.term, state.vote) = (point.term, 0);
         }
-        Some(Survivor { state, bytes, points })
+        Some(Survivor { state, bytes, points, is_copy: false })
     }
 
     /// The newest group that the node knew.
@@ -264,6 +304,8 @@ pub(super) struct RaftFile {
     pub applied: Point,
     map: Mapping,
     file: Arc<dyn StorageFile>,
+    /// Its `Storage::birth`, at level `disk`.
+    birth: Option<u64>,
     /// Each save waits for the disk.
     pub syncs: bool,
 }
@@ -287,7 +329,9 @@ impl RaftFile {
         map.touch(0, bytes)?;
         let state = State { magic: MAGIC, boot: storage.boot(), ..state };
         let memory = content.as_ref().map(Survivor::memory).unwrap_or_default();
-        let mut made = RaftFile { state, memory, applied: state.base, map, file, syncs };
+        // A file in memory is copied to the disk at each stop, so it has no birth.
+        let birth = syncs.then(|| storage.birth(&draft)).transpose()?;
+        let mut made = RaftFile { state, memory, applied: state.base, map, file, birth, syncs };
         if let Ok(found) = content {
             made.bytes_mut()[..bytes].copy_from_slice(&found.bytes[..bytes]);
         }
@@ -317,6 +361,11 @@ impl RaftFile {
     pub fn save(&mut self) -> io::Result<()> {
         self.state.count += 1;
         let (state, memory) = (self.state, self.memory);
+        if let Some(file) = self.birth {
+            let birth = &mut self.bytes_mut()[BIRTH_AT[state.count as usize % 2]..];
+            Birth { file, count: state.count }.put(&mut birth[CHECKSUM_BYTES..]);
+            seal(birth, Birth::SIZE);
+        }
         // A process that is killed has made its stores in the order of its instructions.
         compiler_fence(Ordering::SeqCst);
         let copy = &mut self.bytes_mut()[state.count as usize % 2 * STATE_BYTES..];
@@ -385,7 +434,7 @@ impl RaftFile {
         while point.voters.index < voters.index && point.index < self.state.last {
             point = self.entry_after(&point).1;
         }
-        point.voters.index <= voters.index && point.voters != voters
+        voters.is_missing_after(point.voters)
     }
 
     /// Drops applied entries until a quarter of the ring is free; true if it dropped any. At level `disk` an entry stays

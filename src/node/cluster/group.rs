@@ -4,11 +4,16 @@
 //! file, and a later generation. They consume the reports of the other nodes. `cluster.md` explains each rule.
 
 use super::file::{Point, State};
-use super::place::Place;
-use super::report::Report;
+use super::place::{DayState, Place};
+use super::report::{Report, Role};
+use super::shared::Stop;
 use rialto_base::planted::{self, Bug};
 use rialto_control::config::VOTERS_MAX;
 use rialto_exchange::layout;
+
+/// What each `force` adds to `Group::generation`, beside the next number. So no series of generations that old voters begin by
+/// themselves can overtake a forced one.
+const FORCE: u32 = 1 << 16;
 
 layout! {
     /// The voters of a generation.
@@ -43,6 +48,11 @@ impl Voters {
         self.iter().count()
     }
 
+    /// True if these voters are committed, and a log that leads to the voters `reached` lacks the entry that set them.
+    pub fn is_missing_after(&self, reached: Voters) -> bool {
+        reached.index <= self.index && reached != *self
+    }
+
     /// How many of them commit an entry or elect a leader.
     pub fn majority(&self) -> usize {
         self.count() / 2 + 1
@@ -56,7 +66,7 @@ layout! {
         0 cluster: u64,
         /// A random number of this generation.
         8 origin: u64,
-        /// From 1; 0 before the first start.
+        /// Its [`Group::number`] in the low 16 bits, and its [`Group::forces`] above them. 0 before the first start.
         16 generation: u32,
         /// The newest committed voters that the node knows of.
         20 voters: Voters,
@@ -80,10 +90,40 @@ impl Group {
         Group { cluster, origin, generation, voters, start, after_loss, ..Group::default() }
     }
 
-    /// Its number, and whether `force` began it. Old voters can begin a generation by themselves while another node is
-    /// forced. Both then have one number, and the operator's is the later one.
+    /// The next generation after `force`, whose only voter is `own`.
+    pub(super) fn forced(&self, origin: u64, own: u8, start: Place) -> Group {
+        let next = self.next(origin, Voters::of([own]), start);
+        let is_counted = !planted::is(Bug::GenerationsOf030) && !planted::is(Bug::GenerationsOf040);
+        Group { generation: next.generation.saturating_add(FORCE * u32::from(is_counted)), ..next }
+    }
+
+    /// The number that operators see: 1 at the first start, and one more for each later generation.
+    pub fn number(&self) -> u32 {
+        self.generation % FORCE
+    }
+
+    /// How often `force` was used up to this generation. Releases before 0.5.0 did not count that.
+    pub fn forces(&self) -> u32 {
+        self.generation / FORCE
+    }
+
+    /// True if `force` began it.
+    pub fn is_forced(&self) -> bool {
+        self.generation != 0 && self.founders == [0; 24]
+    }
+
+    /// Orders generations: by forces, then by number. Of two with one number, one that a release before 0.5.0 has forced is later.
     pub fn rank(&self) -> (u32, bool) {
-        (self.generation, self.generation != 0 && self.founders == [0; 24])
+        (self.generation, self.is_forced() && !planted::is(Bug::GenerationsOf030))
+    }
+
+    /// The earliest incarnation, as a letter, for the day that this generation begins after `previous`. It may be beyond `Z`.
+    pub fn next_incarnation(&self, previous: Place) -> u8 {
+        let losses = if self.start == previous { self.after_loss } else { 0 };
+        match previous.state {
+            DayState::GivenUp => (previous.day as u8).saturating_add(losses.max(1)),
+            DayState::Ended | DayState::Open => b'A' + losses.min(b'Z' - b'A'),
+        }
     }
 
     /// True if the two belong to different clusters, or if two nodes were forced into the same generation.
@@ -102,7 +142,7 @@ impl Group {
 
 impl State {
     /// A node that knows `group` and has no Raft log, with the new file id `id`.
-    pub(super) fn emptied(&self, group: Group, id: u64) -> State {
+    pub fn emptied(&self, group: Group, id: u64) -> State {
         let State { magic, count, home, boot, slots, .. } = *self;
         State { magic, count, home, boot, slots, id, group, ..State::default() }
     }
@@ -121,14 +161,117 @@ impl State {
             ..self.emptied(group, self.id)
         }
     }
+
+    /// Term and index of the newest log that the node was told of when it joined.
+    pub fn floor(&self) -> (u64, u64) {
+        (self.floor_term, self.floor_index)
+    }
+
+    /// True if the node may vote for a log that ends with this term and index. It may have confirmed entries that an older
+    /// one lacks.
+    pub fn may_vote_for(&self, log: (u64, u64)) -> bool {
+        self.joined != 0 && log >= self.floor()
+    }
+
+    /// The entry that left node `own` as the only voter, if its log has that entry: the log ends at `last_index`. Nobody is left
+    /// to tell the node that the entry is committed. It is that very entry, because both of two voters store what is committed.
+    pub fn last_removal(&self, own: u8, last_index: u64) -> Option<u64> {
+        let voters = self.group.voters;
+        let is_stored = voters.iter().eq([own]) && voters.index <= last_index;
+        (is_stored && !planted::is(Bug::RemovalNotTaken)).then_some(voters.index)
+    }
+
+    /// True for a voter that has applied all that it may have confirmed before it joined. `applied` is its last applied entry.
+    pub fn has_caught_up(&self, applied: &Point) -> bool {
+        self.joined != 0 && (applied.term, applied.index) >= self.floor()
+    }
+
+    /// Another node remembers so many saves of this one. Without its Raft file, a node continues past all that anybody can remember.
+    pub fn pass_saves(&mut self, remembered: u64) {
+        if self.joined == 0 && remembered > self.count {
+            // The lowest bit says which copy of the state is written next.
+            self.count = (remembered.min(1 << 62) + (1 << 32)) & !1 | self.count & 1;
+        }
+    }
+}
+
+/// What a node knows of its own past, beside the state of its Raft file.
+#[derive(Clone, Copy, Debug)]
+pub struct Past {
+    /// Term and index of its last entry.
+    pub last: (u64, u64),
+    /// Reports have named newer voters than its entries do.
+    pub lacks_change_of_voters: bool,
+    /// Its disk may lack days that it has served.
+    pub is_incomplete: bool,
+    /// Its log ends where a restore has declared a loss.
+    pub is_restored: bool,
+}
+
+impl Report {
+    /// This report with all that the rules of this file read about a node's Raft file. A voter that has lost nothing gets
+    /// the role [`Role::Follower`]. `kept` and `copied` must be those of the node's start.
+    pub fn with_file(self, state: &State, past: Past) -> Report {
+        let Past { last, .. } = past;
+        let (floor, is_joined) = (state.floor(), state.joined != 0);
+        let is_voter = state.group.voters.has(self.id);
+        // The voter that was removed may have confirmed entries in this one's place.
+        let lacks_entries = last < floor || is_joined && past.lacks_change_of_voters;
+        let may_lack_days = past.is_incomplete
+            && is_voter
+            && state.group.generation != 0
+            && !planted::is(Bug::TrustsEmptyDisk);
+        let (last_term, last_index) = last.max(floor);
+        Report {
+            role: match () {
+                _ if !is_voter => Role::Copy,
+                _ if !is_joined || lacks_entries => Role::Recovering,
+                _ => Role::Follower,
+            },
+            joined: state.joined,
+            group: state.group,
+            file: state.id,
+            saves: state.count,
+            kept: if !is_joined && state.last != 0 { self.kept } else { Place::default() },
+            copied: if is_joined { 0 } else { self.copied },
+            restored: (past.is_restored || may_lack_days).into(),
+            last_term,
+            last_index,
+            forgotten: match lacks_entries {
+                true => floor.1.max(state.group.voters.index).saturating_sub(last.1).max(1),
+                false => 0,
+            },
+            ..self
+        }
+    }
+}
+
+/// Why the node of `own` must stop, if `other` serves a history of its own. `has_served`: this process has led before.
+pub fn rival(own: &Report, has_served: bool, other: &Report) -> Option<Stop> {
+    if !other.serves() || !other.group.is_foreign_to(&own.group) {
+        return None;
+    }
+    let is_of_cluster = other.group.cluster == own.group.cluster;
+    // Both must find the same winner. A node that began a cluster of its own with an empty disk has the oldest key, and is alone.
+    let weight = |node: &Report| (node.group.key(), node.group.voters.count(), node.group.origin);
+    if !own.serves() {
+        // Of two nodes that were forced, the one that comes back gives way. The voters of a leader that wins must stay.
+        let gives_way = own.group.voters.iter().eq([own.id]) || weight(own) < weight(other);
+        return (is_of_cluster && !has_served && gives_way).then_some(Stop::Rival(other.id));
+    }
+    let is_of_venue = is_of_cluster || other.venue == own.venue;
+    let gives_way = is_of_venue && weight(own) < weight(other);
+    (gives_way && !planted::is(Bug::GenerationsOf030)).then_some(Stop::SecondLeader(other.id))
 }
 
 /// What the reports of the others mean for a node.
-pub(super) enum Change {
+pub enum Change {
     /// The voters have changed. The Raft log stays.
     Voters(Voters),
     /// The node drops its Raft log and continues with this state.
     Restart(State),
+    /// The same for a node whose disk has gone back to an earlier state.
+    WentBack(State),
     /// All voters were moved. The node keeps its Raft log, and continues with this state and this `Report::resumed`.
     Resume(State, u64),
     /// The cluster was forced to continue without the end of this node's log. The node stops, and keeps this state.
@@ -137,7 +280,7 @@ pub(super) enum Change {
 
 /// Applies the rules. `own` is the node's report, `others` are recent ones. `settled`: each node that runs was heard.
 /// `members`: how many nodes the cluster has. `random` is a number that was not used before.
-pub(super) fn review(
+pub fn review(
     state: &State,
     own: &Report,
     others: &[Report],
@@ -150,7 +293,7 @@ pub(super) fn review(
         g.key() > state.group.key() || is_older && planted::is(Bug::OlderGeneration)
     };
     if let Some(newer) = groups.filter(is_obeyed).max_by_key(Group::key) {
-        return Some(follow(state, own, newer, random));
+        return follow(state, own, (newer, others), random);
     }
     let voters = state.group.voters;
     if !voters.has(own.id) {
@@ -163,7 +306,7 @@ pub(super) fn review(
         counts && other.group.origin == state.group.origin && other.remembered > state.count
     };
     if state.joined != 0 && others.iter().any(knows_more) && !planted::is(Bug::TrustsDisk) {
-        return Some(Change::Restart(state.emptied(state.group, random)));
+        return Some(Change::WentBack(state.emptied(state.group, random)));
     }
     let report_of = |id: u8| {
         let is_of_group =
@@ -231,20 +374,36 @@ fn resume(state: &State, own: &Report, voters: Vec<&Report>, others: &[Report]) 
     ))
 }
 
-/// Another node knows the group `newer`.
-fn follow(state: &State, own: &Report, newer: Group, random: u64) -> Change {
+/// One of the `others` knows the group `newer`. `None`: the node cannot tell yet whether its log is part of that history.
+fn follow(
+    state: &State,
+    own: &Report,
+    (newer, others): (Group, &[Report]),
+    random: u64,
+) -> Option<Change> {
     if newer.rank() == state.group.rank() {
-        return Change::Voters(newer.voters);
+        return Some(Change::Voters(newer.voters));
     }
-    if newer.after_loss != 0 && state.group.generation != 0 && !newer.start.reaches(&own.place) {
+    let has_more = state.group.generation != 0 && !newer.start.reaches(&own.place);
+    // The node may have missed the very generation that accepted a loss. The later ones say nothing of that, but their logs do.
+    let crosses_force = state.group.generation != 0 && newer.forces() > state.group.forces();
+    let members = || others.iter().filter(|other| other.group.origin == newer.origin);
+    let refutes = |node: &Report| {
+        node.place.contradicts(&own.place) || node.serves() && !node.place.reaches(&own.place)
+    };
+    let is_refuted = newer.start.contradicts(&own.place) || members().any(refutes);
+    if newer.after_loss != 0 && has_more || crosses_force && is_refuted {
         // Its entries would bring back a day that the operator has moved away. It stays in its generation, so that
         // nobody fetches its log, but it never votes there again.
         let voters = Voters { ids: newer.voters.ids, ..state.group.voters };
-        return Change::Foreign(state.emptied(Group { voters, ..state.group }, random));
+        return Some(Change::Foreign(state.emptied(Group { voters, ..state.group }, random)));
+    }
+    if crosses_force && has_more && !members().any(|node| node.place.reaches(&own.place)) {
+        return None;
     }
     let is_founder = newer.founders.chunks_exact(8).any(|id| id == state.id.to_le_bytes());
     if is_founder && newer.voters.index == 0 && newer.start.reaches(&own.place) {
-        return Change::Restart(state.founding(newer));
+        return Some(Change::Restart(state.founding(newer)));
     }
-    Change::Restart(state.emptied(newer, random))
+    Some(Change::Restart(state.emptied(newer, random)))
 }

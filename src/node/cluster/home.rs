@@ -18,6 +18,7 @@ const CLUSTER: &str = "cluster";
 const FORCE: &str = "force";
 const PREVIOUS: &str = "previous";
 const DIVERGED: &str = "diverged";
+const INCOMPLETE: &str = "incomplete";
 
 layout! {
     /// What a node still knows after it has lost its Raft file.
@@ -35,7 +36,7 @@ field!(Identity);
 layout! {
     /// `rialto cluster force` asks the node to become the only voter.
     pub struct Force: 21 {
-        /// The newest generation that any node knew.
+        /// The newest `Group::generation` that any node knew.
         0 after: u32,
         /// `Group::cluster` of that generation.
         4 cluster: u64,
@@ -110,7 +111,8 @@ impl Identity {
                     && (is_durable || is_current && found.state.boot == storage.boot())
             };
             if let Some(mut found) = found.filter(counts) {
-                if original::copy_id(storage, data).is_some() {
+                found.is_copy |= original::copy_id(storage, data).is_some();
+                if found.is_copy {
                     found.state.joined = 0;
                 }
                 return Ok(Some(found));
@@ -205,7 +207,7 @@ pub fn write_previous(storage: &dyn Storage, dir: &Path, end: Place) -> Result<(
 }
 
 /// What [`write_previous`] has noted; `None` for a day of one machine.
-pub(super) fn read_previous(
+pub(crate) fn read_previous(
     storage: &dyn Storage,
     dir: &Path,
 ) -> Result<Option<Place>, StoreError> {
@@ -217,8 +219,8 @@ pub(super) fn note_diverged(storage: &dyn Storage, data: &Path, why: &str) -> st
     storage.write_durably(&data.join(DIVERGED), format!("{why}\n").as_bytes())
 }
 
-/// Err: [`note_diverged`] was called, and no operator has acted since; or the note cannot be read.
-pub(super) fn refuse_diverged(storage: &dyn Storage, data: &Path) -> Result<(), StoreError> {
+/// Err: the node has stopped for good, and no operator has acted since; or the note cannot be read.
+pub fn refuse_diverged(storage: &dyn Storage, data: &Path) -> Result<(), StoreError> {
     let path = data.join(DIVERGED);
     match storage.read(&path) {
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(()),
@@ -227,6 +229,25 @@ pub(super) fn refuse_diverged(storage: &dyn Storage, data: &Path) -> Result<(), 
             Err(StoreError::NotALog { path, why: String::from_utf8_lossy(&text).trim().into() })
         }
     }
+}
+
+/// True if the data directory `data` was empty, restored or copied, and its node has not caught up as a voter since. The node may
+/// have led a day that no disk has any more.
+pub(super) fn is_incomplete(storage: &dyn Storage, data: &Path) -> bool {
+    storage.exists(&data.join(INCOMPLETE))
+}
+
+/// Notes whether the data directory `data` may lack days that its node has served.
+pub fn set_incomplete(
+    storage: &dyn Storage,
+    data: &Path,
+    is_incomplete: bool,
+) -> Result<(), StoreError> {
+    if !is_incomplete {
+        return remove(storage, data, INCOMPLETE);
+    }
+    let path = data.join(INCOMPLETE);
+    storage.write_durably(&path, b"").map_err(|error| StoreError::io("write", &path, error))
 }
 
 /// The value of [`Identity::hot`] for the hot root `hot`.

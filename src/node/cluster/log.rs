@@ -56,8 +56,7 @@ impl DayLog {
 
     /// True if the log has the commands up to `place`; with `on_disk`, so that they survive a power cut.
     pub fn keeps(&self, place: &Place, on_disk: bool) -> bool {
-        let commands = Place { state: DayState::Open, ..*place };
-        self.place.reaches(place) && (!on_disk || self.archived().reaches(&commands))
+        self.place.keeps(place, on_disk.then(|| self.archived()))
     }
 
     /// True if this process can take the next day. A process has one day at most.

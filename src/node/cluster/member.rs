@@ -76,6 +76,10 @@ pub struct Member {
     told: (u64, Nanos),
     /// The id of each other node's Raft file.
     files: Vec<(u8, u64)>,
+    /// Its disk may lack days that it has served, until it has caught up as a voter.
+    is_incomplete: bool,
+    /// Where a restore has declared a loss, while the log ends there.
+    restored: Option<Place>,
     /// This node's report, and recent ones of the others, as of the last tick.
     report: Report,
     others: Vec<Report>,
@@ -93,6 +97,7 @@ impl Member {
         (tuning, random): (Tuning, u64),
         now: Nanos,
     ) -> Member {
+        let is_incomplete = shared.lock().is_incomplete;
         let mut member = Member {
             config: config.clone(),
             link,
@@ -108,6 +113,8 @@ impl Member {
             opening: VecDeque::new(),
             told: (0, now),
             files: Vec::new(),
+            is_incomplete,
+            restored: None,
             report,
             others: Vec::new(),
             ticks: tick::Ticks::new(tuning, random),
@@ -179,7 +186,8 @@ impl Member {
 
     /// The log ends where a restore has declared a loss. No generation begins there by itself.
     pub fn set_restored(&mut self) {
-        self.report.restored = (self.group().start != self.place()).into();
+        self.restored = Some(self.place()).filter(|end| self.group().start != *end);
+        self.report.restored |= u8::from(self.restored.is_some());
     }
 
     /// The day whose Genesis is committed. The caller writes it and takes it away.

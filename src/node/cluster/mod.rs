@@ -69,6 +69,13 @@ mod tests;
 pub mod view;
 mod voter;
 
+/// The decisions that need no file, clock or network. The model in `tests/model` calls them in every order of steps.
+pub mod rules {
+    pub use super::file::{BIRTH_AT, Memory, Point, State};
+    pub use super::group::{Change, Past, review, rival};
+    pub use super::node::follow_force;
+}
+
 pub use console::Console;
 pub use entry::{DayHead, GENESIS_BYTES_MAX, NewDay};
 pub use file::Survivor;

@@ -9,7 +9,7 @@ use super::peer::Peer;
 use super::place::Place;
 use super::report::Report;
 use super::settings::Settings;
-use super::shared::Shared;
+use super::shared::{Board, Shared};
 use crate::timekeeper::Timekeeper;
 use rialto_control::config::{ClusterConfig, Config, Durability, RAFT_FILE_BYTES};
 use rialto_exchange::rules::CORE_VERSION;
@@ -124,20 +124,27 @@ pub fn open(
     let mut content =
         identity.survivor(files, data, hot)?.ok_or(fresh.emptied(identity.group, random()?));
     let place = home::place(storage, data)?;
+    let is_copy = original::copy_id(files, data).is_some()
+        || content.as_ref().is_ok_and(|found| found.is_copy);
+    let mut is_incomplete = home::is_incomplete(files, data);
+    if !is_incomplete && (is_copy || stored.is_none()) {
+        home::set_incomplete(files, data, true)?;
+        is_incomplete = true;
+    }
     let state = content.as_mut().map_or_else(|state| state, |found| &mut found.state);
     if state.group.generation == 0 {
         state.group = report.group;
     }
-    if original::copy_id(files, data).is_some() {
+    if is_copy {
         (report.copied, state.id) = (1, random()?);
     }
     report.kept = content.as_ref().map(Survivor::end).unwrap_or_default();
     if let Some(force) = force
-        && !follow(force, &mut content, cluster.node, place, random()?)
+        && !follow_force(force, &mut content, cluster.node, place, random()?)
     {
         Force::remove(files, data)?;
-        let why =
-            "the node has lost its Raft file since `rialto cluster force`. Run that command again";
+        let why = "since `rialto cluster force` the node has lost its Raft file, or has joined another node that was \
+                   forced. Run that command again";
         return Err(StoreError::NotALog { path: data.into(), why: why.into() });
     }
     identity.group = content.as_ref().map_or_else(|state| state.group, Survivor::group);
@@ -165,7 +172,7 @@ pub fn open(
     (report.group, report.place, report.clock_unchecked) = (identity.group, place, 1);
     let now = keeper.read().steady;
     let shared = Arc::new(Shared {
-        board: Default::default(),
+        board: Board { is_incomplete, ..Board::default() }.into(),
         settings: settings.clone().into(),
         stop: Default::default(),
         closed: Default::default(),
@@ -191,8 +198,16 @@ pub fn open(
     Ok((member, Peer::new(settings.clone(), link(ports.peer), kept, shared, keeper)))
 }
 
-/// Makes node `own` the only voter of a new generation. False: it may lack commands, and the operator has not accepted that.
-fn follow(
+impl Force {
+    /// True if node `own`, which now knows `group`, has since joined another node that was forced.
+    pub fn is_overtaken(&self, group: &Group, own: u8) -> bool {
+        group.generation > self.after && group.is_forced() && !group.voters.iter().eq([own])
+    }
+}
+
+/// Makes node `own` the only voter of a new generation with the id `origin`. `content` is its Raft file, or the state of a new one,
+/// and its log ends at `place`. False: the request no longer fits, as commands may be missing that the operator has not given up.
+pub fn follow_force(
     force: Force,
     content: &mut Result<Survivor, State>,
     own: u8,
@@ -200,11 +215,16 @@ fn follow(
     origin: u64,
 ) -> bool {
     let state = content.as_ref().map_or_else(|state| *state, |found| found.state);
-    if state.group.generation > force.after && state.joined != 0 {
+    let known = state.group;
+    if force.is_overtaken(&known, own) {
+        return false;
+    } else if known.generation > force.after && known.is_forced() && state.joined != 0 {
         return true; // an earlier start did it
     }
-    let newest = Group { cluster: force.cluster, generation: force.after, ..state.group };
-    let mut group = newest.next(origin, Voters::of([own]), place);
+    // Voters that have returned may have begun a generation since the request.
+    let generation = force.after.max(known.generation);
+    let mut group =
+        Group { cluster: force.cluster, generation, ..known }.forced(origin, own, place);
     group.after_loss = group.after_loss.max(force.with_loss);
     match content {
         _ if force.with_loss != 0 => *content = Err(state.founding(group)),

@@ -4,8 +4,9 @@
 
 use super::clocks::{self, Clocks};
 use super::fetch::{Ask, Server};
+use super::group;
 use super::hashes::Hashes;
-use super::home::Identity;
+use super::home::{Identity, set_incomplete};
 use super::link::{BODY_BYTES_MAX, CONSOLE, Head, Kind, Link, PeerCounters, Refusal, put};
 use super::path::{LONG_EVERY, Path};
 use super::place::Place;
@@ -58,6 +59,7 @@ pub struct Peer {
     server: Server,
     /// As it is on the disk.
     identity: Identity,
+    is_incomplete: bool,
     engine: Option<Arc<EngineStatus>>,
     /// How far the day's feed has left, here or on the leader, with a place in that day.
     released: Option<(Place, Released)>,
@@ -85,7 +87,9 @@ impl Peer {
         shared: Arc<Shared>,
         keeper: Timekeeper,
     ) -> Peer {
+        let is_incomplete = shared.lock().is_incomplete;
         Peer {
+            is_incomplete,
             settings,
             link,
             server: Server::new(shared.storage.clone(), shared.data.clone()),
@@ -191,6 +195,7 @@ impl Peer {
                 (Level::NoLeader, millis(now.since(board.reported)).max(STALLED_MS_MAX + 1));
         }
         let (files, numbers, memory) = (board.files.clone(), board.numbers.clone(), board.memory);
+        let is_incomplete = board.is_incomplete;
         drop(board);
         let voters = others.iter().filter(|other| own.group.voters.has(other.id));
         let unreached = voters.clone().filter(|voter| voter.narrow.contains(&own.id)).count();
@@ -234,6 +239,12 @@ impl Peer {
         if let Some(why) = engine.and_then(|engine| self.hashes.compare(engine, &own, &others, now))
         {
             self.shared.stop_for(why);
+        }
+        // Before the identity: a founder that loses its power between the two must not look like one that has lost its days.
+        if is_incomplete != self.is_incomplete
+            && set_incomplete(&*self.shared.storage, &self.shared.data, is_incomplete).is_ok()
+        {
+            self.is_incomplete = is_incomplete;
         }
         // The Raft file has the group too. So a disk that is full stops nothing here.
         let identity = Identity { group: own.group, ..self.identity };
@@ -315,12 +326,9 @@ impl Peer {
                 report.round_trip_ms = path.round_trip_ms();
                 self.link.pass(report.echo);
                 let is_foreign = report.is_foreign_to(&own);
-                // Of two nodes that were forced, the one that comes back gives way.
-                let is_rival = report.group.is_foreign_to(&own.group)
-                    && report.group.cluster == own.group.cluster
-                    && report.serves();
-                if is_rival && self.shared.turn.load(Ordering::Acquire) == 0 && !own.serves() {
-                    self.shared.stop_for(Stop::Rival(member.id));
+                let has_served = self.shared.turn.load(Ordering::Acquire) != 0;
+                if let Some(why) = group::rival(&own, has_served, &report) {
+                    self.shared.stop_for(why);
                 }
                 if !is_foreign {
                     self.follow_feed(&report);

@@ -1,5 +1,6 @@
 //! A place in the history of a venue: a day, and how far its command log reaches.
 
+use rialto_base::planted::{self, Bug};
 use rialto_base::types::Seq;
 use rialto_control::config::{date_days, date_text};
 use rialto_exchange::layout;
@@ -45,6 +46,14 @@ impl Place {
     /// True if a log that ends here has everything up to `other`.
     pub fn reaches(&self, other: &Place) -> bool {
         self.key() >= other.key()
+    }
+
+    /// True if a voter whose log ends here may confirm a snapshot at `snapshot`. `archived`: at level `disk`, how much of the log
+    /// survives a power cut.
+    pub fn keeps(&self, snapshot: &Place, archived: Option<Place>) -> bool {
+        let commands = Place { state: DayState::Open, ..*snapshot };
+        self.reaches(snapshot) && archived.is_none_or(|archived| archived.reaches(&commands))
+            || planted::is(Bug::SnapshotAtOnce)
     }
 
     /// The later of the two.

@@ -180,7 +180,7 @@ layout! {
         468 signs_with: u16,
         /// Digest of `cluster.second_key`, or of `cluster.key` without one.
         470 accepts: u16,
-        /// It was restored, and no other node has given it what followed.
+        /// Its disk was empty, restored or copied, and no other node has given it what followed.
         472 restored: u8,
         /// Appends that may be on their way to it, or from it to one follower; 0 = not known.
         473 window: u16,

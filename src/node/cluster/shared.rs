@@ -53,6 +53,13 @@ pub enum Stop {
          this node serves nobody. Keep its data directory as evidence, and start it with an empty one"
     )]
     Rival(u8),
+    /// Two nodes have served, each in a history of its own. This one gives way, and stays stopped.
+    #[error(
+        "two leaders served: this node and node {0}, each while it did not reach the other. The two have different \
+         commands. This node stops, and node {0} continues. Keep this data directory as evidence, and start the node with \
+         an empty one. If this node is the right one, stop node {0} first, and remove the file `diverged` here"
+    )]
+    SecondLeader(u8),
     /// A file of the cluster cannot be written.
     #[error("{0}")]
     Disk(String),
@@ -77,6 +84,8 @@ pub(super) struct Board {
     pub numbers: Vec<(u8, u64)>,
     /// From the member: what it remembers of the voters.
     pub memory: file::Memory,
+    /// From the member: its disk may lack days that it has served. See [`super::home::is_incomplete`].
+    pub is_incomplete: bool,
     /// From the supervisor, once the services have run: the digest of their API keys, or 0 when they have stopped.
     pub services: Option<u64>,
     /// From the peer: the report with all its fields.
@@ -149,9 +158,14 @@ impl Shared {
         self.stop.get()
     }
 
+    /// True if the node has stopped, or `force` waits for its next start. One system call.
+    pub fn must_leave(&self) -> bool {
+        self.stop().is_some() || super::home::Force::waits(&*self.storage, &self.data)
+    }
+
     pub(super) fn stop_for(&self, why: Stop) {
         self.stop.get_or_init(|| {
-            if matches!(why, Stop::Diverged { .. }) {
+            if matches!(why, Stop::Diverged { .. } | Stop::SecondLeader(_)) {
                 // The node stops in any case, and says why.
                 let _ = super::home::note_diverged(&*self.storage, &self.data, &why.to_string());
             }

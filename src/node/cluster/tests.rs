@@ -286,6 +286,73 @@ fn a_generation_that_began_by_itself_gives_way_to_a_forced_one_of_its_number() {
     assert!(forced.is_foreign_to(&Group { origin: 12, ..forced }), "two that were forced");
 }
 
+/// What node 1 does, which has the group `own` and a log that ends at `place`, when it hears `other`.
+fn hears(own: Group, place: Place, other: Report) -> Option<Change> {
+    let report = Report { id: 1, group: own, place, joined: 1, ..Report::default() };
+    review(&State { id: 77, ..State::default() }.founding(own), &report, &[other], (true, 3), 1)
+}
+
+#[test]
+fn no_series_of_generations_overtakes_a_forced_one() {
+    let (old, ended) = (group(&[1, 2, 3]), Place { state: DayState::Ended, ..place(5) });
+    let by_itself =
+        |group: Group, origin| Group { founders: [7; 24], ..group.next(origin, old.voters, ended) };
+    let (third, forced) = (by_itself(by_itself(old, 10), 11), old.forced(12, 1, ended));
+    assert_eq!((third.number(), forced.number(), forced.forces()), (3, 2, 1));
+    let of = |group| Report { id: 2, group, place: ended, ..Report::default() };
+    assert!(hears(forced, ended, of(third)).is_none());
+    assert!(
+        matches!(hears(third, ended, of(forced)), Some(Change::Restart(copy)) if copy.group == forced)
+    );
+}
+
+#[test]
+fn a_node_that_missed_a_force_joins_only_a_generation_that_has_its_log() {
+    let old = group(&[1, 2, 3]);
+    // The generation that accepted the loss is over.
+    let later = old.forced(12, 2, place(3)).forced(13, 2, place(7));
+    let two = Report { id: 2, group: later, place: place(7), ..Report::default() };
+    assert!(matches!(hears(old, place(7), two), Some(Change::Restart(_))));
+    assert!(matches!(hears(old, Place { log: 99, ..place(5) }, two), Some(Change::Foreign(_))));
+    assert!(hears(old, place(9), two).is_none(), "node 2 may not have applied its entries yet");
+    assert!(matches!(
+        hears(old, place(9), Report { place: place(9), ..two }),
+        Some(Change::Restart(_))
+    ));
+    assert!(matches!(
+        hears(old, place(9), Report { level: Level::Full, ..two }),
+        Some(Change::Foreign(_))
+    ));
+}
+
+#[test]
+fn of_two_foreign_leaders_exactly_one_stops() {
+    let old = group(&[1, 2]);
+    let leader = |id, group| Report { id, group, level: Level::NoSpare, ..Report::default() };
+    let [one, two] = [1, 2].map(|id| leader(id, old.forced(10 + u64::from(id), id, place(5))));
+    let new_cluster = leader(3, Group::default().next(99, Voters::of([3]), Place::default()));
+    let first = leader(1, Group::default().next(1, Voters::of([1, 2]), Place::default()));
+    for (loser, winner) in [(one, two), (new_cluster, one), (new_cluster, first)] {
+        assert_eq!(rules::rival(&loser, true, &winner), Some(Stop::SecondLeader(winner.id)));
+        assert_eq!(rules::rival(&winner, true, &loser), None);
+    }
+    assert_eq!(
+        rules::rival(&Report { venue: 5, ..new_cluster }, true, &one),
+        None,
+        "another venue"
+    );
+}
+
+#[test]
+fn a_voter_stops_only_if_its_leader_would() {
+    let forced = |id| group(&[1, 2]).forced(10 + u64::from(id), id, place(5));
+    let with_three = |id| Group { voters: Voters { index: 4, ids: [id, 3, 0] }, ..forced(id) };
+    let leader = |id, group| Report { id, group, level: Level::NoSpare, ..Report::default() };
+    let three = Report { id: 3, group: with_three(1), ..Report::default() };
+    assert_eq!(rules::rival(&three, false, &leader(2, forced(2))), None);
+    assert_eq!(rules::rival(&three, false, &leader(2, with_three(2))), Some(Stop::Rival(2)));
+}
+
 #[test]
 fn a_late_answer_about_the_day_before_gives_no_hash_for_the_next_one() {
     let ended = Place { state: DayState::Ended, ..place(32) };

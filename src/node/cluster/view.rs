@@ -39,6 +39,8 @@ pub struct View<'a> {
     pub group: Group,
     /// The leader, if it serves or waits for the next day.
     pub leader: Option<Report>,
+    /// The nodes of this venue that serve, one for each history. There must never be two.
+    pub serving: Vec<Report>,
 }
 
 impl<'a> View<'a> {
@@ -69,7 +71,29 @@ impl<'a> View<'a> {
         let current = || members.iter().filter(|report| report.group.origin == group.origin);
         let term = current().map(|report| report.term).max();
         let leader = current().find(|report| report.serves() && Some(report.term) == term).copied();
-        View { config, all, members, group, leader }
+        // A leader of an earlier term of the same generation can commit nothing.
+        let mut serving = Vec::from_iter(leader);
+        for node in of_venue().filter(|node| node.serves() && node.group.origin != group.origin) {
+            if serving.iter().all(|known| known.group.origin != node.group.origin) {
+                serving.push(*node);
+            }
+        }
+        View { config, all, members, group, leader, serving }
+    }
+
+    /// What to tell the operator if two leaders serve.
+    pub fn two_leaders(&self) -> Option<String> {
+        let [first, _, ..] = self.serving[..] else { return None };
+        let describe = |node: &Report| {
+            let began = if node.group.is_forced() { "forced " } else { "" };
+            format!("node {} in {began}generation {}", node.id, node.group.number())
+        };
+        let leaders = Vec::from_iter(self.serving.iter().map(describe)).join(", and ");
+        Some(format!(
+            "Two leaders serve: {leaders}. They do not hear each other, and each takes orders of its own. Keep one, \
+             such as node {}. Stop all nodes of the other at once, and keep their data directories as evidence",
+            first.id
+        ))
     }
 
     /// The report of node `id`, if it has answered.
@@ -101,12 +125,23 @@ impl<'a> View<'a> {
             role: "unreachable".into(),
             ..Member::default()
         };
+        let is_rival = |node: &&Report| node.id == id && node.group.origin != self.group.origin;
+        let rival = self.serving.iter().find(is_rival);
+        if let Some(rival) = rival {
+            row.role = "leader".into();
+            row.notes.push(format!(
+                "it serves a history of its own, in generation {}",
+                rival.group.number()
+            ));
+        }
         let Some(report) = self.report(id) else {
             row.why_not.push(self.why_absent(id).into());
             return row;
         };
+        let follows_rival = |node: &Report| node.group.origin == report.group.origin;
+        let is_apart = report.group.origin != self.group.origin;
         row.role = match report.role {
-            _ if report.group.origin != self.group.origin && !row.voter => "copy",
+            _ if is_apart && !row.voter && !self.serving.iter().any(follows_rival) => "copy",
             Role::Copy => "copy",
             Role::Recovering => "recovering",
             Role::Follower => "follower",
@@ -129,7 +164,12 @@ impl<'a> View<'a> {
         if row.voter {
             self.judge(report, &mut row);
         } else {
-            row.why_not.push("it is a copy, not a voter".into());
+            let why = if row.role == "copy" {
+                "it is a copy, not a voter"
+            } else {
+                "it is in another generation"
+            };
+            row.why_not.push(why.into());
         }
         let reference = self.leader.as_ref().or(self.voters().next());
         if let Some(other) = reference.filter(|other| {
@@ -275,7 +315,8 @@ impl<'a> View<'a> {
         Cluster {
             leader: self.leader.map(|leader| leader.id),
             term: self.voters().map(|voter| voter.term).max().unwrap_or(0),
-            generation: self.group.generation,
+            generation: self.group.number(),
+            serving: self.serving.iter().map(|node| node.id).collect(),
             level: match self.leader.map_or(Level::NoLeader, |leader| leader.level) {
                 Level::NoLeader => "no-leader",
                 Level::Halted => "halted",
@@ -297,7 +338,8 @@ impl<'a> View<'a> {
         (identity, survivor, place): (&Identity, Option<Survivor>, Place),
         wall: Nanos,
     ) -> Result<Force, NoForce> {
-        if let Some(leader) = self.members.iter().find(|node| node.role == Role::Leader) {
+        let mut nodes = self.members.iter().chain(&self.serving);
+        if let Some(leader) = nodes.find(|node| node.role == Role::Leader) {
             return Err(NoForce::Leads(leader.id));
         }
         let known = survivor.as_ref().map_or(identity.group, Survivor::group);
@@ -338,13 +380,15 @@ impl<'a> View<'a> {
     }
 
     /// True if the voters cannot continue by themselves, because too many have lost their Raft file during a day, or
-    /// before a restore.
+    /// one of them also its disk.
     pub fn needs_force(&self) -> bool {
         let lost = self.voters().filter(|voter| voter.role == Role::Recovering).count();
         let newest = self.members.iter().map(|report| report.place).max_by_key(|place| place.key());
+        // Voters that were moved continue by themselves as soon as all of them answer.
+        let all_answer = self.voters().count() == self.group.voters.count();
+        let is_restored = |node: &Report| node.restored != 0 && (node.copied == 0 || all_answer);
         self.leader.is_none()
             && lost >= self.group.voters.count().min(2)
-            && (newest.is_some_and(|place| place.is_open())
-                || self.members.iter().any(|node| node.restored != 0))
+            && (newest.is_some_and(|place| place.is_open()) || self.members.iter().any(is_restored))
     }
 }

@@ -116,11 +116,6 @@ impl Voter {
         (self.raft().raft_log.last_term(), self.raft().raft_log.last_index())
     }
 
-    /// Term and index of the newest log that the node was told of when it joined.
-    pub fn floor(&self) -> (u64, u64) {
-        (self.state().floor_term, self.state().floor_index)
-    }
-
     /// True for a leader that is not handing over, and has applied every entry. One of them is of its own term.
     pub fn is_established(&self) -> bool {
         let is_applied = self.file().applied.index == self.last().1 || planted::is(Bug::ServeEarly);
@@ -152,16 +147,15 @@ impl Voter {
 
     /// Takes a message of another voter.
     pub fn step(&mut self, message: Message) {
-        let (last, floor) = (self.last(), self.floor());
+        let (last, floor) = (self.last(), self.state().floor());
         let end = message.index + message.entries.len() as u64;
         self.outlives_leader |= message.msg_type == MessageType::MsgRequestPreVote
             && message.from == u64::from(self.state().leader)
             && (message.log_term, message.index) < last;
         let is_dropped = match message.msg_type {
             _ if self.state().joined == 0 => true,
-            // The node may have confirmed entries that this candidate lacks.
             MessageType::MsgRequestVote | MessageType::MsgRequestPreVote => {
-                (message.log_term, message.index) < floor
+                !self.state().may_vote_for((message.log_term, message.index))
             }
             MessageType::MsgTimeoutNow => last < floor || !self.fits_election(),
             // The leader remembers more of this node than it has. Raft would panic.
@@ -231,19 +225,18 @@ impl Voter {
     /// Voter `id` has a new Raft file: it no longer has what it confirmed.
     pub fn forget_progress(&mut self, id: u8) {
         let next = self.last().1 + 1;
-        if let Some(progress) = self.node_mut().raft.mut_prs().get_mut(id.into()) {
+        let progress = self.node_mut().raft.mut_prs().get_mut(id.into());
+        if let Some(progress) = progress.filter(|_| !planted::is(Bug::ProgressKept)) {
             progress.matched = 0;
             progress.become_probe();
             progress.next_idx = next;
         }
     }
 
-    /// Takes the entry as committed that left this node as the only voter, once a report says so. Nobody else is left
-    /// to tell it. It has that very entry, because both of two voters store what is committed.
+    /// Takes the entry as committed that left this node as the only voter, once a report says so.
     pub fn commit_last_removal(&mut self) {
-        let voters = self.state().group.voters;
-        if voters.iter().eq([self.own]) && voters.index <= self.last().1 {
-            self.node_mut().raft.raft_log.commit_to(voters.index);
+        if let Some(index) = self.state().last_removal(self.own, self.last().1) {
+            self.node_mut().raft.raft_log.commit_to(index);
         }
     }
 
@@ -287,7 +280,10 @@ impl Voter {
 
     /// Proposes an entry. The node leads, and is not handing over.
     pub fn propose(&mut self, entry: Vec<u8>) {
-        assert!(self.last() >= self.floor(), "a voter that has forgotten entries does not lead");
+        assert!(
+            self.last() >= self.state().floor(),
+            "a voter that has forgotten entries does not lead"
+        );
         self.node_mut().propose(Vec::new(), entry).expect("a leader takes proposals");
     }
 
@@ -348,7 +344,7 @@ impl Voter {
             "one vote in a term"
         );
         if let Some(point) = Point::get(&ready.snapshot().data) {
-            assert!(log.place.reaches(&point.place), "rule 4: a snapshot needs its commands");
+            assert!(log.keeps(&point.place, false), "rule 4: a snapshot needs its commands");
             file.restart_at(point);
             file.save()?;
         }

@@ -8,6 +8,7 @@ use super::closing;
 use super::loss::Loss;
 use super::plan::DayPlan;
 use crate::StartError;
+use crate::cluster::{Group, Place};
 use rialto_base::types::*;
 use rialto_control::config::{Config, DayEnd, date_text};
 use rialto_exchange::genesis::Genesis;
@@ -141,33 +142,34 @@ fn new_day(
     Ok(next)
 }
 
-/// The next step of a cluster's leader, whose newest day has ended or was given up. `losses`: so many incarnations
-/// after that day may be lost, and the next day must not have their names; `None` unless this generation began there.
+/// The next step of the leader of `group`, whose newest day has ended or was given up at `previous`. The next day does not get the
+/// name of an incarnation that may be lost.
 pub(crate) fn next_of_cluster(
     config: &Config,
     storage: &dyn Storage,
     now: Nanos,
-    losses: Option<u8>,
+    (group, previous): (&Group, Place),
 ) -> Result<Next, StartError> {
     let mut next = next_day(config, storage, now)?;
     let (Next::Open(plan) | Next::Wait { plan, .. }) = &mut next;
     let newest = newest_days(storage, &config.data)?.0;
-    let declared =
-        newest.as_ref().filter(|_| losses.is_some()).map(|day| Loss::after(config, storage, day));
+    let declared = newest
+        .as_ref()
+        .filter(|_| group.start == previous)
+        .map(|day| Loss::after(config, storage, day));
     let least = declared
         .transpose()?
         .flatten()
         .map_or(b'A', |loss| loss.incarnation.max(config.incarnation));
-    let losses = losses.unwrap_or(0);
+    let incarnation = group.next_incarnation(previous).max(least);
     if let Some(given_up) = newest.filter(|day| day.ended.is_none()) {
-        let incarnation = plan.incarnation.saturating_add(losses.max(1)).max(least);
         if incarnation > b'Z' {
             let why = "it is the last incarnation that a day can have".into();
             return Err(StoreError::NotALog { path: given_up.dir, why }.into());
         }
         *plan = DayPlan { incarnation, ..plan.clone().anew(config, now, given_up) };
     } else {
-        plan.incarnation = plan.incarnation.max(b'A' + losses.min(25)).max(least);
+        plan.incarnation = plan.incarnation.max(incarnation);
     }
     plan.skip_taken_back(config, storage);
     Ok(next)

@@ -17,7 +17,7 @@ use std::io::ErrorKind;
 use std::path::Path;
 use std::sync::Arc;
 
-const FILE: &str = "closing";
+pub(super) const FILE: &str = "closing";
 
 /// Writes the file. On return it is on the disk.
 pub(crate) fn write(

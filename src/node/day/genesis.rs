@@ -184,10 +184,20 @@ pub(crate) fn accept(
 pub fn rehearse(config: &Config, storage: &Arc<dyn Storage>, now: Nanos) -> Result<(), StartError> {
     let (Next::Open(plan) | Next::Wait { plan, .. }) = next_day(config, &**storage, now)?;
     let Some(closed) = &plan.from else { return Ok(()) };
-    let of = |config: &Config| config.genesis_of(plan.days, now, plan.incarnation, 0);
-    let left = closing::of_day(storage, closed, false)?;
-    continued(config, &**storage, (closed, left), (plan.days, of), &mut ActNotes::default())
-        .map(drop)
+    rehearse_after(config, storage, closed, (plan.days, now))
+}
+
+/// The same for a day that follows `last`, has the date `days`, and begins `now`. `last` may lie anywhere, and need not be closed.
+/// Cost: if it is open, its commands behind the last snapshot are applied, with the memory of an exchange.
+pub fn rehearse_after(
+    config: &Config,
+    storage: &Arc<dyn Storage>,
+    last: &FoundDay,
+    (days, now): (u64, Nanos),
+) -> Result<(), StartError> {
+    let of = |config: &Config| config.genesis_of(days, now, b'A', 0);
+    let left = closing::of_day(storage, last, false)?;
+    continued(config, &**storage, (last, left), (days, of), &mut ActNotes::default()).map(drop)
 }
 
 /// How the acts that are in force differ from `config`, and which of them the next day will keep. Reads the newest day.

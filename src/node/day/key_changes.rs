@@ -69,7 +69,7 @@ pub(super) fn correct(
     Ok(())
 }
 
-fn read(storage: &dyn Storage, dir: &Path) -> Result<Vec<Change>, StoreError> {
+pub(super) fn read(storage: &dyn Storage, dir: &Path) -> Result<Vec<Change>, StoreError> {
     let path = dir.join(FILE);
     let bytes = match storage.read(&path) {
         Ok(bytes) => bytes,

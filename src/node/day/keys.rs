@@ -10,7 +10,7 @@ use rialto_base::types::{Nanos, User};
 use rialto_control::config::{Config, key_mark};
 use rialto_exchange::act::{Deed, Record, SERVICES_KEY_NUMBER};
 use rialto_path::gateway::Entropy;
-use rialto_replay::chain::Key;
+use rialto_replay::chain::{Key, PUBLIC_KEYS_FILE, parse_public_keys};
 use rialto_replay::guard::parse_hex;
 use rialto_store::{Storage, StoreError, day_names};
 use std::collections::{BTreeMap, BTreeSet};
@@ -36,19 +36,8 @@ pub(crate) fn gateway_key(
         return Ok(key);
     }
     let path = config.data.join(FILE);
-    match storage.read(&path) {
-        Ok(bytes) => {
-            let text = std::str::from_utf8(&bytes).ok().map(str::trim);
-            return text.and_then(parse_hex).ok_or_else(|| {
-                let why =
-                    "it must contain a key of 64 hexadecimal digits. If you remove the file, the \
-                     next start makes a new key, clients have to log in again, and each session whose key \
-                     `rialto admin` gave out needs a new one";
-                StoreError::NotALog { path, why: why.into() }.into()
-            });
-        }
-        Err(error) if error.kind() == ErrorKind::NotFound => {}
-        Err(error) => return Err(StoreError::io("read", &path, error).into()),
+    if let Some(key) = read(storage, &path)? {
+        return Ok(key);
     }
     let mut key = [0; 32];
     for chunk in key.chunks_exact_mut(8) {
@@ -59,6 +48,54 @@ pub(crate) fn gateway_key(
         .write_secretly(&path, format!("{text}\n").as_bytes())
         .map_err(|error| StoreError::io("write", &path, error))?;
     Ok(key)
+}
+
+/// The key in the file at `path`; `None` if there is no such file.
+fn read(storage: &dyn Storage, path: &Path) -> Result<Option<[u8; 32]>, StoreError> {
+    let bytes = match storage.read(path) {
+        Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
+        read => read.map_err(|error| StoreError::io("read", path, error))?,
+    };
+    let why = "it must contain a key of 64 hexadecimal digits. If you remove the file, the next start makes a new key, \
+               clients have to log in again, and each session whose key `rialto admin` gave out needs a new one";
+    let key = std::str::from_utf8(&bytes).ok().map(str::trim).and_then(parse_hex);
+    key.map(Some).ok_or(StoreError::NotALog { path: path.into(), why: why.into() })
+}
+
+/// Err if a start with `config` would take the key from the data directory `data`, and it is not the one with which the newest day
+/// there was served.
+pub(super) fn check_stored(
+    config: &Config,
+    storage: &dyn Storage,
+    data: &Path,
+) -> Result<(), StoreError> {
+    let path = data.join(FILE);
+    let Some(key) = read(storage, &path)?.filter(|_| config.gateway.key.is_none()) else {
+        return Ok(());
+    };
+    // A day of an earlier release may have no note. Its seals then tell, if their key is derived from this one.
+    let is_used = match history(storage, data).pop() {
+        Some((_, mark)) => mark == key_mark(User::BLANK, &key),
+        None => config.audit.key.is_some() || may_have_signed(&Key::derived(&key), storage, data),
+    };
+    let why = "it is not the key with which the newest day was served";
+    if is_used { Ok(()) } else { Err(StoreError::NotALog { path, why: why.into() }) }
+}
+
+/// False if the list of signing keys in the data directory `data` has only others than `key`.
+fn may_have_signed(key: &Key, storage: &dyn Storage, data: &Path) -> bool {
+    let listed = storage.read(&data.join(PUBLIC_KEYS_FILE)).unwrap_or_default();
+    let signers = parse_public_keys(&String::from_utf8_lossy(&listed)).unwrap_or_default();
+    signers.is_empty() || signers.contains(&key.public())
+}
+
+/// True if the venue has served its newest day with the keys of `config`, as far as its data directory says.
+pub(super) fn are_in_use(config: &Config, storage: &dyn Storage) -> bool {
+    let stored = || read(storage, &config.data.join(FILE)).ok().flatten();
+    let used = history(storage, &config.data).pop();
+    let Some(gateway) = config.gateway.key.or_else(stored) else { return used.is_none() };
+    used.is_none_or(|(_, mark)| mark == key_mark(User::BLANK, &gateway))
+        && may_have_signed(&audit_key(config, &gateway), storage, &config.data)
 }
 
 /// A random number from the host.
@@ -84,9 +121,9 @@ pub(crate) fn revoked_sessions(config: &Config, acts: &[Record]) -> BTreeSet<Use
 }
 
 /// The lines of [`HISTORY`] in the newest day that has the file. They only explain a fault, so damaged ones are left out.
-fn history(config: &Config, storage: &dyn Storage) -> Vec<(Nanos, u32)> {
-    let mut days = day_names(storage, &config.data).unwrap_or_default().into_iter().rev();
-    let bytes = days.find_map(|day| storage.read(&config.data.join(day).join(HISTORY)).ok());
+fn history(storage: &dyn Storage, data: &Path) -> Vec<(Nanos, u32)> {
+    let mut days = day_names(storage, data).unwrap_or_default().into_iter().rev();
+    let bytes = days.find_map(|day| storage.read(&data.join(day).join(HISTORY)).ok());
     let line = |line: &str| {
         let (since, mark) = line.split_once('\t')?;
         Some((Nanos(since.parse().ok()?), mark.parse().ok()?))
@@ -102,7 +139,7 @@ pub(crate) fn note_use(
     key: &[u8; 32],
     now: Nanos,
 ) {
-    let (mut lines, mark) = (history(config, storage), key_mark(User::BLANK, key));
+    let (mut lines, mark) = (history(storage, &config.data), key_mark(User::BLANK, key));
     match lines.last() {
         Some(&(_, last)) if last != mark => lines.push((now, mark)),
         Some(_) if storage.exists(&dir.join(HISTORY)) => return,
@@ -136,7 +173,7 @@ pub(crate) fn locked_out(config: &Config, storage: &dyn Storage, acts: &[Record]
     let path = config.data.join(FILE);
     let stored = || parse_hex(String::from_utf8(storage.read(&path).ok()?).ok()?.trim());
     let mark = config.gateway.key.or_else(stored).map(|key| key_mark(User::BLANK, &key));
-    let history = history(config, storage);
+    let history = history(storage, &config.data);
     let had_other =
         |at| history.iter().rfind(|line| line.0 <= at).is_some_and(|line| Some(line.1) != mark);
     let users =

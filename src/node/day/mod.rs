@@ -10,7 +10,8 @@
 //! | it runs | `supervision` decides which time counts, and when the day has been served |
 //! | it ends | `ending`, `close`, `closing`, `identities` |
 //!
-//! `changes`, `ignored` and `key_changes` compare a day with the configuration. Must not know ports or threads.
+//! `changes`, `ignored` and `key_changes` compare a day with the configuration, and `stored` checks a copy of its
+//! files. Must not know ports or threads.
 
 pub(crate) mod acts;
 pub(crate) mod calendar;
@@ -33,19 +34,21 @@ pub(crate) mod recover;
 mod lasting;
 pub(crate) mod keys;
 pub(crate) mod start;
+mod stored;
 pub(crate) mod supervision;
 
 pub use acts::ActNotes;
 pub use calendar::{Next, next_day, taken_back};
 pub use close::{close_day, close_sealed_day, finish_sealed};
 pub use ending::Ending;
-pub use genesis::{act_notes, rehearse};
+pub use genesis::{act_notes, rehearse, rehearse_after};
 pub use identities::{IDENTITIES_FILE, identities_bytes};
 pub use ignored::ignored_values;
 pub use loss::Loss;
 pub use plan::DayPlan;
 pub use recover::RecoveredDay;
 pub use start::{GATEWAY_RING_SLOTS, Node, NodeLinks, StartTimes};
+pub use stored::{check_home, check_notes, is_in_use};
 pub use supervision::{Supervisor, last_time, timekeeper};
 
 pub(crate) use joined::{give_up_day, remove_unserved, write_first_records};
@@ -141,15 +144,20 @@ pub fn open_day(
                 );
             }
             if !is_joined {
-                note_original(&opened);
+                note_original(&opened, &config.data);
             }
             Ok(opened)
         }
         Err(StartError::MemoryLost { day, wanted }) if char::from(config.incarnation) >= wanted => {
-            give_up::complete(&spec(config, &storage, hot, &plan), config, clock.clone())?;
-            let left = FoundDay { date: plan.name(), dir: day.clone(), ended: None };
+            let (left, given_up) = (
+                FoundDay { date: plan.name(), dir: day.clone(), ended: None },
+                spec(config, &storage, hot, &plan),
+            );
             let mut anew = plan.anew(config, now, left);
             anew.skip_taken_back(config, &*storage);
+            // The last seal is final. A configuration that cannot continue the day may be another venue's, and so may its key.
+            genesis::accept(config, &*storage, &anew, now)?;
+            give_up::complete(&given_up, config, clock.clone())?;
             tracing::warn!(
                 "{} is closed, as its newest records are lost; {} begins with the balances after \
                  its last archived command",
@@ -162,21 +170,32 @@ pub fn open_day(
     }
 }
 
-/// Warns if the day, or the one from which it begins, is a copy. A cluster has its own rules for that.
-fn note_original(opened: &OpenDay) {
+/// Warns if the day, the one from which it begins, or the data directory `data` is a copy. A cluster has its own rules for that.
+fn note_original(opened: &OpenDay, data: &Path) {
     let (storage, dir) = (&*opened.storage, opened.recovered.day.dir());
-    let is_copy = original::copy_id(storage, dir).is_some();
-    let from =
-        opened.plan.from.as_ref().filter(|_| opened.found == 0 && opened.plan.incarnation == b'A');
-    if is_copy || from.is_some_and(|day| original::copy_id(storage, &day.dir).is_some()) {
+    let is_copy = |dir: &Path| original::copy_id(storage, dir).is_some();
+    let is_new = opened.found == 0;
+    let follows_loss = is_new && opened.plan.incarnation != b'A';
+    // Only the mark of the data directory shows that whole days were put back. The day keeps that for its later starts.
+    let is_put_back = is_copy(data) && !follows_loss;
+    let begins_from_copy = opened.plan.from.as_ref().is_some_and(|day| is_copy(&day.dir));
+    if is_copy(dir) || is_put_back || begins_from_copy && is_new && !follows_loss {
         tracing::warn!(
             "the data directory is a copy. If the venue has run since it was made, numbers are used twice: stop \
              the venue, and declare the loss with a new letter as venue.incarnation"
         );
     }
-    if !is_copy {
-        original::renew(storage, dir);
+    match is_copy(dir) {
+        true => {}
+        // After a move the day before is a copy too, and says so for as long as that matters.
+        false if is_put_back && !(begins_from_copy && is_new) => {
+            if original::mark_as_copy(storage, dir).is_err() {
+                return; // the next start finds the same
+            }
+        }
+        false => original::renew(storage, dir),
     }
+    original::renew(storage, data);
 }
 
 fn open_planned(
@@ -230,6 +249,7 @@ fn open_planned(
         && char::from(config.incarnation) >= consent::wanted(&*storage, day.dir(), &plan)?
         && (!day.was_in_memory()
             || is_copy(day.dir())
+            || is_copy(&config.data)
             || plan.from.as_ref().is_some_and(|before| is_copy(&before.dir))
             || loss::Loss::read(&*storage, day.dir(), false)?.is_some());
     if lost || is_declared || give_up::is_given_up(&*storage, day.dir())? {

@@ -1,16 +1,19 @@
-//! What the process of a day decides beside its agents: which time counts, and when the day has been served.
+//! What the process of a day decides beside its agents: which time counts, who writes snapshots, when the process must end,
+//! and how it leaves its day.
 //!
 //! `rialto run` and the simulators call the same code. Must not know threads, or what is printed.
 
-use super::Ending;
 use super::calendar::TAKEN_BACK;
-use crate::cluster::Shared;
+use super::{Ending, close_sealed_day};
+use crate::cluster::home::Mark;
+use crate::cluster::{DayState, Shared};
 use crate::timekeeper::{ABSENCE_NS, Timekeeper, lead};
 use rialto_base::clock::Clock;
 use rialto_base::types::Nanos;
 use rialto_control::config::{Config, DayEnd, date_days};
-use rialto_path::board::SessionBoard;
-use rialto_store::{DayView, FoundDay, LogIndex, Storage, newest_days};
+use rialto_path::board::{EngineStatus, SessionBoard};
+use rialto_replay::chain::Sealer;
+use rialto_store::{Day, DayView, FoundDay, LogIndex, Storage, StoreError, newest_days};
 use std::path::Path;
 use std::sync::Arc;
 
@@ -74,6 +77,7 @@ pub struct Supervisor {
     board: Arc<SessionBoard>,
     ending: Ending,
     cluster: Option<Arc<Shared>>,
+    shadow_on_leader_only: bool,
     /// The turn in which the front serves, and when that was first seen.
     turn: (u32, Nanos),
 }
@@ -87,7 +91,8 @@ impl Supervisor {
             _ if ended_late => 5 * SECOND,
             _ => u64::MAX,
         });
-        Supervisor { linger_ns, keeper, board, ending, cluster, turn: (0, ready) }
+        let (shadow_on_leader_only, turn) = (config.shadow_on_leader_only, (0, ready));
+        Supervisor { linger_ns, keeper, board, ending, cluster, shadow_on_leader_only, turn }
     }
 
     /// Gives market hours the trusted time, and logins also the host's. `clock` is the venue's own. Returns how far the
@@ -120,5 +125,36 @@ impl Supervisor {
             _ => {}
         }
         cluster.closed().is_some()
+    }
+
+    /// True if a node cannot continue in this process, although its day is not done. One system call.
+    pub fn must_leave(&self) -> bool {
+        self.cluster.as_ref().is_some_and(|cluster| cluster.must_leave())
+    }
+
+    /// False while the node writes its snapshots from its own engine.
+    pub fn wants_shadow(&self) -> bool {
+        !self.shadow_on_leader_only
+            || self.cluster.as_ref().is_none_or(|cluster| cluster.serving_turn().is_some())
+    }
+
+    /// Closes `day` after its agents are gone. `done` is its engine's status, if [`Supervisor::is_done`] has said so. False: the
+    /// archive lacks something. Cost: archives what is left.
+    pub fn close(
+        &self,
+        day: Day,
+        done: Option<&EngineStatus>,
+        sealer: Option<Sealer>,
+    ) -> Result<bool, StoreError> {
+        let mut over = done.filter(|status| status.day_over().is_some());
+        let closed = self.cluster.as_ref().and_then(|cluster| cluster.closed());
+        if done.is_some() && closed == Some(DayState::GivenUp) {
+            // The next start closes it.
+            over = None;
+            if let Err(error) = Mark::GivenUp.write(day.storage(), day.dir()) {
+                tracing::warn!("{error}");
+            }
+        }
+        close_sealed_day(day, over, sealer)
     }
 }

@@ -252,7 +252,7 @@ fn serve(
 ) -> anyhow::Result<Outcome> {
     let (scheduling, clock) = (scheduling(config, &venue, run.cpus), venue.clock());
     let file = venue.facts.day.join("status.json");
-    let mut has_shadow = wants_shadow(config, &venue);
+    let mut has_shadow = venue.supervisor.wants_shadow();
     let shadow_seconds = |is_wanted| if is_wanted { config.snapshot_every_seconds } else { 0 };
     run.shadows.keep(&venue.facts.day, shadow_seconds(has_shadow));
     watch_disk(config, run, &clock);
@@ -274,9 +274,7 @@ fn serve(
     };
     let started = clock.wall();
     let mut node = venue.cluster.clone().map(node::Node::new);
-    let must_leave =
-        |node: &Option<node::Node>| node.as_ref().is_some_and(|n| n.must_leave(config));
-    while goes_on(&run.alarms) && !ended && !memory_gone && !must_leave(&node) {
+    while goes_on(&run.alarms) && !ended && !memory_gone && !supervisor.must_leave() {
         if begins(&mut over, venue.status.day_over().is_some()) {
             say!(
                 "over: day {} has ended; the venue still answers replay and repair requests for \
@@ -315,7 +313,8 @@ fn serve(
         // A difference stays on record, whatever role the node gets.
         if run.shadows.has_diverged() {
             venue.bar_snapshots();
-        } else if std::mem::replace(&mut has_shadow, wants_shadow(config, &venue)) != has_shadow {
+        } else if std::mem::replace(&mut has_shadow, venue.supervisor.wants_shadow()) != has_shadow
+        {
             run.shadows.keep(&venue.facts.day, shadow_seconds(has_shadow));
         }
         run.shadows.look();
@@ -367,7 +366,7 @@ fn serve(
         last.state = State::Died;
     }
     run.alarms.status(write_status(&file, &last));
-    let rejoins = must_leave(&node);
+    let rejoins = supervisor.must_leave();
     if let Some(node) = node {
         if ended {
             node.spare_service_manager(started, stop);
@@ -397,12 +396,6 @@ fn serve(
         (false, false) if memory_gone => Outcome::MemoryGone,
         _ => Outcome::Stopped,
     })
-}
-
-/// False while the node writes its snapshots from its own engine.
-fn wants_shadow(config: &Config, venue: &Venue) -> bool {
-    !config.shadow_on_leader_only
-        || venue.cluster.as_ref().is_none_or(|shared| shared.serving_turn().is_some())
 }
 
 /// Trading goes on; somebody has to make room.

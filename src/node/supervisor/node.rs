@@ -2,7 +2,6 @@
 
 use super::waiting::{RETRY, not_as_it_is, not_now, publish_hours, serve_night, time_left};
 use super::{Options, STATUS_INTERVAL, load};
-use crate::cluster::home::Force;
 use crate::cluster::view::View;
 use crate::cluster::{Edit, Report, Role, Shared};
 use crate::day::rehearse;
@@ -15,7 +14,7 @@ use rialto_control::config::Config;
 use rialto_control::config::spoken as hours;
 use rialto_control::config::{ClusterConfig, Routes};
 use rialto_control::status::cluster;
-use rialto_store::{FileStorage, files};
+use rialto_store::files;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -120,7 +119,7 @@ pub(super) fn join(
                 std::mem::take(&mut is_read),
             );
             if stop.load(Ordering::Acquire)
-                || node.must_leave(config)
+                || node.shared.must_leave()
                 || OpenedWith::of(config) != opened
             {
                 drop(joining);
@@ -182,11 +181,6 @@ impl Node {
                 tracing::warn!("[cluster] of the file applies from the next start on: {why}")
             }
         }
-    }
-
-    /// True if the node cannot continue in this process.
-    pub(super) fn must_leave(&self, config: &Config) -> bool {
-        self.shared.stop().is_some() || Force::waits(&FileStorage, &config.data)
     }
 
     /// Waits for one `STATUS_INTERVAL`, or until the day `is_done`; true in that case.

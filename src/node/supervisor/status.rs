@@ -54,7 +54,7 @@ pub(super) fn status(
     (state, now): (State, Nanos),
 ) -> Status {
     let mut snapshot =
-        shadows.status(config.snapshot_every_seconds > 0 && !super::wants_shadow(config, venue));
+        shadows.status(config.snapshot_every_seconds > 0 && !venue.supervisor.wants_shadow());
     snapshot.diverged |= super::alarms::count(&venue.counters, "snapshotter", "diverged") > 0;
     let mut agents = BTreeMap::new();
     for set in &venue.counters {

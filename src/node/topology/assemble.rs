@@ -36,6 +36,7 @@ use rialto_path::timer;
 use rialto_replay::chain::Sealer;
 use rialto_replay::guard::Crash;
 use rialto_replay::snapshotter::Snapshotter;
+use rialto_store::original::Marker;
 use rialto_store::{Cut, Day, LogIndex, Medium, Preparer, Storage};
 use std::os::fd::RawFd;
 use std::path::{Path, PathBuf};
@@ -89,6 +90,8 @@ pub struct Assembly {
     pub preparer: Option<Preparer>,
     /// With `AuditConfig::seals`. It gets a thread of its own, and goes to `close_sealed_day`.
     pub sealer: Option<Sealer>,
+    /// Renews the mark by which a copy of the data is recognised. It gets a thread of its own. `None` in a day that is a copy.
+    pub marker: Option<Marker>,
     /// On a node of a cluster that has a shadow only while it leads. It gets a thread of its own.
     pub snapshotter: Option<Borrower>,
     /// The day's logs; drop it after the agents.
@@ -344,9 +347,7 @@ pub(super) fn assemble_late<C: Clock + Clone + Send + 'static>(
     }
 
     let key = keys::gateway_key(config, &*storage, &mut entropy)?;
-    if genesis.admin.room.acts > 0 {
-        keys::note_use(config, &*storage, day.dir(), &key, clock.now());
-    }
+    keys::note_use(config, &*storage, day.dir(), &key, clock.now());
     let mut acts = Vec::from_iter(genesis.admin.standing_records());
     acts.extend(engine.exchange().acts().records());
     keys::locked_out(config, &*storage, &acts).iter().for_each(|fault| tracing::error!("{fault}"));
@@ -428,6 +429,9 @@ pub(super) fn assemble_late<C: Clock + Clone + Send + 'static>(
     };
     let ending = Ending::new(status.clone(), board.clone(), released.clone());
     let shared = cluster.as_ref().map(|cluster| cluster.shared.clone());
+    // A node's promises are in its Raft file. Those of one machine are in its day.
+    let marked = if shared.is_some() { &config.data } else { day.dir() };
+    let marker = Marker::new(day.log(LogIndex::Command).options().storage.clone(), marked);
     let supervisor = Supervisor::new(
         config,
         Supervised {
@@ -445,6 +449,7 @@ pub(super) fn assemble_late<C: Clock + Clone + Send + 'static>(
         agents,
         preparer,
         sealer,
+        marker,
         snapshotter,
         day,
         genesis,

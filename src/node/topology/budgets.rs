@@ -26,6 +26,7 @@ pub const BUDGETS_US: &[(&str, u64)] = &[
     ("admin", 10_000),
     ("archiver", 50_000),
     ("sealer", 1_000_000),
+    ("marker", 1_000_000),
     ("packer", 1_000_000),
     ("carrier", 1_000_000),
     ("snapshotter", 1_000_000),

@@ -89,8 +89,11 @@ impl Joining {
             day::remove_unserved(config, &*storage, hot, &name)?;
         }
         if let Some(open) = newest_days(&*storage, &config.data)?.0.filter(|d| d.ended.is_none()) {
-            if force.is_some_and(|force| force.with_loss != 0) && !planted::is(Bug::SameIncarnation)
-            {
+            let identity = cluster::home::Identity::read(&*storage, &config.data)?;
+            let known = identity.map(|identity| identity.group).unwrap_or_default();
+            let gives_up =
+                |force: Force| force.with_loss != 0 && !force.is_overtaken(&known, cluster.node);
+            if force.is_some_and(gives_up) && !planted::is(Bug::SameIncarnation) {
                 Mark::GivenUp.write(&*storage, &open.dir)?;
             }
             if Mark::read(&*storage, &open.dir)? == Some(Mark::GivenUp) {
@@ -154,15 +157,15 @@ impl Joining {
             return Ok(Joined::NotYet(done));
         }
         let (previous, group) = (self.member.place(), self.member.group());
-        let losses = (group.start == previous).then_some(group.after_loss);
         let time = self.keeper.read().time;
-        let plan = match calendar::next_of_cluster(config, &*self.storage, time, losses)? {
-            calendar::Next::Open(plan) => plan,
-            calendar::Next::Wait { until, plan } => {
-                self.pause = (clock.now(), CALENDAR_NS);
-                return Ok(Joined::Waits { until, day: plan.name() });
-            }
-        };
+        let plan =
+            match calendar::next_of_cluster(config, &*self.storage, time, (&group, previous))? {
+                calendar::Next::Open(plan) => plan,
+                calendar::Next::Wait { until, plan } => {
+                    self.pause = (clock.now(), CALENDAR_NS);
+                    return Ok(Joined::Waits { until, day: plan.name() });
+                }
+            };
         if !self.member.is_core_known() {
             return Err(StartError::OlderVoters);
         }

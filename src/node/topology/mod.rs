@@ -43,9 +43,8 @@ pub use {
 };
 
 use crate::StartError;
-use crate::cluster::home::Mark;
-use crate::cluster::{DayState, Shared};
-use crate::day::{self, Ending, Supervisor, close_sealed_day};
+use crate::cluster::Shared;
+use crate::day::{self, Ending, Supervisor};
 use capture::Recorder;
 use cards::{At, CardDuties};
 use groups::{GroupClaim, Listening};
@@ -322,6 +321,11 @@ impl Venue {
                 .map_err(|cause| StartError::Host { what: "cannot start a thread", cause })?;
             runners.push(handle);
         }
+        if let Some(marker) = assembly.marker.take() {
+            let handle = spawn("rialto-marker", vec![Box::new(marker)], plain())
+                .map_err(|cause| StartError::Host { what: "cannot start a thread", cause })?;
+            runners.push(handle);
+        }
         let snapshots_bar = assembly.snapshotter.as_ref().map(loan::Borrower::bar);
         if let Some(snapshotter) = assembly.snapshotter.take() {
             // Not at a low priority: a node that is elected waits until its engine is back.
@@ -519,16 +523,8 @@ impl Venue {
             recorder.end();
         }
         joined?;
-        let mut over = end && self.status.day_over().is_some();
-        if end && self.cluster.is_some_and(|cluster| cluster.closed() == Some(DayState::GivenUp)) {
-            // The next start closes it.
-            over = false;
-            if let Err(error) = Mark::GivenUp.write(self.day.storage(), self.day.dir()) {
-                tracing::warn!("{error}");
-            }
-        }
         let sealer = self.sealer.and_then(SharedSealer::take);
-        match close_sealed_day(self.day, over.then_some(&*self.status), sealer) {
+        match self.supervisor.close(self.day, end.then_some(&*self.status), sealer) {
             Ok(true) => return Ok(true),
             Ok(false) => {
                 tracing::warn!("the archive is incomplete: some records are only in the hot tier")

@@ -136,6 +136,15 @@ features! {
     Trading "trading" 25,
     /// The venue packs its logs.
     Pack "pack" 30,
+    // Of clusters only. `cluster.rs` has their shares.
+    /// More is lost than the cluster can replace, and the operator uses `force`.
+    Force "force" 0,
+    /// The operator adds and removes voters.
+    Voters "voters" 0,
+    /// Clocks jump, data directories go back, and lines are half broken.
+    Deceit "deceit" 0,
+    /// Faults also come when a mass cancel, an auction or the end of a day is half done.
+    Ambush "ambush" 0,
 }
 
 /// A set of features.
@@ -166,13 +175,19 @@ impl Features {
         self.0 & (1 << feature as u64) != 0
     }
 
-    pub(super) fn remove(&mut self, feature: Feature) {
-        self.0 &= !(1 << feature as u64);
+    pub(super) fn without(self, off: &[Feature]) -> Features {
+        self.list().filter(|feature| !off.contains(feature)).collect()
     }
 
     /// Those that are on.
     pub fn list(self) -> impl Iterator<Item = Feature> {
         Feature::ALL.into_iter().filter(move |f| self.has(*f))
+    }
+}
+
+impl FromIterator<Feature> for Features {
+    fn from_iter<I: IntoIterator<Item = Feature>>(on: I) -> Features {
+        Features(on.into_iter().fold(0, |set, feature| set | 1 << feature as u64))
     }
 }
 

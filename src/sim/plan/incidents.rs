@@ -188,6 +188,11 @@ pub enum What {
         /// While this lasts.
         ns: u64,
     },
+    /// Of a cluster: a few faults that aim at the roles of that moment.
+    Episode {
+        /// Chooses them.
+        choice: u64,
+    },
     /// The disk fails: each write or sync with this chance.
     DiskError {
         /// In 1/1,000,000.

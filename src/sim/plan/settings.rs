@@ -46,6 +46,7 @@ pub(super) fn draw(seed: u64, features: Features) -> Plan {
     Plan {
         seed,
         reduction: Reduction::default(),
+        cluster: None,
         features,
         durability: if on(Feature::Disk) { Durability::Disk } else { Durability::Memory },
         brokers: dice.between(2, 5) as usize,
@@ -63,6 +64,7 @@ pub(super) fn draw(seed: u64, features: Features) -> Plan {
         start: day + START - if late { 3_000 * MS } else { 0 },
         run_ns: dice.between(6_000, 15_000) * MS,
         idle_ns: dice.between(MS / 4, MS),
+        busy_ns_min: 1_000,
         threads: threads(&mut dice, on(Feature::SpreadThreads)),
         network: NetworkFaults::default(),
         incidents: Vec::new(),

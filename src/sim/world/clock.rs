@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 
 /// Moved by the world; during a start, when nobody moves it, each look at it takes ten microseconds.
 #[derive(Clone, Debug)]
-pub(crate) struct ProcessClock {
+pub(super) struct ProcessClock {
     now: Arc<AtomicU64>,
     look_ns: Arc<AtomicU64>,
     /// The leads of the host's clock and of this handle over `now`, ns. Without the latter a start cannot move the clock.
@@ -17,7 +17,7 @@ pub(crate) struct ProcessClock {
 
 impl ProcessClock {
     /// Stands at `now`; looks take time until the first [`ProcessClock::set`].
-    pub(crate) fn new(now: u64) -> ProcessClock {
+    pub(super) fn new(now: u64) -> ProcessClock {
         ProcessClock {
             now: Arc::new(now.into()),
             look_ns: Arc::new(10_000.into()),
@@ -27,19 +27,19 @@ impl ProcessClock {
     }
 
     /// A further clock of the same process, which begins at `time`. Looks take time again.
-    pub(crate) fn anchored(&self, time: Nanos) -> ProcessClock {
+    pub(super) fn anchored(&self, time: Nanos) -> ProcessClock {
         self.look_ns.store(10_000, Ordering::Relaxed);
         let ahead = time.0.wrapping_sub(self.now.load(Ordering::Relaxed)).cast_signed();
         ProcessClock { ahead: Some(ahead), ..self.clone() }
     }
 
     /// The host's clock is wrong by `ns` from now on.
-    pub(crate) fn set_wall_error(&self, ns: i64) {
+    pub(super) fn set_wall_error(&self, ns: i64) {
         self.wall_ahead.store(ns, Ordering::Relaxed);
     }
 
     /// Moves to `now`, never back.
-    pub(crate) fn set(&self, now: u64) {
+    pub(super) fn set(&self, now: u64) {
         self.look_ns.store(0, Ordering::Relaxed);
         self.now.fetch_max(now, Ordering::Relaxed);
     }

@@ -6,7 +6,7 @@
 //! Consumes the files of both tiers, and what of them survives any power cut; produces what contradicts.
 //! Must not know how recovery and archiver work.
 
-use super::World;
+use super::Machine;
 use super::exchange::Exchange;
 use super::host::Host;
 use rialto_exchange::event::Event;
@@ -234,7 +234,7 @@ fn places<'a>(host: &'a Host, exchange: &'a Exchange, segment_bytes: u64) -> [Pl
     LogIndex::ALL.map(|log| Place { host, log, archive, hot, segment_bytes })
 }
 
-impl World<'_> {
+impl Machine<'_> {
     /// The exchange has just started: behind what it took up there is nothing.
     pub(super) fn check_tails(&mut self) {
         let Some(exchange) = &self.exchange else { return };

@@ -1,15 +1,18 @@
 //! The exchange's process: its threads, how they are stepped, how it dies or is stopped.
 
 use super::clock::ProcessClock;
+use super::node::Node;
 use super::poison::next_message;
-use super::{MS, World};
+use super::{MS, Machine};
 use crate::Happening;
 use crate::ahead::AheadOfFeed;
 use crate::panics::panic_text;
 use rialto_base::agent::{Agent, HOUSEKEEPING_INTERVAL_NS};
+use rialto_base::clock::Clock;
 use rialto_base::types::*;
 use rialto_control::config::{AgentName, Durability};
-use rialto_node::day::{Ending, close_day};
+use rialto_node::cluster::Shared;
+use rialto_node::day::Supervisor;
 use rialto_node::topology::{Assembly, Facts};
 use rialto_path::board::EngineStatus;
 use rialto_store::{Control, Day, LogIndex};
@@ -30,12 +33,13 @@ struct Thread {
 /// One life of the process.
 pub(super) struct Exchange {
     threads: Vec<Thread>,
-    clock: ProcessClock,
+    pub clock: ProcessClock,
     /// Its clock against true time.
     pub offset_ns: i64,
     status: Arc<EngineStatus>,
-    ending: Ending,
-    supervisor: rialto_node::day::Supervisor,
+    pub supervisor: Supervisor,
+    /// Of a node.
+    pub shared: Option<Arc<Shared>>,
     pub facts: Facts,
     pub ahead_of_feed: AheadOfFeed,
     /// Last: agents hold mappings of its files.
@@ -57,18 +61,22 @@ impl Exchange {
                 thread(assembly.take(&names).into_iter().map(|placed| placed.agent).collect())
             })
             .collect();
-        if let Some(preparer) = assembly.preparer.take() {
-            threads.push(thread(vec![Box::new(preparer)]));
-        }
+        threads.extend(assembly.preparer.take().map(|agent| thread(vec![Box::new(agent)])));
+        threads.extend(assembly.marker.take().map(|agent| thread(vec![Box::new(agent)])));
+        threads.extend(assembly.snapshotter.take().map(|agent| thread(vec![Box::new(agent)])));
+        let shared = assembly.cluster.take().map(|cluster| {
+            threads.push(thread(vec![Box::new(cluster.peer)]));
+            cluster.shared
+        });
         let ahead_of_feed = AheadOfFeed::among(&assembly.counters);
-        let Assembly { status, ending, supervisor, facts, day, .. } = assembly;
+        let Assembly { status, supervisor, facts, day, .. } = assembly;
         Exchange {
             threads,
             clock,
             offset_ns,
             status,
-            ending,
             supervisor,
+            shared,
             facts,
             ahead_of_feed,
             day,
@@ -84,9 +92,9 @@ impl Exchange {
         self.threads.len()
     }
 
-    pub(super) fn thread_name(&self, thread: usize) -> String {
-        let names: Vec<&str> = self.threads[thread].agents.iter().map(|a| a.name()).collect();
-        names.join("+")
+    pub(super) fn thread_name(&self, thread: usize) -> Option<String> {
+        let agents = &self.threads.get(thread)?.agents;
+        Some(Vec::from_iter(agents.iter().map(|agent| agent.name())).join("+"))
     }
 
     /// Returns the names of the agents that stand still.
@@ -104,7 +112,9 @@ impl Exchange {
 
     /// True while a thread stands still, those apart that nobody on the way of an order waits for.
     pub(super) fn is_frozen(&self, now: u64) -> bool {
-        let aside = |agent: &dyn Agent| matches!(agent.name(), "archiver" | "preparer" | "packer");
+        let aside = |agent: &dyn Agent| {
+            matches!(agent.name(), "archiver" | "preparer" | "packer" | "marker")
+        };
         let mut frozen = self.threads.iter().filter(|thread| thread.frozen_until > now);
         frozen.any(|thread| !thread.agents.iter().all(|agent| aside(&**agent)))
     }
@@ -155,19 +165,18 @@ impl Death {
     }
 }
 
-impl World<'_> {
+impl Machine<'_> {
     /// One cycle of a thread. The process may die in it.
     pub(super) fn step_thread(&mut self, index: usize) -> u64 {
+        if self.exchange.is_none() {
+            return if index == 0 { self.step_joining() } else { 0 };
+        }
         if index == self.archiver_thread() {
             self.note_backlog();
         }
         let (now, supervises) = (self.now, index == self.archiver_thread());
+        let own_now = self.set_clocks();
         let Some(exchange) = &mut self.exchange else { return 0 };
-        // A process that began with the right time sees the step as a jump of hours to years. That must change nothing.
-        let hours = if exchange.offset_ns == 0 { self.wall_ns / MS as i64 % 20_000 } else { 0 };
-        exchange.clock.set_wall_error(hours * 3_600_000 * MS as i64);
-        let own_now = Nanos(now.wrapping_add_signed(exchange.offset_ns));
-        exchange.clock.set(own_now.0);
         let Some(thread) = exchange.threads.get_mut(index) else { return 0 };
         if thread.frozen_until > now {
             return 0;
@@ -231,7 +240,10 @@ impl World<'_> {
             self.note_archived();
         }
         match result {
-            Ok(Some(work)) => return work,
+            Ok(Some(work)) => {
+                self.marked_at = if name == "marker" { now } else { self.marked_at };
+                return work;
+            }
             Ok(None) => {
                 self.counts.crashes += u64::from(!self.power_fails);
                 if killer.is_some() && self.poison.is_some_and(|poison| poison.behind) {
@@ -255,9 +267,25 @@ impl World<'_> {
         0
     }
 
-    /// The archiver's thread: the last of the plan's.
+    /// Moves the clocks of the process, and returns its own time.
+    fn set_clocks(&self) -> Nanos {
+        match (&self.node, &self.exchange) {
+            (Some(node), _) => node.set_clocks(self.now),
+            (None, Some(exchange)) => {
+                // A process that began with the right time sees the step as a jump of hours to years. That must change nothing.
+                let hours =
+                    if exchange.offset_ns == 0 { self.wall_ns / MS as i64 % 20_000 } else { 0 };
+                exchange.clock.set_wall_error(hours * 3_600_000 * MS as i64);
+                exchange.clock.set(self.now.wrapping_add_signed(exchange.offset_ns));
+                exchange.clock.now()
+            }
+            (None, None) => Nanos(self.now),
+        }
+    }
+
+    /// The archiver's thread: the last of those that are configured.
     pub(super) fn archiver_thread(&self) -> usize {
-        self.plan.threads.len() - 1
+        self.placement.len() - 1
     }
 
     /// The archiver goes on for a while.
@@ -286,6 +314,7 @@ impl World<'_> {
         self.host.kill();
         self.tear_a_tail();
         self.exchange = None;
+        self.node.iter_mut().for_each(Node::die);
         self.doom = None;
         self.host.crash_at(None);
         self.host.crash_at_sync(None);
@@ -305,7 +334,7 @@ impl World<'_> {
 
     /// The machine has no power. Of what was damaged before only what the archive holds must still be
     /// missed: no start has to read what a hot tier had.
-    fn lose_power(&mut self) {
+    pub(super) fn lose_power(&mut self) {
         if let Some(damage) = self.damage.take_if(|damage| damage.is_hot()) {
             self.host.mend(&damage);
         }
@@ -330,16 +359,23 @@ impl World<'_> {
         self.host.tear(log, exchange.day.hot_dir(), written, segment_bytes, &bytes);
     }
 
-    /// An ended day was served long enough: the next one begins.
-    pub(super) fn end_day_when_served(&mut self) {
-        let Some(exchange) = &self.exchange else { return };
-        let own_now = Nanos(self.now.wrapping_add_signed(exchange.offset_ns));
-        let linger_ns = self.config.day.linger_ns;
-        if !exchange.ending.is_served(exchange.facts.ready, linger_ns, own_now) {
+    /// One look of the real supervisor. It ends a process whose day is done, and a node that cannot continue.
+    pub(super) fn supervise(&mut self) {
+        let own_now = self.set_clocks();
+        let Some(exchange) = &mut self.exchange else { return self.supervise_joining() };
+        let supervisor = &mut exchange.supervisor;
+        let decisions = || (supervisor.is_done(own_now), supervisor.must_leave());
+        let Ok((is_done, must_leave)) = catch_unwind(AssertUnwindSafe(decisions)) else {
+            return self.die(MS, Happening::Crashed); // inside its look at the disk
+        };
+        if is_done {
+            let linger_ns = exchange.supervisor.linger_ns;
             self.tell(Happening::Closed { linger_ns });
             let (doomed, down_ns) = self.crash_closing.take().unzip();
             self.crash_stop = doomed;
             self.stop_exchange(down_ns.unwrap_or(MS), true);
+        } else if must_leave {
+            self.stop_exchange(MS, false);
         }
     }
 
@@ -350,13 +386,20 @@ impl World<'_> {
         threads.position(|thread| on(thread, agent) && !others.iter().any(|name| on(thread, name)))
     }
 
+    /// A start or a stop dies in this storage operation, or in none. The crash that waits for a node stays as it is.
+    pub(super) fn aim_crash(&self, operation: Option<u64>) {
+        if self.node.is_none() {
+            self.host.crash_at(operation);
+        }
+    }
+
     /// SIGTERM, or the end of a day: everything is archived, as far as the disk takes it.
     pub(super) fn stop_exchange(&mut self, down_ns: u64, end: bool) {
         self.kill_shadow();
-        let Some(exchange) = self.exchange.take() else { return };
+        let Some(exchange) = self.exchange.take() else { return self.stop_joining(down_ns) };
         let doomed = self.crash_stop.take();
         let power = doomed.is_some_and(|(_, power)| power);
-        self.host.crash_at(doomed.map(|(operation, _)| operation));
+        self.aim_crash(doomed.map(|(operation, _)| operation));
         self.host.crash_at_sync(None);
         let dir = exchange.facts.day.clone();
         // Stopped before it could die: it dies another time.
@@ -364,18 +407,21 @@ impl World<'_> {
             self.put_off.extend(self.doomed_by.take());
         }
         self.power_fails = false;
-        let Exchange { threads, day, status, .. } = exchange;
+        let Exchange { threads, day, status, supervisor, shared, .. } = exchange;
         let control = day.control().clone();
-        let over = end && status.day_over().is_some();
+        let saves = shared.clone().filter(|_| !end);
         let result = catch_unwind(AssertUnwindSafe(move || {
             drop(threads);
-            close_day(day, over.then_some(&*status))
+            let closed = supervisor.close(day, end.then_some(&*status), None);
+            // If the disk refuses it, a reboot counts as a loss of memory.
+            saves.iter().for_each(|shared| _ = shared.save());
+            closed
         }));
         self.host.take_stall_ns();
         self.counts.stops += 1;
         self.start_at = self.now + down_ns;
         self.mix(0x570B);
-        self.host.crash_at(None);
+        self.aim_crash(None);
         match result {
             Ok(closed) => {
                 let works = !self.host.is_troubled() && control.archive_failed().is_none();
@@ -398,7 +444,8 @@ impl World<'_> {
         }
         self.host.kill();
         self.tell(Happening::Stopped);
-        if power && self.violations.is_empty() {
+        self.node.iter_mut().zip(shared).for_each(|(node, shared)| node.leave(&shared));
+        if power && self.chronicle.holds() {
             // It ended before it could die: then the machine does, with everything in the archive.
             self.power_fails = true;
             self.die(down_ns, Happening::PowerLost);

@@ -4,7 +4,7 @@
 //! Consumes both logs of every day, as far as committed and as far as archived; produces what contradicts: a
 //! record told twice, out of order, or never, and one that a day does not have and nobody took back.
 
-use super::World;
+use super::Machine;
 use super::host::Host;
 use crate::Dice;
 use rialto_base::types::Seq;
@@ -146,7 +146,7 @@ fn checksum(record: &rialto_store::Record<'_>) -> u32 {
     crc32c::crc32c_append(sum, &record.kind.to_le_bytes())
 }
 
-impl World<'_> {
+impl Machine<'_> {
     /// Programs start, read and die.
     pub(super) fn step_followers(&mut self) {
         for at in 0..self.followers.programs.len() {

@@ -1,6 +1,7 @@
 //! The machine of the exchange: its storage, and what the world does to it.
 
 use crate::plan::Plan;
+use rialto_net::memory::SenderCrashed;
 use rialto_node::StartError;
 use rialto_replay::guard::Place;
 use rialto_store::{
@@ -98,9 +99,9 @@ pub(super) struct Host {
     pub(super) sync_ns: u64,
 }
 
-/// True for the panic by which a planned death inside storage unwinds.
+/// True for the panic by which a planned death inside storage, or after a datagram, unwinds.
 pub(super) fn is_simulated_crash(payload: &(dyn Any + Send)) -> bool {
-    payload.is::<SimulatedCrash>()
+    payload.is::<SimulatedCrash>() || payload.is::<SenderCrashed>()
 }
 
 impl Host {
@@ -138,6 +139,11 @@ impl Host {
     /// For other programs that read.
     pub(super) fn outside_storage(&self) -> Arc<dyn Storage> {
         self.outside.clone()
+    }
+
+    /// For the operator, who copies and removes files.
+    pub(super) fn outside(&self) -> &MemoryStorage {
+        &self.outside
     }
 
     /// The shadow's process is dead.

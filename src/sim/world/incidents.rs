@@ -1,12 +1,11 @@
-//! What a plan's incidents do to the world, and how they end.
+//! What a plan's incidents do to a machine, and how they end.
 
 use super::poison::Poison;
-use super::{Ending, World};
+use super::{Ending, Machine};
+use crate::Happening;
 use crate::plan::{Feature, Incident, What};
-use crate::{Happening, broker_host, subscriber_host};
 use rialto_control::config::Durability;
 use rialto_store::{LogIndex, Tier};
-use std::net::Ipv4Addr;
 
 /// Rounds in which damage waits for a moment of its own, at most.
 const DAMAGE_LOOKS: u32 = 400;
@@ -16,7 +15,7 @@ fn damaged_log(choice: u64) -> LogIndex {
     if choice >> 61 & 1 == 0 { LogIndex::Command } else { LogIndex::Event }
 }
 
-impl World<'_> {
+impl Machine<'_> {
     /// An incident's time has come.
     pub(super) fn strike(&mut self, incident: Incident) {
         let freezes = matches!(
@@ -38,7 +37,7 @@ impl World<'_> {
             What::Crash { down_ns } => {
                 if self.exchange.is_some() {
                     // Somewhere within the next rounds, between two agents of a thread.
-                    self.doom = Some(self.schedule.below(64));
+                    self.doom = Some(self.chance.below(64));
                     self.doomed_by = Some(incident);
                     self.crash_down = down_ns;
                 } else {
@@ -120,20 +119,8 @@ impl World<'_> {
             What::FailWhenOver { .. } => self.fail_when_over = Some(incident),
             What::CrashInAuction { .. } => self.fail_halfway.push(incident),
             What::FreezeOverEnd { .. } => self.freeze_over_end = Some(incident),
-            What::CrashActor { actor, down_ns } => {
-                if let Some(life) = self.actors.get_mut(actor)
-                    && life.up
-                {
-                    self.counts.actor_crashes += 1;
-                    life.up = false;
-                    life.restart_at = self.now + down_ns;
-                    life.actor.crash();
-                }
-            }
-            What::Cut { actor, from, to, ns } => {
-                self.counts.cuts += 1;
-                self.network.set_host_cut(self.actor_host(actor), from, to);
-                self.endings.push((self.now + ns, Ending::Cut { actor }));
+            What::CrashActor { .. } | What::Cut { .. } | What::Episode { .. } => {
+                unreachable!("the cast makes the incidents that are not of one machine")
             }
             What::ClockStep { ms, ns } => {
                 self.counts.clock_steps += 1;
@@ -190,28 +177,19 @@ impl World<'_> {
             return;
         }
         self.note(|_| format!("over: {ending:?}"));
+        self.troubled_at = self.now;
         match ending {
-            Ending::Cut { actor } => {
-                self.network.set_host_cut(self.actor_host(actor), false, false)
-            }
             Ending::ClockStep => self.wall_ns = 0,
             Ending::DiskFull => self.host.set_full(Tier::Disk, false),
             Ending::MemoryFull => self.host.set_full(self.plan.hot_tier(), false),
             Ending::SlowDisk => self.host.set_sync_ns(0),
             Ending::DiskError => self.host.set_disk_errors(0),
             Ending::FeedBehind { down_ns } => {
-                if self.exchange.is_some() && self.healing_since.is_none() {
+                if self.exchange.is_some() && !self.is_healing {
                     self.counts.crashes += 1;
                     self.die(down_ns, Happening::Crashed);
                 }
             }
-        }
-    }
-
-    fn actor_host(&self, actor: usize) -> Ipv4Addr {
-        match actor.checked_sub(self.plan.brokers) {
-            None => broker_host(actor),
-            Some(subscriber) => subscriber_host(subscriber),
         }
     }
 

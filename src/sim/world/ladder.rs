@@ -6,7 +6,7 @@
 //! else a mode is not committed either.
 
 use super::exchange::Exchange;
-use super::{MS, World};
+use super::{MS, Machine};
 use rialto_control::config::Durability;
 use rialto_exchange::command::Mode;
 use rialto_store::LogIndex;
@@ -54,7 +54,7 @@ pub(super) struct Ladder {
     said: Option<u64>,
 }
 
-impl World<'_> {
+impl Machine<'_> {
     /// The archiver is about to go on: between its turns the backlog only grows, so what stands now is
     /// the most that the timer may have seen since the turn before.
     pub(super) fn note_backlog(&mut self) {

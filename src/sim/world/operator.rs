@@ -1,7 +1,6 @@
 //! The operator: what a person does while the venue runs.
 
-use super::host::Host;
-use super::{MS, OPERATOR, World};
+use super::{MS, Machine, OPERATOR};
 use crate::plan::{Incident, Plan, What, config_text};
 use rialto_base::types::*;
 use rialto_control::config::Config;
@@ -17,22 +16,20 @@ const CLOCK_OFF: u64 = 4_000 * MS;
 /// The configuration as the operator last wrote it.
 ///
 /// Panics when the text has faults: the plan's tests hold every seed's against the reader.
-pub(super) fn config(plan: &Plan, host: &Host, incarnation: u8) -> Config {
+pub(super) fn config(plan: &Plan, incarnation: u8) -> Config {
     let text = config_text(plan, incarnation);
     let mut config = Config::parse(Path::new("/sim/rialto.toml"), &text)
         .unwrap_or_else(|error| panic!("the world's configuration: {error}"));
     config.segment_bytes = plan.segment_bytes;
     config.reports_kept = Some(plan.reports_kept);
-    config.data = host.data();
     config
 }
 
-impl World<'_> {
+impl Machine<'_> {
     /// Looks at the alarms.
     pub(super) fn operate(&mut self) {
         self.freeze_over_end();
         self.fail_when_over();
-        self.end_day_when_served();
         self.check_closing();
         if self.shadow.is_some() && self.chance.percent(1) {
             self.note(|_| "the shadow dies".into());
@@ -98,7 +95,8 @@ impl World<'_> {
     /// A day that is over is closed when everybody had time to tell so. Nobody has while any thread stands
     /// still, the preparer too: the events that say the end may wait in memory for a segment.
     fn check_closing(&mut self) {
-        let Some(exchange) = &self.exchange else { return };
+        // A node also needs a leader for that.
+        let Some(exchange) = self.exchange.as_ref().filter(|_| self.node.is_none()) else { return };
         if exchange.status().day_over().is_none() {
             self.over_looks = 0;
         } else if !exchange.is_frozen_anywhere(self.now) && !self.host.is_troubled() {

@@ -6,7 +6,7 @@
 //! panic. Must not know what the message says.
 
 use super::host::Host;
-use super::{MS, World};
+use super::{MS, Machine};
 use crate::Happening;
 use rialto_base::types::*;
 use rialto_exchange::command::kind;
@@ -67,7 +67,7 @@ pub(super) fn next_message(
     Some((record.seq, command_checksum(record.seq, record.kind, record.payload)))
 }
 
-impl World<'_> {
+impl Machine<'_> {
     /// The exchange dies of this command, and so do the starts that follow at once. Returns for how long
     /// it is down.
     pub(super) fn kill_by(&mut self, (command, checksum): Killer) -> u64 {

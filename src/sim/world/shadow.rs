@@ -1,6 +1,6 @@
 //! The shadow's process: it follows the day, writes snapshots, dies with the exchange and by itself.
 
-use super::World;
+use super::Machine;
 use super::snapshots::Follows;
 use crate::Dice;
 use crate::plan::{Feature, MS};
@@ -13,9 +13,12 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 /// Longer than any run.
 const NEVER_NS: u64 = 3_600_000 * MS;
 
-impl World<'_> {
-    /// Starts it when the plan has one, the exchange serves and it does not run.
+impl Machine<'_> {
+    /// Starts it when the plan has one, the supervisor wants it and it does not run.
     pub(super) fn start_shadow(&mut self) {
+        if self.exchange.as_ref().is_some_and(|exchange| !exchange.supervisor.wants_shadow()) {
+            return self.kill_shadow();
+        }
         let (true, None, Some(exchange)) =
             (self.plan.has(Feature::Snapshots), &self.shadow, &self.exchange)
         else {

@@ -5,7 +5,7 @@
 //! contradicts. Must not know what is in them.
 
 use super::host::Host;
-use super::{MS, World};
+use super::{MS, Machine};
 use rialto_base::types::*;
 use rialto_store::LogIndex;
 use std::path::{Path, PathBuf};
@@ -71,7 +71,7 @@ fn look(host: &Host, day: &Path) -> (Vec<u64>, usize) {
     (there, names.iter().filter(|name| name.ends_with(".refused")).count())
 }
 
-impl World<'_> {
+impl Machine<'_> {
     /// The exchange has just started.
     pub(super) fn check_snapshots_taken(&mut self) {
         let Some(exchange) = &self.exchange else { return };

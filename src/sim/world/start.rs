@@ -5,15 +5,15 @@
 
 use super::clock::ProcessClock;
 use super::exchange::{Death, Exchange};
-use super::{MS, World};
+use super::{MS, Machine};
 use crate::plan::Feature;
-use crate::{ADMIN, Dice, EXCHANGE, GATEWAY, Happening, REPAIR, When};
+use crate::{Happening, When};
 use rialto_base::clock::Clock;
 use rialto_base::types::*;
 use rialto_control::config::Durability;
 use rialto_net::AnyPort;
 use rialto_node::StartError;
-use rialto_node::topology::{Ports, Surroundings, assemble};
+use rialto_node::topology::{Joining, Ports, Surroundings, assemble};
 use rialto_path::engine::EngineError;
 use rialto_path::gateway::Entropy;
 use rialto_replay::replay::ReplayError;
@@ -21,20 +21,28 @@ use rialto_store::{LogIndex, Packer, ReadError, StoreError};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
 
-impl World<'_> {
-    /// A start, with everything that may come of it.
+impl Machine<'_> {
+    /// Starts the process. A node first joins its cluster.
+    pub(super) fn start(&mut self) {
+        if self.node.is_some() { self.join() } else { self.start_exchange() }
+    }
+
+    /// The start of a machine alone.
     pub(super) fn start_exchange(&mut self) {
+        self.open_day(ProcessClock::new(self.now.wrapping_add_signed(self.wall_ns)), None);
+    }
+
+    /// Opens the day by `clock`, with everything that may come of it. A node has `joined` its cluster.
+    pub(super) fn open_day(&mut self, clock: ProcessClock, joined: Option<Joining>) {
         self.lives_begun += 1;
         let doomed = self.crash_start.take();
-        self.host.crash_at(doomed.map(|(operation, ..)| operation));
-        let wall = self.now.wrapping_add_signed(self.wall_ns);
-        let clock = ProcessClock::new(wall);
-        let network = &self.network;
+        self.aim_crash(doomed.map(|(operation, ..)| operation));
+        let (wall, network, config) = (clock.now().0, &self.network, &self.config);
         let bind = || -> std::io::Result<Ports> {
             Ok(Ports {
-                gateway: AnyPort::Memory(network.bind(GATEWAY)?),
-                feed: AnyPort::Memory(network.multicast_sender(EXCHANGE)?),
-                repair: AnyPort::Memory(network.bind(REPAIR)?),
+                gateway: AnyPort::Memory(network.bind(config.gateway.listen)?),
+                feed: AnyPort::Memory(network.multicast_sender(config.feed.interface)?),
+                repair: AnyPort::Memory(network.bind(config.feed.repair)?),
             })
         };
         let ports = match bind() {
@@ -46,12 +54,12 @@ impl World<'_> {
             storage: self.host.storage(),
             hot: self.host.hot(),
             ports,
-            entropy: Entropy::seeded(
-                Dice::new(self.plan.seed, "entropy").draw() ^ self.lives_begun,
-            ),
+            entropy: Entropy::seeded(self.chance.draw()),
         };
-        let config = &self.config;
-        let result = catch_unwind(AssertUnwindSafe(|| assemble(config, surroundings)));
+        let result = catch_unwind(AssertUnwindSafe(|| match joined {
+            Some(node) => node.assemble(config, surroundings),
+            None => assemble(config, surroundings),
+        }));
         let stall = self.host.take_stall_ns();
         // Who died while he started cannot say any more how far he had archived.
         let archived = match &result {
@@ -62,10 +70,11 @@ impl World<'_> {
         let took = clock.now().0.saturating_sub(wall) + stall;
         match result {
             Ok(Ok(mut assembly)) => {
-                self.host.crash_at(None);
-                let port = || self.network.bind(ADMIN).expect("the process before has gone");
-                let admin = assembly.admin.take().map(|service| service.at(port()));
-                let mut exchange = Exchange::new(assembly, &self.plan.threads, clock, self.wall_ns);
+                self.aim_crash(None);
+                let port = |at| self.network.bind(at).expect("the process before has gone");
+                let admin = assembly.admin.take().zip(self.config.admin.as_ref());
+                let admin = admin.map(|(service, admin)| service.at(port(admin.listen)));
+                let mut exchange = Exchange::new(assembly, &self.placement, clock, self.wall_ns);
                 admin.into_iter().for_each(|admin| exchange.add_thread(Box::new(admin)));
                 if self.plan.has(Feature::Pack) {
                     exchange.add_thread(Box::new(Packer::new(&exchange.day, || {})));
@@ -74,7 +83,7 @@ impl World<'_> {
             }
             Ok(Err(error)) => {
                 self.host.kill();
-                self.host.crash_at(None);
+                self.aim_crash(None);
                 self.refused(error);
             }
             Err(payload) => match Death::of(payload) {
@@ -94,8 +103,13 @@ impl World<'_> {
     }
 
     fn serve(&mut self, mut exchange: Exchange, took: u64) {
-        self.now += took;
-        exchange.facts.ready = Nanos(self.now.wrapping_add_signed(exchange.offset_ns));
+        match &mut self.node {
+            Some(node) => node.begin_day(&mut exchange, self.now + took),
+            None => {
+                self.now += took;
+                exchange.facts.ready = Nanos(self.now.wrapping_add_signed(exchange.offset_ns));
+            }
+        }
         let facts = &exchange.facts;
         self.counts.starts += 1;
         self.counts.tails_cut += u64::from(facts.cut.is_some());
@@ -104,7 +118,7 @@ impl World<'_> {
         let (day, commands) = (facts.day.clone(), facts.commands);
         if self.days.last() != Some(&day) {
             self.counts.days_rolled += u64::from(facts.carried_from.is_some());
-            if incarnation_of(&day) > b'A' && !self.given_up {
+            if incarnation_of(&day) > b'A' && !self.given_up && self.node.is_none() {
                 self.violate("a day began anew without an operator's word", format!("{day:?}"));
             }
             self.days.push(day.clone());
@@ -142,7 +156,7 @@ impl World<'_> {
     }
 
     /// A refused start: what an operator would do.
-    fn refused(&mut self, error: StartError) {
+    pub(super) fn refused(&mut self, error: StartError) {
         self.note(|_| format!("start refused: {error}"));
         self.mix(0x0EF5);
         self.start_at = self.now + 100 * MS;
@@ -155,7 +169,7 @@ impl World<'_> {
                 if next > b'Z' {
                     return self.violate("the world", "out of incarnations".into());
                 }
-                self.config = super::operator::config(self.plan, &self.host, next);
+                self.config = super::operator::config(self.plan, next);
                 // Nobody serves from that day any more.
                 if let Some(damage) = self.damage.take() {
                     self.host.mend(&damage);
@@ -180,7 +194,7 @@ impl World<'_> {
 }
 
 /// True when a start gave up on what the storage refused it.
-fn is_of_storage(error: &StartError) -> bool {
+pub(super) fn is_of_storage(error: &StartError) -> bool {
     match error {
         StartError::Store(cause) => matches!(cause, StoreError::Io { .. }),
         StartError::Read(ReadError::Open(cause)) => matches!(**cause, StoreError::Io { .. }),

@@ -4,7 +4,7 @@
 //! Consumes the marks of both logs and what the control page tells; produces an archive that stands still
 //! without a word, and a word that outlived its cause.
 
-use super::{MS, World};
+use super::{MS, Machine};
 use rialto_store::{LogIndex, Tier};
 
 /// An archive that stands still is told within so long.
@@ -18,7 +18,7 @@ pub(super) struct Waits {
     pub since: u64,
 }
 
-impl World<'_> {
+impl Machine<'_> {
     /// While the disk takes nothing, what is behind does not stay so in silence.
     pub(super) fn check_waits(&mut self) {
         let Some(exchange) = &self.exchange else {

@@ -216,6 +216,13 @@ impl StorageFile for HostFile {
         self.0.set_len(bytes)
     }
 
+    fn backdate(&self, seconds: u64) {
+        let changed = self.0.metadata().and_then(|meta| meta.modified()).ok();
+        let earlier =
+            changed.and_then(|at| at.checked_sub(std::time::Duration::from_secs(seconds)));
+        earlier.into_iter().for_each(|at| _ = self.0.set_modified(at));
+    }
+
     fn allocate(&self, offset: u64, bytes: u64) -> io::Result<()> {
         let (Ok(start), Ok(len)) = (libc::off_t::try_from(offset), libc::off_t::try_from(bytes))
         else {

@@ -163,6 +163,8 @@ pub trait StorageFile: Send + Sync {
     /// Nobody will read these bytes soon: the system's copy in memory may go, where it is on the disk. May wait until
     /// the kernel has run a task of its own on every CPU. Source: mm/fadvise.c, lru_add_drain_all.
     fn forget_copy(&self, _offset: u64, _bytes: u64) {}
+    /// Moves the time of its last change back by so many seconds, where the file system allows that.
+    fn backdate(&self, _seconds: u64) {}
     /// The parts of `range` that may hold something else than zeros, ascending. Where the file system does not know what
     /// was never written, that is all of it.
     fn written_parts(&self, range: Range<u64>) -> Vec<Range<u64>> {

@@ -28,7 +28,7 @@ const ALLOWED: &[c_long] = &[
     SYS_writev, SYS_pwritev, SYS_lseek, SYS_fsync, SYS_fdatasync, SYS_sync_file_range, SYS_ftruncate,
     SYS_fallocate, SYS_flock, SYS_fcntl, SYS_unlinkat, SYS_renameat, SYS_renameat2, SYS_mkdirat,
     SYS_getdents64, SYS_statx, SYS_fstat, SYS_newfstatat, SYS_fstatfs, SYS_statfs, SYS_faccessat,
-    SYS_readlinkat, SYS_copy_file_range, SYS_getcwd, SYS_fchmod, SYS_fadvise64,
+    SYS_readlinkat, SYS_copy_file_range, SYS_getcwd, SYS_fchmod, SYS_fadvise64, SYS_utimensat,
     // Memory. mmap and mprotect have a rule of their own.
     SYS_munmap, SYS_mremap, SYS_madvise, SYS_msync, SYS_brk, SYS_mlock, SYS_munlock,
     // Signals and ends.

@@ -133,11 +133,7 @@ impl Member {
     fn review_group(&mut self) -> io::Result<()> {
         for other in &self.others {
             self.ticks.keys.insert(other.id, other.keys);
-            let state = &mut self.voter.file_mut().state;
-            if state.joined == 0 && other.remembered > state.count {
-                // Past all that anybody can remember of the lost file. The lowest bit says which copy is written next.
-                state.count = (other.remembered.min(1 << 62) + (1 << 32)) & !1 | state.count & 1;
-            }
+            self.voter.file_mut().state.pass_saves(other.remembered);
             if !self.files.contains(&(other.id, other.file)) {
                 self.files.retain(|(id, _)| *id != other.id);
                 self.files.push((other.id, other.file));
@@ -149,7 +145,7 @@ impl Member {
         let change = match applied.index > state.group.voters.index {
             true => Some(Change::Voters(applied)),
             false if self.voter.has_forgotten() => {
-                Some(Change::Restart(state.emptied(state.group, self.ticks.random)))
+                Some(Change::WentBack(state.emptied(state.group, self.ticks.random)))
             }
             false => group::review(
                 &state,
@@ -159,6 +155,7 @@ impl Member {
                 self.ticks.random,
             ),
         };
+        self.is_incomplete |= matches!(change, Some(Change::WentBack(_)));
         match change {
             None => Ok(()),
             Some(Change::Foreign(state)) => {
@@ -176,7 +173,7 @@ impl Member {
                 self.voter.file_mut().state.group.voters = voters;
                 self.voter.file_mut().save()
             }
-            Some(Change::Restart(state)) => {
+            Some(Change::Restart(state) | Change::WentBack(state)) => {
                 self.silence();
                 self.opening.clear();
                 (self.log.wanted, self.log.lacks_genesis) = (self.log.place, false);

@@ -9,7 +9,8 @@ use crate::cluster::{self, Console, Instruction, Role, Shared, Stop, Tuning, Ver
 use crate::day::close_day;
 use crate::topology::{Joined, Joining};
 use rialto_base::testing::MustReplace;
-use rialto_net::memory::SenderCrashed;
+use rialto_control::config::Failover;
+use rialto_net::memory::{Line, SenderCrashed};
 use rialto_path::sequencer::inbound::OWN_BATCH;
 use rialto_replay::guard::{Place, Void, crash};
 use rialto_store::{Storage, all_days};
@@ -57,6 +58,10 @@ pub(super) struct Machine {
     miscounts: bool,
     /// The thread of its snapshotter does not run.
     pub(super) snapshotter_stands: bool,
+    /// All voters ask for votes at the same moment.
+    same_timeouts: bool,
+    /// Its clock, if that is not the world's.
+    wrong_clock: Option<ManualClock>,
 }
 
 impl Machine {
@@ -120,7 +125,7 @@ impl Machine {
             let ports = cluster::Ports { raft: bind(9_150), peer: bind(9_151) };
             let (files, tuning) = (
                 (self.storage.clone() as _, Path::new(HOT)),
-                Tuning { ring_slots: 256, ..Tuning::default() },
+                Tuning { ring_slots: 256, same_timeouts: self.same_timeouts },
             );
             self.joining =
                 Some(Joining::open(&self.config, clock.clone(), files, ports, tuning).unwrap());
@@ -148,6 +153,8 @@ impl Cluster {
             stopped: None,
             miscounts: false,
             snapshotter_stands: false,
+            same_timeouts: false,
+            wrong_clock: None,
         };
         Cluster { machines: (1..=3).map(machine).collect(), world }
     }
@@ -169,8 +176,9 @@ impl Cluster {
             }
             self.world.run(MS);
             for machine in &mut self.machines {
-                let step =
-                    AssertUnwindSafe(|| machine.step(&self.world.network, &self.world.clock));
+                machine.wrong_clock.iter().for_each(|clock| _ = clock.advance(MS));
+                let clock = machine.wrong_clock.as_ref().unwrap_or(&self.world.clock).clone();
+                let step = AssertUnwindSafe(|| machine.step(&self.world.network, &clock));
                 if let Err(panic) = catch_unwind(step) {
                     let text = panic.downcast_ref::<String>();
                     assert!(
@@ -348,6 +356,83 @@ fn the_last_voter_leads_after_a_crash_while_it_removed_the_other_one() {
         cluster.machines[0].kill();
         cluster.run_until(|cluster| cluster.machines[0].report().serves());
     }
+}
+
+/// The old leader has the longest log, so it refuses both. They are followers again at once, and must not ask together for ever.
+#[test]
+fn two_voters_that_split_the_vote_replace_a_leader_that_cannot_commit() {
+    let mut cluster = Cluster::new(World::new(node_config(1, "", false)), "");
+    for machine in &mut cluster.machines {
+        machine.config.cluster.as_mut().unwrap().failover = Failover::Auto;
+        machine.same_timeouts = true;
+    }
+    cluster.run_until(|cluster| cluster.machines[0].report().level == cluster::Level::Full);
+    cluster.run_until(|cluster| cluster.world.firms.iter().all(|firm| firm.broker.is_bound()));
+    let narrow = Some(Line { bytes_max: 600, ..Line::GOOD });
+    (2..=3).for_each(|to| {
+        cluster.world.network.set_line(*address(1, 0).ip(), *address(to, 0).ip(), narrow)
+    });
+    (0..30).for_each(|_| {
+        _ = cluster.world.firms[0].broker.enter(&order(Side::Sell, 11_0000)).unwrap()
+    });
+    cluster.run_until(|cluster| cluster.machines[1..].iter().any(|m| m.report().serves()));
+}
+
+/// Datagrams are numbered from the clock's time on, and one with an old number is dropped.
+#[test]
+fn a_node_whose_clock_went_back_is_heard_by_the_leader_and_by_a_console() {
+    let mut cluster = Cluster::trading();
+    let port = AnyPort::Memory(cluster.world.network.bind(address(9, 1)).unwrap());
+    let mut console = Console::new(cluster.machines[0].config.cluster.as_ref().unwrap(), port, 1);
+    for clock in [Some(ManualClock::new(cluster.world.clock.now().plus(3_600 * S))), None] {
+        cluster.machines[2].kill();
+        cluster.machines[2].wrong_clock = clock;
+        cluster.wait(S);
+        console.forget();
+        cluster.run_until(|_| {
+            console.ask();
+            console.poll();
+            console.reports().len() == 3
+        });
+    }
+    cluster.machines.remove(1);
+    cluster.trade();
+}
+
+#[test]
+fn two_voters_with_new_disks_begin_no_generation_at_night() {
+    let mut cluster = Cluster::trading_with("trial_day_seconds = 1\nlinger_seconds = 1");
+    cluster.run_until(|cluster| cluster.machines[2].venue.is_none());
+    let night = cluster.machines.pop().unwrap();
+    // The next day is on two disks only.
+    let next = cluster::day_number("2025-01-03");
+    cluster.run_until(|cluster| {
+        cluster.machines[0].report().place.day == next && cluster.machines[0].report().serves()
+    });
+    for machine in &mut cluster.machines {
+        machine.kill();
+        machine.storage =
+            Arc::new(MemoryStorage::new(9 + u64::from(machine.id), Path::new("/memory")));
+    }
+    cluster.machines.push(night);
+    cluster.wait(3 * S);
+    let reports = Vec::from_iter(cluster.machines.iter().map(Machine::report));
+    let view =
+        View::new(cluster.machines[0].config.cluster.as_ref().unwrap(), &reports[0], &reports);
+    assert!(view.needs_force() && view.group.number() == 1, "{reports:#?}");
+}
+
+#[test]
+fn a_raft_file_that_was_replaced_is_a_copy_although_the_mark_is_not() {
+    let mut cluster = Cluster::trading_with("durability = \"disk\"");
+    cluster.machines.truncate(1);
+    let machine = &mut cluster.machines[0];
+    machine.kill();
+    let path = machine.config.data.join("raft");
+    machine.storage.write_durably(&path, &machine.storage.look(&path).unwrap()).unwrap();
+    cluster.run_until(|cluster| cluster.machines[0].report().id != 0);
+    let report = cluster.machines[0].report();
+    assert_eq!((report.role, report.copied), (Role::Recovering, 1));
 }
 
 /// Nodes of two releases compare these during an upgrade. A node whose keys seem to differ cannot lead.

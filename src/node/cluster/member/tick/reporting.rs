@@ -1,7 +1,7 @@
 //! Makes a member's report from the state of Raft, the log and the day's agents.
 
+use crate::cluster::group::Past;
 use crate::cluster::member::Member;
-use crate::cluster::place::Place;
 use crate::cluster::report::{Level, Report, Role};
 use raft::StateRole;
 use rialto_base::types::{Nanos, Seq};
@@ -12,10 +12,18 @@ impl Member {
     /// Makes the node's report, and gives it to the peer.
     pub(in crate::cluster::member) fn publish(&mut self, now: Nanos) {
         let (raft, state, place) = (self.voter.raft(), self.voter.state(), self.log.place);
-        let (last, floor) = (self.voter.last(), self.voter.floor());
-        // The voter that was removed may have confirmed entries in this one's place.
-        let lacks_entries =
-            last < floor || state.joined != 0 && self.voter.file().lacks_change_of_voters();
+        let applied = self.voter.file().applied;
+        // A day that has begun is in `place` a moment before it is on the disk.
+        let has_applied = place.reaches(&applied.place) && self.log.new_day.is_none();
+        self.is_incomplete &= !(has_applied && state.has_caught_up(&applied));
+        self.restored.take_if(|end| *end != place || state.joined != 0);
+        let past = Past {
+            last: self.voter.last(),
+            lacks_change_of_voters: self.voter.file().lacks_change_of_voters(),
+            is_incomplete: self.is_incomplete,
+            is_restored: self.restored.is_some(),
+        };
+        let known = self.report.with_file(state, past);
         let members =
             || self.others.iter().filter(|other| other.group.origin == state.group.origin);
         let wanted = self.voter.wanted().later(self.log.wanted);
@@ -24,8 +32,7 @@ impl Member {
             state.group.voters.iter().filter_map(|id| self.ticks.keys.get(&id).copied()).peekable();
         let mut report = Report {
             role: match raft.state {
-                _ if !state.group.voters.has(self.config.node) => Role::Copy,
-                _ if state.joined == 0 || lacks_entries => Role::Recovering,
+                _ if known.role != Role::Follower => known.role,
                 StateRole::Leader => Role::Leader,
                 StateRole::Candidate | StateRole::PreCandidate if self.ticks.may_ask => {
                     Role::Candidate
@@ -34,40 +41,22 @@ impl Member {
             },
             leader: raft.leader_id as u8,
             level: self.level(),
-            joined: state.joined,
             other_keys: (!self.led_last()
                 && keys.peek().is_some()
                 && keys.all(|keys| keys != self.report.keys))
             .into(),
             missed_day: (newest.day > place.day).into(),
-            group: state.group,
-            file: state.id,
-            saves: state.count,
-            kept: if state.joined == 0 && state.last != 0 {
-                self.report.kept
-            } else {
-                Place::default()
-            },
-            copied: if state.joined == 0 { self.report.copied } else { 0 },
-            restored: if state.joined == 0 && place == self.report.place {
-                self.report.restored
-            } else {
-                0
-            },
             resumed: self.voter.file().memory.resumed,
             term: raft.term,
-            last_term: last.max(floor).0,
-            last_index: last.max(floor).1,
             // A long Genesis that has left the Raft file is forgotten too, if no node has written it.
-            forgotten: match lacks_entries {
-                true => floor.1.max(state.group.voters.index).saturating_sub(last.1).max(1),
-                false => (!self.ticks.is_recent(Some(self.ticks.had_genesis))).into(),
-            },
+            forgotten: known
+                .forgotten
+                .max((!self.ticks.is_recent(Some(self.ticks.had_genesis))).into()),
             place,
             applied: place.seq,
             archived: place.seq,
             unavailable_day: self.fetcher.unavailable,
-            ..self.report
+            ..known
         };
         let mut is_excused = false;
         if let Some(day) = &self.day {
@@ -107,6 +96,7 @@ impl Member {
         if let Ok(mut board) = self.shared.board.try_lock() {
             (board.partial, board.reported) = (report, now);
             board.memory = self.voter.file().memory;
+            board.is_incomplete = self.is_incomplete;
             board.numbers.clear();
             board
                 .numbers

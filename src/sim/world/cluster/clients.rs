@@ -3,11 +3,11 @@
 //! They know all nodes' addresses, and never who leads. Everything that a library delivers is compared with the ledger.
 
 use super::ledger::Ledger;
-use super::plan::{BROKERS, Plan, SYMBOL};
 use super::{Checked, MS, SECOND, ensure};
 use crate::actors::kinds::{RUSH_BURST, Rush, vary};
 use crate::actors::{SharedOffice, instructions};
 use crate::observe::public::Public;
+use crate::plan::cluster::{BROKERS, ClusterPlan, SYMBOL};
 use crate::{Dice, GROUP_A, GROUP_B, broker_host, key, subscriber_host, user};
 use rialto_base::types::*;
 use rialto_base::wire::ouch::{Instructions, Notice, Outbound, Response};
@@ -53,7 +53,7 @@ pub(super) struct Trader {
 
 impl Trader {
     pub(super) fn new(
-        plan: &Plan,
+        plan: &ClusterPlan,
         slot: usize,
         venue: &Config,
         network: &MemoryNetwork,

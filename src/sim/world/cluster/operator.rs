@@ -3,8 +3,8 @@
 //! It knows only what `rialto cluster status` shows.
 
 use super::MS;
-use super::plan::{CONSOLE, Plan};
 use crate::Dice;
+use crate::plan::cluster::{CONSOLE, ClusterPlan};
 use rialto_control::config::{ClusterConfig, Config, Failover};
 use rialto_net::{AnyPort, MemoryNetwork};
 use rialto_node::cluster::view::View;
@@ -32,7 +32,12 @@ pub(super) struct Operator {
 }
 
 impl Operator {
-    pub(super) fn new(plan: &Plan, venue: &Config, network: &MemoryNetwork, now: u64) -> Operator {
+    pub(super) fn new(
+        plan: &ClusterPlan,
+        venue: &Config,
+        network: &MemoryNetwork,
+        now: u64,
+    ) -> Operator {
         let mut dice = Dice::new(plan.seed, "operator");
         let config = venue.cluster.clone().expect("the plan has one");
         let port = network.bind(SocketAddrV4::new(CONSOLE, 7_000)).expect("a free port");

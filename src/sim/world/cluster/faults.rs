@@ -3,8 +3,8 @@
 //! Consumes who leads now; produces episodes, each a few faults with their delays. Must not know how a fault is made.
 
 use super::MS;
-use super::plan::Plan;
 use crate::Dice;
+use crate::plan::ClusterPlan;
 use rialto_control::config::Durability;
 use rialto_net::memory::Line;
 use rialto_node::cluster::{Instruction, Verb};
@@ -17,6 +17,8 @@ pub(super) enum Fault {
     Crash { node: u8, moment: Moment, loss: Loss, down: Duration },
     /// The process is stopped in good order. `loss` strikes afterwards.
     Stop { node: u8, loss: Loss, down: Duration },
+    /// Its data directory is copied.
+    BackUp { node: u8 },
     /// One thread stands still, or all do.
     Freeze { node: u8, thread: Option<usize>, time: Duration },
     /// Nothing passes between `node` and `from`, in one direction or both.
@@ -68,37 +70,28 @@ pub(super) enum Others {
 /// Draws episodes.
 pub(super) struct Episodes {
     dice: Dice,
-    plan: Plan,
-    /// Mean time between two episodes, ns.
-    pause_ns: u64,
+    plan: ClusterPlan,
 }
 
 impl Episodes {
-    pub(super) fn new(plan: &Plan) -> Episodes {
-        let mut dice = Dice::new(plan.seed, "faults");
-        let pause_ns = dice.pick(&[200, 500, 1_000]) * MS;
-        Episodes { dice, plan: plan.clone(), pause_ns }
+    pub(super) fn new(plan: &ClusterPlan) -> Episodes {
+        Episodes { dice: Dice::new(plan.seed, "faults"), plan: plan.clone() }
     }
 
-    /// Time until the next episode, ns. Some overlap.
-    pub(super) fn pause_ns(&mut self) -> u64 {
-        match self.dice.percent(20) {
-            true => self.dice.magnitude(MS / 10, 100 * MS),
-            false => self.dice.below(2 * self.pause_ns),
-        }
-    }
-
-    /// Faults, each with its delay from now in ns.
-    pub(super) fn draw(&mut self, leader: u8, voters: &[u8]) -> Vec<(u64, Fault)> {
+    /// The faults of the episode `choice`, each with its delay from now in ns. They do not depend on other episodes, so a plan
+    /// can do without those.
+    pub(super) fn draw(&mut self, choice: u64, leader: u8, voters: &[u8]) -> Vec<(u64, Fault)> {
+        self.dice = Dice::new(choice, "episode");
         let any = self.dice.between(1, self.plan.nodes.into()) as u8;
         let node = self.dice.pick(&[leader, any]);
         if self.plan.deceives && self.dice.percent(20) {
-            // A backup of a node that is stopped has its Raft file.
+            // At level `memory` only the backup of a node that is stopped has its Raft file.
             let stop = |loss| Fault::Stop { node, loss, down: Duration::from_millis(10) };
-            return vec![
-                (0, stop(Loss::Nothing)),
-                (self.dice.between(300, 1_500) * MS, stop(Loss::Backup)),
-            ];
+            let before = self.dice.percent(50).then_some((0, stop(Loss::Nothing)));
+            let crash = self.crash(node, Loss::Backup);
+            let back =
+                (self.dice.between(300, 1_500) * MS, self.dice.pick(&[stop(Loss::Backup), crash]));
+            return before.into_iter().chain([(0, Fault::BackUp { node }), back]).collect();
         }
         if self.plan.deceives && self.dice.percent(30) {
             let line = self.dice.pick(&[

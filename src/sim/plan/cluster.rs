@@ -1,7 +1,8 @@
-//! Plan: the cluster that a seed draws, and the configuration of each node.
+//! The cluster that a seed draws: its nodes, the configuration of each, and its incidents.
 
-use super::{MS, SECOND};
-use crate::plan::{REFERENCE, ROOM_FOR_ACTS, admin_text, hex, threads, trading_text};
+use super::settings::{ROOM_FOR_ACTS, admin_text, hex, threads};
+use super::trading::{REFERENCE, trading_text};
+use super::{Feature, Features, Incident, MS, SECOND, What};
 use crate::{Dice, GATEWAY_KEY, GROUP_A, GROUP_B, key, user};
 use rialto_control::config::{AgentName, Config, Durability, Failover};
 use rialto_net::{LinkFaults, Way};
@@ -11,99 +12,169 @@ use std::net::{Ipv4Addr, SocketAddrV4};
 use std::path::Path;
 
 /// When every run begins: 2025-01-02 09:30 UTC.
-pub(super) const START: u64 = 1_735_810_200 * SECOND;
+pub(crate) const START: u64 = 1_735_810_200 * SECOND;
 /// Brokers of every run.
-pub(super) const BROKERS: usize = 3;
+pub(crate) const BROKERS: usize = 3;
 /// The only symbol.
-pub(super) const SYMBOL: &str = "SYM";
-/// Everything below this directory is lost with a node's memory.
-pub(super) const MEMORY: &str = "/memory";
-/// Root of a node's hot tier.
-pub(super) const HOT: &str = "/memory/rialto";
+pub(crate) const SYMBOL: &str = "SYM";
 
 /// Host of the operator's console.
-pub(super) const CONSOLE: Ipv4Addr = Ipv4Addr::new(10, 0, 0, 100);
+pub(crate) const CONSOLE: Ipv4Addr = Ipv4Addr::new(10, 0, 0, 100);
 
 /// Host of node `id`.
-pub(super) fn host(id: u8) -> Ipv4Addr {
+pub(crate) fn host(id: u8) -> Ipv4Addr {
     Ipv4Addr::new(10, 0, 0, id)
 }
 
-/// What does not change during a run. Faults are drawn while it runs, because they aim at roles.
+/// The nodes of a plan, and what only a cluster has.
 #[derive(Clone, Debug)]
-pub(super) struct Plan {
-    pub seed: u64,
+pub struct ClusterPlan {
+    pub(crate) seed: u64,
     /// Nodes 1 to `voters` vote at the first start.
-    pub voters: u8,
+    pub(crate) voters: u8,
     /// Voters and copies.
-    pub nodes: u8,
-    pub election_ms: u64,
-    pub failover: Failover,
-    pub durability: Durability,
-    pub tuning: Tuning,
-    pub segment_bytes: u64,
+    pub(crate) nodes: u8,
+    pub(crate) election_ms: u64,
+    pub(crate) failover: Failover,
+    pub(crate) durability: Durability,
+    pub(crate) tuning: Tuning,
+    pub(crate) segment_bytes: u64,
     /// 0 = one day for the whole run.
-    pub trial_day_seconds: u64,
-    /// How long there are faults.
-    pub run_ns: u64,
+    pub(crate) trial_day_seconds: u64,
     /// A node's clock is wrong by up to so much.
-    pub skew_ns: u64,
+    pub(crate) skew_ns: u64,
     /// The operator adds and removes voters.
-    pub changes_voters: bool,
+    pub(crate) changes_voters: bool,
     /// More may be lost than the cluster can replace, and the operator uses `force`.
-    pub reckless: bool,
+    pub(crate) reckless: bool,
     /// Operators act at the admin ports, and brokers use their controls.
-    pub acts: bool,
+    pub(crate) acts: bool,
     /// The venue has the rules of `exchange/trading.md`, and brokers use all order types.
-    pub trading: bool,
+    pub(crate) trading: bool,
     /// Clocks jump, disks go back, and lines are half broken.
-    pub deceives: bool,
+    pub(crate) deceives: bool,
+    /// Faults also come when a mass cancel, an auction or the end of a day is half done.
+    pub(crate) ambushes: bool,
+    /// The network loses, repeats and reorders datagrams.
+    pub(crate) is_lossy: bool,
+    /// Followers write their snapshots from their own engines.
+    pub(crate) shadow_on_leader_only: bool,
 }
 
-impl Plan {
-    pub(super) fn draw(seed: u64) -> Plan {
-        let mut dice = Dice::new(seed, "cluster");
-        let reckless = dice.percent(25);
+/// The features that a cluster can have, and the share of the seeds that has each.
+const FEATURES: [(Feature, u64); 13] = [
+    (Feature::Force, 25),
+    (Feature::Voters, 20),
+    (Feature::Deceit, 40),
+    (Feature::Ambush, 90),
+    (Feature::Loss, 50),
+    (Feature::Disk, 33),
+    (Feature::Roll, 60),
+    (Feature::Acts, 25),
+    (Feature::Trading, 25),
+    (Feature::Snapshots, 40),
+    (Feature::DiskFull, 25),
+    (Feature::SlowDisk, 20),
+    (Feature::Pack, 15),
+];
+
+/// The features of the cluster of `seed`.
+pub(super) fn features(seed: u64) -> Features {
+    let mut dice = Dice::new(seed, "cluster features");
+    let on = FEATURES.into_iter().filter(|(_, percent)| dice.percent(*percent));
+    let mut features = Features::from_iter(on.map(|(feature, _)| feature));
+    // Busts and the operators' calls need both.
+    if dice.percent(50) && features.has(Feature::Trading) {
+        features = features.list().chain([Feature::Acts]).collect();
+    }
+    features
+}
+
+/// The incidents of a cluster that has faults for `run_ns`. Which node each one strikes is drawn when it is due.
+pub(super) fn incidents(seed: u64, features: Features, run_ns: u64) -> Vec<Incident> {
+    let mut dice = Dice::new(seed, "faults");
+    let mut all = Vec::new();
+    for _ in 0..dice.between(1, 3) {
+        let (full_ns, slow_ns) =
+            (dice.magnitude(10 * MS, 3_000 * MS), dice.magnitude(100 * MS, 2_000 * MS));
+        let slow = What::SlowDisk { stall_ns: dice.magnitude(MS / 10, 300 * MS), ns: slow_ns };
+        all.push((
+            features.has(Feature::DiskFull),
+            dice.below(run_ns),
+            What::DiskFull { ns: full_ns },
+        ));
+        all.push((features.has(Feature::SlowDisk), dice.below(run_ns), slow));
+    }
+    let (pause_ns, mut at_ns) = (dice.pick(&[200, 500, 1_000]) * MS, dice.below(SECOND));
+    while at_ns < run_ns {
+        all.push((true, at_ns, What::Episode { choice: dice.draw() }));
+        // Some episodes overlap.
+        at_ns += if dice.percent(20) {
+            dice.magnitude(MS / 10, 100 * MS)
+        } else {
+            dice.below(2 * pause_ns)
+        };
+    }
+    // Those that are left out keep their numbers.
+    let numbered = all.into_iter().enumerate().filter(|(_, (is_on, ..))| *is_on);
+    let mut list =
+        Vec::from_iter(numbered.map(|(number, (_, at_ns, what))| Incident { number, at_ns, what }));
+    list.sort_by_key(|incident| (incident.at_ns, incident.number));
+    list
+}
+
+impl ClusterPlan {
+    pub(super) fn draw(seed: u64, features: Features) -> ClusterPlan {
+        let (mut dice, has) = (Dice::new(seed, "cluster"), |feature| features.has(feature));
         let voters = dice.pick(&[1, 2, 2, 3, 3, 3, 3, 3, 3, 3]);
-        let mut own = Dice::new(seed, "trading");
-        let trading = own.percent(25);
-        Plan {
+        ClusterPlan {
             seed,
             voters,
             nodes: voters + u8::from(dice.percent(30) || voters == 1),
             election_ms: dice.pick(&[50, 100, 100]),
             failover: dice.pick(&[Failover::Manual, Failover::Auto]),
-            durability: dice.pick(&[Durability::Memory, Durability::Memory, Durability::Disk]),
+            durability: if has(Feature::Disk) { Durability::Disk } else { Durability::Memory },
             tuning: Tuning {
                 ring_slots: dice.pick(&[64, 64, 256, 1_024]),
                 same_timeouts: dice.percent(30),
             },
             segment_bytes: dice.pick(&[32, 64, 256]) << 10,
-            trial_day_seconds: dice.pick(&[0, 0, 1, 2, 3]),
-            run_ns: dice.between(4_000, 8_000) * MS,
+            trial_day_seconds: dice.between(1, 3) * u64::from(has(Feature::Roll)),
             skew_ns: dice.pick(&[0, 0, MS, 100 * MS]),
-            changes_voters: dice.percent(20) || reckless,
-            reckless,
-            acts: dice.percent(25) || trading && own.percent(50),
-            trading,
-            deceives: Dice::new(seed, "trust").percent(40),
+            changes_voters: has(Feature::Voters) || has(Feature::Force),
+            reckless: has(Feature::Force),
+            acts: has(Feature::Acts),
+            trading: has(Feature::Trading),
+            deceives: has(Feature::Deceit),
+            ambushes: has(Feature::Ambush),
+            is_lossy: has(Feature::Loss),
+            shadow_on_leader_only: dice.percent(40) && has(Feature::Snapshots),
         }
     }
 
+    /// The agents of node `id` by thread.
+    pub(crate) fn threads(&self, id: u8) -> Vec<Vec<usize>> {
+        let mut dice = Dice::new(self.seed, &format!("threads {id}"));
+        let spread = dice.percent(60);
+        threads(&mut dice, spread)
+    }
+
     /// The checked configuration of node `id`, with sizes and times that are too small for the file.
-    pub(super) fn config(&self, id: u8) -> Config {
+    pub(crate) fn config(&self, id: u8) -> Config {
         let mut config = Config::parse(Path::new("/sim/rialto.toml"), &self.config_text(id))
             .unwrap_or_else(|error| panic!("the world's configuration: {error}"));
         config.segment_bytes = self.segment_bytes;
         config.durability = self.durability;
         config.cluster.iter_mut().for_each(|cluster| cluster.failover = self.failover);
         config.reports_kept = Some(512);
+        (config.shadow_on_leader_only, config.snapshot_every_seconds) =
+            (self.shadow_on_leader_only, 1);
         config.day.linger_ns = 300 * MS;
         config
     }
 
     fn config_text(&self, id: u8) -> String {
-        let Plan { trial_day_seconds, election_ms, .. } = self;
+        let ClusterPlan { trial_day_seconds, election_ms, .. } = self;
         let (ip, voters) = (host(id), Vec::from_iter(1..=self.voters));
         let (gateway_key, cluster_key) = (hex(&GATEWAY_KEY), hex(&[0xC1; 32]));
         let room = if self.acts { ROOM_FOR_ACTS } else { "" };
@@ -114,7 +185,7 @@ impl Plan {
             [venue]
             name = "RIALTO"
             data = "/data"
-            hot = "{HOT}"
+            hot = "/memory/hot"
             open = "immediate"
             trial_day_seconds = {trial_day_seconds}
             test_keys = true
@@ -169,19 +240,16 @@ impl Plan {
         if self.trading {
             text += &trading_text(self.seed, *trial_day_seconds > 2, SYMBOL, "F1");
         }
-        let mut dice = Dice::new(self.seed, &format!("threads {id}"));
-        let spread = dice.percent(60);
-        for thread in threads(&mut dice, spread) {
+        for thread in self.threads(id) {
             let names = Vec::from_iter(thread.iter().map(|&agent| AgentName::ALL[agent].text()));
             let _ = writeln!(text, "[[thread]]\nagents = {names:?}");
         }
         text
     }
 
-    /// Faults of the network, by direction. Half of the seeds only delay.
-    pub(super) fn links(&self, config: &Config) -> Vec<(Way, LinkFaults)> {
+    /// Faults of the network, by direction. Unless it is lossy, it only delays.
+    pub(crate) fn links(&self, config: &Config) -> Vec<(Way, LinkFaults)> {
         let mut dice = Dice::new(self.seed, "links");
-        let lossy = dice.percent(50);
         let members = config.cluster.iter().flat_map(|cluster| &cluster.members);
         let ports: Vec<SocketAddrV4> =
             members.flat_map(|m| [m.raft, m.peer, m.gateway, m.repair]).collect();
@@ -189,7 +257,8 @@ impl Plan {
         let admin =
             config.admin_addresses().into_iter().flat_map(|at| [Way::To(at), Way::From(at)]);
         let link = |way| {
-            let mut share = || if lossy { dice.pick(&[0, 1_000, 10_000, 100_000]) } else { 0 };
+            let mut share =
+                || if self.is_lossy { dice.pick(&[0, 1_000, 10_000, 100_000]) } else { 0 };
             let (lose, duplicate, late) = (share(), share(), share());
             let late_ns = dice.magnitude(MS, 300 * MS);
             let delay_ns = dice.magnitude(20_000, 2 * MS);
