@@ -1,8 +1,10 @@
 """Backup and restore, data that was copied with other tools, and a day that a wrong clock has begun."""
 
+import copy
 import json
 import re
 import shutil
+import subprocess
 import time
 
 import pytest
@@ -133,6 +135,204 @@ def test_a_copy_continues_with_a_warning_until_a_loss_is_declared(node):
     node.config["venue"]["incarnation"] = "B"
     restart(node, 0)
     assert node.days()[-1].name.endswith("-B")
+
+
+PUT_BACK = {
+    "rsync": "rsync -a --delete copy/ data/",
+    "rsync in place": "rsync -a --inplace --delete copy/ data/",
+    "cp": "cp -a copy/. data/",
+    "tar": "tar -C copy -c . | tar -C data -x",
+}
+
+
+def copy_while_it_runs(node):
+    """Copies the data directory to `copy`, and returns when its mark has changed."""
+    mark = next(node.directory.glob("data/original" if "cluster" in node.config else "data/2*/original"))
+    # Exit code 24: a draft has gone meanwhile.
+    assert subprocess.run(["rsync", "-a", "data/", "copy/"], cwd=node.directory).returncode in (0, 24)
+    copied = mark.read_bytes()
+    until("a new mark", lambda: mark.read_bytes() != copied)
+
+
+def put_back(node, how):
+    shutil.rmtree(node.hot)
+    subprocess.run(PUT_BACK[how], shell=True, cwd=node.directory, check=True)
+
+
+@pytest.mark.parametrize("how", PUT_BACK)
+def test_data_that_are_put_back_over_themselves_are_recognised(how):
+    settings = config.with_every_kind(["ALPH"])
+    settings["venue"]["durability"] = "disk"
+    with Venue(settings) as venue:
+        (node,) = venue.nodes
+        node.start()
+        copy_while_it_runs(node)
+        trade(node, 5)
+        node.kill()
+        put_back(node, how)
+        node.start(wait=False)
+        node.process.expect("the data directory is a copy")
+
+
+def test_a_whole_day_that_rsync_has_removed_is_noticed(node):
+    restart(node, DAY // 3, "^waiting for day")
+    subprocess.run(["rsync", "-a", "data/", "copy/"], cwd=node.directory, check=True)
+    restart(node, DAY)
+    node.stop()
+    put_back(node, "rsync")
+    for _ in range(2):  # the day remembers it
+        node.start(wait=False)
+        node.process.expect("(?s)the data directory is a copy.*^ready")
+        node.stop()
+
+
+@pytest.mark.parametrize("how", ["rsync", "cp"])
+def test_a_voter_that_is_put_back_elects_no_leader_without_the_orders(how):
+    settings = config.with_every_kind(["ALPH"])
+    settings["venue"]["durability"] = "disk"
+    with cluster_of(settings) as cluster:
+        cluster.start()
+        cluster[3].stop()
+        copy_while_it_runs(cluster[2])
+        until("an order", lambda: cluster.command("order", "buy", "ALPH", 77, "9.00")[0] == 0)
+        cluster[2].kill()
+        cluster[1].stop()
+        put_back(cluster[2], how)
+        cluster[2].start()
+        cluster[3].start()
+        assert cluster.command("cluster", "promote")[0] == 1 and cluster.member(2)["role"] == "recovering"
+        cluster[1].start()
+        until("the order is open", lambda: "77 ALPH" in cluster.command("order", "list")[1])
+
+
+def test_two_leaders_are_named_and_one_gives_way_when_they_meet():
+    with cluster_of(config.with_every_kind(["ALPH"]), nodes=2, voters=[1, 2]) as cluster:
+        cluster.start()
+        cluster.cut(2)
+        until("no leader", lambda: not any(row["role"] == "leader" for row in cluster.status()["members"]))
+        for node in cluster.nodes:
+            node.rialto("cluster", "force")
+        for command in ("status",), ("status", "--json"), ("promote", 1), ("remove-voter", 2):
+            code, text = cluster.command("cluster", *command)
+            assert code == 1 and "Two leaders serve" in text, text
+        code, text = cluster.command("admin", "halt", "ALPH")
+        assert code == 1 and "only one leader" in text, text
+        code, text = cluster.command("cluster", "status", "--json")
+        status = json.JSONDecoder().raw_decode(text)[0]
+        assert sorted(status["serving"]) == [1, 2] and {row["role"] for row in status["members"]} == {"leader"}
+        cluster.connect()
+        (loser,) = until("one stops", lambda: [node for node in cluster.nodes if not node.process.alive()])
+        assert "two leaders served" in loser.process.output() and "two leaders served" in refusal(loser, "run")
+        assert cluster[cluster.leader()] is not loser
+
+
+def test_a_restore_compares_the_configurations(node):
+    node.rialto("backup", "--to", "b")
+    lose(node)
+    own = copy.deepcopy(node.config)
+    node.config["venue"]["name"], node.config["audit"] = "TEST", {"key": "07" * 32}
+    assert "it differs in audit.key, venue.name" in refusal(node, "restore", "--from", "b")
+    node.config = copy.deepcopy(own)
+    del node.config["account"][0], node.config["session"][0], node.config["serve"]
+    assert "no day can follow the backup" in refusal(node, "restore", "--from", "b") and not node.days()
+
+    # A start that fails makes no last seal.
+    assert "warning: no day can follow" in node.rialto("restore", "--from", "b", "--keep-config")
+    refusal(node, "run")
+    assert "state open" in (node.days()[0] / "audit.seal").read_text()
+    shutil.rmtree(node.directory / "data")
+
+    node.config = own
+    node.config["capacity"]["orders_max"] += 1
+    assert re.search("differs from .* in: capacity.orders_max$", node.rialto("restore", "--from", "b"), re.MULTILINE)
+    node.start()
+    assert shares(node) == 1010
+
+
+def test_a_backup_refuses_another_history_and_changes_nothing(node):
+    backup = node.directory / "b"
+    node.rialto("backup", "--to", backup)
+    before = {file: file.read_bytes() for file in backup.rglob("*") if file.is_file()}
+    lose(node)
+    node.env = faketime(time.time() + DAY)
+    node.start()
+    assert "that this venue lacks" in refusal(node, "backup", "--to", backup)
+    assert before == {file: file.read_bytes() for file in backup.rglob("*") if file.is_file()}
+
+
+def test_a_damaged_old_day_does_not_keep_the_new_one_out(node):
+    restart(node, DAY, "(?s)^carried.*^ready")
+    node.rialto("backup", "--to", "b")
+    restart(node, 2 * DAY, "(?s)^carried.*^ready")
+    (node.days()[0] / "ended").write_text("?")
+    assert "The backup keeps its own copy" in node.rialto("backup", "--to", "b")
+    assert len(list(node.directory.glob("b/data/2*"))) == 3
+
+
+def test_a_configuration_without_a_place_for_a_balance_replaces_none(node):
+    node.rialto("backup", "--to", "b")
+    good = (node.directory / "rialto.toml").read_text()
+    (node.directory / "rialto.toml").write_text(good.replace("ALPH", "BETA"))
+    assert "has no place for" in node.rialto("backup", "--to", "b")
+    assert (node.directory / "b/config/rialto.toml").read_text() == good
+
+
+def test_a_day_that_was_taken_back_and_has_returned_stays_in_the_backup(node):
+    node.rialto("backup", "--to", "b")
+    node.stop()
+    (day,) = node.days()
+    shutil.copytree(day, day.with_suffix(".taken-back"))
+    node.rialto("backup", "--to", "b")
+    lose(node)
+    node.rialto("restore", "--from", "b")
+    assert shares(node) == 1010
+
+
+def test_a_backup_goes_on_after_its_newest_day_was_removed(node):
+    node.rialto("backup", "--to", "b")
+    for days in (1, 2, 3):
+        restart(node, days * DAY, "(?s)^carried.*^ready")
+    assert "removed 2 days" in node.rialto("days", "remove", "--older-than", 1, "--yes")
+    node.rialto("backup", "--to", "b")
+    assert len(list(node.directory.glob("b/data/2*"))) == 3
+
+
+def test_an_error_for_tomorrow_stops_no_command(node):
+    node.rialto("backup", "--to", "b")
+    good = node.file().read_bytes()
+    node.config["symbol"][0]["tick"] = "0.0l"
+    for command in ("days",), ("admin", "halt", "ALPH"), ("order", "list"), ("backup", "--to", "b"):
+        process = node.spawn("command", *command)
+        process.wait(0)
+        assert "the next day does not begin until this is corrected" in process.output()
+    assert (node.directory / "b/config/rialto.toml").read_bytes() == good
+    assert (node.directory / "b/config-pending/rialto.toml").read_bytes() == node.file().read_bytes()
+
+
+def test_days_are_removed_by_the_trusted_time(node):
+    for days in (1, 2):
+        restart(node, days * DAY, "(?s)^carried.*^ready")
+    remove = ("days", "remove", "--older-than", 5, "--yes")
+    for ahead in (20, 365):
+        node.env = faketime(time.time() + ahead * DAY)
+        assert "clock is ahead of the venue's time" in node.rialto(*remove)
+    node.stop()
+    assert "confirm-clock" in refusal(node, *remove) and len(node.days()) == 3
+    node.rialto("days", "confirm-clock")
+    assert "removed 1 day" in node.rialto(*remove)
+
+
+def test_a_day_is_taken_back_until_shares_or_cash_have_moved(node):
+    def act_in_a_later_day(days, *act):
+        restart(node, days * DAY, "(?s)^carried.*^ready")
+        node.rialto("admin", *act)
+        node.stop()
+        return "days", "take-back", node.days()[-1].name
+
+    assert "no longer holds. Repeat it if you need it: Halt" in node.rialto(*act_in_a_later_day(3, "halt", "--market"))
+    node.start(wait=False)
+    node.process.expect("^ready")
+    assert "moved cash or shares" in refusal(node, *act_in_a_later_day(4, "deposit", "A001", "--cash", "1.00", "--id", "D-1"))
 
 
 def test_a_day_of_a_wrong_year_waits_for_an_operator_and_can_be_taken_back(node):
