@@ -61,11 +61,10 @@ pub fn run(world: &World, chosen: &[Bug], first: u64, jobs: usize) -> anyhow::Re
 fn hunt(world: &World, bug: Bug, first: u64) -> Option<(u64, Failure)> {
     // A seed that finds it today. It only saves time: if that seed no longer finds the bug, the others follow.
     let likely = match bug {
-        Bug::AppendBeforeCommit | Bug::ConfirmBeforeSync => Some(4),
-        Bug::TrustsHeartbeats => Some(13),
-        Bug::TimerKeepsCounts => Some(21),
-        Bug::TrustsClock => Some(37),
-        Bug::TrustsDisk => Some(69),
+        Bug::AppendBeforeCommit | Bug::OlderGeneration => Some(3),
+        Bug::VoteAfterLoss | Bug::SameIncarnation => Some(5),
+        Bug::TimerKeepsCounts => Some(7),
+        Bug::TrustsHeartbeats => Some(16),
         _ => None,
     };
     likely.filter(|_| first == 1).into_iter().chain(first..first + world.seeds_max).find_map(

@@ -66,7 +66,7 @@ const FEATURES: [(Feature, u64); 13] = [
     (Feature::Force, 25),
     (Feature::Voters, 20),
     (Feature::Deceit, 40),
-    (Feature::Ambush, 90),
+    (Feature::Ambush, 88),
     (Feature::Loss, 50),
     (Feature::Disk, 33),
     (Feature::Roll, 60),

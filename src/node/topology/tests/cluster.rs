@@ -97,6 +97,10 @@ impl Machine {
             }
             let cluster = venue.cluster.as_mut().unwrap();
             cluster.peer.duty_cycle(now);
+            if let (Some(_), Some(turn)) = (venue.status.day_over(), cluster.shared.serving_turn())
+            {
+                cluster.shared.close_day(turn);
+            }
             if let Some(stop) = cluster.shared.stop().cloned() {
                 self.stopped = Some(stop).filter(|stop| *stop != Stop::Voided);
                 self.kill();
@@ -175,6 +179,7 @@ impl Cluster {
                 return;
             }
             self.world.run(MS);
+            self.world.network.advance(self.world.clock.now().0);
             for machine in &mut self.machines {
                 machine.wrong_clock.iter().for_each(|clock| _ = clock.advance(MS));
                 let clock = machine.wrong_clock.as_ref().unwrap_or(&self.world.clock).clone();
@@ -361,7 +366,8 @@ fn the_last_voter_leads_after_a_crash_while_it_removed_the_other_one() {
 /// The old leader has the longest log, so it refuses both. They are followers again at once, and must not ask together for ever.
 #[test]
 fn two_voters_that_split_the_vote_replace_a_leader_that_cannot_commit() {
-    let mut cluster = Cluster::new(World::new(node_config(1, "", false)), "");
+    let world = World::on(MemoryNetwork::simulated(1), node_config(1, "", false));
+    let mut cluster = Cluster::new(world, "");
     for machine in &mut cluster.machines {
         machine.config.cluster.as_mut().unwrap().failover = Failover::Auto;
         machine.same_timeouts = true;

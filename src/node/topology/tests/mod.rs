@@ -88,7 +88,10 @@ struct World {
 
 impl World {
     fn new(config: Config) -> World {
-        let network = MemoryNetwork::new();
+        World::on(MemoryNetwork::new(), config)
+    }
+
+    fn on(network: MemoryNetwork, config: Config) -> World {
         let firms = ["ALFA", "BRVO"].iter().zip(1..).map(|(name, n)| Firm::new(&network, name, n));
         World {
             storage: Arc::new(MemoryStorage::new(7, Path::new("/memory"))),
