@@ -67,7 +67,9 @@ def main() -> None:
     if sys.argv[1] != "fresh":
         argparse.ArgumentParser(prog="tests/run sim --").parse_args(sys.argv[2:])
         return fixed(sys.argv[1])
-    parser = argparse.ArgumentParser(prog="tests/run fresh --", description="Runs new seeds of one machine and of a cluster.")
+    parser = argparse.ArgumentParser(
+        prog="tests/run fresh --", description="Runs new seeds of one machine and of a cluster."
+    )
     length = parser.add_mutually_exclusive_group()
     length.add_argument("--seeds", type=int, default=2000, help="of each kind (default: 2000)")
     length.add_argument("--minutes", type=float, help="run for this time instead, and up to a minute longer")

@@ -332,7 +332,9 @@ def test_a_day_is_taken_back_until_shares_or_cash_have_moved(node):
     assert "no longer holds. Repeat it if you need it: Halt" in node.rialto(*act_in_a_later_day(3, "halt", "--market"))
     node.start(wait=False)
     node.process.expect("^ready")
-    assert "moved cash or shares" in refusal(node, *act_in_a_later_day(4, "deposit", "A001", "--cash", "1.00", "--id", "D-1"))
+    assert "moved cash or shares" in refusal(
+        node, *act_in_a_later_day(4, "deposit", "A001", "--cash", "1.00", "--id", "D-1")
+    )
 
 
 def test_a_day_of_a_wrong_year_waits_for_an_operator_and_can_be_taken_back(node):

@@ -98,7 +98,9 @@ def spoil(dice, directory, sources):
             file.unlink()
             return f"remove {name}"
         case "swap":
-            other = dice.choice([other for other in files if other.suffix == file.suffix and other.name != "rialto.toml"] or [file])
+            other = dice.choice(
+                [other for other in files if other.suffix == file.suffix and other.name != "rialto.toml"] or [file]
+            )
             content, before = other.read_bytes(), content
             other.write_bytes(before)
             how += f" {other.relative_to(directory)} with"
