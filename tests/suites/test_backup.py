@@ -269,10 +269,26 @@ def test_a_damaged_old_day_does_not_keep_the_new_one_out(node):
     assert len(list(node.directory.glob("b/data/2*"))) == 3
 
 
+@pytest.mark.parametrize("log", ["command", "event"])
+def test_a_log_that_ends_before_its_confirmed_position_replaces_none(node, log):
+    node.stop()
+    shutil.copytree(node.directory / "data", node.directory / "earlier")
+    node.rialto("backup", "--to", "b")
+    node.start()
+    trade(node, 10)
+    node.stop()
+    shutil.rmtree(node.hot)
+    (day,) = node.days()
+    later = (day / f"{log}.confirmed").read_bytes()
+    shutil.copytree(node.directory / "earlier", node.directory / "data", dirs_exist_ok=True)
+    (day / f"{log}.confirmed").write_bytes(later)
+    assert f"ends before the position in {log}.confirmed" in refusal(node, "backup", "--to", "b")
+
+
 def test_a_configuration_without_a_place_for_a_balance_replaces_none(node):
     node.rialto("backup", "--to", "b")
     good = (node.directory / "rialto.toml").read_text()
-    (node.directory / "rialto.toml").write_text(good.replace("ALPH", "BETA"))
+    node.config["symbol"][0]["name"] = "BETA"
     assert "has no place for" in node.rialto("backup", "--to", "b")
     assert (node.directory / "b/config/rialto.toml").read_text() == good
 
@@ -283,7 +299,8 @@ def test_a_day_that_was_taken_back_and_has_returned_stays_in_the_backup(node):
     (day,) = node.days()
     shutil.copytree(day, day.with_suffix(".taken-back"))
     node.rialto("backup", "--to", "b")
-    lose(node)
+    shutil.rmtree(node.directory / "data")
+    shutil.rmtree(node.hot)
     node.rialto("restore", "--from", "b")
     assert shares(node) == 1010
 

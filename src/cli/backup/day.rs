@@ -73,7 +73,8 @@ pub(super) struct Demands {
     pub archived: [Seq; 2],
 }
 
-/// Checks the copy of `day`, and returns its end. Cost: reads the segments that have changed, and all of a day that has just ended.
+/// Checks the copy of `day`, and returns its end. Cost: reads the segments that have changed, the last two, and all of a day that
+/// has just ended.
 pub(super) fn check(
     storage: &Arc<dyn Storage>,
     day: &FoundDay,
@@ -96,14 +97,14 @@ pub(super) fn check(
     let mut last_command = Seq(0);
     for log in LogIndex::ALL {
         let segment_bytes = view.log(log).options().segment_bytes;
-        let first = match (checked, demands.first_changed[log as usize]) {
-            (None, _) => 0,
-            (Some(before), changed) if log == LogIndex::Command => {
-                changed.unwrap_or(u64::MAX).min(before.position / segment_bytes)
-            }
-            (Some(_), Some(changed)) => changed,
-            (Some(_), None) => continue,
+        let confirmed = view.log(log).confirmed();
+        let end = match checked {
+            None => 0,
+            Some(before) if log == LogIndex::Command => before.position,
+            Some(_) => confirmed,
         };
+        let first =
+            demands.first_changed[log as usize].unwrap_or(u64::MAX).min(end / segment_bytes);
         // The segment before shows whether the numbers continue.
         let first = first.saturating_sub(1);
         let sealed = last_seal.as_ref().filter(|_| log == LogIndex::Command && first == 0);
@@ -121,6 +122,12 @@ pub(super) fn check(
             log.name(),
             grouped(last.0),
             grouped(least.0)
+        );
+        // A reader takes this for a copy that was made too early, but a start refuses it.
+        ensure!(
+            reader.position() >= confirmed,
+            "its {0} log ends before the position in {0}.confirmed",
+            log.name()
         );
         let found = hasher.map(|hasher| hasher.progress());
         ensure!(found == sealed.map(|seal| seal.progress), "its commands do not match its seal");
