@@ -66,6 +66,8 @@ fn hunt(world: &World, bug: Bug, first: u64) -> Option<(u64, Failure)> {
         Bug::TimerKeepsCounts => Some(7),
         Bug::TrustsHeartbeats => Some(16),
         Bug::ContinueForgets => Some(29),
+        Bug::StopChainEnds => Some(52),
+        Bug::CarriedShowsAll => Some(128),
         Bug::TailNotCleared => Some(163),
         _ => None,
     };
