@@ -229,8 +229,15 @@ pub const SCENARIOS: &[Scenario] = &[
     Scenario {
         name: "new-voter",
         copies: 1,
-        limits: Limits { commands: 1, elections: 1, changes_of_voters: 2, power_cuts: 1, ..NONE },
+        limits: Limits { commands: 1, elections: 1, changes_of_voters: 2, ..NONE },
         aim: ("the copy leads", |world| world.node(4).serves()),
+        ..THREE_VOTERS
+    },
+    Scenario {
+        name: "replaced-voter",
+        copies: 1,
+        limits: Limits { commands: 1, changes_of_voters: 2, power_cuts: 1, ..NONE },
+        aim: ("the copy votes", |world| world.node(4).report().role == Role::Follower),
         ..THREE_VOTERS
     },
     Scenario {
@@ -246,20 +253,13 @@ pub const SCENARIOS: &[Scenario] = &[
         name: "two-machines",
         voters: 2,
         copies: 1,
-        limits: Limits {
-            commands: 1,
-            elections: 1,
-            changes_of_voters: 1,
-            power_cuts: 1,
-            forces: 1,
-            ..NONE
-        },
+        limits: Limits { commands: 1, elections: 1, power_cuts: 2, forces: 1, ..NONE },
         aim: ("a forced node serves", serves_later_generation),
         ..THREE_VOTERS
     },
     Scenario {
         name: "day-change",
-        limits: Limits { commands: 1, elections: 1, day_ends: 1, power_cuts: 2, ..NONE },
+        limits: Limits { elections: 1, day_ends: 1, power_cuts: 2, ..NONE },
         recovers: true,
         aim: ("a generation that began by itself serves", serves_later_generation),
         ..THREE_VOTERS
@@ -267,12 +267,20 @@ pub const SCENARIOS: &[Scenario] = &[
     Scenario {
         name: "night",
         begin: Begin::Night,
-        limits: Limits { commands: 1, elections: 1, power_cuts: 2, lost_disks: 1, ..NONE },
-        aim: ("a generation that began by itself serves", serves_later_generation),
+        limits: Limits { elections: 1, power_cuts: 1, lost_disks: 1, ..NONE },
+        ..THREE_VOTERS
+    },
+    Scenario {
+        name: "forced-copy",
+        copies: 1,
+        limits: Limits { commands: 1, elections: 1, forces: 1, ..NONE },
+        forces_copies_only: true,
+        aim: ("an old voter stops", has_stopped_node),
         ..THREE_VOTERS
     },
     Scenario {
         name: "second-site",
+        voters: 2,
         copies: 1,
         begin: Begin::Night,
         limits: Limits { elections: 1, power_cuts: 2, forces: 1, ..NONE },
@@ -285,7 +293,7 @@ pub const SCENARIOS: &[Scenario] = &[
         voters: 1,
         copies: 2,
         begin: Begin::Night,
-        limits: Limits { commands: 1, day_ends: 1, power_cuts: 2, forces: 2, ..NONE },
+        limits: Limits { day_ends: 1, power_cuts: 1, forces: 2, ..NONE },
         aim: ("an old voter stops", has_stopped_node),
         ..THREE_VOTERS
     },

@@ -343,7 +343,9 @@ pub fn review(
         return Some(Change::Restart(told));
     }
     let lost = reports().filter(|report| report.joined == 0 || report.forgotten != 0).count();
-    let start = others.iter().fold(own.place, |newest, other| newest.later(other.place));
+    // A node that has not heard of the last `force` may have what was given up.
+    let of_history = others.iter().filter(|other| other.group.forces() >= state.group.forces());
+    let start = of_history.fold(own.place, |newest, other| newest.later(other.place));
     let is_restored = others.iter().chain([own]).any(|node| node.restored != 0);
     // A node may remember the generation, and have none of its days.
     let may_lack = start.is_open() || is_restored || !start.reaches(&state.group.start);

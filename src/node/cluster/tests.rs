@@ -326,6 +326,21 @@ fn a_node_that_missed_a_force_joins_only_a_generation_that_has_its_log() {
 }
 
 #[test]
+fn a_generation_does_not_begin_with_what_a_force_gave_up() {
+    let ended = |day| Place { day, state: DayState::Ended, ..place(5) };
+    let (kept, given_up) = (ended(place(5).day), ended(place(5).day + 0x100));
+    let forced = Group { after_loss: 1, ..group(&[2]).forced(12, 1, kept) };
+    let state = State::default().emptied(forced, 7);
+    let own = Report { id: 1, group: forced, place: kept, ..Report::default() };
+    let old_copy = Report { id: 3, group: group(&[2]), place: given_up, ..Report::default() };
+    let Some(Change::Restart(next)) = rules::review(&state, &own, &[old_copy], (true, 3), 13)
+    else {
+        panic!("the only voter begins a generation");
+    };
+    assert_eq!((next.group.start, next.group.after_loss), (kept, 1));
+}
+
+#[test]
 fn of_two_foreign_leaders_exactly_one_stops() {
     let old = group(&[1, 2]);
     let leader = |id, group| Report { id, group, level: Level::NoSpare, ..Report::default() };
