@@ -27,7 +27,7 @@ const STATE_BYTES: usize = 4_096;
 const SLOT_BYTES: usize = 1_280;
 const CHECKSUM_BYTES: usize = 4;
 const MEMORY_AT: usize = CHECKSUM_BYTES + State::SIZE;
-/// Where a file at level `disk` has a [`Birth`] beside each copy of its state. A tool that replaces the file gives it another birth.
+/// Where a file at level `disk` has its `Birth` beside each copy of its state. A tool that replaces the file gives it another birth.
 pub const BIRTH_AT: [usize; 2] = [2_048, STATE_BYTES + 2_048];
 
 layout! {
