@@ -177,7 +177,7 @@ impl Machine<'_> {
                 let joining = *node.joining.take().expect("it has just taken a step");
                 node.clock = node.clock.anchored(joining.keeper.read().time);
                 let clock = node.clock.clone();
-                self.open_day(clock, Some(joining));
+                self.open_day(clock.clone(), clock.now(), Some(joining));
                 1
             }
             // A later step tries again.

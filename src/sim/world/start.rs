@@ -29,15 +29,17 @@ impl Machine<'_> {
 
     /// The start of a machine alone.
     pub(super) fn start_exchange(&mut self) {
-        self.open_day(ProcessClock::new(self.now.wrapping_add_signed(self.wall_ns)), None);
+        let begun = self.now.wrapping_add_signed(self.wall_ns);
+        self.open_day(ProcessClock::new(begun), Nanos(begun), None);
     }
 
-    /// Opens the day by `clock`, with everything that may come of it. A node has `joined` its cluster.
-    pub(super) fn open_day(&mut self, clock: ProcessClock, joined: Option<Joining>) {
+    /// Opens the day by `clock`, with everything that may come of it. The start takes the time since `begun`, so that the process's
+    /// clock is not ahead of the world's afterwards. A node has `joined` its cluster.
+    pub(super) fn open_day(&mut self, clock: ProcessClock, begun: Nanos, joined: Option<Joining>) {
         self.lives_begun += 1;
         let doomed = self.crash_start.take();
         self.aim_crash(doomed.map(|(operation, ..)| operation));
-        let (wall, network, config) = (clock.now().0, &self.network, &self.config);
+        let (network, config) = (&self.network, &self.config);
         let bind = || -> std::io::Result<Ports> {
             Ok(Ports {
                 gateway: AnyPort::Memory(network.bind(config.gateway.listen)?),
@@ -67,7 +69,7 @@ impl Machine<'_> {
             _ => Seq(u64::MAX),
         };
         self.show_datagrams(archived);
-        let took = clock.now().0.saturating_sub(wall) + stall;
+        let took = clock.now().since(begun) + stall;
         match result {
             Ok(Ok(mut assembly)) => {
                 self.aim_crash(None);
