@@ -37,11 +37,16 @@ pub(super) fn cluster_time(voters: &[Clocks], last: Option<i64>) -> Option<i64> 
     }
     let can_compare = voters.len() > 1 && last.is_some();
     let credible = voters.iter().filter(|one| one.is_agreed || can_compare && !one.waits);
-    let best = credible.max_by_key(|one| {
-        let after = one.trusted.saturating_sub(last.unwrap_or(0));
-        (one.is_agreed, after >= -(TOLERANCE_NS as i64), Reverse(after.unsigned_abs()))
+    // A voter that started with a wrong clock trusts that time, also after the clock was corrected.
+    let times = credible.flat_map(|one| {
+        let other = if one.is_agreed { one.trusted } else { one.host };
+        [(one.is_agreed, other), (one.is_agreed, one.trusted)]
     });
-    best.map(|one| one.trusted)
+    let best = times.max_by_key(|&(is_agreed, time)| {
+        let after = time.saturating_sub(last.unwrap_or(0));
+        (is_agreed, after >= -(TOLERANCE_NS as i64), Reverse(after.unsigned_abs()))
+    });
+    best.map(|(_, time)| time)
 }
 
 /// How wrong the times would be that this process gives to commands, ns. Its time is `now`, which its start has moved by

@@ -436,6 +436,7 @@ fn the_time_is_the_majoritys_then_the_agreed_one_then_the_first_after_the_log() 
         (vec![agreed(10), at(900), at(904)], Some(0), Some(900)),
         (vec![at(10), agreed(900)], Some(0), Some(900)),
         (vec![at(900), at(60), at(-10)], Some(0), Some(60)),
+        (vec![clocks::Clocks { host: 0, ..at(900) }, at(60)], Some(0), Some(0)),
         (vec![at(10), at(900)], None, None),
         (vec![at(10)], Some(0), None),
     ] {
