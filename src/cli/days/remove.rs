@@ -206,8 +206,16 @@ fn note_removal(data: &Path, day: &FoundDay) {
     let log_id = view.log(LogIndex::Command).options().log_id;
     let line = format!("{} {log_id:016x} {}\n", day.name, last.0);
     let file = File::options().append(true).create(true).open(data.join(REMOVED_DAYS));
-    let _ =
+    let noted =
         file.and_then(|mut file| file.write_all(line.as_bytes()).and_then(|()| file.sync_all()));
+    if let Err(error) = noted {
+        eprintln!(
+            "warning: {} cannot be written: {error}. If day {} is the newest one of a backup, that backup will need a new \
+             directory",
+            data.join(REMOVED_DAYS).display(),
+            day.name
+        );
+    }
 }
 
 /// True if `days remove` has removed the day `name` from `data`, with this id of its command log and at least so many commands.
