@@ -176,7 +176,8 @@ pub enum StartError {
     /// The kernel would kill the process while it builds its tables.
     #[error(
         "orders, prices and accounts need {needed} of memory, but this host has {there}: lower \
-         capacity.orders_max or capacity.price_pages_max"
+         capacity.orders_max or capacity.price_pages_max, or the number of symbols times accounts. `rialto config \
+         check` shows the parts"
     )]
     Memory {
         /// Size of the tables.

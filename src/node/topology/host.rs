@@ -8,7 +8,6 @@ use crate::cluster;
 use af_xdp::Link;
 use rialto_base::clock::SystemClock;
 use rialto_control::config::{Config, HotTier};
-use rialto_control::host::doctor::size;
 use rialto_control::host::memory_node::NearMemory;
 use rialto_control::host::needs::hot_bytes_min;
 use rialto_net::capture::Capture;
@@ -26,7 +25,7 @@ pub(super) fn assemble_here(
     kept: &mut Vec<Link>,
     joined: Option<Joining>,
 ) -> Result<(Assembly, Way), StartError> {
-    check_memory(config)?;
+    super::memory::check(config)?;
     let entropy = Entropy::system()
         .map_err(|cause| StartError::Host { what: "cannot get random numbers", cause })?;
     let mut way = None;
@@ -131,26 +130,6 @@ fn shm_place(config: &Config) -> PathBuf {
 fn auto_hot_tier(config: &Config) -> PathBuf {
     let hot = shm_place(config);
     if has_room(config, &hot) { hot } else { config.data.join("hot") }
-}
-
-/// Refuses tables that are larger than all memory and swap of this host.
-pub(super) fn check_memory(config: &Config) -> Result<(), StartError> {
-    let sizing = config.sizing();
-    let needed = sizing.tables.saturating_add(sizing.accounts);
-    let text = std::fs::read_to_string("/proc/meminfo").unwrap_or_default(); // not told: not judged
-    let kib = |name: &str| -> Option<u64> {
-        text.lines()
-            .find_map(|line| line.strip_prefix(name))?
-            .split_whitespace()
-            .next()?
-            .parse()
-            .ok()
-    };
-    let there = kib("MemTotal:").map(|memory| (memory + kib("SwapTotal:").unwrap_or(0)) << 10);
-    match there.filter(|&there| there < needed) {
-        Some(there) => Err(StartError::Memory { needed: size(needed), there: size(there) }),
-        None => Ok(()),
-    }
 }
 
 /// Whether the hot tier can lie in `hot`, or a day lies there already. The directory itself stays when its day has ended

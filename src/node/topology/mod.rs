@@ -17,6 +17,7 @@ mod host;
 mod join;
 mod lines;
 mod loan;
+mod memory;
 mod notes;
 mod place;
 mod resting;

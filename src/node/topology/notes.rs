@@ -27,7 +27,7 @@ pub fn host_notes(config: &Config) -> Vec<String> {
             }
         });
     }
-    if let Err(error) = super::host::check_memory(config) {
+    if let Err(error) = super::memory::check(config) {
         notes.push(format!("`rialto run` would fail: {error}"));
     }
     let usable = usable_cores(config.threads.iter().filter_map(|thread| thread.cpu));
