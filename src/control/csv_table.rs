@@ -1,7 +1,9 @@
 //! Tables of text, plain or gzipped, as spreadsheets, R and pandas save them; errors that name file and line.
 //!
 //! Streams: holds one line of bounded length at a time. Columns are found by their names, so others may stand
-//! beside them. Must not know what the columns mean.
+//! beside them. The text is UTF-8, UTF-16 or Windows-1252. Must not know what the columns mean.
+
+mod encoding;
 
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, ErrorKind, Read};
@@ -43,7 +45,7 @@ pub enum FlowFileError {
 pub type Source = Box<dyn BufRead + Send>;
 
 /// First bytes of what is not read, what it is, and what to do.
-const PACKED: [(&[u8], &str, &str); 6] = [
+const PACKED: [(&[u8], &str, &str); 5] = [
     (
         &[0x28, 0xb5, 0x2f, 0xfd],
         "packed with zstd",
@@ -55,9 +57,12 @@ const PACKED: [(&[u8], &str, &str); 6] = [
         "packed with xz",
         "unpack it first (unxz), or pack it with gzip",
     ),
-    (b"PK\x03\x04", "a zip archive", "unpack it first (unzip), or pack it with gzip"),
-    (&[0xff, 0xfe], "UTF-16 text", "save it as UTF-8"),
-    (&[0xfe, 0xff], "UTF-16 text", "save it as UTF-8"),
+    (
+        b"PK\x03\x04",
+        "a workbook or a zip archive",
+        "save a workbook's sheet as CSV, and unpack an archive first (unzip)",
+    ),
+    (&[0xd0, 0xcf, 0x11, 0xe0], "an old or encrypted Excel workbook", "save its sheet as CSV"),
 ];
 
 /// Opens `path`; a gzipped file is known by its first two bytes, whatever its name.
@@ -77,12 +82,16 @@ pub fn open(path: &Path) -> Result<Source, FlowFileError> {
 pub struct Table<const N: usize> {
     reader: Reader<ShortLines>,
     file: String,
+    delimiter: u8,
     /// Where each column stands.
     places: [usize; N],
     /// Names of all columns, in small letters.
     header: Vec<String>,
+    /// Where the row that was read last begins.
     line: u64,
     row: ByteRecord,
+    /// The first line that was read as Windows-1252, and its cell.
+    recoded: Option<(u64, String)>,
 }
 
 impl<const N: usize> Table<N> {
@@ -92,17 +101,11 @@ impl<const N: usize> Table<N> {
     }
 
     /// Finds the columns of `header`: names with commas between them, each perhaps with other names after `|`.
-    pub fn new(mut source: Source, file: String, header: &str) -> Result<Table<N>, FlowFileError> {
-        let start = match source.fill_buf() {
-            Ok(start) => start,
-            Err(cause) => return Err(FlowFileError::Read { file, cause }),
-        };
-        // Without a mark, UTF-16 shows by a zero beside each letter.
-        let kind: &[u8] = match start {
-            [1..=255, 0, 1..=255, 0, ..] | [0, 1..=255, 0, 1..=255, ..] => &[0xff, 0xfe],
-            _ => start,
-        };
-        if let Some((_, what, help)) = PACKED.iter().find(|(first, ..)| kind.starts_with(first)) {
+    pub fn new(source: Source, file: String, header: &str) -> Result<Table<N>, FlowFileError> {
+        let failed = |cause| FlowFileError::Read { file: file.clone(), cause };
+        let mut source = encoding::without_utf16(source).map_err(failed)?;
+        let start = source.fill_buf().map_err(failed)?;
+        if let Some((_, what, help)) = PACKED.iter().find(|(first, ..)| start.starts_with(first)) {
             let cause = io::Error::new(ErrorKind::InvalidData, format!("it is {what}: {help}"));
             return Err(FlowFileError::Read { file, cause });
         }
@@ -111,15 +114,20 @@ impl<const N: usize> Table<N> {
             !start.contains(&b'\n') && start.iter().filter(|byte| **byte == b'\r').count() > 1;
         let line_end = if is_mac { b'\r' } else { b'\n' };
         let lines = || start[mark..].split_inclusive(|&byte| byte == line_end);
-        let is_header = |line: &[u8]| {
+        let has_columns = |line: &[u8], signs: &[char]| {
             let line = String::from_utf8_lossy(line).to_lowercase();
-            let names = line.split([',', ';', '\t']).map(|name| name.trim().trim_matches('"'));
+            let names = line.split(signs).map(|name| name.trim().trim_matches('"'));
             places_of::<N>(header, &names.collect::<Vec<_>>()).is_some()
         };
+        let is_usual = |line: &[u8]| has_columns(line, &[',', ';', '\t']);
+        let is_header = |line: &[u8]| is_usual(line) || has_columns(line, &['|']);
         let titles = lines().take(TITLE_LINES_MAX + 1).position(is_header).unwrap_or(0);
         let first = lines().nth(titles).unwrap_or_default();
-        // Where a comma is the decimal sign, spreadsheets put semicolons between fields.
-        let delimiter = [b';', b'\t'].into_iter().find(|sign| first.contains(sign)).unwrap_or(b',');
+        // Where a comma is the decimal sign, spreadsheets put semicolons between fields. Exchanges publish lists with bars.
+        let delimiter = match !is_usual(first) && first.contains(&b'|') {
+            true => b'|',
+            false => [b';', b'\t'].into_iter().find(|sign| first.contains(sign)).unwrap_or(b','),
+        };
         let skipped = mark + lines().take(titles).map(<[u8]>::len).sum::<usize>();
         source.consume(skipped);
         let reader = ReaderBuilder::new()
@@ -127,9 +135,24 @@ impl<const N: usize> Table<N> {
             .has_headers(false)
             .flexible(true)
             .trim(Trim::All)
-            .from_reader(ShortLines { source, line_end, line: titles as u64, line_bytes: 0 });
+            .from_reader(ShortLines {
+                source,
+                line_end,
+                line: titles as u64,
+                row_line: 0,
+                line_bytes: 0,
+            });
         let (places, row) = ([0; N], ByteRecord::new());
-        let mut table = Table { reader, file, places, header: Vec::new(), line: 0, row };
+        let mut table = Table {
+            reader,
+            file,
+            delimiter,
+            places,
+            header: Vec::new(),
+            line: 0,
+            row,
+            recoded: None,
+        };
         let usual: Vec<_> = header.split(',').filter_map(|names| names.split('|').next()).collect();
         let usual = usual.join(",");
         if !table.read()? {
@@ -158,23 +181,31 @@ impl<const N: usize> Table<N> {
         let (has, width) = (self.row.len(), self.header.len());
         if has != width {
             let help = match has > width {
+                _ if self.hides_rows() => ": a quote in this line is not closed",
                 true => ": put quotes around a value that has the separator in it, as in \"1,50\"",
                 false => "",
             };
             return Err(self.fault(format!("{has} fields, must be {width}{help}")));
         }
         if self.row.iter().any(|field| std::str::from_utf8(field).is_err()) {
-            return Err(self.fault("not UTF-8 text: save the file as UTF-8".to_owned()));
+            return Err(
+                self.fault("neither UTF-8 nor Windows-1252: save the file as UTF-8".to_owned())
+            );
         }
         Ok(Some(self.places.map(|at| std::str::from_utf8(&self.row[at]).unwrap_or_default())))
     }
 
     fn read(&mut self) -> Result<bool, FlowFileError> {
+        self.reader.get_mut().row_line = 0;
         let read = self.reader.read_byte_record(&mut self.row);
         // The reader's own number is that of the first blank line before the row.
-        self.line = self.reader.get_ref().line;
+        let ShortLines { line, row_line, .. } = *self.reader.get_ref();
+        self.line = if row_line > 0 && read.is_ok() { row_line } else { line };
         let cause = match read {
-            Ok(found) => return Ok(found),
+            Ok(found) => {
+                self.recode();
+                return Ok(found);
+            }
             Err(error) => match error.into_kind() {
                 ::csv::ErrorKind::Io(cause) => cause,
                 other => io::Error::other(format!("{other:?}")),
@@ -184,6 +215,39 @@ impl<const N: usize> Table<N> {
             true => Err(self.fault(cause.to_string())),
             false => Err(FlowFileError::Read { file: self.file.clone(), cause }),
         }
+    }
+
+    /// Makes UTF-8 of the row's cells that are Windows-1252. Each cell decides for itself.
+    fn recode(&mut self) {
+        if self.row.as_slice().is_ascii() {
+            return;
+        }
+        let Some(other) = self.row.iter().position(|cell| str::from_utf8(cell).is_err()) else {
+            return;
+        };
+        if let Some(cells) = self.row.iter().map(encoding::text_of).collect::<Option<Vec<_>>>() {
+            self.recoded.get_or_insert_with(|| (self.line, cells[other].clone()));
+            self.row = cells.into();
+        }
+    }
+
+    /// The first line so far that was read as Windows-1252, with the cell that showed it.
+    pub fn recoded(&self) -> Option<&(u64, String)> {
+        self.recoded.as_ref()
+    }
+
+    /// The sign between its fields.
+    pub fn delimiter(&self) -> u8 {
+        self.delimiter
+    }
+
+    /// True if a quoted cell of the row read last has several lines and the separators of a whole row. Its quote is probably a
+    /// stray one.
+    pub fn hides_rows(&self) -> bool {
+        self.row.iter().any(|cell| {
+            cell.iter().any(|byte| b"\r\n".contains(byte))
+                && cell.split(|byte| *byte == self.delimiter).count() >= self.header.len()
+        })
     }
 
     /// Another column of the row read last, by its name in small letters; `None` when there is none.
@@ -211,10 +275,12 @@ impl<const N: usize> Table<N> {
     }
 }
 
-/// Where each column of `header` stands among the names `found`.
+/// Where each column of `header` stands among the names `found`. A blank, `_` and `-` are the same.
 fn places_of<const N: usize>(header: &str, found: &[impl AsRef<str>]) -> Option<[usize; N]> {
+    let plain = |name: &str| name.replace([' ', '-'], "_");
+    let found = Vec::from_iter(found.iter().map(|name| plain(name.as_ref())));
     let place = |names: &str| {
-        names.split('|').find_map(|name| found.iter().position(|found| found.as_ref() == name))
+        names.split('|').find_map(|name| found.iter().position(|found| *found == plain(name)))
     };
     header.split(',').map(place).collect::<Option<Vec<_>>>()?.try_into().ok()
 }
@@ -231,6 +297,8 @@ struct ShortLines {
     line_end: u8,
     /// Line given last, from 1.
     line: u64,
+    /// The first line that is not blank, since this was set to 0.
+    row_line: u64,
     /// What was given of it; 0 when it is complete.
     line_bytes: usize,
 }
@@ -244,9 +312,13 @@ impl Read for ShortLines {
         let most = &found[..found.len().min(into.len())];
         let line = most.split_inclusive(|&byte| byte == self.line_end).next().unwrap_or_default();
         let (read, ends) = (line.len(), line.ends_with(&[self.line_end]));
+        let is_blank = line.iter().all(|byte| b"\r\n".contains(byte));
         into[..read].copy_from_slice(line);
         self.source.consume(read);
         self.line += u64::from(self.line_bytes == 0 && read > 0);
+        if self.row_line == 0 && !is_blank {
+            self.row_line = self.line;
+        }
         self.line_bytes += read;
         if self.line_bytes > LINE_BYTES_MAX + 2 {
             return Err(io::Error::other(LineTooLong));

@@ -1,28 +1,31 @@
-//! `rialto init`: tables -> the directory of a new venue. `texts` has what the files say, and `sheet` what a member gets.
+//! `rialto init`: tables -> the directory of a new venue. `tables` reads them, `texts` has what the files say, and `sheet` what a
+//! member gets.
 
 pub(super) mod sheet;
+mod tables;
 mod texts;
+mod workbook;
 
 use super::text::money;
 use anyhow::{Context, anyhow, bail, ensure};
 use clap::Args;
-use rialto_control::config::lists::{LISTS, List};
-use rialto_control::config::rows::{RowFaults, Rows};
-use rialto_control::config::{Config, Fault, MEMBERS_MAX, Table, Value, serve};
+use rialto_control::config::lists::LISTS;
+use rialto_control::config::{Config, Fault, MEMBERS_MAX};
 use rialto_node::say;
 use rialto_node::text::{counted, grouped};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::fs::{DirBuilder, File};
 use std::io::{ErrorKind, Write};
 use std::net::Ipv4Addr;
 use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
+use tables::Tables;
 
 /// Founds a venue from tables: its configuration, all keys, and a sheet for each member
 ///
-/// The tables are CSV files as spreadsheets save them. For one that you do not name, it writes a small
-/// one to edit. It overwrites nothing, and leaves nothing behind after an error.
+/// The tables are .xlsx, CSV files as spreadsheets save them, or the lists that exchanges publish. For one
+/// that you do not name, it writes a small one to edit. It refuses what can be read in two ways. It overwrites nothing, and leaves nothing behind after an error.
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:
   rialto init venue
@@ -137,7 +140,7 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
     }
     let mut made = Made::default();
     let tables = Tables::find(&a, &homes[0], &mut made)?;
-    let market = tables.read()?;
+    let (market, notes) = tables.read()?;
     let keys = texts::Keys::draw(&a, &market, &tables.networks)?;
     for (index, home) in homes.iter().enumerate() {
         for (list, path) in LISTS.iter().zip(&tables.paths) {
@@ -162,6 +165,7 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
     }
     made.0.clear();
     print_totals(&config);
+    notes.iter().for_each(|note| say!("note: {note}"));
     print_next_steps(&a, &homes, &tables, (&config, &keys));
     Ok(ExitCode::SUCCESS)
 }
@@ -171,83 +175,6 @@ fn listed(faults: &[Fault]) -> anyhow::Error {
         "{}\nNothing was written",
         Vec::from_iter(faults.iter().map(Fault::to_string)).join("\n")
     )
-}
-
-/// The four tables, in the order of [`LISTS`].
-struct Tables {
-    paths: Vec<PathBuf>,
-    /// Columns that the configuration does not take.
-    ignored: BTreeSet<String>,
-    /// The column `allow`, by firm.
-    networks: BTreeMap<String, String>,
-}
-
-impl Tables {
-    /// Writes those into `home` that `a` does not name.
-    fn find(a: &Arguments, home: &Path, made: &mut Made) -> anyhow::Result<Tables> {
-        let mut path = |given: &Option<PathBuf>, name: &str, text: &str| match given {
-            Some(path) => Ok(path.clone()),
-            None => made.write(&home.join(name), text).map(|()| home.join(name)),
-        };
-        // `Tables::read` reports their faults.
-        let rows =
-            |list: &List, path: &Path| Rows::read(path, list.first, &mut RowFaults::default());
-        let cell = |rows: &Rows, cells: &[String], column: &str| {
-            rows.named(cells).find(|cell| cell.0 == column).map(|cell| cell.1.to_uppercase())
-        };
-        let symbols = path(&a.symbols, "symbols.csv", texts::SYMBOLS)?;
-        let accounts = path(&a.accounts, "accounts.csv", texts::ACCOUNTS)?;
-        let is_example = a.symbols.is_none() && a.accounts.is_none();
-        let holdings = path(
-            &a.holdings,
-            "holdings.csv",
-            if is_example { texts::HOLDINGS } else { "account,symbol,shares\n" },
-        )?;
-        let of_accounts = rows(&LISTS[2], &accounts);
-        let named = of_accounts.rows.iter().filter_map(|row| cell(&of_accounts, &row.1, "firm"));
-        let named = BTreeSet::from_iter(named.filter(|name| {
-            name.len() <= 4 && name.bytes().all(|byte| byte.is_ascii_alphanumeric())
-        }));
-        let firms = path(
-            &a.firms,
-            "firms.csv",
-            &named.iter().fold("firm\n".to_string(), |text, name| text + name + "\n"),
-        )?;
-
-        let all = [
-            rows(&LISTS[0], &symbols),
-            rows(&LISTS[1], &firms),
-            of_accounts,
-            rows(&LISTS[3], &holdings),
-        ];
-        let ignored =
-            LISTS.iter().zip(&all).flat_map(|(list, rows)| list.unknown(rows).cloned()).collect();
-        let networks = all[1]
-            .rows
-            .iter()
-            .filter_map(|row| cell(&all[1], &row.1, "firm").zip(cell(&all[1], &row.1, "allow")));
-        Ok(Tables {
-            paths: vec![symbols, firms, accounts, holdings],
-            ignored,
-            networks: networks.collect(),
-        })
-    }
-
-    /// Their lists, as a configuration without anything else. Faults name the files that the user has named.
-    fn read(&self) -> anyhow::Result<Config> {
-        let paths = LISTS
-            .iter()
-            .zip(&self.paths)
-            .map(|(list, path)| (list.key.into(), Value::from(&*path.to_string_lossy())));
-        let ignore =
-            ("ignore".into(), Vec::from_iter(self.ignored.iter().map(String::as_str)).into());
-        let values = [
-            ("tables".into(), Table::from_iter(paths.chain([ignore])).into()),
-            ("auctions".into(), Table::new().into()),
-        ];
-        serve::exchange_part(Path::new("rialto.toml"), values.into())
-            .map_err(|error| listed(&error.faults))
-    }
 }
 
 fn print_totals(config: &Config) {

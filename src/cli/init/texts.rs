@@ -185,7 +185,7 @@ impl Keys {
                  [[serve.login]]\nuser = \"{firm}FX\"\nprotocol = \"fix\"\nallow = {allow:?}\npassword = {password:?}\n\n\
                  {http}\nallow = {hosts:?}\nservices = true\n\n\
                  [[serve.firm]]\nuser = \"{firm}WB\"\n\n\
-                 [[serve.key]]\nid = {firm:?}\naccount = {account:?}\nrole = \"trade\"\nfirm_statements = true\nsecret = {secret:?}\n"
+                 [[serve.key]]\nid = {firm:?}\nfirm = {firm:?}\naccount = {account:?}\nrole = \"trade\"\nfirm_statements = true\nsecret = {secret:?}\n"
             );
             members.push(firm);
         }

@@ -3,137 +3,17 @@
 //! Each row becomes one more `[[symbol]]`, `[[firm]]` or `[[account]]`, and holdings become `positions`. So the readers of
 //! those tables check them, and this module only moves their faults back to file, line and column.
 
-use super::rows::{RowFaults, Rows};
+mod columns;
+
+use columns::SHARES_OF_EACH;
+pub use columns::{LISTS, List};
+
+use super::rows::{Findings, RowFaults, Rows, spreadsheet_damage};
 use super::table::{Fault, Section, directory, name};
 use super::value::{Table, Value};
 use rialto_base::types::parse_decimal;
-use rialto_exchange::act::Limit;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
-
-/// One kind of table.
-pub struct List {
-    /// Its key in `[tables]`.
-    pub key: &'static str,
-    /// The column by which its header is found. It is also the name of the list that its rows join.
-    pub first: &'static str,
-    required: &'static [&'static str],
-    texts: &'static [&'static str],
-    numbers: &'static [&'static str],
-    has_limits: bool,
-}
-
-/// All kinds. The holdings come last, as they name rows of the others.
-pub const LISTS: [List; 4] = [
-    List {
-        key: "symbols",
-        first: "symbol",
-        required: &[],
-        texts: &["name"],
-        numbers: &[
-            "reference",
-            "band_percent",
-            "tick",
-            "lot",
-            "price_min",
-            "price_max",
-            "protection",
-            "pause_percent",
-        ],
-        has_limits: false,
-    },
-    List {
-        key: "firms",
-        first: "firm",
-        required: &[],
-        texts: &["restricted", "self_match"],
-        numbers: &[],
-        has_limits: true,
-    },
-    List {
-        key: "accounts",
-        first: "account",
-        required: &["firm", "cash"],
-        texts: &["firm", "letters", "restricted", "verified"],
-        numbers: &["cash", "shares"],
-        has_limits: true,
-    },
-    List {
-        key: "holdings",
-        first: "account",
-        required: &["symbol", "shares"],
-        texts: &["symbol"],
-        numbers: &["shares"],
-        has_limits: false,
-    },
-];
-
-impl List {
-    fn numbers(&self) -> impl Iterator<Item = &'static str> {
-        let limits = Limit::OF_MEMBERS.map(Limit::text).into_iter().filter(|_| self.has_limits);
-        self.numbers.iter().copied().chain(limits)
-    }
-
-    fn columns(&self) -> Vec<&'static str> {
-        [self.first].into_iter().chain(self.texts.iter().copied()).chain(self.numbers()).collect()
-    }
-
-    /// The columns of `rows` that such a table does not have.
-    pub fn unknown<'a>(&self, rows: &'a Rows) -> impl Iterator<Item = &'a String> + use<'a> {
-        let known = self.columns();
-        rows.columns
-            .iter()
-            .filter(move |column| !column.is_empty() && !known.contains(&column.as_str()))
-    }
-
-    /// Its rows with plain numbers. Columns that it does not have lose their names.
-    fn read(&self, path: &Path, ignored: &[String], faults: &mut RowFaults) -> Rows {
-        let mut rows = Rows::read(path, self.first, faults);
-        let unknown = Vec::from_iter(self.unknown(&rows).cloned());
-        for column in unknown.iter().filter(|column| !ignored.contains(column)) {
-            let allowed = format!(
-                "is not known. Add it to tables.ignore, or rename it to one of: {}",
-                self.columns().join(", ")
-            );
-            faults.add((&rows.file, 0, column), None, &allowed);
-        }
-        for column in
-            self.required.iter().filter(|column| !rows.columns.iter().any(|found| found == *column))
-        {
-            if !rows.columns.is_empty() {
-                faults.add(
-                    (&rows.file, 0, column),
-                    None,
-                    &format!("is missing; the header has {}", rows.columns.join(", ")),
-                );
-            }
-            rows.rows.clear();
-            rows.is_whole = false;
-        }
-        rows.columns.iter_mut().filter(|column| unknown.contains(column)).for_each(String::clear);
-        self.numbers().for_each(|column| rows.make_numbers(column, faults));
-        rows
-    }
-
-    /// The key and the value that a cell gives.
-    fn entry(&self, column: &str, cell: &str) -> (String, Value) {
-        let large = || cell.to_uppercase();
-        let (key, value) = match (column, cell.to_lowercase().as_str()) {
-            ("account", _) if cell.len() > 4 => ("number", Value::String(large())),
-            _ if column == self.first || column == "letters" => ("name", Value::String(large())),
-            ("name", _) => ("company", cell.into()),
-            ("firm", _) => (column, Value::String(large())),
-            ("restricted", _) => (
-                column,
-                Vec::from_iter(large().split([' ', ',', ';']).filter(|one| !one.is_empty())).into(),
-            ),
-            ("verified", "true" | "yes" | "1") => (column, true.into()),
-            ("verified", "false" | "no" | "0") => (column, false.into()),
-            (_, small) => (column, small.into()),
-        };
-        (key.into(), value)
-    }
-}
 
 /// Where the entries of the lists come from, and what is wrong with the files themselves.
 #[derive(Default)]
@@ -157,11 +37,18 @@ pub(super) fn expand(base: &Path, values: &mut Table, faults: &mut Vec<Fault>) -
         Some(text.to_lowercase())
     });
     s.finish(faults);
+    let (mut shares_of_each, mut has_holdings) = (None, false);
     for (list, path) in LISTS.iter().zip(paths) {
-        let Some(rows) = path.map(|path| list.read(&path, &ignored, &mut origins.faults)) else {
-            continue;
-        };
+        let Some(path) = path else { continue };
+        let (mut rows, renamed) = list.rows(&path, &ignored, &mut origins.faults);
+        list.clean(&mut rows, &ignored, &mut origins.faults);
+        let has_shares = |cells| rows.named(cells).any(|cell| cell.0 == "shares" && cell.1 != "0");
+        if list.key == "accounts" && !renamed.contains(&(SHARES_OF_EACH, "shares")) {
+            let first = rows.rows.iter().find(|(_, cells)| has_shares(cells));
+            shares_of_each = first.map(|(line, _)| (rows.file.clone(), *line));
+        }
         if list.key == "holdings" {
+            has_holdings = !rows.rows.is_empty();
             add_holdings(&rows, values, &mut origins);
         } else if let Value::Array(entries) =
             values.entry(list.first.into()).or_insert(Value::Array(Vec::new()))
@@ -180,7 +67,20 @@ pub(super) fn expand(base: &Path, values: &mut Table, faults: &mut Vec<Fault>) -
             origins.lines.insert(list.first, (rows.file, lines));
         }
     }
+    if let Some((file, line)) = shares_of_each {
+        let text = format!(
+            "gives an account so many shares of every symbol. If that is meant, call the column {SHARES_OF_EACH}. If it is the \
+             account's total, remove the column"
+        );
+        let add = if has_holdings { RowFaults::doubt } else { RowFaults::note };
+        add(&mut origins.faults, (&file, line, "shares"), None, &text);
+    }
     origins
+}
+
+/// What reading the files of `[tables]` in `values` finds, before their values are checked. O(size of the files x log accounts).
+pub fn findings(mut values: Table) -> Findings {
+    expand(Path::new(""), &mut values, &mut Vec::new()).faults.into_findings()
 }
 
 /// The tables of a list.
@@ -204,38 +104,55 @@ fn add_holdings(rows: &Rows, values: &mut Table, Origins { faults, cut, .. }: &m
     if symbols.is_empty() || accounts.is_empty() {
         return;
     }
+    // The shares of each row, for the holdings that have several.
+    let mut lots = BTreeMap::new();
     for (line, cells) in &rows.rows {
         let cell =
             |column| rows.named(cells).find(|cell| cell.0 == column).map_or("", |cell| cell.1);
         let mut add = || {
             let account = accounts.get_mut(&cell("account").to_uppercase());
-            let account =
-                account.ok_or(("account", "is none of the accounts. Leading zeros count"))?;
+            let damage = || spreadsheet_damage(cell("account"));
+            let account = account.ok_or_else(|| {
+                ("account", damage().unwrap_or("is none of the accounts. Leading zeros count"))
+            })?;
             let symbol =
                 Some(cell("symbol").to_uppercase()).filter(|symbol| symbols.contains(symbol));
             let symbol = symbol.ok_or(("symbol", "is none of the symbols"))?;
             let shares =
                 parse_decimal(cell("shares"), 0).and_then(|shares| i64::try_from(shares).ok());
             let shares = shares.ok_or(("shares", "must be a whole number of shares"))?;
-            match account.entry("positions".into()).or_insert(Value::Table(Table::new())) {
-                Value::Table(held) if held.contains_key(&symbol) => {
-                    Err(("symbol", "is there twice for this account"))
+            let held = account.entry("positions".into()).or_insert(Value::Table(Table::new()));
+            let Value::Table(held) = held else { return Ok(false) };
+            let sum = match held.get(&symbol) {
+                None => Some(shares),
+                Some(Value::Integer(earlier)) => {
+                    let key = (cell("account").to_uppercase(), symbol.clone());
+                    let lots = lots.entry(key).or_insert_with(|| BTreeSet::from([*earlier]));
+                    lots.insert(shares).then(|| earlier.saturating_add(shares))
                 }
-                Value::Table(held) => Ok(_ = held.insert(symbol, shares.into())),
-                _ => Ok(()),
-            }
+                Some(_) => None,
+            };
+            let twice = "is there twice for this account. If these are two lots, write their sum in one row";
+            let sum = sum.ok_or(("symbol", twice))?;
+            Ok(held.insert(symbol, sum.into()).is_some())
         };
-        if let Err((column, allowed)) = add()
-            && !cut.contains(column)
-        {
-            faults.add((&rows.file, *line, column), Some(format!("{:?}", cell(column))), allowed);
+        let value = |column| Some(format!("{:?}", cell(column)));
+        match add() {
+            Ok(true) => {
+                let note = "is a further lot of this account, and is added to the earlier one";
+                faults.note((&rows.file, *line, "symbol"), value("symbol"), note);
+            }
+            Err((column, allowed)) if !cut.contains(column) => {
+                faults.add((&rows.file, *line, column), value(column), allowed);
+            }
+            _ => {}
         }
     }
 }
 
 impl Origins {
-    /// The faults of the files, with those of `faults` that are about a row, and the rest of `faults`.
-    pub(super) fn place(mut self, mut faults: Vec<Fault>) -> (Vec<Fault>, Vec<Fault>) {
+    /// What was found in the files, with those of `faults` that are about a row, and the rest of `faults`.
+    pub(super) fn place(mut self, mut faults: Vec<Fault>) -> (Findings, Vec<Fault>) {
         faults
             .retain(|fault| !self.cut.contains(fault.key.rsplit("].").next().unwrap_or_default()));
         faults.retain_mut(|fault| {
@@ -250,16 +167,21 @@ impl Origins {
                 Some((file.as_str(), (*lines.get(index.parse::<usize>().ok()?)?)?, column))
             };
             let Some(place) = place() else { return true };
-            let is_no_name =
-                |value: &String| place.2 == "firm" && name::<4>(value.trim_matches('"')).is_none();
-            let allowed = match fault.value.as_ref().is_some_and(is_no_name) {
-                true => "must be the firm's short name: 1 to 4 characters of A-Z and 0-9",
-                false => &fault.allowed,
+            let text = fault.value.as_deref().unwrap_or_default().trim_matches('"');
+            let allowed = match place.2 {
+                "firm" if fault.value.is_some() && name::<4>(text).is_none() => {
+                    "must be the firm's short name: 1 to 4 characters of A-Z and 0-9"
+                }
+                "symbol" if text.len() > 8 => {
+                    "is longer than the 8 characters that the feed has for a symbol. Shorten it, or remove the row"
+                }
+                "account" => spreadsheet_damage(text).unwrap_or(&fault.allowed),
+                _ => &fault.allowed,
             };
             self.faults.add(place, fault.value.take(), allowed);
             false
         });
-        (self.faults.into_faults(), faults)
+        (self.faults.into_findings(), faults)
     }
 }
 

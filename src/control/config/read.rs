@@ -70,7 +70,13 @@ pub(super) fn read_partly(
         let (mut values, mut faults) = (values, Vec::new());
         let origins =
             lists::expand(path.parent().unwrap_or(Path::new("")), &mut values, &mut faults);
-        (read_root(path, values, purpose, &mut faults), origins.place(faults))
+        let mut config = read_root(path, values, purpose, &mut faults);
+        let (found, others) = origins.place(faults);
+        let warnings = found.doubts.iter().chain(&found.notes).map(Fault::to_string);
+        if let Some(config) = &mut config {
+            config.doubts.extend(warnings);
+        }
+        (config, (found.errors, others))
     };
     #[cfg(not(feature = "cli"))]
     let (config, (mut faults, others)) = {

@@ -1,54 +1,125 @@
 //! A table as people save it -> rows of plain texts, and faults that name file, line and column.
 //!
-//! Numbers lose their thousands separators and get a decimal point. A column must show which sign is which. Must not know
-//! what a column means.
+//! One odd row never decides for the others without a word. Must not know what a column means.
+
+mod numbers;
 
 use super::table::Fault;
 use crate::csv_table::{FlowFileError, Table};
-use rialto_base::types::parse_decimal;
 use std::collections::BTreeMap;
 use std::path::Path;
 
 /// Further lines that a fault lists at most.
 const LINES_LISTED: usize = 5;
 
-/// The faults of tables. The same one in many rows is said once.
+/// A file, a line and a column. Line 0 is the whole file, and an empty column the whole row.
+type Place<'a> = (&'a str, u64, &'a str);
+
+/// How bad a finding is.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Level {
+    Error,
+    Doubt,
+    Note,
+}
+
+/// The first value that a finding is about, and all its lines.
+type Occurrences = (Option<String>, Vec<u64>);
+
+/// What is found in tables while they are read. The same in many rows is said once.
 #[derive(Default)]
-pub struct RowFaults(BTreeMap<[String; 3], (Option<String>, Vec<u64>)>);
+pub struct RowFaults {
+    /// By level, file, column and text.
+    found: BTreeMap<(Level, [String; 3]), Occurrences>,
+    /// In the order in which they were read. A fault of an earlier one can be the cause of those in later ones.
+    files: Vec<String>,
+}
+
+/// All of [`RowFaults`], each list by file and first line.
+#[derive(Default)]
+pub struct Findings {
+    /// What cannot be read. If there is any, the doubts are here too: one of them may be the cause.
+    pub errors: Vec<Fault>,
+    /// What may be read otherwise than it was meant. A new venue and a file of acts refuse it. A venue that exists reads it as
+    /// earlier releases did, and warns.
+    pub doubts: Vec<Fault>,
+    /// What was left out, cut or added up.
+    pub notes: Vec<Fault>,
+}
 
 impl RowFaults {
-    /// Notes a fault at a file, a line and a column. Line 0 is the whole file, and an empty column the whole row.
-    pub fn add(
-        &mut self,
-        (file, line, column): (&str, u64, &str),
-        value: Option<String>,
-        allowed: &str,
-    ) {
-        let same = [file, column, allowed].map(String::from);
-        self.0.entry(same).or_insert((value, Vec::new())).1.push(line);
+    /// Notes an error at a file, a line and a column. Line 0 is the whole file, and an empty column the whole row.
+    pub fn add(&mut self, place: Place<'_>, value: Option<String>, allowed: &str) {
+        self.push(Level::Error, place, value, allowed);
     }
 
-    /// All faults, by file and first line.
-    pub fn into_faults(self) -> Vec<Fault> {
-        let mut all = Vec::from_iter(self.0);
-        all.sort_by_key(|([file, ..], (_, lines))| (file.clone(), lines[0]));
-        let fault =
-            |([mut key, column, mut allowed], (value, lines)): ([String; 3], (_, Vec<u64>))| {
-                key.extend((lines[0] > 0).then(|| format!(" line {}", lines[0])));
-                key.extend((!column.is_empty()).then(|| format!(", column {column}")));
-                if let more @ [_, ..] = &lines[1..] {
-                    let mut listed =
-                        Vec::from_iter(more.iter().take(LINES_LISTED).map(u64::to_string));
-                    listed.extend(
-                        (more.len() > LINES_LISTED)
-                            .then(|| format!("and {} more", more.len() - LINES_LISTED)),
-                    );
-                    allowed += &format!(" (the same in line {})", listed.join(", "));
-                }
-                Fault { key, value, allowed }
-            };
-        all.into_iter().map(fault).collect()
+    /// The same for one of [`Findings::doubts`].
+    pub fn doubt(&mut self, place: Place<'_>, value: Option<String>, text: &str) {
+        self.push(Level::Doubt, place, value, text);
     }
+
+    /// The same for one of [`Findings::notes`].
+    pub fn note(&mut self, place: Place<'_>, value: Option<String>, text: &str) {
+        self.push(Level::Note, place, value, text);
+    }
+
+    fn push(
+        &mut self,
+        level: Level,
+        (file, line, column): Place<'_>,
+        value: Option<String>,
+        text: &str,
+    ) {
+        let same = (level, [file, column, text].map(String::from));
+        self.found.entry(same).or_insert((value, Vec::new())).1.push(line);
+    }
+
+    /// [`Findings::errors`].
+    pub fn into_faults(self) -> Vec<Fault> {
+        self.into_findings().errors
+    }
+
+    /// All that was noted.
+    pub fn into_findings(self) -> Findings {
+        let has_error = self.found.keys().any(|(level, _)| *level == Level::Error);
+        let mut all = Vec::from_iter(self.found);
+        all.sort_by_key(|((level, [file, ..]), (_, lines))| {
+            (self.files.iter().position(|read| read == file), lines[0], *level != Level::Doubt)
+        });
+        let mut findings = Findings::default();
+        for ((level, [mut key, column, mut allowed]), (value, lines)) in all {
+            key.extend((lines[0] > 0).then(|| format!(" line {}", lines[0])));
+            key.extend((!column.is_empty()).then(|| format!(", column {column}")));
+            if let more @ [_, ..] = &lines[1..] {
+                let mut listed = Vec::from_iter(more.iter().take(LINES_LISTED).map(u64::to_string));
+                let rest = more.len() - listed.len();
+                listed.extend((rest > 0).then(|| format!("and {rest} more")));
+                allowed += &format!(" (the same in line {})", listed.join(", "));
+            }
+            let list = match level {
+                Level::Note => &mut findings.notes,
+                Level::Doubt if !has_error => &mut findings.doubts,
+                Level::Doubt | Level::Error => &mut findings.errors,
+            };
+            list.push(Fault { key, value, allowed });
+        }
+        findings
+    }
+}
+
+/// What a spreadsheet or pandas has done to a long number or an id, if `cell` shows it: a sentence for a fault.
+pub fn spreadsheet_damage(cell: &str) -> Option<&'static str> {
+    let is_number = |text: &str| {
+        !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit() || b".,".contains(&byte))
+    };
+    if cell.split_once("E+").is_some_and(|(digits, power)| is_number(digits) && is_number(power)) {
+        return Some(
+            "a spreadsheet has shortened this number, and its last digits are lost. Format the column as text, and enter it again",
+        );
+    }
+    cell.strip_suffix(".0").is_some_and(is_number).then_some(
+        "a program has taken this for an amount: it has added .0, and may have dropped leading zeros. Save the column as text",
+    )
 }
 
 /// A whole table in memory.
@@ -62,6 +133,8 @@ pub struct Rows {
     pub rows: Vec<(u64, Vec<String>)>,
     /// No row of the file was left out.
     pub is_whole: bool,
+    /// The sign between the file's fields.
+    pub delimiter: u8,
 }
 
 impl Rows {
@@ -69,37 +142,27 @@ impl Rows {
     /// out, and a file that cannot be read has no columns. O(size of the file).
     pub fn read(path: &Path, first: &str, faults: &mut RowFaults) -> Rows {
         let mut all = Rows { file: path.display().to_string(), ..Rows::default() };
-        let mut note = |error, hint: &str| match error {
-            FlowFileError::Line { file, line, what } => {
-                faults.add((&file, line, ""), None, &(what + hint));
-                Some(line)
+        faults.files.push(all.file.clone());
+        // A title may be one of the other names.
+        let usual = Table::<1>::open(path, first.split('|').next().unwrap_or(first));
+        let mut table = match usual.or_else(|_| Table::<1>::open(path, first)) {
+            Ok(table) => table,
+            Err(error) => {
+                add_error(
+                    error,
+                    " and the other columns, with commas, semicolons, tabs or | between them",
+                    faults,
+                );
+                return all;
             }
-            FlowFileError::Read { file, cause } => {
-                faults.add((&file, 0, ""), None, &cause.to_string());
-                None
-            }
-        };
-        let hint = " and the other columns, with commas, semicolons or tabs between them";
-        let Ok(mut table) = Table::<1>::open(path, first).map_err(|error| note(error, hint)) else {
-            return all;
         };
         all.columns =
             table.header().iter().map(|name| name.trim().replace([' ', '-'], "_")).collect();
-        all.is_whole = true;
-        let mut faulty = None;
-        loop {
-            match table.next_row().map(|row| row.is_some()) {
-                Ok(true) => all.rows.push(table.cells()),
-                Ok(false) => break,
-                Err(error) => {
-                    all.is_whole = false;
-                    // The reader does not get past a line that is too long.
-                    let line = note(error, "");
-                    if line.is_none() || std::mem::replace(&mut faulty, line) == line {
-                        break;
-                    }
-                }
-            }
+        (all.is_whole, all.delimiter) = (true, table.delimiter());
+        all.read_rows(&mut table, faults);
+        if let Some((line, cell)) = table.recoded() {
+            let note = "is read as Windows-1252. If that looks wrong, save the file as UTF-8";
+            faults.note((&all.file, *line, ""), Some(format!("{cell:?}")), note);
         }
         // pandas gives its index no name, and spreadsheets save empty columns at the end.
         for (at, name) in all.columns.iter().enumerate().skip(1) {
@@ -112,90 +175,90 @@ impl Rows {
         all
     }
 
+    fn read_rows(&mut self, table: &mut Table<1>, faults: &mut RowFaults) {
+        // Each waits until the next row shows that it is not the last one.
+        let (mut footer, mut faulty) = (None, None);
+        loop {
+            let read = table.next_row().map(|row| row.is_some());
+            if let Ok(false) = read {
+                break;
+            }
+            let (line, cells) = table.cells();
+            if read.is_ok() && table.hides_rows() {
+                let doubt = "a quote in this line is not closed, so the rows below it are read as part of one cell. Close or \
+                             remove the quote";
+                faults.doubt((&self.file, line, ""), None, doubt);
+            }
+            let is_stuck = matches!(read, Err(FlowFileError::Read { .. }))
+                || read.is_err() && faulty.replace(line) == Some(line);
+            let row = read.map(|_| (line, cells.clone()));
+            if let Some((_, earlier)) = footer.take() {
+                self.take(earlier, faults);
+            }
+            match row {
+                row if is_footer(&cells) && !is_stuck => {
+                    footer = Some(((line, cells[0].clone()), row))
+                }
+                row => self.take(row, faults),
+            }
+            // The reader does not get past a line that is too long.
+            if is_stuck {
+                break;
+            }
+        }
+        if let Some(((line, text), _)) = footer {
+            faults.note(
+                (&self.file, line, ""),
+                Some(format!("{text:?}")),
+                "is skipped: it is the file's date",
+            );
+        }
+    }
+
+    fn take(&mut self, row: Result<(u64, Vec<String>), FlowFileError>, faults: &mut RowFaults) {
+        match row {
+            Ok(row) => self.rows.push(row),
+            Err(error) => {
+                self.is_whole = false;
+                add_error(error, "", faults);
+            }
+        }
+    }
+
     /// The cells of a row that have a value and a named column, with the column's name.
     pub fn named<'a>(&'a self, cells: &'a [String]) -> impl Iterator<Item = (&'a str, &'a str)> {
         let all = self.columns.iter().zip(cells).map(|(name, cell)| (name.as_str(), cell.as_str()));
         all.filter(|(name, cell)| !name.is_empty() && !cell.is_empty())
     }
+}
 
-    /// Makes plain numbers of the cells in a column, if the table has it. A cell with a fault becomes 0.
-    pub fn make_numbers(&mut self, column: &str, faults: &mut RowFaults) {
-        let Some(at) = self.columns.iter().position(|name| name == column) else { return };
-        let readings =
-            |cell: &str| ['.', ','].map(|sign| plain(cell, sign, column.ends_with("percent")));
-        let readings = Vec::from_iter(self.rows.iter().map(|row| readings(&row.1[at])));
-        let [points, commas] = [0, 1].map(|sign| {
-            readings.iter().filter(|of| of[sign].is_some() && of[1 - sign].is_none()).count()
-        });
-        for ((line, cells), [by_point, by_comma]) in self.rows.iter_mut().zip(readings) {
-            let number = match (by_point, by_comma) {
-                _ if cells[at].is_empty() => continue,
-                (None, None) => Err("must be a number such as 1234.50 or 1.234,50, without a sign or a currency"),
-                (by_point, _) if points > commas => by_point.ok_or("does not have the decimal point of most rows"),
-                (_, by_comma) if commas > 0 => by_comma.ok_or("does not have the decimal comma of most rows"),
-                (by_point, by_comma) => by_point.filter(|one| Some(one) == by_comma.as_ref()).ok_or(
-                    "can mean thousands or decimals, and no row of the column shows which. Save it without thousands \
-                     separators, and not with three decimals",
-                ),
-            };
-            cells[at] = number.unwrap_or_else(|allowed| {
-                faults.add((&self.file, *line, column), Some(format!("{:?}", cells[at])), allowed);
-                "0".into()
-            });
+/// `hint` follows the text of an error in a line.
+fn add_error(error: FlowFileError, hint: &str, faults: &mut RowFaults) {
+    match error {
+        FlowFileError::Line { file, line, what } => {
+            faults.add((&file, line, ""), None, &(what + hint))
         }
+        FlowFileError::Read { file, cause } => faults.add((&file, 0, ""), None, &cause.to_string()),
     }
 }
 
-/// `cell` without separators and with a point, if it is a number whose decimal sign is `sign`.
-fn plain(cell: &str, sign: char, is_percent: bool) -> Option<String> {
-    let cell = cell.strip_suffix('%').filter(|_| is_percent).map_or(cell, str::trim_end);
-    let (whole, fraction) = cell.split_once(sign).unzip();
-    let other = if sign == '.' { ',' } else { '.' };
-    let groups =
-        Vec::from_iter(whole.unwrap_or(cell).split([other, ' ', '\u{a0}', '\u{202f}', '\'', '’']));
-    let is_grouped = groups[0].len() <= 3 && !groups[0].starts_with('0') && !groups[0].is_empty();
-    let fits = groups.len() == 1 || is_grouped && groups[1..].iter().all(|group| group.len() == 3);
-    let text = groups.concat() + &fraction.map_or(String::new(), |digits| format!(".{digits}"));
-    // R writes 1e+05 only where that is exact. A spreadsheet's 1.23457E+11 has lost digits.
-    let is_number =
-        !text.contains('E') && (0..=18).any(|decimals| parse_decimal(&text, decimals).is_some());
-    (fits && is_number).then_some(text)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_column_shows_its_decimal_sign_or_is_refused() {
-        for (cells, expected) in [
-            ("682,147.54|5,000|7|", "682147.54|5000|7|"),
-            ("682.147,54|5.000|7", "682147.54|5000|7"),
-            ("5.000|1.234.567", "5000|1234567"),
-            ("10.125|0.125|1e+05", "10.125|0.125|1e+05"),
-            ("1 234,5|1'000|2\u{a0}000", "1234.5|1000|2000"),
-            ("5.000|7|6.000", "line 2, column cash = \"5.000\": can mean thousands"),
-            ("5,000|7|6,000", "(the same in line 4)"),
-            ("1.50|2,50|3.50", "line 3, column cash = \"2,50\": does not have the decimal point"),
-            ("1.23457E+11", "must be a number"),
-            (
-                "-5|$5|12,34,567|5%",
-                "must be a number such as 1234.50 or 1.234,50, without a sign or a currency (the same in line 3, 4, 5)",
-            ),
-        ] {
-            let rows = (2..).zip(cells.split('|').map(|cell| vec![cell.to_string()])).collect();
-            let mut rows =
-                Rows { file: "a.csv".into(), columns: vec!["cash".into()], rows, is_whole: true };
-            let mut faults = RowFaults::default();
-            rows.make_numbers("cash", &mut faults);
-            match &faults.into_faults()[..] {
-                [] => assert_eq!(
-                    Vec::from_iter(rows.rows.iter().map(|row| &*row.1[0])).join("|"),
-                    expected
-                ),
-                [fault] => assert!(fault.to_string().contains(expected), "{cells}: {fault}"),
-                faults => panic!("{cells}: {faults:?}"),
-            }
-        }
-    }
+/// True for a row such as `File Creation Time: 1231202621:31`, with which exchanges end their lists.
+fn is_footer(cells: &[String]) -> bool {
+    const BEGINNINGS: [&str; 8] = [
+        "file creation ",
+        "as of ",
+        "as at ",
+        "date:",
+        "created",
+        "generated",
+        "last updated",
+        "stand:",
+    ];
+    let [text, rest @ ..] = cells else { return false };
+    let begins =
+        |words: &&str| text.get(..words.len()).is_some_and(|own| own.eq_ignore_ascii_case(words));
+    BEGINNINGS.iter().any(begins)
+        && text.contains(' ')
+        && !text.contains(['\r', '\n'])
+        && rest.iter().all(String::is_empty)
 }

@@ -271,7 +271,7 @@ mod tests {
         let missing = CommandReader::open(Path::new("no/such/file.csv")).err().unwrap();
         assert!(missing.to_string().starts_with("no/such/file.csv: "), "{missing}");
         let binary = CommandReader::new("f", Cursor::new([0xff, 0xfe, b'\n'])).err().unwrap();
-        assert!(binary.to_string().contains("UTF-16 text: save it as UTF-8"), "{binary}");
+        assert!(binary.to_string().contains("UTF-16 text, but is cut"), "{binary}");
     }
 
     #[test]

@@ -60,20 +60,129 @@ fn tables_as_people_save_them_give_the_same_venue() {
             "account\tsymbol\tshares\tISIN\nA1\tbrk.b\t1.234.567\tx\n00123456\tALPH\t5.000\ty\n",
         ),
         ("s.csv", "Symbol;Name;Reference;Band percent\nalph;Älph, Inc.;10,5;\nBRK.B;Berk;3 200;\n"),
+        (
+            "s.csv",
+            "ACT Symbol|Security Name|Reference\nALPH|Älph, Inc.|$10.50\nBRK.B|Berk|$3,200.00\nFile Creation Time: 1231202621:31|\n",
+        ),
+        ("a.csv", "Account No.,Member,Balance\n00123456,ALFA,\"$682,147.54\"\nA1,ALFA,$5000\n"),
+        (
+            "h.csv",
+            "Account Number,Ticker,Qty\n00123456,ALPH,\"4,000\"\nA1,BRK.B,1234567\n00123456,ALPH,\"1,000\"\n",
+        ),
     ] {
-        let config = load(&[(changed.0, changed.1.as_bytes())]).0.unwrap();
-        let market = |of: &Config| (of.genesis(Nanos(0), b'A', 1), of.register().clone());
-        assert_eq!(market(&config), market(&plain), "{changed:?}");
+        let utf16 =
+            |unit: fn(u16) -> [u8; 2]| Vec::from_iter(changed.1.encode_utf16().flat_map(unit));
+        for bytes in [changed.1.into(), utf16(u16::to_le_bytes), utf16(u16::to_be_bytes)] {
+            let config = load(&[(changed.0, &bytes)]).0.unwrap();
+            assert_eq!(market(&config), market(&plain), "{changed:?}");
+        }
+    }
+    let western = load(&[(
+        "s.csv",
+        b"Ticker;Company;Price\r\nALPH;\xc4lph, Inc.;10,50 \x80\r\nBRK.B;Berk;3.200,00\xa0\x80\r\n",
+    )]);
+    assert_eq!(market(&western.0.unwrap()), market(&plain));
+}
+
+fn market(of: &Config) -> impl PartialEq + std::fmt::Debug {
+    (of.genesis(Nanos(0), b'A', 1), of.register().clone())
+}
+
+#[test]
+fn a_table_that_earlier_releases_took_is_read_as_then_and_its_line_is_named() {
+    let first = "account,firm,cash,isin\n00123456,ALFA,1,\nA1,ALFA,2,";
+    for (file, text, accounts, expected) in [
+        (
+            "a.csv",
+            format!("{first}\"old client\nA2,ALFA,3,\n"),
+            2,
+            "a.csv line 3: a quote in this line is not closed",
+        ),
+        (
+            "a.csv",
+            format!("{first}\"old\r\nA2,ALFA,3,\"\r\nA3,ALFA,4,"),
+            3,
+            "a.csv line 3: a quote",
+        ),
+        (
+            "a.csv",
+            "account,isin,firm,cash\n00123456,,ALFA,1\nA1,\"5 inch,ALFA,2\nA2,\"x,ALFA,3".into(),
+            2,
+            "a.csv line 3: a quote",
+        ),
+        (
+            "a.csv",
+            format!("{first}\nTotal,ALFA,3,"),
+            3,
+            "line 4, column account = \"Total\": seems to be a row of totals",
+        ),
+        (
+            "s.csv",
+            format!("{}TOTAL,,35", FILES[2].1),
+            2,
+            "s.csv line 4, column symbol = \"TOTAL\": seems",
+        ),
+        (
+            "a.csv",
+            "account;firm;cash\n00123456;ALFA;250.000\nA1;ALFA;12.50".into(),
+            2,
+            "only because line 3 has \"12.50\"",
+        ),
+        (
+            "a.csv",
+            "account,firm,cash,shares\n00123456,ALFA,1,\nA1,ALFA,2,500".into(),
+            2,
+            "line 3, column shares: gives",
+        ),
+    ] {
+        let config = load(&[(file, text.as_bytes())]).0.unwrap();
+        assert_eq!(config.accounts.len(), accounts, "{text}");
+        assert!(
+            matches!(config.doubts(), [doubt] if doubt.contains(expected)),
+            "{:?}",
+            config.doubts()
+        );
+    }
+    for (file, text) in [
+        ("a.csv", format!("{first}\"two lines,\nwith a comma\"")),
+        (
+            "a.csv",
+            "account,firm,cash,shares of each symbol\n00123456,ALFA,1,\nA1,ALFA,2,500".into(),
+        ),
+        ("s.csv", format!("{}SUM,Summit,35", FILES[2].1)),
+    ] {
+        assert_eq!(load(&[(file, text.as_bytes())]).0.unwrap().doubts(), [""; 0], "{text}");
     }
 }
 
 #[test]
+fn an_ignored_column_is_not_taken_for_another_one() {
+    let main = MAIN.replace("\"ISIN\"", "\"price\"");
+    let config =
+        load(&[("rialto.toml", main.as_bytes()), ("s.csv", b"symbol,price\nALPH,n/a\nBRK.B,1")]);
+    assert_eq!(config.0.unwrap().bands, []);
+}
+
+#[test]
+fn the_first_error_is_that_of_the_first_table() {
+    let told = load(&[
+        ("s.csv", b"symbol,lot\nALPH,0\nBRK.B,1"),
+        ("a.csv", b"account,firm,cash\n00123456,ALFA,x\nA1,ALFA,1"),
+    ]);
+    let told = told.0.err().unwrap();
+    assert!(
+        told.lines().find(|line| line.contains(".csv")).unwrap().contains("s.csv line 2"),
+        "{told}"
+    );
+}
+
+#[test]
 fn an_error_names_file_line_and_column_once() {
-    let many = String::from_iter((0..2_000).map(|n| format!("{},ALFA,1 EUR\n", 10_000 + n)));
+    let many = String::from_iter((0..2_000).map(|n| format!("{},ALFA,1 MIO\n", 10_000 + n)));
     let many = format!("{}{many}", FILES[4].1);
     let more = |text: &str| format!("{}{text}\n", FILES[4].1).into_bytes();
     for (file, bytes, expected) in [
-        ("a.csv", many.into(), "a.csv line 4, column cash = \"1 EUR\": must be a number"),
+        ("a.csv", many.into(), "a.csv line 4, column cash = \"1 MIO\": must be a number"),
         (
             "a.csv",
             more("00123456,ALFA,1"),
@@ -82,7 +191,7 @@ fn an_error_names_file_line_and_column_once() {
         (
             "a.csv",
             more("1.23457E+11,ALFA,1"),
-            "a.csv line 4, column account = \"1.23457E+11\": must be 5 to 20",
+            "a.csv line 4, column account = \"1.23457E+11\": a spreadsheet has shortened",
         ),
         (
             "a.csv",
@@ -96,12 +205,27 @@ fn an_error_names_file_line_and_column_once() {
         ),
         (
             "s.csv",
-            b"symbol,name\nALPH,\xc4lph\nBRK.B,Berk".into(),
-            "s.csv line 2: not UTF-8 text: save",
+            b"symbol,name\nALPH,\x81lph\nBRK.B,Berk".into(),
+            "s.csv line 2: neither UTF-8 nor Windows-1252: save",
         ),
-        ("s.csv", b"\xff\xfes\0".into(), "s.csv: it is UTF-16 text: save it as UTF-8"),
-        ("a.csv", b"a\0c\0c\0".into(), "a.csv: it is UTF-16 text: save it as UTF-8"),
-        ("f.csv", b"\0f\0i\0r\0m".into(), "f.csv: it is UTF-16 text: save it as UTF-8"),
+        ("s.csv", b"\xff\xfes\0y".into(), "s.csv: it begins as UTF-16 text, but is cut"),
+        ("a.csv", more("A2;ALFA;1234567.00 wire"), "a.csv line 4: 1 fields"),
+        ("f.csv", b"PK\x03\x04".into(), "f.csv: it is a workbook or a zip archive: save"),
+        (
+            "a.csv",
+            more("10000001.0,ALFA,1"),
+            "\"10000001.0\": a program has taken this for an amount",
+        ),
+        (
+            "a.csv",
+            b"account,firm,cash\n00123456,\"ALFA,5\nA1,ALFA,5\n".into(),
+            "a.csv line 2: 2 fields, must be 3: a quote in this line is not closed",
+        ),
+        (
+            "s.csv",
+            b"symbol\nALPH\nBRK.B\nBAJAJFINSV".into(),
+            "s.csv line 4, column symbol = \"BAJAJFINSV\": is longer than the 8",
+        ),
         (
             "s.csv",
             b"symbol,refernce\nALPH,1\nBRK.B,1".into(),
@@ -115,8 +239,8 @@ fn an_error_names_file_line_and_column_once() {
         ),
         (
             "h.csv",
-            b"account,symbol,shares\nA1,ALPH,1\nA1,ALPH,2".into(),
-            "line 3, column symbol = \"ALPH\": is there twice",
+            b"account,symbol,shares\nA1,ALPH,2\nA1,ALPH,3\nA1,ALPH,5\nA1,ALPH,2".into(),
+            "line 5, column symbol = \"ALPH\": is there twice",
         ),
         (
             "h.csv",

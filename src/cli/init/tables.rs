@@ -1,0 +1,115 @@
+//! The four tables of a new venue: where they are, and what they say.
+
+use super::{Arguments, Made, listed, texts, workbook};
+use rialto_control::config::lists::{self, LISTS};
+use rialto_control::config::rows::{RowFaults, Rows};
+use rialto_control::config::{Config, Fault, Table, Value, serve};
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+
+/// The tables as CSV files.
+pub struct Tables {
+    /// In the order of [`LISTS`].
+    pub paths: Vec<PathBuf>,
+    /// Columns that the configuration does not take.
+    pub ignored: BTreeSet<String>,
+    /// The column `allow`, by firm.
+    pub networks: BTreeMap<String, String>,
+    /// What messages call the files that were made of workbooks.
+    workbooks: BTreeMap<String, String>,
+    /// A sentence for each column that was found by another name.
+    renamed: Vec<String>,
+}
+
+fn cell(rows: &Rows, cells: &[String], column: &str) -> Option<String> {
+    rows.named(cells).find(|cell| cell.0 == column).map(|cell| cell.1.to_uppercase())
+}
+
+impl Tables {
+    /// Writes those into `home` that `a` does not name, and those that are workbooks.
+    pub(super) fn find(a: &Arguments, home: &Path, made: &mut Made) -> anyhow::Result<Tables> {
+        let mut workbooks = BTreeMap::new();
+        // `Tables::read` reports their faults.
+        let mut read = |at: usize, given: &Option<PathBuf>, otherwise: &str| {
+            let list = &LISTS[at];
+            let mut path = home.join(format!("{}.csv", list.key));
+            match given {
+                Some(given) if workbook::is_workbook(given) => {
+                    made.write(&path, workbook::to_csv(given, list.key)?)?;
+                    workbooks.insert(path.display().to_string(), given.display().to_string());
+                }
+                Some(given) => path.clone_from(given),
+                None => made.write(&path, otherwise)?,
+            }
+            let (rows, renamed) = list.rows(&path, &[], &mut RowFaults::default());
+            anyhow::Ok((path, rows, renamed))
+        };
+        let is_example = a.symbols.is_none() && a.accounts.is_none();
+        let symbols = read(0, &a.symbols, texts::SYMBOLS)?;
+        let accounts = read(2, &a.accounts, texts::ACCOUNTS)?;
+        let holdings = if is_example { texts::HOLDINGS } else { "account,symbol,shares\n" };
+        let holdings = read(3, &a.holdings, holdings)?;
+        let named = accounts.1.rows.iter().filter_map(|row| cell(&accounts.1, &row.1, "firm"));
+        let named = BTreeSet::from_iter(named.filter(|name| {
+            name.len() <= 4 && name.bytes().all(|byte| byte.is_ascii_alphanumeric())
+        }));
+        let named = named.iter().fold("firm\n".to_string(), |text, name| text + name + "\n");
+        let firms = read(1, &a.firms, &named)?;
+
+        let networks = firms.1.rows.iter().filter_map(|(_, cells)| {
+            cell(&firms.1, cells, "firm").zip(cell(&firms.1, cells, "allow"))
+        });
+        let networks = networks.collect();
+        let all = [symbols, firms, accounts, holdings];
+        let used =
+            BTreeSet::from_iter(all.iter().flat_map(|table| &table.2).map(|(name, _)| *name));
+        let (mut ignored, mut renamed) = (BTreeSet::new(), Vec::new());
+        for (list, (_, rows, other_names)) in LISTS.iter().zip(&all) {
+            // A column that another table uses is ignored only in this one.
+            ignored.extend(list.unknown(rows).map(|column| match used.contains(&**column) {
+                true => format!("{}.{column}", list.key),
+                false => column.clone(),
+            }));
+            renamed.extend(other_names.iter().map(|(name, usual)| {
+                format!("in the {}, the column {name} is read as {usual}", list.key)
+            }));
+        }
+        Ok(Tables { paths: all.map(|table| table.0).into(), ignored, networks, workbooks, renamed })
+    }
+
+    /// Their lists, as a configuration without anything else, and notes on how they were read. Faults name the files that the
+    /// user has named. What can be read in two ways is a fault.
+    pub fn read(&self) -> anyhow::Result<(Config, Vec<String>)> {
+        let paths = LISTS.iter().zip(&self.paths);
+        let paths =
+            paths.map(|(list, path)| (list.key.into(), Value::from(&*path.to_string_lossy())));
+        let ignore = Vec::from_iter(self.ignored.iter().map(String::as_str));
+        let values = Table::from([
+            (
+                "tables".into(),
+                Table::from_iter(paths.chain([("ignore".into(), ignore.into())])).into(),
+            ),
+            ("auctions".into(), Table::new().into()),
+        ]);
+        let market = serve::exchange_part(Path::new("rialto.toml"), values.clone());
+        let market = market.map_err(|error| listed(&self.as_named(error.faults)))?;
+        let found = lists::findings(values);
+        if !found.doubts.is_empty() {
+            return Err(listed(&self.as_named(found.doubts)));
+        }
+        let notes = self.as_named(found.notes).into_iter().map(|note| note.to_string());
+        Ok((market, self.renamed.iter().cloned().chain(notes).collect()))
+    }
+
+    /// `faults` with the names of workbooks in place of their CSV files. A line is then a row of the sheet.
+    fn as_named(&self, mut faults: Vec<Fault>) -> Vec<Fault> {
+        for fault in &mut faults {
+            for (csv, workbook) in &self.workbooks {
+                if let Some(rest) = fault.key.strip_prefix(csv) {
+                    fault.key = format!("{workbook}{rest}");
+                }
+            }
+        }
+        faults
+    }
+}

@@ -1,0 +1,249 @@
+//! The four kinds of tables: their columns, the other names that people give these, and what a cell means.
+
+use crate::config::rows::{RowFaults, Rows};
+use crate::config::value::Value;
+use rialto_exchange::act::Limit;
+use rialto_exchange::genesis::COMPANY_BYTES_MAX;
+use std::path::Path;
+
+/// The other names of a column, with `|` between them. Of several in one table, the first one here counts.
+const SYMBOL: &str = "ticker|ticker_symbol|act_symbol|stock_symbol|trading_symbol|nasdaq_symbol|asx_code|stock_code|mnemonic|tidm|code";
+const ACCOUNT: &str =
+    "account_number|account_no|account_no.|account_#|account_id|acct|acct_no|konto|kontonummer";
+const FIRM: &str = "firm_id|member|member_id|mpid|participant|broker";
+
+/// The name for the accounts' column `shares` that leaves no doubt.
+pub(super) const SHARES_OF_EACH: &str = "shares_of_each_symbol";
+
+/// What the first cell of a row with sums says, in small letters.
+const TOTALS: [&str; 10] = [
+    "total",
+    "totals",
+    "subtotal",
+    "grand total",
+    "sum",
+    "summe",
+    "gesamt",
+    "totale",
+    "totaal",
+    "somme",
+];
+
+/// One kind of table.
+pub struct List {
+    /// Its key in `[tables]`.
+    pub key: &'static str,
+    /// The column by which its header is found. It is also the name of the list that its rows join.
+    pub first: &'static str,
+    required: &'static [&'static str],
+    texts: &'static [&'static str],
+    numbers: &'static [&'static str],
+    has_limits: bool,
+    /// Columns with their other names. The first one is `first`.
+    other_names: &'static [(&'static str, &'static str)],
+}
+
+/// All kinds. The holdings come last, as they name rows of the others.
+pub const LISTS: [List; 4] = [
+    List {
+        key: "symbols",
+        first: "symbol",
+        required: &[],
+        texts: &["name"],
+        numbers: &[
+            "reference",
+            "band_percent",
+            "tick",
+            "lot",
+            "price_min",
+            "price_max",
+            "protection",
+            "pause_percent",
+        ],
+        other_names: &[
+            ("symbol", SYMBOL),
+            (
+                "name",
+                "company|company_name|security_name|name_of_company|issuer_name|issuer|security",
+            ),
+            ("reference", "reference_price|price|closing_price|last_price|previous_close"),
+        ],
+        has_limits: false,
+    },
+    List {
+        key: "firms",
+        first: "firm",
+        required: &[],
+        texts: &["restricted", "self_match"],
+        numbers: &[],
+        other_names: &[("firm", FIRM)],
+        has_limits: true,
+    },
+    List {
+        key: "accounts",
+        first: "account",
+        required: &["firm", "cash"],
+        texts: &["firm", "letters", "restricted", "verified"],
+        numbers: &["cash", "shares"],
+        other_names: &[
+            ("account", ACCOUNT),
+            ("firm", FIRM),
+            ("cash", "cash_balance|opening_cash|opening_balance|balance|saldo"),
+            ("shares", SHARES_OF_EACH),
+        ],
+        has_limits: true,
+    },
+    List {
+        key: "holdings",
+        first: "account",
+        required: &["symbol", "shares"],
+        texts: &["symbol"],
+        numbers: &["shares"],
+        other_names: &[
+            ("account", ACCOUNT),
+            ("symbol", SYMBOL),
+            ("shares", "quantity|qty|units|position"),
+        ],
+        has_limits: false,
+    },
+];
+
+impl List {
+    fn numbers(&self) -> impl Iterator<Item = &'static str> {
+        let limits = Limit::OF_MEMBERS.map(Limit::text).into_iter().filter(|_| self.has_limits);
+        self.numbers.iter().copied().chain(limits)
+    }
+
+    fn columns(&self) -> Vec<&'static str> {
+        [self.first].into_iter().chain(self.texts.iter().copied()).chain(self.numbers()).collect()
+    }
+
+    /// The columns of `rows` that such a table does not have.
+    pub fn unknown<'a>(&self, rows: &'a Rows) -> impl Iterator<Item = &'a String> + use<'a> {
+        let known = self.columns();
+        rows.columns
+            .iter()
+            .filter(move |column| !column.is_empty() && !known.contains(&column.as_str()))
+    }
+
+    /// True if `ignored`, the list `tables.ignore`, has the column: by itself, or as `holdings.price`.
+    fn ignores(&self, ignored: &[String], column: &str) -> bool {
+        let own = format!("{}.{column}", self.key);
+        ignored.iter().any(|name| name == column || *name == own)
+    }
+
+    /// The rows as the file has them, and the columns that were found by another name: that one, and the usual one. A column
+    /// that the table does not need keeps its name if `ignored` has it. O(size of the file).
+    pub fn rows(
+        &self,
+        path: &Path,
+        ignored: &[String],
+        faults: &mut RowFaults,
+    ) -> (Rows, Vec<(&'static str, &'static str)>) {
+        let mut rows =
+            Rows::read(path, &format!("{}|{}", self.first, self.other_names[0].1), faults);
+        let mut renamed = Vec::new();
+        for &(usual, others) in self.other_names {
+            let is_needed = usual == self.first || self.required.contains(&usual);
+            let others =
+                others.split('|').filter(|other| is_needed || !self.ignores(ignored, other));
+            let place = |name| Some((rows.columns.iter().position(|found| found == name)?, name));
+            if let Some((at, name)) = [usual].into_iter().chain(others).find_map(place) {
+                rows.columns[at] = usual.into();
+                renamed.extend((name != usual).then_some((name, usual)));
+            }
+        }
+        (rows, renamed)
+    }
+
+    /// Makes plain numbers in `rows`, and checks its columns. Those that such a table does not have lose their names.
+    pub(super) fn clean(&self, rows: &mut Rows, ignored: &[String], faults: &mut RowFaults) {
+        let unknown = Vec::from_iter(self.unknown(rows).cloned());
+        for column in unknown.iter().filter(|column| !self.ignores(ignored, column)) {
+            let allowed = format!(
+                "is not known. Add it to tables.ignore, or rename it to one of: {}",
+                self.columns().join(", ")
+            );
+            faults.add((&rows.file, 0, column), None, &allowed);
+        }
+        for column in
+            self.required.iter().filter(|column| !rows.columns.iter().any(|found| found == *column))
+        {
+            if !rows.columns.is_empty() {
+                faults.add(
+                    (&rows.file, 0, column),
+                    None,
+                    &format!("is missing; the header has {}", rows.columns.join(", ")),
+                );
+            }
+            rows.rows.clear();
+            rows.is_whole = false;
+        }
+        rows.columns.iter_mut().filter(|column| unknown.contains(column)).for_each(String::clear);
+        self.numbers().for_each(|column| rows.make_numbers(column, faults));
+        self.find_totals(rows, faults);
+        cut_names(rows, faults);
+    }
+
+    /// `SUM` and `TOTAL` are also tickers, but those are in capitals and have a company's name.
+    fn find_totals(&self, rows: &Rows, faults: &mut RowFaults) {
+        for (at, (line, cells)) in rows.rows.iter().enumerate() {
+            let cell = |column| rows.named(cells).find(|cell| cell.0 == column).map(|cell| cell.1);
+            let is_total = |text: &&str| {
+                TOTALS.iter().any(|word| text.trim_end_matches(':').eq_ignore_ascii_case(word))
+            };
+            let Some(text) = cell(self.first).filter(is_total) else { continue };
+            let is_among_others =
+                at + 1 < rows.rows.len() && !rows.columns.iter().any(|of| of == "name");
+            let is_ticker = self.first == "symbol"
+                && text == text.to_uppercase()
+                && (cell("name").is_some() || is_among_others);
+            if !is_ticker {
+                let doubt = match self.first {
+                    "symbol" => {
+                        "seems to be a row of totals. Remove it, or write a ticker in capitals and with its name"
+                    }
+                    _ => "seems to be a row of totals. Remove it",
+                };
+                faults.doubt((&rows.file, *line, self.first), Some(format!("{text:?}")), doubt);
+            }
+        }
+    }
+
+    /// The key and the value that a cell gives.
+    pub(super) fn entry(&self, column: &str, cell: &str) -> (String, Value) {
+        let large = || cell.to_uppercase();
+        let (key, value) = match (column, cell.to_lowercase().as_str()) {
+            ("account", _) if cell.len() > 4 => ("number", Value::String(large())),
+            _ if column == self.first || column == "letters" => ("name", Value::String(large())),
+            ("name", _) => ("company", cell.into()),
+            ("firm", _) => (column, Value::String(large())),
+            ("restricted", _) => (
+                column,
+                Vec::from_iter(large().split([' ', ',', ';']).filter(|one| !one.is_empty())).into(),
+            ),
+            ("verified", "true" | "yes" | "1") => (column, true.into()),
+            ("verified", "false" | "no" | "0") => (column, false.into()),
+            (_, small) => (column, small.into()),
+        };
+        (key.into(), value)
+    }
+}
+
+/// Makes each company's name one line that Genesis has room for.
+fn cut_names(rows: &mut Rows, faults: &mut RowFaults) {
+    let Some(at) = rows.columns.iter().position(|name| name == "name") else { return };
+    for (line, cells) in &mut rows.rows {
+        let mut name = cells[at].replace(char::is_control, " ");
+        if name.len() > COMPANY_BYTES_MAX {
+            faults.note(
+                (&rows.file, *line, "name"),
+                None,
+                &format!("is cut to {COMPANY_BYTES_MAX} bytes"),
+            );
+            let end = (0..=COMPANY_BYTES_MAX).rfind(|end| name.is_char_boundary(*end));
+            name.truncate(end.unwrap_or(0));
+        }
+        cells[at] = name.trim_end().into();
+    }
+}
