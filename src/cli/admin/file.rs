@@ -3,17 +3,22 @@
 //! The exchange sees ordinary requests and approvals. So both names are on each act, and an act may depend on the one before.
 //! The price is that both commands must run at the same time.
 
+mod earlier;
+
 use super::{Console, answer};
 use anyhow::{Context, bail, ensure};
 use clap::Args;
-use rialto_base::types::Alpha;
+use earlier::{Earlier, Today};
+use rialto_base::types::{Alpha, Seq};
 use rialto_control::admin::form::{self, Asked};
-use rialto_control::config::rows::{RowFaults, Rows};
+use rialto_control::config::Fault;
+use rialto_control::config::rows::{RowFaults, Rows, spreadsheet_damage};
 use rialto_exchange::act::{Deed, Limit, Outcome, Record, Standing, Why};
 use rialto_node::say;
 use rialto_node::text::counted;
 use serde_json::json;
 use sha2::{Digest, Sha256};
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::Duration;
@@ -22,6 +27,8 @@ use std::time::Duration;
 ///
 /// Each row is an act. The column `act` names it, and the other columns are its fields (docs/admin.md). Nothing is sent
 /// unless all rows can be read. It stops at the first refusal: correct that row, and give the same command again.
+/// It names each line that it skips. Exit code 0 means that all acts of the file hold; with --approve, that all
+/// requests were approved.
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:
   rialto admin apply acts.csv --operator ANNA
@@ -51,19 +58,43 @@ struct Row {
 
 pub fn run(a: &Arguments, seed: Option<u64>, console: &mut Console) -> anyhow::Result<ExitCode> {
     console.read_names()?;
-    let rows = read(&a.file, console)?;
-    let done =
-        if a.approve { approve(&rows, console) } else { ask(&rows, seed.unwrap_or(0), console) }?;
+    let (rows, notes) = read(&a.file, console)?;
+    let mut skipped = Skipped { lines: Vec::new(), is_printed: !console.json };
+    notes.iter().for_each(|note| eprintln!("note: {note}"));
+    let done = match a.approve {
+        true => approve(&rows, console, &mut skipped)?,
+        false => ask(&rows, seed.unwrap_or(0), console, &mut skipped)?,
+    };
     let (outcome, all) = (if a.approve { "approved" } else { "done" }, rows.len() as u64);
     match console.json {
-        true => say!("{:#}", json!({ "outcome": "done", "acts": all, "now": done })),
+        true => say!(
+            "{:#}",
+            json!({ "outcome": "done", "acts": all, "now": done, "skipped_lines": skipped.lines })
+        ),
         false => say!("{outcome}: {} of the {} in {}", done, counted(all, "act"), a.file.display()),
     }
     Ok(ExitCode::SUCCESS)
 }
 
-fn read(path: &Path, console: &mut Console) -> anyhow::Result<Vec<Row>> {
+/// The lines for which this command has sent nothing.
+struct Skipped {
+    lines: Vec<u64>,
+    is_printed: bool,
+}
+
+impl Skipped {
+    fn add(&mut self, line: u64, why: &str) {
+        self.lines.push(line);
+        if self.is_printed {
+            say!("line {line}: skipped, {why}");
+        }
+    }
+}
+
+/// The acts, and notes on how the file was read.
+fn read(path: &Path, console: &mut Console) -> anyhow::Result<(Vec<Row>, Vec<Fault>)> {
     let (mut faults, mut acts) = (RowFaults::default(), Vec::new());
+    let mut transfers = BTreeMap::new();
     let mut rows = Rows::read(path, "act", &mut faults);
     let numbers = ["amount", "per_share", "price"]
         .into_iter()
@@ -82,6 +113,14 @@ fn read(path: &Path, console: &mut Console) -> anyhow::Result<Vec<Row>> {
         let mut note = |column: &str, value, allowed: &str| {
             faults.add((&rows.file, *line, column), value, allowed)
         };
+        // The venue makes only one transfer for an id.
+        if let Some(id) = fields.get("id") {
+            let damage = spreadsheet_damage(id).filter(|_| id.contains('E')).map(String::from);
+            let earlier = transfers.insert(id.clone(), *line);
+            let twice = earlier
+                .map(|line| format!("is the id of line {line} too: each transfer needs its own"));
+            damage.or(twice).into_iter().for_each(|why| note("id", Some(format!("{id:?}")), &why));
+        }
         match (form::read(fields, &console.names), why) {
             (Err(all), _) => {
                 all.into_iter().for_each(|fault| note(&fault.key, fault.value, &fault.allowed))
@@ -103,9 +142,10 @@ fn read(path: &Path, console: &mut Console) -> anyhow::Result<Vec<Row>> {
             ),
         }
     }
-    let faults = Vec::from_iter(faults.into_faults().iter().map(ToString::to_string));
+    let found = faults.into_findings();
+    let faults = Vec::from_iter(found.errors.iter().chain(&found.doubts).map(ToString::to_string));
     ensure!(faults.is_empty(), "{}\nNothing was sent", faults.join("\n"));
-    Ok(acts)
+    Ok((acts, found.notes))
 }
 
 fn needs_own_command(deed: &Deed) -> bool {
@@ -116,10 +156,17 @@ fn needs_own_command(deed: &Deed) -> bool {
     ) && !deed.adds_services_session()
 }
 
-/// Sends each act when the one before has taken effect. Returns how many have not done so earlier.
-fn ask(rows: &[Row], mut id: u64, console: &mut Console) -> anyhow::Result<usize> {
+/// Sends each act when the one before has taken effect. Returns how many have not done so earlier. An error also for an
+/// earlier one that does not hold any more.
+fn ask(
+    rows: &[Row],
+    mut id: u64,
+    console: &mut Console,
+    skipped: &mut Skipped,
+) -> anyhow::Result<usize> {
     let (began, mut done, mut is_told) = (console.client.venue()?.time, 0, console.json);
-    for &Row { line, deed, why } in rows {
+    let mut today = None;
+    for (at, &Row { line, deed, why }) in rows.iter().enumerate() {
         // The same rows up to here give the same id. So a repeat finds what it has done, also after a later row was corrected.
         let digest =
             Sha256::new().chain_update(id.to_le_bytes()).chain_update(deed.pack().0).finalize();
@@ -141,8 +188,28 @@ fn ask(rows: &[Row], mut id: u64, console: &mut Console) -> anyhow::Result<usize
             }
             let is_new = answer.record.acted.time >= began;
             match answer.record.acted.outcome() {
-                Outcome::Done => done += usize::from(is_new),
-                Outcome::Repeated => {}
+                Outcome::Done if is_new => done += 1,
+                Outcome::Done => {
+                    let today = match &mut today {
+                        Some(known) => known,
+                        None => {
+                            today.insert(Today::new(console.client.history(Seq(0), usize::MAX)?))
+                        }
+                    };
+                    let number = answer.record.acted.number.0;
+                    match today.judge(deed, rows[at + 1..].iter().map(|row| row.deed)) {
+                        Earlier::Holds => skipped.add(line, &format!("act {number} has done it")),
+                        Earlier::IsRepeated => continue,
+                        Earlier::Undone(why) => bail!(
+                            "line {line}: act {number} has done it earlier today, but {}. To do it again, give this act by \
+                             itself, or the whole file with a new --act-id\nThe lines before it are done",
+                            console.with_numbers(why)
+                        ),
+                    }
+                }
+                Outcome::Repeated => {
+                    skipped.add(line, "the transfer with this id was made earlier")
+                }
                 _ if !is_new => continue,
                 Outcome::Requested => bail!(
                     "line {line}: nobody has approved it in time. The lines before it are done"
@@ -179,7 +246,7 @@ fn decision(request: Record, console: &mut Console, is_told: &mut bool) -> anyho
 }
 
 /// Approves the requests for these rows in their order, each once, and returns their number.
-fn approve(rows: &[Row], console: &mut Console) -> anyhow::Result<usize> {
+fn approve(rows: &[Row], console: &mut Console, skipped: &mut Skipped) -> anyhow::Result<usize> {
     let mut rest = Vec::from_iter(rows.iter().filter(|row| row.deed.needs_second()));
     let venue = console.client.venue()?;
     ensure!(venue.two_people && !rest.is_empty(), "no act of this table needs a second person");
@@ -209,6 +276,9 @@ fn approve(rows: &[Row], console: &mut Console) -> anyhow::Result<usize> {
             rest[at].line,
             console.with_numbers(answer::sentences(&answer))
         );
+        rest[..at]
+            .iter()
+            .for_each(|row| skipped.add(row.line, "the other operator has not asked for it"));
         rest.drain(..=at);
         (approved, until) = (approved + 1, now.plus(STOPPED_SECONDS * 1_000_000_000));
     }
