@@ -13,7 +13,7 @@ use rialto_control::practice;
 use rialto_exchange::act::FirmName;
 use rialto_exchange::genesis::Trading;
 use rialto_node::StartError;
-use rialto_node::day::{act_notes, ignored_values};
+use rialto_node::day::{ignored_values, preview};
 use rialto_node::say;
 use rialto_node::service_dirs::has_services;
 use rialto_node::text::{grouped, with_causes};
@@ -43,7 +43,8 @@ enum Verb {
     /// day needs
     ///
     /// Starts nothing. If this host cannot run the configuration, that is a warning only: the file
-    /// can be for another host. Exit code 1 if the file has an error.
+    /// can be for another host. Exit code 1 if the file has an error, or if the next day could not
+    /// begin with it.
     #[command(after_help = EXAMPLES)]
     Check {
         /// Configuration file
@@ -173,11 +174,16 @@ fn check(path: PathBuf) -> anyhow::Result<ExitCode> {
     if has_services(&path) {
         say!("  not checked: [serve]. `rialto serve --check --config {}` does it", path.display());
     }
-    print_acts(&config);
+    let faults = print_next_day(&config);
     let mut notes = host_notes(&config);
     let day = day_notes(&config);
     // Somebody's cash or shares have no place in this file.
-    let cannot_begin = matches!(&day, Err(StartError::Carry { .. }));
+    let cannot_start = matches!(&day, Err(StartError::Carry { .. }));
+    if !cannot_start && !faults.is_empty() {
+        say!("  error: if the day ended now, the next one could not begin:");
+        faults.iter().for_each(|fault| say!("    {fault}"));
+    }
+    let cannot_begin = cannot_start || !faults.is_empty();
     notes.extend(day.unwrap_or_else(|error| vec![with_causes(&error.into())]));
     if !notes.is_empty() {
         say!("  on this host `rialto run` would warn or fail:");
@@ -213,12 +219,22 @@ fn admin_line(admin: &rialto_control::config::AdminConfig) -> String {
     )
 }
 
-/// The differences between the file and what acts have set.
-fn print_acts(config: &Config) {
-    let notes = match act_notes(config, &files()) {
-        Ok(notes) => notes,
-        Err(error) => return say!("  not checked: acts. {}", with_causes(&error.into())),
+/// Prints what the file creates, and how it differs from what acts have set. Returns why the next day could not begin.
+fn print_next_day(config: &Config) -> Vec<String> {
+    let next = match preview(config, &files()) {
+        Ok(next) => next,
+        Err(error) => {
+            say!("  not checked: acts, and the next day. {}", with_causes(&error.into()));
+            return Vec::new();
+        }
     };
+    if next.faults.is_empty() {
+        say!(
+            "  the next day creates {}",
+            next.created.as_deref().unwrap_or("no cash and no shares")
+        );
+    }
+    let notes = next.acts;
     for (title, notes) in [
         ("acts that count before this file", notes.kept),
         ("acts that do not apply on the next day", notes.ended),
@@ -230,6 +246,7 @@ fn print_acts(config: &Config) {
         }
     }
     notes.warnings.iter().for_each(|warning| say!("  warning: {warning}"));
+    next.faults
 }
 
 /// This node's part in its cluster, and what the cluster survives.

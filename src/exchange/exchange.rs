@@ -195,6 +195,9 @@ impl Exchange {
                 }
             }
             (Day::Before, Command::Genesis(bytes)) => {
+                if *genesis_read == 0 {
+                    genesis.take_history_of(bytes);
+                }
                 let rest = &genesis.bytes()[*genesis_read..];
                 assert!(!bytes.is_empty() && rest.starts_with(bytes), "Genesis of another day");
                 *genesis_read += bytes.len();

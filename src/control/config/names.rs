@@ -4,7 +4,7 @@
 
 use super::Config;
 use rialto_base::types::*;
-use rialto_exchange::genesis::Register;
+use rialto_exchange::genesis::{ListingRow, Register};
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -33,13 +33,14 @@ impl Config {
         let letters = self.other_letters(known, has_name);
         let own = &self.register().numbers;
         let has_all = known.numbers.all().iter().all(|&(name, _)| own.number(name).is_some());
-        if letters.is_empty() && has_all && known.renamed.is_empty() {
+        let renamed = self.renamed_rows(known);
+        if letters.is_empty() && has_all && renamed.is_empty() {
             return Cow::Borrowed(self);
         }
         let mut config = self.clone();
         let account_of = |name| *letters.get(&name).unwrap_or(&name);
         config.accounts.iter_mut().for_each(|account| account.name = account_of(account.name));
-        let symbols = config.rename_symbols(&known.renamed);
+        let symbols = config.rename_symbols(&renamed);
         let symbol_of =
             |symbol| symbols.get(&symbol).copied().or(Some(symbol)).filter(|new| !new.is_blank());
         config.standing.retain_mut(|deed| deed.rename(symbol_of, account_of));
@@ -61,34 +62,105 @@ impl Config {
             .iter()
             .filter_map(|(of, text)| Some((symbol_of(*of)?, text.clone())))
             .collect();
-        register.renamed = known.renamed.clone();
+        register.renamed = renamed;
         // An act ends when the file no longer has the old name.
         register.renamed.retain(|old, _| symbols.contains_key(old));
         Cow::Owned(config)
     }
 
-    /// The letters that were made here, and what takes their place.
+    /// The rows of its symbols, by locate, as later days recognise them. O(symbols log symbols).
+    #[doc(hidden)]
+    pub fn listing_rows(&self) -> Vec<ListingRow> {
+        let references = BTreeMap::from_iter(self.bands.iter().map(|of| (of.locate, of.reference)));
+        let rows = self.symbols.iter().zip((1..).map(Locate)).map(|(spec, locate)| {
+            let mark = match self.register().companies.get(&spec.symbol) {
+                Some(company) => crc32c::crc32c(company.to_uppercase().as_bytes()),
+                None => references.get(&locate).map_or(0, |reference| reference.0),
+            };
+            ListingRow { symbol: spec.symbol, mark }
+        });
+        rows.collect()
+    }
+
+    /// The letters that were made here, and what takes their place. A row means the first of these:
+    ///
+    /// 1. the account of its firm that has its number;
+    /// 2. the account that had its number and firm earlier, unless another row means that one;
+    /// 3. the open account of another firm that has its number: it moves;
+    /// 4. a new account.
     fn other_letters(
         &self,
         known: &Register,
         has_name: impl Fn(AccountName) -> bool,
     ) -> BTreeMap<AccountName, AccountName> {
-        let is_held = |name| known.numbers.number(name).is_some() || has_name(name);
+        let history = &known.history;
+        let (made, given): (Vec<_>, Vec<_>) =
+            self.accounts.iter().partition(|account| self.names.made.contains(&account.name));
+        let mut meant = BTreeSet::from_iter(given.iter().map(|account| account.name));
+        let (mut letters, mut rest) = (BTreeMap::new(), BTreeMap::new());
+        for account in made {
+            let Some(number) = self.register().numbers.number(account.name) else { continue };
+            let firm = self.firms[usize::from(account.firm)];
+            let is_of_firm = |name: &AccountName| {
+                history.accounts.get(name).is_none_or(|of| of.firm.is_blank() || of.firm == firm)
+            };
+            match known.numbers.name(number).filter(is_of_firm) {
+                Some(name) => _ = letters.insert(account.name, name),
+                None => _ = rest.insert(account.name, (number, firm)),
+            }
+        }
+        meant.extend(letters.values());
+        let former = history.former_names.iter().map(|of| ((of.number, of.firm), of.account));
+        let former = BTreeMap::from_iter(former);
+        let is_held = |name| {
+            known.numbers.number(name).is_some()
+                || history.accounts.contains_key(&name)
+                || has_name(name)
+        };
         let mut used = BTreeSet::from_iter(
             self.accounts.iter().map(|account| account.name).chain(self.firms.iter().copied()),
         );
-        let other = |&made: &AccountName| {
-            let number = self.register().numbers.number(made)?;
-            let name = match known.numbers.name(number) {
-                None if is_held(made) => {
-                    AccountNumbers::free_name(number, |name| is_held(name) || used.contains(&name))?
+        for (made, (number, firm)) in rest {
+            let open = known.numbers.name(number).filter(|name| has_name(*name));
+            let mut earlier = former.get(&(number, firm)).copied().into_iter().chain(open);
+            let name = earlier.find(|name| meant.insert(*name)).or_else(|| match is_held(made) {
+                true => AccountNumbers::free_name(number, |it| is_held(it) || used.contains(&it)),
+                false => Some(made),
+            });
+            used.extend(name);
+            letters.extend(name.map(|name| (made, name)));
+        }
+        letters.retain(|made, name| made != name);
+        letters
+    }
+
+    /// [`Register::renamed`] for the rows of this file. A row that an earlier day has used means the same company again, also if
+    /// the file did not have it meanwhile.
+    fn renamed_rows(&self, known: &Register) -> BTreeMap<Symbol, Symbol> {
+        let (history, mut renamed) = (&known.history, known.renamed.clone());
+        let (present, listed) = (history.present_tickers(), history.listed());
+        let rows = self.listing_rows();
+        let written = BTreeSet::from_iter(rows.iter().map(|row| row.symbol));
+        for row in rows {
+            let has_name = self.register().companies.contains_key(&row.symbol);
+            let is_spare = |new: &Symbol| new.is_blank() || written.contains(new);
+            match history.rows.get(&row).map(|company| present.get(company)) {
+                Some(Some(&now)) if now == row.symbol => _ = renamed.remove(&now),
+                // Beside the company's present row, only the name shows that this is not a new company.
+                Some(Some(now)) if !now.is_blank() && (has_name || !written.contains(now)) => {
+                    renamed.insert(row.symbol, *now);
                 }
-                name => name?,
-            };
-            used.insert(name);
-            (name != made).then_some((made, name))
-        };
-        self.names.made.iter().filter_map(other).collect()
+                // An act has given the ticker to a new company, and the row was changed for it.
+                None if history.has_row_of(row.symbol)
+                    && listed.contains_key(&row.symbol)
+                    && renamed.get(&row.symbol).is_some_and(is_spare) =>
+                {
+                    renamed.remove(&row.symbol);
+                }
+                _ => {}
+            }
+        }
+        renamed
     }
 
     /// Renames and removes symbols. Returns the new name of each that `renamed` has; blank if it is removed. That is also so

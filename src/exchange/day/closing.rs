@@ -8,6 +8,7 @@
 mod acts;
 mod corporate;
 mod handover;
+mod history;
 mod orders;
 mod volumes;
 

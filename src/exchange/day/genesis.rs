@@ -6,6 +6,7 @@
 
 mod admin;
 mod calls;
+mod history;
 mod lasting;
 mod register;
 mod stored;
@@ -17,6 +18,7 @@ pub use admin::{
 };
 pub(crate) use calls::FAILOVER_NS;
 pub use calls::{Auctions, Breakers, Pauses};
+pub use history::{CompanyId, Created, FormerName, KnownAccount, ListingRow, NameHistory, Ticker};
 pub use lasting::{Carried, LASTING_MAX, LastingOrders};
 pub use register::{COMPANY_BYTES_MAX, Register};
 pub use stored::{GenesisReader, Link, SealFormat, StoredGenesis, begun_by};

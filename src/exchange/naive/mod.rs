@@ -328,7 +328,8 @@ impl Naive {
         }
         match (self.day, command) {
             (Day::New, Command::Genesis(bytes)) => {
-                self.genesis_left -= bytes.len();
+                // The record may have a history of names beside the values.
+                self.genesis_left = self.genesis_left.saturating_sub(bytes.len());
                 if self.genesis_left == 0 {
                     self.second = time.0 / SECOND;
                     self.on_genesis();

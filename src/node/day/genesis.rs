@@ -6,16 +6,17 @@
 use super::OpenDay;
 use super::acts::ActNotes;
 use super::calendar::next_day;
-use super::carry::carry;
 use super::loss::Loss;
+use super::names::{self, DayChange};
 use super::plan::DayPlan;
 use super::{changes, closing, identities, key_changes};
 use crate::day::{Next, keys};
 use crate::{CarryError, StartError};
 use rialto_base::types::*;
-use rialto_control::config::{Config, date_days};
+use rialto_control::config::{Config, date_text};
 use rialto_exchange::closing::{Close, Closing, Handover, Lasting};
-use rialto_exchange::genesis::{Administration, Genesis, Link, Register, StoredGenesis};
+use rialto_exchange::genesis::{Genesis, Link, Register, StoredGenesis};
+use rialto_exchange::identity::DayCode;
 use rialto_replay::applier::{NoExchange, read_genesis};
 use rialto_replay::chain::{Seal, SealState};
 use rialto_store::{DayView, FoundDay, LogIndex, Storage, StoreError, newest_days};
@@ -77,14 +78,19 @@ pub(crate) fn make(
         {
             loss.apply(storage, closed, &mut left.closing, now)?;
         }
-        let next = continued(config, &**storage, (closed, left), (plan.days, of), &mut notes)?;
+        let next = continued(config, &**storage, (closed, left), (&plan.name(), of), &mut notes)?;
         notes.ended.iter().for_each(|note| tracing::warn!("this act does not apply today: {note}"));
         notes.orders.iter().for_each(|note| tracing::warn!("ended without a report: {note}"));
         notes.warnings.iter().for_each(|warning| tracing::warn!("{warning}"));
         next
     } else {
-        (of(config), config.register().clone())
+        let first = of(config);
+        let register = names::first_register(config, &first, DayCode::of_name(&plan.name()));
+        (first, register)
     };
+    if let Some(created) = names::created_text(&fresh, &register) {
+        tracing::info!("for day {} the configuration creates {created}", plan.name());
+    }
     let link = config.audit.seals.then(|| link_to(&**storage, plan.from.as_ref()));
     let closed = plan.from.as_ref().filter(|_| !fresh.trading.lasting.carried.is_empty());
     let identities = closed.map(|closed| identities::of_day(storage, closed)).unwrap_or_default();
@@ -112,13 +118,13 @@ fn link_to(storage: &dyn Storage, closed: Option<&FoundDay>) -> Result<Link, Sto
     Ok(Link { day, ..Link::NONE })
 }
 
-/// The Genesis and the register of the date `days`, with `left`, which `closed` has left. `fresh` makes its Genesis of a
+/// The Genesis and the register of the day `name`, with `left`, which `closed` has left. `fresh` makes its Genesis of a
 /// configuration.
 fn continued(
     config: &Config,
     storage: &dyn Storage,
     (closed, mut left): (&FoundDay, Handover),
-    (days, fresh): (u64, impl Fn(&Config) -> Genesis),
+    (name, fresh): (&str, impl Fn(&Config) -> Genesis),
     notes: &mut ActNotes,
 ) -> Result<(Genesis, Register), StartError> {
     let day = closed.dir.clone();
@@ -133,31 +139,28 @@ fn continued(
         _ => {}
     }
     // A day that was given up can begin again on its own date. Then splits and dividends wait for the end of that day.
-    let date = closed.date.get(..10).and_then(date_days);
-    if closed.ended.is_none() && date == Some(days) {
+    let days = DayChange { closed: DayCode::of_name(&closed.date), next: DayCode::of_name(name) };
+    if closed.ended.is_none() && days.closed.date == days.next.date {
         (left.closing.actions, left.closing.adjustments) = (Vec::new(), Vec::new());
         let unknown = std::mem::take(&mut left.next_names).into_keys();
         notes.ended.extend(unknown.map(|symbol| {
             format!("the renaming or delisting of {symbol}: its day was given up. Repeat it")
         }));
     }
-    let (config, left) = with_later_acts(config, storage, closed, left)?;
-    let next = carry(&config, &left, fresh(&config), notes)
-        .map_err(|cause| StartError::Carry { day, cause })?;
-    Ok((next, config.register().clone()))
+    names::next_day(config, with_later_acts(storage, closed, left)?, days, fresh, notes)
+        .map_err(|cause| StartError::Carry { day, cause })
 }
 
-/// [`as_of_next_day`] with what the other files of `day` add to its acts.
-fn with_later_acts<'a>(
-    config: &'a Config,
+/// `left` with what the other files of `day` add to its acts.
+fn with_later_acts(
     storage: &dyn Storage,
     day: &FoundDay,
     mut left: Handover,
-) -> Result<(Cow<'a, Config>, Closing), StoreError> {
+) -> Result<Handover, StoreError> {
     key_changes::correct(storage, &day.dir, &mut left.closing)?;
     let blocks = rialto_control::admin::night::blocks(storage, &day.dir)?;
     left.closing.acts.extend(blocks.into_iter().map(|record| Lasting::new(record, 0)));
-    Ok(as_of_next_day(config, left))
+    Ok(left)
 }
 
 /// Refuses a new day whose Genesis could not be made, before anything of it is written. Where the closed day has no
@@ -174,7 +177,7 @@ pub(crate) fn accept(
     let of = |config: &Config| config.genesis_of(plan.days, now, plan.incarnation, 0);
     let Some(closed) = &plan.from else { return Ok(of(config).check()?) };
     let Some(left) = closing::read(storage, &closed.dir)? else { return Ok(()) };
-    Ok(continued(config, storage, (closed, left), (plan.days, of), &mut ActNotes::default())?
+    Ok(continued(config, storage, (closed, left), (&plan.name(), of), &mut ActNotes::default())?
         .0
         .check()?)
 }
@@ -197,29 +200,66 @@ pub fn rehearse_after(
 ) -> Result<(), StartError> {
     let of = |config: &Config| config.genesis_of(days, now, b'A', 0);
     let left = closing::of_day(storage, last, false)?;
-    continued(config, &**storage, (last, left), (days, of), &mut ActNotes::default()).map(drop)
+    continued(config, &**storage, (last, left), (&date_text(days), of), &mut ActNotes::default())
+        .map(drop)
 }
 
-/// How the acts that are in force differ from `config`, and which of them the next day will keep. Reads the newest day.
-/// If that is open and can have acts, its commands behind the last snapshot are applied, with the memory of an exchange.
-pub fn act_notes(config: &Config, storage: &Arc<dyn Storage>) -> Result<ActNotes, StartError> {
-    let mut notes = ActNotes::default();
-    let Some(day) = newest_days(&**storage, &config.data)?.0 else { return Ok(notes) };
-    if !closing::is_written(&**storage, &day.dir) {
-        let view = DayView::open_in(storage.clone(), &day.dir)?;
-        match read_genesis(&mut view.log(LogIndex::Command).reader()?) {
-            Ok((stored, _)) if stored.genesis().admin != Administration::default() => {}
-            Ok(_) | Err(NoExchange::NotBegun) => return Ok(notes),
-            Err(error) => return Err(error.into()),
+/// What a configuration would make of the next day.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+#[non_exhaustive]
+pub struct Preview {
+    /// How the acts that are in force differ from the configuration, and which of them the next day keeps.
+    pub acts: ActNotes,
+    /// The cash and shares that the configuration would create, in words; `None` = none, or the day could not begin.
+    pub created: Option<String>,
+    /// Why the day could not begin as things stand now, a sentence each.
+    pub faults: Vec<String>,
+}
+
+/// Reads the newest day. If that is open, its commands behind the last snapshot are applied, with the memory of an exchange.
+pub fn preview(config: &Config, storage: &Arc<dyn Storage>) -> Result<Preview, StartError> {
+    let mut preview = Preview::default();
+    let of = |config: &Config| config.genesis_of(0, Nanos(0), b'A', 0);
+    // The date is not known. Any later one gives the same result.
+    let next = DayCode { date: u32::MAX, incarnation: b'A' };
+    let (newest, before) = newest_days(&**storage, &config.data)?;
+    let day = match newest {
+        Some(day) if !has_begun(storage, &day)? => before,
+        newest => newest,
+    };
+    let Some(day) = day else {
+        let first = of(config);
+        preview.created = names::created_text(&first, &names::first_register(config, &first, next));
+        return Ok(preview);
+    };
+    let left = with_later_acts(&**storage, &day, closing::of_day(storage, &day, false)?)?;
+    let days = DayChange { closed: DayCode::of_name(&day.date), next };
+    match names::next_day(config, left, days, of, &mut preview.acts) {
+        Ok((genesis, register)) => {
+            let standing = Vec::from_iter(genesis.admin.standing_records());
+            preview.acts.warnings.extend(keys::locked_out(config, &**storage, &standing));
+            preview.created = names::created_text(&genesis, &register);
         }
+        Err(CarryError::NoPlace(faults)) => preview.faults = faults,
+        Err(cause) => return Err(StartError::Carry { day: day.dir, cause }),
     }
-    let (config, left) =
-        with_later_acts(config, &**storage, &day, closing::of_day(storage, &day, false)?)?;
-    let config = &*config;
-    // `rehearse` reports balances that have no place.
-    if let Ok(next) = carry(config, &left, config.genesis_of(0, Nanos(0), b'A', 0), &mut notes) {
-        let standing = Vec::from_iter(next.admin.standing_records());
-        notes.warnings.extend(keys::locked_out(config, &**storage, &standing));
+    Ok(preview)
+}
+
+/// False if the log of `day` has no Genesis yet.
+fn has_begun(storage: &Arc<dyn Storage>, day: &FoundDay) -> Result<bool, StartError> {
+    if closing::is_written(&**storage, &day.dir) {
+        return Ok(true);
     }
-    Ok(notes)
+    let view = DayView::open_in(storage.clone(), &day.dir)?;
+    match read_genesis(&mut view.log(LogIndex::Command).reader()?) {
+        Ok(_) => Ok(true),
+        Err(NoExchange::NotBegun) => Ok(false),
+        Err(error) => Err(error.into()),
+    }
+}
+
+/// [`Preview::acts`], at the cost of [`preview`].
+pub fn act_notes(config: &Config, storage: &Arc<dyn Storage>) -> Result<ActNotes, StartError> {
+    Ok(preview(config, storage)?.acts)
 }

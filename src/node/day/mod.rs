@@ -3,7 +3,7 @@
 //! | step | modules |
 //! |---|---|
 //! | which day is due | `calendar`, which makes a `plan` |
-//! | a new day begins | `genesis`, with what `carry`, `acts` and `lasting` bring from the day before; in a cluster `joined` |
+//! | a new day begins | `genesis`, with what `names`, `carry`, `acts` and `lasting` bring from the day before; in a cluster `joined` |
 //! | an open day continues | `recover` |
 //! | its end was lost | `consent`, `loss`, `promise`, `give_up` |
 //! | the engine catches up | `start`, with the gateways' `keys` |
@@ -27,6 +27,7 @@ pub(crate) mod identities;
 pub(crate) mod ignored;
 mod joined;
 mod key_changes;
+mod names;
 pub(crate) mod loss;
 mod plan;
 pub(crate) mod promise;
@@ -41,7 +42,7 @@ pub use acts::ActNotes;
 pub use calendar::{Next, next_day, taken_back};
 pub use close::{close_day, close_sealed_day, finish_sealed};
 pub use ending::Ending;
-pub use genesis::{act_notes, rehearse, rehearse_after};
+pub use genesis::{Preview, act_notes, preview, rehearse, rehearse_after};
 pub use identities::{IDENTITIES_FILE, identities_bytes};
 pub use ignored::ignored_values;
 pub use loss::Loss;

@@ -4,6 +4,7 @@
 //! that applies each `Enacted` event has the same one. Nothing allocates after [`Roster::of`]. Must not know orders or
 //! money.
 
+mod history;
 mod judge;
 
 use super::*;

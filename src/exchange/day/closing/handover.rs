@@ -1,9 +1,9 @@
 //! The whole closing file: the balances, and the names for which the released [`Closing`] has no field.
 //!
-//! Consumes the exchange at its close; produces the lines `number`, `renamed` and `next`, and the balances under the next
-//! day's names. Must not know the next configuration.
+//! Consumes the exchange at its close; produces the lines `number`, `renamed` and `next`, those of the history, and the balances
+//! under the next day's names. Must not know the next configuration.
 
-use super::{Closing, ClosingError, Lasting};
+use super::{Closing, ClosingError, Lasting, history};
 use crate::Exchange;
 use crate::day::genesis::Register;
 use rialto_base::types::*;
@@ -15,7 +15,7 @@ use std::collections::BTreeMap;
 pub struct Handover {
     /// Under the names of the day itself.
     pub closing: Closing,
-    /// The day's register with the accounts that acts have added, and without companies.
+    /// The day's register with what acts have added, and without the companies' names.
     pub register: Register,
     /// The symbols that have another name on the next day; blank = delisted.
     pub next_names: BTreeMap<Symbol, Symbol>,
@@ -33,13 +33,19 @@ impl Handover {
     /// As [`Closing::of`].
     pub fn of(exchange: &Exchange, command: Seq) -> Handover {
         let (closing, roster) = (Closing::of(exchange, command), exchange.roster());
-        let renamed = exchange.stored_genesis().register().renamed.clone();
+        let Register { renamed, history, .. } = &**exchange.stored_genesis().register();
+        let (renamed, history) = (renamed.clone(), history.at_close(roster));
         let is_paid = |symbol| closing.actions.iter().any(|one| one.symbol == symbol && one.done);
         let names = roster.symbols.iter().map(|listing| (listing.spec.symbol, listing.next_name));
         let next_names =
             names.filter(|&(old, new)| old != new && (!new.is_blank() || is_paid(old)));
         Handover {
-            register: Register { numbers: roster.numbers.clone(), renamed, ..Register::default() },
+            register: Register {
+                numbers: roster.numbers.clone(),
+                renamed,
+                history,
+                ..Register::default()
+            },
             next_names: next_names.collect(),
             closing,
         }
@@ -53,7 +59,7 @@ impl Handover {
         for (kind, names) in [("renamed", &self.register.renamed), ("next", &self.next_names)] {
             lines.extend(names.iter().map(|(old, new)| format!("{kind}\t{old}\t{new}\n")));
         }
-        self.closing.encode_with(&lines)
+        self.closing.encode_with(&(lines + &history::lines(&self.register.history)))
     }
 
     /// Reads the file. Errors as those of [`Closing::decode`].
@@ -61,12 +67,13 @@ impl Handover {
         let closing = Closing::decode(bytes)?;
         let text = String::from_utf8_lossy(bytes);
         let (numbers, renamed) = (pairs(&text, "number\t")?, pairs(&text, "renamed\t")?);
-        let register = Register { numbers, renamed, ..Register::default() };
+        let history = history::read(&text)?;
+        let register = Register { numbers, renamed, history, ..Register::default() };
         Ok(Handover { closing, register, next_names: pairs(&text, "next\t")? })
     }
 
     /// Balances and register under the next day's names. The holders of a delisted symbol have its cash and none of its
-    /// shares. Orders in a renamed symbol are void. O(accounts x symbols).
+    /// shares. Orders in a renamed symbol are void. The history has the new tickers from its `day` on. O(accounts x symbols).
     pub fn into_next_day(self) -> (Closing, Register) {
         let Handover { mut closing, mut register, next_names } = self;
         if next_names.is_empty() {
@@ -100,6 +107,10 @@ impl Handover {
         for open in &mut closing.orders {
             open.void |= next_names.contains_key(&open.order.symbol);
             rename(&mut open.order.symbol);
+        }
+        let listed = register.history.listed();
+        for (old, new) in &next_names {
+            listed.get(old).into_iter().for_each(|id| register.history.set_ticker(*id, *new));
         }
         register.renamed.values_mut().for_each(|name| *name = next(*name).unwrap_or_default());
         next_names.iter().for_each(|(old, new)| _ = register.renamed.entry(*old).or_insert(*new));

@@ -1,7 +1,7 @@
 //! The part of Genesis with the names that people use. Layout: `acts.md`, The register.
 
-use super::GenesisError;
 use super::stored::Reader;
+use super::{GenesisError, NameHistory};
 use bytes::BufMut;
 use rialto_base::types::*;
 use std::collections::BTreeMap;
@@ -22,6 +22,8 @@ pub struct Register {
     pub companies: BTreeMap<Symbol, String>,
     /// Symbols of the configuration that acts of earlier days have renamed, with their present name. Blank = delisted.
     pub renamed: BTreeMap<Symbol, Symbol>,
+    /// The lasting ids, and the names of earlier days. Empty before core version 5.
+    pub history: NameHistory,
 }
 
 impl Register {
@@ -40,6 +42,9 @@ impl Register {
         }
         w.put_u16_le(self.renamed.len() as u16);
         self.renamed.iter().for_each(|(old, new)| w.extend(old.0.iter().chain(&new.0)));
+        if self.history != NameHistory::default() {
+            self.history.encode(w);
+        }
     }
 
     pub(super) fn decode(r: &mut Reader<'_>) -> Result<Register, GenesisError> {
@@ -53,6 +58,6 @@ impl Register {
             companies.insert(symbol, String::from_utf8_lossy(&text).into_owned());
         }
         let renamed = (0..r.u16()?).map(|_| Ok((r.field()?, r.field()?))).collect::<Read<_>>()?;
-        Ok(Register { numbers, companies, renamed })
+        Ok(Register { numbers, companies, renamed, history: NameHistory::default() })
     }
 }

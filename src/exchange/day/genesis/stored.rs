@@ -235,10 +235,13 @@ impl Genesis {
             true => Identities::decode(&mut r.0).ok_or(GenesisError::Length)?,
             false => Identities::default(),
         };
-        let register = match core_version > 3 && r.0.first() == Some(&register::MARK) {
+        let mut register = match core_version > 3 && r.0.first() == Some(&register::MARK) {
             true => Register::decode(&mut r)?,
             false => Register::default(),
         };
+        if core_version > 4 && r.0.first() == Some(&history::MARK) {
+            register.history = NameHistory::decode(&mut r)?;
+        }
         let link = match core_version > 2 && r.0.has_remaining() {
             true => Some(Link { day: Alpha(r.take()?), digest: r.take()? }),
             false => None,
@@ -324,15 +327,31 @@ impl StoredGenesis {
     pub fn sealed_as(
         genesis: &Genesis,
         identities: Identities,
-        register: Register,
+        mut register: Register,
         link: Option<Link>,
         seal: SealFormat,
     ) -> Result<StoredGenesis, GenesisError> {
         genesis.check()?;
+        if genesis.core_version < 5 {
+            register.history = NameHistory::default();
+        }
         let seal = if link.is_some() && genesis.core_version > 4 { seal } else { SealFormat::One };
         let annex = Annex { identities, register: Arc::new(register), link, seal };
         let bytes = genesis.encode_with(&annex);
         Ok(StoredGenesis(Arc::new(Stored { bytes, genesis: genesis.clone(), annex })))
+    }
+
+    /// Becomes the Genesis in `payload`, if that has the same values and account numbers. A program that was written before the
+    /// history of names makes its exchange of the values alone, and then applies the log's first record. Allocates only then.
+    #[cold]
+    pub(crate) fn take_history_of(&mut self, payload: &[u8]) {
+        if !self.bytes().starts_with(payload)
+            && let Ok(Some(whole)) = GenesisReader::default().push(payload)
+            && whole.genesis() == self.genesis()
+            && whole.register().numbers == self.register().numbers
+        {
+            *self = whole;
+        }
     }
 
     /// Those of its carried orders.
@@ -539,17 +558,42 @@ mod tests {
     #[test]
     fn a_register_comes_back_with_and_without_a_link() {
         let [old, new] = ["AAPL", "APPL"].map(|name| Symbol::new(name).unwrap());
-        let register = Register {
+        let mut register = Register {
+            history: NameHistory::default(),
             numbers: [(Alpha(*b"QXRT"), Alpha::new("0012345").unwrap())].into_iter().collect(),
             companies: [(new, "Société A".into())].into(),
             renamed: [(old, new)].into(),
         };
+        let history = &mut register.history;
+        history.day = crate::orders::identity::DayCode::of_name("2026-12-23-B");
+        history.list_new([old]);
+        history.set_ticker(CompanyId(1), new);
+        history.rows.insert(ListingRow { symbol: old, mark: 7 }, CompanyId(1));
+        for firm in [*b"ALFA", *b"BRVO"] {
+            history.set_account(Alpha(*b"QXRT"), Alpha(firm), [Alpha::new("0012345").unwrap(); 2]);
+        }
         for link in [None, Some(Link::NONE)] {
             let stored =
                 StoredGenesis::continuing(&sample(), Identities::default(), register.clone(), link);
             let stored = stored.unwrap();
             assert_eq!(GenesisReader::default().push(stored.bytes()), Ok(Some(stored)));
         }
+    }
+
+    #[test]
+    fn an_exchange_of_the_values_alone_takes_a_first_record_with_a_history() {
+        let (genesis, mut register) = (crate::fixture::genesis(), Register::default());
+        register.history.list_new(genesis.symbols.iter().map(|spec| spec.symbol));
+        let stored =
+            StoredGenesis::continuing(&genesis, Identities::default(), register, None).unwrap();
+        let events = |exchange: Result<crate::Exchange, _>| {
+            let mut events = Vec::<crate::event::Event>::new();
+            let first = crate::command::Command::Genesis(stored.bytes());
+            exchange.unwrap().apply(Seq(1), Nanos(1), &first, &mut events);
+            events
+        };
+        let expected = events(crate::Exchange::of_day(&stored));
+        assert!(!expected.is_empty() && events(crate::Exchange::new(&genesis)) == expected);
     }
 
     #[test]

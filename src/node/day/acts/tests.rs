@@ -1,6 +1,9 @@
 //! Acts from day to day: an exchange, its closing file, and the next Genesis.
 
-use super::super::genesis::{as_of_day, as_of_next_day};
+mod names;
+
+use super::super::genesis::as_of_day;
+use super::super::names::{DayChange, first_register, next_day};
 use super::*;
 use crate::day::{carry::carry, changes};
 use rialto_base::testing::MustReplace;
@@ -9,6 +12,7 @@ use rialto_exchange::act::{Act, Allow, Bounds, Outcome, SERVICES_KEY_NUMBER, Why
 use rialto_exchange::closing::Handover;
 use rialto_exchange::command::Command;
 use rialto_exchange::event::Event;
+use rialto_exchange::identity::DayCode;
 use rialto_exchange::roster::Place;
 use std::path::Path;
 
@@ -81,13 +85,14 @@ struct Day {
 impl Day {
     fn first(text: &str) -> Day {
         let config = config(text);
-        Day::of(&config.genesis(Nanos(0), b'A', 1), &config, ActNotes::default())
+        let genesis = config.genesis(Nanos(0), b'A', 1);
+        let register = first_register(&config, &genesis, DayCode::of_name("2026-12-01"));
+        Day::of(&genesis, register, ActNotes::default())
     }
 
-    fn of(genesis: &Genesis, config: &Config, notes: ActNotes) -> Day {
+    fn of(genesis: &Genesis, register: Register, notes: ActNotes) -> Day {
         let stored =
-            StoredGenesis::continuing(genesis, Default::default(), config.register().clone(), None)
-                .unwrap();
+            StoredGenesis::continuing(genesis, Default::default(), register, None).unwrap();
         let mut exchange = Exchange::of_day(&stored).unwrap();
         exchange.apply(
             Seq(1),
@@ -130,14 +135,19 @@ impl Day {
     }
 
     fn next(&self, text: &str) -> Day {
-        let (config, mut notes) = (config(text), ActNotes::default());
-        let (named, closing) = as_of_next_day(&config, self.closing());
-        let genesis =
-            carry(&named, &closing, named.genesis(Nanos(0), b'A', 1), &mut notes).unwrap();
-        let day = Day::of(&genesis, &named, notes);
+        self.try_next(text).unwrap()
+    }
+
+    fn try_next(&self, text: &str) -> Result<Day, crate::CarryError> {
+        let (config, mut notes, left) = (config(text), ActNotes::default(), self.closing());
+        let closed = left.register.history.day.max(DayCode::of_name("2026-12-01"));
+        let days = DayChange { closed, next: DayCode { date: closed.date + 1, ..closed } };
+        let fresh = |config: &Config| config.genesis(Nanos(0), b'A', 1);
+        let (genesis, register) = next_day(&config, left, days, fresh, &mut notes)?;
+        let day = Day::of(&genesis, register, notes);
         let named = as_of_day(&config, day.exchange.stored_genesis());
         assert_eq!(changes::since(&genesis, &named), [""; 0], "acts are no changes");
-        day
+        Ok(day)
     }
 
     fn roster(&self) -> &Roster {

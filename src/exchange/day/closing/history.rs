@@ -1,0 +1,66 @@
+//! The history of names as lines of the closing file. Layout: `exchange.md`, Closing balances.
+
+use super::ClosingError;
+use crate::day::genesis::{CompanyId, FormerName, KnownAccount, ListingRow, NameHistory, Ticker};
+use crate::orders::identity::DayCode;
+use rialto_base::types::Alpha;
+
+/// The lines; none for an empty history.
+pub(super) fn lines(history: &NameHistory) -> String {
+    if history.since().is_none() {
+        return String::new();
+    }
+    let mut lines = format!("day\t{}\n", history.day.name());
+    lines.extend(history.tickers.iter().map(|Ticker { company, symbol, from }| {
+        format!("ticker\t{}\t{symbol}\t{}\n", company.0, from.name())
+    }));
+    lines.extend(history.accounts.iter().map(|(name, KnownAccount { firm, opened })| {
+        format!("known\t{name}\t{firm}\t{}\n", opened.name())
+    }));
+    lines.extend(history.former_names.iter().map(|FormerName { account, number, firm, until }| {
+        format!("former\t{account}\t{number}\t{firm}\t{}\n", until.name())
+    }));
+    lines.extend(history.rows.iter().map(|(ListingRow { symbol, mark }, company)| {
+        format!("row\t{symbol}\t{mark:08x}\t{}\n", company.0)
+    }));
+    lines
+}
+
+/// Reads those lines from the `text` of a whole file.
+pub(super) fn read(text: &str) -> Result<NameHistory, ClosingError> {
+    let mut history = NameHistory::default();
+    for (number, line) in (1..).zip(text.lines()) {
+        take(&mut history, line).ok_or(ClosingError::Line(number))?;
+    }
+    Ok(history)
+}
+
+/// `None` for one of these lines that cannot be read.
+fn take(history: &mut NameHistory, line: &str) -> Option<()> {
+    let mut fields = line.split('\t');
+    let mut next = || fields.next();
+    match next()? {
+        "day" => history.day = DayCode::of_name(next()?),
+        "ticker" => history.tickers.push(Ticker {
+            company: CompanyId(next()?.parse().ok()?),
+            symbol: Alpha::new(next()?)?,
+            from: DayCode::of_name(next()?),
+        }),
+        "known" => {
+            let (name, firm) = (Alpha::new(next()?)?, Alpha::new(next()?)?);
+            history.accounts.insert(name, KnownAccount { firm, opened: DayCode::of_name(next()?) });
+        }
+        "former" => history.former_names.push(FormerName {
+            account: Alpha::new(next()?)?,
+            number: Alpha::new(next()?)?,
+            firm: Alpha::new(next()?)?,
+            until: DayCode::of_name(next()?),
+        }),
+        "row" => {
+            let (symbol, mark) = (Alpha::new(next()?)?, u32::from_str_radix(next()?, 16).ok()?);
+            history.rows.insert(ListingRow { symbol, mark }, CompanyId(next()?.parse().ok()?));
+        }
+        _ => {}
+    }
+    Some(())
+}

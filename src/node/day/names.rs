@@ -1,0 +1,267 @@
+//! Companies and accounts from day to day: which of them the configuration's rows mean, and which rows give cash and shares.
+//!
+//! The rule: a row's cash counts only for a new account, and its shares only if the account or the company is new. The
+//! [`NameHistory`] remembers all others, so an older table that comes back creates nothing. Consumes the configuration and what
+//! the day before left; produces the next day's Genesis and register. Must not know where a day lies.
+
+use super::acts::ActNotes;
+use super::carry::carry;
+use crate::CarryError;
+use rialto_base::types::*;
+use rialto_control::config::Config;
+use rialto_exchange::closing::{Closing, Handover};
+use rialto_exchange::genesis::{CompanyId, Genesis, ListingRow, NameHistory, Register};
+use rialto_exchange::identity::DayCode;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// Names in one sentence at most.
+const NAMED_MAX: usize = 10;
+
+/// The day that has closed, and the one that begins.
+#[derive(Clone, Copy)]
+pub(crate) struct DayChange {
+    pub closed: DayCode,
+    pub next: DayCode,
+}
+
+/// The register of a venue's first day.
+pub(crate) fn first_register(config: &Config, genesis: &Genesis, day: DayCode) -> Register {
+    let mut known = Register::default();
+    known.history.day = day;
+    next_register(known, &config.listing_rows(), config.register(), genesis)
+}
+
+/// Genesis and register of the day after the one that has `left` this. `fresh` makes a configuration's Genesis. Err: all that
+/// keeps the day from beginning. `notes` are complete then too. O(holdings + accounts log accounts).
+pub(crate) fn next_day(
+    config: &Config,
+    mut left: Handover,
+    days: DayChange,
+    fresh: impl Fn(&Config) -> Genesis,
+    notes: &mut ActNotes,
+) -> Result<(Genesis, Register), CarryError> {
+    if left.register.history.since().is_none() {
+        left.register.history = begin_history(&left, days.closed);
+    }
+    left.register.history.day = days.next;
+    let (closing, known) = left.into_next_day();
+    let open = BTreeSet::from_iter(closing.accounts.iter().map(|account| account.name));
+    let (named, rows) =
+        (config.named_as(&known, |name| open.contains(&name)), config.listing_rows());
+    let mut faults = rows_of_other_companies(&known.history, &rows, &named.register().renamed);
+    let mut genesis = fresh(&named);
+    let withheld = withhold(&known.history, (&rows, named.register()), &closing, &mut genesis);
+    let genesis = match carry(&named, &closing, genesis, notes) {
+        Ok(genesis) if faults.is_empty() => genesis,
+        Ok(_) => return Err(CarryError::NoPlace(faults)),
+        Err(CarryError::NoPlace(more)) => {
+            faults.extend(more);
+            return Err(CarryError::NoPlace(faults));
+        }
+        Err(other) => return Err(other),
+    };
+    let register = next_register(known, &rows, named.register(), &genesis);
+    notes.warnings.extend(withheld);
+    notes.warnings.extend(rows_left_out(&rows, &register.renamed));
+    notes.warnings.extend(changed_accounts(&register));
+    Ok((genesis, register))
+}
+
+/// The history of a day before core version 5. Its closing file does not have the accounts' firms.
+fn begin_history(left: &Handover, day: DayCode) -> NameHistory {
+    let mut history = NameHistory::default();
+    history.day = day;
+    history.list_new(left.symbols.iter().map(|(symbol, _)| *symbol));
+    let numbered = left.register.numbers.all().iter().map(|(name, _)| *name);
+    for name in left.accounts.iter().map(|account| account.name).chain(numbered) {
+        history.set_account(name, Alpha::BLANK, [Alpha::BLANK; 2]);
+    }
+    history
+}
+
+/// `named`, the configuration's register under the day's names, with the history of `known` continued to `genesis`.
+fn next_register(
+    known: Register,
+    rows: &[ListingRow],
+    named: &Register,
+    genesis: &Genesis,
+) -> Register {
+    let Register { numbers, mut history, .. } = known;
+    let symbols = BTreeSet::from_iter(genesis.symbols.iter().map(|spec| spec.symbol));
+    let (listed, mut present) = (history.listed(), history.present_tickers());
+    for (_, company) in listed.iter().filter(|(symbol, _)| !symbols.contains(symbol)) {
+        history.set_ticker(*company, Symbol::BLANK);
+    }
+    // A name shows that the same company is back. A reference price does not.
+    for row in rows.iter().filter(|row| !named.renamed.contains_key(&row.symbol)) {
+        if let Some(&company) = history.rows.get(row)
+            && named.companies.contains_key(&row.symbol)
+            && !listed.contains_key(&row.symbol)
+            && let Some(ticker) = present.get_mut(&company).filter(|ticker| ticker.is_blank())
+        {
+            *ticker = row.symbol;
+            history.set_ticker(company, row.symbol);
+        }
+    }
+    history.list_new(genesis.symbols.iter().map(|spec| spec.symbol));
+    let listed = history.listed();
+    for row in rows {
+        match listed.get(named.renamed.get(&row.symbol).unwrap_or(&row.symbol)) {
+            Some(company) => _ = history.rows.insert(*row, *company),
+            None => _ = history.rows.entry(*row).or_insert(CompanyId::NONE),
+        }
+    }
+
+    let mut firms = BTreeMap::from_iter(history.accounts.iter().map(|(name, of)| (*name, of.firm)));
+    firms.extend(genesis.accounts.iter().map(|of| (of.name, genesis.firms[usize::from(of.firm)])));
+    for (name, firm) in firms {
+        history.set_account(name, firm, [numbers.shown(name), named.numbers.shown(name)]);
+    }
+    let mut register = named.clone();
+    register.history = history;
+    register
+}
+
+/// A sentence for each row that seems to be of another company than the one that it would stand for.
+fn rows_of_other_companies(
+    history: &NameHistory,
+    rows: &[ListingRow],
+    renamed: &BTreeMap<Symbol, Symbol>,
+) -> Vec<String> {
+    let listed = history.listed();
+    let fault = |row: &ListingRow| {
+        let symbol = row.symbol;
+        let for_a_new_one = format!(
+            "To list a new company as {symbol}, leave the row out for one day, or use `rialto admin add symbol`"
+        );
+        match (renamed.get(&symbol), history.rows.get(row)) {
+            (Some(_), None) if !history.has_row_of(symbol) => None,
+            (Some(new), None) if new.is_blank() => Some(format!(
+                "the act `delist` has removed {symbol}, but its row now has another name or reference. Remove the row. \
+                 {for_a_new_one}"
+            )),
+            (Some(new), None) => Some(format!(
+                "the act `rename` has made {symbol} {new}, but the row {symbol} now has another name or reference. If it is \
+                 the same company, write {new} in that row. {for_a_new_one}"
+            )),
+            (None, Some(earlier)) => {
+                let now = listed.get(&symbol).filter(|now| *now != earlier)?;
+                // Such a row changes neither the name nor the price of the present company.
+                if row.mark == 0
+                    || history.rows.iter().any(|(own, of)| of == now && own.mark == row.mark)
+                {
+                    return None;
+                }
+                Some(format!(
+                    "the row {symbol} is that of an earlier company with this ticker, but company {} has the ticker now. \
+                     Is the table an older one? Give the row the name of the present company",
+                    now.0
+                ))
+            }
+            (Some(_), Some(_)) | (None, None) => None,
+        }
+    };
+    rows.iter().filter_map(fault).collect()
+}
+
+/// Takes the cash and shares out of `genesis` that its rows have given on an earlier day, and says so. What `closing` has
+/// is left to [`carry`].
+fn withhold(
+    history: &NameHistory,
+    (rows, named): (&[ListingRow], &Register),
+    closing: &Closing,
+    genesis: &mut Genesis,
+) -> Vec<String> {
+    let (listed, open) = (closing.symbols(), closing.accounts.iter().map(|account| account.name));
+    let open = BTreeSet::from_iter(open);
+    let is_back = |row: &&ListingRow| {
+        history.rows.contains_key(row)
+            && !named.renamed.contains_key(&row.symbol)
+            && !listed.contains(&row.symbol)
+    };
+    let symbols_back = BTreeSet::from_iter(rows.iter().filter(is_back).map(|row| row.symbol));
+    let former = BTreeSet::from_iter(history.former_names.iter().map(|of| (of.number, of.firm)));
+    let mut accounts_back = Vec::new();
+    for account in &mut genesis.accounts {
+        let (number, firm) =
+            (named.numbers.shown(account.name), genesis.firms[usize::from(account.firm)]);
+        if !history.accounts.contains_key(&account.name) && !former.contains(&(number, firm)) {
+            continue;
+        }
+        let symbol = |locate: Locate| genesis.symbols[usize::from(locate.0) - 1].symbol;
+        account.positions.retain(|(locate, _)| !symbols_back.contains(&symbol(*locate)));
+        if !open.contains(&account.name) {
+            account.cash = Notional(0);
+            account.positions.retain(|(locate, _)| !listed.contains(&symbol(*locate)));
+            accounts_back.push(number);
+        }
+    }
+    let accounts = some_of(accounts_back).map(|names| {
+        format!(
+            "these accounts have existed before, so they open without the table's cash and shares: {names}. Is the table an \
+             older one? If not, use `rialto admin deposit`"
+        )
+    });
+    let symbols = some_of(symbols_back).map(|names| {
+        format!(
+            "these symbols were listed before with the same row, so earlier accounts do not get the table's shares of them: \
+             {names}. Is the table an older one? A new company needs its own name in the row"
+        )
+    });
+    accounts.into_iter().chain(symbols).collect()
+}
+
+/// A sentence if rows list nothing: their company is delisted, or has another row.
+fn rows_left_out(rows: &[ListingRow], renamed: &BTreeMap<Symbol, Symbol>) -> Option<String> {
+    let own = rows.iter().map(|row| row.symbol).filter(|symbol| !renamed.contains_key(symbol));
+    let own = BTreeSet::from_iter(own);
+    let left_out = renamed.iter().filter_map(|(old, new)| match new.is_blank() {
+        true => Some(format!("{old} (delisted)")),
+        false => own.contains(new).then(|| format!("{old} (now {new})")),
+    });
+    some_of(left_out).map(|all| {
+        format!("the rows of these former tickers list nothing, and can be removed: {all}")
+    })
+}
+
+/// A sentence if open accounts get another number or firm today.
+fn changed_accounts(register: &Register) -> Option<String> {
+    let history = &register.history;
+    let changed = history.former_names.iter().filter(|former| former.until == history.day);
+    let changed = changed.filter_map(|former| {
+        let firm = history.accounts.get(&former.account)?.firm;
+        let number = register
+            .numbers
+            .number(former.account)
+            .or_else(|| (firm != former.firm).then(|| register.numbers.shown(former.account)))?;
+        Some(format!("{} of {} becomes {number} of {firm}", former.number, former.firm))
+    });
+    some_of(changed)
+        .map(|all| format!("accounts get another number or firm, with all that they hold: {all}"))
+}
+
+/// What the configuration has created in `genesis`, such as `10.0000 in cash, and 5 shares (ALPH 5), for 10000002`; `None` if
+/// nothing. O(holdings).
+pub(crate) fn created_text(genesis: &Genesis, register: &Register) -> Option<String> {
+    let (mut cash, mut shares, mut accounts) = (0, BTreeMap::<Symbol, u64>::new(), BTreeSet::new());
+    for created in register.history.created(genesis) {
+        *created.symbol.map_or(&mut cash, |symbol| shares.entry(symbol).or_default()) +=
+            created.amount;
+        accounts.insert(created.account);
+    }
+    let name =
+        |slot: AccountSlot| register.numbers.shown(genesis.accounts[usize::from(slot.0)].name);
+    let accounts = some_of(accounts.into_iter().map(name))?;
+    let all: u128 = shares.values().map(|count| u128::from(*count)).sum();
+    let each = some_of(shares.iter().map(|(symbol, count)| format!("{symbol} {count}")));
+    let each = each.map_or(String::new(), |each| format!(" ({each})"));
+    Some(format!("{} in cash, and {all} shares{each}, for {accounts}", money_text(cash)))
+}
+
+/// The first few, and how many others there are; `None` without any.
+fn some_of(all: impl IntoIterator<Item = impl ToString>) -> Option<String> {
+    let mut all = all.into_iter();
+    let mut first = Vec::from_iter(all.by_ref().take(NAMED_MAX).map(|one| one.to_string()));
+    first.extend(Some(all.count()).filter(|more| *more > 0).map(|more| format!("and {more} more")));
+    (!first.is_empty()).then(|| first.join(", "))
+}
