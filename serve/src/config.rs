@@ -27,7 +27,7 @@ use rialto_control::config::{
     Config as ExchangeConfig, ConfigError, Fault, LevelConfig, SERVE_PUBLIC, SERVE_TRADE, Table,
     overlap,
 };
-use rialto_exchange::genesis::Register;
+use rialto_exchange::genesis::{FormerName, NameHistory, Register};
 use rialto_exchange::roster::Roster;
 use std::borrow::Cow;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
@@ -194,10 +194,14 @@ impl Config {
         }
     }
 
-    /// Gives the accounts that have a number the letters that they have in `roster`. True if those of an API key change.
-    pub fn follow(&mut self, roster: &Roster) -> bool {
+    /// Gives the accounts that have a number the letters that they have in `roster`. By `history` a former number still means its
+    /// account. An API key gets its account's present number. True if a key changes.
+    pub fn follow(&mut self, roster: &Roster, history: &NameHistory) -> bool {
         let mut known = Register::default();
         known.numbers = roster.numbers.clone();
+        known.history = history.at_close(roster);
+        // The symbols stay as they are.
+        known.history.rows.clear();
         if let Cow::Owned(named) =
             self.exchange.named_as(&known, |name| roster.account(name).is_some())
         {
@@ -205,11 +209,18 @@ impl Config {
         }
         let mut has_changed = false;
         for key in &mut self.keys {
-            if let Some(name) =
-                key.number.and_then(|number| self.exchange.register().numbers.name(number))
-            {
-                has_changed |= std::mem::replace(&mut key.account, name) != name;
-            }
+            let Some(number) = key.number else { continue };
+            let had_it = |of: &FormerName| {
+                (of.account, of.number, of.firm) == (key.account, number, key.firm)
+            };
+            let name = match history.former_names.iter().any(had_it) {
+                true => Some(key.account),
+                false => self.exchange.register().numbers.name(number),
+            };
+            let Some(name) = name else { continue };
+            let now = (name, roster.numbers.number(name).or(key.number));
+            has_changed |= (key.account, key.number) != now;
+            (key.account, key.number) = now;
         }
         has_changed
     }

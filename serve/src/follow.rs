@@ -5,6 +5,7 @@
 //! client.
 
 mod closes;
+mod companies;
 mod hours;
 mod live;
 mod rewatch;
@@ -116,14 +117,16 @@ impl Service for Following {
         saved: Option<&[u8]>,
     ) -> bool {
         let genesis = stored.genesis().clone();
+        let companies = companies::of_day(&self.data, &self.own, &place.day, stored);
         let closes = match saved {
             Some(_) => closes::Closes::new(),
-            None => closes::before(&self.data, &self.own, &place.day, &genesis),
+            None => closes::before(&self.data, &self.own, &place.day, (&genesis, &companies)),
         };
         let watch = self.live.watch();
         let new = Records::new(&place.day, genesis, &closes)
             .continuing(stored.identities())
             .named(stored.register().clone())
+            .linked(Arc::new(companies))
             .watching(&watch);
         self.unseen = match saved {
             // The delay may have been shorter when they were saved.

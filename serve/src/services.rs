@@ -358,11 +358,12 @@ impl Running {
     /// Gives the API keys of `config` the letters that their accounts' numbers have today. `seen`: the day, and how many
     /// numbers it had, at the last call for this `config`. O(1) unless that has changed.
     pub fn follow_numbers(&self, config: &mut Config, seen: &mut Option<(Arc<str>, usize)>) {
-        let roster = self.live.read(|records| {
+        let names = self.live.read(|records| {
             let now = Some((records.day().clone(), records.roster().numbers.all().len()));
-            (std::mem::replace(seen, now) != *seen).then(|| records.roster().clone())
+            (std::mem::replace(seen, now) != *seen)
+                .then(|| (records.roster().clone(), records.register().clone()))
         });
-        if roster.flatten().is_some_and(|roster| config.follow(&roster)) {
+        if names.flatten().is_some_and(|(roster, of_day)| config.follow(&roster, &of_day.history)) {
             self.reload(config);
         }
     }

@@ -366,7 +366,7 @@ const SERVE: &[(&str, &[&str])] = &[
     ("records", &["notes", "saved", "values"]),
     ("driver", &["events", "saved"]),
     ("node", &["config"]),
-    ("follow", &["driver", "events", "history", "node", "records", "saved"]),
+    ("follow", &["driver", "events", "history", "node", "records", "saved", "values"]),
     ("http", &["config", "values"]),
     ("remote", &["http"]),
     ("history", &["config", "digests", "http", "records", "values"]),

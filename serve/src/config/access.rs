@@ -96,7 +96,7 @@ pub struct KeyConfig {
     pub secret: Vec<u8>,
     /// The account that it acts for. For a `number` these letters are a guess until `Config::follow`.
     pub account: AccountName,
-    /// How the file names the account, if by its number.
+    /// The account's number, if the file names it so. After `Config::follow` it is today's.
     pub number: Option<AccountNumber>,
     /// The firm of that account.
     pub firm: FirmName,

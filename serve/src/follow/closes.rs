@@ -1,14 +1,16 @@
 //! The previous close of each symbol: the one part of the records that the day's log does not have.
 //!
-//! It is the last price of the newest earlier day on which the symbol traded, after the splits and dividends since then.
+//! It is the last price of the newest earlier day on which the company traded, after the splits and dividends since then.
 //! It comes from files alone, so it does not depend on when the services ran.
 //! A symbol with a price band needs none: its reference price is in Genesis.
 
+use super::companies::days_before;
 use crate::history::{actions, index};
+use crate::records::companies::Companies;
+use crate::values::Day;
 use rialto_base::types::*;
 use rialto_exchange::closing::CorporateAction;
 use rialto_exchange::genesis::Genesis;
-use rialto_store::{day_names, files};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
@@ -16,31 +18,38 @@ pub(super) type Closes = BTreeMap<Symbol, Price>;
 
 /// For the day named `day`. `data`: the exchange's directory; `own`: that of the services. Reads one small file of each
 /// earlier day, the newest first, until every symbol has its close.
-pub(super) fn before(data: &Path, own: &Path, day: &str, genesis: &Genesis) -> Closes {
+pub(super) fn before(
+    data: &Path,
+    own: &Path,
+    day: &str,
+    (genesis, companies): (&Genesis, &Companies),
+) -> Closes {
     let banded: BTreeSet<Locate> = genesis.references.iter().map(|band| band.locate).collect();
     let symbols = genesis.symbols.iter().zip((1u16..).map(Locate));
     let symbols = symbols.filter(|(_, locate)| !banded.contains(locate));
     let mut missing: BTreeSet<Symbol> = symbols.map(|(spec, _)| spec.symbol).collect();
-    let stored = own.join("public/days");
-    let days = [data, &stored].map(|dir| day_names(&*files(), dir).unwrap_or_default());
-    let days: BTreeSet<&String> = days.iter().flatten().filter(|name| ***name < *day).collect();
+    let today = Day::of(day).unwrap_or(Day::FIRST);
     let mut closes = Closes::new();
-    // The newest first.
+    // The newest first, under today's tickers.
     let mut since: Vec<CorporateAction> = Vec::new();
-    let mut next = day;
-    for name in days.into_iter().rev() {
+    let mut next = today;
+    for day in days_before(data, own, today).into_iter().rev() {
         if missing.is_empty() {
             break;
         }
         // The services' files are smaller, and stay when the exchange's day is removed.
-        let found = of_files(own, name).or_else(|| of_closing(&data.join(name)));
+        let name = day.to_string();
+        let found = of_files(own, &name).or_else(|| of_closing(&data.join(name)));
         let (last, actions) = found.unwrap_or_default();
-        // Names begin with the date.
-        if name.get(..10) != next.get(..10) {
-            since.extend(actions);
+        let now = |symbol| companies.follow((day, symbol), today);
+        if day.date() != next.date() {
+            let renamed =
+                |of: CorporateAction| Some(CorporateAction { symbol: now(of.symbol)?, ..of });
+            since.extend(actions.into_iter().filter_map(renamed));
         }
-        next = name;
-        for (symbol, price) in last.into_iter().filter(|(symbol, _)| missing.remove(symbol)) {
+        next = day;
+        let last = last.into_iter().filter_map(|(symbol, price)| Some((now(symbol)?, price)));
+        for (symbol, price) in last.filter(|(symbol, _)| missing.remove(symbol)) {
             let own = since.iter().rev().filter(|action| action.symbol == symbol);
             closes.insert(symbol, own.fold(price, |price, action| action.adjusted(price)));
         }
@@ -55,7 +64,7 @@ fn of_files(own: &Path, day: &str) -> Option<(Closes, Vec<CorporateAction>)> {
 }
 
 fn of_closing(dir: &Path) -> Option<(Closes, Vec<CorporateAction>)> {
-    let closing = actions::closing(dir)?;
+    let closing = actions::closing(dir)?.closing;
     let closes = closing.symbols.into_iter().filter_map(|(symbol, price)| Some((symbol, price?)));
     Some((closes.collect(), closing.actions))
 }
@@ -68,6 +77,11 @@ mod tests {
     use crate::report::tests::{store_as, store_day};
     use rialto_exchange::act::Deed;
     use rialto_exchange::genesis::Reference;
+
+    fn before(data: &Path, own: &Path, day: &str, genesis: &Genesis) -> Closes {
+        let records = Records::new(day, genesis.clone(), &Closes::new());
+        super::before(data, own, day, (genesis, records.companies()))
+    }
 
     #[test]
     fn a_close_follows_splits_and_dividends_also_of_quiet_days() {

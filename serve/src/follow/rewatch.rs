@@ -87,7 +87,9 @@ impl Following {
             let new = Records::new(records.day(), (**records.genesis()).clone(), &closes.collect());
             (
                 records.day().to_string(),
-                new.continuing(records.accounts.identities()).named(records.register().clone()),
+                new.continuing(records.accounts.identities())
+                    .named(records.register().clone())
+                    .linked(records.companies().clone()),
             )
         })?;
         let records = records.watching(&watch);

@@ -92,6 +92,9 @@ pub struct Why {
     pub days_max: u32,
 }
 
+/// In place of a reason of OUCH: the order was not carried into this day.
+pub const REASON_NOT_CARRIED: u8 = b'z';
+
 /// What has happened. `previous` is the client's id before the request; a `reason` is one of OUCH.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Kind {

@@ -9,6 +9,7 @@ use rialto_exchange::identity::DayCode;
 use rialto_exchange::roster::Roster;
 use rialto_replay::tracker::Steps;
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 
 /// The part of a [`Venue`] that Genesis does not say.
 #[derive(Default, Serialize, Deserialize)]
@@ -33,6 +34,8 @@ pub struct Venue {
     pub genesis: Genesis,
     /// Symbols, firms, accounts and sessions.
     pub roster: Roster,
+    /// The symbols that had another ticker on the day before: that one, and today's.
+    pub renamed: BTreeMap<Symbol, Symbol>,
     /// Has noted the last event. A state is saved between two commands, where this keeps nothing.
     pub steps: Steps,
     /// What a saved state keeps.
@@ -51,7 +54,9 @@ impl Venue {
             roster.apply(&Packed(*deed).open()?);
         }
         let is_over = changes.phase == b'C';
-        Some(Venue { day: day.replace('-', ""), genesis, roster, steps, changes, is_over })
+        let renamed = stored.register().history.renamed_today().into_iter();
+        let renamed = renamed.map(|(_, [old, new])| (old, new)).collect();
+        Some(Venue { day: day.replace('-', ""), genesis, roster, renamed, steps, changes, is_over })
     }
 
     /// Takes the next event, of any kind.

@@ -4,7 +4,8 @@ use super::trades::{Filter, Key};
 use super::{Deadline, Found, History, Part, Recent, Span, Stored, common, unreadable};
 use crate::http::Problem;
 use crate::records::Records;
-use crate::records::market::{Candle, Resolution, SymbolRecords};
+use crate::records::companies::Company;
+use crate::records::market::{Candle, Resolution};
 use crate::values::{DAY_NS, Day};
 use rialto_base::types::*;
 use rialto_control::config::{Config as Hours, civil_date, date_days};
@@ -81,16 +82,16 @@ pub struct CandleQuery {
 
 impl CandleQuery {
     /// Copies what memory has for it: O(candles kept). For use under the records' lock.
-    pub fn recent(&self, records: &Records, symbol: &SymbolRecords) -> Recent<Candle> {
-        let midnight = records.genesis().midnight;
+    pub fn recent(&self, records: &Records, company: &Arc<Company>) -> Recent<Candle> {
+        let empty = Recent::empty(records, company);
+        let Some(symbol) = records.listing_of(company) else { return empty };
+        let midnight = empty.midnight;
         let (ring, times) = (symbol.candles.of(self.length.base()), self.base_times(midnight));
         let has_dropped = symbol.has_dropped_candles(self.length.base());
         Recent {
-            day: records.today(),
-            symbol: symbol.spec.symbol,
-            midnight,
             rows: ring.iter().filter(|candle| times.contains(&candle.start.0)).copied().collect(),
             oldest: ring.get(0).copied().filter(|first| has_dropped && times.start < first.start.0),
+            ..empty
         }
     }
 
@@ -128,11 +129,11 @@ impl CandleQuery {
     /// The stored candles of a day that start within `times`, oldest first.
     fn read(
         &self,
-        stored: &dyn Stored,
+        (day, stored): (Day, &dyn Stored),
         recent: &Recent<Candle>,
         times: &Range<u64>,
     ) -> anyhow::Result<Vec<Candle>> {
-        let (base, symbol) = (self.length.base(), recent.symbol);
+        let (base, symbol) = (self.length.base(), recent.symbol_on(day));
         let Some(summary) = stored.summary(symbol)? else { return Ok(Vec::new()) };
         let candles = match base {
             Resolution::DAY => vec![summary.candle],
@@ -221,7 +222,7 @@ impl History {
                 continue;
             }
             let read = |stored: &dyn Stored, times: &Range<u64>| {
-                query.read(stored, recent, times).map_err(unreadable(day))
+                query.read((day, stored), recent, times).map_err(unreadable(day))
             };
             let candles = match (part, recent.oldest) {
                 (Part::Past(day, has_files), _) => read(&*self.open(day, has_files)?, &times)?,

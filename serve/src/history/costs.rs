@@ -2,11 +2,13 @@
 //!
 //! The store writes a small file for each day: what its purchases have made of each average price. The files of all
 //! earlier days, oldest first, give the averages of the morning. Shares whose purchase is in no file count at the first
-//! price that the files have for their symbol. A split changes the averages after its day.
+//! price that the files have for their symbol. A split changes the averages after its day, and
+//! they follow a company's new ticker.
 
 use super::{actions, unreadable};
 use crate::http::Problem;
 use crate::records::accounts::{Average, Basis, Holding, Move};
+use crate::records::companies::Companies;
 use crate::values::Day;
 use anyhow::Context;
 use rialto_base::types::*;
@@ -33,7 +35,7 @@ struct Written {
     prices: BTreeMap<String, u32>,
     /// Every account of the day, with the symbols that it has traded or transferred.
     accounts: BTreeMap<String, BTreeMap<String, Basis>>,
-    /// The symbols that have another name on the next day; empty = delisted.
+    /// See [`next_names`].
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     next_names: BTreeMap<String, String>,
 }
@@ -164,7 +166,7 @@ impl Costs {
     pub fn after(
         &self,
         days: Vec<Day>,
-        today: Day,
+        (today, companies): (Day, &Companies),
         account: AccountName,
     ) -> Result<Arc<Averages>, Problem> {
         // A day of release 0.2.0 may get its file later.
@@ -176,14 +178,14 @@ impl Costs {
         }
         let mut averages = Averages::new();
         for ((day, _), (next, _)) in days.iter().zip(&days[1..]) {
-            let next_names = self.add(*day, account, &mut averages).map_err(unreadable(*day))?;
+            self.add(*day, account, &mut averages).map_err(unreadable(*day))?;
             if day.date() != next.date() {
                 self.split(*day, &mut averages).map_err(unreadable(*day))?;
-                for (old, new) in next_names {
-                    let average = averages.remove(&old).filter(|_| !new.is_empty());
-                    averages.extend(average.map(|average| (new, average)));
-                }
             }
+            let follow = |(symbol, average): (String, Average)| {
+                Some((companies.follow((*day, Symbol::new(&symbol)?), *next)?.text(), average))
+            };
+            averages = averages.into_iter().filter_map(follow).collect();
         }
         let averages = Arc::new(averages);
         known().insert(account, (days, averages.clone()));
@@ -194,23 +196,17 @@ impl Costs {
         self.data.join(format!("private/days/{day}/{FILE}"))
     }
 
-    /// Returns the day's [`Written::next_names`].
-    fn add(
-        &self,
-        day: Day,
-        account: AccountName,
-        averages: &mut Averages,
-    ) -> anyhow::Result<BTreeMap<String, String>> {
+    fn add(&self, day: Day, account: AccountName, averages: &mut Averages) -> anyhow::Result<()> {
         let Some(mut written) = read::<Written>(&self.path(day))? else {
             // Release 0.2.0 wrote no such file: all shares count at that day's last prices.
             let path = self.data.join(format!("public/days/{day}/statistics.json"));
             let closes = read::<Vec<Close>>(&path)?.unwrap_or_default().into_iter();
             averages.extend(closes.filter_map(|c| Some((c.symbol, parse_price(&c.close)?.into()))));
-            return Ok(BTreeMap::new());
+            return Ok(());
         };
         let Some(traded) = written.accounts.remove(&account.text()) else {
             averages.clear(); // the account is newer than this day
-            return Ok(BTreeMap::new());
+            return Ok(());
         };
         for (symbol, price) in written.prices {
             averages.entry(symbol).or_insert(Price(price).into());
@@ -219,7 +215,7 @@ impl Costs {
             let evening = basis.average(averages.get(&symbol).copied());
             averages.extend(evening.map(|average| (symbol, average)));
         }
-        Ok(written.next_names)
+        Ok(())
     }
 
     fn split(&self, day: Day, averages: &mut Averages) -> anyhow::Result<()> {
@@ -230,6 +226,19 @@ impl Costs {
         }
         Ok(())
     }
+}
+
+/// The symbols that have another name on the day after `day`; blank = delisted. Days before core version 5 are linked by these.
+/// `data`: the services' directory.
+pub fn next_names(data: &Path, day: Day) -> anyhow::Result<BTreeMap<Symbol, Symbol>> {
+    #[derive(Deserialize)]
+    struct Renames {
+        #[serde(default)]
+        next_names: BTreeMap<String, String>,
+    }
+    let file = read::<Renames>(&data.join(format!("private/days/{day}/{FILE}")))?;
+    let names = file.into_iter().flat_map(|file| file.next_names);
+    Ok(names.filter_map(|(old, new)| Symbol::new(&old).zip(Symbol::new(&new))).collect())
 }
 
 /// `None` = there is no such file.

@@ -24,6 +24,8 @@ pub use trades::{Key, Place, TradeQuery};
 
 use crate::config::Config;
 use crate::http::Problem;
+use crate::records::Records;
+use crate::records::companies::Company;
 use crate::records::market::{Candle, Cross, Resolution, Trade};
 use crate::values::Day;
 use axum::http::StatusCode;
@@ -68,17 +70,30 @@ impl Deadline {
     }
 }
 
-/// What memory has of a symbol for a query.
+/// What memory has of a company for a query.
 #[derive(Clone, Debug)]
 pub struct Recent<T> {
     day: Day,
-    symbol: Symbol,
+    company: Arc<Company>,
     /// As Genesis has it.
     midnight: Nanos,
     /// Oldest first.
     rows: Vec<T>,
     /// The oldest row in memory, if the day has older ones.
     oldest: Option<T>,
+}
+
+impl<T> Recent<T> {
+    /// Without rows: the company is not listed today.
+    fn empty(records: &Records, company: &Arc<Company>) -> Recent<T> {
+        let (day, midnight) = (records.today(), records.genesis().midnight);
+        Recent { day, company: company.clone(), midnight, rows: Vec::new(), oldest: None }
+    }
+
+    /// The company's ticker on a day that [`History::parts`] has given.
+    fn symbol_on(&self, day: Day) -> Symbol {
+        self.company.ticker_on(day).unwrap_or_default()
+    }
 }
 
 /// One page of a list.
@@ -162,7 +177,7 @@ trait Stored {
 /// Where rows of a list come from.
 #[derive(Clone, Copy, Debug)]
 enum Part {
-    /// A day before today, and whether it has its files.
+    /// A day before today on which the company was listed, and whether it has its files.
     Past(Day, bool),
     /// Today's rows that memory has dropped.
     Dropped,
@@ -180,7 +195,7 @@ impl History {
     pub fn of(exchange: &Path, own: &Path) -> Arc<History> {
         Arc::new(History {
             directories: Some((exchange.into(), own.into())),
-            accounts: accounts::PastAccounts::new(own),
+            accounts: accounts::PastAccounts::new(exchange, own),
             costs: costs::Costs::new(own),
             ..History::default()
         })
@@ -246,7 +261,9 @@ impl History {
             let past = self.past(recent.day)?.into_iter();
             // A day without files is waited for, unless it was surely over before the span.
             let past = past.filter(|(day, has_files)| {
-                span.days.contains(day) && (*has_files || !span.begins_long_after(*day))
+                span.days.contains(day)
+                    && recent.company.ticker_on(*day).is_some()
+                    && (*has_files || !span.begins_long_after(*day))
             });
             parts.extend(past.map(|(day, has_files)| Part::Past(day, has_files)));
         }

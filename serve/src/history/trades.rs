@@ -3,7 +3,8 @@
 use super::{Found, History, Part, Recent, Span, Stored, not_ready, unreadable};
 use crate::http::Problem;
 use crate::records::Records;
-use crate::records::market::{SymbolRecords, Trade};
+use crate::records::companies::Company;
+use crate::records::market::Trade;
 use crate::values::Day;
 use std::ops::Range;
 use std::sync::Arc;
@@ -94,8 +95,10 @@ pub struct TradeQuery {
 
 impl TradeQuery {
     /// Copies what memory has for it: O(log trades + limit). For use under the records' lock.
-    pub fn recent(&self, records: &Records, symbol: &SymbolRecords) -> Recent<Trade> {
-        let (ring, filter) = (&symbol.trades, self.filter(records.today()));
+    pub fn recent(&self, records: &Records, company: &Arc<Company>) -> Recent<Trade> {
+        let empty = Recent::empty(records, company);
+        let Some(symbol) = records.listing_of(company) else { return empty };
+        let (ring, filter) = (&symbol.trades, self.filter(empty.day));
         let mut begin = ring.partition_point(|trade| filter.is_after(trade));
         let mut end = ring.partition_point(|trade| !filter.is_before(trade));
         // One more shows that the list goes on.
@@ -105,11 +108,9 @@ impl TradeQuery {
         }
         let has_dropped = symbol.has_dropped_trades();
         Recent {
-            day: records.today(),
-            symbol: symbol.spec.symbol,
-            midnight: records.genesis().midnight,
             rows: (begin..end).filter_map(|index| ring.get(index)).copied().collect(),
             oldest: ring.get(0).copied().filter(|oldest| has_dropped && !filter.is_after(oldest)),
+            ..empty
         }
     }
 
@@ -157,7 +158,9 @@ impl History {
             let day = if let Part::Past(day, _) = part { day } else { recent.day };
             let (mut filter, room) = (query.filter(day), limit + 1 - rows.len());
             let read = |stored: &dyn Stored, filter: &Filter| {
-                stored.trades(recent.symbol, filter, newest_first, room).map_err(unreadable(day))
+                stored
+                    .trades(recent.symbol_on(day), filter, newest_first, room)
+                    .map_err(unreadable(day))
             };
             let trades = match (part, recent.oldest) {
                 (Part::Past(day, has_files), _) => read(&*self.open(day, has_files)?, &filter)?,

@@ -136,6 +136,8 @@ pub struct SymbolInfo {
     pub symbol: String,
     /// The company's name; null if the venue has given none. Plain text: escape it before you put it into HTML.
     pub company: Option<String>,
+    /// The company's lasting id, which a rename does not change. Null on a day that a release before 0.5.0 has begun.
+    pub company_id: Option<u32>,
     /// Orders have a multiple of so many shares.
     pub lot: u32,
     /// Lowest limit price.
@@ -500,6 +502,7 @@ impl SymbolInfo {
         SymbolInfo {
             symbol: spec.symbol.text(),
             company: None,
+            company_id: None,
             next_day: None,
             lot: spec.lot,
             price_min: spec.price_min.into(),

@@ -56,7 +56,7 @@ pub struct TradeParams {
 
 /// A symbol's trades, newest first
 #[utoipa::path(get, path = "/v1/symbols/{symbol}/trades", tag = "market data",
-    params(("symbol" = String, Path, description = "Name, such as `ALPH`"), TradeParams), responses(
+    params(("symbol" = String, Path, description = "Name such as `ALPH`, a former name, or the company's id such as `id:7`"), TradeParams), responses(
     (status = 200, body = Trades),
     (status = 400, description = "Bad parameter", body = Problem),
     (status = 404, description = "Unknown symbol", body = Problem),
@@ -74,14 +74,15 @@ pub async fn trades(
     let span = span(wanted.day, wanted.start, wanted.end);
     viewer.take(DataLevel::Best)?;
     let data = data.seen_by(&viewer);
-    let (query, recent, changed, (day, seq)) = data.read_symbol(&symbol, |records, symbol| {
-        let today = records.today();
-        let is_past = before.is_some_and(|Place(day, ..)| day < today);
-        let span = span.unwrap_or(if is_past { Span::ALL } else { Span::ALL.on(today, today) });
-        let query = TradeQuery { span, after: None, before, newest_first: true, limit };
-        let recent = query.recent(records, symbol);
-        (query, recent, symbol.statistics.changed, stand(records))
-    })?;
+    let (query, recent, changed, (day, seq)) =
+        data.read_company(&symbol, |records, company, changed| {
+            let today = records.today();
+            let is_past = before.is_some_and(|Place(day, ..)| day < today);
+            let span = span.unwrap_or(if is_past { Span::ALL } else { Span::ALL.on(today, today) });
+            let query = TradeQuery { span, after: None, before, newest_first: true, limit };
+            let recent = query.recent(records, company);
+            (query, recent, changed, stand(records))
+        })?;
     let found = data.history.trades(query, recent).await?;
     let answer = Trades {
         symbol,
@@ -117,7 +118,7 @@ pub struct CandleParams {
 
 /// A symbol's candles, oldest first
 #[utoipa::path(get, path = "/v1/symbols/{symbol}/candles", tag = "market data",
-    params(("symbol" = String, Path, description = "Name, such as `ALPH`"), CandleParams), responses(
+    params(("symbol" = String, Path, description = "Name such as `ALPH`, a former name, or the company's id such as `id:7`"), CandleParams), responses(
     (status = 200, body = CandlesAnswer),
     (status = 400, description = "Bad parameter", body = Problem),
     (status = 404, description = "Unknown symbol", body = Problem),
@@ -135,19 +136,20 @@ pub async fn candles(
     viewer.take(DataLevel::Best)?;
     let hours = data.live.hours();
     let data = data.seen_by(&viewer);
-    let (query, recent, changed, (day, seq)) = data.read_symbol(&symbol, |records, symbol| {
-        let query = CandleQuery {
-            span: span.unwrap_or(Span::ALL.on(records.today(), records.today())),
-            length: resolution.into(),
-            newest_first: true,
-            limit,
-            turnover: false,
-            hours,
-            dates_in_utc: false,
-        };
-        let recent = query.recent(records, symbol);
-        (query, recent, symbol.statistics.changed, stand(records))
-    })?;
+    let (query, recent, changed, (day, seq)) =
+        data.read_company(&symbol, |records, company, changed| {
+            let query = CandleQuery {
+                span: span.unwrap_or(Span::ALL.on(records.today(), records.today())),
+                length: resolution.into(),
+                newest_first: true,
+                limit,
+                turnover: false,
+                hours,
+                dates_in_utc: false,
+            };
+            let recent = query.recent(records, company);
+            (query, recent, changed, stand(records))
+        })?;
     let found = data.history.candles(query, recent).await?;
     let answer = CandlesAnswer {
         symbol,

@@ -3,6 +3,7 @@
 //! Handlers copy what they need under the records' lock and make the answer outside of it.
 
 pub mod answers;
+mod companies;
 mod figures;
 mod fresh;
 mod lists;
@@ -76,6 +77,7 @@ pub fn router(data: MarketData) -> OpenApiRouter {
         .routes(routes!(routes::status))
         .routes(routes!(routes::hours))
         .routes(routes!(routes::symbols))
+        .routes(routes!(companies::companies))
         .routes(routes!(routes::all_statistics))
         .routes(routes!(routes::statistics))
         .routes(routes!(routes::book))

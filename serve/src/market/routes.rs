@@ -8,6 +8,7 @@ use crate::config::DataLevel;
 use crate::entitlements::Viewer;
 use crate::follow::ExchangeState;
 use crate::http::{NoParams, Problem, Strict};
+use crate::records::companies::Company;
 use crate::records::market::{RESOLUTIONS, Resolution, SymbolRecords};
 use crate::records::{MarketState, Records};
 use crate::values::Time;
@@ -15,6 +16,7 @@ use axum::extract::{Extension, Path, State};
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::{Locate, Seq, Side};
 use serde::Deserialize;
+use std::sync::Arc;
 use utoipa::IntoParams;
 
 /// Levels of each side where nobody says how many.
@@ -72,7 +74,7 @@ impl MarketData {
         }
     }
 
-    fn read<T>(&self, look: impl FnOnce(&Records) -> T) -> Result<T, Problem> {
+    pub(super) fn read<T>(&self, look: impl FnOnce(&Records) -> T) -> Result<T, Problem> {
         self.live.read(look).ok_or_else(Problem::no_day)
     }
 
@@ -87,11 +89,27 @@ impl MarketData {
             let symbol = market.locate(name).and_then(|locate| market.symbol(locate));
             symbol.map(|symbol| look(records, symbol))
         })?;
-        found.ok_or_else(|| {
-            let detail = format!("there is no symbol {name:?}; GET /v1/symbols lists them");
-            Problem::not_found("unknown_symbol", detail)
-        })
+        found.ok_or_else(|| unknown_symbol(name))
     }
+
+    /// Looks at a company, also by a former ticker or its id. `look` also gets the event of its last trade today.
+    pub fn read_company<T>(
+        &self,
+        name: &str,
+        look: impl FnOnce(&Records, &Arc<Company>, Seq) -> T,
+    ) -> Result<T, Problem> {
+        let found = self.read(|records| {
+            let company = records.companies().find(name)?;
+            let changed = records.listing_of(company).map(|symbol| symbol.statistics.changed);
+            Some(look(records, company, changed.unwrap_or_default()))
+        })?;
+        found.ok_or_else(|| unknown_symbol(name))
+    }
+}
+
+fn unknown_symbol(name: &str) -> Problem {
+    let detail = format!("there is no symbol {name:?}; GET /v1/symbols lists them");
+    Problem::not_found("unknown_symbol", detail)
 }
 
 /// Exchange and market, and how far behind them the answers are
@@ -138,28 +156,38 @@ pub async fn symbols(
     let (genesis, register, states, changed, (day, seq)) = data.read(|records| {
         let all = records.market.symbols();
         let states: Vec<_> = (all.iter().zip(&records.roster().symbols))
-            .map(|(of, listing)| (of.spec, of.state, of.halt.clone(), NextDay::of(listing)))
+            .map(|(of, listing)| {
+                (
+                    of.spec,
+                    records.company(of.spec.symbol).id,
+                    of.state,
+                    of.halt.clone(),
+                    NextDay::of(listing),
+                )
+            })
             .collect();
         let changed =
             all.iter().map(|symbol| symbol.stated).fold(records.tally.announced, Seq::max);
         (records.genesis().clone(), records.register().clone(), states, changed, stand(records))
     })?;
     let mut rest = genesis.tick_ranges.as_slice();
-    let symbols = states.into_iter().zip(1u16..).map(|((spec, state, halt, next_day), locate)| {
-        let own = rest.iter().take_while(|range| range.locate == Locate(locate)).count();
-        let (ranges, others) = rest.split_at(own);
-        rest = others;
-        let tick = |range: &rialto_exchange::ticks::TickRange| Tick {
-            from: range.from.into(),
-            tick: crate::values::Money(range.tick.into()),
-        };
-        let company = register.companies.get(&spec.symbol).cloned();
-        SymbolInfo {
-            company,
-            next_day,
-            ..SymbolInfo::new(&spec, state, halt, ranges.iter().map(tick).collect())
-        }
-    });
+    let symbols =
+        states.into_iter().zip(1u16..).map(|((spec, id, state, halt, next_day), locate)| {
+            let own = rest.iter().take_while(|range| range.locate == Locate(locate)).count();
+            let (ranges, others) = rest.split_at(own);
+            rest = others;
+            let tick = |range: &rialto_exchange::ticks::TickRange| Tick {
+                from: range.from.into(),
+                tick: crate::values::Money(range.tick.into()),
+            };
+            let company = register.companies.get(&spec.symbol).cloned();
+            SymbolInfo {
+                company,
+                company_id: id.map(|id| id.0),
+                next_day,
+                ..SymbolInfo::new(&spec, state, halt, ranges.iter().map(tick).collect())
+            }
+        });
     let symbols = symbols.collect();
     Ok(Fresh::since(changed, &day.clone(), Symbols { day, seq, symbols }))
 }

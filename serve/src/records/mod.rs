@@ -7,6 +7,7 @@
 
 pub mod accounts;
 mod acts;
+pub mod companies;
 pub mod market;
 pub mod tally;
 #[cfg(test)]
@@ -16,11 +17,12 @@ use crate::saved::{decode, encode};
 use crate::values::Day;
 use accounts::{Accounts, Watch};
 use acts::Acts;
-use market::{Listing, Market};
+use companies::{Companies, Company};
+use market::{Listing, Market, SymbolRecords};
 use rialto_base::types::*;
 use rialto_exchange::act::Journal;
 use rialto_exchange::event::{Event, EventBody};
-use rialto_exchange::genesis::{Genesis, Register};
+use rialto_exchange::genesis::{Genesis, NameHistory, Register};
 use rialto_exchange::identity::Identities;
 use rialto_exchange::roster::Roster;
 use serde::{Deserialize, Serialize};
@@ -52,6 +54,8 @@ pub struct Records {
     genesis: Arc<Genesis>,
     #[serde(skip)]
     register: Arc<Register>,
+    #[serde(skip)]
+    companies: Arc<Companies>,
     seq: Seq,
     time: Nanos,
     open: bool,
@@ -74,7 +78,10 @@ impl Records {
     pub fn new(day: &str, genesis: Genesis, closes: &BTreeMap<Symbol, Price>) -> Records {
         let genesis = Arc::new(genesis);
         let accounts = Accounts::new(&genesis, day, &Watch::default());
+        let symbols = genesis.symbols.iter().map(|spec| spec.symbol);
+        let today = (Day::of(day).unwrap_or(Day::FIRST), symbols);
         Records {
+            companies: Arc::new(Companies::new(&NameHistory::default(), today, |_| [])),
             day: day.into(),
             market: Market::new(&genesis, accounts.roster(), closes),
             accounts,
@@ -108,6 +115,39 @@ impl Records {
         &self.register
     }
 
+    /// The same with the companies' ids and earlier tickers. Before the first event.
+    pub fn linked(self, companies: Arc<Companies>) -> Records {
+        Records { companies, ..self }
+    }
+
+    /// All companies, with those that acts have added today.
+    pub fn companies(&self) -> &Arc<Companies> {
+        &self.companies
+    }
+
+    /// The company that has `symbol` today. O(log tickers).
+    pub fn company(&self, symbol: Symbol) -> Arc<Company> {
+        self.companies
+            .on(self.today(), symbol)
+            .cloned()
+            .unwrap_or_else(|| Company::unlinked(symbol))
+    }
+
+    /// Today's records of a company; `None` = it is not listed.
+    pub fn listing_of(&self, company: &Company) -> Option<&SymbolRecords> {
+        self.market.symbol(self.roster().locate(company.ticker_on(self.today())?)?)
+    }
+
+    /// Gives the symbols that acts have added their companies. O(added symbols).
+    fn list_added(&mut self) {
+        let today = self.today();
+        for listing in &self.accounts.roster().symbols[self.genesis.symbols.len()..] {
+            if self.companies.on(today, listing.spec.symbol).is_none() {
+                Arc::make_mut(&mut self.companies).add(today, listing.spec.symbol);
+            }
+        }
+    }
+
     /// The same with records of accounts. Before the first event.
     pub fn watching(mut self, watch: &Watch) -> Records {
         let before =
@@ -128,7 +168,10 @@ impl Records {
         let (seq, time, open, over, state, since, market, accounts, tally, acts) = decode(state)?;
         let acts = self.acts.restored(acts)?;
         let accounts = self.accounts.restored(accounts, acts.journal.records())?;
-        Some(Records { seq, time, open, over, state, since, market, accounts, tally, acts, ..self })
+        let mut records =
+            Records { seq, time, open, over, state, since, market, accounts, tally, acts, ..self };
+        records.list_added();
+        Some(records)
     }
 
     /// Applies the next event. Between two events of one command the state is none that anybody may see.
@@ -148,6 +191,7 @@ impl Records {
             self.accounts.enact(seq, &record.deed, last);
             self.tally.enact(seq, &record.deed, self.accounts.roster());
             self.market.enact(seq, &record, self.accounts.roster());
+            self.list_added();
         }
         match &event.body {
             // An operator's halt is no outage, whatever its code.

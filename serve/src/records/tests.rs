@@ -337,3 +337,9 @@ fn changes_of_long_ago_are_not_known() {
     assert!(asks.is_empty());
     assert_eq!(book.changes(Seq(10)).unwrap(), [vec![], vec![]]);
 }
+
+/// Companies that have had these tickers on all days.
+pub(crate) fn listed(tickers: &[&str]) -> companies::Companies {
+    let symbols = tickers.iter().map(|ticker| Symbol::new(ticker).unwrap());
+    companies::Companies::new(&Default::default(), (crate::values::Day::LAST, symbols), |_| [])
+}

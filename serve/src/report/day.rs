@@ -9,6 +9,7 @@ use super::files::{self, Files, Outcome, SUMMARY};
 use super::reading::{Reading, ReadingError};
 use super::rows::Batch;
 use super::schema::STEPS;
+use super::settings;
 use super::settlement::Terms;
 use super::sqlite::{self, DATABASE, Tables};
 use crate::config::Config;
@@ -278,11 +279,13 @@ impl DayReport<'_> {
         {
             return Ok(None);
         }
-        let terms = Terms::of(self.config, self.data, self.day);
+        let terms = Terms::of(self.config, self.data, self.day, &reading);
         let obligations = files.netting.write(&self.dir, self.day, &terms);
         let obligations = obligations.map_err(|error| self.fault(error))?;
         if let Some(tables) = &mut tables {
-            tables.write_last(&obligations, &self.config.back_office.owners)?;
+            let owners = &self.config.back_office.owners;
+            let owners = settings::owners(owners, reading.register(), reading.roster());
+            tables.write_last(&obligations, &owners)?;
         }
         let outcome = files.finish(&reading, self.closing().as_ref());
         let outcome = outcome.map_err(|error| self.fault(error))?;

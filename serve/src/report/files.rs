@@ -5,10 +5,11 @@
 
 use super::acts::{self, Act};
 use super::balances::{Balance, Balances, Sums, Totals, decimal};
+use super::changes::{self, CompanyIds};
 use super::form::{Decimal, Draft, column_of, export};
 use super::reading::Reading;
 use super::rows::{Batch, Bust, Execution, Order};
-use super::schema::{STEPS, WITH_ACTS, WITH_FEES, WITH_SETTLEMENT};
+use super::schema::{STEPS, WITH_ACTS, WITH_FEES, WITH_LASTING_IDS, WITH_SETTLEMENT};
 use super::settlement::{self, Netting};
 use super::trading;
 use crate::columns::Row;
@@ -25,10 +26,9 @@ pub const SUMMARY: &str = "summary.csv";
 const EXECUTIONS: &str = "day,seq,match,other_seq,other_firm,received,time,firm,account,session,symbol,side,quantity,\
                           price,amount,fee,capacity,liquidity,reference,urn,client_order,client_order_id,\
                           order_id,api_key,busted,short,first_order_id";
-const POSITIONS: &str =
-    "day,firm,account,symbol,opening,bought,sold,expected,exchange,difference,deposited,withdrawn";
-const CASH: &str =
-    "day,firm,account,opening,received,paid,fees,expected,exchange,difference,deposited,withdrawn";
+const POSITIONS: &str = "day,firm,account,symbol,opening,bought,sold,expected,exchange,difference,deposited,withdrawn,\
+                         account_id,company_id";
+const CASH: &str = "day,firm,account,opening,received,paid,fees,expected,exchange,difference,deposited,withdrawn,account_id";
 const SUMMARY_HEAD: &str = "day,result,close,matches,shares,amount,differences";
 
 /// Days of this core version and later ones leave closing balances.
@@ -40,6 +40,7 @@ pub fn names(steps: u8) -> Vec<&'static str> {
         (WITH_ACTS, &acts::FILES[..]),
         (WITH_FEES, &trading::FILES),
         (WITH_SETTLEMENT, &settlement::FILES),
+        (WITH_LASTING_IDS, &changes::FILES),
     ];
     let later = later.into_iter().filter(|(since, _)| steps >= *since).flat_map(|(_, files)| files);
     let first = ["executions.csv", "positions.csv", "cash.csv"];
@@ -206,6 +207,9 @@ fn write_sums(
     let balances = Balances::new(genesis, reading.roster(), totals, closing);
     acts::write_adjustments(dir, day, &balances, &reading.roster().numbers, closing)?;
     trading::write_fees(dir, day, reading, totals, &balances)?;
+    let ids = CompanyIds::of(reading);
+    changes::write(dir, day, reading, &ids)?;
+    let letters = |account: &str| reading.roster().numbers.find(account).unwrap_or_default().text();
     let known = |balance: &Balance, value: String| match balance.closing {
         Some(_) => value,
         None => String::new(),
@@ -217,7 +221,8 @@ fn write_sums(
         let said = [b.closing.unwrap_or(0), b.difference()].map(|n| known(b, n.to_string()));
         let names = [day.into(), firm, account.clone(), symbol.clone()];
         let moved = [b.deposited, b.withdrawn].map(|n| n.to_string());
-        out.line(&[&names[..], &numbers, &said, &moved].concat())?;
+        let ids = [letters(account), ids.text(symbol)];
+        out.line(&[&names[..], &numbers, &said, &moved, &ids].concat())?;
     }
     out.finish()?;
     let mut out = Draft::new(dir, "cash.csv", CASH)?;
@@ -226,7 +231,8 @@ fn write_sums(
         let numbers = [b.opening, b.received, b.delivered, b.fees, b.expected()].map(decimal);
         let said = [b.closing.unwrap_or(0), b.difference()].map(|n| known(b, decimal(n)));
         let moved = [b.deposited, b.withdrawn].map(decimal);
-        out.line(&[&[day.into(), firm, account.clone()][..], &numbers, &said, &moved].concat())?;
+        let names = [day.into(), firm, account.clone()];
+        out.line(&[&names[..], &numbers, &said, &moved, &[letters(account)]].concat())?;
     }
     out.finish()?;
     let outcome = judge(day, genesis, &balances, closing);

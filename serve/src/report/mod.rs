@@ -7,6 +7,7 @@
 
 mod acts;
 mod balances;
+mod changes;
 mod check;
 mod day;
 mod files;
@@ -16,6 +17,7 @@ pub mod postgres;
 mod reading;
 mod rows;
 mod schema;
+mod settings;
 mod settlement;
 mod sqlite;
 pub mod statement;

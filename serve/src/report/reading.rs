@@ -7,7 +7,7 @@ use super::maker::Maker;
 use super::rows::Batch;
 use crate::events::{self, Entry, Item};
 use rialto_base::types::{Nanos, Seq};
-use rialto_exchange::genesis::Genesis;
+use rialto_exchange::genesis::{Genesis, Register, StoredGenesis};
 use rialto_exchange::roster::Roster;
 use rialto_replay::replay::{ReplayError, stored_genesis};
 use rialto_replay::tracker::NotOpen;
@@ -40,7 +40,7 @@ pub enum ReadingError {
 /// See the module's head.
 pub struct Reading {
     follower: Follower,
-    genesis: Genesis,
+    first: StoredGenesis,
     maker: Maker,
     stored: Seq,
     through: Seq,
@@ -60,15 +60,19 @@ impl Reading {
             _ => return Err(ReadingError::Gone),
         }
         let first = stored_genesis(follower.day().ok_or(ReadingError::Gone)?)?;
-        let genesis = first.genesis().clone();
         let (maker, through, time) = (Maker::new(day, &first), Seq(0), Nanos(0));
         let (waits, has_ended) = (false, false);
-        Ok(Reading { follower, genesis, maker, stored, through, time, waits, has_ended })
+        Ok(Reading { follower, first, maker, stored, through, time, waits, has_ended })
     }
 
     /// What the day began with.
     pub fn genesis(&self) -> &Genesis {
-        &self.genesis
+        self.first.genesis()
+    }
+
+    /// The names that the day began with, and their history.
+    pub fn register(&self) -> &Register {
+        self.first.register()
     }
 
     /// The day's names after the last batch.

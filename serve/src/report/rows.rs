@@ -3,13 +3,15 @@
 use super::acts::{Act, Transfer};
 use crate::columns::{Name, columns, letter, reject_code, some};
 use rialto_base::types::*;
-use rialto_client::broker::{cancel_text, reject_text};
+use rialto_client::broker::reject_text;
 use rialto_control::config::date_text;
 use rialto_exchange::act::Prevention;
 use rialto_exchange::command::{GOOD_TILL_CANCELED, GOOD_TILL_TIME};
 use rialto_exchange::event::{Barred, Broken, Executed};
 use rialto_exchange::identity::OrderId;
-use rialto_replay::tracker::{self, Reason, Status, canceled_by_text, liquidity_text};
+use rialto_replay::tracker::{
+    self, Reason, Status, cancel_words, canceled_by_text, liquidity_text,
+};
 
 /// The rows that some events have finished. A row is in one batch only, and the same log always gives the same rows.
 #[derive(Debug, Default)]
@@ -70,7 +72,7 @@ impl Order {
 
     fn reason(&self) -> Option<&'static str> {
         let words = self.of.barred().map(Barred::text).or(self.failed().map(reject_text));
-        words.or(self.canceled().copied().map(cancel_text))
+        words.or(self.canceled().map(|letter| cancel_words(*letter, self.of.canceled_by)))
     }
 
     fn state(&self) -> &'static str {

@@ -15,8 +15,12 @@ pub const WITH_ACTS: u8 = 3;
 pub const WITH_FEES: u8 = 4;
 /// The same for obligations and owners. Release 0.3.0 ends here.
 pub const WITH_SETTLEMENT: u8 = 5;
+/// The same for the ids of orders over several days. Release 0.4.0 ends here.
+pub const WITH_FIRST_IDS: u8 = 6;
+/// The same for the files with lasting ids. It adds no column to the tables.
+pub const WITH_LASTING_IDS: u8 = 7;
 /// Steps of this release.
-pub const STEPS: u8 = 6;
+pub const STEPS: u8 = 7;
 
 /// Is made when the tables have their rows, which costs less than keeping it up to date.
 pub const INDEX: &str = "CREATE UNIQUE INDEX IF NOT EXISTS order_by_reference ON orders (reference) \
@@ -50,7 +54,7 @@ pub fn steps() -> Vec<String> {
             + match step {
                 1 => PROGRESS,
                 WITH_SETTLEMENT => OWNERS,
-                STEPS => BEGIN_AGAIN,
+                WITH_FIRST_IDS => BEGIN_AGAIN,
                 _ => "",
             }
     };

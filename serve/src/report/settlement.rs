@@ -4,7 +4,9 @@
 //! that traded each symbol, not with the matches.
 
 use super::form::export;
+use super::reading::Reading;
 use super::rows::{Batch, Bust};
+use super::settings;
 use crate::columns::{Name, columns};
 use crate::config::Config;
 use rialto_base::types::{Price, Quantity, Side};
@@ -40,6 +42,8 @@ pub struct Netting {
 /// What all obligations of a day have in common.
 pub struct Terms<'a> {
     config: &'a Config,
+    /// By the day's tickers.
+    isins: BTreeMap<String, String>,
     trade_date: &'a str,
     /// `None` = not known.
     settlement_date: Option<String>,
@@ -72,13 +76,13 @@ columns!(Obligation<'_>, "obligations" by "firm, other_firm, symbol", |it|
 
 impl Obligation<'_> {
     fn isin(&self) -> Option<&str> {
-        self.terms.config.back_office.isins.get(self.names[2].as_str()).map(String::as_str)
+        self.terms.isins.get(self.names[2].as_str()).map(String::as_str)
     }
 }
 
 impl<'a> Terms<'a> {
     /// Of the day of this name. The calendar is the one that the exchange has left in `data`, or else that of `config`.
-    pub fn of(config: &'a Config, data: &Path, day: &'a str) -> Terms<'a> {
+    pub fn of(config: &'a Config, data: &Path, day: &'a str, reading: &Reading) -> Terms<'a> {
         let trade_date = day.get(..10).unwrap_or(day);
         let path = data.join(HOURS_FILE);
         let calendar = match std::fs::read(&path) {
@@ -101,7 +105,9 @@ impl<'a> Terms<'a> {
                 "day {day} has no settlement date: {why}. Correct that, and make the report again"
             );
         });
-        Terms { config, trade_date, settlement_date: date.ok().map(date_text) }
+        let isins =
+            settings::isins(&config.back_office.isins, reading.register(), reading.roster());
+        Terms { config, isins, trade_date, settlement_date: date.ok().map(date_text) }
     }
 }
 

@@ -5,7 +5,7 @@
 
 use super::files::SUMMARY;
 use super::form::{plain, writer};
-use super::{acts, settlement, trading};
+use super::{acts, changes, settlement, trading};
 use crate::digests::Checked;
 use csv::ByteRecord;
 use rialto_store::is_day;
@@ -13,7 +13,7 @@ use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
 /// The files that a statement has.
-pub const FILES: [&str; 9] = [
+pub const FILES: [&str; 10] = [
     "executions.csv",
     "positions.csv",
     "cash.csv",
@@ -23,6 +23,7 @@ pub const FILES: [&str; 9] = [
     "busts.csv",
     "carried.csv",
     settlement::FILES[1].0,
+    changes::FILES[1].0,
 ];
 /// Columns that tell of the other side of a match.
 const OF_OTHERS: [&[u8]; 2] = [b"other_seq", b"other_firm"];
@@ -55,13 +56,16 @@ fn is_complete(own: &Path, day: &str) -> io::Result<bool> {
     Ok(is_day(day) && reports(own).join(day).join(SUMMARY).try_exists()?)
 }
 
-/// The header line of `file`, if the report in `dir` is of a release that did not write it: its day had no such rows.
+/// The header line of `file`, if the report in `dir` is of a release that did not write it: no such rows are known.
 fn head_if_newer(dir: &Path, file: &str) -> io::Result<Option<&'static str>> {
     // Each group came together with a column of an older file.
-    let groups =
-        [(acts::FILES, "cash.csv", "deposited"), (trading::FILES, "executions.csv", "busted")];
+    let groups = [
+        (&acts::FILES[..], "cash.csv", "deposited"),
+        (&trading::FILES, "executions.csv", "busted"),
+        (&changes::FILES, "cash.csv", "account_id"),
+    ];
     for (files, older, column) in groups {
-        if let Some((_, head)) = files.into_iter().find(|(name, _)| *name == file) {
+        if let Some((_, head)) = files.iter().copied().find(|(name, _)| *name == file) {
             let mut older = csv::Reader::from_reader(Checked::open(&dir.join(older))?.reader(0));
             let is_known = older.byte_headers()?.iter().any(|name| name == column.as_bytes());
             return Ok((!is_known).then_some(head));

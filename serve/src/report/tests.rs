@@ -357,8 +357,9 @@ fn other_balances_are_told_by_account_and_symbol() {
         let line = text.split("\r\n").find(|line| line.contains(account));
         assert!(line.is_some_and(|line| line.ends_with(end)), "{line:?}");
     };
-    ends("cash.csv", &format!(",{},", closing.accounts[0].name), ",1.2345,0.0000,0.0000");
-    ends("positions.csv", &format!(",{},{symbol},", closing.accounts[1].name), ",-7,0,0");
+    let [first, second] = [0, 1].map(|at| closing.accounts[at].name);
+    ends("cash.csv", &format!(",{first},"), &format!(",1.2345,0.0000,0.0000,{first}"));
+    ends("positions.csv", &format!(",{second},{symbol},"), &format!(",-7,0,0,{second},"));
     ends("summary.csv", "not reconciled", ",2");
     fs::remove_file(file).unwrap();
     assert_eq!(make(&report), Outcome::NotCompared);

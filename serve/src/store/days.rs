@@ -6,8 +6,8 @@
 use super::batch::bust_of;
 use super::dbn::{MBO, Mbo};
 use super::orders::{self, Orders};
-use super::summary;
 use super::tape::Tape;
+use super::{ids, summary};
 use crate::database::{Health, check_room, private_directory, public_directory};
 use crate::events::{self, Entry, Item};
 use crate::history::costs::{self, CostsOfDay};
@@ -40,10 +40,14 @@ const LOOKS_AFTER_ERROR: u32 = 60;
 const UNFINISHED: &str = ".tmp";
 /// The file with the id of the event log that a day's files were made from.
 pub(super) const LOG: &str = "log";
-/// Each part of the services' directory, with the files that a day has there, and the one that it may lack.
-const PARTS: [(&str, &[&str], &str); 2] = [
-    ("public", &["trades.parquet", "candles.parquet", MBO, index::SUMMARY], index::INDEX),
-    ("private", &[orders::FILE, costs::FILE], actions::FILE),
+/// Each part of the services' directory, with the files that a day has there, and those that it may lack.
+const PARTS: [(&str, &[&str], &[&str]); 2] = [
+    (
+        "public",
+        &["trades.parquet", "candles.parquet", MBO, index::SUMMARY],
+        &[index::INDEX, ids::COMPANIES],
+    ),
+    ("private", &[orders::FILE, costs::FILE], &[actions::FILE, ids::ACCOUNTS]),
 ];
 
 /// What the thread works on.
@@ -153,7 +157,7 @@ impl Days {
     }
 
     /// [`PARTS`] with the day's directories.
-    fn parts(&self, day: &str) -> [(PathBuf, &'static [&'static str], &'static str); 2] {
+    fn parts(&self, day: &str) -> [(PathBuf, &'static [&'static str], &'static [&'static str]); 2] {
         PARTS.map(|(part, needed, further)| {
             (self.data.join(part).join("days").join(day), needed, further)
         })
@@ -230,6 +234,7 @@ impl Days {
         let figures = tape.finish()?;
         mbo.finish()?;
         orders.finish()?;
+        ids::write([&public.path, &private.path], day, stored.register(), &costs.roster)?;
         costs.write(&private.path)?;
         if let Some(closing) = actions::closing(&self.exchange.join(day)) {
             actions::write(&private.path, &closing.actions)?;
@@ -257,8 +262,8 @@ impl Days {
 }
 
 /// Writes the list of digests of those of these files that `dir` has.
-fn list(dir: &Path, needed: &[&str], further: &str) -> std::io::Result<()> {
-    digests::write(dir, &[needed, &[further]].concat()).map(|()| digests::note_checked(dir))
+fn list(dir: &Path, needed: &[&str], further: &[&str]) -> std::io::Result<()> {
+    digests::write(dir, &[needed, further].concat()).map(|()| digests::note_checked(dir))
 }
 
 /// Gives `each` the events up to the day's end. `dir`: where it writes.
@@ -442,7 +447,8 @@ mod tests {
         let account = AccountName::new("N001").unwrap();
         let (costs, day) = (Costs::new(&data), Day::of(DAY).unwrap());
         let average = |today| {
-            costs.after(vec![day], Day::of(today).unwrap(), account).unwrap()["NEWC"].times(1)
+            let today = (Day::of(today).unwrap(), &crate::records::tests::listed(&["NEWC"]));
+            costs.after(vec![day], today, account).unwrap()["NEWC"].times(1)
         };
         assert_eq!(["2026-03-09", "2026-03-06-B"].map(average), [5_3000, 10_6000]);
     }

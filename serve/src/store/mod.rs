@@ -2,7 +2,7 @@
 //!
 //! [`live`] follows the event log and writes [`tables`] of SQLite. [`days`] makes the files of each day that is over:
 //! trades and candles ([`tape`]), every order with its history ([`orders`]), the market order by order ([`dbn`]), figures by
-//! symbol ([`summary`]). [`routes`] offers them, and [`clickhouse`] loads them into a server. Writers have threads
+//! symbol ([`summary`]), lasting ids ([`ids`]). [`routes`] offers them, and [`clickhouse`] loads them into a server. Writers have threads
 //! of their own: a full disk or a damaged file stops nothing else.
 //! What belongs to accounts lies in a directory that only the services' user reads.
 
@@ -11,6 +11,7 @@ pub mod clickhouse;
 pub mod days;
 pub mod dbn;
 pub mod download;
+pub mod ids;
 pub mod live;
 pub mod orders;
 pub mod routes;

@@ -3,14 +3,14 @@
 use super::table::Table;
 use crate::columns::{Name, Row, columns, letter, reject_code, some};
 use rialto_base::types::*;
-use rialto_client::broker::{cancel_text, reject_text};
+use rialto_client::broker::reject_text;
 use rialto_control::config::date_text;
 use rialto_exchange::act::Prevention;
 use rialto_exchange::event::{Barred, Canceled, Event, EventBody, Executed};
 use rialto_exchange::genesis::StoredGenesis;
 use rialto_exchange::identity::{DayCode, OrderId, OrderKey};
 use rialto_exchange::roster::Roster;
-use rialto_replay::tracker::{Order, Tracker, canceled_by_text};
+use rialto_replay::tracker::{Order, Tracker, cancel_words, canceled_by_text};
 use std::path::Path;
 
 /// Name of the file.
@@ -76,7 +76,7 @@ columns!(OrderRow<'_>, "orders" by "symbol, seq", |it|
         liquidity: Word = it.executed.map(|e| letter(&e.liquidity)),
         match_number: Number = it.trade.map(|(number, _)| number.0),
         fee: Money = it.trade.map(|(_, fee)| fee),
-        reason: Word = it.canceled.map(|e| cancel_text(e.reason)).or(it.rejected.map(reject_text)),
+        reason: Word = it.canceled.map(|e| cancel_words(e.reason, e.by)).or(it.rejected.map(reject_text)),
     }
     since 2 {
         sent_client_order_id: Text = it.made.map(|order| &order.client_id),

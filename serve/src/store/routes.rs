@@ -2,6 +2,7 @@
 
 use super::dbn::MBO;
 use super::download::{self, Download};
+use super::ids::COMPANIES;
 use super::summary::{Year, add};
 use crate::config::{Config, DataLevel};
 use crate::entitlements::{Door, Viewer, admit};
@@ -24,11 +25,12 @@ use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
 /// Public files of a day.
-pub const FILES: [(&str, &str); 4] = [
+pub const FILES: [(&str, &str); 5] = [
     ("trades.parquet", "application/vnd.apache.parquet"),
     ("candles.parquet", "application/vnd.apache.parquet"),
     (MBO, "application/zstd"),
     (SUMMARY, "application/json"),
+    (COMPANIES, "application/vnd.apache.parquet"),
 ];
 
 /// What the handlers share.
@@ -95,7 +97,7 @@ pub struct YearStatistics {
 /// Highest and lowest price of a symbol in 52 weeks.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub struct SymbolYear {
-    /// Name.
+    /// The company's present ticker, or its last one.
     pub symbol: String,
     /// Highest price.
     pub high: Money,
@@ -141,7 +143,7 @@ pub async fn days(
 #[utoipa::path(get, path = "/v1/days/{day}/{file}", tag = "past days",
     params(
         ("day" = String, Path, description = "Name, such as `2026-12-23`"),
-        ("file" = String, Path, description = "`trades.parquet`, `candles.parquet`, `mbo.dbn.zst` or `statistics.json`"),
+        ("file" = String, Path, description = "`trades.parquet`, `candles.parquet`, `mbo.dbn.zst`, `statistics.json` or `companies.parquet`"),
     ),
     responses(
         (status = 200, description = "The file", content_type = "application/octet-stream"),
@@ -193,12 +195,12 @@ pub async fn year(
             let prices = symbol.statistics.high.zip(symbol.statistics.low)?;
             Some((symbol.spec.symbol, prices))
         });
-        (records.today(), symbols.collect::<Vec<_>>())
+        (records.today(), records.companies().clone(), symbols.collect::<Vec<_>>())
     });
-    let (day, today) = today.ok_or_else(Problem::no_day)?;
+    let (day, companies, today) = today.ok_or_else(Problem::no_day)?;
     let history = past.history.clone();
     let answer = move |history: &History| {
-        let mut ranges = past.year.before(history, day)?.as_ref().clone();
+        let mut ranges = past.year.before(history, (day, &companies))?.as_ref().clone();
         for (symbol, prices) in &today {
             add(&mut ranges, &symbol.text(), *prices, day);
         }

@@ -3,6 +3,7 @@
 use crate::history::History;
 use crate::history::index::SUMMARY;
 use crate::http::Problem;
+use crate::records::companies::Companies;
 use crate::records::market::Statistics;
 use crate::values::{Day, Money};
 use rialto_base::types::*;
@@ -65,7 +66,7 @@ impl Range {
     }
 }
 
-/// By symbol.
+/// By each company's present or last ticker.
 pub type Ranges = BTreeMap<String, Range>;
 
 /// Adds a symbol's prices of a day behind all that are there.
@@ -79,22 +80,35 @@ pub fn add(ranges: &mut Ranges, symbol: &str, (high, low): (Price, Price), day: 
     }
 }
 
-/// The past 52 weeks. They are read again only when there is another set of days.
+/// The past 52 weeks. They are read again only when there is another set of days, or a new company.
 #[derive(Debug, Default)]
-pub struct Year(Mutex<(Vec<Day>, Arc<Ranges>)>);
+pub struct Year(Mutex<(Read, Arc<Ranges>)>);
+
+/// The days that were read with today, and how many companies there were.
+type Read = (Vec<Day>, usize);
 
 impl Year {
-    /// Over the days before `today`. 503 while one of them is being stored. Reads files.
-    pub fn before(&self, history: &History, today: Day) -> Result<Arc<Ranges>, Problem> {
+    /// Over the days before `today`. It leaves out a delisted company whose ticker another one has got. 503 while a day is being
+    /// stored. Reads files.
+    pub fn before(
+        &self,
+        history: &History,
+        (today, companies): (Day, &Companies),
+    ) -> Result<Arc<Ranges>, Problem> {
         let mut days = history.past(today)?;
         days.retain(|(day, _)| day.date() + WEEKS_52 > today.date());
-        let names: Vec<Day> = days.iter().map(|(day, _)| *day).collect();
+        let names =
+            (days.iter().map(|(day, _)| *day).chain([today]).collect(), companies.all().len());
         let mut known = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         if known.0 != names {
             let mut ranges = Ranges::new();
             for (day, has_files) in days {
                 for (symbol, candle) in history.summaries(day, has_files)? {
-                    add(&mut ranges, &symbol.text(), (candle.high, candle.low), day);
+                    let Some(company) = companies.on(day, symbol) else { continue };
+                    let ticker = company.last_ticker().text();
+                    if companies.find(&ticker).is_some_and(|last| Arc::ptr_eq(last, company)) {
+                        add(&mut ranges, &ticker, (candle.high, candle.low), day);
+                    }
                 }
             }
             *known = (names, Arc::new(ranges));

@@ -9,6 +9,7 @@ use crate::history::accounts::Cursor;
 use crate::market::answers::side_text;
 use crate::records::Records;
 use crate::records::accounts::*;
+use crate::records::companies::{Companies, Company};
 use crate::values::{Day, Money, Time};
 use rialto_base::types::*;
 use rialto_client::broker::Decimal;
@@ -35,6 +36,8 @@ pub struct Names<'a> {
     has_identities: bool,
     /// `None` for a past day.
     roster: Option<Arc<Roster>>,
+    /// Of all days.
+    pub companies: Arc<Companies>,
 }
 
 impl<'a> Names<'a> {
@@ -54,7 +57,13 @@ impl<'a> Names<'a> {
             code: records.accounts.day(),
             has_identities: records.genesis().core_version >= 4,
             roster,
+            companies: records.companies().clone(),
         }
+    }
+
+    /// The company that had `symbol` on this day; `None` if a refused order has named none.
+    pub fn company(&self, symbol: Symbol) -> Option<&Arc<Company>> {
+        self.companies.on(self.today, symbol)
     }
 
     /// Those of `day`, which may be a past one.
@@ -203,6 +212,9 @@ pub struct OrderAnswer {
     pub continues: Option<String>,
     /// Shares executed since it was placed, on all days; null when it is not known.
     pub executed_in_all: Option<u64>,
+    /// For stock clients.
+    #[serde(skip)]
+    pub company: Option<Arc<Company>>,
 }
 
 /// A status in one word.
@@ -232,6 +244,7 @@ impl OrderAnswer {
             id: id(order.key.urn),
             client_order_id: names.client_text(order),
             symbol: order.terms.symbol.text(),
+            company: names.company(order.terms.symbol).cloned(),
             side: order.terms.side.map(side_text),
             kind: match (is_market, stop.0 != 0) {
                 (false, false) => "limit",

@@ -202,14 +202,18 @@ impl Keys {
     }
 
     /// `caller` with the letters that its account's number has today. Those of the configuration may be another account's.
+    /// A number that another firm has is like one that nobody has.
     fn identified(&self, caller: Caller) -> Result<Caller, Problem> {
         let Some(number) = caller.number.filter(|_| caller.role > Role::Market) else {
             return Ok(caller);
         };
-        let known = self
-            .1
-            .read(|records| records.roster().numbers.name(number))
-            .ok_or_else(Problem::no_day)?;
+        let own = |records: &crate::records::Records| {
+            let roster = records.roster();
+            let name = roster.numbers.name(number)?;
+            let firm = roster.account(name).map(|slot| roster.accounts[usize::from(slot.0)].firm);
+            (firm.is_none() || firm == roster.firm(caller.firm)).then_some(name)
+        };
+        let known = self.1.read(own).ok_or_else(Problem::no_day)?;
         Ok(Caller { account: known.ok_or_else(not_yet_an_account)?, ..caller })
     }
 

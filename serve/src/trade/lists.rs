@@ -116,6 +116,17 @@ impl<'a, T> Listed<'a, T> {
     }
 }
 
+impl<T: Row> Listed<'_, T> {
+    /// Gives the rows of past days their company's present or last ticker, for clients that know no other one.
+    pub fn use_present_tickers(&mut self) {
+        for (day, row) in &mut self.page.rows {
+            if let Some(company) = self.names.companies.on(*day, row.symbol()) {
+                row.set_symbol(company.last_ticker());
+            }
+        }
+    }
+}
+
 impl Trading {
     /// The first rows of the caller's account that `query` wants.
     pub(super) async fn list<S: Source>(
@@ -165,7 +176,7 @@ impl Trading {
                 }
                 // A symbol that today does not have is only in rejected orders, as number 0.
                 let locate = |symbol| records.accounts.locate(symbol).unwrap_or_default();
-                filter.locate = filter.locate.or_else(|| query.symbol.map(locate));
+                filter.locate = filter.locate.or_else(|| query.symbol_on(today).map(locate));
                 let gap = source.gaps(account).and_then(|gaps| gaps.of(filter.locate));
                 Ok((source.page(account, &filter, query.newest_first), gap))
             })??;
@@ -302,7 +313,8 @@ impl Trading {
             let (firm, services) = (firm.unwrap_or_default(), self.live.watch().services.clone());
             Owner {
                 account: account.name,
-                number: records.roster().numbers.number(account.name),
+                shown: records.roster().numbers.shown(account.name),
+                register: records.register().clone(),
                 firm,
                 services,
                 genesis,

@@ -9,6 +9,7 @@ use crate::history::Span;
 use crate::history::accounts::{Cursor, Query};
 use crate::http::{Problem, Strict, StrictBoth};
 use crate::records::accounts::Which;
+use crate::records::companies::Company;
 use crate::values::{Day, When};
 use axum::extract::{Path, State};
 use axum::{Extension, Json};
@@ -28,7 +29,7 @@ pub fn order_list_routes() -> OpenApiRouter<Arc<Trading>> {
 #[derive(Clone, Debug, Default, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 struct ListParams {
-    /// Of this symbol only.
+    /// Of this company only, under all its tickers. Also a former ticker, or its id such as `id:7`.
     #[param(pattern = "^[!-~]{1,8}$")]
     symbol: Option<String>,
     /// Not before this time, or from the trading day of this date on.
@@ -50,9 +51,9 @@ struct ListParams {
 
 impl ListParams {
     fn query<T>(&self, trading: &Trading, caller: &Caller) -> Result<Query<T>, Problem> {
-        let (today, is_listed) = trading.read_account(caller, |records, _| {
-            let symbol = self.symbol.as_ref();
-            (records.today(), symbol.is_none_or(|name| records.market.locate(name).is_some()))
+        let (today, company) = trading.read_account(caller, |records, _| {
+            let find = |name: &String| records.companies().find(name).cloned();
+            (records.today(), self.symbol.as_ref().and_then(find))
         })?;
         let limit = Some(self.limit.unwrap_or(100)).filter(|limit| (1..=1_000).contains(limit));
         let limit = limit.ok_or_else(|| Problem::bad_request("limit must be 1 to 1000"))?;
@@ -66,15 +67,15 @@ impl ListParams {
         if let Some(day) = self.day.or(implied) {
             span = span.on(day, day);
         }
-        // A past day may have had symbols that today has not.
-        let may_exist = is_listed || *span.days.start() < today;
-        let symbol = self.symbol.as_deref().map(|name| {
-            Symbol::new(name).filter(|_| may_exist).ok_or_else(|| {
+        // Refused orders of a past day may have named any symbol.
+        let unlisted = |name| Symbol::new(name).filter(|_| *span.days.start() < today);
+        let company = self.symbol.as_deref().map(|name| {
+            company.or_else(|| unlisted(name).map(Company::unlinked)).ok_or_else(|| {
                 let detail = format!("there is no symbol {name:?}; GET /v1/symbols lists them");
                 Problem::bad_request(detail)
             })
         });
-        Ok(Query { span, symbol: symbol.transpose()?, behind, ..Query::newest(limit) })
+        Ok(Query { span, company: company.transpose()?, behind, ..Query::newest(limit) })
     }
 }
 

@@ -7,12 +7,15 @@ use crate::history::not_ready;
 use crate::http::Problem;
 use crate::records::Records;
 use crate::records::accounts::{Account, Average, Position};
+use crate::records::companies::Company;
 use crate::records::market::SymbolRecords;
 use rialto_base::types::*;
+use std::sync::Arc;
 
 /// A position with its prices.
 pub struct Valued {
     pub symbol: Symbol,
+    pub company: Arc<Company>,
     pub position: Position,
     /// Of the shares that are held. `None` = not known: the symbol has had no price, or past days cannot be read.
     pub average: Option<Average>,
@@ -50,13 +53,14 @@ impl Trading {
         &self,
         caller: &Caller,
     ) -> Result<(Vec<Valued>, Option<Problem>), Problem> {
-        let (today, name) =
-            self.read_account(caller, |records, account| (records.today(), account.name))?;
+        let (today, companies, name) = self.read_account(caller, |records, account| {
+            (records.today(), records.companies().clone(), account.name)
+        })?;
         let morning = self.history.aside(move |history| {
             let days = history.past(today)?.into_iter();
             let days = days.map(|(day, has_files)| has_files.then_some(day).ok_or(day));
             let days = days.collect::<Result<Vec<_>, _>>().map_err(not_ready)?;
-            history.costs.after(days, today, name)
+            history.costs.after(days, (today, &companies), name)
         });
         let morning = morning.await;
         self.read_account(caller, |records, account| {
@@ -82,6 +86,7 @@ fn valued(records: &Records, account: &Account, morning: Option<&Averages>) -> V
         });
         Some(Valued {
             symbol: symbol.spec.symbol,
+            company: records.company(symbol.spec.symbol),
             position: *position,
             average: position.basis().average(morning).filter(|_| position.shares() > 0),
             price: worth(symbol),

@@ -209,9 +209,7 @@ fn with_numbers(accounts: &Accounts, wish: &Wish, reason: u16) -> Option<String>
 pub fn of_order(order: &Order) -> Option<String> {
     let is_by = |by: CanceledBy| order.canceled_by == by as u8;
     Some(match order.reason? {
-        _ if is_by(CanceledBy::Carry) => {
-            "it came from the day before, and fails a check of today, or its symbol's reference price was changed".into()
-        }
+        _ if is_by(CanceledBy::Carry) => rialto_replay::tracker::NOT_CARRIED.into(),
         _ if is_by(CanceledBy::Capacity) => "the exchange had no room for its next peak, or for the triggered stop".into(),
         Reason::Canceled(b'D') => "the price test applies: a short sale must be a shown limit order above the best bid; without a bid or in a call, above the last price".into(),
         Reason::Canceled(letter) => {

@@ -308,7 +308,10 @@ fn cause(canceled: &Canceled) -> String {
         (Officer, "by the firm's risk officer"),
         (Prevention, "by self-match prevention"),
         (MatchLimit, "because the order reached matches_max"),
-        (Carry, "because an operator has changed the symbol's reference price"),
+        (
+            Carry,
+            "because its symbol has had a rename, a split, a dividend or a new reference price",
+        ),
         (Capacity, "because the venue had no reference or price level left"),
     ];
     match known.iter().find(|(by, _)| *by as u8 == canceled.by) {

@@ -131,3 +131,15 @@ pub fn canceled_by_text(by: u8) -> Option<&'static str> {
     ];
     all.into_iter().find(|(known, _)| *known as u8 == by).map(|(_, text)| text)
 }
+
+/// Why [`CanceledBy::Carry`] cancels an order. OUCH has only its general reason `Z` for that.
+pub const NOT_CARRIED: &str = "it came from the day before, and its symbol has had a rename, a split, a dividend or a new \
+                               reference price, or it fails a check of today";
+
+/// Why an order lost open shares, by OUCH's letter and the byte of a [`CanceledBy`].
+pub fn cancel_words(reason: u8, by: u8) -> &'static str {
+    match by == CanceledBy::Carry as u8 {
+        true => NOT_CARRIED,
+        false => rialto_base::wire::ouch::words::cancel_text(reason),
+    }
+}

@@ -11,7 +11,10 @@ mod slots;
 mod steps;
 
 pub use carryover::Carryover;
-pub use kinds::{Conditions, Kind, Lives, canceled_by_text, liquidity_text, short_mark};
+pub use kinds::{
+    Conditions, Kind, Lives, NOT_CARRIED, cancel_words, canceled_by_text, liquidity_text,
+    short_mark,
+};
 pub use order::{Fill, Order, Reason, Status, Step, Terms, long_text};
 pub use slots::Slots;
 pub use steps::{Preface, Request, Steps};

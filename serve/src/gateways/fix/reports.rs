@@ -5,10 +5,11 @@ use super::dictionary::VALUE_BYTES_MAX;
 use super::message::{Body, Date, Message, Time, Value};
 use super::requests::Refusal;
 use crate::gateways::Io;
-use crate::gateways::report::{Ended, Fill, Kind, Order, Report, Why};
+use crate::gateways::report::{Ended, Fill, Kind, Order, REASON_NOT_CARRIED, Report, Why};
 use rialto_base::types::*;
 use rialto_client::broker::{Decimal, RejectWords, cancel_text};
 use rialto_exchange::event::Barred;
+use rialto_replay::tracker::NOT_CARRIED;
 use std::fmt::Display;
 
 /// In place of an OrderID.
@@ -236,6 +237,7 @@ pub fn report(
         }
         Kind::Canceled { previous: Some(previous), .. } => plain('4').with(41, previous),
         Kind::Canceled { reason: b'T', .. } => plain('C'),
+        Kind::Canceled { reason: REASON_NOT_CARRIED, .. } => plain('4').with(58, NOT_CARRIED),
         Kind::Canceled { reason, .. } => plain('4').with(58, cancel_text(*reason)),
         Kind::Replaced { previous, .. } => plain('5').with(41, previous),
         Kind::Reduced { reason } => plain('D').with(378, 5).with(58, cancel_text(*reason)),

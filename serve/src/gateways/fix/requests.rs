@@ -8,7 +8,8 @@ use super::history::{History, Recalled};
 use super::message::{Body, Message};
 use super::reports::{self, Cause};
 use super::status::Subscriptions;
-use super::{Host, Version, descriptions, terms};
+use super::terms::{self, Scope};
+use super::{Host, Version, descriptions};
 use crate::config::Login;
 use crate::gateways::report::{Order, Terms, alias};
 use crate::gateways::{Io, SECOND};
@@ -115,6 +116,10 @@ impl Desk {
         self.unanswered.front().map(|request| request.number)
     }
 
+    fn scope<'a>(&self, io: &Io<'a>) -> Scope<'a> {
+        Scope { venue: io.venue, firm: self.login.firm }
+    }
+
     /// An error if an order cannot be read.
     pub fn take(
         &mut self,
@@ -140,10 +145,11 @@ impl Desk {
             }
             "H" => {
                 let order = history.find(message.get(11), message.get(37))?;
-                let order = order.filter(|order| terms::check_names(message, order, io).is_ok());
+                let order = order
+                    .filter(|order| terms::check_names(message, order, self.scope(io)).is_ok());
                 vec![reports::status(message, order.as_ref(), io, version)]
             }
-            "AF" => match open_orders(message, history, io) {
+            "AF" => match open_orders(message, history, self.scope(io)) {
                 Ok(orders) => reports::mass_status(message, &orders, io, version),
                 Err(refusal) => vec![reject(0, &refusal.why)],
             },
@@ -297,13 +303,14 @@ impl Desk {
             (Urn(io.window.next_urn), alias(message.get(11).unwrap_or_default()));
         match (message.kind(), order) {
             ("D", _) => {
-                let (order, terms) = terms::new_order(message, io)?;
+                let (order, terms) = terms::new_order(message, self.scope(io), io.wall)?;
                 descriptions::check(message, terms.symbol, &self.host, io)?;
                 let ouch = Ouch::new(true, |out| order.id(cl_ord_id).encode(urn, out));
                 Ok(Ouch { terms: Some(terms), ..ouch })
             }
             ("q", _) => {
-                let request = ouch::MassCancel { urn, ..terms::mass_cancel(message, io)? };
+                let request =
+                    ouch::MassCancel { urn, ..terms::mass_cancel(message, self.scope(io))? };
                 Ok(Ouch::new(true, |out| Request::MassCancel(request).encode(out)))
             }
             (_, None) => Err(Refusal::of(
@@ -313,10 +320,12 @@ impl Desk {
             (_, Some(order)) if order.leaves == 0 => {
                 Err(Refusal::of(Cause::TooLate, "the order has ended"))
             }
-            ("F", Some(order)) => terms::check_names(message, order, io).map(|()| cancel(order, 0)),
+            ("F", Some(order)) => {
+                terms::check_names(message, order, self.scope(io)).map(|()| cancel(order, 0))
+            }
             (_, Some(order)) => {
                 descriptions::check(message, order.terms.symbol, &self.host, io)?;
-                replace(order, &terms::changed(message, order, io)?, urn, cl_ord_id)
+                replace(order, &terms::changed(message, order, self.scope(io))?, urn, cl_ord_id)
             }
         }
     }
@@ -345,18 +354,19 @@ fn check_offered(message: &Message<'_>) -> Result<(), Refusal> {
 fn open_orders<'a>(
     message: &Message<'_>,
     history: &'a History,
-    io: &Io<'_>,
+    scope: Scope<'_>,
 ) -> Result<Vec<&'a Order>, Refusal> {
     check_offered(message)?;
-    terms::has_names(message, &Terms::default(), io)?;
+    terms::has_names(message, &Terms::default(), scope)?;
     if (message.get(585) == Some("1")) != message.get(55).is_some() {
         return Err("send a Symbol with MassStatusReqType 1, and none with 7".into());
     }
     message
         .get(55)
         .and_then(Symbol::new)
-        .map_or(Ok(()), |symbol| terms::check_symbol(symbol, io))?;
-    let is_named = |order: &&Order| matches!(terms::has_names(message, &order.terms, io), Ok(true));
+        .map_or(Ok(()), |symbol| terms::check_symbol(symbol, scope))?;
+    let is_named =
+        |order: &&Order| matches!(terms::has_names(message, &order.terms, scope), Ok(true));
     Ok(history.today.open_orders().filter(is_named).collect())
 }
 

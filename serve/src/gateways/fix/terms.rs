@@ -3,12 +3,15 @@
 use super::message::{Date, Message};
 use super::reports::Cause;
 use super::requests::Refusal;
+use crate::gateways::SECOND;
 use crate::gateways::report::{Order, Terms};
-use crate::gateways::{Io, SECOND};
+use crate::gateways::venue::Venue;
 use rialto_base::types::*;
 use rialto_base::wire::ouch::{self, Cross, GoodTill, Instructions, SelfMatch};
 use rialto_client as client;
 use rialto_client::broker::{NewOrder, TimeInForce};
+use rialto_exchange::act::FirmName;
+use rialto_exchange::roster::Place;
 
 const MARKET: u32 = Price::MARKET.0;
 const DAY: u8 = b'0';
@@ -51,15 +54,33 @@ fn price(message: &Message<'_>, tag: u32) -> Result<Option<u32>, Refusal> {
     Ok(amount(message, tag, 4, Price::MAX.0).map_err(why)?.filter(|price| *price > 0))
 }
 
+/// What a session may name: the venue's symbols, and the accounts of its own firm.
+#[derive(Clone, Copy)]
+pub struct Scope<'a> {
+    pub venue: &'a Venue,
+    pub firm: FirmName,
+}
+
+impl Scope<'_> {
+    /// The letters of the firm's account that `text` names. An account of another firm is like one that does not exist.
+    fn account(&self, text: &str) -> Option<AccountName> {
+        let roster = &self.venue.roster;
+        let is_own = |name: &AccountName| {
+            let owner = roster.account(*name).and_then(|slot| roster.firm_of(Place::Account(slot)));
+            // OUCH takes the firm's name for its session's default account.
+            *name == self.firm || owner.is_some() && owner == roster.firm(self.firm)
+        };
+        roster.numbers.find(text).filter(is_own)
+    }
+}
+
 /// Puts the symbol, the side and the account that a message has into `terms`.
-fn put_names(message: &Message<'_>, terms: &mut Terms, io: &Io<'_>) -> Result<(), Refusal> {
+fn put_names(message: &Message<'_>, terms: &mut Terms, scope: Scope<'_>) -> Result<(), Refusal> {
     if let Some(symbol) = message.get(55) {
         terms.symbol = Symbol::new(symbol).ok_or(Refusal::of(Cause::Symbol, "unknown symbol"))?;
     }
     if let Some(account) = message.get(1) {
-        let account = io.venue.roster.numbers.find(account);
-        terms.account =
-            account.ok_or("Account must have 1 to 4 characters, or be the number of an account")?;
+        terms.account = scope.account(account).ok_or("Account is not an account of your firm")?;
     }
     terms.side = match message.get(54) {
         None => terms.side,
@@ -73,14 +94,21 @@ fn put_names(message: &Message<'_>, terms: &mut Terms, io: &Io<'_>) -> Result<()
 }
 
 /// True if `terms` have the symbol, the side and the account that a message names. An error if it names one that cannot be.
-pub fn has_names(message: &Message<'_>, terms: &Terms, io: &Io<'_>) -> Result<bool, Refusal> {
+/// An order that comes from the day before also has the ticker of that day.
+pub fn has_names(message: &Message<'_>, terms: &Terms, scope: Scope<'_>) -> Result<bool, Refusal> {
     let mut named = *terms;
-    put_names(message, &mut named, io).map(|()| named == *terms)
+    put_names(message, &mut named, scope)?;
+    if scope.venue.renamed.get(&named.symbol) == Some(&terms.symbol) {
+        named.symbol = terms.symbol;
+    }
+    Ok(named == *terms)
 }
 
 /// An error if a request says something of an order's names that is not so.
-pub fn check_names(message: &Message<'_>, order: &Order, io: &Io<'_>) -> Result<(), Refusal> {
-    match has_names(message, &order.terms, io)? && message.get(37).is_none_or(|id| id == order.id) {
+pub fn check_names(message: &Message<'_>, order: &Order, scope: Scope<'_>) -> Result<(), Refusal> {
+    match has_names(message, &order.terms, scope)?
+        && message.get(37).is_none_or(|id| id == order.id)
+    {
         true => Ok(()),
         false => Err("OrderID, Symbol, Side or Account is not that of the order".into()),
     }
@@ -180,16 +208,20 @@ fn put_time_in_force(message: &Message<'_>, order: &mut Order) -> Result<(), Ref
 }
 
 /// An error if the venue does not list it.
-pub fn check_symbol(symbol: Symbol, io: &Io<'_>) -> Result<(), Refusal> {
-    io.venue.roster.locate(symbol).map(drop).ok_or(Refusal::of(Cause::Symbol, "unknown symbol"))
+pub fn check_symbol(symbol: Symbol, scope: Scope<'_>) -> Result<(), Refusal> {
+    scope.venue.roster.locate(symbol).map(drop).ok_or(Refusal::of(Cause::Symbol, "unknown symbol"))
 }
 
-/// What a D asks for, without its URN and ClOrdID.
-pub fn new_order(message: &Message<'_>, io: &Io<'_>) -> Result<(client::Order, Terms), Refusal> {
+/// What a D asks for, without its URN and ClOrdID. `wall`: the time of day.
+pub fn new_order(
+    message: &Message<'_>,
+    scope: Scope<'_>,
+    wall: Nanos,
+) -> Result<(client::Order, Terms), Refusal> {
     let mut order = Order { tif: DAY, ..Order::default() };
     order.terms.capacity = b'P';
-    put_names(message, &mut order.terms, io)?;
-    check_symbol(order.terms.symbol, io)?;
+    put_names(message, &mut order.terms, scope)?;
+    check_symbol(order.terms.symbol, scope)?;
     let Order { terms, tif, price, quantity, .. } = overlay(message, order)?;
     if quantity == 0 {
         return Err("OrderQty must be at least 1".into());
@@ -200,7 +232,7 @@ pub fn new_order(message: &Message<'_>, io: &Io<'_>) -> Result<(client::Order, T
         [Cross::Open, Cross::Close].into_iter().find(|cross| *cross as u8 == terms.cross);
     instructions.peak = (terms.peak != 0).then_some(Quantity(terms.peak));
     instructions.stop = (terms.stop != 0).then_some(Price(terms.stop));
-    let until = match (tif, terms.expires.since(io.wall).div_ceil(SECOND)) {
+    let until = match (tif, terms.expires.since(wall).div_ceil(SECOND)) {
         (b'6', seconds @ 1..86_400) => seconds as u32,
         (b'6', _) => return Err("ExpireTime must be within the next 24 hours".into()),
         _ => terms.last_date,
@@ -221,8 +253,8 @@ pub fn new_order(message: &Message<'_>, io: &Io<'_>) -> Result<(client::Order, T
 }
 
 /// `order` as a G wants it.
-pub fn changed(message: &Message<'_>, order: &Order, io: &Io<'_>) -> Result<Order, Refusal> {
-    check_names(message, order, io)?;
+pub fn changed(message: &Message<'_>, order: &Order, scope: Scope<'_>) -> Result<Order, Refusal> {
+    check_names(message, order, scope)?;
     let wanted = overlay(message, order.clone())?;
     let is_plain = |tif| matches!(tif, DAY | IMMEDIATE);
     match wanted.terms == order.terms
@@ -237,11 +269,11 @@ pub fn changed(message: &Message<'_>, order: &Order, io: &Io<'_>) -> Result<Orde
 }
 
 /// What a q asks for, without its URN.
-pub fn mass_cancel(message: &Message<'_>, io: &Io<'_>) -> Result<ouch::MassCancel, Refusal> {
+pub fn mass_cancel(message: &Message<'_>, scope: Scope<'_>) -> Result<ouch::MassCancel, Refusal> {
     let mut terms = Terms::default();
-    put_names(message, &mut terms, io)?;
+    put_names(message, &mut terms, scope)?;
     match (message.get(530), message.get(55)) {
-        (Some("1"), Some(_)) => check_symbol(terms.symbol, io)?,
+        (Some("1"), Some(_)) => check_symbol(terms.symbol, scope)?,
         (Some("7"), None) => {}
         _ => return Err("MassCancelRequestType 1 needs a Symbol, and 7 has none".into()),
     }

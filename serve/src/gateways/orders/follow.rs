@@ -2,7 +2,7 @@
 
 use super::Orders;
 use crate::events::Entry;
-use crate::gateways::report::{Ended, Fill, Kind, Order, Report, Terms, Why};
+use crate::gateways::report::{Ended, Fill, Kind, Order, REASON_NOT_CARRIED, Report, Terms, Why};
 use crate::gateways::venue::Venue;
 use rialto_base::types::*;
 use rialto_exchange::act::Prevention;
@@ -233,7 +233,11 @@ fn canceled(mut order: Order, m: &event::Canceled, request: Option<&Request>) ->
         _ if order.leaves > 0 => Kind::Reduced { reason: m.reason },
         previous => {
             order.ended = Some(if m.reason == b'T' { Ended::Expired } else { Ended::Canceled });
-            Kind::Canceled { previous, reason: m.reason }
+            let is_carry = m.by == CanceledBy::Carry as u8;
+            Kind::Canceled {
+                previous,
+                reason: if is_carry { REASON_NOT_CARRIED } else { m.reason },
+            }
         }
     };
     (kind, order)

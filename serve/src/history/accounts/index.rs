@@ -5,7 +5,8 @@
 //! requests.
 
 use super::super::Parquet;
-use super::rows::{self, Open, Owner};
+use super::Owner;
+use super::rows::{self, Open};
 use crate::records::accounts::*;
 use rialto_base::types::*;
 use std::collections::{BTreeMap, BTreeSet};
@@ -15,6 +16,8 @@ use std::ops::RangeInclusive;
 #[derive(Clone, Debug)]
 pub(super) struct Part {
     group: usize,
+    /// What the day calls the account.
+    name: AccountNumber,
     /// Their number.
     pub rows: usize,
     pub seqs: RangeInclusive<Seq>,
@@ -56,7 +59,7 @@ impl Part {
     ) -> anyhow::Result<(Vec<Order>, Vec<Execution>)> {
         let (mut open, mut orders, mut executions) =
             (self.carried.clone(), BTreeMap::new(), Vec::new());
-        for row in rows::read(file, self.group, owner)? {
+        for row in rows::read(file, self.group, (owner, self.name))? {
             executions.extend(row.apply(&mut open, |order| {
                 orders.insert(order.created_seq, *order);
             }));
@@ -72,6 +75,8 @@ impl Part {
 /// See the module's head.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Index {
+    /// What the day calls the account; `None` = it did not exist.
+    name: Option<AccountNumber>,
     /// Oldest first.
     pub parts: Vec<Part>,
     /// Row groups that were read.
@@ -85,8 +90,13 @@ pub(super) struct Index {
 }
 
 impl Index {
+    /// Before the first row group, for the account that the day calls `name`.
+    pub fn new(name: Option<AccountNumber>) -> Index {
+        Index { name, ..Index::default() }
+    }
+
     pub fn is_complete(&self, file: &Parquet) -> bool {
-        self.groups == file.groups()
+        self.name.is_none() || self.groups == file.groups()
     }
 
     pub fn weight(&self) -> usize {
@@ -101,19 +111,23 @@ impl Index {
             next.end_day();
         }
         // A day between the two may have been removed.
-        let is_same = next.terms.symbol == order.terms.symbol
-            && next.first.is_none_or(|first| order.first == Some(first));
+        let is_same = match next.first {
+            Some(first) => order.first == Some(first),
+            None => next.terms.symbol == order.terms.symbol,
+        };
         is_same.then_some(next)
     }
 
     /// Reads the next row group.
     pub fn advance(&mut self, file: &Parquet, owner: &Owner) -> anyhow::Result<()> {
-        let rows = rows::read(file, self.groups, owner)?;
+        let Some(name) = self.name else { return Ok(()) };
+        let rows = rows::read(file, self.groups, (owner, name))?;
         if let Some((first, last)) = rows.first().zip(rows.last()) {
             let carried =
                 rows.iter().filter_map(|row| Some((row.chain, *self.open.get(&row.chain)?)));
             let mut part = Part {
                 group: self.groups,
+                name,
                 rows: rows.len(),
                 seqs: first.at.0..=last.at.0,
                 times: first.at.1..=last.at.1,

@@ -4,13 +4,14 @@
 //! it gave while it was open. All methods block, and do a bounded amount of work.
 
 mod index;
+mod owner;
 mod query;
 mod rows;
 #[cfg(test)]
 mod tests;
 
+pub use owner::Owner;
 pub use query::{Cursor, Gathered, More, Query, Row, too_many_rows};
-pub use rows::Owner;
 
 use super::{Deadline, Parquet, not_ready, unreadable};
 use crate::digests::Checked;
@@ -37,8 +38,11 @@ const WEIGHT_MAX: usize = 1_000_000;
 /// The private files of past days, with the indexes that were used last.
 #[derive(Debug, Default)]
 pub struct PastAccounts {
+    /// The exchange's data directory.
+    exchange: PathBuf,
     days: PathBuf,
-    indexes: Mutex<BTreeMap<(Day, AccountName), Kept>>,
+    /// By day, account and firm: an account can move to another firm.
+    indexes: Mutex<BTreeMap<(Day, AccountName, String), Kept>>,
 }
 
 #[derive(Debug)]
@@ -51,9 +55,10 @@ struct Kept {
 }
 
 impl PastAccounts {
-    /// Of the services' data directory.
-    pub fn new(data: &Path) -> PastAccounts {
-        PastAccounts { days: data.join("private/days"), indexes: Mutex::default() }
+    /// Of the exchange's data directory and the services' own.
+    pub fn new(exchange: &Path, own: &Path) -> PastAccounts {
+        let days = own.join("private/days");
+        PastAccounts { exchange: exchange.into(), days, indexes: Mutex::default() }
     }
 
     /// Continues `page` with the rows of `days`: oldest first, each with whether it has files. Fails when a day that is
@@ -96,7 +101,9 @@ impl PastAccounts {
             };
             for part in in_order(&index.parts, query) {
                 let symbols = if T::IS_ORDER { &part.ordered } else { &part.traded };
-                if !query.symbol.map_or(!symbols.is_empty(), |symbol| symbols.contains(&symbol))
+                if !query
+                    .symbol_on(day)
+                    .map_or(!symbols.is_empty(), |symbol| symbols.contains(&symbol))
                     || !query.has_seqs(day, &part.seqs)
                     || !query.has_times(&part.times)
                 {
@@ -207,12 +214,13 @@ impl PastAccounts {
         deadline: &Deadline,
     ) -> Result<Arc<Index>, Problem> {
         let indexes = || self.indexes.lock().unwrap_or_else(PoisonError::into_inner);
-        let key = (day, owner.account);
+        let key = (day, owner.account, owner.firm.clone());
         let known = indexes().get_mut(&key).filter(|kept| kept.written == written).map(|kept| {
             kept.used = deadline.at;
             kept.index.clone()
         });
-        let mut index = known.unwrap_or_default();
+        let mut index =
+            known.unwrap_or_else(|| Arc::new(Index::new(owner.name_on(day, &self.exchange))));
         let is_due = |index: &Index| !index.is_complete(file) && index.weight() <= WEIGHT_MAX;
         if is_due(&index) {
             // So that it is not copied.
@@ -224,8 +232,9 @@ impl PastAccounts {
             let others: usize = indexes.values().map(|kept| kept.index.weight()).sum();
             let mut weight = others + index.weight();
             while weight > WEIGHT_MAX
-                && let Some((&oldest, _)) = indexes.iter().min_by_key(|(_, kept)| kept.used)
+                && let Some((oldest, _)) = indexes.iter().min_by_key(|(_, kept)| kept.used)
             {
+                let oldest = oldest.clone();
                 weight -= indexes.remove(&oldest).map_or(0, |kept| kept.index.weight());
             }
             indexes.insert(key, Kept { index: index.clone(), written, used: deadline.at });

@@ -3,6 +3,7 @@
 use crate::history::Span;
 use crate::http::Problem;
 use crate::records::accounts::{Execution, Order};
+use crate::records::companies::Company;
 use crate::values::Day;
 use rialto_base::types::*;
 use std::fmt;
@@ -43,6 +44,9 @@ pub trait Row: Copy + Send + Sync + 'static {
     /// Its symbol.
     fn symbol(&self) -> Symbol;
 
+    /// Shows it under another ticker.
+    fn set_symbol(&mut self, symbol: Symbol);
+
     /// The rows of this kind.
     fn among(both: (Vec<Order>, Vec<Execution>)) -> Vec<Self>;
 }
@@ -56,6 +60,10 @@ impl Row for Order {
 
     fn symbol(&self) -> Symbol {
         self.terms.symbol
+    }
+
+    fn set_symbol(&mut self, symbol: Symbol) {
+        self.terms.symbol = symbol;
     }
 
     fn among((orders, _): (Vec<Order>, Vec<Execution>)) -> Vec<Order> {
@@ -74,6 +82,10 @@ impl Row for Execution {
         self.symbol
     }
 
+    fn set_symbol(&mut self, symbol: Symbol) {
+        self.symbol = symbol;
+    }
+
     fn among((_, executions): (Vec<Order>, Vec<Execution>)) -> Vec<Execution> {
         executions
     }
@@ -87,8 +99,8 @@ pub type Wanted<T> = Arc<dyn Fn(Day, &T) -> bool + Send + Sync>;
 pub struct Query<T> {
     /// Days and times.
     pub span: Span,
-    /// Of this symbol.
-    pub symbol: Option<Symbol>,
+    /// Of this company, under the ticker that it had on each day.
+    pub company: Option<Arc<Company>>,
     /// Behind this place, in the order of the list.
     pub behind: Option<Cursor>,
     /// Any other condition.
@@ -104,7 +116,7 @@ impl<T> Query<T> {
     pub fn newest(limit: usize) -> Query<T> {
         Query {
             span: Span::ALL,
-            symbol: None,
+            company: None,
             behind: None,
             wanted: Arc::new(|_, _| true),
             newest_first: true,
@@ -114,7 +126,14 @@ impl<T> Query<T> {
 
     /// False when no row of `day` is wanted.
     pub fn has_day(&self, day: Day) -> bool {
-        self.span.days.contains(&day) && self.has_seqs(day, &(Seq(0)..=Seq(u64::MAX)))
+        self.span.days.contains(&day)
+            && self.has_seqs(day, &(Seq(0)..=Seq(u64::MAX)))
+            && self.company.as_ref().is_none_or(|company| company.ticker_on(day).is_some())
+    }
+
+    /// The symbol that is wanted on a day that [`Query::has_day`] takes; `None` = all.
+    pub fn symbol_on(&self, day: Day) -> Option<Symbol> {
+        self.company.as_ref()?.ticker_on(day)
     }
 
     /// False when none of these events of `day` lies behind the cursor.
@@ -163,7 +182,7 @@ impl<T: Row> Gathered<T> {
             let (seq, time) = row.at();
             if query.has_seqs(day, &(seq..=seq))
                 && query.has_times(&(time..=time))
-                && query.symbol.is_none_or(|symbol| symbol == row.symbol())
+                && query.symbol_on(day).is_none_or(|symbol| symbol == row.symbol())
                 && (query.wanted)(day, &row)
             {
                 if self.rows.len() == query.limit {

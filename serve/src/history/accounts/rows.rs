@@ -1,6 +1,7 @@
 //! The rows of one account in a row group of `orders.parquet`, and what they do to its orders.
 
 use super::super::Parquet;
+use super::Owner;
 use crate::records::accounts::*;
 use anyhow::{Context, bail};
 use parquet::data_type::ByteArray;
@@ -10,25 +11,9 @@ use rialto_control::config::date_days;
 use rialto_exchange::act::Prevention;
 use rialto_exchange::command::FLAG_POST_ONLY;
 use rialto_exchange::event::Barred;
-use rialto_exchange::genesis::Genesis;
 use rialto_replay::tracker::{Fill, Step, canceled_by_text, short_mark};
 use std::collections::BTreeMap;
-use std::sync::{Arc, LazyLock};
-
-/// Whose rows are read.
-#[derive(Clone, Debug)]
-pub struct Owner {
-    /// Account.
-    pub account: AccountName,
-    /// Its number, which the files have in place of its letters from the day on which it got one.
-    pub number: Option<AccountNumber>,
-    /// Name of its firm.
-    pub firm: String,
-    /// Users of the services' sessions.
-    pub services: Vec<User>,
-    /// Of today. An order's id has the slot of its session, which files of release 0.2.0 lack.
-    pub genesis: Arc<Genesis>,
-}
+use std::sync::LazyLock;
 
 /// One event.
 pub(super) struct Row {
@@ -121,14 +106,15 @@ const TEXTS: [&str; 24] = [
     "replace_refused_code",
 ];
 
-/// The rows of a group that belong to `owner`, in their order. Blocks.
-pub(super) fn read(file: &Parquet, group: usize, owner: &Owner) -> anyhow::Result<Vec<Row>> {
-    let mut own = file.find(
-        group,
-        "account",
-        &owner.number.map_or(owner.account.text(), |number| number.text()),
-    )?;
-    if own.is_empty() && owner.number.is_some() {
+/// The rows of a group that belong to `owner`, in their order. `name`: what the day calls the account. Blocks.
+pub(super) fn read(
+    file: &Parquet,
+    group: usize,
+    (owner, name): (&Owner, AccountNumber),
+) -> anyhow::Result<Vec<Row>> {
+    let mut own = file.find(group, "account", &name.text())?;
+    // It may have got its number on a day that is not known.
+    if own.is_empty() && name.text() != owner.account.text() {
         own = file.find(group, "account", &owner.account.text())?;
     }
     let numbers = NUMBERS.iter().map(|column| file.numbers(group, column, &own));
@@ -155,7 +141,8 @@ fn byte_of(text: &str, text_of: impl Fn(u8) -> Option<&'static str>) -> u8 {
     known.find(|(_, known)| *known == text).map_or(0, |(byte, _)| byte)
 }
 
-/// From the values of [`NUMBERS`] and [`TEXTS`]. `None` = another firm has only written the account's name.
+/// From the values of [`NUMBERS`] and [`TEXTS`]. `None` = the row is of another firm: that one has only written the
+/// account's name, or it had the account or its number on that day.
 fn row(
     numbers: [Option<u64>; NUMBERS.len()],
     texts: [&str; TEXTS.len()],
@@ -190,6 +177,9 @@ fn row(
         reason_code,
         refused_code,
     ] = texts;
+    if firm != owner.firm {
+        return Ok(None);
+    }
     let small = |number: Option<u64>| u32::try_from(number.unwrap_or(0));
     let letter = |text: &str| text.bytes().next().unwrap_or(0);
     let rejection = |code: &str, words| match code.strip_prefix("0x") {
@@ -249,7 +239,6 @@ fn row(
     let step = match event {
         "accepted" => Step::Entered(order()?),
         "replaced" => Step::Replaced(order()?),
-        "rejected" if !is_service && firm != owner.firm => return Ok(None),
         "rejected" => {
             let mut order = order()?;
             order.reject(rejection(reason_code, reason));

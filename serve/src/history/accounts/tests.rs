@@ -84,7 +84,16 @@ fn regroup(data: &Path, columns: usize) {
 
 fn owner(pair: &Pair, account: &str, firm: &str) -> Owner {
     let (account, genesis) = (AccountName::new(account).unwrap(), pair.accounts.genesis().clone());
-    Owner { account, number: None, firm: firm.into(), services: Vec::new(), genesis }
+    of_genesis(account, firm.into(), genesis)
+}
+
+fn of_genesis(
+    account: AccountName,
+    firm: String,
+    genesis: std::sync::Arc<rialto_exchange::genesis::Genesis>,
+) -> Owner {
+    let shown = AccountNumbers::default().shown(account);
+    Owner { account, shown, firm, services: Vec::new(), genesis, register: Default::default() }
 }
 
 fn day() -> Day {
@@ -137,9 +146,11 @@ fn a_past_day_has_conditions_fees_busts_and_short_marks() {
     };
     store(usize::MAX);
     let (account, firm) = (genesis.accounts[0].name, genesis.firms[0].text());
-    let own = Owner { account, number: None, firm, services: Vec::new(), genesis: genesis.clone() };
-    let (past, account) =
-        (PastAccounts::new(data.path()), random.records.accounts.account(account).unwrap());
+    let own = of_genesis(account, firm, genesis.clone());
+    let (past, account) = (
+        PastAccounts::new(data.path(), data.path()),
+        random.records.accounts.account(account).unwrap(),
+    );
     let (orders, expected) = (listed::<Order>(&past, &own), ended(account));
     assert_eq!(orders.len(), expected.len());
     orders.iter().zip(&expected).for_each(|(order, expected)| assert_eq!(order, expected));
@@ -160,14 +171,14 @@ fn a_past_day_has_conditions_fees_busts_and_short_marks() {
     store(COLUMNS_OF_0_3);
     let mut unmarked = orders;
     unmarked.iter_mut().for_each(|order| order.terms.short = None);
-    assert!(listed::<Order>(&PastAccounts::new(data.path()), &own) == unmarked);
+    assert!(listed::<Order>(&PastAccounts::new(data.path(), data.path()), &own) == unmarked);
 }
 
 #[test]
 fn a_past_day_has_the_orders_and_executions_that_its_records_had() {
     let (pair, data) = stored();
     regroup(data.path(), usize::MAX);
-    let (past, own) = (PastAccounts::new(data.path()), owner(&pair, "A1", "ALFA"));
+    let (past, own) = (PastAccounts::new(data.path(), data.path()), owner(&pair, "A1", "ALFA"));
     let account = pair.accounts.account(own.account).unwrap();
     let (orders, expected) = (listed::<Order>(&past, &own), ended(account));
     assert_eq!(orders.len(), expected.len());
@@ -190,7 +201,7 @@ fn a_past_day_has_the_orders_and_executions_that_its_records_had() {
 fn a_file_of_release_0_2_0_has_the_same_ids_and_figures() {
     let (pair, data) = stored();
     regroup(data.path(), COLUMNS_OF_0_2);
-    let (past, own) = (PastAccounts::new(data.path()), owner(&pair, "A1", "ALFA"));
+    let (past, own) = (PastAccounts::new(data.path(), data.path()), owner(&pair, "A1", "ALFA"));
     let figures = |order: &Order| (order.key, order.status, order.executed, order.notional);
     let expected = ended(pair.accounts.account(own.account).unwrap());
     assert!(listed::<Order>(&past, &own).iter().map(figures).eq(expected.iter().map(figures)));
@@ -199,7 +210,7 @@ fn a_file_of_release_0_2_0_has_the_same_ids_and_figures() {
 #[test]
 fn a_day_without_files_is_not_left_out() {
     let (pair, data) = stored();
-    let (past, own) = (PastAccounts::new(data.path()), owner(&pair, "A1", "ALFA"));
+    let (past, own) = (PastAccounts::new(data.path(), data.path()), owner(&pair, "A1", "ALFA"));
     let days = [(day(), true), (Day::of("2026-12-24").unwrap(), false)];
     let query = Query::<Order>::newest(10);
     let refused = past.gather(&days, &own, &query, &mut Gathered::new(&query));
@@ -210,8 +221,13 @@ fn a_day_without_files_is_not_left_out() {
 fn the_average_price_of_the_morning_is_that_of_the_evening_before() {
     let (pair, data) = stored();
     let name = AccountName::new("A1").unwrap();
-    let morning =
-        Costs::new(data.path()).after(vec![day()], Day::last_of(day().date() + 1), name).unwrap();
+    let records = crate::records::Records::new(
+        "2030-01-01",
+        (**pair.accounts.genesis()).clone(),
+        &BTreeMap::new(),
+    );
+    let today = (Day::last_of(day().date() + 1), &**records.companies());
+    let morning = Costs::new(data.path()).after(vec![day()], today, name).unwrap();
     let account = pair.accounts.account(name).unwrap();
     for (locate, position) in &account.ledger.positions {
         let first = pair.log.iter().find_map(|(_, _, event)| match event.body {
@@ -247,7 +263,7 @@ fn a_new_account_takes_no_price_from_the_days_before_it() {
     for (account, price) in [("OLD", 1_0000), ("NEW", 3_0000)] {
         let morning = Costs::new(data.path()).after(
             days.into(),
-            Day::last_of(days[2].date() + 1),
+            (Day::last_of(days[2].date() + 1), &crate::records::tests::listed(&["ALPH"])),
             AccountName::new(account).unwrap(),
         );
         assert_eq!(morning.unwrap()["ALPH"], Price(price).into());

@@ -125,6 +125,12 @@ pub struct Market {
 }
 
 impl Market {
+    /// Puts other records in the place of those of the first symbol.
+    #[cfg(test)]
+    pub(crate) fn replace_first(&mut self, symbol: SymbolRecords) {
+        self.symbols[0] = symbol;
+    }
+
     /// Before the day's first event. `roster`: as the day begins. `closes`: last prices of the day before.
     pub fn new(genesis: &Genesis, roster: &Roster, closes: &BTreeMap<Symbol, Price>) -> Market {
         let mut market = Market {

@@ -15,11 +15,22 @@ use std::pin::pin;
 use tokio_postgres::Transaction;
 
 /// Of the schema. Each has the columns that report.db has after so many steps.
-const VERSIONS: [u8; 3] = [0, schema::WITH_SETTLEMENT, schema::STEPS];
+const VERSIONS: [u8; 4] = [0, schema::WITH_SETTLEMENT, schema::WITH_FIRST_IDS, schema::STEPS];
 const VERSION: usize = VERSIONS.len() - 1;
 /// Tables of the report's CSV files with these names. Only the first one has a key.
-const FILES: [&str; 7] =
-    ["summary", "positions", "cash", "fees", "adjustments", "obligations", "settlement"];
+const FILES: [&str; 9] = [
+    "summary",
+    "positions",
+    "cash",
+    "fees",
+    "adjustments",
+    "obligations",
+    "settlement",
+    "companies",
+    "changes",
+];
+/// Version 2 of the schema has so many of them.
+const FILES_OF_2: usize = 7;
 /// Bytes in a message of COPY, about.
 const MESSAGE_BYTES: usize = 64 << 10;
 
@@ -62,7 +73,12 @@ fn step(version: usize) -> String {
         + &match version {
             1 => include_str!("schema.sql").into(),
             2 => {
-                ["schema_version"].iter().chain(&FILES[1..]).map(|table| identify(table)).collect()
+                let tables = ["schema_version"].iter().chain(&FILES[1..FILES_OF_2]);
+                tables.map(|table| identify(table)).collect()
+            }
+            3 => {
+                let identities = FILES[FILES_OF_2..].iter().map(|table| identify(table));
+                include_str!("ids.sql").to_string() + &String::from_iter(identities)
             }
             _ => String::new(),
         }
@@ -162,18 +178,21 @@ pub async fn begin(client: &mut Connection, day: &str, log_id: &str) -> anyhow::
     let sql = "INSERT INTO days (day, log_id) VALUES ($1, $2) ON CONFLICT DO NOTHING";
     if transaction.execute(sql, &[&day, &log_id]).await? == 1 {
         for table in TABLES.iter().map(|table| table.name).chain(FILES) {
-            // Unlike CREATE TABLE ... PARTITION OF, ATTACH does not wait for queries of other days.
-            let (part, day) = (partition(table, day), day.replace('\'', "''"));
-            let sql = format!(
-                "DROP TABLE IF EXISTS {part};
-                 CREATE TABLE {part} (LIKE {table} INCLUDING DEFAULTS INCLUDING CONSTRAINTS INCLUDING GENERATED);
-                 ALTER TABLE {table} ATTACH PARTITION {part} FOR VALUES IN ('{day}'); {}",
-                if FILES[1..].contains(&table) { identify(&part) } else { String::new() }
-            );
-            transaction.batch_execute(&sql).await?;
+            transaction.batch_execute(&empty_partition(table, day)).await?;
         }
     }
     Ok(transaction.commit().await?)
+}
+
+/// The statements that make it. Unlike CREATE TABLE ... PARTITION OF, ATTACH does not wait for queries of other days.
+fn empty_partition(table: &str, day: &str) -> String {
+    let (part, day) = (partition(table, day), day.replace('\'', "''"));
+    format!(
+        "DROP TABLE IF EXISTS {part};
+         CREATE TABLE {part} (LIKE {table} INCLUDING DEFAULTS INCLUDING CONSTRAINTS INCLUDING GENERATED);
+         ALTER TABLE {table} ATTACH PARTITION {part} FOR VALUES IN ('{day}'); {}",
+        if FILES[1..].contains(&table) { identify(&part) } else { String::new() }
+    )
 }
 
 /// Such as `orders_2026_12_23_b`.
@@ -278,6 +297,10 @@ pub async fn commit_files(
         let mut head = String::new();
         file.read_line(&mut head).with_context(name)?;
         let columns = head.trim_end().replace('"', "").replace(',', "\", \"");
+        // An older release has begun the day without this table.
+        if transaction.execute("SELECT WHERE to_regclass($1) IS NULL", &[&part]).await? == 1 {
+            transaction.batch_execute(&empty_partition(table, day)).await?;
+        }
         // Release 0.3.0 has made partitions without an identity.
         let sql = "SELECT FROM pg_class WHERE oid = $1::text::regclass AND relreplident = 'd'";
         let lacks = table != FILES[0] && transaction.execute(sql, &[&part]).await? == 1;

@@ -38,10 +38,10 @@ fn it_has_the_acts_and_reconciles_with_transfers() {
             "N001,withdraw,NEWC,10,,w2"
         ]
     );
-    assert_eq!(lines(dir, "positions.csv", "NEWF", 2), ["N001,NEWC,0,0,30,90,90,0,130,10"]);
+    assert_eq!(lines(dir, "positions.csv", "NEWF", 2), ["N001,NEWC,0,0,30,90,90,0,130,10,N001,"]);
     assert_eq!(
         lines(dir, "cash.csv", "NEWF", 3),
-        ["0.0000,360.0000,0.0000,0.0000,860.0000,860.0000,0.0000,500.0000,0.0000"]
+        ["0.0000,360.0000,0.0000,0.0000,860.0000,860.0000,0.0000,500.0000,0.0000,N001"]
     );
     assert_eq!(lines(dir, "adjustments.csv", "NEWF", 2), ["N001,NEWC,90,180,0.0000,0.0000,false"]);
     let orders = |with: &str| {

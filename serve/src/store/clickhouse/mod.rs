@@ -6,6 +6,7 @@
 
 mod client;
 
+use super::ids::{AccountRow, CompanyRow};
 use super::orders::OrderRow;
 use super::tape::{CandleRow, TradeRow};
 use crate::columns::{Column, Kind, Row, Table};
@@ -24,8 +25,15 @@ use std::time::Duration;
 use tokio::time::sleep;
 
 /// Each table, and the part of the services' directory that has its file.
-const TABLES: [(Table, &str); 3] =
-    [(TradeRow::TABLE, "public"), (CandleRow::TABLE, "public"), (OrderRow::TABLE, "private")];
+const TABLES: [(Table, &str); 5] = [
+    (TradeRow::TABLE, "public"),
+    (CandleRow::TABLE, "public"),
+    (OrderRow::TABLE, "private"),
+    (CompanyRow::TABLE, "public"),
+    (AccountRow::TABLE, "private"),
+];
+/// A day whose files are of a release before 0.5.0 has only so many of them.
+const FIRST_TABLES: usize = 3;
 /// The columns of the table `days`.
 const DAYS: &str = "day String, log String, trades Int64, candles Int64, orders Int64, loaded DateTime('UTC') DEFAULT now()";
 /// The first tables in ClickHouse had the columns of so many steps.
@@ -193,10 +201,12 @@ impl Loader {
     }
 
     async fn load(&self, client: &Client<'_>, day: &str, log: &str) -> anyhow::Result<()> {
-        let open = |(Table { name, .. }, part)| {
-            Parquet::open(&self.data.join(format!("{part}/days/{day}/{name}.parquet")))
-        };
-        let files = TABLES.into_iter().map(open).collect::<anyhow::Result<Vec<_>>>()?;
+        let paths = TABLES.map(|(Table { name, .. }, part)| {
+            self.data.join(format!("{part}/days/{day}/{name}.parquet"))
+        });
+        let count = if paths[FIRST_TABLES].exists() { paths.len() } else { FIRST_TABLES };
+        let files = paths[..count].iter().map(|path| Parquet::open(path));
+        let files = files.collect::<anyhow::Result<Vec<_>>>()?;
         let mut sent = 0;
         let mut work =
             self.health.begin(format!("day {day}"), files.iter().map(Parquet::all_rows).sum());

@@ -116,7 +116,7 @@ struct Venue {
     home: tempfile::TempDir,
     history: Arc<History>,
     records: Records,
-    symbol: SymbolRecords,
+    company: Arc<crate::records::companies::Company>,
     /// All trades of that symbol.
     all: Vec<(Day, Trade)>,
 }
@@ -151,8 +151,10 @@ impl Venue {
             today = Some((in_memory(&genesis, &trades), genesis));
         }
         let (symbol, genesis) = today.unwrap();
-        let records = Records::new(DAYS[3], genesis, &BTreeMap::new());
-        Venue { history: History::of(&data, &own), home, records, symbol, all }
+        let mut records = Records::new(DAYS[3], genesis, &BTreeMap::new());
+        let company = records.company(symbol.spec.symbol);
+        records.market.replace_first(symbol);
+        Venue { history: History::of(&data, &own), home, records, company, all }
     }
 
     /// All pages, oldest first.
@@ -166,7 +168,7 @@ impl Venue {
         let mut query = TradeQuery { span, after: None, before: None, newest_first, limit };
         let mut all = Vec::new();
         loop {
-            let recent = query.recent(&self.records, &self.symbol);
+            let recent = query.recent(&self.records, &self.company);
             let found = self.history.trades(query.clone(), recent).await.unwrap();
             all.extend(&found.rows);
             let Some((day, last)) = found.last_of_more() else { break };
@@ -182,7 +184,7 @@ impl Venue {
     async fn candles(&self, mut query: CandleQuery) -> Vec<Candle> {
         let mut all = Vec::new();
         loop {
-            let recent = query.recent(&self.records, &self.symbol);
+            let recent = query.recent(&self.records, &self.company);
             let found = self.history.candles(query.clone(), recent).await.unwrap();
             all.extend(found.rows.iter().map(|(_, candle)| Candle { changed: Seq(0), ..*candle }));
             match found.last_of_more() {
@@ -233,7 +235,7 @@ async fn a_page_reads_only_its_row_groups() {
     for newest_first in [true, false] {
         let query =
             TradeQuery { span: span.clone(), after: None, before: None, newest_first, limit: 100 };
-        let recent = query.recent(&venue.records, &venue.symbol);
+        let recent = query.recent(&venue.records, &venue.company);
         assert_eq!(venue.history.trades(query, recent).await.is_ok(), newest_first);
     }
 }
@@ -278,7 +280,7 @@ async fn what_is_missing_is_said() {
     let page = async |history: &Arc<History>, limit| {
         let query =
             TradeQuery { span: Span::ALL, after: None, before: None, newest_first: true, limit };
-        let recent = query.recent(&venue.records, &venue.symbol);
+        let recent = query.recent(&venue.records, &venue.company);
         history.trades(query, recent).await.map(|found| (found.rows.len(), found.truncated))
     };
     assert_eq!(page(&Arc::default(), 100).await.unwrap(), (40, true), "the store is off");
@@ -306,7 +308,10 @@ fn the_year_has_the_days_of_52_weeks() {
     }
     let (history, year) = (History::of(home.path(), home.path()), summary::Year::default());
     let range = |today| {
-        let range = year.before(&history, Day::of(today).unwrap()).unwrap()["ALPH"].clone();
+        let range = year
+            .before(&history, (Day::of(today).unwrap(), &crate::records::tests::listed(&["ALPH"])))
+            .unwrap()["ALPH"]
+            .clone();
         (range.high.0.0, range.high.1.to_string(), range.low.0.0, range.low.1.to_string())
     };
     assert_eq!(range("2026-12-24"), (700, "2026-12-22".into(), 300, "2026-12-23-B".into()));
@@ -334,7 +339,8 @@ async fn a_year_of_daily_candles_among_5000_symbols() {
     for n in [0, 1, 999, 2_500, 4_999] {
         let (query, clock) = (query(Length::Day, true, 1_000), SystemClock::new());
         let begun = clock.now();
-        let recent = query.recent(&records, &records.market.symbols()[n]);
+        let recent =
+            query.recent(&records, &records.company(records.market.symbols()[n].spec.symbol));
         let rows = history.candles(query, recent).await.unwrap().rows;
         println!(
             "{} daily candles of S{n}: {:?}",

@@ -8,12 +8,13 @@ use super::super::lists::Executed;
 use super::super::positions::{Valued, value, worth};
 use super::lists::between;
 use super::pages::is_newest_first;
-use super::words::{Named, change, difference, is_asset, uuid};
+use super::words::{Named, asset_id, change, difference, is_asset, uuid};
 use crate::history::accounts::{Cursor, Query};
 use crate::http::{Problem, Strict};
 use crate::market::answers::side_text;
 use crate::records::Records;
 use crate::records::accounts::{Account, Execution, Position};
+use crate::records::companies::Company;
 use crate::records::market::SymbolRecords;
 use crate::values::{Day, Money, Time, When};
 use axum::extract::{Path, State};
@@ -97,7 +98,7 @@ fn position_json(valued: &Valued) -> Value {
     let (cost, now) = (valued.cost().unwrap_or(0), valued.value());
     let name = valued.symbol.text();
     json!({
-        "asset_id": uuid(Named::Asset, &name),
+        "asset_id": asset_id(&valued.company),
         "symbol": name,
         "exchange": "",
         "asset_class": "us_equity",
@@ -120,10 +121,10 @@ fn position_json(valued: &Valued) -> Value {
 async fn positions_json(
     trading: &Trading,
     caller: &Caller,
-    wanted: impl Fn(Symbol) -> bool,
+    wanted: impl Fn(&Company) -> bool,
 ) -> Result<Vec<Value>, Problem> {
     let (mut positions, fault) = trading.positions(caller).await?;
-    positions.retain(|valued| valued.position.shares() > 0 && wanted(valued.symbol));
+    positions.retain(|valued| valued.position.shares() > 0 && wanted(&valued.company));
     match fault {
         Some(fault) if positions.iter().any(|valued| valued.average.is_none()) => Err(fault),
         _ => Ok(positions.iter().map(position_json).collect()),
@@ -146,7 +147,7 @@ pub async fn position(
     Extension(caller): Extension<Caller>,
     Path(wanted): Path<String>,
 ) -> Result<Json<Value>, Problem> {
-    let found = positions_json(&trading, &caller, |symbol| is_asset(&symbol.text(), &wanted));
+    let found = positions_json(&trading, &caller, |company| is_asset(company, &wanted));
     found.await?.pop().map(Json).ok_or_else(|| no_position(&wanted))
 }
 

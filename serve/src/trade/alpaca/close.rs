@@ -12,6 +12,7 @@ use super::lists::order_json;
 use super::words::is_asset;
 use crate::config::Role;
 use crate::http::{Params, Problem};
+use crate::records::companies::Company;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use axum::{Extension, Json};
@@ -34,15 +35,17 @@ impl Trading {
     fn held(
         &self,
         caller: &Caller,
-        is_wanted: impl Fn(&str) -> bool,
+        is_wanted: impl Fn(&Company) -> bool,
     ) -> Result<Vec<Held>, Problem> {
         self.read_account(caller, |records, account| {
-            let all = holdings(records, account).map(|(symbol, position)| Held {
+            let wanted = holdings(records, account)
+                .filter(|(symbol, _)| is_wanted(&records.company(symbol.spec.symbol)));
+            let all = wanted.map(|(symbol, position)| Held {
                 symbol: symbol.spec.symbol.text(),
                 shares: position.free + position.held,
                 free: position.free,
             });
-            all.filter(|held| is_wanted(&held.symbol)).collect()
+            all.collect()
         })
     }
 
@@ -107,7 +110,7 @@ pub async fn close(
     Params(part): Params<Part>,
     _: OptionalBody<Nothing>,
 ) -> Result<Json<Value>, Refusal> {
-    let found = trading.held(&caller, |name| is_asset(name, &wanted))?;
+    let found = trading.held(&caller, |company| is_asset(company, &wanted))?;
     let held = found.first().ok_or_else(|| no_position(&wanted))?;
     Ok(Json(trading.sell(&caller, &held.symbol, part.of(held.shares)?).await?))
 }

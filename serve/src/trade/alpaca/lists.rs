@@ -5,18 +5,18 @@ use super::super::answers::{Names, OrderAnswer};
 use super::super::keys::Caller;
 use super::super::ticks::Ticks;
 use super::pages::{is_newest_first, names};
-use super::words::{Named, uuid};
+use super::words::{Named, asset_id, uuid};
 use crate::history::Span;
 use crate::history::accounts::{Cursor, Query};
 use crate::http::{Params, Problem, Strict};
 use crate::records::accounts::{Lives, Order, Status, Which};
+use crate::records::companies::Company;
 use crate::values::{Time, When};
 use axum::extract::{Path, State};
 use axum::{Extension, Json};
 use rialto_base::types::*;
 use serde::Deserialize;
 use serde_json::{Value, json};
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// Orders of a list at most, and where nobody says how many.
@@ -42,7 +42,7 @@ pub fn order_json(order: &Order, answer: OrderAnswer) -> Value {
         "replaced_at": when(Status::Replaced),
         "replaced_by": answer.replaced_by,
         "replaces": answer.replaces,
-        "asset_id": uuid(Named::Asset, &answer.symbol),
+        "asset_id": answer.company.as_deref().map_or_else(|| uuid(Named::Asset, &answer.symbol), asset_id),
         "symbol": answer.symbol,
         "asset_class": "us_equity",
         "notional": null,
@@ -177,8 +177,10 @@ pub async fn list(
     }
     let newest_first = is_newest_first(wanted.direction.as_deref(), true)?;
     let symbols = wanted.symbols.as_deref().map(names).transpose()?;
-    let symbols =
-        symbols.map(|names| names.into_iter().filter_map(Symbol::new).collect::<BTreeSet<_>>());
+    let known = trading.read(|records| records.companies().clone())?;
+    let find =
+        |name| known.find(name).cloned().or_else(|| Symbol::new(name).map(Company::unlinked));
+    let companies = symbols.map(|names| Vec::from_iter(names.into_iter().filter_map(find)));
     let mut query =
         Query { span: between(wanted.after, wanted.until), newest_first, ..Query::newest(limit) };
     let mut bounds = [None; 2];
@@ -190,12 +192,12 @@ pub async fn list(
     }
     let [after, before] = bounds;
     query.behind = if newest_first { before } else { after };
-    query.symbol =
-        symbols.as_ref().filter(|all| all.len() == 1).and_then(|all| all.first().copied());
+    query.company = companies.as_ref().filter(|all| all.len() == 1).map(|all| all[0].clone());
     query.wanted = Arc::new(move |day, order: &Order| {
         let place = Cursor { day, seq: order.created_seq };
+        let is_its_company = |of: &Arc<Company>| of.ticker_on(day) == Some(order.terms.symbol);
         side.is_none_or(|side| order.terms.side == Some(side))
-            && symbols.as_ref().is_none_or(|symbols| symbols.contains(&order.terms.symbol))
+            && companies.as_ref().is_none_or(|all| all.iter().any(is_its_company))
             && after.is_none_or(|after| place > after)
             && before.is_none_or(|before| place < before)
     });

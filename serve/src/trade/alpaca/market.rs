@@ -3,10 +3,11 @@
 use super::super::Trading;
 use super::super::reasons::halt_reason;
 use super::pages::{Ask, Page, Window, bad_token, check_currency, names};
-use super::words::{Named, Number, locate, uuid};
+use super::words::{Number, asset_id, company, locate};
 use crate::history::{CandleQuery, Length, Place, TradeQuery};
 use crate::http::{Params, Problem, Strict};
 use crate::records::Records;
+use crate::records::companies::Company;
 use crate::records::market::{Candle, Listing, Resolution, SymbolRecords, Trade};
 use crate::values::{Day, Time, When};
 use axum::Json;
@@ -28,12 +29,24 @@ impl Trading {
     ) -> Result<Option<T>, Problem> {
         self.read(|records| Some(look(records, records.market.symbol(locate(records, name)?)?)))
     }
+
+    /// Looks at a company, which may have had this ticker only in the past; `None` = there is none.
+    fn of_company<T>(
+        &self,
+        name: &str,
+        look: impl FnOnce(&Records, &Arc<Company>) -> T,
+    ) -> Result<Option<T>, Problem> {
+        self.read(|records| Some(look(records, company(records.companies(), name)?)))
+    }
 }
 
-fn asset_json((Listing { spec, state, tick }, halt): (Listing, Option<String>)) -> Value {
+fn asset_json(
+    (Listing { spec, state, tick }, halt): (Listing, Option<String>),
+    company: &Company,
+) -> Value {
     let name = spec.symbol.text();
     json!({
-        "id": uuid(Named::Asset, &name),
+        "id": asset_id(company),
         "class": "us_equity",
         "exchange": "",
         "symbol": name,
@@ -68,7 +81,12 @@ pub async fn assets(
         && wanted.asset_class.is_none_or(|class| class == "us_equity")
         && wanted.exchange.is_none_or(|exchange| exchange.is_empty())
         && wanted.attributes.is_none_or(|attributes| attributes.is_empty());
-    Ok(Json(trading.listings()?.into_iter().filter(|_| some).map(asset_json).collect()))
+    let (listings, companies) = (trading.listings()?, trading.read(|of| of.companies().clone())?);
+    let assets = listings.into_iter().filter(|_| some).filter_map(|listing| {
+        let company = companies.on(Day::LAST, listing.0.spec.symbol)?;
+        Some(asset_json(listing, company))
+    });
+    Ok(Json(assets.collect()))
 }
 
 pub async fn asset(
@@ -79,10 +97,11 @@ pub async fn asset(
         let locate = locate(records, &wanted)?;
         let ticks = records.genesis().tick_ranges.iter().filter(|range| range.locate == locate);
         let symbol = records.market.symbol(locate)?;
-        Some((Listing::new(symbol, &ticks.copied().collect::<Vec<_>>()), halt_reason(symbol)))
+        let listing = Listing::new(symbol, &ticks.copied().collect::<Vec<_>>());
+        Some(((listing, halt_reason(symbol)), records.company(symbol.spec.symbol)))
     })?;
     let none = || Problem::not_found("unknown_symbol", format!("there is no asset {wanted:?}"));
-    found.map(asset_json).map(Json).ok_or_else(none)
+    found.map(|(listing, company)| Json(asset_json(listing, &company))).ok_or_else(none)
 }
 
 /// A bar.
@@ -154,7 +173,7 @@ pub async fn bars(
             hours,
             dates_in_utc: false,
         };
-        match trading.of_symbol(&symbol, |records, symbol| query.recent(records, symbol))? {
+        match trading.of_company(&symbol, |records, company| query.recent(records, company))? {
             Some(recent) => trading.history.candles(query, recent).await.map(Some),
             None => Ok(None),
         }
@@ -205,7 +224,7 @@ pub async fn trades(
         let place = behind.map(|place| Place::of(&place).ok_or_else(bad_token)).transpose()?;
         let (after, before) = if newest_first { (None, place) } else { (place, None) };
         let query = TradeQuery { span: span.clone(), after, before, newest_first, limit };
-        match trading.of_symbol(&symbol, |records, symbol| query.recent(records, symbol))? {
+        match trading.of_company(&symbol, |records, company| query.recent(records, company))? {
             Some(recent) => trading.history.trades(query, recent).await.map(Some),
             None => Ok(None),
         }

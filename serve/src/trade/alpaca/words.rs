@@ -1,11 +1,13 @@
 //! Ids and numbers as these clients know them.
 
 use crate::records::Records;
-use rialto_base::types::{Locate, parse_decimal};
+use crate::records::companies::{Companies, Company};
+use rialto_base::types::{Locate, Symbol, parse_decimal};
 use rialto_client::broker::Decimal;
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de, ser};
 use serde_json::value::RawValue;
 use std::fmt::Write;
+use std::sync::Arc;
 
 /// What a UUID names.
 #[derive(Clone, Copy)]
@@ -27,20 +29,35 @@ pub fn uuid(what: Named, name: &str) -> String {
     format!("{}-{}-8{:03x}-8000-{tail}", &head[..8], &head[8..], what as u16)
 }
 
-/// True when `wanted` is the symbol `name` or its UUID.
-pub fn is_asset(name: &str, wanted: &str) -> bool {
-    name == wanted || uuid(Named::Asset, name).eq_ignore_ascii_case(wanted)
+/// A company's UUID, which holds its [`Company::origin`]. So it stays over a rename, and no later company gets it.
+pub fn asset_id(company: &Company) -> String {
+    let (ticker, earlier) = company.origin;
+    format!("{}{earlier:08x}", &uuid(Named::Asset, &ticker.text())[..28])
 }
 
-/// A symbol by its name or its UUID. O(log symbols).
+/// True when `wanted` is the present ticker of `company`, or its UUID.
+pub fn is_asset(company: &Company, wanted: &str) -> bool {
+    company.last_ticker().text() == wanted || asset_id(company).eq_ignore_ascii_case(wanted)
+}
+
+/// A company by its UUID, or as [`Companies::find`] knows it. O(log symbols).
+pub fn company<'a>(companies: &'a Companies, wanted: &str) -> Option<&'a Arc<Company>> {
+    companies.find(wanted).or_else(|| of_uuid(companies, wanted))
+}
+
+fn of_uuid<'a>(companies: &'a Companies, wanted: &str) -> Option<&'a Arc<Company>> {
+    let hex = [wanted.get(..8)?, wanted.get(9..13)?, wanted.get(24..28)?].concat();
+    let bytes = u64::from_str_radix(&hex, 16).ok()?.to_be_bytes();
+    let ticker = Symbol::new(str::from_utf8(&bytes).ok()?.trim_end_matches('\0'))?;
+    let origin = (ticker, u32::from_str_radix(wanted.get(28..)?, 16).ok()?);
+    companies.of_origin(origin).filter(|company| is_asset(company, wanted))
+}
+
+/// A listed symbol by its present name or its UUID. O(log symbols).
 pub fn locate(records: &Records, wanted: &str) -> Option<Locate> {
-    let named = || {
-        let hex = [wanted.get(..8)?, wanted.get(9..13)?, wanted.get(24..28)?].concat();
-        let bytes = u64::from_str_radix(&hex, 16).ok()?.to_be_bytes();
-        let name = str::from_utf8(&bytes).ok()?.trim_end_matches('\0');
-        records.market.locate(name).filter(|_| is_asset(name, wanted))
-    };
-    records.market.locate(wanted).or_else(named)
+    records.market.locate(wanted).or_else(|| {
+        records.roster().locate(of_uuid(records.companies(), wanted)?.ticker_on(records.today())?)
+    })
 }
 
 /// A decimal of a request, a JSON number or a text, as it stands there: it never becomes a floating point number.
@@ -96,6 +113,10 @@ mod tests {
     fn ids_are_uuids_that_hold_the_name() {
         assert_eq!(uuid(Named::Asset, "ALPH"), "414c5048-0000-8001-8000-000000000000");
         assert_eq!(uuid(Named::Asset, "ABCDEFGH"), "41424344-4546-8001-8000-474800000000");
+        let first = Company::unlinked(Symbol::new("ALPH").unwrap());
+        let second = Company { origin: (first.origin.0, 1), ..(*first).clone() };
+        assert_eq!(asset_id(&first), uuid(Named::Asset, "ALPH"), "as release 0.4.0 has given it");
+        assert_eq!(asset_id(&second), "414c5048-0000-8001-8000-000000000001");
         assert_ne!(uuid(Named::Asset, "A001"), uuid(Named::Account, "A001"));
     }
 

@@ -6,7 +6,7 @@ use super::super::fees::FeeSchedule;
 use super::super::keys::Caller;
 use super::super::lists::{Executed, Listed, Source};
 use super::super::ticks::Ticks;
-use super::words::{CURRENCY, STP, asset, fee, locate, number, product};
+use super::words::{CURRENCY, STP, asset, fee, number, product};
 use crate::history::accounts::{Cursor, Query, Row};
 use crate::http::{Problem, Strict};
 use crate::market::answers::side_text;
@@ -128,10 +128,7 @@ impl ListParams {
         }
         let mut query = Query::newest(self.limit.map_or(limit, |n| n.clamp(1, ENTRIES_MAX)));
         if let Some(id) = &self.product_id {
-            let symbol = trading
-                .read(|records| Some(records.market.symbol(locate(records, id)?)?.spec.symbol))?;
-            let unknown = || Problem::not_found("unknown_symbol", format!("there is no {id:?}"));
-            query.symbol = Some(symbol.ok_or_else(unknown)?);
+            query.company = Some(trading.company(id, |_, company| company.clone())?);
         }
         if let Some(text) = self.after.as_ref().or(self.before.as_ref()) {
             let detail = "after and before must be the header CB-AFTER or CB-BEFORE of an answer";
@@ -161,6 +158,7 @@ impl ListParams {
         // These clients go on until a page is empty.
         let mut listed =
             if listed.page.rows.is_empty() { listed.whole() } else { listed.without_gap() }?;
+        listed.use_present_tickers();
         let cursor = |(day, row): &(Day, S::Row)| Cursor { day: *day, seq: row.at().0 };
         let mut older = listed.page.next();
         if self.before.is_some() {
@@ -222,7 +220,7 @@ pub async fn fills(
         let times = &mut query.span.times;
         *times = times.start.max(order.created.0)..times.end.min(order.changed.0 + 1);
         query.span.days = names.today..=names.today;
-        query.symbol = query.symbol.or(Some(order.terms.symbol));
+        query.company = query.company.or_else(|| names.company(order.terms.symbol).cloned());
         key = Some(order.key);
     }
     query.wanted = Arc::new(move |day, execution: &Execution| {

@@ -1,9 +1,11 @@
 //! Market data.
 
 use super::super::Trading;
+use super::products::company;
 use super::words::{CURRENCY, asset, locate, number, product};
 use crate::http::{NoParams, Problem, Strict};
 use crate::records::Records;
+use crate::records::companies::Company;
 use crate::records::market::{Level, Listing, Statistics, SymbolRecords};
 use crate::values::{DAY_NS, Time};
 use axum::Json;
@@ -28,6 +30,16 @@ impl Trading {
             let symbol = locate(records, id).and_then(|locate| records.market.symbol(locate));
             symbol.map(|symbol| look(records, symbol))
         })?;
+        found.ok_or_else(|| Problem::not_found("unknown_symbol", format!("there is no {id:?}")))
+    }
+
+    /// Looks at the company of a product, which may be renamed or delisted.
+    pub(super) fn company<T>(
+        &self,
+        id: &str,
+        look: impl FnOnce(&Records, &Arc<Company>) -> T,
+    ) -> Result<T, Problem> {
+        let found = self.read(|records| Some(look(records, &company(records, id)?)))?;
         found.ok_or_else(|| Problem::not_found("unknown_symbol", format!("there is no {id:?}")))
     }
 }

@@ -5,7 +5,9 @@
 //! two symbols never get one name.
 
 use crate::records::Records;
+use crate::records::companies::Company;
 use rialto_base::types::*;
+use std::sync::Arc;
 
 /// The currency of all prices.
 pub const CURRENCY: &str = "USD";
@@ -53,6 +55,14 @@ pub fn locate(records: &Records, product: &str) -> Option<Locate> {
         let found = all.find(|(known, _)| known.spec.symbol.0.map(hyphen) == wanted.0.map(hyphen));
         found.map(|(_, locate)| Locate(locate))
     })
+}
+
+/// The company of a product, also of one that is renamed or delisted.
+pub fn company(records: &Records, product: &str) -> Option<Arc<Company>> {
+    match locate(records, product).and_then(|locate| records.market.symbol(locate)) {
+        Some(symbol) => Some(records.company(symbol.spec.symbol)),
+        None => records.companies().find(&symbol_of(product)?).cloned(),
+    }
 }
 
 /// The reverse of [`product`].

@@ -48,7 +48,7 @@ pub async fn candles(
         hours: trading.live.hours(),
         dates_in_utc: true,
     };
-    let recent = trading.product(&id, |records, symbol| query.recent(records, symbol))?;
+    let recent = trading.company(&id, |records, company| query.recent(records, company))?;
     let found = trading.history.candles(query, recent).await?;
     let next = found.last_of_more().map(|(_, last)| Time(last.start).to_string());
     Ok(page(&found, newest_first, next, |_, candle| {
@@ -75,14 +75,14 @@ pub async fn trades(
 ) -> Result<Response, Problem> {
     let limit = limit.unwrap_or(100).min(TRADES_MAX);
     let newest_first = before.is_none() || after.is_some();
-    let (query, recent) = trading.product(&id, |records, symbol| {
+    let (query, recent) = trading.company(&id, |records, company| {
         let place = |id| {
             let (day, number) = Day::of_trade_id(id, records.today());
             Place(day, Key::Match, number.0)
         };
         let (after, before) = (before.map(place), after.map(place));
         let query = TradeQuery { span: Span::ALL, after, before, newest_first, limit };
-        let recent = query.recent(records, symbol);
+        let recent = query.recent(records, company);
         (query, recent)
     })?;
     let found = trading.history.trades(query, recent).await?;

@@ -213,6 +213,16 @@ impl Firm {
     }
 
     /// The row of an event that is addressed to a session of the firm. No such event names a counterparty.
+    /// The account that a refused order has named. Only one of the firm's own is shown by its number.
+    fn as_sent(&self, account: AccountName) -> String {
+        let owner =
+            self.roster.place(Target::Account(account)).ok().and_then(|of| self.roster.firm_of(of));
+        match owner.is_some() && owner == self.roster.firm(self.name) {
+            true => self.roster.numbers.shown(account).text(),
+            false => AccountNumbers::default().shown(account).text(),
+        }
+    }
+
     fn report(&self, event: &Event) -> Option<Row> {
         let user = self.user(event.head.session)?.text();
         let symbol = |locate: Locate| {
@@ -264,7 +274,7 @@ impl Firm {
                 ..about("bust", e.urn, e.account, e.locate, e.side, e.quantity)
             },
             EventBody::Rejected(e) => Row {
-                account: self.roster.numbers.shown(e.account).text(),
+                account: self.as_sent(e.account),
                 symbol: e.symbol.text(),
                 side: letter(e.side),
                 client_order_id: e.cl_ord_id.text(),
