@@ -5,6 +5,7 @@ import hmac
 import http.client
 import json
 import time
+import urllib.request
 from contextlib import closing
 from dataclasses import dataclass
 from typing import Any
@@ -51,6 +52,13 @@ class Api:
             assert time.monotonic() < deadline, f"{method} {path}: still {answer} after {TIMEOUT_SECONDS} s"
             time.sleep(0.1)
         return answer
+
+    def download(self, path: str) -> str:
+        """The text of an answer in CSV, whose status must be 200."""
+        request = urllib.request.Request(self.url + path, headers=self.headers("GET", path, b""))
+        with urllib.request.urlopen(request, timeout=30) as answer:
+            assert answer.headers["Content-Type"].startswith("text/csv")
+            return str(answer.read().decode())
 
     def get(self, path: str) -> Any:
         """The JSON of an answer, whose status must be 200."""

@@ -142,6 +142,8 @@ GROUPS = {
               "pytest tests/suites/test_admin.py", ALONE, 60, programs=f"{SERVICES} rialto-bench", debian="faketime"),
         Suite("founding", "from tables to a venue on three nodes; members trade with their sheets; a file of acts, a new ticker, a block at night",
               "pytest tests/suites/test_founding.py -s", seconds=30, programs=SERVICES, debian="faketime"),
+        Suite("names", "ten seeded days of renames, reused tickers and numbers, closed accounts and older tables (--long: 20 seeds); tables as people save them",
+              "pytest tests/suites/test_names.py tests/suites/test_tables.py", seconds=90, programs=SERVICES, pypi="pyarrow openpyxl"),
         Suite("cases", "mistakes that users made, each with the right result",
               'RIALTO="$RIALTO_PROGRAMS/rialto" tests/cases/run', seconds=150, programs=SERVICES, debian="faketime",
               root=True),

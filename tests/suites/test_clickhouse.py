@@ -91,7 +91,16 @@ def check(server, log):
     counts = "SELECT countIf(event IN ('accepted', 'replaced')), count() FROM rialto.orders"
     ((entered, events),) = server.rows(counts)
     assert int(entered) == orders and server.rows("SELECT day, orders FROM rialto.days") == [[DAY, events]]
-    assert server.run("SHOW TABLES FROM rialto").split() == ["candles", "days", "orders", "trades"]
+    assert server.run("SHOW TABLES FROM rialto").split() == [
+        "accounts",
+        "candles",
+        "companies",
+        "days",
+        "orders",
+        "trades",
+    ]
+    with_ids = "SELECT count() FROM rialto.orders JOIN rialto.accounts USING (day, account)"
+    assert server.rows(with_ids) == [[events]]
 
 
 def forget(server):

@@ -91,8 +91,11 @@ def test_members_trade_with_their_sheets_on_three_nodes():
         answer = engine.log_in().ask("D", "first", order("B", 200, 1_000) | {55: "S20", 1: "10000041"})
         assert answer[1] == "10000041" and answer[39] != "8", answer
         engine.wait("the fill", lambda: any(report[39] == "2" for report in engine.reports.values()))
-        foreign = engine.ask("D", "foreign", order("B", 1, 1_000) | {55: "S20", 1: "10000020"})
-        assert foreign[39] == "8", "the account is of another firm"
+        # An account of another firm, by its number and by its letters, is like one that does not exist.
+        names = "10000020", v.sheet("F00")["accounts"]["10000020"], "99999999", "NONE"
+        refused = [engine.ask("D", f"x{name}", order("B", 1, 1_000) | {55: "S20", 1: name}) for name in names]
+        assert [(report[39], report[1]) for report in refused] == [("8", name) for name in names]
+        assert len({(report[58], report[103]) for report in refused}) == 1
 
         sheet = v.sheet("F02")
         api = Api(v.running[0].expect("^trading: (.*)\n")[1], sheet["api_key"], sheet["api_secret"])
@@ -169,7 +172,16 @@ def test_a_venue_changes_from_day_to_day():
         approver = v.spawn("approver", "admin", "apply", acts, "--approve", *second)
         assert "done: 20 of the 20" in v.admin("apply", acts)
         approver.wait()
-        assert "done: 0 of the 20" in v.admin("apply", acts)
+        again = v.admin("apply", acts)
+        assert "done: 0 of the 20" in again and "line 21: skipped" in again
+        acts.write_text("act,firm,cancel\nblock,F05,true\n")
+        v.admin("apply", acts)
+        v.admin("unblock", "F05")
+        with pytest.raises(AssertionError, match=r"line 2: act \d+ has done it earlier today, but .* Unblock"):
+            v.admin("apply", acts)
+        acts.write_text("act,account,amount,id\n" + "deposit,10000001,5,wire-2\n" * 2)
+        with pytest.raises(AssertionError, match="line 3, column id .* is the id of line 2 too"):
+            v.admin("apply", acts)
         v.serve()
         symbols = Api(v.running[0].expect("^market data: (.*)\n")[1])
         until("all members learn of it", lambda: '"symbol": "NEW"' in json.dumps(symbols.get("/v1/symbols")))
@@ -186,10 +198,10 @@ def test_a_venue_changes_from_day_to_day():
         # Without the table of firms, a key still counts for today's firm, and for no other.
         firms, secrets = v.home / "firms.csv", v.home / "secrets.toml"
         before = {path: path.read_text() for path in (firms, secrets)}
-        firms.write_text(before[firms], encoding="utf-16")
+        firms.write_bytes(b"PK\x03\x04")
         secrets.write_text(before[secrets].replace('firm = "F02"', 'firm = "F03"'))
         v.start(NOON + 2 * HOUR)
-        v.running[0].expect("firms.csv: it is UTF-16")
+        v.running[0].expect("firms.csv: it is a workbook")
         v.order("F00", "sell", "S00", 1, "10.00")
         v.running[0].expect("user F02.* has another firm")
         with pytest.raises(AssertionError):

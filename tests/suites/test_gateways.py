@@ -518,6 +518,25 @@ def test_the_next_day_has_new_numbers_and_the_lasting_orders(node):
     assert [canceled[tag] for tag in (150, 37, 14, 151, 6)] == ["4", first[37], "40", "0", "10.0025"]
 
 
+def test_an_order_that_a_rename_cancels_has_its_reason_and_its_status(node):
+    node.config["venue"] |= {"trial_day_seconds": 3600, "linger_seconds": 1}
+    fix, soup = start(node)
+    ticker = fix.ask("D", "lasting", order("B", 100, 1000, "1"))[55]
+    soup.enter("S", 30, 1000)
+    soup.settle()
+    node.rialto("admin", "rename", ticker, "NEWN")
+    node.next_day()
+    fix.socket.settimeout(60)
+    assert b"the next trading day" in b"".join(iter(lambda: fix.socket.recv(1 << 16), b""))
+    until("the gateways' new day", lambda: (new := Soup()).try_login() and new.session != soup.session)
+
+    fix = Fix().log_in()
+    fix.wait("the cancel", lambda: any("a rename" in report.get(58, "") for report in fix.reports.values()))
+    for symbol in ticker, "NEWN":
+        status = fix.ask("H", "lasting", {55: symbol})
+        assert [status[tag] for tag in (39, 14, 55)] == ["4", "30", "NEWN"]
+
+
 @pytest.fixture
 def in_memory():
     """A directory whose file system allows mapped FIX numbers."""

@@ -22,7 +22,7 @@ LONGEST = 1200 if LONG else 200
 """Seconds for a step that reads the whole day."""
 KILLS, RESTARTS = 20, (6, 13)
 ROWS = {"orders": "seq", "executions": "seq", "busts": "seq", "acts": "number", "transfers": "number"}
-FILES = ("summary", "positions", "cash", "fees", "adjustments", "obligations", "settlement")
+FILES = ("summary", "positions", "cash", "fees", "adjustments", "obligations", "settlement", "companies", "changes")
 
 
 @pytest.fixture(scope="module")
@@ -293,21 +293,26 @@ def test_a_full_server_keeps_the_day_here_and_catches_up(server, small):
         run("umount", "--lazy", disk)
 
 
-def test_the_tables_of_release_0_3_are_migrated(server, small):
+@pytest.mark.parametrize("version", [1, 2], ids=["0.3", "0.4"])
+def test_the_tables_of_a_release_are_migrated(server, small, version):
+    schema = f"older{version}"
     with Venue() as venue:
-        host = beside(venue, small, server.settings("older"))
+        host = beside(venue, small, server.settings(schema))
         reporter = serve(host, "postgres")
-        arrives(server, "older")
+        arrives(server, schema)
         reporter.stop()
-        undo = """ALTER TABLE orders DROP short, DROP first_order_id, DROP earlier_order_id, DROP executed_before;
-            ALTER TABLE executions DROP short, DROP first_order_id; UPDATE schema_version SET version = 1"""
-        server.sql(undo, "older")
-        # The rows that are there get no values.
-        server.sql("DELETE FROM days", "older")
+        # The day stays without partitions of the new tables. Its report is newer, as if it were made again.
+        undo = f"""DROP TABLE companies, changes; ALTER TABLE positions DROP account_id, DROP company_id;
+            ALTER TABLE cash DROP account_id; UPDATE days SET report_ns = 0; UPDATE schema_version SET version = {version};"""
+        if version == 1:
+            # The rows that are there get no values.
+            undo += """ALTER TABLE orders DROP short, DROP first_order_id, DROP earlier_order_id, DROP executed_before;
+                ALTER TABLE executions DROP short, DROP first_order_id; DELETE FROM days"""
+        server.sql(undo, schema)
         serve(host, "postgres")
-        until("the migration", lambda: server.sql("SELECT version FROM schema_version", "older") == "2")
-        until("the day again", lambda: server.sql("SELECT report_ns > 0 FROM days", "older") == "t", LONGEST)
-        same_rows(server, "older", small)
+        until("the migration", lambda: server.sql("SELECT version FROM schema_version", schema) == "3")
+        until("the day again", lambda: server.sql("SELECT report_ns > 0 FROM days", schema) == "t", LONGEST)
+        same_rows(server, schema, small)
 
 
 def test_a_database_as_administrators_run_it(server, small):
@@ -352,7 +357,7 @@ def test_another_log_and_a_newer_schema_are_refused(server, small):
         until("the note", lambda: note.read_text().strip())
         same_rows(server, "other", small)
         server.sql("UPDATE schema_version SET version = 99; DELETE FROM days", "other")
-        reporter.expect("the schema has version 99, and this release knows only 2")
+        reporter.expect("the schema has version 99, and this release knows only 3")
         assert server.sql("SELECT count(*) FROM days", "other") == "0"
 
 

@@ -288,6 +288,41 @@ def test_a_founded_venue_continues_and_carries_its_orders_to_the_next_day(releas
 
 
 @each(FOUNDED)
+def test_its_past_follows_a_rename_and_a_corrected_number(release):
+    with Venue() as venue:
+        founded = Founded(venue, release)
+        node, secrets = founded.node, founded.node.directory / "secrets.toml"
+        sheet = config.read(founded.home / "members/ALFA.toml")
+        number, letters = next(iter(sheet["accounts"].items()))
+
+        def past(ticker, hours):
+            offset = set_clock(node, node.days()[-1], hours)
+            node.services.start()
+            api = Api(node.services.url("trading"), sheet["api_key"], sheet["api_secret"], offset)
+            until("the day", lambda: api.get("/v1/status")["day"] == node.days()[-1].name)
+            trades = api.get(f"/v1/symbols/{ticker}/trades?start=2000-01-01")["trades"]
+            executions = api.get(f"/v1/executions?start=2000-01-01&symbol={ticker}")["executions"]
+            node.services.process.stop()
+            return [row["id"] for row in trades], [row["id"] for row in executions]
+
+        node.config["admin"]["two_people"] = node.config["admin"]["two_people_keys"] = False
+        node.start()
+        before = past("ALPH", 21)
+        assert len({one[:10] for one in before[1]}) == 2, "it has traded on both days"
+        founded.admin("rename", "ALPH", "ALFX")
+        node.stop()
+
+        accounts = node.directory / "accounts.csv"
+        head, *rows = accounts.read_text().splitlines()
+        rows = [row.replace(number, "77777") + f",{letters}" if number in row else row + "," for row in rows]
+        accounts.write_text("\n".join([head + ",letters", *rows]))
+        for file in secrets, node.directory / "holdings.csv":
+            file.write_text(file.read_text().replace(number, "77777"))
+        start_next_day(node)
+        assert past("ALFX", 9) == past("ALPH", 9) == before
+
+
+@each(FOUNDED)
 def test_a_backup_is_restored_and_continued(release):
     with Venue() as venue:
         founded = Founded(venue, release)

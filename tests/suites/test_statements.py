@@ -2,7 +2,6 @@
 
 import csv
 import io
-import urllib.request
 
 from harness import Api, Venue, config, until
 
@@ -21,13 +20,6 @@ def settings():
             key |= {"role": "read", "firm_statements": True}
     settings["venue"] |= {"trial_day_seconds": 3600, "linger_seconds": 2}
     return settings
-
-
-def download(api, path):
-    request = urllib.request.Request(api.url + path, headers=api.headers("GET", path, b""))
-    with urllib.request.urlopen(request, timeout=30) as answer:
-        assert answer.headers["Content-Type"].startswith("text/csv")
-        return answer.read().decode()
 
 
 def test_each_firm_gets_its_own_rows_with_the_ids_that_it_knows():
@@ -55,7 +47,7 @@ def test_each_firm_gets_its_own_rows_with_the_ids_that_it_knows():
         until("the report", lambda: day in api["alfa-office"].get("/v1/statements")["days"])
 
         def rows(key, file, columns):
-            text = download(api[key], f"/v1/statements/{day}/{file}")
+            text = api[key].download(f"/v1/statements/{day}/{file}")
             others = ("BRVO", "B001", sold) if key == "alfa-office" else ("ALFA", "A001", "A002", *bought)
             assert not any(name in text for name in others), text
             return [tuple(row[name] for name in columns.split()) for row in csv.DictReader(io.StringIO(text))]

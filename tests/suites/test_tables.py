@@ -1,0 +1,134 @@
+"""`rialto init` with tables as people save them (docs/founding.md)."""
+
+import json
+import resource
+import subprocess
+
+import openpyxl
+import pytest
+from harness import Api, Venue, program, rialto, until
+
+SYMBOLS = [("ALPH", "Société Älph; “A” – €", 10.125, 0.1), ("BRK.B", "Berk, Inc.", 3200.0, 0.075)]
+ACCOUNTS = [("00123456", "ALFA", 682147.54), ("10000002", "ALFA", 0), ("20000001", "BRVO", 250000)]
+HOLDINGS = [("00123456", "ALPH", 50000), ("20000001", "ALPH", 1500), ("20000001", "BRK.B", 7)]
+TABLES = {"symbols": SYMBOLS, "accounts": ACCOUNTS, "holdings": HOLDINGS}
+PLAIN = ("symbol,name,reference,band_percent", "account,firm,cash", "account,symbol,shares")
+USUAL = ("Ticker,Company Name,Price,Band percent", "Account No.,Member,Balance", "Account No.,Ticker,Quantity")
+
+
+def as_text(directory, heads, separator, encoding, money, count, percent):
+    forms = (str, lambda name: f'"{name}"', money, percent), (str, str, money), (str, str, count)
+    for (name, rows), head, form in zip(TABLES.items(), heads, forms, strict=True):
+        lines = [head.split(","), *([write(cell) for write, cell in zip(form, row, strict=True)] for row in rows)]
+        (directory / name).write_bytes("".join(separator.join(line) + "\r\n" for line in lines).encode(encoding))
+    return [word for name in TABLES for word in (f"--{name}", directory / name)]
+
+
+def clean(directory):
+    return as_text(directory, PLAIN, ",", "utf-8", "{:.4f}".format, str, lambda part: f"{100 * part:g}")
+
+
+def western(directory):
+    def german(text):
+        return text.translate(str.maketrans(",.", ".,"))
+
+    def money(amount):
+        return german(f"{amount:,.3f}".removesuffix("0") + " €") if amount else "- €"
+
+    return as_text(directory, USUAL, ";", "cp1252", money, lambda n: german(f"{n:,}"), lambda p: german(f"{p:.1%}"))
+
+
+def unicode_text(directory):
+    return as_text(directory, USUAL, "\t", "utf-16", "${:,.4f}".format, "{:,}".format, "{:.1%}".format)
+
+
+def workbook(directory):
+    """One sheet for each table, below a title. An account's number is a number whose format has the leading zeros."""
+    book = openpyxl.Workbook()
+    for (name, rows), head in zip(TABLES.items(), USUAL, strict=True):
+        sheet = book.create_sheet(name.title())
+        for row in ([f"Our {name}"], [], head.split(","), *rows):
+            sheet.append(row)
+        for row in sheet.iter_rows(min_row=4):
+            if name == "symbols":
+                row[3].number_format = "0.0%"
+            else:
+                row[0].value, row[0].number_format = int(row[0].value), "00000000"
+    book.save(directory / "venue.xlsx")
+    return [word for name in TABLES for word in (f"--{name}", directory / "venue.xlsx")]
+
+
+def founded(form):
+    """The totals that `init` prints, and symbols and accounts of the running venue."""
+    with Venue() as venue:
+        home = venue.directory / "v"
+        totals = rialto("init", home, *form(venue.directory))
+        file = home / "rialto.toml"
+        file.write_text(file.read_text().replace("[venue]\n", f'[venue]\nhot = "{venue.memory}/v"\n'))
+        venue.spawn("exchange", [program("rialto"), "run", "--config", file]).expect("^ready")
+        services = venue.spawn("services", [program("rialto"), "serve", "--config", file])
+        api = Api(services.expect("^market data: (.*)\n")[1])
+        symbols = until("the symbols", lambda: api.get("/v1/symbols")["symbols"])
+        key = "--operator", "OP-1", "--key-file", home / "operators/OP-1.key", "--config", file, "--json"
+        balances = [json.loads(rialto("admin", "limit", row[0], *key))["balances"] for row in ACCOUNTS]
+        rules = [[row[key] for key in ("symbol", "company", "price_min", "price_max")] for row in symbols]
+        return totals.splitlines()[:4], rules, balances
+
+
+def test_the_same_venue_comes_of_each_form():
+    expected = founded(clean)
+    assert "932,147.54" in expected[0][1] and [row[1] for row in expected[1]] == [row[1] for row in SYMBOLS]
+    for form in workbook, western, unicode_text:
+        assert founded(form) == expected, form.__name__
+
+
+def refusal(directory, *tables):
+    done = subprocess.run([program("rialto"), "init", directory / "v", *tables], capture_output=True, text=True)
+    assert done.returncode == 1 and not (directory / "v").exists(), done.stdout
+    return done.stderr.splitlines()[0]
+
+
+@pytest.mark.parametrize(
+    ("table", "text", "said"),
+    [
+        ("accounts", 'account,firm,cash,note\n00123456,ALFA,1,"old\n20000001,BRVO,2,\n', "accounts line 2: a quote"),
+        ("symbols", "symbol,name\nALPH,A\nBRK.B,B\nTotal,\n", "symbols line 4, column symbol"),
+        ("accounts", "account;firm;cash\n00123456;ALFA;250.000\n20000001;BRVO;12.50\n", "only because line 3"),
+        ("accounts", "account,firm,cash,shares\n00123456,ALFA,1,5\n20000001,BRVO,2,\n", "line 2, column shares"),
+        ("symbols", "symbol\nALPH\nBRK.B\nBAJAJFINSV\n", "Shorten it, or remove the row"),
+    ],
+)
+def test_the_first_line_of_a_refusal_has_its_place_and_cause(tmp_path, table, text, said):
+    tables = clean(tmp_path)
+    (tmp_path / table).write_text(text)
+    assert said in refusal(tmp_path, *tables)
+
+
+def test_a_fault_in_a_workbook_names_its_row(tmp_path):
+    tables = workbook(tmp_path)
+    book = openpyxl.load_workbook(tmp_path / "venue.xlsx")
+    book["Accounts"]["A5"] = 123456789012345678
+    book.save(tmp_path / "venue.xlsx")
+    assert 'venue.xlsx line 5, column account = "1.23457E+17": a spreadsheet' in refusal(tmp_path, *tables)
+
+
+def test_a_list_of_an_exchange_is_taken(tmp_path):
+    rows = [f"S{n}|{'Very long name ' * (n % 12)}Inc. - Common Stock|Q|100" for n in range(50)]
+    lines = ["Symbol|Security Name|Market Category|Round Lot Size", *rows, "File Creation Time: 1231202621:31||"]
+    (tmp_path / "listed.txt").write_text("\r\n".join(lines))
+    said = rialto("init", tmp_path / "v", "--symbols", tmp_path / "listed.txt")
+    assert "50 symbols" in said and "is cut to 120 bytes" in said and "line 52" in said
+
+
+def test_a_start_without_enough_memory_says_how_much_it_needs(tmp_path):
+    (tmp_path / "s").write_text("symbol\n" + "".join(f"S{n}\n" for n in range(5_569)))
+    (tmp_path / "a").write_text("account,firm,cash\n" + "".join(f"{10_000 + n},ALFA,1\n" for n in range(6_000)))
+    rialto("init", tmp_path / "v", "--symbols", tmp_path / "s", "--accounts", tmp_path / "a")
+    done = subprocess.run(
+        [program("rialto"), "run", "--config", tmp_path / "v/rialto.toml"],
+        preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_AS, (2 << 30, 2 << 30)),
+        capture_output=True,
+        text=True,
+        timeout=60,
+    )
+    assert done.returncode > 0 and "GiB of memory" in done.stderr and "ulimit -v" in done.stderr, done.stderr
