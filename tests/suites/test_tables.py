@@ -95,6 +95,7 @@ def refusal(directory, *tables):
         ("symbols", "symbol,name\nALPH,A\nBRK.B,B\nTotal,\n", "symbols line 4, column symbol"),
         ("accounts", "account;firm;cash\n00123456;ALFA;250.000\n20000001;BRVO;12.50\n", "only because line 3"),
         ("accounts", "account,firm,cash,shares\n00123456,ALFA,1,5\n20000001,BRVO,2,\n", "line 2, column shares"),
+        ("accounts", "account,firm,cash,currency\n00123456,ALFA,1,USD\n20000001,BRVO,2,JPY\n", "line 3 = JPY"),
         ("symbols", "symbol\nALPH\nBRK.B\nBAJAJFINSV\n", "Shorten it, or remove the row"),
     ],
 )

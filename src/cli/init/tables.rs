@@ -2,7 +2,7 @@
 
 use super::{Arguments, Made, listed, texts, workbook};
 use rialto_control::config::lists::{self, LISTS};
-use rialto_control::config::rows::{RowFaults, Rows};
+use rialto_control::config::rows::{Findings, RowFaults, Rows};
 use rialto_control::config::{Config, Fault, Table, Value, serve};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -19,10 +19,50 @@ pub struct Tables {
     workbooks: BTreeMap<String, String>,
     /// A sentence for each column that was found by another name.
     renamed: Vec<String>,
+    /// What [`check_cash`] has found.
+    of_cash: Findings,
 }
 
 fn cell(rows: &Rows, cells: &[String], column: &str) -> Option<String> {
     rows.named(cells).find(|cell| cell.0 == column).map(|cell| cell.1.to_uppercase())
+}
+
+/// What may be wrong with the accounts' cash, although it can be read. `rows`: as the file has them.
+fn check_cash(rows: &Rows) -> Findings {
+    let (mut found, mut first) = (RowFaults::default(), None);
+    for (line, cells) in &rows.rows {
+        let cash = cell(rows, cells, "cash");
+        if cash.is_none() {
+            found.note(
+                (&rows.file, *line, "cash"),
+                None,
+                "is empty, so the account opens without cash",
+            );
+        }
+        let is_of_currency = |letter: &char| letter.is_alphabetic() || "€£¥₹₩₺₪₦".contains(*letter);
+        let beside = cash.filter(|cash| !cash.contains("E+"));
+        let beside = beside.map(|cash| String::from_iter(cash.chars().filter(is_of_currency)));
+        let Some(currency) =
+            cell(rows, cells, "currency").or(beside).filter(|text| !text.is_empty())
+        else {
+            continue;
+        };
+        match &first {
+            Some((_, known)) if *known == currency => {}
+            Some((line_of_first, _)) => {
+                let doubt = format!(
+                    "is another currency than in line {line_of_first}: a venue has only one"
+                );
+                found.doubt((&rows.file, *line, ""), Some(currency), &doubt);
+            }
+            None => first = Some((*line, currency)),
+        }
+    }
+    if let Some((line, currency)) = first.filter(|(_, currency)| currency != "USD") {
+        let note = "is not converted. The venue's currency is USD unless you set serve.settlement.currency";
+        found.note((&rows.file, line, ""), Some(currency), note);
+    }
+    found.into_findings()
 }
 
 impl Tables {
@@ -60,6 +100,7 @@ impl Tables {
             cell(&firms.1, cells, "firm").zip(cell(&firms.1, cells, "allow"))
         });
         let networks = networks.collect();
+        let of_cash = check_cash(&accounts.1);
         let all = [symbols, firms, accounts, holdings];
         let used =
             BTreeSet::from_iter(all.iter().flat_map(|table| &table.2).map(|(name, _)| *name));
@@ -74,7 +115,14 @@ impl Tables {
                 format!("in the {}, the column {name} is read as {usual}", list.key)
             }));
         }
-        Ok(Tables { paths: all.map(|table| table.0).into(), ignored, networks, workbooks, renamed })
+        Ok(Tables {
+            paths: all.map(|table| table.0).into(),
+            ignored,
+            networks,
+            workbooks,
+            renamed,
+            of_cash,
+        })
     }
 
     /// Their lists, as a configuration without anything else, and notes on how they were read. Faults name the files that the
@@ -93,7 +141,9 @@ impl Tables {
         ]);
         let market = serve::exchange_part(Path::new("rialto.toml"), values.clone());
         let market = market.map_err(|error| listed(&self.as_named(error.faults)))?;
-        let found = lists::findings(values);
+        let mut found = lists::findings(values);
+        found.doubts.extend_from_slice(&self.of_cash.doubts);
+        found.notes.extend_from_slice(&self.of_cash.notes);
         if !found.doubts.is_empty() {
             return Err(listed(&self.as_named(found.doubts)));
         }

@@ -1,6 +1,6 @@
 //! One sheet of an .xlsx workbook -> CSV, line for row.
 //!
-//! A cell's format is part of what its owner sees: the leading zeros of an account's number, or `10%` for 0.1. The usual
+//! A cell's format is part of what its owner sees: the leading zeros of an account's number, `10%` for 0.1, a currency, a date. The usual
 //! readers of workbooks drop it, so this one reads the XML. Source: ECMA-376, part 1, sections 18.2 to 18.4 and 18.8.
 
 use anyhow::{Context, bail, ensure};
@@ -116,13 +116,17 @@ impl Workbook {
     }
 }
 
-/// The format code of each style of cells. Of the built-in ones only the percentages matter.
+/// The format code of each style of cells. Of the built-in ones only percentages, dates and times matter.
 fn formats(styles: Node<'_, '_>) -> Vec<String> {
     let own = all(styles, "numFmts").flat_map(|list| all(list, "numFmt"));
     let own = own.filter_map(|one| one.attribute("numFmtId").zip(one.attribute("formatCode")));
     let codes = BTreeMap::from_iter([("9", "0%"), ("10", "0.00%")].into_iter().chain(own));
     let used = all(styles, "cellXfs").flat_map(|list| all(list, "xf"));
-    let code = |style: Node<'_, '_>| codes.get(style.attribute("numFmtId")?).copied();
+    let code = |style: Node<'_, '_>| {
+        let id = style.attribute("numFmtId")?;
+        let is_date = matches!(id.parse::<u32>(), Ok(14..=22 | 45..=47));
+        codes.get(id).copied().or(is_date.then_some("yyyy"))
+    };
     used.map(|style| code(style).unwrap_or_default().into()).collect()
 }
 
@@ -190,18 +194,75 @@ impl Cells {
 
 /// A stored number with the digits that a spreadsheet shows at most, in a form that a table can read in only one way.
 fn number_text(stored: &str, format: &str) -> Option<String> {
-    let is_percent = format.ends_with("0%");
+    // Further parts are for numbers below 0, for 0 and for text.
+    let format = format.split(';').next().unwrap_or_default();
+    let (placeholders, currency) = split_format(format);
+    if placeholders.contains(['y', 'd', 'h', 'm', 'Y', 'D']) {
+        return Some("(a date or a time)".into());
+    }
+    let is_percent = placeholders.contains('%');
     let value = stored.parse::<f64>().ok().filter(|value| value.is_finite())?;
     let value = if is_percent { value * 100.0 } else { value };
     if value.abs() >= 1e15 {
         // Its last digits are lost. The reader of tables knows this form, and says so.
         return Some(format!("{value:.5E}").replace('E', "E+"));
     }
-    let rounded: f64 = format!("{value:.*e}", DIGITS - 1).parse().ok()?;
-    let width = if format.bytes().all(|byte| byte == b'0') { format.len() } else { 0 };
-    let text = format!("{:0>width$}", rounded.to_string());
-    let has_three_decimals = text.split_once('.').is_some_and(|(_, decimals)| decimals.len() == 3);
-    Some(text + if has_three_decimals { "0" } else { "" } + if is_percent { "%" } else { "" })
+    let digits = format!("{value:.*e}", DIGITS - 1).parse::<f64>().ok()?.to_string();
+    let has_three_decimals =
+        digits.split_once('.').is_some_and(|(_, decimals)| decimals.len() == 3);
+    let rest = [(has_three_decimals, "0"), (is_percent, "%")]
+        .map(|(has, text)| if has { text } else { "" });
+    Some(padded(&digits, format).unwrap_or_else(|| format!("{currency}{digits}{}", rest.concat())))
+}
+
+/// A format without its literal texts and brackets, and the currency that it shows; that may be empty.
+fn split_format(format: &str) -> (String, String) {
+    let (mut placeholders, mut currency, mut letters) =
+        (String::new(), String::new(), format.chars());
+    while let Some(letter) = letters.next() {
+        let mut until = |end| String::from_iter(letters.by_ref().take_while(|next| *next != end));
+        let literal = match letter {
+            '"' => until('"'),
+            // Such as `[$€-407]`, with a language. Other brackets have a colour or a condition.
+            '[' => until(']')
+                .strip_prefix('$')
+                .and_then(|own| own.split('-').next())
+                .unwrap_or_default()
+                .into(),
+            '\\' => letters.next().into_iter().collect(),
+            // These only make room, as wide as the next letter.
+            '_' | '*' => {
+                letters.next();
+                continue;
+            }
+            '$' | '€' | '£' | '¥' => letter.into(),
+            _ => {
+                placeholders.push(letter);
+                continue;
+            }
+        };
+        if literal.contains(['$', '€', '£', '¥', '₹']) {
+            currency = literal.trim().into();
+        }
+    }
+    (placeholders, currency)
+}
+
+/// A whole number in a format such as `00000000` or `000-00000`; `None` for any other number or format.
+fn padded(digits: &str, format: &str) -> Option<String> {
+    let form = format.replace(['\\', '"'], "");
+    let is_form = form.starts_with("00") && form.chars().all(|letter| "0-/".contains(letter));
+    if !is_form || !digits.bytes().all(|byte| byte.is_ascii_digit()) {
+        return None;
+    }
+    let mut rest = digits.chars().rev();
+    let filled = form
+        .chars()
+        .rev()
+        .map(|letter| if letter == '0' { rest.next().unwrap_or('0') } else { letter });
+    let mut backwards = String::from_iter(filled);
+    backwards.extend(rest);
+    Some(backwards.chars().rev().collect())
 }
 
 #[cfg(test)]
@@ -217,7 +278,13 @@ mod tests {
             ("10.125", "", "10.1250"),
             ("7.0000000000000007E-2", "0%", "7%"),
             ("1.23456789012346E+17", "0", "1.23457E+17"),
-            ("10000001", "", "10000001"),
+            ("10000001", "General", "10000001"),
+            ("123", "000\\-00000", "000-00123"),
+            ("1234", "00", "1234"),
+            ("100", "\"$\"#,##0.00_);[Red]\\(\"$\"#,##0.00\\)", "$100"),
+            ("0.125", "#,##0.00\\ [$€-407]", "€0.1250"),
+            ("7", "0 \"shares held\"", "7"),
+            ("46519", "[$-409]d\\-mmm", "(a date or a time)"),
         ] {
             assert_eq!(number_text(stored, format).as_deref(), Some(text));
         }
