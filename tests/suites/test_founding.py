@@ -180,7 +180,7 @@ def test_a_venue_changes_from_day_to_day():
         with pytest.raises(AssertionError, match=r"line 2: act \d+ has done it earlier today, but .* Unblock"):
             v.admin("apply", acts)
         acts.write_text("act,account,amount,id\n" + "deposit,10000001,5,wire-2\n" * 2)
-        with pytest.raises(AssertionError, match="line 3, column id .* is the id of line 2 too"):
+        with pytest.raises(AssertionError, match=r"line 3, column id .* is the id of line 2 too"):
             v.admin("apply", acts)
         v.serve()
         symbols = Api(v.running[0].expect("^market data: (.*)\n")[1])

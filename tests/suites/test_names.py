@@ -159,16 +159,16 @@ class Play:
     # Changes. Each returns False if it cannot be made today.
 
     def some_company(self):
-        return self.dice.choice([one for one in self.companies if one.listed and one.written == one.ticker])
+        return self.dice.choice([one for one in self.assets.values() if one.listed and one.written == one.ticker])
 
     def some_account(self):
         return self.dice.choice([one for one in self.accounts[3:] if one.open and one.letters and one not in self.busy])
 
     def rename(self):
         company = self.some_company()
-        self.admin("rename", company.ticker, company.ticker + "X")
         company.former.append(company.ticker)
-        company.ticker += "X"
+        company.ticker = f"R{company.id}X{len(company.former)}"
+        self.admin("rename", company.former[-1], company.ticker)
 
     def delist(self):
         company = self.some_company()

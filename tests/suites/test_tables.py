@@ -8,7 +8,7 @@ import openpyxl
 import pytest
 from harness import Api, Venue, program, rialto, until
 
-SYMBOLS = [("ALPH", "Société Älph; “A” – €", 10.125, 0.1), ("BRK.B", "Berk, Inc.", 3200.0, 0.075)]
+SYMBOLS = [("ALPH", "Société Älph; “A” €", 10.125, 0.1), ("BRK.B", "Berk, Inc.", 3200.0, 0.075)]
 ACCOUNTS = [("00123456", "ALFA", 682147.54), ("10000002", "ALFA", 0), ("20000001", "BRVO", 250000)]
 HOLDINGS = [("00123456", "ALPH", 50000), ("20000001", "ALPH", 1500), ("20000001", "BRK.B", 7)]
 TABLES = {"symbols": SYMBOLS, "accounts": ACCOUNTS, "holdings": HOLDINGS}

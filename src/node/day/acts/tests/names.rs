@@ -175,7 +175,7 @@ fn a_row_can_take_over_a_ticker_that_an_act_has_given_to_a_new_company() {
 fn rows_without_name_and_price_can_pass_a_ticker_on() {
     let old = with_symbol("GAMA", "");
     let first = Day::first(&old).act(&[rename("GAMA", "GAMX")]).next(&old);
-    let second = first.act(&[rename("BETA", "GAMA")]).next(&old);
+    let second = first.next(&old).act(&[rename("BETA", "GAMA")]).next(&old);
     let edited = second.next(&with_symbol("GAMX", "").replace("\"BETA\"", "\"GAMA\""));
     assert_eq!([edited.company("GAMA"), edited.company("GAMX")], [Some(2), Some(3)]);
     assert_eq!(edited.holdings("A1"), second.holdings("A1"));
