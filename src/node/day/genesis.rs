@@ -7,7 +7,7 @@ use super::OpenDay;
 use super::acts::ActNotes;
 use super::calendar::next_day;
 use super::loss::Loss;
-use super::names::{self, DayChange};
+use super::names::{self, CreatedText, DayChange};
 use super::plan::DayPlan;
 use super::{changes, closing, identities, key_changes};
 use crate::day::{Next, keys};
@@ -89,7 +89,7 @@ pub(crate) fn make(
         (first, register)
     };
     if let Some(created) = names::created_text(&fresh, &register) {
-        tracing::info!("for day {} the configuration creates {created}", plan.name());
+        tracing::info!("for day {} the configuration creates {}", plan.name(), created.amounts);
     }
     let link = config.audit.seals.then(|| link_to(&**storage, plan.from.as_ref()));
     let closed = plan.from.as_ref().filter(|_| !fresh.trading.lasting.carried.is_empty());
@@ -229,7 +229,8 @@ pub fn preview(config: &Config, storage: &Arc<dyn Storage>) -> Result<Preview, S
     };
     let Some(day) = day else {
         let first = of(config);
-        preview.created = names::created_text(&first, &names::first_register(config, &first, next));
+        let register = names::first_register(config, &first, next);
+        preview.created = names::created_text(&first, &register).map(CreatedText::whole);
         return Ok(preview);
     };
     let left = with_later_acts(&**storage, &day, closing::of_day(storage, &day, false)?)?;
@@ -238,7 +239,7 @@ pub fn preview(config: &Config, storage: &Arc<dyn Storage>) -> Result<Preview, S
         Ok((genesis, register)) => {
             let standing = Vec::from_iter(genesis.admin.standing_records());
             preview.acts.warnings.extend(keys::locked_out(config, &**storage, &standing));
-            preview.created = names::created_text(&genesis, &register);
+            preview.created = names::created_text(&genesis, &register).map(CreatedText::whole);
         }
         Err(CarryError::NoPlace(faults)) => preview.faults = faults,
         Err(cause) => return Err(StartError::Carry { day: day.dir, cause }),

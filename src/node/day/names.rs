@@ -240,9 +240,23 @@ fn changed_accounts(register: &Register) -> Option<String> {
         .map(|all| format!("accounts get another number or firm, with all that they hold: {all}"))
 }
 
-/// What the configuration has created in `genesis`, such as `10.0000 in cash, and 5 shares (ALPH 5), for 10000002`; `None` if
-/// nothing. O(holdings).
-pub(crate) fn created_text(genesis: &Genesis, register: &Register) -> Option<String> {
+/// What a configuration creates, in words.
+pub(crate) struct CreatedText {
+    /// Such as `10.0000 in cash, and 5 shares (ALPH 5)`.
+    pub amounts: String,
+    /// Who gets them. The log of a normal day names no account.
+    accounts: String,
+}
+
+impl CreatedText {
+    /// Amounts and accounts.
+    pub fn whole(self) -> String {
+        format!("{}, for {}", self.amounts, self.accounts)
+    }
+}
+
+/// What the configuration has created in `genesis`; `None` if nothing. O(holdings).
+pub(crate) fn created_text(genesis: &Genesis, register: &Register) -> Option<CreatedText> {
     let (mut cash, mut shares, mut accounts) = (0, BTreeMap::<Symbol, u64>::new(), BTreeSet::new());
     for created in register.history.created(genesis) {
         *created.symbol.map_or(&mut cash, |symbol| shares.entry(symbol).or_default()) +=
@@ -255,7 +269,8 @@ pub(crate) fn created_text(genesis: &Genesis, register: &Register) -> Option<Str
     let all: u128 = shares.values().map(|count| u128::from(*count)).sum();
     let each = some_of(shares.iter().map(|(symbol, count)| format!("{symbol} {count}")));
     let each = each.map_or(String::new(), |each| format!(" ({each})"));
-    Some(format!("{} in cash, and {all} shares{each}, for {accounts}", money_text(cash)))
+    let amounts = format!("{} in cash, and {all} shares{each}", money_text(cash));
+    Some(CreatedText { amounts, accounts })
 }
 
 /// The first few, and how many others there are; `None` without any.

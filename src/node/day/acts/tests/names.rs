@@ -19,6 +19,7 @@ fn delist(symbol: &str) -> Deed {
 impl Day {
     fn created(&self) -> Option<String> {
         created_text(self.exchange.genesis(), self.exchange.stored_genesis().register())
+            .map(|text| text.whole())
     }
 
     fn company(&self, ticker: &str) -> Option<u32> {
