@@ -159,6 +159,8 @@ fn works(orders: u32, matches_max: u32) -> Vec<Work> {
             })
         };
     let peaks = (matches_max.div_ceil(2) * PEAKS).min(999_999);
+    // Three or more icebergs at the best price take turns, so an order for two of them uses none up.
+    let icebergs_left = if stops > LEVELS { 2 * stops } else { (2 * stops).saturating_sub(2) };
     vec![
         work(
             format!("mass cancel of {hidden} orders"),
@@ -178,6 +180,17 @@ fn works(orders: u32, matches_max: u32) -> Vec<Work> {
             matches_max,
             [matches_max, matches_max.div_ceil(2)],
             against_icebergs(peaks, false),
+        ),
+        // The yardstick of the next row: as many matches in the same book, which is larger than the processor's cache.
+        work(
+            format!("one order against {} icebergs", 2 * stops),
+            2 * PEAKS,
+            [(2 * stops).min(2) * PEAKS, icebergs_left],
+            Box::new(move |day| {
+                icebergs(day, 2 * stops, spread);
+                let order = Enter { tif: b'3', ..order(b'B', 2 * PEAKS, MIDDLE + TICK * LEVELS) };
+                enter(day, OTHER, order, Conditions::NONE)
+            }),
         ),
         work(
             format!("{stops} stops against {} icebergs", 2 * stops),
