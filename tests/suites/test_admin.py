@@ -530,6 +530,32 @@ def test_holds_and_price_tests_are_listed_with_their_acts():
             node.start()
 
 
+def test_the_answer_to_a_repair_or_a_close_says_what_is_left_to_do():
+    settings = config.market([]) | {"auctions": {}, "breakers": {}}
+    settings["venue"]["short_test_percent"] = 10
+    with Venue(settings) as venue:
+        (node,) = venue.nodes
+        add_operators(node)
+        node.config["admin"]["two_people"] = False
+        node.config["symbol"][0]["reference"] = "10.00"
+        node.start()
+        desk = Desk(venue)
+
+        def notes(line):
+            return " ".join(desk.look(*line.split()).get("notes", []))
+
+        desk.order("sell ALPH 10 8.00", "accepted", "BRVO01")
+        desk.order("buy ALPH 10 8.00", "executed")
+        assert "ALPH is still under the price test" in notes("price ALPH 8.50")
+        assert "price test" not in notes("bust 1")
+        desk.act("breaker 1")
+        assert "A breaker still halts the market" in notes("price ALPH 10.00")
+        desk.act("resume --market")
+        assert notes("price ALPH 10.01") == ""
+        desk.act("hold ALPH")
+        assert "ALPH is held. It has no closing auction" in notes("close")
+
+
 def test_calls_and_a_breaker_outlast_a_restart_and_a_bust_needs_two():
     settings = config.market(["BETA"]) | {"auctions": {"reopening_seconds": 3600, "pause_percent": 5}, "breakers": {}}
     settings["serve"] = {"operate": "127.0.0.1:0"}
