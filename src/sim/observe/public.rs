@@ -30,7 +30,10 @@ const MATCHES_KEPT: usize = 16;
 struct Order {
     locate: Locate,
     side: Side,
+    /// Its limit, which can change when a stop enters.
     price: Price,
+    /// As its Accepted or Replaced said it. No report tells its broker of a change.
+    entered_price: Price,
     /// On the feed, while it is there. That of a market stop is its limit, which no report says.
     shown_price: Price,
     open: u32,
@@ -146,7 +149,17 @@ impl Public {
         let is_secret = is_secret || terms.is_some_and(|terms| terms.stop.0 != 0);
         self.orders.insert(
             rank,
-            Order { locate, side, price, shown_price: price, open, peak, is_secret, rank },
+            Order {
+                locate,
+                side,
+                price,
+                entered_price: price,
+                shown_price: price,
+                open,
+                peak,
+                is_secret,
+                rank,
+            },
         );
         self.changed.push(rank);
     }
@@ -302,7 +315,7 @@ impl Public {
 
     /// The price of an open order as it was entered: of a market order not its limit.
     pub fn price(&self, order: OrderRef) -> Option<Price> {
-        self.orders.get(&order).map(|order| order.price)
+        self.orders.get(&order).map(|order| order.entered_price)
     }
 
     /// True while an auction has begun and is not complete.
