@@ -148,9 +148,11 @@ PUT_BACK = {
 def copy_while_it_runs(node):
     """Copies the data directory to `copy`, and returns when its mark has changed."""
     mark = next(node.directory.glob("data/original" if "cluster" in node.config else "data/2*/original"))
-    # Exit code 24: a draft has gone meanwhile.
-    assert subprocess.run(["rsync", "-a", "data/", "copy/"], cwd=node.directory).returncode in (0, 24)
+    # Or else the copy may confirm a Tick that its log lacks, and the start refuses it as damaged.
+    node.freeze()
+    subprocess.run(["rsync", "-a", "data/", "copy/"], cwd=node.directory, check=True)
     copied = mark.read_bytes()
+    node.thaw()
     until("a new mark", lambda: mark.read_bytes() != copied)
 
 
