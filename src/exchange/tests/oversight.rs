@@ -122,15 +122,17 @@ fn finds_the_faults_of_core_version_4_and_none_in_the_present_rules() {
 #[cfg(feature = "planted-bugs")]
 #[test]
 fn finds_each_planted_bug() {
+    // Since version 5 no order is taken while stops are queued. These are queued in one step, and enter in several.
+    const FEWER_STOPS: &str = "B6000@9.90 50*S10@M/stop=9.90 S10@9.90 S10@9.90";
+    let mut missed = Vec::new();
     for (faults, genesis) in [(&FAULTS_OF_3[..], meeting_rules()), (&FAULTS_OF_4[..], repairing())]
     {
         for &(breach, bug, steps) in faults {
+            let steps = if breach == Breach::AheadOfStop { FEWER_STOPS } else { steps };
             rialto_base::planted::plant(Some(bug));
-            assert_eq!(
-                first_breach(genesis.clone(), steps, Oversight::new),
-                Some(breach),
-                "{bug:?}: {steps}"
-            );
+            let found = first_breach(genesis.clone(), steps, Oversight::new);
+            missed.extend((found != Some(breach)).then_some((bug, steps, found)));
         }
     }
+    assert!(missed.is_empty(), "{missed:#?}");
 }
