@@ -65,10 +65,10 @@ fn hunt(world: &World, bug: Bug, first: u64) -> Option<(u64, Failure)> {
         Bug::VoteAfterLoss | Bug::SameIncarnation => Some(5),
         Bug::TimerKeepsCounts => Some(7),
         Bug::TrustsHeartbeats => Some(16),
-        Bug::ContinueForgets => Some(29),
-        Bug::StopChainEnds => Some(52),
+        Bug::ContinueForgets | Bug::SnapshotForgetsAuction => Some(29),
+        Bug::StopChainEnds => Some(64),
         Bug::CarriedShowsAll => Some(128),
-        Bug::TailNotCleared => Some(163),
+        Bug::TailNotCleared => Some(155),
         _ => None,
     };
     likely.filter(|_| first == 1).into_iter().chain(first..first + world.seeds_max).find_map(
