@@ -410,7 +410,7 @@ fn days_with_auctions_fees_and_all_kinds_of_orders_see_everything() {
         Broken; Lacking cash; Lacking shares; carried; not carried: void; not carried: refused; not carried: unknown; \
         a call for a carried order; a restart in an auction; Uncrossing 0007; Combination 0024; NoCall 0014; \
         InCall 0024; Peak 0013; Expiry 000f; StopReached 001d; self-match A; self-match J; self-match O; self-match K; \
-        self-match C; PriceOfRecord; a repair makes the test Off; a repair makes the test Continues; a repair moves collars; \
+        self-match C; PriceOfRecord; a repair makes the test Off; a repair moves collars; \
         a repair leaves level 0; a repair leaves level 1; part 0; part 38; part 39; D in a step; D in a step later";
     let refusals = Refusal::ALL.iter().skip_while(|refusal| **refusal != Refusal::NoAuctions);
     let all = said
@@ -475,6 +475,42 @@ fn market_orders_without_a_reference_price_do_not_leave_a_crossed_book() {
     let (buy, sell) = ((b'B', 100, MARKET, 400), (b'S', 100, MARKET, 400));
     assert_eq!(auction_price(0, &[buy, sell]), None);
     assert_eq!(auction_price(0, &[buy, sell, (b'B', 10, 600, 0), (b'S', 10, 600, 0)]), Some(400));
+}
+
+/// The drawn days hardly ever come to this.
+#[test]
+fn a_bust_brings_back_the_price_test_of_the_day_before() {
+    use rialto::exchange::act::open::{Deed, Record};
+    let mut genesis = day::draw(Kind::Ample, &[2], &mut Xorshift::new(1));
+    genesis.core_version = CORE_VERSION;
+    genesis.tick_ranges.clear();
+    genesis.admin.room.acts = 100;
+    let (price_min, price_max) = (Price(10), Price(1_000));
+    let spec = SymbolSpec { tick: 10, price_min, price_max, ..genesis.symbols[0] };
+    genesis.symbols[0] = spec;
+    let standing = [
+        Deed::short_test_percent(10_000),
+        Deed::standing_short_test(spec.symbol, ShortTest::Continues),
+    ];
+    genesis.admin.add_standing(standing.map(Record::configured));
+    let mut pair = Pair::new(&genesis);
+    pair.apply(&login(SessionSlot(0), 1, 1));
+    pair.apply(&Command::Phase(Phase::Open));
+    let target = Target::Symbol(spec.symbol);
+    let reference = Deed::SetLimit { target, limit: Limit::Reference, value: 500, own: false };
+    trading::act(&mut pair, 0, reference);
+    for side in [b'B', b'S'] {
+        let order = trading::day_order(&spec, side, 1, 400);
+        trading::enter(&mut pair, SessionSlot(0), order, Conditions::NONE);
+    }
+    let bust = pair.matches[0];
+    trading::act(&mut pair, 0, bust);
+    assert_eq!(
+        pair.seen().get("a repair makes the test Continues"),
+        Some(&1),
+        "{:#?}",
+        pair.seen()
+    );
 }
 
 /// As many requests and sweeps wait as may, one more is refused, and all of them come through a snapshot.
