@@ -3,6 +3,7 @@
 //! Consumes the messages of a [`FeedHandler`]; produces [`FeedEvent`]s and the books, day after day. Has no thread and no
 //! clock. Must not know a rule of the protocol.
 
+use crate::owner::Owner;
 use crate::subscriber::*;
 use crate::{Error, FeedMessage};
 use rialto_base::types::*;
@@ -25,6 +26,11 @@ pub enum FeedEvent {
     Damaged,
     /// The day is over, and all its messages were delivered.
     EndOfDay,
+    /// The books are those of the exchange: for the first time, or again after `Stale`.
+    Current,
+    /// The books may be wrong, so cancel what rests on them. The feed has been silent for 3 s, or messages have been
+    /// missing for that long, or it is `Damaged`. [`Feed::books`] has the reason.
+    Stale,
 }
 
 /// A message of the feed, with what the books know about it.
@@ -45,10 +51,17 @@ pub struct FeedUpdate {
 ///
 /// No method blocks. A poll allocates when a book gets more price levels or orders, and while messages are missing. A
 /// message of a later release is not told, and [`BookMirror::unknown`] counts it.
+///
+/// It belongs to the process that first polls it. In a forked child it receives nothing, and has no books.
 pub struct Feed<P: Port> {
     handler: FeedHandler<P>,
     books: BookMirror,
     is_damaged: bool,
+    owner: Owner,
+    /// The last `Current` or `Stale` that was told.
+    told: Option<FeedEvent>,
+    /// Since when [`Feed::books`] has failed at each poll.
+    doubted_since: Option<Nanos>,
 }
 
 impl Feed<UdpPort> {
@@ -69,14 +82,49 @@ impl<P: Port> Feed<P> {
     /// As [`Feed::join`], with a handler that was not polled yet.
     pub fn new(mut handler: FeedHandler<P>, snapshots: Option<SnapshotServer>) -> Feed<P> {
         snapshots.into_iter().for_each(|server| handler.take_snapshot(server));
-        Feed { handler, books: BookMirror::new(ORDERS), is_damaged: false }
+        Feed {
+            handler,
+            books: BookMirror::new(ORDERS),
+            is_damaged: false,
+            owner: Owner::default(),
+            told: None,
+            doubted_since: None,
+        }
     }
 
     /// Receives, tells `on_event` what has happened, and asks for missing messages. Call it at least every millisecond.
     /// Returns the datagrams that were received.
-    pub fn poll(&mut self, now: Nanos, on_event: impl FnMut(FeedEvent)) -> usize {
-        let Feed { handler, books, is_damaged } = self;
-        handler.poll(now, &mut Listener { books, is_damaged, on_event })
+    pub fn poll(&mut self, now: Nanos, mut on_event: impl FnMut(FeedEvent)) -> usize {
+        if !self.owner.claim() {
+            return 0;
+        }
+        let Feed { handler, books, is_damaged, .. } = self;
+        let work = handler.poll(now, &mut Listener { books, is_damaged, on_event: &mut on_event });
+        if let Some(event) = self.judge(now)
+            && self.told.replace(event) != Some(event)
+        {
+            on_event(event);
+        }
+        work
+    }
+
+    /// `Current`, `Stale`, or nothing during a gap that repair may still close in time.
+    fn judge(&mut self, now: Nanos) -> Option<FeedEvent> {
+        if self.books(now).is_ok() {
+            self.doubted_since = None;
+            return Some(FeedEvent::Current);
+        }
+        let doubted_since = *self.doubted_since.get_or_insert(now);
+        let since = self.handler.last_heard().map_or(doubted_since, |it| it.min(doubted_since));
+        (self.is_damaged || now.since(since) >= SILENCE_NS).then_some(FeedEvent::Stale)
+    }
+
+    /// `Ok` unless this process is a forked child of the one that polls the feed.
+    ///
+    /// # Errors
+    /// [`Error::NotReady`].
+    pub fn owned(&self) -> Result<(), Error> {
+        self.owner.check()
     }
 
     /// The books, if they are those of the exchange as far as anybody can know at `now`. O(1).
@@ -84,6 +132,7 @@ impl<P: Port> Feed<P> {
     /// # Errors
     /// [`Error::NotReady`] with the reason.
     pub fn books(&self, now: Nanos) -> Result<&BookMirror, Error> {
+        self.owned()?;
         let is_heard = self.handler.last_heard().is_some_and(|heard| now.since(heard) < SILENCE_NS);
         Err(Error::NotReady(match () {
             _ if self.is_damaged => "the books are wrong: messages were lost for good",
@@ -110,16 +159,34 @@ impl<P: Port> Feed<P> {
         side: Side,
     ) -> Result<impl Iterator<Item = Top> + '_, Error> {
         let books = self.books(now)?;
-        let locate = books
-            .locate(symbol)
-            .ok_or_else(|| Error::Invalid(format!("the day has no symbol {symbol}")))?;
+        let locate = books.locate(symbol).ok_or_else(|| unknown(symbol))?;
         Ok(books.levels(locate, side))
+    }
+
+    /// The day's symbols, each with its lot and its trading state. A subscriber that joins in a halt gets that too.
+    ///
+    /// # Errors
+    /// As [`Feed::books`].
+    pub fn symbols(&self, now: Nanos) -> Result<impl Iterator<Item = MirrorSymbol> + '_, Error> {
+        Ok(self.books(now)?.symbols().map(|(_, symbol)| symbol))
+    }
+
+    /// One of [`Feed::symbols`]. O(symbols).
+    ///
+    /// # Errors
+    /// As [`Feed::levels`].
+    pub fn symbol(&self, now: Nanos, symbol: Symbol) -> Result<MirrorSymbol, Error> {
+        self.symbols(now)?.find(|it| it.symbol == symbol).ok_or_else(|| unknown(symbol))
     }
 
     /// The receiver, for its counters and its ports.
     pub fn handler(&self) -> &FeedHandler<P> {
         &self.handler
     }
+}
+
+fn unknown(symbol: Symbol) -> Error {
+    Error::Invalid(format!("the day has no symbol {symbol}"))
 }
 
 struct Listener<'a, F> {

@@ -38,6 +38,7 @@
 pub mod blocking;
 mod error;
 mod feed;
+mod owner;
 mod session;
 pub mod settings;
 mod sheet;

@@ -6,12 +6,13 @@
 mod event;
 
 use crate::broker::*;
+use crate::owner::Owner;
 use crate::{Error, Order, Report};
 pub use event::{Event, Summary, Update};
 use rialto_base::types::*;
 use rialto_base::wire::session::RefusedCode;
 use rialto_net::{Port, UdpPort};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::{Ipv4Addr, SocketAddrV4};
 
 /// Open orders for which memory is reserved: 3 MB of addresses, which cost nothing until they are used.
@@ -23,9 +24,12 @@ const EXECUTIONS: usize = 1_000_000;
 ///
 /// No method blocks. None allocates, except at a new day, for an error's text, and beyond 10,000 open orders or a million
 /// executions a day.
+///
+/// It belongs to the process that first polls it. In a forked child it neither receives nor sends, and each verb fails.
 #[derive(Debug)]
 pub struct Session<P> {
     broker: Broker<P>,
+    owner: Owner,
     state: Standing,
 }
 
@@ -39,7 +43,12 @@ struct Standing {
     not_ready: Option<&'static str>,
     /// [`Event::Ready`] is due when the reports have caught up.
     owes_ready: bool,
+    /// Another program has the login, or had it last.
+    is_displaced: bool,
+    was_logged_in: bool,
     has_last_report: bool,
+    /// Set when a day has ended without its last reports: the symbols whose opening shares were set since.
+    set_after_gap: Option<BTreeSet<Symbol>>,
     logs_in: bool,
 }
 
@@ -59,28 +68,35 @@ impl<P: Port> Session<P> {
     pub fn new(config: BrokerConfig, port: P) -> Result<Session<P>, Error> {
         let mut broker = Broker::new(config, port)?;
         broker.withdraw_after_refusal();
+        broker.give_way_after_loss();
         let state = Standing {
             own: OwnOrders::with_capacity(ORDERS, EXECUTIONS),
             opening: BTreeMap::new(),
             not_ready: Some("the session is not logged in yet"),
             owes_ready: false,
+            is_displaced: false,
+            was_logged_in: false,
             has_last_report: false,
+            set_after_gap: None,
             logs_in: true,
         };
-        Ok(Session { broker, state })
+        Ok(Session { broker, owner: Owner::default(), state })
     }
 
     /// Receives, tells `on_event` what has happened, and sends what is due. Call it at least every millisecond, with a
     /// time as for [`Broker::poll`]. Returns the datagrams that were received and sent.
     pub fn poll(&mut self, now: Nanos, mut on_event: impl FnMut(Event)) -> usize {
-        let Session { broker, state } = self;
+        let Session { broker, owner, state } = self;
+        if !owner.claim() {
+            return 0;
+        }
         let mut has_ended = false;
         let work = broker.poll_with_bytes(now, |event, block| {
             has_ended |= matches!(event, BrokerEvent::EndOfDay);
             state.take(event, block).into_iter().for_each(&mut on_event);
         });
         if has_ended && state.logs_in {
-            broker.login();
+            broker.login_by_itself();
         }
         if state.owes_ready && broker.is_caught_up() && broker.is_bound() {
             (state.owes_ready, state.not_ready) = (false, None);
@@ -91,7 +107,17 @@ impl<P: Port> Session<P> {
 
     /// Sends the messages that were taken since the last poll or flush, in as few datagrams as possible.
     pub fn flush(&mut self, now: Nanos) {
-        self.broker.flush(now);
+        if self.owned().is_ok() {
+            self.broker.flush(now);
+        }
+    }
+
+    /// `Ok` unless this process is a forked child of the one that polls the session.
+    ///
+    /// # Errors
+    /// [`Error::NotReady`].
+    pub fn owned(&self) -> Result<(), Error> {
+        self.owner.check()
     }
 
     /// `Ok` if it takes messages. While it logs in again it does, unless `keep_unsettled` is off.
@@ -99,6 +125,7 @@ impl<P: Port> Session<P> {
     /// # Errors
     /// [`Error::NotReady`] with the reason.
     pub fn ready(&self) -> Result<(), Error> {
+        self.owned()?;
         self.state.not_ready.map_or(Ok(()), |why| Err(Error::NotReady(why)))
     }
 
@@ -113,7 +140,8 @@ impl<P: Port> Session<P> {
     }
 
     /// Replaces an open order by one of the same kind with `open` shares, at the back of the queue. Executions that are not
-    /// reported yet count against `open`. O(log orders).
+    /// reported yet count against `open`. If your program has not looked at all reports of its last poll, use
+    /// [`Session::replace_from`]. O(log orders).
     ///
     /// A replace that is not valid cancels the old order, and no report has the new reference. In a halt it is rejected, and
     /// the old order stays.
@@ -121,9 +149,34 @@ impl<P: Port> Session<P> {
     /// # Errors
     /// [`Error::NotOpen`], also before the order's Accepted; otherwise as [`Session::enter`].
     pub fn replace(&mut self, urn: Urn, open: u32, price: Price) -> Result<Sent, Error> {
-        let (total, cl_ord_id) = self.total(urn, open)?;
+        self.replace_from(urn, self.open_order(urn)?.executed, open, price)
+    }
+
+    /// As [`Session::replace`], for a caller that knows of `executed` shares, as [`OwnOrder::executed`] counts them. All
+    /// later executions count against `open`. If they use it up, the replace is not valid, and so cancels the order.
+    ///
+    /// # Errors
+    /// As [`Session::replace`].
+    pub fn replace_from(
+        &mut self,
+        urn: Urn,
+        executed: Quantity,
+        open: u32,
+        price: Price,
+    ) -> Result<Sent, Error> {
+        let cl_ord_id = self.open_order(urn)?.cl_ord_id;
+        let total = Quantity(executed.0.saturating_add(open));
         let replace = ReplaceOrder { cl_ord_id, ..ReplaceOrder::new(urn, total, price) };
         Ok(self.broker.replace_with(&replace, self.state.own.instructions(urn), None)?)
+    }
+
+    /// Moves what is left of an open order to another price, at the back of the queue. However many shares execute
+    /// meanwhile, the order trades no more in all than it would have.
+    ///
+    /// # Errors
+    /// As [`Session::replace`].
+    pub fn reprice(&mut self, urn: Urn, price: Price) -> Result<Sent, Error> {
+        self.replace(urn, self.open_order(urn)?.open.0, price)
     }
 
     /// Cancels an order down to `keep` open shares; those keep their place. With 0, the order need not be accepted yet.
@@ -132,26 +185,48 @@ impl<P: Port> Session<P> {
     /// # Errors
     /// As [`Session::replace`].
     pub fn cancel(&mut self, urn: Urn, keep: u32) -> Result<Sent, Error> {
-        self.ready()?;
-        let is_known = self.state.own.get(urn).is_some() || self.broker.is_under_way(urn);
-        let total = if keep == 0 && is_known { Quantity(0) } else { self.total(urn, keep)?.0 };
-        Ok(self.broker.cancel(urn, total)?)
+        let executed = self.state.own.get(urn).map_or(Quantity(0), |order| order.executed);
+        self.cancel_from(urn, executed, keep)
     }
 
-    /// Cancels the open orders that `filter` admits. [`Report::Done`] follows the last Canceled. O(1).
+    /// As [`Session::cancel`], with `executed` as in [`Session::replace_from`].
+    ///
+    /// # Errors
+    /// As [`Session::replace`].
+    pub fn cancel_from(&mut self, urn: Urn, executed: Quantity, keep: u32) -> Result<Sent, Error> {
+        self.ready()?;
+        let is_open = self.state.own.get(urn).is_some();
+        if !is_open && (keep > 0 || !self.broker.is_under_way(urn)) {
+            return Err(Error::NotOpen(urn));
+        }
+        let total = if keep == 0 { 0 } else { executed.0.saturating_add(keep) };
+        Ok(self.broker.cancel(urn, Quantity(total))?)
+    }
+
+    /// Cancels the open orders that `filter` admits. [`Report::Done`] follows the last Canceled. It works as soon as the
+    /// session is logged in, also while the earlier reports of the day still come. O(1).
     ///
     /// # Errors
     /// Those of [`Session::ready`], and [`Error::WindowFull`].
     pub fn cancel_all(&mut self, filter: &OrderFilter) -> Result<Sent, Error> {
-        self.ready()?;
+        if self.broker.is_bound() { self.owned() } else { self.ready() }?;
         Ok(self.broker.mass_cancel(filter)?)
     }
 
-    /// OUCH's quantity for an order that shall have `open` shares, and the order's id.
-    fn total(&self, urn: Urn, open: u32) -> Result<(Quantity, ClOrdId), Error> {
+    /// An order that can be changed now.
+    fn open_order(&self, urn: Urn) -> Result<&OwnOrder, Error> {
         self.ready()?;
-        let order = self.state.own.get(urn).ok_or(Error::NotOpen(urn))?;
-        Ok((Quantity(order.executed.0.saturating_add(open)), order.cl_ord_id))
+        self.state.own.get(urn).ok_or(Error::NotOpen(urn))
+    }
+
+    /// Logs in again after [`Gone::Displaced`] or a logoff, and ends the login of any other program of this user.
+    /// [`Event::Ready`] follows. Does nothing while the session is logged in.
+    pub fn login(&mut self) {
+        if self.broker.state() == State::Stopped {
+            self.state.not_ready = Some("the session is not logged in yet");
+            self.state.logs_in = true;
+        }
+        self.broker.login();
     }
 
     /// Logs off when all messages are settled. Poll until [`Session::is_logged_off`]. Open orders stay, unless
@@ -164,7 +239,8 @@ impl<P: Port> Session<P> {
     /// True when a logoff has nothing more to wait for: it is answered, or there is no login and no unsettled message.
     pub fn is_logged_off(&self) -> bool {
         let has_login = self.broker.has_binding() || self.broker.unsettled() > 0;
-        !self.state.logs_in && (!has_login || self.broker.state() == State::Stopped)
+        let is_over = !has_login || self.broker.state() == State::Stopped || self.owned().is_err();
+        !self.state.logs_in && is_over
     }
 
     /// Open orders, and today's executions by symbol. Busts are taken out of the latter.
@@ -178,10 +254,31 @@ impl<P: Port> Session<P> {
         opening.saturating_add(self.state.own.position(symbol).net())
     }
 
+    /// `Ok` if [`Session::shares`] is the exchange's figure, but for reports that are on their way. After
+    /// [`Session::logoff`] it is the figure of that moment. O(log symbols).
+    ///
+    /// # Errors
+    /// [`Error::NotReady`] with the reason why it may be wrong.
+    pub fn check_position(&self, symbol: Symbol) -> Result<(), Error> {
+        self.owned()?;
+        let Session { broker, state, .. } = self;
+        let is_night = state.has_last_report && !broker.has_binding();
+        Err(Error::NotReady(match () {
+            _ if state.set_after_gap.as_ref().is_some_and(|set| !set.contains(&symbol)) => {
+                "the last reports of an earlier day are missing: call set_opening with the shares of your statement"
+            }
+            _ if state.is_displaced => "another program has logged in as this user",
+            _ if is_night || broker.is_caught_up() || !state.logs_in => return Ok(()),
+            _ if broker.has_binding() => "reports are missing, and have not come again yet",
+            _ => "the session is not logged in, so reports may be missing",
+        }))
+    }
+
     /// Sets the shares before today's first execution. No report has them, so they are 0 in a new process. Each night
     /// carries [`Session::shares`] over. Set them again after a split or a deposit. Allocates.
     pub fn set_opening(&mut self, symbol: Symbol, shares: i64) {
         self.state.opening.insert(symbol, shares);
+        self.state.set_after_gap.iter_mut().for_each(|set| _ = set.insert(symbol));
     }
 
     /// The connection, for its counters and its descriptor.
@@ -189,7 +286,7 @@ impl<P: Port> Session<P> {
         &self.broker
     }
 
-    /// The same for its rarer verbs, such as `disable_entry`, `set_key` and `login`. Do not poll it.
+    /// The same for its rarer verbs, such as `disable_entry` and `set_key`. Do not poll it.
     pub fn broker_mut(&mut self) -> &mut Broker<P> {
         &mut self.broker
     }
@@ -205,12 +302,15 @@ impl Standing {
             BrokerEvent::Settled(settled) => Event::Settled(settled),
             BrokerEvent::LoggedIn(_) => {
                 self.owes_ready = true;
+                self.is_displaced = false;
+                self.was_logged_in = true;
                 return None;
             }
             BrokerEvent::Refused { why: RefusedCode::NotLeader, .. } => return None,
             BrokerEvent::Refused { why, .. } => Event::LoginRefused(why),
             BrokerEvent::Disconnected(gone) => {
                 if gone == Gone::Displaced {
+                    self.is_displaced = true;
                     self.not_ready = Some("another program has logged in as this user");
                 }
                 Event::Disconnected(gone)
@@ -226,7 +326,11 @@ impl Standing {
                 }
                 self.own.clear();
                 self.not_ready = Some("the reports of the new day are still being read");
-                Event::NewSession { is_complete: std::mem::take(&mut self.has_last_report) }
+                let is_complete = std::mem::take(&mut self.has_last_report);
+                if !is_complete && self.was_logged_in {
+                    self.set_after_gap = Some(BTreeSet::new());
+                }
+                Event::NewSession { is_complete }
             }
             BrokerEvent::LoggedOff => Event::LoggedOff,
         })

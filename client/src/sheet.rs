@@ -4,7 +4,7 @@
 //! `key = "text"`, comments, and the table `[accounts]`.
 
 use crate::broker::BrokerConfig;
-use crate::subscriber::FeedAddresses;
+use crate::subscriber::{FeedAddresses, SnapshotServer};
 use crate::{Error, settings};
 use rialto_base::types::{AccountName, AccountNumbers};
 use std::collections::BTreeMap;
@@ -81,6 +81,11 @@ impl Sheet {
             self.value("repair")?,
             interface,
         )
+    }
+
+    /// The venue's snapshot server, if the sheet names one. Errors as those of [`settings::snapshots`].
+    pub fn snapshots(&self) -> Result<Option<SnapshotServer>, Error> {
+        self.value("snapshots").ok().map(settings::snapshots).transpose()
     }
 }
 

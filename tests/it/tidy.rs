@@ -37,9 +37,10 @@ const LAYERS: &[(&str, Rows)] = &[
             ("error", &["broker"]),
             ("settings", &["broker", "subscriber"]),
             ("sheet", &["broker", "subscriber", "settings"]),
-            ("session", &["broker"]),
-            ("feed", &["subscriber"]),
-            ("blocking", &["broker", "subscriber", "settings"]),
+            ("owner", &[]),
+            ("session", &["broker", "owner"]),
+            ("feed", &["subscriber", "owner"]),
+            ("blocking", &["broker", "subscriber", "settings", "owner"]),
         ],
     ),
     (

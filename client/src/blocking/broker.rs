@@ -2,7 +2,7 @@
 
 use super::{Kept, Options, Polled, Unread, lock};
 use crate::broker::*;
-use crate::{Error, Event, Order, Report, Session, Update};
+use crate::{Error, Event, Lifetime, Order, Report, Session, Update};
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::*;
 use rialto_base::wire::ouch::{GoodTill, Instructions};
@@ -25,7 +25,29 @@ pub struct Broker(Kept<Desk>);
 
 /// An accepted order, through all its replaces, until its day ends.
 #[derive(Clone, Debug)]
-pub struct Ticket(Arc<Mutex<OrderStatus>>);
+pub struct Ticket(Arc<Mutex<Followed>>);
+
+/// An order, and how much of it the program has seen.
+///
+/// The background thread applies executions at any moment, also between the program's look at an order and its replace.
+/// They must count against the replace's quantity, or the order trades more than was meant.
+#[derive(Debug)]
+struct Followed {
+    status: OrderStatus,
+    /// Its executed shares, busted ones too: what OUCH's total counts from.
+    executed: Quantity,
+    /// `executed` at the last [`Ticket::status`] since the order was last changed.
+    looked_at: Option<Quantity>,
+    /// `executed` in the last of its reports that the program has read since then.
+    reported: Option<Quantity>,
+}
+
+impl Followed {
+    /// The executed shares from which a new quantity counts.
+    fn seen(&self) -> Quantity {
+        self.looked_at.or(self.reported).unwrap_or(self.executed)
+    }
+}
 
 /// An order as it stands.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -38,6 +60,18 @@ pub struct OrderStatus {
     pub cancel_reason: Option<&'static str>,
     refused_replace: Option<u16>,
     instructions: Instructions,
+}
+
+impl OrderStatus {
+    /// Its kind and its controls. A stop that has entered the book has no `stop` any more.
+    pub fn instructions(&self) -> Instructions {
+        self.instructions
+    }
+
+    /// How long it stays open. An immediate order has [`Lifetime::Day`] too.
+    pub fn lifetime(&self) -> Lifetime {
+        Lifetime::of_open(&self.instructions)
+    }
 }
 
 /// Two tickets are equal if they are of the same order.
@@ -54,9 +88,17 @@ impl std::hash::Hash for Ticket {
 }
 
 impl Ticket {
-    /// The order after the last report. Does not wait.
+    /// The order after the last report. Does not wait. Later executions count against the quantity of the next
+    /// [`Broker::replace`] or [`Broker::cancel`].
     pub fn status(&self) -> OrderStatus {
-        *lock(&self.0)
+        let followed = &mut *lock(&self.0);
+        followed.looked_at = Some(followed.executed);
+        followed.status
+    }
+
+    /// As [`Ticket::status`], for a look from which no quantity follows.
+    pub fn peek(&self) -> OrderStatus {
+        lock(&self.0).status
     }
 }
 
@@ -65,14 +107,17 @@ type Answer = (SettledBy, Option<Report>, Option<Ticket>);
 
 struct Desk {
     session: Session<UdpPort>,
+    /// Their addresses, for people.
+    gateways: String,
     clock: SystemClock,
     records: Records,
 }
 
 struct Records {
-    unread: Unread<Update>,
+    /// Reports, and what happens to the session.
+    unread: Unread<Event>,
     /// By the first reference of each order. Those that nobody holds are removed when the map reaches `tickets_max`.
-    tickets: BTreeMap<Urn, Weak<Mutex<OrderStatus>>>,
+    tickets: BTreeMap<Urn, Weak<Mutex<Followed>>>,
     tickets_max: usize,
     /// Of the unsettled messages, by client sequence. A caller that stops waiting drops its clone.
     answers: BTreeMap<u64, Arc<OnceLock<Answer>>>,
@@ -94,24 +139,31 @@ impl Polled for Desk {
 
 impl Records {
     fn take(&mut self, event: Event) {
+        // A blocked firm's login is refused again and again.
+        let is_repeat = matches!(event, Event::LoginRefused(why) if self.refusal == Some(why));
+        if !is_repeat && !matches!(event, Event::Settled(_)) {
+            self.unread.push(event);
+        }
         match event {
             Event::Report(update) => {
                 self.follow(&update);
-                self.unread.push(update);
                 self.last = Some(update);
             }
             Event::Settled(Settled { sequence, by, .. }) => {
                 let Some(answer) = self.answers.remove(&sequence) else { return };
                 let named = self.last.filter(|_| by == SettledBy::Report);
                 let ticket = named.and_then(|update| match update.report {
-                    Report::Accepted(_, asked) => Some(self.ticket(update.order?, asked)),
+                    Report::Accepted(_, asked) => {
+                        let order = update.order?;
+                        Some(self.ticket(order, order.executed, asked))
+                    }
                     _ => None,
                 });
                 answer.get_or_init(|| (by, named.map(|update| update.report), ticket));
             }
             Event::NewSession { .. } => {
                 for ticket in std::mem::take(&mut self.tickets).values().filter_map(Weak::upgrade) {
-                    let OrderStatus { order, instructions, .. } = &mut *lock(&ticket);
+                    let OrderStatus { order, instructions, .. } = &mut lock(&ticket).status;
                     let is_lasting = matches!(
                         instructions.good_till,
                         Some(GoodTill::Canceled | GoodTill::Date(_))
@@ -130,24 +182,46 @@ impl Records {
         }
     }
 
-    /// The ticket of an open order; a new one if nobody holds one.
-    fn ticket(&mut self, order: OwnOrder, instructions: Instructions) -> Ticket {
-        if let Some(known) = self.tickets.get(&order.first_urn).and_then(Weak::upgrade) {
-            return Ticket(known);
+    /// The ticket that somebody holds of the order with this first reference.
+    fn held(&self, first_urn: Urn) -> Option<Ticket> {
+        self.tickets.get(&first_urn)?.upgrade().map(Ticket)
+    }
+
+    /// The ticket of an open order; a new one if nobody holds one. `order` is without busts, and `executed` with them.
+    fn ticket(
+        &mut self,
+        order: OwnOrder,
+        executed: Quantity,
+        instructions: Instructions,
+    ) -> Ticket {
+        if let Some(known) = self.held(order.first_urn) {
+            return known;
         }
         if self.tickets.len() >= self.tickets_max {
             self.tickets.retain(|_, ticket| ticket.strong_count() > 0);
             self.tickets_max = 2 * self.tickets.len() + 64;
         }
 
-        let status = Arc::new(Mutex::new(OrderStatus {
-            order,
-            cancel_reason: None,
-            refused_replace: None,
-            instructions,
-        }));
-        self.tickets.insert(order.first_urn, Arc::downgrade(&status));
-        Ticket(status)
+        let status =
+            OrderStatus { order, cancel_reason: None, refused_replace: None, instructions };
+        let followed =
+            Arc::new(Mutex::new(Followed { status, executed, looked_at: None, reported: None }));
+        self.tickets.insert(order.first_urn, Arc::downgrade(&followed));
+        Ticket(followed)
+    }
+
+    /// The next event that the program has not read.
+    fn pop(&mut self) -> Option<Result<Event, Error>> {
+        let next = self.unread.pop()?;
+        if let Ok(Event::Report(Update { order: Some(order), .. })) = next
+            && let Some(ticket) = self.held(order.first_urn)
+            && let followed = &mut *lock(&ticket.0)
+            // Not a report of before its last replace, or of another day's order with the same reference.
+            && followed.status.order.order_ref == order.order_ref
+        {
+            followed.reported = Some(order.executed);
+        }
+        Some(next)
     }
 
     fn follow(&mut self, update: &Update) {
@@ -155,10 +229,10 @@ impl Records {
             self.done = response.request.urn();
         }
         let first = update.execution.map(|it| it.first_urn).or(update.order.map(|it| it.first_urn));
-        let Some(ticket) = first.and_then(|first| self.tickets.get(&first)?.upgrade()) else {
-            return;
-        };
-        let status = &mut *lock(&ticket);
+        let Some(ticket) = first.and_then(|first| self.held(first)) else { return };
+        let followed = &mut *lock(&ticket.0);
+        followed.executed = update.order.map_or(followed.executed, |order| order.executed);
+        let status = &mut followed.status;
         let OwnOrder { mut executed, mut notional, .. } = status.order;
         match (update.report, update.execution) {
             (Report::Executed(_), Some(made)) => {
@@ -169,6 +243,7 @@ impl Records {
                 executed.0 -= undone.quantity.0;
                 notional.0 -= undone.price.times(undone.quantity).0;
             }
+            (Report::Restated(m), _) if m.reason == b'T' => status.instructions.stop = None,
             (Report::Canceled(m, refused), _)
                 if update.order.is_some_and(|order| order.open.0 == 0) =>
             {
@@ -210,30 +285,61 @@ impl Broker {
             done: Urn(0),
             refusal: None,
         };
-        let broker =
-            Broker(Kept::new(Desk { session, clock: SystemClock::new(), records }, fds, options)?);
-        let ready = broker.0.wait(options.timeout, |desk| match desk.records.refusal {
-            Some(why @ (RefusedCode::NotAuthorised | RefusedCode::Time)) => {
-                Some(Err(Error::LoginRefused(why)))
-            }
-            _ => desk.session.ready().ok().map(Ok),
+        let broker = Broker(Kept::new(
+            Desk { session, gateways, clock: SystemClock::new(), records },
+            fds,
+            options,
+        )?);
+        broker.await_login().map(|()| broker)
+    }
+
+    /// Logs in again after another program has logged in as this user, or after [`Broker::close`]. That ends the other
+    /// program's login. Waits until all reports of the time between have come.
+    ///
+    /// # Errors
+    /// [`Error::LoginRefused`].
+    pub fn login(&self) -> Result<(), Error> {
+        self.with(|desk| {
+            desk.records.refusal = None;
+            desk.session.login();
         })?;
-        let (refusal, is_bound) =
-            broker.with(|desk| (desk.records.refusal, desk.session.broker().is_bound()));
-        match (ready, refusal) {
-            (Some(()), _) => Ok(broker),
-            _ if is_bound => {
-                Err(Error::Timeout("the earlier reports of the day have not all come yet".into()))
+        self.await_login()
+    }
+
+    fn await_login(&self) -> Result<(), Error> {
+        let ready = self.0.wait_while_it_grows(
+            |desk| desk.session.broker().next_report(),
+            |desk| match desk.records.refusal {
+                Some(why @ (RefusedCode::NotAuthorised | RefusedCode::Time)) => {
+                    Some(Err(Error::LoginRefused(why)))
+                }
+                _ => desk.is_up_to_date().then_some(Ok(())),
+            },
+        )?;
+        let desk = self.0.lock()?;
+        match (ready, desk.records.refusal) {
+            (Some(()), _) => Ok(()),
+            _ if desk.session.broker().is_bound() => {
+                Err(Error::Timeout("the earlier reports of the day have stopped coming".into()))
             }
             (_, Some(why)) => Err(Error::LoginRefused(why)),
             _ => Err(Error::Timeout(format!(
-                "no answer from {gateways}: is the exchange running there?"
+                "no answer from {}: is the exchange running there?",
+                desk.gateways
             ))),
         }
     }
 
-    fn with<R>(&self, work: impl FnOnce(&mut Desk) -> R) -> R {
-        work(&mut self.0.lock())
+    /// `Ok` unless this process is a forked child of the one that opened the broker. Its tickets do not change there.
+    ///
+    /// # Errors
+    /// [`Error::NotReady`].
+    pub fn owned(&self) -> Result<(), Error> {
+        self.0.owner.check()
+    }
+
+    fn with<R>(&self, work: impl FnOnce(&mut Desk) -> R) -> Result<R, Error> {
+        Ok(work(&mut *self.0.lock()?))
     }
 
     /// Sends the message that `verb` makes, and waits until it is settled. An `Err` also if it was not applied, or rejected.
@@ -252,7 +358,7 @@ impl Broker {
             desk.session.flush(desk.clock.now());
             desk.records.answers.insert(sent.sequence, place.clone());
             Ok::<_, Error>(sent)
-        })?;
+        })??;
         let answer = self.0.wait(self.0.options.timeout, |desk| match place.get() {
             Some(answer) => Some(Ok(answer.clone())),
             None => desk.session.ready().err().map(|why| Err(unknown(&why.to_string()))),
@@ -268,24 +374,30 @@ impl Broker {
     }
 
     /// [`Broker::ask`] with the order's present reference; again if another thread's replace has come first. A reference of
-    /// an earlier day can be that of another order today, so only that of an open order is used.
+    /// an earlier day can be that of another order today, so only that of an open order is used. `verb` also gets the
+    /// executed shares that the program has seen.
     fn ask_about(
         &self,
         ticket: &Ticket,
-        verb: impl Fn(&mut Session<UdpPort>, Urn) -> Result<Sent, Error>,
+        verb: impl Fn(&mut Session<UdpPort>, Urn, Quantity) -> Result<Sent, Error>,
     ) -> Result<SettledBy, Error> {
+        self.owned()?;
+        let seen = lock(&ticket.0).seen();
         loop {
             let mut used = Urn(0);
-            let (_, (by, ..)) = self.ask(|session| match ticket.status().order {
+            let (_, (by, ..)) = self.ask(|session| match ticket.peek().order {
                 OwnOrder { state: OrderState::Live, urn, .. } => {
                     used = urn;
-                    verb(session, urn)
+                    verb(session, urn, seen)
                 }
                 OwnOrder { state: OrderState::Replaced, .. } => Err(Error::Invalid(CARRIED.into())),
                 OwnOrder { urn, .. } => Err(Error::NotOpen(urn)),
             })?;
-            let order = ticket.status().order;
+            let followed = &mut *lock(&ticket.0);
+            let order = followed.status.order;
             if by == SettledBy::Report || order.urn == used || order.state != OrderState::Live {
+                followed.looked_at = None;
+                followed.reported = None;
                 return Ok(by);
             }
         }
@@ -305,11 +417,11 @@ impl Broker {
     /// # Errors
     /// [`Error::Timeout`] if it stays open; [`Error::NotReady`] if no more reports can come.
     pub fn wait(&self, ticket: &Ticket, timeout: Duration) -> Result<OrderStatus, Error> {
-        let ended = self.0.wait(timeout, |desk| match ticket.status() {
+        let ended = self.0.wait(timeout, |desk| match ticket.peek() {
             status if status.order.state != OrderState::Live => Some(Ok(status)),
             _ => desk.stopped(),
         })?;
-        let OwnOrder { urn, open, .. } = ticket.status().order;
+        let OwnOrder { urn, open, .. } = ticket.peek().order;
         ended.ok_or_else(|| {
             Error::Timeout(format!("order {} still has {} open shares", urn.0, open.0))
         })
@@ -317,11 +429,29 @@ impl Broker {
 
     /// As [`Session::replace`], and waits for the answer. The ticket then has the new order.
     ///
+    /// `open` counts from what you have seen of the order since you last changed it: from your last [`Ticket::status`], or
+    /// else from the last of its reports that you have read, or else from now. Later executions count against it.
+    ///
     /// # Errors
     /// Those of [`Session::replace`]; [`Error::ReplaceRefused`]; [`Error::Rejected`], after which the old order stays.
     pub fn replace(&self, ticket: &Ticket, open: u32, price: Price) -> Result<OrderStatus, Error> {
-        let by = self.ask_about(ticket, |session, urn| session.replace(urn, open, price))?;
-        match (by, ticket.status()) {
+        self.replace_by(ticket, |session, urn, seen| session.replace_from(urn, seen, open, price))
+    }
+
+    /// As [`Session::reprice`], and waits for the answer.
+    ///
+    /// # Errors
+    /// As [`Broker::replace`].
+    pub fn reprice(&self, ticket: &Ticket, price: Price) -> Result<OrderStatus, Error> {
+        self.replace_by(ticket, |session, urn, _| session.reprice(urn, price))
+    }
+
+    fn replace_by(
+        &self,
+        ticket: &Ticket,
+        verb: impl Fn(&mut Session<UdpPort>, Urn, Quantity) -> Result<Sent, Error>,
+    ) -> Result<OrderStatus, Error> {
+        match (self.ask_about(ticket, verb)?, ticket.peek()) {
             (SettledBy::Report, status) => Ok(status),
             (_, status) => Err(status
                 .refused_replace
@@ -329,13 +459,16 @@ impl Broker {
         }
     }
 
-    /// As [`Session::cancel`], and waits for the answer. An order that is filled or canceled already is no error.
+    /// As [`Session::cancel`], and waits for the answer. An order that is filled or canceled already is no error. `keep`
+    /// counts as `open` does in [`Broker::replace`].
     ///
     /// # Errors
     /// Those of [`Session::cancel`]; [`Error::NotApplied`] if the exchange takes no cancels now.
     pub fn cancel(&self, ticket: &Ticket, keep: u32) -> Result<OrderStatus, Error> {
-        let result = self.ask_about(ticket, |session, urn| session.cancel(urn, keep));
-        let status = ticket.status();
+        self.owned()?;
+        let result =
+            self.ask_about(ticket, |session, urn, seen| session.cancel_from(urn, seen, keep));
+        let status = ticket.peek();
         match result {
             Err(Error::NotOpen(_)) => Ok(status),
             Ok(_) if status.order.open.0 > keep => {
@@ -374,7 +507,11 @@ impl Broker {
             let is_in_doubt = records.answers.values().any(|place| Arc::strong_count(place) == 1);
             let is_known = !is_in_doubt && (broker.is_caught_up() || is_night);
             let ticket = |order: &OwnOrder| {
-                records.ticket(own.without_busts(order), own.instructions(order.urn))
+                records.ticket(
+                    own.without_busts(order),
+                    order.executed,
+                    own.instructions(order.urn),
+                )
             };
             is_known.then(|| Ok(own.live().map(ticket).collect()))
         })?;
@@ -383,12 +520,38 @@ impl Broker {
         })
     }
 
-    /// Calls `work` with the session, after one poll: for positions, and for the rarer verbs. `work` must not wait.
+    /// [`Session::shares`] and today's executions in a symbol. While the session logs in again, or reports are missing, it
+    /// waits for them.
+    ///
+    /// # Errors
+    /// [`Error::NotReady`] or [`Error::Timeout`], with the reason of [`Session::check_position`].
+    pub fn position(&self, symbol: Symbol) -> Result<(i64, Position), Error> {
+        self.with(Desk::poll)?;
+        let mut why = String::new();
+        let found = self.0.wait(self.0.options.timeout, |desk| {
+            let session = &desk.session;
+            match session.check_position(symbol) {
+                Ok(()) => Some(Ok((session.shares(symbol), session.orders().position(symbol)))),
+                Err(lasting) if desk.is_up_to_date() || desk.stopped::<()>().is_some() => {
+                    Some(Err(lasting))
+                }
+                Err(passing) => {
+                    why = passing.to_string();
+                    None
+                }
+            }
+        })?;
+        found.ok_or(Error::Timeout(why))
+    }
+
+    /// Calls `work` with the session, after one poll: for the rarer verbs. `work` must not wait.
+    ///
+    /// # Panics
+    /// In a forked child: see [`Broker::owned`].
     pub fn session<R>(&self, work: impl FnOnce(&mut Session<UdpPort>) -> R) -> R {
-        self.with(|desk| {
-            desk.poll();
-            work(&mut desk.session)
-        })
+        let mut desk = self.0.lock().unwrap_or_else(|error| panic!("{error}"));
+        desk.poll();
+        work(&mut desk.session)
     }
 
     /// The next report, from the first one of the day on; `None` if none comes within `timeout`.
@@ -396,24 +559,49 @@ impl Broker {
     /// # Errors
     /// [`Error::Overrun`], once, if more than 65,536 reports were waiting; [`Error::NotReady`] if no more can come.
     pub fn next_report(&self, timeout: Duration) -> Result<Option<Update>, Error> {
-        self.0.wait(timeout, |desk| desk.records.unread.pop().or_else(|| desk.stopped()))
+        self.0.wait(timeout, |desk| {
+            let report = std::iter::from_fn(|| desk.records.pop()).find_map(|next| match next {
+                Ok(Event::Report(update)) => Some(Ok(update)),
+                Ok(_) => None,
+                Err(overrun) => Some(Err(overrun)),
+            });
+            report.or_else(|| desk.stopped())
+        })
     }
 
-    /// Logs off, and waits for the answer. Open orders stay, unless `cancel_on_disconnect` is on. A second call does no harm.
+    /// As [`Broker::next_report`], and from the same queue, but also what happens to the session: a login, its loss, the
+    /// first refusal of a row, the end of a day and a new one. There is no [`Event::Settled`].
+    ///
+    /// # Errors
+    /// As [`Broker::next_report`].
+    pub fn next_event(&self, timeout: Duration) -> Result<Option<Event>, Error> {
+        self.0.wait(timeout, |desk| desk.records.pop().or_else(|| desk.stopped()))
+    }
+
+    /// Logs off, and waits for the answer. Open orders stay, unless `cancel_on_disconnect` is on. A second call does no harm,
+    /// and one in a forked child has no effect.
     pub fn close(&self) -> Result<(), Error> {
         self.close_within(self.0.options.timeout)
     }
 
     fn close_within(&self, timeout: Duration) -> Result<(), Error> {
-        self.with(|desk| desk.session.logoff());
+        if self.owned().is_err() {
+            return Ok(());
+        }
+        self.with(|desk| desk.session.logoff())?;
         let off = self.0.wait(timeout, |desk| desk.session.is_logged_off().then_some(Ok(())));
         // Or else the background thread would go on to log in and off.
-        self.with(|desk| desk.session.broker_mut().stop());
+        self.with(|desk| desk.session.broker_mut().stop())?;
         off?.ok_or_else(|| Error::Timeout("the exchange has not answered the logoff".into()))
     }
 }
 
 impl Desk {
+    /// True while it is logged in, and has all reports.
+    fn is_up_to_date(&self) -> bool {
+        self.session.ready().is_ok() && self.session.broker().is_caught_up()
+    }
+
     /// An error if the session is closed or displaced.
     fn stopped<R>(&self) -> Option<Result<R, Error>> {
         self.session

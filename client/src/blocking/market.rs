@@ -1,12 +1,14 @@
 //! [`Market`]: a [`Feed`] whose methods wait.
 
 use super::{Kept, Options, Polled, Unread};
-use crate::subscriber::{FeedAddresses, SnapshotServer, Top};
+use crate::subscriber::{FeedAddresses, MirrorSymbol, SnapshotServer, Top};
 use crate::{Error, Feed, FeedEvent};
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::{Side, Symbol};
 use rialto_net::{Port, UdpPort};
 use std::time::Duration;
+
+const CLOSED: Error = Error::NotReady("the feed is closed");
 
 /// The books of all symbols, and the events of the feed.
 pub struct Market(Kept<Follower>);
@@ -15,6 +17,7 @@ struct Follower {
     feed: Feed<UdpPort>,
     clock: SystemClock,
     unread: Unread<FeedEvent>,
+    is_closed: bool,
 }
 
 impl Polled for Follower {
@@ -24,8 +27,8 @@ impl Polled for Follower {
 }
 
 impl Market {
-    /// Joins as [`Feed::join`] does, and waits until the books are current. Late in a busy day that needs `snapshots`, or a
-    /// long timeout.
+    /// Joins as [`Feed::join`] does, and waits until the books are current. Late in a busy day that takes long without
+    /// `snapshots`.
     ///
     /// # Errors
     /// [`Error::Host`]; [`Error::Timeout`] with what the books lack.
@@ -43,23 +46,28 @@ impl Market {
     /// As [`Market::join`].
     pub fn new(feed: Feed<UdpPort>, options: Options) -> Result<Market, Error> {
         let fds = feed.handler().ports().into_iter().filter_map(Port::poll_fd).collect();
-        let follower = Follower { feed, clock: SystemClock::new(), unread: Unread::new() };
+        let follower =
+            Follower { feed, clock: SystemClock::new(), unread: Unread::new(), is_closed: false };
         let market = Market(Kept::new(follower, fds, options)?);
-        market.read(|follower| {
-            follower
-                .feed
-                .books(follower.clock.now())
-                .map(drop)
-                .map(|()| follower.unread = Unread::new())
-        })?;
-        Ok(market)
+        let mut why = String::new();
+        let joined = market.0.wait_while_it_grows(
+            |follower| follower.feed.handler().next(),
+            |follower| {
+                let books = follower.feed.books(follower.clock.now());
+                books.map_err(|error| why = error.to_string()).ok()?;
+                follower.unread = Unread::new();
+                Some(Ok(()))
+            },
+        )?;
+        joined.map(|()| market).ok_or(Error::Timeout(why))
     }
 
     /// Calls `read` with all that has arrived, until it no longer says [`Error::NotReady`].
     fn read<R>(&self, mut read: impl FnMut(&mut Follower) -> Result<R, Error>) -> Result<R, Error> {
         let mut why = "";
-        self.0.lock().poll();
+        self.0.lock()?.poll();
         let found = self.0.wait(self.0.options.timeout, |follower| match read(follower) {
+            _ if follower.is_closed => Some(Err(CLOSED)),
             Err(Error::NotReady(reason)) => {
                 why = reason;
                 None
@@ -81,11 +89,38 @@ impl Market {
         })
     }
 
+    /// As [`Feed::symbols`]. Waits until the books are current.
+    ///
+    /// # Errors
+    /// [`Error::Timeout`] with what the books lack.
+    pub fn symbols(&self) -> Result<Vec<MirrorSymbol>, Error> {
+        self.read(|Follower { feed, clock, .. }| Ok(feed.symbols(clock.now())?.collect()))
+    }
+
+    /// As [`Feed::symbol`]. Waits until the books are current.
+    ///
+    /// # Errors
+    /// As [`Market::book`].
+    pub fn symbol(&self, symbol: Symbol) -> Result<MirrorSymbol, Error> {
+        self.read(|Follower { feed, clock, .. }| feed.symbol(clock.now(), symbol))
+    }
+
+    /// Ends each wait, also those of other threads, and all later ones with [`Error::NotReady`]. The sockets close when the
+    /// market is dropped.
+    pub fn close(&self) {
+        if let Ok(mut follower) = self.0.lock() {
+            follower.is_closed = true;
+        }
+    }
+
     /// The next event since [`Market::join`] returned; `None` if none comes within `timeout`.
     ///
     /// # Errors
-    /// [`Error::Overrun`], once, if more than 65,536 events were waiting.
+    /// [`Error::Overrun`], once, if more than 65,536 events were waiting; [`Error::NotReady`] after [`Market::close`].
     pub fn next_event(&self, timeout: Duration) -> Result<Option<FeedEvent>, Error> {
-        self.0.wait(timeout, |follower| follower.unread.pop())
+        self.0.wait(timeout, |follower| match follower.is_closed {
+            true => Some(Err(CLOSED)),
+            false => follower.unread.pop(),
+        })
     }
 }

@@ -2,6 +2,9 @@
 //!
 //! The calling thread polls while it waits, so no other thread is on an order's way. Between calls a background thread
 //! polls, which keeps the session alive and the books current. All methods take `&self`, and threads can share a client.
+//!
+//! A client belongs to the process that opened it. In a forked child each call fails with [`Error::NotReady`], and closing
+//! or dropping the client has no effect on the parent.
 
 mod broker;
 mod market;
@@ -10,6 +13,7 @@ pub use broker::{Broker, OrderStatus, Ticket};
 pub use market::Market;
 
 use crate::Error;
+use crate::owner::Owner;
 use rialto_base::agent::Parking;
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::Nanos;
@@ -33,7 +37,8 @@ const UNREAD_MAX: usize = 65_536;
 #[derive(Clone, Copy, Debug)]
 #[non_exhaustive]
 pub struct Options {
-    /// Longest wait for a login, an answer or current books; 10 s by default.
+    /// Longest wait for a login, an answer or current books; 10 s by default. At the start it begins again as long as the
+    /// earlier part of the day keeps coming.
     pub timeout: Duration,
     /// Asked every 50 ms of a wait, on the waiting thread. If it says yes, the call ends with [`Error::Interrupted`].
     pub is_interrupted: fn() -> bool,
@@ -56,6 +61,7 @@ struct Kept<T> {
     shared: Arc<Mutex<T>>,
     fds: Vec<RawFd>,
     options: Options,
+    owner: Owner,
 }
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
@@ -74,11 +80,27 @@ impl<T: Polled> Kept<T> {
                 std::thread::sleep(Duration::from_nanos(if work == 0 { PAUSE_NS } else { 1 }));
             }
         })?;
-        Ok(Kept { shared, fds, options })
+        Ok(Kept { shared, fds, options, owner: Owner::here() })
     }
 
-    fn lock(&self) -> MutexGuard<'_, T> {
-        lock(&self.shared)
+    /// Fails in a forked child. The lock may be held there for ever, by a thread that the child does not have.
+    fn lock(&self) -> Result<MutexGuard<'_, T>, Error> {
+        self.owner.check().map(|()| lock(&self.shared))
+    }
+
+    /// [`Kept::wait`] for the timeout of the options, and for as many more as `progress` grows in.
+    fn wait_while_it_grows<R>(
+        &self,
+        progress: impl Fn(&T) -> u64,
+        mut find: impl FnMut(&mut T) -> Option<Result<R, Error>>,
+    ) -> Result<Option<R>, Error> {
+        loop {
+            let before = progress(&*self.lock()?);
+            let found = self.wait(self.options.timeout, &mut find)?;
+            if found.is_some() || progress(&*self.lock()?) <= before {
+                return Ok(found);
+            }
+        }
     }
 
     /// Polls until `find` has a result. `None` when `timeout` has passed.
@@ -92,7 +114,7 @@ impl<T: Polled> Kept<T> {
             (clock.now(), u64::try_from(timeout.as_nanos()).unwrap_or(u64::MAX));
         let mut asked: Nanos = begun;
         loop {
-            let mut client = self.lock();
+            let mut client = self.lock()?;
             let found = find(&mut client);
             let work = if found.is_none() { client.poll() } else { 0 };
             if let Some(result) = found.or_else(|| find(&mut client)) {

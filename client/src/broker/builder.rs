@@ -28,6 +28,20 @@ pub enum Lifetime {
     OnClose,
 }
 
+impl Lifetime {
+    /// That of an open order with these instructions.
+    pub fn of_open(instructions: &Instructions) -> Lifetime {
+        match (instructions.cross, instructions.good_till) {
+            (Some(Cross::Open | Cross::Reopen), _) => Lifetime::OnOpen,
+            (Some(Cross::Close), _) => Lifetime::OnClose,
+            (_, Some(GoodTill::Seconds(seconds))) => Lifetime::Seconds(seconds),
+            (_, Some(GoodTill::Date(days))) => Lifetime::Date(days),
+            (_, Some(GoodTill::Canceled)) => Lifetime::TillCanceled,
+            _ => Lifetime::Day,
+        }
+    }
+}
+
 /// A new order. It begins as a market order of the session's account, as principal.
 ///
 /// ```

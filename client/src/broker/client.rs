@@ -215,9 +215,17 @@ impl<P: Port> Broker<P> {
         }
     }
 
-    /// Starts logging in again after `Displaced`, `LoggedOff` or `EndOfDay`. Does nothing while
-    /// logging in or bound.
+    /// Starts logging in again after `Displaced`, `LoggedOff` or `EndOfDay`. Does nothing while bound. A login that is under
+    /// way goes on, and [`Broker::give_way_after_loss`] no longer applies to it.
     pub fn login(&mut self) {
+        if !self.has_binding() {
+            self.core.renewal = None;
+        }
+        self.login_by_itself();
+    }
+
+    /// [`Broker::login`] that no program has asked for, so [`Broker::give_way_after_loss`] applies to it.
+    pub(crate) fn login_by_itself(&mut self) {
         if matches!(self.core.phase, Phase::Stopped) {
             self.core.failures = 0;
             self.core.leaving = false;
@@ -248,6 +256,13 @@ impl<P: Port> Broker<P> {
         self.core.gives_way = true;
     }
 
+    /// From the next login on: when the connection is lost, the login that renews it does not end that of another program.
+    /// If it finds one, `Disconnected(Displaced)` follows a second after the session timeout. Without this call, an engine
+    /// that wakes from a long pause throws its standby out. [`Broker::reset`] keeps the setting.
+    pub fn give_way_after_loss(&mut self) {
+        self.core.gives_way_after_loss = true;
+    }
+
     /// From now on, a login that is refused with `NoSession` or `NotAuthorised` has the effect of
     /// `keep_unsettled = false`, up to and including the next login that is accepted. The venue refuses a blocked firm and
     /// a replaced key in this way, perhaps for hours. Without this call, orders that waited meanwhile enter the market
@@ -263,7 +278,9 @@ impl<P: Port> Broker<P> {
         let wanted = self.core.name.unwrap_or(self.core.config.wanted);
         let (last_login_time, counters) = (self.core.last_login_time, self.core.counters);
         let withdraws_after_refusal = self.core.withdraws_after_refusal;
+        let gives_way_after_loss = self.core.gives_way_after_loss;
         self.core = Core::new(BrokerConfig { wanted, ..self.core.config.clone() });
+        self.core.gives_way_after_loss = gives_way_after_loss;
         self.core.withdraws_after_refusal = withdraws_after_refusal;
         (self.core.last_login_time, self.core.counters) = (last_login_time, counters);
     }

@@ -5,6 +5,7 @@
 
 use std::net::SocketAddrV4;
 
+use super::renewal::Renewal;
 use super::state::{Core, Phase};
 use rialto_base::types::*;
 use rialto_base::wire::session::{Accepted, PacketKeys, same_token};
@@ -49,6 +50,11 @@ impl Core {
         let Some(leader) = &mut self.leader else { return };
         if !same_token(&leader.token, &token) {
             return;
+        }
+        if let Some(renewal) = &mut self.renewal
+            && matches!(self.phase, Phase::Waiting { .. } | Phase::Login(_))
+        {
+            renewal.on_heard(now);
         }
         if is_higher(epoch, leader.epoch) {
             (leader.epoch, leader.gateway) = (epoch, gateway);
@@ -112,6 +118,7 @@ impl Core {
     /// The gateway in use did not answer a login, or is not the leader. Returns when the next one is tried: at once,
     /// and after a pause when all were tried. Pauses have jitter, so that a whole market does not return at one moment.
     pub fn pass_over(&mut self, now: Nanos) -> Nanos {
+        self.renewal.iter_mut().for_each(Renewal::on_outage);
         self.failures = self.failures.saturating_add(1);
         self.next_gateway();
         let count = self.config.gateways.len() as u32;

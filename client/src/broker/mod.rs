@@ -17,6 +17,7 @@ mod messages;
 mod order;
 mod orders;
 mod receive;
+mod renewal;
 mod reports;
 mod round_trip;
 mod state;

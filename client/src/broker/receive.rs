@@ -8,6 +8,7 @@ use std::net::SocketAddrV4;
 
 use super::config::StartAt;
 use super::event::{BrokerEvent, Gone, LoggedIn};
+use super::renewal::Renewal;
 use super::reports::{EARLY_BYTES, Place};
 use super::state::{Binding, Core, Logoff, Phase};
 use rialto_base::types::*;
@@ -155,6 +156,7 @@ impl Core {
             ended: None,
             applied_told: 0,
         };
+        self.renewal = self.gives_way_after_loss.then(|| Renewal::new(binding.dead_ns));
         self.phase = Phase::Bound(binding);
         self.failures = 0;
         self.repeats = 0;
@@ -307,6 +309,15 @@ impl Core {
         now: Nanos,
         on_event: &mut impl FnMut(BrokerEvent, &[u8]),
     ) {
+        if let Some(renewal) = self.renewal.as_mut().filter(|_| code == RefusedCode::BoundElsewhere)
+        {
+            if renewal.on_refusal(now) {
+                self.disconnect(Gone::Displaced, now, on_event);
+            } else {
+                self.phase = Phase::Waiting { until: now.plus(REFUSED_NS) };
+            }
+            return;
+        }
         self.locked_out |= matches!(code, RefusedCode::NoSession | RefusedCode::NotAuthorised);
         let retry_at = if code == RefusedCode::NotLeader {
             self.pass_over(now)

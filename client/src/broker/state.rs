@@ -8,6 +8,7 @@ use super::event::{BrokerEvent, Gone};
 use super::gateways::Leader;
 use super::horizons::Horizons;
 use super::login::{Attempt, Entropy, Pending};
+use super::renewal::Renewal;
 use super::reports::Reports;
 use super::round_trip::RoundTrip;
 use super::window::Window;
@@ -133,6 +134,10 @@ pub(super) struct Core {
     pub leaving: bool,
     /// See [`Broker::give_way`](super::Broker::give_way).
     pub gives_way: bool,
+    /// See [`Broker::give_way_after_loss`](super::Broker::give_way_after_loss).
+    pub gives_way_after_loss: bool,
+    /// With that setting, from an accepted login until the program asks for another one.
+    pub renewal: Option<Renewal>,
     /// See [`Broker::withdraw_after_refusal`](super::Broker::withdraw_after_refusal).
     pub withdraws_after_refusal: bool,
     /// The venue has refused the user or the key since the last binding.
@@ -175,6 +180,8 @@ impl Core {
             signed_logins: 0,
             leaving: false,
             gives_way: false,
+            gives_way_after_loss: false,
+            renewal: None,
             withdraws_after_refusal: false,
             locked_out: false,
             window: Window::new(config.window),

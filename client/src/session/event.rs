@@ -21,7 +21,8 @@ pub enum Event {
     Settled(Settled),
     /// A login was refused. The session tries again.
     LoginRefused(RefusedCode),
-    /// The login is lost. The session logs in again, except after [`Gone::Displaced`].
+    /// The login is lost. The session logs in again, but never throws another program of the user out:
+    /// [`Gone::Displaced`] follows then, and the session stays down until [`Session::login`].
     Disconnected(Gone),
     /// The day is over. The session takes no orders, and logs in to the next day when that begins.
     EndOfDay,

@@ -31,7 +31,9 @@ mod timeout;
 mod window;
 
 pub use arbiter::{FeedCounters, FeedListener, FeedOptions, Line};
-pub use mirror::{Bbo, BookDigest, BookMirror, Execution, MirrorError, MirrorListener, Top};
+pub use mirror::{
+    Bbo, BookDigest, BookMirror, Execution, MirrorError, MirrorListener, MirrorSymbol, Top,
+};
 pub use senders::OtherVenue;
 pub use snapshot::{SnapshotError, SnapshotServer, SnapshotState};
 pub use tape::{Trade, TradeKind};
