@@ -18,7 +18,7 @@
 // Error: the host refused a socket, or AF_XDP.
 #define RIALTO_HOST -2
 
-// Error: the session takes no message now, or the books are not current.
+// Error: the session takes no message now, the books are not current, or the client is that of the parent process.
 #define RIALTO_NOT_READY -3
 
 // Error: too many messages wait for an answer. Poll, and try again.
@@ -94,7 +94,8 @@
 // Event: the login is lost, and the session logs in again.
 #define RIALTO_DISCONNECTED 6
 
-// Event: another program has logged in as this user. The session stays down.
+// Event: another program has logged in as this user. The session stays down until `rialto_login`. Its orders and
+// positions may be wrong until the next `RIALTO_READY`.
 #define RIALTO_DISPLACED 7
 
 // Event: the day is over. The session logs in to the next one when that begins.
@@ -115,6 +116,13 @@
 
 // Event: the feed's day is over.
 #define RIALTO_FEED_END_OF_DAY 13
+
+// Event: the books are those of the exchange, for the first time or again.
+#define RIALTO_FEED_CURRENT 14
+
+// Event: the books may be wrong, so cancel the quotes that rest on them. The feed has been silent for 3 s, or messages have
+// been missing for that long, or it is damaged.
+#define RIALTO_FEED_STALE 15
 
 // A session, a feed, or both.
 typedef struct rialto_client rialto_client;
@@ -251,6 +259,18 @@ typedef struct rialto_open_order {
   char symbol[11];
   // Your own name for it. Ends with NUL.
   char id[16];
+  // The letters of its account; empty for the session's own. Ends with NUL.
+  char account[8];
+  // `RIALTO_DAY` and so on.
+  uint32_t lifetime;
+  // As in `rialto_order`.
+  uint32_t until;
+  // Above 0: an iceberg that shows so many shares at a time.
+  uint32_t peak;
+  // Above 0: a stop that still waits for a match at this price.
+  uint32_t stop;
+  // `RIALTO_HIDDEN`, `RIALTO_POST_ONLY`.
+  uint32_t flags;
 } rialto_open_order;
 
 // What the session's user holds of a symbol. Busted executions are taken out.
@@ -277,6 +297,16 @@ typedef struct rialto_level {
   uint32_t orders;
 } rialto_level;
 
+// A symbol of the day.
+typedef struct rialto_symbol {
+  // Orders have a multiple of so many shares.
+  uint32_t lot;
+  // `'T'` trading, `'H'` halted, `'P'` paused or cancels only, `'Q'` in a call. 0 before the feed has said it.
+  char state;
+  // Ends with NUL.
+  char symbol[11];
+} rialto_symbol;
+
 #ifdef __cplusplus
 extern "C" {
 #endif // __cplusplus
@@ -289,7 +319,7 @@ const char *rialto_error(void);
 int rialto_open(const struct rialto_config *config, struct rialto_client **client);
 
 // Logs off, for a second at most, and frees the client, also if that fails. Open orders stay, unless
-// `RIALTO_CANCEL_ON_DISCONNECT` is set. Returns 0, also for NULL.
+// `RIALTO_CANCEL_ON_DISCONNECT` is set. In a forked child it only frees the child's copy. Returns 0, also for NULL.
 int rialto_close(struct rialto_client *client);
 
 // Receives, sends what is due, and stores the next event. Returns 1, or 0 if none comes within `timeout_us`. With a timeout
@@ -306,15 +336,24 @@ int64_t rialto_enter(struct rialto_client *client, const struct rialto_order *or
 // Replaces an open order by one of the same kind with `open` shares, at the back of the queue, and returns the new
 // reference. A replace that is not valid gets the report `C` with the old reference and a `reason`. In a halt it gets `J`
 // with the new reference, and the old order stays. If the old order is filled first, no report answers the replace.
+//
+// Executions that `rialto_poll` has not delivered yet count against `open`. So take it from an event, not from
+// `rialto_get_orders`, which has them already.
 int64_t rialto_replace(struct rialto_client *client, uint32_t urn, uint32_t open, uint32_t price);
 
+// As `rialto_replace`, for the shares that are left. However many execute meanwhile, the order trades no more in all.
+int64_t rialto_reprice(struct rialto_client *client, uint32_t urn, uint32_t price);
+
 // Cancels an order down to `keep` open shares, usually 0. Returns the message's number. After `rialto_replace`, cancel the
-// new reference: the old one no longer names the order.
+// new reference: the old one no longer names the order. `keep` counts as `open` does there.
 int64_t rialto_cancel(struct rialto_client *client, uint32_t urn, uint32_t keep);
 
 // Cancels the session's open orders in `symbol`, or with NULL in all symbols. Returns the request's reference. The report
-// `X` follows the last cancel.
+// `X` follows the last cancel. It works before `RIALTO_READY` too, from the first report on.
 int64_t rialto_cancel_all(struct rialto_client *client, const char *symbol);
+
+// Logs in again after `RIALTO_DISPLACED`. That ends the other program's login. `RIALTO_READY` follows. Returns 0.
+int rialto_login(struct rialto_client *client);
 
 // Stores up to `capacity` open orders, oldest first. `item_size` is `sizeof(rialto_open_order)`. Returns how many are open,
 // which can be more.
@@ -334,6 +373,10 @@ int64_t rialto_get_book(struct rialto_client *client,
                         struct rialto_level *levels,
                         size_t item_size,
                         size_t depth);
+
+// Stores up to `capacity` symbols of the day, each with its trading state. `item_size` is `sizeof(rialto_symbol)`. Returns how
+// many there are, which can be more. Fails with `RIALTO_NOT_READY` while the books are not current.
+int64_t rialto_get_symbols(struct rialto_client *client, struct rialto_symbol *symbols, size_t item_size, size_t capacity);
 
 // Stores up to `capacity` descriptors, for your own `epoll`, and returns how many there are: 4 at most. Poll until no event
 // is left before you wait on them.

@@ -6,7 +6,8 @@ import java.util.*;
 /** librialto through JNA, on 64-bit Linux. rialto.h explains each field and function. One thread may use it at a time. */
 public final class Rialto implements AutoCloseable {
     public static final int READY = 1, REPORT = 2, NOT_APPLIED = 3, IN_DOUBT = 4, LOGIN_REFUSED = 5, DISCONNECTED = 6,
-        DISPLACED = 7, END_OF_DAY = 8, NEW_SESSION = 9, FEED_MESSAGE = 10, FEED_DAMAGED = 12;
+        DISPLACED = 7, END_OF_DAY = 8, NEW_SESSION = 9, FEED_MESSAGE = 10, FEED_DAMAGED = 12, FEED_CURRENT = 14, FEED_STALE = 15;
+    public static final long CANCEL_ON_DISCONNECT = 1, PACKET_MAC = 2, DROP_UNSETTLED = 4;
     public static final int MARKET = 0x7FFFFFFF, IMMEDIATE = 1, NOT_READY = -3;
 
     @FieldOrder({"size", "gateways", "user", "key", "feedA", "feedB", "repair", "snapshots", "interfaceAddress", "path", "flags",
@@ -43,7 +44,10 @@ public final class Rialto implements AutoCloseable {
 
     public record Level(int price, long shares, int orders) {}
 
-    public record OpenOrder(int urn, char side, String symbol, int open, int price) {}
+    public record OpenOrder(int urn, char side, String symbol, int open, int price, String account, int lifetime, int until,
+        int peak, int stop) {}
+
+    public record Listing(String symbol, int lot, char state) {}
 
     /** A call that failed, with its code. */
     public static class Failure extends RuntimeException {
@@ -64,6 +68,9 @@ public final class Rialto implements AutoCloseable {
     private static native int rialto_event_text(Pointer client, byte[] text, long capacity);
     private static native long rialto_enter(Pointer client, Order order);
     private static native long rialto_replace(Pointer client, int urn, int open, int price);
+    private static native long rialto_reprice(Pointer client, int urn, int price);
+    private static native int rialto_login(Pointer client);
+    private static native long rialto_get_symbols(Pointer client, Pointer symbols, long itemSize, long capacity);
     private static native long rialto_cancel(Pointer client, int urn, int keep);
     private static native long rialto_cancel_all(Pointer client, String symbol);
     private static native long rialto_get_orders(Pointer client, Pointer orders, long itemSize, long capacity);
@@ -105,6 +112,12 @@ public final class Rialto implements AutoCloseable {
 
     public int replace(int urn, int open, int price) { return (int) check(rialto_replace(client, urn, open, price)); }
 
+    /** Moves what is left of the order. It trades no more in all. */
+    public int reprice(int urn, int price) { return (int) check(rialto_reprice(client, urn, price)); }
+
+    /** After DISPLACED. It ends the other program's login. */
+    public void login() { check(rialto_login(client)); }
+
     public void cancel(int urn) { check(rialto_cancel(client, urn, 0)); }
 
     /** Of one symbol, or with null of all. */
@@ -119,12 +132,24 @@ public final class Rialto implements AutoCloseable {
     }
 
     public List<OpenOrder> orders() {
-        long size = 40, count = check(rialto_get_orders(client, null, size, 0));
+        long size = 68, count = check(rialto_get_orders(client, null, size, 0));
         var all = new ArrayList<OpenOrder>();
         try (var it = new Memory(size * count + 1)) {
             check(rialto_get_orders(client, it, size, count));
             for (long at = 0; at < size * count; at += size)
-                all.add(new OpenOrder(it.getInt(at), (char) it.getByte(at + 12), it.getString(at + 13), it.getInt(at + 8), it.getInt(at + 4)));
+                all.add(new OpenOrder(it.getInt(at), (char) it.getByte(at + 12), it.getString(at + 13), it.getInt(at + 8), it.getInt(at + 4),
+                    it.getString(at + 40), it.getInt(at + 48), it.getInt(at + 52), it.getInt(at + 56), it.getInt(at + 60)));
+        }
+        return all;
+    }
+
+    /** The day's symbols. Fails with NOT_READY while the books are not current. */
+    public List<Listing> symbols() {
+        long size = 16, count = check(rialto_get_symbols(client, null, size, 0));
+        var all = new ArrayList<Listing>();
+        try (var it = new Memory(size * count + 1)) {
+            check(rialto_get_symbols(client, it, size, count));
+            for (long at = 0; at < size * count; at += size) all.add(new Listing(it.getString(at + 5), it.getInt(at), (char) it.getByte(at + 4)));
         }
         return all;
     }

@@ -56,7 +56,7 @@ pub(crate) unsafe fn with(
             "an earlier call has met a bug in librialto: close this client",
         );
     }
-    let result = guard(|| work(client));
+    let result = guard(|| client.owned().and_then(|()| work(client)));
     client.has_panicked = result == i64::from(RIALTO_INTERNAL);
     result
 }
@@ -85,10 +85,9 @@ pub(crate) unsafe fn name<const N: usize>(
     found.ok_or_else(|| invalid(format!("{what}: must have 1 to {N} printable ASCII characters")))
 }
 
-/// A structure of this release is the first that any program has, so no size is below it. When one grows, keep its first
-/// size as the least.
-fn check_size<T>(size: usize, what: &str) -> Result<usize, Error> {
-    let is_valid = (size_of::<T>()..=SIZE_MAX).contains(&size);
+/// No program has a structure that is smaller than in the first release that had it: `first_size`.
+fn check_size(size: usize, first_size: usize, what: &str) -> Result<usize, Error> {
+    let is_valid = (first_size..=SIZE_MAX).contains(&size);
     if is_valid {
         Ok(size)
     } else {
@@ -99,7 +98,8 @@ fn check_size<T>(size: usize, what: &str) -> Result<usize, Error> {
 /// The size that the caller's structure states in its first field.
 pub(crate) unsafe fn size_field<T>(given: *const T, what: &str) -> Result<usize, Error> {
     // SAFETY: each such structure begins with its size.
-    check_size::<T>(*unsafe { given.cast::<usize>().as_ref() }.ok_or_else(|| null(what))?, what)
+    let size = unsafe { given.cast::<usize>().as_ref() }.ok_or_else(|| null(what))?;
+    check_size(*size, size_of::<T>(), what)
 }
 
 /// Copies the caller's structure. Fields of a later release must be 0, because they could not be obeyed.
@@ -116,11 +116,15 @@ pub(crate) unsafe fn read<T: Copy>(given: *const T, what: &str) -> Result<T, Err
     }
 }
 
-/// Fills the caller's structure of `size` bytes, which was checked. Fields of a later release become 0.
+/// Fills the caller's structure of `size` bytes. Fields of a later release become 0, and those that its release lacks are
+/// left out.
 #[inline]
 pub(crate) unsafe fn write<T: Copy>(to: *mut T, size: usize, value: T) {
-    // SAFETY: `to` has `size` bytes, at least a `T`.
+    // SAFETY: `to` has `size` bytes, and no structure has padding.
     unsafe {
+        if size < size_of::<T>() {
+            return to.cast::<u8>().copy_from_nonoverlapping((&raw const value).cast(), size);
+        }
         to.write_unaligned(value);
         to.add(1).cast::<u8>().write_bytes(0, size - size_of::<T>());
     }
@@ -133,7 +137,19 @@ pub(crate) unsafe fn write_all<T: Copy>(
     capacity: usize,
     items: impl Iterator<Item = T>,
 ) -> Result<i64, Error> {
-    check_size::<T>(size, "an item")?;
+    // SAFETY: the caller's.
+    unsafe { write_all_grown(to, size, size_of::<T>(), capacity, items) }
+}
+
+/// [`write_all`] for a structure that had `first_size` bytes in an earlier release.
+pub(crate) unsafe fn write_all_grown<T: Copy>(
+    to: *mut T,
+    size: usize,
+    first_size: usize,
+    capacity: usize,
+    items: impl Iterator<Item = T>,
+) -> Result<i64, Error> {
+    check_size(size, first_size, "an item")?;
     if to.is_null() && capacity > 0 {
         return Err(null("the array"));
     }
@@ -152,6 +168,19 @@ mod tests {
     #[test]
     fn a_panic_becomes_a_code() {
         assert_eq!(guard(|| panic!("planted")), i64::from(RIALTO_INTERNAL));
+    }
+
+    #[test]
+    fn an_earlier_item_gets_only_its_own_fields() {
+        let mut two_earlier_items = [0u32; 5];
+        let to = two_earlier_items.as_mut_ptr().cast::<[u32; 3]>();
+        let items = || [[1, 2, 3], [4, 5, 6]].into_iter();
+        // SAFETY: the array has two items of 8 bytes.
+        unsafe {
+            assert!(write_all_grown(to, 4, 8, 2, items()).is_err());
+            assert_eq!(write_all_grown(to, 8, 8, 2, items()).unwrap(), 2);
+        }
+        assert_eq!(two_earlier_items, [1, 2, 4, 5, 0]);
     }
 
     #[test]

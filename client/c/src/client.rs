@@ -23,7 +23,7 @@ const LOGOFF_NS: u64 = 1_000_000_000;
 /// A session, a feed, or both.
 pub struct rialto_client {
     session: Option<Session<AnyPort>>,
-    pub(crate) feed: Option<Feed<AnyPort>>,
+    feed: Option<Feed<AnyPort>>,
     /// With the time of its next duty cycle.
     errand: Option<(Errand, Nanos)>,
     pub(crate) clock: SystemClock,
@@ -157,6 +157,26 @@ impl rialto_client {
         self.session.as_mut().ok_or_else(|| invalid("this client has no session"))
     }
 
+    pub(crate) fn feed(&self) -> Result<&Feed<AnyPort>, Error> {
+        self.feed.as_ref().ok_or_else(|| invalid("this client has no feed"))
+    }
+
+    /// Fails in a forked child of the process that polls it.
+    #[inline]
+    pub(crate) fn owned(&self) -> Result<(), Error> {
+        self.session.as_ref().map_or(Ok(()), Session::owned)?;
+        self.feed.as_ref().map_or(Ok(()), Feed::owned)
+    }
+
+    /// The executed shares of an open order that the caller has been told of. O(waiting events).
+    pub(crate) fn delivered(&self, urn: Urn) -> Quantity {
+        let order = self.session.as_ref().and_then(|session| session.orders().get(urn));
+        order.map_or(Quantity(0), |order| {
+            let waiting = self.events.iter().map(|item| item.executed(order.first_urn));
+            Quantity(order.executed.0.saturating_sub(waiting.fold(0, u32::saturating_add)))
+        })
+    }
+
     pub(crate) fn send(
         &mut self,
         at_once: bool,
@@ -209,7 +229,8 @@ impl rialto_client {
     }
 
     pub(crate) fn close(mut self) -> Result<(), Error> {
-        let Some(session) = self.session.as_mut().filter(|_| !self.has_panicked) else {
+        let logs_off = !self.has_panicked && self.owned().is_ok();
+        let Some(session) = self.session.as_mut().filter(|_| logs_off) else {
             return Ok(());
         };
         session.logoff();

@@ -2,7 +2,9 @@
 
 use crate::*;
 use ::rialto_client::broker::{Gone, OwnOrder, SettledBy};
-use ::rialto_client::{Event, FeedEvent, FeedMessage, FeedUpdate, Update};
+use ::rialto_client::subscriber::MirrorSymbol;
+use ::rialto_client::wire::ouch::Instructions;
+use ::rialto_client::{Event, FeedEvent, FeedMessage, FeedUpdate, Lifetime, Report, Update};
 use std::fmt;
 
 /// An event that waits for the caller.
@@ -18,6 +20,18 @@ impl Item {
         match event {
             Event::Settled(it) if matches!(it.by, SettledBy::Report | SettledBy::Applied) => None,
             event => Some(Item::Session(event)),
+        }
+    }
+
+    /// The shares that it executes of the order with this first reference.
+    pub(crate) fn executed(&self, first_urn: Urn) -> u32 {
+        match self {
+            Item::Session(Event::Report(Update {
+                report: Report::Executed(m),
+                order: Some(order),
+                ..
+            })) if order.first_urn == first_urn => m.quantity.0,
+            _ => 0,
         }
     }
 
@@ -48,6 +62,8 @@ impl Item {
             Item::Feed(FeedEvent::NewSession) => bare(RIALTO_FEED_NEW_SESSION, 0),
             Item::Feed(FeedEvent::Damaged) => bare(RIALTO_FEED_DAMAGED, 0),
             Item::Feed(FeedEvent::EndOfDay) => bare(RIALTO_FEED_END_OF_DAY, 0),
+            Item::Feed(FeedEvent::Current) => bare(RIALTO_FEED_CURRENT, 0),
+            Item::Feed(FeedEvent::Stale) => bare(RIALTO_FEED_STALE, 0),
             _ => bare(0, 0),
         }
     }
@@ -58,6 +74,8 @@ impl fmt::Display for Item {
         match self {
             Item::Session(event) => event.fmt(f),
             Item::Feed(FeedEvent::Message(update)) => write!(f, "{:?}", update.message),
+            Item::Feed(FeedEvent::Current) => f.write_str("feed: the books are current"),
+            Item::Feed(FeedEvent::Stale) => f.write_str("feed: the books may be wrong"),
             Item::Feed(event) => write!(f, "feed: {event:?}"),
         }
     }
@@ -69,17 +87,37 @@ fn c_text<const N: usize, const M: usize>(text: Alpha<N>) -> [c_char; M] {
     std::array::from_fn(|at| bytes.get(at).map_or(0, |&byte| byte as c_char))
 }
 
-pub(crate) fn open_order(order: &OwnOrder) -> rialto_open_order {
-    let (side, symbol, id) =
-        (order.side.letter() as c_char, c_text(order.symbol), c_text(order.cl_ord_id));
+pub(crate) fn open_order(order: &OwnOrder, asked: Instructions) -> rialto_open_order {
+    let (lifetime, until) = match Lifetime::of_open(&asked) {
+        Lifetime::Seconds(seconds) => (RIALTO_SECONDS, seconds),
+        Lifetime::TillCanceled => (RIALTO_TILL_CANCELED, 0),
+        Lifetime::Date(days) => {
+            let (year, month, day) = gregorian::date_of(days.into());
+            (RIALTO_TILL_CANCELED, (year * 10_000 + month * 100 + day) as u32)
+        }
+        Lifetime::OnOpen => (RIALTO_ON_OPEN, 0),
+        Lifetime::OnClose => (RIALTO_ON_CLOSE, 0),
+        _ => (RIALTO_DAY, 0),
+    };
+    let flag = |is_set: bool, flag: u32| if is_set { flag } else { 0 };
     rialto_open_order {
         urn: order.urn.0,
         price: order.price.0,
         open: order.open.0,
-        side,
-        symbol,
-        id,
+        side: order.side.letter() as c_char,
+        symbol: c_text(order.symbol),
+        id: c_text(order.cl_ord_id),
+        account: c_text(order.account.unwrap_or(AccountName::BLANK)),
+        lifetime,
+        until,
+        peak: asked.peak.map_or(0, |peak| peak.0),
+        stop: asked.stop.map_or(0, |stop| stop.0),
+        flags: flag(asked.hidden, RIALTO_HIDDEN) | flag(asked.post_only, RIALTO_POST_ONLY),
     }
+}
+
+pub(crate) fn symbol(it: MirrorSymbol) -> rialto_symbol {
+    rialto_symbol { lot: it.round_lot, state: it.state as c_char, symbol: c_text(it.symbol) }
 }
 
 fn report(update: &Update) -> rialto_event {

@@ -43,7 +43,7 @@ pub unsafe extern "C" fn rialto_open(
 }
 
 /// Logs off, for a second at most, and frees the client, also if that fails. Open orders stay, unless
-/// `RIALTO_CANCEL_ON_DISCONNECT` is set. Returns 0, also for NULL.
+/// `RIALTO_CANCEL_ON_DISCONNECT` is set. In a forked child it only frees the child's copy. Returns 0, also for NULL.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn rialto_close(client: *mut rialto_client) -> c_int {
     // SAFETY: `rialto_open` has made the box.
@@ -111,6 +111,9 @@ pub unsafe extern "C" fn rialto_enter(
 /// Replaces an open order by one of the same kind with `open` shares, at the back of the queue, and returns the new
 /// reference. A replace that is not valid gets the report `C` with the old reference and a `reason`. In a halt it gets `J`
 /// with the new reference, and the old order stays. If the old order is filled first, no report answers the replace.
+///
+/// Executions that `rialto_poll` has not delivered yet count against `open`. So take it from an event, not from
+/// `rialto_get_orders`, which has them already.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn rialto_replace(
     client: *mut rialto_client,
@@ -121,26 +124,40 @@ pub unsafe extern "C" fn rialto_replace(
     // SAFETY: see `rialto_open`.
     unsafe {
         with(client, |client| {
-            Ok(client.send(true, |it| it.replace(Urn(urn), open, Price(price)))?.urn.0.into())
+            let executed = client.delivered(Urn(urn));
+            let sent =
+                client.send(true, |it| it.replace_from(Urn(urn), executed, open, Price(price)));
+            Ok(sent?.urn.0.into())
+        })
+    }
+}
+
+/// As `rialto_replace`, for the shares that are left. However many execute meanwhile, the order trades no more in all.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn rialto_reprice(client: *mut rialto_client, urn: u32, price: u32) -> i64 {
+    // SAFETY: see `rialto_open`.
+    unsafe {
+        with(client, |client| {
+            Ok(client.send(true, |it| it.reprice(Urn(urn), Price(price)))?.urn.0.into())
         })
     }
 }
 
 /// Cancels an order down to `keep` open shares, usually 0. Returns the message's number. After `rialto_replace`, cancel the
-/// new reference: the old one no longer names the order.
+/// new reference: the old one no longer names the order. `keep` counts as `open` does there.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn rialto_cancel(client: *mut rialto_client, urn: u32, keep: u32) -> i64 {
     // SAFETY: see `rialto_open`.
     unsafe {
-        with(
-            client,
-            |client| Ok(client.send(true, |it| it.cancel(Urn(urn), keep))?.sequence as i64),
-        )
+        with(client, |client| {
+            let executed = if keep == 0 { Quantity(0) } else { client.delivered(Urn(urn)) };
+            Ok(client.send(true, |it| it.cancel_from(Urn(urn), executed, keep))?.sequence as i64)
+        })
     }
 }
 
 /// Cancels the session's open orders in `symbol`, or with NULL in all symbols. Returns the request's reference. The report
-/// `X` follows the last cancel.
+/// `X` follows the last cancel. It works before `RIALTO_READY` too, from the first report on.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn rialto_cancel_all(
     client: *mut rialto_client,
@@ -156,6 +173,18 @@ pub unsafe extern "C" fn rialto_cancel_all(
     }
 }
 
+/// Logs in again after `RIALTO_DISPLACED`. That ends the other program's login. `RIALTO_READY` follows. Returns 0.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn rialto_login(client: *mut rialto_client) -> c_int {
+    // SAFETY: see `rialto_open`.
+    unsafe {
+        with(client, |client| {
+            client.session()?.login();
+            Ok(0)
+        }) as c_int
+    }
+}
+
 /// Stores up to `capacity` open orders, oldest first. `item_size` is `sizeof(rialto_open_order)`. Returns how many are open,
 /// which can be more.
 #[unsafe(no_mangle)]
@@ -168,9 +197,11 @@ pub unsafe extern "C" fn rialto_get_orders(
     // SAFETY: see `rialto_open`.
     unsafe {
         with(client, |client| {
-            let live = client.session()?.orders().live();
+            let own = client.session()?.orders();
+            let live =
+                own.live().map(|order| events::open_order(order, own.instructions(order.urn)));
             let count = live.len() as i64;
-            write_all(orders, item_size, capacity, live.map(events::open_order)).map(|_| count)
+            write_all_grown(orders, item_size, OPEN_ORDER_FIRST_SIZE, capacity, live).map(|_| count)
         })
     }
 }
@@ -231,14 +262,32 @@ pub unsafe extern "C" fn rialto_get_book(
         with(client, |client| {
             let side =
                 Side::from_letter(side as u8).ok_or_else(|| invalid("side: must be 'B' or 'S'"))?;
-            let feed = client.feed.as_ref().ok_or_else(|| invalid("this client has no feed"))?;
-            let found = feed.levels(client.clock.now(), name(symbol, "symbol")?, side)?;
+            let found = client.feed()?.levels(client.clock.now(), name(symbol, "symbol")?, side)?;
             let found = found.map(|top| rialto_level {
                 shares: top.quantity,
                 price: top.price.0,
                 orders: top.orders,
             });
             write_all(levels, item_size, depth, found)
+        })
+    }
+}
+
+/// Stores up to `capacity` symbols of the day, each with its trading state. `item_size` is `sizeof(rialto_symbol)`. Returns how
+/// many there are, which can be more. Fails with `RIALTO_NOT_READY` while the books are not current.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn rialto_get_symbols(
+    client: *mut rialto_client,
+    symbols: *mut rialto_symbol,
+    item_size: usize,
+    capacity: usize,
+) -> i64 {
+    // SAFETY: see `rialto_open`.
+    unsafe {
+        with(client, |client| {
+            let (feed, now) = (client.feed()?, client.clock.now());
+            write_all(symbols, item_size, capacity, feed.symbols(now)?.map(events::symbol))?;
+            Ok(feed.symbols(now)?.count() as i64)
         })
     }
 }

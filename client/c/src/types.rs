@@ -6,7 +6,7 @@ use std::ffi::{c_char, c_int};
 pub const RIALTO_INVALID: c_int = -1;
 /// Error: the host refused a socket, or AF_XDP.
 pub const RIALTO_HOST: c_int = -2;
-/// Error: the session takes no message now, or the books are not current.
+/// Error: the session takes no message now, the books are not current, or the client is that of the parent process.
 pub const RIALTO_NOT_READY: c_int = -3;
 /// Error: too many messages wait for an answer. Poll, and try again.
 pub const RIALTO_WINDOW_FULL: c_int = -4;
@@ -134,7 +134,8 @@ pub const RIALTO_IN_DOUBT: u32 = 4;
 pub const RIALTO_LOGIN_REFUSED: u32 = 5;
 /// Event: the login is lost, and the session logs in again.
 pub const RIALTO_DISCONNECTED: u32 = 6;
-/// Event: another program has logged in as this user. The session stays down.
+/// Event: another program has logged in as this user. The session stays down until `rialto_login`. Its orders and
+/// positions may be wrong until the next `RIALTO_READY`.
 pub const RIALTO_DISPLACED: u32 = 7;
 /// Event: the day is over. The session logs in to the next one when that begins.
 pub const RIALTO_END_OF_DAY: u32 = 8;
@@ -149,6 +150,11 @@ pub const RIALTO_FEED_NEW_SESSION: u32 = 11;
 pub const RIALTO_FEED_DAMAGED: u32 = 12;
 /// Event: the feed's day is over.
 pub const RIALTO_FEED_END_OF_DAY: u32 = 13;
+/// Event: the books are those of the exchange, for the first time or again.
+pub const RIALTO_FEED_CURRENT: u32 = 14;
+/// Event: the books may be wrong, so cancel the quotes that rest on them. The feed has been silent for 3 s, or messages have
+/// been missing for that long, or it is damaged.
+pub const RIALTO_FEED_STALE: u32 = 15;
 
 /// What has happened. A field that does not apply is 0. Pass over a `kind` or a `letter` that you do not know.
 #[repr(C)]
@@ -226,6 +232,33 @@ pub struct rialto_open_order {
     pub symbol: [c_char; 11],
     /// Your own name for it. Ends with NUL.
     pub id: [c_char; 16],
+    /// The letters of its account; empty for the session's own. Ends with NUL.
+    pub account: [c_char; 8],
+    /// `RIALTO_DAY` and so on.
+    pub lifetime: u32,
+    /// As in `rialto_order`.
+    pub until: u32,
+    /// Above 0: an iceberg that shows so many shares at a time.
+    pub peak: u32,
+    /// Above 0: a stop that still waits for a match at this price.
+    pub stop: u32,
+    /// `RIALTO_HIDDEN`, `RIALTO_POST_ONLY`.
+    pub flags: u32,
+}
+
+/// Bytes of `rialto_open_order` in release 0.4.0, where it ended with `id`.
+pub(crate) const OPEN_ORDER_FIRST_SIZE: usize = 40;
+
+/// A symbol of the day.
+#[repr(C)]
+#[derive(Clone, Copy)]
+pub struct rialto_symbol {
+    /// Orders have a multiple of so many shares.
+    pub lot: u32,
+    /// `'T'` trading, `'H'` halted, `'P'` paused or cancels only, `'Q'` in a call. 0 before the feed has said it.
+    pub state: c_char,
+    /// Ends with NUL.
+    pub symbol: [c_char; 11],
 }
 
 /// What the session's user holds of a symbol. Busted executions are taken out.
