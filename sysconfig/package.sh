@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Builds the Debian packages in target/package: rialto, rialto-serve for the same host, and for brokers' hosts
-# rialto-engines and librialto-dev. Cargo.toml and serve/Cargo.toml, [package.metadata.deb], say what goes in. What has to be made first is made
+# rialto-engines and librialto-dev. Beside them it builds the wheel of the Python package, for which it needs pip.
+# Cargo.toml and serve/Cargo.toml, [package.metadata.deb], say what goes in. What has to be made first is made
 # here: manual pages, completions, the documentation, the configuration with the package's data directory. `--tool` only
 # installs the tool that it is built with. `--debug-data` also makes a -dbgsym package with the line tables of each
 # package of programs. Other arguments go to `cargo build`.
@@ -31,7 +32,7 @@ gzip -9n "$made"/man/*.1
 "$rialto" completions fish >"$made/completions/rialto.fish"
 sysconfig/pages.sh "$made/doc/rialto" README.md docs/*.md sysconfig/README.md
 sysconfig/pages.sh "$made/doc/rialto-serve" docs/{api,serve,levels,trading-api,reports,monitor,history}.md
-sysconfig/pages.sh "$made/doc/rialto-engines" docs/connect.md
+sysconfig/pages.sh "$made/doc/rialto-engines" docs/{connect,certify}.md
 # The admin port is commented out: with the example's keys, every user of the host could halt the market or move cash.
 sed -e 's|^data = "data".*|data = "/var/lib/rialto"  # day directories with the logs|' \
     -e 's|^# Start it with:.*|# Start it with:  systemctl enable --now rialto-configure rialto|' \
@@ -54,4 +55,5 @@ sed -i -z 's/\nDescription: .*\n A market maker/\nDescription: Example trading e
     "$made/engines/DEBIAN/control"
 dpkg-deb --root-owner-group --build "$made/engines" "$engines" >/dev/null
 client/c/install.sh --deb "$made"
-ls "$made"/*deb
+python3 -m pip wheel --quiet --no-deps --wheel-dir "$made" ./client/python
+ls "$made"/*deb "$made"/*.whl

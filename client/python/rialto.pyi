@@ -13,7 +13,10 @@ from typing import Any, Literal, TypeAlias, TypedDict, final
 from typing_extensions import Self, Unpack  # noqa: UP035 (Python 3.10)
 
 _Price: TypeAlias = Decimal | str | int | float
+_Pickled: TypeAlias = tuple[object, ...]
 _Side: TypeAlias = Literal["buy", "sell"]
+
+__version__: str
 
 class Error(Exception): ...
 class LoginRefused(Error): ...
@@ -65,6 +68,8 @@ class Broker:
     def position(self, symbol: str) -> Position: ...
     def set_opening(self, symbol: str, shares: int) -> None: ...
     def reports(self, timeout: float | None = None) -> Iterator[Report]: ...
+    def events(self, timeout: float | None = None) -> Iterator[Report | Event]: ...
+    def login(self) -> None: ...
     def close(self) -> None: ...
     def __enter__(self) -> Self: ...
     def __exit__(self, kind: object, *_others: object) -> None: ...
@@ -81,9 +86,15 @@ class Order:
     state: Literal["open", "filled", "canceled", "carried"]
     id: str
     cancel_reason: str | None
+    account: str | None
+    tif: Literal["day", "gtc", "open", "close"]
+    good_till: int | date | None
+    stop: Decimal | None
+    peak: int | None
+    hidden: bool
     def wait(self, timeout: float | None = None) -> Self: ...
     def cancel(self, keep: int = 0) -> Self: ...
-    def replace(self, quantity: int, price: _Price | None = None) -> Self: ...
+    def replace(self, quantity: int | None = None, price: _Price | None = None) -> Self: ...
 
 @final
 class Position:
@@ -91,6 +102,7 @@ class Position:
     bought: int
     sold: int
     cash: Decimal
+    def __new__(cls, state: _Pickled, /) -> Self: ...
 
 @final
 class Report:
@@ -108,6 +120,12 @@ class Report:
     match_number: int
     code: str | None
     reason: int
+    def __new__(cls, state: _Pickled, /) -> Self: ...
+
+@final
+class Event:
+    kind: str
+    def __new__(cls, state: _Pickled, /) -> Self: ...
 
 @final
 class Feed:
@@ -125,10 +143,16 @@ class Feed:
     ) -> Self: ...
     @staticmethod
     def from_sheet(
-        path: str | PathLike[str], *, interface: str | None = None, timeout: float | None = 10.0
+        path: str | PathLike[str],
+        *,
+        snapshots: str | None = None,
+        interface: str | None = None,
+        timeout: float | None = 10.0,
     ) -> Feed: ...
     def book(self, symbol: str, depth: int | None = None) -> Book: ...
     def messages(self, timeout: float | None = None) -> Iterator[Message]: ...
+    def events(self, timeout: float | None = None) -> Iterator[Message | Event]: ...
+    def symbols(self) -> dict[str, Listing]: ...
     def close(self) -> None: ...
     def __enter__(self) -> Self: ...
     def __exit__(self, *_exception: object) -> None: ...
@@ -137,12 +161,21 @@ class Feed:
 class Book:
     bids: list[Level]
     asks: list[Level]
+    def __new__(cls, state: _Pickled, /) -> Self: ...
 
 @final
 class Level:
     price: Decimal
     shares: int
     orders: int
+    def __new__(cls, state: _Pickled, /) -> Self: ...
+
+@final
+class Listing:
+    symbol: str
+    lot: int
+    state: Literal["trading", "halted", "paused", "call", "unknown"]
+    def __new__(cls, state: _Pickled, /) -> Self: ...
 
 @final
 class Message:

@@ -1,13 +1,16 @@
-//! `Broker`, its orders and its reports.
+//! `Broker`, its orders and its positions.
 
+use crate::events::{Event, Report};
 use crate::values::{self, decimal, limit, name, side_word};
 use crate::{duration, exception, waiting};
+use pyo3::IntoPyObjectExt;
+use pyo3::exceptions::PyTypeError;
 use pyo3::prelude::*;
 use pyo3::types::{PyDict, PyTuple};
-use rialto_client::blocking::{self, Ticket};
-use rialto_client::broker::{OrderFilter, OrderState};
+use rialto_client::blocking::{self, OrderStatus, Ticket};
+use rialto_client::broker::{OrderFilter, OrderState, Position as Today};
 use rialto_client::types::{AccountNumbers, Side};
-use rialto_client::{Report as Kind, Sheet, Summary, Update, settings};
+use rialto_client::{Sheet, settings};
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::sync::Arc;
 use std::time::Duration;
@@ -130,16 +133,15 @@ impl Broker {
             .collect())
     }
 
-    /// What this user holds of a symbol. Busted executions are taken out.
+    /// What this user holds of a symbol. Busted executions are taken out. It raises if the figure may be wrong.
     fn position(&self, py: Python<'_>, symbol: &str) -> PyResult<Position> {
         let symbol = name("symbol", symbol)?;
-        Ok(py.detach(|| {
-            self.0.session(|it| Position(it.shares(symbol), it.orders().position(symbol)))
-        }))
+        waiting(py, || self.0.position(symbol)).map(|(shares, today)| Position(shares, today))
     }
 
     /// Sets the shares before today's first execution, which no report has. Each night carries the position over.
-    fn set_opening(&self, symbol: &str, shares: i64) -> PyResult<()> {
+    fn set_opening(&self, py: Python<'_>, symbol: &str, shares: i64) -> PyResult<()> {
+        self.0.owned().map_err(|error| exception(py, error))?;
         name("symbol", symbol).map(|symbol| self.0.session(|it| it.set_opening(symbol, shares)))
     }
 
@@ -147,6 +149,17 @@ impl Broker {
     #[pyo3(signature = (timeout=None))]
     fn reports(&self, timeout: Option<f64>) -> PyResult<Reports> {
         Ok(Reports(self.0.clone(), duration(timeout)?))
+    }
+
+    /// As `reports`, and from the same queue, but with an `Event` for what happens to the session.
+    #[pyo3(signature = (timeout=None))]
+    fn events(&self, timeout: Option<f64>) -> PyResult<Events> {
+        Ok(Events(self.0.clone(), duration(timeout)?))
+    }
+
+    /// Logs in again after another program has logged in as this user. That ends the other program's login.
+    fn login(&self, py: Python<'_>) -> PyResult<()> {
+        waiting(py, || self.0.login())
     }
 
     /// Logs off. Open orders stay, unless `cancel_on_disconnect` is on.
@@ -172,18 +185,36 @@ impl Broker {
 #[pyclass(frozen, module = "rialto")]
 pub struct Order(Ticket, Arc<blocking::Broker>);
 
+impl Order {
+    /// For an attribute from which a new quantity may follow: see [`Ticket::status`].
+    fn status(&self, py: Python<'_>) -> PyResult<OrderStatus> {
+        self.1.owned().map(|()| self.0.status()).map_err(|error| exception(py, error))
+    }
+
+    /// For the others.
+    fn peek(&self, py: Python<'_>) -> PyResult<OrderStatus> {
+        self.1.owned().map(|()| self.0.peek()).map_err(|error| exception(py, error))
+    }
+}
+
 attributes! {
     Order |it, py| {
-        urn: u32 = it.0.status().order.urn.0,
-        side: &'static str = side_word(it.0.status().order.side),
-        symbol: String = it.0.status().order.symbol.text(),
-        price: Option<Py<PyAny>> = limit(py, it.0.status().order.price)?,
-        open: u32 = it.0.status().order.open.0,
-        executed: u32 = it.0.status().order.executed.0,
-        cash: Py<PyAny> = decimal(py, it.0.status().order.notional.0)?,
-        state: &'static str = state_word(it.0.status().order.state),
-        id: String = it.0.status().order.cl_ord_id.text(),
-        cancel_reason: Option<&'static str> = it.0.status().cancel_reason,
+        urn: u32 = it.peek(py)?.order.urn.0,
+        side: &'static str = side_word(it.peek(py)?.order.side),
+        symbol: String = it.peek(py)?.order.symbol.text(),
+        price: Option<Py<PyAny>> = limit(py, it.peek(py)?.order.price)?,
+        open: u32 = it.status(py)?.order.open.0,
+        executed: u32 = it.status(py)?.order.executed.0,
+        cash: Py<PyAny> = decimal(py, it.peek(py)?.order.notional.0)?,
+        state: &'static str = state_word(it.peek(py)?.order.state),
+        id: String = it.peek(py)?.order.cl_ord_id.text(),
+        cancel_reason: Option<&'static str> = it.peek(py)?.cancel_reason,
+        account: Option<String> = it.peek(py)?.order.account.map(|letters| letters.text()),
+        tif: &'static str = values::tif_word(it.peek(py)?.lifetime()),
+        good_till: Option<Py<PyAny>> = values::end_of(py, it.peek(py)?.lifetime())?,
+        stop: Option<Py<PyAny>> = limit(py, it.peek(py)?.instructions().stop.unwrap_or_default())?,
+        peak: Option<u32> = it.peek(py)?.instructions().peak.map(|peak| peak.0),
+        hidden: bool = it.peek(py)?.instructions().hidden,
     }
 
     /// Waits until no shares are open, and returns this order. `TimeoutError` after `timeout` seconds; the order then stays.
@@ -200,12 +231,21 @@ attributes! {
         waiting(this.py(), || broker.cancel(ticket, keep)).map(|_| this.clone())
     }
 
-    /// Gives it `quantity` open shares, at a new `price` or its own, at the back of the queue. Returns this order.
-    #[pyo3(signature = (quantity, price=None))]
-    fn replace<'py>(this: Bound<'py, Self>, quantity: &Value<'_>, price: Option<&Value<'_>>) -> PyResult<Bound<'py, Self>> {
-        let (Order(ticket, broker), open) = (this.get(), values::shares(quantity)?);
-        let price = price.map_or(Ok(ticket.status().order.price), values::price)?;
-        waiting(this.py(), || broker.replace(ticket, open, price)).map(|_| this.clone())
+    /// Gives it `quantity` open shares, a new `price`, or both, at the back of the queue. Returns this order.
+    ///
+    /// Executions since you last read `open` or `executed` count against `quantity`. Without one, the order keeps its total.
+    #[pyo3(signature = (quantity=None, price=None))]
+    fn replace<'py>(this: Bound<'py, Self>, quantity: Option<&Value<'_>>, price: Option<&Value<'_>>) -> PyResult<Bound<'py, Self>> {
+        if quantity.is_none() && price.is_none() {
+            return Err(PyTypeError::new_err("replace needs a quantity, a price, or both"));
+        }
+        let (Order(ticket, broker), open) = (this.get(), quantity.map(values::shares).transpose()?);
+        let price = price.map_or(Ok(this.get().peek(this.py())?.order.price), values::price)?;
+        waiting(this.py(), || match open {
+            Some(open) => broker.replace(ticket, open, price),
+            None => broker.reprice(ticket, price),
+        })
+        .map(|_| this.clone())
     }
 
     fn __eq__(&self, other: &Order) -> bool {
@@ -228,7 +268,7 @@ fn state_word(state: OrderState) -> &'static str {
 
 /// What a user holds of a symbol.
 #[pyclass(frozen, module = "rialto")]
-pub struct Position(i64, rialto_client::broker::Position);
+pub struct Position(i64, Today);
 
 attributes! {
     Position |it, py| {
@@ -237,49 +277,18 @@ attributes! {
         sold: u64 = it.1.sold,
         cash: Py<PyAny> = decimal(py, it.1.cash())?,
     }
-}
 
-/// A report of the exchange. `str` gives it in words.
-#[pyclass(frozen, module = "rialto")]
-pub struct Report(Update, Summary);
-
-attributes! {
-    Report |it, py| {
-        kind: &'static str = kind_word(&it.0.report),
-        number: u64 = it.0.number,
-        timestamp: u64 = it.1.timestamp,
-        urn: u32 = it.1.urn.0,
-        old_urn: u32 = it.1.old_urn.0,
-        side: Option<&'static str> = it.1.side.map(side_word),
-        symbol: String = it.1.symbol.text(),
-        quantity: u32 = it.1.quantity.0,
-        price: Option<Py<PyAny>> = limit(py, it.1.price)?,
-        id: String = it.1.id.text(),
-        order_ref: u64 = it.1.order_ref.0,
-        match_number: u64 = it.1.match_number.0,
-        code: Option<char> = (it.1.code != 0).then_some(it.1.code.into()),
-        reason: u16 = it.1.reject_reason,
+    /// For `pickle`.
+    #[new]
+    #[pyo3(signature = (state, /))]
+    fn new(state: (i64, u64, u64, u128, u128)) -> Position {
+        let (shares, bought, sold, paid, received) = state;
+        Position(shares, Today { bought, sold, paid, received })
     }
 
-    fn __str__(&self) -> String {
-        self.0.report.to_string()
-    }
-}
-
-fn kind_word(report: &Kind) -> &'static str {
-    match report {
-        Kind::System(_) => "system",
-        Kind::Accepted(..) => "accepted",
-        Kind::Replaced(_) => "replaced",
-        Kind::Canceled(..) => "canceled",
-        Kind::Executed(_) => "executed",
-        Kind::Rejected(_) => "rejected",
-        Kind::CancelRefused(_) => "cancel_refused",
-        Kind::Restated(_) => "restated",
-        Kind::Broken(_) => "broken",
-        Kind::Done(_) => "done",
-        Kind::NotApplied(_) => "not_applied",
-        _ => "other",
+    fn __getnewargs__(&self) -> ((i64, u64, u64, u128, u128),) {
+        let Today { bought, sold, paid, received } = self.1;
+        ((self.0, bought, sold, paid, received),)
     }
 }
 
@@ -293,7 +302,24 @@ impl Reports {
     }
 
     fn __next__(&self, py: Python<'_>) -> PyResult<Option<Report>> {
-        Ok(waiting(py, || self.0.next_report(self.1))?
-            .map(|update| Report(update, update.summary())))
+        Ok(waiting(py, || self.0.next_report(self.1))?.map(Report::from))
+    }
+}
+
+#[pyclass(frozen, module = "rialto")]
+struct Events(Arc<blocking::Broker>, Duration);
+
+#[pymethods]
+impl Events {
+    fn __iter__(this: Py<Self>) -> Py<Self> {
+        this
+    }
+
+    fn __next__(&self, py: Python<'_>) -> PyResult<Option<Py<PyAny>>> {
+        let told = waiting(py, || self.0.next_event(self.1))?.map(|event| match event {
+            rialto_client::Event::Report(update) => Report::from(update).into_py_any(py),
+            event => Event::from(event).into_py_any(py),
+        });
+        told.transpose()
     }
 }

@@ -1,11 +1,14 @@
 //! `Feed`, its books and its messages.
 
+use crate::events::Event;
 use crate::values::{self, decimal, name};
 use crate::{Error, NotReady, duration, waiting};
+use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
-use pyo3::types::{PyDict, PyTuple};
+use pyo3::types::{IntoPyDict, PyDict, PyTuple};
 use rialto_client::blocking::Market;
-use rialto_client::subscriber::{FeedHandler, FeedOptions, Top};
+use rialto_client::subscriber::{FeedHandler, FeedOptions, MirrorSymbol, Top};
+use rialto_client::types::Price;
 use rialto_client::wire::itch::ANY_BYTES_MAX;
 use rialto_client::wire::layout::{Field, Form};
 use rialto_client::{FeedEvent, FeedUpdate, Sheet, settings};
@@ -55,20 +58,21 @@ impl Feed {
         })
     }
 
-    /// Joins the feed that a member's sheet names.
+    /// Joins the feed that a member's sheet names, by its snapshot server or by `snapshots`.
     #[staticmethod]
-    #[pyo3(signature = (path, *, interface=None, timeout=10.0))]
+    #[pyo3(signature = (path, *, snapshots=None, interface=None, timeout=10.0))]
     fn from_sheet(
         py: Python<'_>,
         path: std::path::PathBuf,
+        snapshots: Option<&str>,
         interface: Option<&str>,
         timeout: Option<f64>,
     ) -> PyResult<Feed> {
         let options = crate::options(timeout)?;
         waiting(py, || {
-            let handler =
-                FeedHandler::join(&Sheet::read(path)?.feed(interface)?, FeedOptions::default())?;
-            let market = Market::new(rialto_client::Feed::new(handler, None), options)?;
+            let sheet = Sheet::read(path)?;
+            let snapshots = snapshots.map(settings::snapshots).transpose()?.or(sheet.snapshots()?);
+            let market = Market::join(&sheet.feed(interface)?, snapshots, options)?;
             Ok(Feed(Mutex::new(Some(Arc::new(market)))))
         })
     }
@@ -82,15 +86,30 @@ impl Feed {
         Ok(Book { bids: levels(bids), asks: levels(asks) })
     }
 
+    /// The day's symbols by name, each with its lot and its trading state. Waits until the books are current.
+    fn symbols<'py>(&self, py: Python<'py>) -> PyResult<Bound<'py, PyDict>> {
+        let market = self.market()?;
+        let all = waiting(py, || market.symbols())?.into_iter();
+        all.map(|it| (it.symbol.text(), Listing(it))).into_py_dict(py)
+    }
+
     /// Iterates over the messages since the join that were not read yet. It ends when none comes for `timeout` seconds.
     #[pyo3(signature = (timeout=None))]
     fn messages(this: Py<Self>, timeout: Option<f64>) -> PyResult<Messages> {
-        Ok(Messages(this, duration(timeout)?))
+        Ok(Messages { feed: this, timeout: duration(timeout)?, has_events: false })
     }
 
-    /// Leaves the multicast groups.
+    /// As `messages`, and from the same queue, but with an `Event` when the books become stale or current, and for each day.
+    #[pyo3(signature = (timeout=None))]
+    fn events(this: Py<Self>, timeout: Option<f64>) -> PyResult<Messages> {
+        Ok(Messages { feed: this, timeout: duration(timeout)?, has_events: true })
+    }
+
+    /// Leaves the multicast groups. An iterator that waits in another thread ends.
     fn close(&self) {
-        drop(self.0.lock().map(|mut market| market.take()));
+        if let Some(market) = self.0.lock().ok().and_then(|mut market| market.take()) {
+            market.close();
+        }
     }
 
     fn __enter__(this: Py<Self>) -> Py<Self> {
@@ -104,7 +123,7 @@ impl Feed {
 }
 
 /// One price of one side.
-#[pyclass(frozen, eq, module = "rialto")]
+#[pyclass(frozen, eq, from_py_object, module = "rialto")]
 #[derive(Clone, PartialEq)]
 pub struct Level(Top);
 
@@ -113,6 +132,49 @@ attributes! {
         price: Py<PyAny> = decimal(py, it.0.price.0)?,
         shares: u64 = it.0.quantity,
         orders: u32 = it.0.orders,
+    }
+
+    /// For `pickle`.
+    #[new]
+    #[pyo3(signature = (state, /))]
+    fn new(state: (u32, u64, u32)) -> Level {
+        let (price, quantity, orders) = state;
+        Level(Top { price: Price(price), quantity, orders })
+    }
+
+    fn __getnewargs__(&self) -> ((u32, u64, u32),) {
+        ((self.0.price.0, self.0.quantity, self.0.orders),)
+    }
+}
+
+/// A symbol of the day, at one moment.
+#[pyclass(frozen, eq, module = "rialto")]
+#[derive(PartialEq)]
+pub struct Listing(MirrorSymbol);
+
+attributes! {
+    Listing |it, py| {
+        symbol: String = it.0.symbol.text(),
+        lot: u32 = it.0.round_lot,
+        state: &'static str = match it.0.state {
+            b'T' => "trading",
+            b'H' => "halted",
+            b'P' => "paused",
+            b'Q' => "call",
+            _ => "unknown",
+        },
+    }
+
+    /// For `pickle`.
+    #[new]
+    #[pyo3(signature = (state, /))]
+    fn new(state: (String, u32, u8)) -> PyResult<Listing> {
+        let (symbol, round_lot, state) = state;
+        Ok(Listing(MirrorSymbol { symbol: name("symbol", &symbol)?, round_lot, state }))
+    }
+
+    fn __getnewargs__(&self) -> ((String, u32, u8),) {
+        ((self.0.symbol.text(), self.0.round_lot, self.0.state),)
     }
 }
 
@@ -129,6 +191,17 @@ attributes! {
         bids: Vec<Level> = it.bids.clone(),
         asks: Vec<Level> = it.asks.clone(),
     }
+
+    /// For `pickle`.
+    #[new]
+    #[pyo3(signature = (state, /))]
+    fn new(state: (Vec<Level>, Vec<Level>)) -> Book {
+        Book { bids: state.0, asks: state.1 }
+    }
+
+    fn __getnewargs__(&self) -> ((Vec<Level>, Vec<Level>),) {
+        ((self.bids.clone(), self.asks.clone()),)
+    }
 }
 
 /// A message of the feed, with the fields of ITCH 5.0 as attributes.
@@ -137,6 +210,16 @@ pub struct Message;
 
 #[pymethods]
 impl Message {
+    /// For `pickle`, which then sets the attributes.
+    #[new]
+    fn new() -> Message {
+        Message
+    }
+
+    fn __reduce__<'py>(this: &Bound<'py, Self>) -> PyResult<Bound<'py, PyTuple>> {
+        (this.get_type(), (), this.getattr("__dict__")?).into_pyobject(this.py())
+    }
+
     fn __repr__(this: &Bound<'_, Self>) -> PyResult<String> {
         values::repr(
             this,
@@ -179,7 +262,11 @@ fn message<'py>(py: Python<'py>, update: &FeedUpdate) -> PyResult<Bound<'py, Mes
 }
 
 #[pyclass(frozen, module = "rialto")]
-struct Messages(Py<Feed>, Duration);
+struct Messages {
+    feed: Py<Feed>,
+    timeout: Duration,
+    has_events: bool,
+}
 
 #[pymethods]
 impl Messages {
@@ -187,17 +274,25 @@ impl Messages {
         this
     }
 
-    fn __next__<'py>(&self, py: Python<'py>) -> PyResult<Option<Bound<'py, Message>>> {
-        let market = self.0.get().market()?;
+    fn __next__(&self, py: Python<'_>) -> PyResult<Option<Py<PyAny>>> {
+        let feed = self.feed.get();
+        let market = feed.market()?;
         loop {
-            match waiting(py, || market.next_event(self.1))? {
-                None => return Ok(None),
-                Some(FeedEvent::Message(update)) => return message(py, &update).map(Some),
-                Some(FeedEvent::Damaged) => {
-                    return Err(Error::new_err("messages of the feed are lost for good"));
+            return match waiting(py, || market.next_event(self.timeout)) {
+                Ok(None) => Ok(None),
+                Ok(Some(FeedEvent::Message(update))) => {
+                    message(py, &update)?.into_py_any(py).map(Some)
                 }
-                Some(_) => {} // the System messages tell of a day's begin and end
-            }
+                Ok(Some(event)) if self.has_events => Event::from(event).into_py_any(py).map(Some),
+                Ok(Some(FeedEvent::Damaged)) => {
+                    Err(Error::new_err("messages of the feed are lost for good"))
+                }
+                Ok(Some(_)) => continue,
+                Err(error) if error.is_instance_of::<NotReady>(py) && feed.market().is_err() => {
+                    Ok(None)
+                }
+                Err(error) => Err(error),
+            };
         }
     }
 }

@@ -5,6 +5,7 @@
 #[macro_use]
 mod values;
 mod broker;
+mod events;
 mod feed;
 
 use pyo3::exceptions::{PyException, PyTimeoutError, PyValueError};
@@ -26,7 +27,7 @@ create_exception!(
     rialto,
     NotReady,
     Error,
-    "The session is closed or displaced, or it is night. Nothing was sent."
+    "The session is closed, displaced or that of the parent process, or it is night. Nothing was sent."
 );
 create_exception!(
     rialto,
@@ -90,7 +91,12 @@ mod rialto {
     #[pymodule_export]
     use super::{
         Error, LoginRefused, NotReady, Overrun, Rejected,
-        broker::{Broker, Order, Position, Report},
-        feed::{Book, Feed, Level, Message},
+        broker::{Broker, Order, Position},
+        events::{Event, Report},
+        feed::{Book, Feed, Level, Listing, Message},
     };
+
+    #[pymodule_export]
+    #[expect(non_upper_case_globals, reason = "Python's name")]
+    const __version__: &str = env!("CARGO_PKG_VERSION");
 }

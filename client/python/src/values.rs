@@ -134,6 +134,25 @@ pub fn limit(py: Python<'_>, price: Price) -> PyResult<Option<Py<PyAny>>> {
     (price != Price::MARKET && price.0 != 0).then(|| decimal(py, price.0)).transpose()
 }
 
+/// The option `tif` of an order with this lifetime.
+pub fn tif_word(lifetime: Lifetime) -> &'static str {
+    let lifetime = if let Lifetime::Date(_) = lifetime { Lifetime::TillCanceled } else { lifetime };
+    LIFETIMES.iter().find(|known| known.1 == lifetime).map_or("day", |known| known.0)
+}
+
+/// Its option `good_till`: seconds from its entry, or a `date`.
+pub fn end_of(py: Python<'_>, lifetime: Lifetime) -> PyResult<Option<Py<PyAny>>> {
+    let end = match lifetime {
+        Lifetime::Seconds(seconds) => seconds.into_pyobject(py)?.into_any(),
+        Lifetime::Date(days) => {
+            let date = py.import("datetime")?.getattr("date")?;
+            date.call_method1("fromordinal", (ORDINAL_OF_1970 + i64::from(days),))?
+        }
+        _ => return Ok(None),
+    };
+    Ok(Some(end.unbind()))
+}
+
 fn good_till(value: &Bound<'_, PyAny>) -> PyResult<Lifetime> {
     let wrong =
         || PyValueError::new_err("good_till: must be 1 to 86399 seconds, or a date without a time");

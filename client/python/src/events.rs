@@ -1,0 +1,155 @@
+//! `Report` and `Event`: what the exchange says, and what happens to a session or a feed.
+
+use crate::values::{limit, side_word};
+use pyo3::prelude::*;
+use pyo3::types::PyTuple;
+use rialto_client::broker::Gone;
+use rialto_client::types::*;
+use rialto_client::wire::session::RefusedCode;
+use rialto_client::{Event as SessionEvent, FeedEvent, Report as Kind, Summary, Update};
+
+/// A report of the exchange. `str` gives it in words.
+#[pyclass(frozen, module = "rialto")]
+pub struct Report {
+    kind: String,
+    number: u64,
+    text: String,
+    fields: Summary,
+}
+
+impl From<Update> for Report {
+    fn from(update: Update) -> Report {
+        Report {
+            kind: kind_word(&update.report).into(),
+            number: update.number,
+            text: update.report.to_string(),
+            fields: update.summary(),
+        }
+    }
+}
+
+attributes! {
+    Report |it, py| {
+        kind: String = it.kind.clone(),
+        number: u64 = it.number,
+        timestamp: u64 = it.fields.timestamp,
+        urn: u32 = it.fields.urn.0,
+        old_urn: u32 = it.fields.old_urn.0,
+        side: Option<&'static str> = it.fields.side.map(side_word),
+        symbol: String = it.fields.symbol.text(),
+        quantity: u32 = it.fields.quantity.0,
+        price: Option<Py<PyAny>> = limit(py, it.fields.price)?,
+        id: String = it.fields.id.text(),
+        order_ref: u64 = it.fields.order_ref.0,
+        match_number: u64 = it.fields.match_number.0,
+        code: Option<char> = (it.fields.code != 0).then_some(it.fields.code.into()),
+        reason: u16 = it.fields.reject_reason,
+    }
+
+    fn __str__(&self) -> String {
+        self.text.clone()
+    }
+
+    /// For `pickle`.
+    #[new]
+    #[pyo3(signature = (state, /))]
+    fn new(state: &Bound<'_, PyAny>) -> PyResult<Report> {
+        let (kind, number, text, row): (_, _, _, Bound<'_, PyAny>) = state.extract()?;
+        let mut it = Summary::default();
+        let (side, symbol, id): (u8, String, String);
+        (
+            it.timestamp, it.urn.0, it.old_urn.0, side, symbol, it.quantity.0, it.price.0, id,
+            it.order_ref.0, it.match_number.0, it.code, it.reject_reason,
+        ) = row.extract()?;
+        it.side = Side::from_letter(side);
+        it.symbol = Symbol::new(&symbol).unwrap_or_default();
+        it.id = ClOrdId::new(&id).unwrap_or_default();
+        Ok(Report { kind, number, text, fields: it })
+    }
+
+    fn __getnewargs__<'py>(&self, py: Python<'py>) -> PyResult<Bound<'py, PyTuple>> {
+        let it = &self.fields;
+        let row = (
+            it.timestamp, it.urn.0, it.old_urn.0, it.side.map_or(0, Side::letter), it.symbol.text(), it.quantity.0,
+            it.price.0, it.id.text(), it.order_ref.0, it.match_number.0, it.code, it.reject_reason,
+        );
+        ((&self.kind, self.number, &self.text, row),).into_pyobject(py)
+    }
+}
+
+fn kind_word(report: &Kind) -> &'static str {
+    match report {
+        Kind::System(_) => "system",
+        Kind::Accepted(..) => "accepted",
+        Kind::Replaced(_) => "replaced",
+        Kind::Canceled(..) => "canceled",
+        Kind::Executed(_) => "executed",
+        Kind::Rejected(_) => "rejected",
+        Kind::CancelRefused(_) => "cancel_refused",
+        Kind::Restated(_) => "restated",
+        Kind::Broken(_) => "broken",
+        Kind::Done(_) => "done",
+        Kind::NotApplied(_) => "not_applied",
+        _ => "other",
+    }
+}
+
+/// What has happened to a session or a feed. `str` gives it in words.
+#[pyclass(frozen, module = "rialto")]
+pub struct Event {
+    kind: String,
+    text: String,
+}
+
+impl From<SessionEvent> for Event {
+    fn from(event: SessionEvent) -> Event {
+        let kind = match event {
+            SessionEvent::Ready => "ready",
+            SessionEvent::Disconnected(Gone::Displaced) => "displaced",
+            SessionEvent::Disconnected(_) => "disconnected",
+            SessionEvent::LoginRefused(RefusedCode::NoSession) => "no_session",
+            SessionEvent::LoginRefused(_) => "login_refused",
+            SessionEvent::EndOfDay => "end_of_day",
+            SessionEvent::NewSession { is_complete: true } => "new_day",
+            SessionEvent::NewSession { .. } => "new_day_after_gap",
+            SessionEvent::LoggedOff => "logged_off",
+            _ => "other",
+        };
+        Event { kind: kind.into(), text: event.to_string() }
+    }
+}
+
+impl From<FeedEvent> for Event {
+    fn from(event: FeedEvent) -> Event {
+        let (kind, text) = match event {
+            FeedEvent::Current => ("current", "the books are current"),
+            FeedEvent::Stale => ("stale", "the books may be wrong"),
+            FeedEvent::Damaged => ("damaged", "messages of the feed are lost for good"),
+            FeedEvent::EndOfDay => ("end_of_day", "the feed's day is over"),
+            FeedEvent::NewSession => ("new_day", "the books begin again, empty"),
+            _ => ("other", "an event of a later release"),
+        };
+        Event { kind: kind.into(), text: text.into() }
+    }
+}
+
+attributes! {
+    Event |it, py| {
+        kind: String = it.kind.clone(),
+    }
+
+    fn __str__(&self) -> String {
+        self.text.clone()
+    }
+
+    /// For `pickle`.
+    #[new]
+    #[pyo3(signature = (state, /))]
+    fn new(state: (String, String)) -> Event {
+        Event { kind: state.0, text: state.1 }
+    }
+
+    fn __getnewargs__(&self) -> ((&str, &str),) {
+        ((&self.kind, &self.text),)
+    }
+}
