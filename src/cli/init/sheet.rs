@@ -1,7 +1,7 @@
 //! A member's sheet: its addresses, keys and accounts, as `rialto_client::Sheet` reads them.
 
 use anyhow::Context;
-use rialto_control::config::{Config, Table, Value, serve};
+use rialto_control::config::{Config, SnapshotsConfig, Table, Value, serve};
 use rialto_exchange::act::FirmName;
 use rialto_exchange::genesis::{Genesis, Register};
 use std::net::SocketAddrV4;
@@ -62,6 +62,16 @@ pub fn of(
     lines.extend(
         config.required_macs.of(&session.spec.user).then(|| ("packet_mac", "required".into())),
     );
+    // A server with users is left out: no login of it belongs to one member.
+    let file = Table::from_iter([("serve".into(), Value::Table(serve.clone()))]);
+    if let Ok(server) = SnapshotsConfig::of_values(&config.path, file, &config.feed)
+        && server.joiners_max > 0
+        && server.users.is_empty()
+        && let address = server.server_address(&config.feed)
+        && address.ip().is_loopback() == config.feed.repair_address().ip().is_loopback()
+    {
+        lines.push(("snapshots", address.to_string()));
+    }
     // Each node's services listen on the same port.
     let on_all_nodes = |key| {
         let own: SocketAddrV4 = text(serve, key)?.parse().ok()?;
