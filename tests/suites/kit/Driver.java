@@ -29,6 +29,17 @@ public class Driver {
                 rialto.cancel(at.applyAsInt(1));
                 await(at.applyAsInt(1), "C");
             }
+            case "chase" -> {
+                await(rialto.enter(new Rialto.Order('B', words[1], 100, 10_0000)), "E");
+                await(rialto.replace(rialto.event.urn, rialto.event.open, 10_0100), "U");
+            }
+            case "symbols" -> {
+                try {
+                    for (var it : rialto.symbols()) if (it.symbol().equals(words[1])) System.out.print(it.lot() + " " + it.state());
+                } catch (Rialto.Failure failure) {
+                    if (failure.code != Rialto.NOT_READY) throw failure;
+                }
+            }
             case "opening" -> rialto.setOpening(words[1], at.applyAsInt(2));
             default -> {
                 System.out.print(rialto.shares(words[1]));

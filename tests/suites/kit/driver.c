@@ -61,6 +61,14 @@ int main(int count, char **argument) {
             await(a, "C", 1000);
         } else if (sscanf(line, "opening %8s %u", symbol, &a) == 2) {
             check(rialto_set_opening(client, symbol, a));
+        } else if (sscanf(line, "chase %8s", symbol) == 1) {
+            o.quantity = 100, o.price = 100000, o.lifetime = RIALTO_DAY;
+            await(rialto_enter(client, &o), "E", 1000);
+            await(rialto_replace(client, event.urn, event.open, 100100), "U", 1000);
+        } else if (sscanf(line, "symbols %8s", symbol) == 1) {
+            rialto_symbol all[9];
+            for (int64_t at = 0, known = rialto_get_symbols(client, all, sizeof *all, 9); at < known; at++)
+                if (!strcmp(all[at].symbol, symbol)) printf("%u %c", all[at].lot, all[at].state);
         } else if (sscanf(line, "state %8s", symbol) == 1) {
             state(symbol);
         } else if (sscanf(line, "bench %8s %u %u", symbol, &a, &b) == 3) {

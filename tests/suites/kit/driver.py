@@ -47,6 +47,18 @@ def state(symbol):
         yield from (f"book{side}:{level.shares}:{int(level.price * 10_000)}" for level in levels)
 
 
+def chase(symbol):
+    it = broker.buy(symbol, 100, "10.00")
+    first = next(report for report in broker.reports() if (report.kind, report.urn) == ("executed", it.urn))
+    it.replace(100 - first.quantity, "10.01")
+    return []
+
+
+def symbols(symbol):
+    it = feed.symbols()[symbol]
+    return it.lot, it.state[0].upper()
+
+
 def bench(symbol, count, gap_ns):
     due = time.perf_counter_ns()
     for _ in range(int(count)):
@@ -68,5 +80,5 @@ for line in sys.stdin:
         case ["opening", symbol, shares]:
             broker.set_opening(symbol, int(shares))
         case [verb, *words]:
-            said = {"order": order, "state": state, "bench": bench}[verb](*words)
+            said = {"order": order, "state": state, "bench": bench, "chase": chase, "symbols": symbols}[verb](*words)
     print(*said, flush=True)

@@ -74,6 +74,27 @@ impl Driver {
                     .cancel(Urn(number(1)), 0)
                     .map(|_| self.answer(Urn(number(1)), b"C"))?
             }
+            "chase" => {
+                let urn = self.session.enter(&Order::buy(symbol, 100).limit(Price(10_0000)))?.urn;
+                let mut first = None;
+                while first.is_none() {
+                    self.session.poll(self.clock.now(), |event| {
+                        if let Event::Report(update) = event {
+                            first = first
+                                .or(update.order.filter(|it| it.urn == urn && it.executed.0 > 0));
+                        }
+                    });
+                }
+                let seen = first.unwrap();
+                let sent =
+                    self.session.replace_from(urn, seen.executed, seen.open.0, Price(10_0100))?;
+                self.answer(sent.urn, b"U");
+            }
+            "symbols" => {
+                if let Ok(it) = self.feed.as_ref().unwrap().symbol(self.clock.now(), symbol) {
+                    said.push(format!("{} {}", it.round_lot, char::from(it.state)));
+                }
+            }
             "opening" => self.session.set_opening(symbol, number(2).into()),
             "state" => {
                 said.push(self.session.shares(symbol).to_string());

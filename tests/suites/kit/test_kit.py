@@ -4,6 +4,8 @@
 |---|---|
 | order SYMBOL SIDE QUANTITY PRICE LIFETIME UNTIL PEAK STOP FLAGS SELF_MATCH | its reference, or 0 if it is rejected |
 | replace URN OPEN PRICE; cancel URN; opening SYMBOL SHARES | nothing |
+| chase SYMBOL | buys 100 at 10.00, and at the first execution moves what that leaves open to 10.01; nothing |
+| symbols SYMBOL | its lot and its trading state |
 | state SYMBOL | the position, the open orders, and the levels of the book |
 | bench SYMBOL COUNT GAP_NS | for each order the ns from its due time to its Accepted |
 
@@ -243,6 +245,41 @@ def test_c_trades_over_af_xdp_and_joins_late_by_a_snapshot(programs):
         it.agrees(node, 0, 0)
         trade_each_kind(it, other)
         it.agrees(node, -15, 12)
+
+
+def test_a_replace_that_races_with_fills_trades_no_more_than_was_meant(programs):
+    with Venue(settings([*programs, "OTHER"])) as venue:
+        (node,) = venue.nodes
+        node.start()
+        other = Driver([node], node.host, "OTHER", programs["PYTHON"][0], has_feed=False)
+        for user, commands in programs.items():
+            it = Driver([node], node.host, user, commands[0])
+            assert other.order("S", 9_000, 1001, symbol=user)
+            for round, resting in enumerate([(10, 60), (10, 89), (1, 1, 1, 1), (99,)], 1):
+                assert all(other.order("S", shares, 1000, symbol=user) for shares in resting)
+                it.ask("chase", user)
+                it.agrees(node, 100 * round, 0)
+
+
+def test_a_client_that_joins_in_a_halt_knows_of_it(programs):
+    made = settings(list(programs))
+    config.operated(made)
+    for symbol in made["symbol"]:
+        symbol["lot"] = 10
+    with Venue(made) as venue:
+        (node,) = venue.nodes
+        node.start()
+        node.services.start()
+        for user, commands in programs.items():
+            node.rialto("admin", "halt", user, "--why", "news")
+            it = Driver([node], node.host, user, commands[0], env={"KIT_SNAPSHOTS": "127.0.0.1:9104"})
+            until(f"{user} has the halt", lambda it=it: it.ask("symbols", it.user) == ["10", "H"])
+
+
+def test_c_tells_of_a_fork_a_lost_login_and_the_kind_of_an_open_order(node, tmp_path):
+    flags = run("pkg-config", "--cflags", "--libs", "rialto").split()
+    run("cc", "-Wall", "-Wextra", "-Werror", "-o", tmp_path / "rules", REPOSITORY / "tests/suites/kit/rules.c", *flags)
+    assert run(tmp_path / "rules") == "passed\n"
 
 
 def test_the_first_order_of_each_language(programs, node):

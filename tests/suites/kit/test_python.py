@@ -1,8 +1,13 @@
 """What only the Python package has: its prices, its exceptions, its iterators, and a session that outlasts a pause."""
 
+import importlib.metadata
+import os
+import pickle
+import signal
 import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
+from datetime import date, timedelta
 from decimal import Decimal
 
 import pytest
@@ -96,6 +101,139 @@ def test_after_a_timeout_the_open_orders_are_not_told_until_its_answer_has_come(
         assert node.rialto("order", "list", "--user", "ALFA01").count("buys 7") == len(others)
 
 
+def test_a_quantity_counts_from_the_last_look_at_the_order(alfa):
+    def fill(shares):
+        sold = brvo.position("ALPH").sold + shares
+        brvo.sell("ALPH", shares)
+        until("the execution is applied", lambda: alfa.position("ALPH").bought == sold)
+
+    with rialto.Broker(GATEWAY, "BRVO01", "03" * 32) as brvo:
+        order = alfa.buy("ALPH", 100, "10.00")
+        seen = order.open
+        fill(30)
+        assert order.replace(seen, order.price + 1).open == 70
+        fill(10)
+        assert order.replace(price="10.00").open == 60
+        fill(10)
+        assert order.cancel(keep=40).open == 30
+        order.replace(50)
+        fill(5)
+        assert order.replace(50).open == 50, "without a look it counts from now"
+        fill(20)
+        with pytest.raises(rialto.Rejected, match="old order is canceled"):
+            order.replace(15)
+        assert (order.open, order.executed) == (0, 75)
+        with pytest.raises(TypeError, match="a quantity, a price, or both"):
+            order.replace()
+
+
+def test_a_forked_child_gets_errors_and_leaves_the_session_alone(alfa):
+    with rialto.Feed(*FEED) as feed:
+        order = alfa.buy("ALPH", 100, "9.00")
+        calls = [alfa.orders, alfa.cancel_all, alfa.login, order.cancel, order.wait, lambda: order.open, feed.symbols]
+        calls += [lambda: alfa.buy("ALPH", 1, 9), lambda: alfa.position("ALPH"), lambda: alfa.set_opening("ALPH", 1)]
+        calls += [lambda: next(alfa.reports()), lambda: next(feed.messages()), lambda: feed.book("ALPH")]
+        if (child := os.fork()) == 0:
+            try:
+                for call in calls:
+                    with pytest.raises(rialto.NotReady, match="parent process"):
+                        call()
+                alfa.close()
+                feed.close()
+                rialto.Broker(GATEWAY, "BRVO01", "03" * 32).sell("ALPH", 1, "9.00")
+                os._exit(0)
+            finally:
+                os._exit(1)
+        assert os.waitpid(child, 0)[1] == 0
+        until(
+            "the parent sees the child's own order", lambda: [level.shares for level in feed.book("ALPH").bids] == [99]
+        )
+        assert order.replace(price="8.00").open == 99
+
+
+def test_an_engine_that_wakes_up_gives_way_to_its_standby(node):
+    script = f"""import rialto
+for it in rialto.Broker({GATEWAY!r}, "ALFA01", "01" * 32).events(): print(it.kind, flush=True)"""
+    first = node.venue.spawn("engine", [sys.executable, "-c", script])
+    first.expect("^ready")
+    os.kill(first.pid, signal.SIGSTOP)
+    until("its session has ended", lambda: '"logged_in": true' not in node.rialto("admin", "who", "--json"))
+    with rialto.Broker(GATEWAY, "ALFA01", "01" * 32) as standby:
+        quote = standby.buy("ALPH", 100, "9.00")
+        os.kill(first.pid, signal.SIGCONT)
+        first.expect("^disconnected\ndisplaced")
+        assert quote.cancel().state == "canceled"
+        assert [it.kind for it in standby.events(0) if isinstance(it, rialto.Event)] == ["ready"]
+
+
+def test_after_an_outage_a_session_ends_its_own_old_login_and_keeps_its_orders(alfa, node):
+    order = alfa.buy("ALPH", 100, "9.00")
+    node.freeze()
+    assert "disconnected" in (it.kind for it in alfa.events(60))
+    node.thaw()
+    assert "ready" in (it.kind for it in alfa.events(60))
+    assert order.state == "open", "it has waited for the old login's end, which cancels"
+
+
+def test_a_position_that_may_be_wrong_is_an_error(alfa, node):
+    node.rialto("order", "sell", "ALPH", 100, "10.00", "--user", "BRVO01")
+    node.rialto("order", "buy", "ALPH", 100, "10.00", "--user", "ALFA01")
+    assert "displaced" in (it.kind for it in alfa.events(60))
+    with pytest.raises(rialto.NotReady, match="another program"):
+        alfa.position("ALPH")
+    alfa.login()
+    assert alfa.position("ALPH").shares == 100
+    alfa.close()
+    assert alfa.position("ALPH").shares == 100
+
+
+def test_after_a_day_whose_last_reports_are_lost_a_position_must_be_set_again(alfa, node):
+    node.kill()
+    for directory in (node.days()[0].parent, node.venue.memory):
+        run("find", directory, "-mindepth", "1", "-delete")
+    node.config["venue"]["incarnation"] = "B"
+    node.start()
+    assert "new_day_after_gap" in (it.kind for it in alfa.events(60))
+    alfa.set_opening("BETA", 7)
+    assert alfa.position("BETA").shares == 7
+    with pytest.raises(rialto.NotReady, match="set_opening"):
+        alfa.position("ALPH")
+
+
+def test_a_silent_feed_is_told_and_closing_it_ends_its_reader(node):
+    with ThreadPoolExecutor(1) as thread, rialto.Feed(*FEED) as feed:
+        node.freeze()
+        assert next(feed.events(60)).kind == "stale"
+        node.thaw()
+        assert next(feed.events(60)).kind == "current"
+        reader = thread.submit(list, feed.messages())
+        time.sleep(0.2)
+        feed.close()
+        assert reader.result(60) == []
+
+
+def test_an_order_of_an_earlier_process_shows_its_kind(node):
+    last = date.today() + timedelta(9)
+    with rialto.Broker(GATEWAY, "ALFA01", "01" * 32) as earlier:
+        earlier.sell("ALPH", 9, "4.90", stop=5, good_till=last, account="A001")
+        earlier.buy("ALPH", 90, "1.00", peak=10, good_till=600)
+        earlier.buy("ALPH", 9, "1.00", tif="close")
+    with rialto.Broker(GATEWAY, "ALFA01", "01" * 32) as broker:
+        found = [(it.account, it.tif, it.good_till, it.stop, it.peak) for it in broker.orders()]
+    assert found == [("A001", "gtc", last, 5, None), (None, "day", 600, None, 10), (None, "close", None, None, None)]
+
+
+def test_values_can_be_pickled(alfa):
+    assert rialto.__version__ == importlib.metadata.version("rialto")
+    with rialto.Feed(*FEED) as feed:
+        alfa.buy("ALPH", 9, "10.00", id="mine")
+        alfa.sell("ALPH", 4)
+        values = [next(feed.messages(60)), feed.book("ALPH"), feed.symbols(), alfa.position("ALPH"), *alfa.events(0.2)]
+    for value in values:
+        copy = pickle.loads(pickle.dumps(value))
+        assert (type(copy), repr(copy), str(copy)) == (type(value), repr(value), str(value))
+
+
 def test_a_sheet_is_all_that_a_member_needs():
     with Venue() as venue:
         run(program("rialto"), "init", venue.directory)
@@ -106,6 +244,7 @@ def test_a_sheet_is_all_that_a_member_needs():
         run("cc", "-Wall", "-Wextra", "-Werror", "-o", in_c, REPOSITORY / "tests/suites/kit/sheet.c", *flags)
         assert "rejected" in run(in_c, sheet, "10000001"), "only the other account has these shares"
         assert "accepted" in run(in_c, sheet, "10000002")
+        assert 'snapshots = "127.0.0.1:9104"' in sheet.read_text(), "the feed below does without it: no services run"
         with rialto.Broker.from_sheet(sheet) as broker, rialto.Feed.from_sheet(sheet) as feed:
             assert broker.sell("BETA", 2_000, "25.00", account="10000002").open == 2_000
             until("the feed has it", lambda: feed.book("BETA").asks)
