@@ -1,5 +1,5 @@
-// A market maker in C++. It quotes both sides around the last trade, and leans against its position. Ctrl-C ends it, and
-// the exchange then cancels its quotes.
+// A market maker in C++. It quotes both sides around the last trade, and leans against its position. It has no quotes while
+// its books may be wrong. Ctrl-C ends it, and the exchange then cancels its quotes.
 //
 //     c++ examples/market_maker.cpp $(pkg-config --cflags --libs rialto)
 //     ./a.out [SYMBOL [GATEWAYS USER KEY_FILE [FEED_A FEED_B REPAIR]]]
@@ -47,6 +47,14 @@ struct Quote {
         }
     }
 
+    // A cancel that the exchange refuses, as during an auction, is sent again.
+    void withdraw(rialto_client *client) {
+        if (awaited != 0 || urn == 0 || Clock::now() < not_before) return;
+        int64_t sent = rialto_cancel(client, urn, 0);
+        if (sent != RIALTO_NOT_READY && sent != RIALTO_NOT_OPEN) check(sent);
+        not_before = Clock::now() + std::chrono::seconds(1);
+    }
+
     void move(rialto_client *client, const char *symbol, uint32_t wanted) {
         if (awaited != 0 || (urn != 0 && price == wanted) || Clock::now() < not_before) return;
         rialto_order order{};
@@ -74,7 +82,7 @@ void run(int count, char **arguments) {
 
     Quote quotes[] = {{'B'}, {'S'}};
     int64_t mid = FIRST_MID;
-    bool is_ready = false;
+    bool is_ready = false, has_feed = false;
     rialto_event event{};
     event.size = sizeof event;
     while (!stops) {
@@ -83,6 +91,7 @@ void run(int count, char **arguments) {
             if (event.kind == RIALTO_DISPLACED) throw std::runtime_error("another program has logged in as this user");
             if (event.kind == RIALTO_READY) check(rialto_cancel_all(client, symbol.c_str()));  // of a login that it took over
             is_ready |= event.kind == RIALTO_READY;
+            if (event.kind == RIALTO_FEED_CURRENT || event.kind == RIALTO_FEED_STALE) has_feed = event.kind == RIALTO_FEED_CURRENT;
             if (event.kind == RIALTO_FEED_MESSAGE) {
                 if (event.symbol == symbol && event.match_number != 0 && event.price != 0) mid = event.price;
             } else if (is_ready || event.kind != RIALTO_REPORT) {
@@ -91,6 +100,10 @@ void run(int count, char **arguments) {
                 std::puts(line), std::fflush(stdout);
                 for (Quote &quote : quotes) quote.on(event);
             }
+        }
+        if (!has_feed) {
+            for (Quote &quote : quotes) quote.withdraw(client);
+            continue;
         }
         rialto_position position{};
         position.size = sizeof position;

@@ -5,7 +5,8 @@
 //!
 //! What to look at: quotes move by replace, one message at a time, and never to a price at which
 //! the two would trade with each other; the position is bounded by not quoting the side that would
-//! enlarge it; cancel on disconnect is asked for, so that a crash leaves no quotes behind.
+//! enlarge it; cancel on disconnect is asked for, so that a crash leaves no quotes behind; while the
+//! feed is silent there are no quotes.
 
 mod common;
 
@@ -67,6 +68,7 @@ fn main() {
     let end = until.map(|ns| clock.now().plus(ns));
     let (mut waits_since, mut leaves_since) = (Some(clock.now()), None);
     let mut broker = connect(config);
+    broker.give_way_after_loss();
     let mut own = OwnOrders::new();
     let mut quotes =
         [Side::Buy, Side::Sell].map(|side| Quote { side, pending: None, pause_until: Nanos(0) });
@@ -126,6 +128,7 @@ fn main() {
             for quote in &mut quotes {
                 // Nothing until the last message is settled: both prices must be known.
                 if broker.unsettled() == 0 {
+                    let middle = (!market.is_stale(now)).then_some(middle);
                     keep_quoted(quote, &settings, middle, &own, &mut broker, now);
                 }
             }
@@ -137,11 +140,11 @@ fn main() {
     }
 }
 
-/// Sends what brings one side's order to where it should be, if anything is missing.
+/// Sends what brings one side's order to where it should be, if anything is missing. Without a `middle` there should be none.
 fn keep_quoted(
     quote: &mut Quote,
     settings: &Settings,
-    middle: Price,
+    middle: Option<Price>,
     own: &OwnOrders,
     broker: &mut Broker<UdpPort>,
     now: Nanos,
@@ -156,6 +159,11 @@ fn keep_quoted(
         quote.pending = broker.cancel(stray.urn, Quantity(0)).ok().map(|sent| sent.sequence);
         return;
     }
+    let Some(middle) = middle else {
+        let sent = order.and_then(|order| broker.cancel(order.urn, Quantity(0)).ok());
+        quote.pending = sent.map(|sent| sent.sequence);
+        return;
+    };
     let position = own.position(settings.symbol).net();
     let room = match quote.side {
         Side::Buy => settings.position_max - position,

@@ -159,6 +159,8 @@ pub struct Market {
     feed: Option<FeedHandler<UdpPort>>,
     books: BookMirror,
     trades: Trades,
+    /// The last packet of the feed before which none was missing.
+    known_until: Option<Nanos>,
 }
 
 /// Trades of one symbol since the program began.
@@ -212,13 +214,21 @@ impl Market {
             .map_err(|error| say!("no market data: {error}"))
             .ok();
         let trades = Trades { symbol, locate: None, last: None, shares: 0, cash: 0 };
-        Market { feed, books: BookMirror::new(0), trades }
+        Market { feed, books: BookMirror::new(0), trades, known_until: None }
     }
 
     pub fn poll(&mut self, now: Nanos) {
         if let Some(feed) = &mut self.feed {
             feed.poll(now, &mut Listener(&mut self.books, &mut self.trades));
+            if feed.behind() == 0 {
+                self.known_until = feed.last_heard();
+            }
         }
+    }
+
+    /// True when a feed that worked has been silent, or has had a gap, for three of its heartbeats.
+    pub fn is_stale(&self, now: Nanos) -> bool {
+        self.known_until.is_some_and(|known| now.since(known) >= 3_000_000_000)
     }
 
     pub fn has_feed(&self) -> bool {
