@@ -27,7 +27,7 @@ shellcheck --external-sources "${shell[@]}"
 ruff check --no-cache .
 ruff format --no-cache --check .
 mypy --strict --ignore-missing-imports --cache-dir "$TMPDIR/mypy" \
-    examples/client.py client/python/rialto.pyi interop/python/itchfeed_dump.py tests/sim.py \
+    examples/{certify,client}.py client/python/rialto.pyi interop/python/itchfeed_dump.py tests/sim.py \
     tests/{cache,harness,interface,runner} tests/booted/{image,guest,flow,appliance,trunk}.py
 
 cargo fmt --all --check
