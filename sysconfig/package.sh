@@ -55,5 +55,10 @@ sed -i -z 's/\nDescription: .*\n A market maker/\nDescription: Example trading e
     "$made/engines/DEBIAN/control"
 dpkg-deb --root-owner-group --build "$made/engines" "$engines" >/dev/null
 client/c/install.sh --deb "$made"
-python3 -m pip wheel --quiet --no-deps --wheel-dir "$made" ./client/python
-ls "$made"/*deb "$made"/*.whl
+ls "$made"/*deb
+if python3 -m pip --version >/dev/null 2>&1; then
+    python3 -m pip wheel --quiet --no-deps --wheel-dir "$made" ./client/python
+    ls "$made"/*.whl
+else
+    echo "The wheel for Python is not built: it needs pip (Debian: python3-pip)." >&2
+fi

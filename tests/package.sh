@@ -17,6 +17,8 @@ if [ "${1:-}" != inside ]; then
     cp target/package/rialto_*.deb "$work/rialto.deb"
     cp target/package/rialto-engines_*.deb "$work/engines.deb"
     cp target/package/rialto-serve_*.deb "$work/serve.deb"
+    python3 -m pip install --quiet --no-index --target "$work/python" target/package/rialto-*.whl
+    PYTHONPATH=$work/python python3 -S -c 'import rialto; print(rialto.__version__)' || fail "the wheel cannot be imported"
     for package in target/package/*.deb; do
         dpkg-deb --extract "$package" "$work/files"
     done
