@@ -337,11 +337,12 @@ int64_t rialto_enter(struct rialto_client *client, const struct rialto_order *or
 // reference. A replace that is not valid gets the report `C` with the old reference and a `reason`. In a halt it gets `J`
 // with the new reference, and the old order stays. If the old order is filled first, no report answers the replace.
 //
-// Executions that `rialto_poll` has not delivered yet count against `open`. So take it from an event, not from
-// `rialto_get_orders`, which has them already.
+// Executions that `rialto_poll` has not delivered yet count against `open`. They do not if you have seen them in
+// `rialto_get_orders` since the last poll, unless `open` is what the order's last event said.
 int64_t rialto_replace(struct rialto_client *client, uint32_t urn, uint32_t open, uint32_t price);
 
 // As `rialto_replace`, for the shares that are left. However many execute meanwhile, the order trades no more in all.
+// Fails with `RIALTO_NOT_READY` while a `rialto_cancel` that keeps shares has no answer.
 int64_t rialto_reprice(struct rialto_client *client, uint32_t urn, uint32_t price);
 
 // Cancels an order down to `keep` open shares, usually 0. Returns the message's number. After `rialto_replace`, cancel the

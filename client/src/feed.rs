@@ -179,6 +179,16 @@ impl<P: Port> Feed<P> {
         self.symbols(now)?.find(|it| it.symbol == symbol).ok_or_else(|| unknown(symbol))
     }
 
+    /// A number that changes while a join can still make the books current.
+    pub(crate) fn progress(&self) -> u64 {
+        match self.handler.snapshot() {
+            _ if self.is_damaged => 0,
+            // That state has time limits of its own, which begin when the feed is heard.
+            Some(SnapshotState::Waiting) => self.handler.last_heard().map_or(0, |heard| heard.0),
+            _ => self.handler.next(),
+        }
+    }
+
     /// The receiver, for its counters and its ports.
     pub fn handler(&self) -> &FeedHandler<P> {
         &self.handler

@@ -46,6 +46,10 @@ struct Standing {
     /// Another program has the login, or had it last.
     is_displaced: bool,
     was_logged_in: bool,
+    /// Reports may have been missing when the logoff began, and it was not answered.
+    left_in_doubt: bool,
+    /// The last cancel that keeps shares, until it is settled.
+    reduction: Option<u64>,
     has_last_report: bool,
     /// Set when a day has ended without its last reports: the symbols whose opening shares were set since.
     set_after_gap: Option<BTreeSet<Symbol>>,
@@ -76,6 +80,8 @@ impl<P: Port> Session<P> {
             owes_ready: false,
             is_displaced: false,
             was_logged_in: false,
+            left_in_doubt: false,
+            reduction: None,
             has_last_report: false,
             set_after_gap: None,
             logs_in: true,
@@ -174,8 +180,14 @@ impl<P: Port> Session<P> {
     /// meanwhile, the order trades no more in all than it would have.
     ///
     /// # Errors
-    /// As [`Session::replace`].
+    /// As [`Session::replace`]. [`Error::NotReady`] also while a cancel that keeps shares has no answer: the old total
+    /// would undo it.
     pub fn reprice(&mut self, urn: Urn, price: Price) -> Result<Sent, Error> {
+        if self.state.reduction.is_some() {
+            return Err(Error::NotReady(
+                "a cancel of some shares has no answer yet: poll, and try again",
+            ));
+        }
         self.replace(urn, self.open_order(urn)?.open.0, price)
     }
 
@@ -200,7 +212,11 @@ impl<P: Port> Session<P> {
             return Err(Error::NotOpen(urn));
         }
         let total = if keep == 0 { 0 } else { executed.0.saturating_add(keep) };
-        Ok(self.broker.cancel(urn, Quantity(total))?)
+        let sent = self.broker.cancel(urn, Quantity(total))?;
+        if keep > 0 {
+            self.state.reduction = Some(sent.sequence);
+        }
+        Ok(sent)
     }
 
     /// Cancels the open orders that `filter` admits. [`Report::Done`] follows the last Canceled. It works as soon as the
@@ -232,6 +248,9 @@ impl<P: Port> Session<P> {
     /// Logs off when all messages are settled. Poll until [`Session::is_logged_off`]. Open orders stay, unless
     /// `cancel_on_disconnect` is on.
     pub fn logoff(&mut self) {
+        if self.state.logs_in {
+            self.state.left_in_doubt = !self.has_all_reports();
+        }
         (self.state.logs_in, self.state.not_ready) = (false, Some("the session is closed"));
         self.broker.logoff();
     }
@@ -255,23 +274,29 @@ impl<P: Port> Session<P> {
     }
 
     /// `Ok` if [`Session::shares`] is the exchange's figure, but for reports that are on their way. After
-    /// [`Session::logoff`] it is the figure of that moment. O(log symbols).
+    /// [`Session::logoff`] it is the figure of that moment. After a day's end it is that day's, until the next login.
+    /// O(log symbols).
     ///
     /// # Errors
     /// [`Error::NotReady`] with the reason why it may be wrong.
     pub fn check_position(&self, symbol: Symbol) -> Result<(), Error> {
         self.owned()?;
         let Session { broker, state, .. } = self;
-        let is_night = state.has_last_report && !broker.has_binding();
         Err(Error::NotReady(match () {
             _ if state.set_after_gap.as_ref().is_some_and(|set| !set.contains(&symbol)) => {
                 "the last reports of an earlier day are missing: call set_opening with the shares of your statement"
             }
             _ if state.is_displaced => "another program has logged in as this user",
-            _ if is_night || broker.is_caught_up() || !state.logs_in => return Ok(()),
+            _ if self.has_all_reports() || !(state.logs_in || state.left_in_doubt) => return Ok(()),
             _ if broker.has_binding() => "reports are missing, and have not come again yet",
             _ => "the session is not logged in, so reports may be missing",
         }))
+    }
+
+    /// True while it is logged in and has caught up, and at night.
+    fn has_all_reports(&self) -> bool {
+        let is_night = self.state.has_last_report && !self.broker.has_binding();
+        is_night || self.broker.is_caught_up()
     }
 
     /// Sets the shares before today's first execution. No report has them, so they are 0 in a new process. Each night
@@ -299,7 +324,10 @@ impl Standing {
                 self.update(number, Report::of(report, block))
             }
             BrokerEvent::UnknownReport { number, .. } => self.update(number, Report::decode(block)),
-            BrokerEvent::Settled(settled) => Event::Settled(settled),
+            BrokerEvent::Settled(settled) => {
+                self.reduction.take_if(|sequence| *sequence == settled.sequence);
+                Event::Settled(settled)
+            }
             BrokerEvent::LoggedIn(_) => {
                 self.owes_ready = true;
                 self.is_displaced = false;
@@ -311,6 +339,8 @@ impl Standing {
             BrokerEvent::Disconnected(gone) => {
                 if gone == Gone::Displaced {
                     self.is_displaced = true;
+                    // The other program may trade for days.
+                    self.has_last_report = false;
                     self.not_ready = Some("another program has logged in as this user");
                 }
                 Event::Disconnected(gone)
@@ -332,7 +362,10 @@ impl Standing {
                 }
                 Event::NewSession { is_complete }
             }
-            BrokerEvent::LoggedOff => Event::LoggedOff,
+            BrokerEvent::LoggedOff => {
+                self.left_in_doubt = false;
+                Event::LoggedOff
+            }
         })
     }
 

@@ -31,6 +31,8 @@ pub struct rialto_client {
     parking: Parking,
     events: VecDeque<Item>,
     pub(crate) last: Option<Item>,
+    /// `rialto_get_orders` was called since the last poll, so the caller has seen what the waiting events do.
+    pub(crate) has_listed_orders: bool,
     pub(crate) has_panicked: bool,
     /// Those of the sheet.
     pub(crate) accounts: AccountNumbers,
@@ -148,6 +150,7 @@ impl rialto_client {
             parking,
             events,
             last: None,
+            has_listed_orders: false,
             has_panicked: false,
             accounts: sheet.map(|sheet| sheet.accounts).unwrap_or_default(),
         })
@@ -168,13 +171,17 @@ impl rialto_client {
         self.feed.as_ref().map_or(Ok(()), Feed::owned)
     }
 
-    /// The executed shares of an open order that the caller has been told of. O(waiting events).
-    pub(crate) fn delivered(&self, urn: Urn) -> Quantity {
+    /// The executed shares of an open order that a caller knows of who asks for `open` shares. O(waiting events).
+    pub(crate) fn seen(&self, urn: Urn, open: u32) -> Quantity {
         let order = self.session.as_ref().and_then(|session| session.orders().get(urn));
-        order.map_or(Quantity(0), |order| {
-            let waiting = self.events.iter().map(|item| item.executed(order.first_urn));
-            Quantity(order.executed.0.saturating_sub(waiting.fold(0, u32::saturating_add)))
-        })
+        let Some(order) = order else { return Quantity(0) };
+        let waiting = self.events.iter().map(|item| item.executed(order.first_urn));
+        let waiting = waiting.fold(0, u32::saturating_add);
+        let is_of_event = open == order.open.0.saturating_add(waiting);
+        match self.has_listed_orders && !is_of_event {
+            true => order.executed,
+            false => Quantity(order.executed.0.saturating_sub(waiting)),
+        }
     }
 
     pub(crate) fn send(
@@ -215,6 +222,7 @@ impl rialto_client {
 
     /// The next event, if one comes within `timeout_ns`.
     pub(crate) fn next(&mut self, timeout_ns: u64) -> Option<&Item> {
+        self.has_listed_orders = false;
         let mut end = None;
         while self.events.is_empty() {
             let now = self.clock.now();

@@ -112,8 +112,8 @@ pub unsafe extern "C" fn rialto_enter(
 /// reference. A replace that is not valid gets the report `C` with the old reference and a `reason`. In a halt it gets `J`
 /// with the new reference, and the old order stays. If the old order is filled first, no report answers the replace.
 ///
-/// Executions that `rialto_poll` has not delivered yet count against `open`. So take it from an event, not from
-/// `rialto_get_orders`, which has them already.
+/// Executions that `rialto_poll` has not delivered yet count against `open`. They do not if you have seen them in
+/// `rialto_get_orders` since the last poll, unless `open` is what the order's last event said.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn rialto_replace(
     client: *mut rialto_client,
@@ -124,7 +124,7 @@ pub unsafe extern "C" fn rialto_replace(
     // SAFETY: see `rialto_open`.
     unsafe {
         with(client, |client| {
-            let executed = client.delivered(Urn(urn));
+            let executed = client.seen(Urn(urn), open);
             let sent =
                 client.send(true, |it| it.replace_from(Urn(urn), executed, open, Price(price)));
             Ok(sent?.urn.0.into())
@@ -133,6 +133,7 @@ pub unsafe extern "C" fn rialto_replace(
 }
 
 /// As `rialto_replace`, for the shares that are left. However many execute meanwhile, the order trades no more in all.
+/// Fails with `RIALTO_NOT_READY` while a `rialto_cancel` that keeps shares has no answer.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn rialto_reprice(client: *mut rialto_client, urn: u32, price: u32) -> i64 {
     // SAFETY: see `rialto_open`.
@@ -150,7 +151,7 @@ pub unsafe extern "C" fn rialto_cancel(client: *mut rialto_client, urn: u32, kee
     // SAFETY: see `rialto_open`.
     unsafe {
         with(client, |client| {
-            let executed = if keep == 0 { Quantity(0) } else { client.delivered(Urn(urn)) };
+            let executed = if keep == 0 { Quantity(0) } else { client.seen(Urn(urn), keep) };
             Ok(client.send(true, |it| it.cancel_from(Urn(urn), executed, keep))?.sequence as i64)
         })
     }
@@ -197,6 +198,7 @@ pub unsafe extern "C" fn rialto_get_orders(
     // SAFETY: see `rialto_open`.
     unsafe {
         with(client, |client| {
+            client.has_listed_orders = true;
             let own = client.session()?.orders();
             let live =
                 own.live().map(|order| events::open_order(order, own.instructions(order.urn)));

@@ -191,14 +191,20 @@ impl Order {
         self.1.owned().map(|()| self.0.status()).map_err(|error| exception(py, error))
     }
 
-    /// For the others.
+    /// For `repr`: an order that is only logged has not been looked at.
+    fn frozen(&self, py: Python<'_>) -> PyResult<Order> {
+        self.1.owned().map_err(|error| exception(py, error))?;
+        Ok(Order(self.0.frozen(), self.1.clone()))
+    }
+
+    /// For the other attributes.
     fn peek(&self, py: Python<'_>) -> PyResult<OrderStatus> {
         self.1.owned().map(|()| self.0.peek()).map_err(|error| exception(py, error))
     }
 }
 
 attributes! {
-    Order |it, py| {
+    Order |it, py| shown by frozen {
         urn: u32 = it.peek(py)?.order.urn.0,
         side: &'static str = side_word(it.peek(py)?.order.side),
         symbol: String = it.peek(py)?.order.symbol.text(),

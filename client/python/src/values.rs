@@ -10,8 +10,9 @@ use rialto_client::wire::ouch::SelfMatch;
 use rialto_client::{Lifetime, Order};
 
 /// Defines the methods of a class, with a read-only attribute for each `name: type = value`, and a `repr` that shows them.
+/// With `shown by`, the `repr` is that of the copy which the named method makes.
 macro_rules! attributes {
-    ($class:ident |$this:ident, $py:ident| { $($name:ident: $type:ty = $value:expr,)* } $($methods:tt)*) => {
+    ($class:ident |$this:ident, $py:ident| $(shown by $copy:ident)? { $($name:ident: $type:ty = $value:expr,)* } $($methods:tt)*) => {
         #[pymethods]
         #[allow(unused_variables)]
         impl $class {
@@ -24,6 +25,7 @@ macro_rules! attributes {
             )*
 
             fn __repr__(this: &Bound<'_, Self>) -> PyResult<String> {
+                $(let this = &Bound::new(this.py(), this.get().$copy(this.py())?)?;)?
                 crate::values::repr(this, stringify!($class), [$(stringify!($name)),*])
             }
 

@@ -10,6 +10,7 @@ use rialto_base::wire::session::RefusedCode;
 use rialto_net::UdpPort;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, OnceLock, Weak};
+use std::thread::{self, ThreadId};
 use std::time::Duration;
 
 /// How long dropping a [`Broker`] waits for the answer to its logoff.
@@ -31,21 +32,37 @@ pub struct Ticket(Arc<Mutex<Followed>>);
 ///
 /// The background thread applies executions at any moment, also between the program's look at an order and its replace.
 /// They must count against the replace's quantity, or the order trades more than was meant.
-#[derive(Debug)]
+#[derive(Clone, Copy, Debug)]
 struct Followed {
     status: OrderStatus,
     /// Its executed shares, busted ones too: what OUCH's total counts from.
     executed: Quantity,
-    /// `executed` at the last [`Ticket::status`] since the order was last changed.
-    looked_at: Option<Quantity>,
-    /// `executed` in the last of its reports that the program has read since then.
+    /// The last [`Ticket::status`] since the order was last changed.
+    look: Option<Look>,
+    /// `executed` in the last of its reports that the program has read.
     reported: Option<Quantity>,
+}
+
+/// What one thread knows of an order. Reports that another thread reads tell it nothing.
+#[derive(Clone, Copy, Debug)]
+struct Look {
+    thread: ThreadId,
+    executed: Quantity,
 }
 
 impl Followed {
     /// The executed shares from which a new quantity counts.
     fn seen(&self) -> Quantity {
-        self.looked_at.or(self.reported).unwrap_or(self.executed)
+        self.look.map(|look| look.executed).or(self.reported).unwrap_or(self.executed)
+    }
+
+    /// This thread has read a report after which the order had `executed` shares.
+    fn on_read(&mut self, executed: Quantity) {
+        self.reported = Some(executed);
+        if let Some(look) = self.look.as_mut().filter(|look| look.thread == thread::current().id())
+        {
+            look.executed = look.executed.max(executed);
+        }
     }
 }
 
@@ -92,13 +109,18 @@ impl Ticket {
     /// [`Broker::replace`] or [`Broker::cancel`].
     pub fn status(&self) -> OrderStatus {
         let followed = &mut *lock(&self.0);
-        followed.looked_at = Some(followed.executed);
+        followed.look = Some(Look { thread: thread::current().id(), executed: followed.executed });
         followed.status
     }
 
     /// As [`Ticket::status`], for a look from which no quantity follows.
     pub fn peek(&self) -> OrderStatus {
         lock(&self.0).status
+    }
+
+    /// A copy that no report changes, and that no broker knows. A look at it has no effect on this ticket.
+    pub fn frozen(&self) -> Ticket {
+        Ticket(Arc::new(Mutex::new(*lock(&self.0))))
     }
 }
 
@@ -114,8 +136,10 @@ struct Desk {
 }
 
 struct Records {
-    /// Reports, and what happens to the session.
-    unread: Unread<Event>,
+    /// Reports, and what happens to the session, each with its `day`.
+    unread: Unread<(u32, Event)>,
+    /// New sessions so far. Each numbers its orders from 1.
+    day: u32,
     /// By the first reference of each order. Those that nobody holds are removed when the map reaches `tickets_max`.
     tickets: BTreeMap<Urn, Weak<Mutex<Followed>>>,
     tickets_max: usize,
@@ -142,7 +166,7 @@ impl Records {
         // A blocked firm's login is refused again and again.
         let is_repeat = matches!(event, Event::LoginRefused(why) if self.refusal == Some(why));
         if !is_repeat && !matches!(event, Event::Settled(_)) {
-            self.unread.push(event);
+            self.unread.push((self.day, event));
         }
         match event {
             Event::Report(update) => {
@@ -175,6 +199,7 @@ impl Records {
                     }
                 }
                 self.done = Urn(0);
+                self.day += 1;
             }
             Event::LoginRefused(why) => self.refusal = Some(why),
             Event::Ready => self.refusal = None,
@@ -205,7 +230,7 @@ impl Records {
         let status =
             OrderStatus { order, cancel_reason: None, refused_replace: None, instructions };
         let followed =
-            Arc::new(Mutex::new(Followed { status, executed, looked_at: None, reported: None }));
+            Arc::new(Mutex::new(Followed { status, executed, look: None, reported: None }));
         self.tickets.insert(order.first_urn, Arc::downgrade(&followed));
         Ticket(followed)
     }
@@ -213,15 +238,13 @@ impl Records {
     /// The next event that the program has not read.
     fn pop(&mut self) -> Option<Result<Event, Error>> {
         let next = self.unread.pop()?;
-        if let Ok(Event::Report(Update { order: Some(order), .. })) = next
+        if let Ok((day, Event::Report(Update { order: Some(order), .. }))) = next
+            && day == self.day
             && let Some(ticket) = self.held(order.first_urn)
-            && let followed = &mut *lock(&ticket.0)
-            // Not a report of before its last replace, or of another day's order with the same reference.
-            && followed.status.order.order_ref == order.order_ref
         {
-            followed.reported = Some(order.executed);
+            lock(&ticket.0).on_read(order.executed);
         }
-        Some(next)
+        Some(next.map(|(_, event)| event))
     }
 
     fn follow(&mut self, update: &Update) {
@@ -278,6 +301,7 @@ impl Broker {
             (session.broker().poll_fd().into_iter().collect(), BTreeMap::new(), BTreeMap::new());
         let records = Records {
             unread: Unread::new(),
+            day: 0,
             tickets,
             tickets_max: 0,
             answers,
@@ -297,17 +321,20 @@ impl Broker {
     /// program's login. Waits until all reports of the time between have come.
     ///
     /// # Errors
-    /// [`Error::LoginRefused`].
+    /// [`Error::LoginRefused`]. After an error the broker goes on trying, but gives way to another program.
     pub fn login(&self) -> Result<(), Error> {
         self.with(|desk| {
             desk.records.refusal = None;
             desk.session.login();
         })?;
-        self.await_login()
+        self.await_login().inspect_err(|_| {
+            // Nobody waits for it any more, so it must not throw out a program that logs in later.
+            _ = self.with(|desk| desk.session.broker_mut().give_way_in_this_login());
+        })
     }
 
     fn await_login(&self) -> Result<(), Error> {
-        let ready = self.0.wait_while_it_grows(
+        let ready = self.0.wait_while_it_moves(
             |desk| desk.session.broker().next_report(),
             |desk| match desk.records.refusal {
                 Some(why @ (RefusedCode::NotAuthorised | RefusedCode::Time)) => {
@@ -396,8 +423,7 @@ impl Broker {
             let followed = &mut *lock(&ticket.0);
             let order = followed.status.order;
             if by == SettledBy::Report || order.urn == used || order.state != OrderState::Live {
-                followed.looked_at = None;
-                followed.reported = None;
+                followed.look = None;
                 return Ok(by);
             }
         }
@@ -429,8 +455,8 @@ impl Broker {
 
     /// As [`Session::replace`], and waits for the answer. The ticket then has the new order.
     ///
-    /// `open` counts from what you have seen of the order since you last changed it: from your last [`Ticket::status`], or
-    /// else from the last of its reports that you have read, or else from now. Later executions count against it.
+    /// `open` counts from what you have seen of the order: from the last of its reports that you have read, or from a
+    /// [`Ticket::status`] since its last change. Later executions count against it. If you have seen neither, it counts from now.
     ///
     /// # Errors
     /// Those of [`Session::replace`]; [`Error::ReplaceRefused`]; [`Error::Rejected`], after which the old order stays.

@@ -50,8 +50,8 @@ impl Market {
             Follower { feed, clock: SystemClock::new(), unread: Unread::new(), is_closed: false };
         let market = Market(Kept::new(follower, fds, options)?);
         let mut why = String::new();
-        let joined = market.0.wait_while_it_grows(
-            |follower| follower.feed.handler().next(),
+        let joined = market.0.wait_while_it_moves(
+            |follower| follower.feed.progress(),
             |follower| {
                 let books = follower.feed.books(follower.clock.now());
                 books.map_err(|error| why = error.to_string()).ok()?;

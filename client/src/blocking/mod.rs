@@ -88,8 +88,8 @@ impl<T: Polled> Kept<T> {
         self.owner.check().map(|()| lock(&self.shared))
     }
 
-    /// [`Kept::wait`] for the timeout of the options, and for as many more as `progress` grows in.
-    fn wait_while_it_grows<R>(
+    /// [`Kept::wait`] for the timeout of the options, and for as many more as `progress` changes in.
+    fn wait_while_it_moves<R>(
         &self,
         progress: impl Fn(&T) -> u64,
         mut find: impl FnMut(&mut T) -> Option<Result<R, Error>>,
@@ -97,7 +97,7 @@ impl<T: Polled> Kept<T> {
         loop {
             let before = progress(&*self.lock()?);
             let found = self.wait(self.options.timeout, &mut find)?;
-            if found.is_some() || progress(&*self.lock()?) <= before {
+            if found.is_some() || progress(&*self.lock()?) == before {
                 return Ok(found);
             }
         }

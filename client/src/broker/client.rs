@@ -11,6 +11,7 @@ use super::builder::{Order, encode_with};
 use super::config::{BrokerConfig, ConfigErrors};
 use super::event::BrokerEvent;
 use super::order::{NewOrder, OrderFilter, ReplaceOrder, SendError, Sent, TimeInForce};
+use super::renewal::Renewal;
 use super::state::{BrokerCounters, Core, Logoff, Phase, State};
 use rialto_base::types::*;
 use rialto_base::wire::ouch::{self, Instructions};
@@ -222,6 +223,12 @@ impl<P: Port> Broker<P> {
             self.core.renewal = None;
         }
         self.login_by_itself();
+    }
+
+    /// Lets [`Broker::give_way_after_loss`] apply to a login that was asked for, from its next attempt on.
+    pub(crate) fn give_way_in_this_login(&mut self) {
+        let dead_ns = Core::dead_ns(self.core.config.dead_time_ms);
+        self.core.renewal.get_or_insert(Renewal::new(dead_ns));
     }
 
     /// [`Broker::login`] that no program has asked for, so [`Broker::give_way_after_loss`] applies to it.

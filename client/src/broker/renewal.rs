@@ -23,12 +23,20 @@ pub(super) struct Renewal {
     heard: Option<Nanos>,
     /// The first refusal of those that have followed each other without an outage.
     refused_since: Option<Nanos>,
+    /// The last poll while it was bound.
+    polled: Option<Nanos>,
 }
 
 impl Renewal {
     /// For a binding with this session timeout.
     pub fn new(dead_ns: u64) -> Renewal {
-        Renewal { dead_ns, heard: None, refused_since: None }
+        Renewal { dead_ns, heard: None, refused_since: None, polled: None }
+    }
+
+    /// A poll while it is bound. Returns true if the program has slept for longer than the session timeout. The binding has
+    /// then ended, although heartbeats of before may still wait in the socket.
+    pub fn has_overslept(&mut self, now: Nanos) -> bool {
+        self.polled.replace(now).is_some_and(|polled| now.since(polled) > self.dead_ns)
     }
 
     /// False while the binding that a login would end is our own.

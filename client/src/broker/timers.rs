@@ -131,7 +131,8 @@ impl Core {
             on_event(BrokerEvent::EndOfDay, &[]);
             return;
         }
-        if quiet > dead_ns {
+        let has_overslept = self.renewal.as_mut().is_some_and(|renewal| renewal.has_overslept(now));
+        if quiet > dead_ns || (has_overslept && ended.is_none()) {
             self.disconnect(Gone::Silence, now, on_event);
             return;
         }

@@ -55,6 +55,21 @@ int main(void) {
     assert(rialto_login(client) == 0);
     await(client, RIALTO_READY, 0);
     await(other, RIALTO_DISPLACED, 0);
+
+    // 10 and 60 shares execute at once. The list has both, so 30 is what stays open.
+    rialto_order sell = {.size = sizeof sell, .side = 'S', .symbol = "BETA", .quantity = 10, .price = 100000, .flags = RIALTO_MORE};
+    rialto_order buy = {.size = sizeof buy, .side = 'B', .symbol = "BETA", .quantity = 100, .price = 100000};
+    assert(rialto_enter(client, &sell) > 0 && (sell.quantity = 60) && rialto_enter(client, &sell) > 0);
+    int64_t urn = rialto_enter(client, &buy);
+    do await(client, RIALTO_REPORT, 'E');
+    while (event.urn != urn);
+    rialto_open_order both[2];
+    assert(event.open == 90 && rialto_get_orders(client, both, sizeof *both, 2) == 2 && both[1].open == 30);
+    urn = rialto_replace(client, urn, both[1].open, 99000);
+    await(client, RIALTO_REPORT, 'U');
+    assert(event.open == 30);
+    assert(rialto_cancel(client, urn, 20) > 0 && rialto_reprice(client, urn, 98000) == RIALTO_NOT_READY);
+
     assert(rialto_close(other) == 0 && rialto_close(client) == 0);
     puts("passed");
 }

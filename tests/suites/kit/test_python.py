@@ -111,6 +111,7 @@ def test_a_quantity_counts_from_the_last_look_at_the_order(alfa):
         order = alfa.buy("ALPH", 100, "10.00")
         seen = order.open
         fill(30)
+        assert "open=70" in repr(order)
         assert order.replace(seen, order.price + 1).open == 70
         fill(10)
         assert order.replace(price="10.00").open == 60
@@ -125,6 +126,19 @@ def test_a_quantity_counts_from_the_last_look_at_the_order(alfa):
         assert (order.open, order.executed) == (0, 75)
         with pytest.raises(TypeError, match="a quantity, a price, or both"):
             order.replace()
+
+
+def test_a_quantity_counts_from_the_last_report_that_was_read(alfa):
+    with rialto.Broker(GATEWAY, "BRVO01", "03" * 32) as brvo:
+        order = alfa.buy("ALPH", 100, "10.00")
+        left = order.open
+        fills = (report for report in alfa.reports(60) if report.kind == "executed")
+        for sold, open in (((30, 30), 40), ((20,), 20)):
+            for shares in sold:
+                brvo.sell("ALPH", shares)
+            until("all are applied", lambda: alfa.position("ALPH").bought == brvo.position("ALPH").sold > 0)
+            left -= next(fills).quantity
+            assert f"open={open}," in repr(order.replace(left))
 
 
 def test_a_forked_child_gets_errors_and_leaves_the_session_alone(alfa):
@@ -185,6 +199,18 @@ def test_a_position_that_may_be_wrong_is_an_error(alfa, node):
     assert alfa.position("ALPH").shares == 100
     alfa.close()
     assert alfa.position("ALPH").shares == 100
+
+
+def test_closing_does_not_make_a_doubtful_position_right(node):
+    broker = rialto.Broker(GATEWAY, "ALFA01", "01" * 32, timeout=2)
+    node.freeze()
+    assert "disconnected" in (it.kind for it in broker.events(60))
+    with pytest.raises(TimeoutError, match="reports may be missing"):
+        broker.position("ALPH")
+    broker.close()
+    with pytest.raises(rialto.NotReady, match="reports may be missing"):
+        broker.position("ALPH")
+    node.thaw()
 
 
 def test_after_a_day_whose_last_reports_are_lost_a_position_must_be_set_again(alfa, node):
