@@ -43,9 +43,11 @@ mod session;
 pub mod settings;
 mod sheet;
 
-pub use broker::builder::{Lifetime, Order};
+pub use broker::builder::Order;
 pub use error::Error;
 pub use feed::{Feed, FeedEvent, FeedUpdate};
+#[doc(inline)]
+pub use rialto_base::wire::ouch::Lifetime;
 pub use session::{Event, Session, Summary, Update};
 pub use sheet::Sheet;
 #[doc(inline)]

@@ -15,8 +15,8 @@ use output::Output;
 use rialto_base::types::*;
 use rialto_base::wire::ouch::SelfMatch;
 use rialto_base::wire::session::RefusedCode;
-use rialto_client::Sheet;
 use rialto_client::broker::{Broker, BrokerConfig, OrderFilter, StartAt, refusal_text};
+use rialto_client::{Lifetime, Sheet};
 use rialto_control::config::Config;
 use rialto_net::UdpPort;
 use rialto_node::text::with_causes;
@@ -94,24 +94,6 @@ pub struct Arguments {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum)]
-enum Lifetime {
-    /// Stays open until it is filled or canceled, or the day ends
-    Day,
-    /// Trades what it can at once; the rest is canceled
-    Ioc,
-    /// Trades all shares at once, or none
-    Fok,
-    /// Stays open for as many days as the venue allows, or to the date of --good-till
-    Gtc,
-    /// Only for the auction of the opening or re-opening call that runs now
-    #[value(alias = "opg")]
-    Open,
-    /// Only for the closing auction
-    #[value(alias = "cls")]
-    Close,
-}
-
-#[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum)]
 enum Prevention {
     /// They trade
     None,
@@ -149,7 +131,7 @@ struct OrderArguments {
     #[arg(value_parser = parse_price, allow_negative_numbers = true)]
     price: Price,
     /// Time in force; for a market order without --stop, day means ioc, except during a call
-    #[arg(long, value_enum, default_value = "day")]
+    #[arg(long, value_parser = kind::tif_parser(), default_value = "day")]
     tif: Lifetime,
     #[command(flatten)]
     kind: kind::Kind,

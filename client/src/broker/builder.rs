@@ -4,43 +4,7 @@ use super::order::{NewOrder, TimeInForce};
 use crate::Error;
 use rialto_base::types::conflicts::Asked;
 use rialto_base::types::*;
-use rialto_base::wire::ouch::{self, Cross, GoodTill, Instructions, SelfMatch};
-
-/// How long an order lives.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
-pub enum Lifetime {
-    /// Until the day ends.
-    Day,
-    /// What does not trade at once is canceled.
-    Immediate,
-    /// All of it trades at once, or nothing.
-    FillOrKill,
-    /// For 1 to 86,399 s from its entry, at most until the day ends.
-    Seconds(u32),
-    /// Until the end of this date, in days since 1970 ([`gregorian::days_of`]).
-    Date(u32),
-    /// For as many days as the venue allows.
-    TillCanceled,
-    /// Only for the auction of the opening or re-opening call that runs now.
-    OnOpen,
-    /// Only for the closing auction.
-    OnClose,
-}
-
-impl Lifetime {
-    /// That of an open order with these instructions.
-    pub fn of_open(instructions: &Instructions) -> Lifetime {
-        match (instructions.cross, instructions.good_till) {
-            (Some(Cross::Open | Cross::Reopen), _) => Lifetime::OnOpen,
-            (Some(Cross::Close), _) => Lifetime::OnClose,
-            (_, Some(GoodTill::Seconds(seconds))) => Lifetime::Seconds(seconds),
-            (_, Some(GoodTill::Date(days))) => Lifetime::Date(days),
-            (_, Some(GoodTill::Canceled)) => Lifetime::TillCanceled,
-            _ => Lifetime::Day,
-        }
-    }
-}
+use rialto_base::wire::ouch::{self, Instructions, Lifetime, SelfMatch};
 
 /// A new order. It begins as a market order of the session's account, as principal.
 ///
@@ -98,17 +62,9 @@ impl Order {
     /// Replaces the default: [`Lifetime::Immediate`] for a market order that is no stop, otherwise [`Lifetime::Day`].
     #[inline]
     pub fn lifetime(mut self, lifetime: Lifetime) -> Order {
-        let is_immediate = matches!(lifetime, Lifetime::Immediate | Lifetime::FillOrKill);
-        self.terms.tif = if is_immediate { TimeInForce::Immediate } else { TimeInForce::Day };
+        self.terms.tif = if lifetime.rests() { TimeInForce::Day } else { TimeInForce::Immediate };
         self.terms.min_quantity = (lifetime == Lifetime::FillOrKill).then_some(self.terms.quantity);
-        (self.instructions.good_till, self.instructions.cross) = match lifetime {
-            Lifetime::Day | Lifetime::Immediate | Lifetime::FillOrKill => (None, None),
-            Lifetime::Seconds(seconds) => (Some(GoodTill::Seconds(seconds)), None),
-            Lifetime::Date(days) => (Some(GoodTill::Date(days)), None),
-            Lifetime::TillCanceled => (Some(GoodTill::Canceled), None),
-            Lifetime::OnOpen => (None, Some(Cross::Open)),
-            Lifetime::OnClose => (None, Some(Cross::Close)),
-        };
+        lifetime.instruct(&mut self.instructions);
         Order { has_lifetime: true, ..self }
     }
 

@@ -3,7 +3,6 @@
 use super::client_ids::ClientIds;
 use super::lasting::Lasting;
 use super::reasons;
-use super::requests::LIVES;
 use crate::config::Capacity;
 use crate::history::accounts::Cursor;
 use crate::market::answers::side_text;
@@ -230,8 +229,16 @@ pub fn status_text(status: Status) -> &'static str {
 }
 
 /// A time in force in one word.
-pub fn lives_text(lives: Lives) -> &'static str {
-    LIVES.iter().find(|known| known.0 == lives).map_or("day", |known| known.1)
+pub fn lifetime_text(lifetime: Lifetime) -> &'static str {
+    match lifetime {
+        Lifetime::Immediate => "ioc",
+        Lifetime::FillOrKill => "fok",
+        Lifetime::Seconds(_) => "gtt",
+        Lifetime::Date(_) | Lifetime::TillCanceled => "gtc",
+        Lifetime::OnOpen => "on_open",
+        Lifetime::OnClose => "on_close",
+        _ => "day",
+    }
 }
 
 impl OrderAnswer {
@@ -257,7 +264,7 @@ impl OrderAnswer {
             executed: order.executed.0,
             open: order.open.0,
             average_price: order.average_price().map(Money),
-            time_in_force: order.terms.lives.map(lives_text),
+            time_in_force: order.terms.lifetime.map(lifetime_text),
             status: status_text(order.status),
             reason: reasons::of_order(order),
             created: Time(order.created),

@@ -14,7 +14,7 @@ use crate::http::Problem;
 use crate::records::accounts::*;
 use axum::http::StatusCode;
 use rialto_base::types::*;
-use rialto_base::wire::ouch::Instructions;
+use rialto_base::wire::ouch::{GoodTill, Instructions};
 use rialto_client::broker::ReplaceOrder;
 use tokio::time::Instant;
 
@@ -67,7 +67,10 @@ impl Trading {
         let client_id =
             request.client_order_id.clone().or(self.order_answer(&old)?.client_order_id);
         let origin = self.origin(caller, client_id.as_deref().unwrap_or_default());
-        let instructions = instruct(Instructions::default(), &terms, 0);
+        let mut instructions = instruct(Instructions::default(), &terms);
+        // A replace repeats the time in force, without its seconds or its date.
+        instructions.good_till =
+            instructions.good_till.and_then(|till| GoodTill::new(till.letter(), 0));
         let known = desk.begin(account, id, terms, Ask::Replace(replace, instructions, origin))?;
         if let Some(client) = &client_id {
             self.note_id(id, client, origin);

@@ -306,7 +306,7 @@ impl Desk {
 mod tests {
     use super::super::refusals::Refusal;
     use super::*;
-    use crate::records::accounts::{Lives, Watch};
+    use crate::records::accounts::{Lifetime, Watch};
     use crate::records::tests::Day;
     use rialto_exchange::command::Command;
 
@@ -335,7 +335,7 @@ mod tests {
             side: Some(Side::Buy),
             price: Price(1),
             shares: Quantity(1),
-            lives: Some(Lives::Day),
+            lifetime: Some(Lifetime::Day),
             kind: Default::default(),
             short: None,
         };

@@ -2,9 +2,9 @@
 
 use crate::http::Problem;
 use crate::records::Records;
-use crate::records::accounts::{Kind, Lives, Terms};
+use crate::records::accounts::{Kind, Lifetime, Terms};
 use crate::records::market::Cross as Auction;
-use rialto_base::wire::ouch::{Cross, GoodTill, Instructions};
+use rialto_base::wire::ouch::Instructions;
 
 /// Which of them a day offers.
 #[derive(Clone, Copy, Debug)]
@@ -53,15 +53,15 @@ impl Offers {
     /// 400 for an order that asks for more. The exchange would reject it without naming the field.
     pub fn admit(self, terms: &Terms) -> Result<(), Problem> {
         let Kind { peak, stop, hidden } = terms.kind;
-        let lives = |lives| terms.lives == Some(lives);
+        let lifetime = terms.lifetime.unwrap_or(Lifetime::Day);
         let all = [
             (peak.0 != 0, self.iceberg, "peak"),
             (hidden, self.hidden, "hidden"),
             (stop.0 != 0, self.stop, "stop_price"),
-            (lives(Lives::TillTime), self.gtt, "time_in_force gtt"),
-            (lives(Lives::TillCanceled), self.gtc, "time_in_force gtc"),
-            (lives(Lives::OnOpen), self.auction, "time_in_force on_open"),
-            (lives(Lives::OnClose), self.auction, "time_in_force on_close"),
+            (matches!(lifetime, Lifetime::Seconds(_)), self.gtt, "time_in_force gtt"),
+            (lifetime.spans_days(), self.gtc, "time_in_force gtc"),
+            (lifetime == Lifetime::OnOpen, self.auction, "time_in_force on_open"),
+            (lifetime == Lifetime::OnClose, self.auction, "time_in_force on_close"),
         ];
         let lacking = all.into_iter().filter(|(is_asked, is_offered, _)| *is_asked && !is_offered);
         refuse_by_name(&lacking.map(|(.., name)| name).collect::<Vec<_>>())
@@ -85,25 +85,19 @@ pub fn has_short_sales(records: &Records) -> bool {
 }
 
 /// The time in force of an order for the auction of the symbol's call; `None` = the symbol is in no call.
-pub fn lives_in_call(records: &Records, terms: &Terms) -> Option<Lives> {
+pub fn lifetime_in_call(records: &Records, terms: &Terms) -> Option<Lifetime> {
     let symbol = records.market.symbol(records.accounts.locate(terms.symbol)?)?;
     let cross = symbol.auctions.call.as_ref()?.cross;
-    Some(if cross == Some(Auction::Closing) { Lives::OnClose } else { Lives::OnOpen })
+    Some(if cross == Some(Auction::Closing) { Lifetime::OnClose } else { Lifetime::OnOpen })
 }
 
-/// Adds what `terms` ask for. `until`: seconds to live, or the last date; 0 = not stated.
-pub fn instruct(mut instructions: Instructions, terms: &Terms, until: u32) -> Instructions {
+/// Adds what `terms` ask for.
+pub fn instruct(mut instructions: Instructions, terms: &Terms) -> Instructions {
     let Kind { peak, stop, hidden } = terms.kind;
     instructions.hidden = hidden;
     instructions.short = terms.short;
     instructions.peak = (peak.0 != 0).then_some(peak);
     instructions.stop = (stop.0 != 0).then_some(stop);
-    match terms.lives {
-        Some(Lives::TillTime) => instructions.good_till = GoodTill::new(b'6', until),
-        Some(Lives::TillCanceled) => instructions.good_till = GoodTill::new(b'1', until),
-        Some(Lives::OnOpen) => instructions.cross = Some(Cross::Open),
-        Some(Lives::OnClose) => instructions.cross = Some(Cross::Close),
-        Some(Lives::Day | Lives::Immediate | Lives::FillOrKill) | None => {}
-    }
+    terms.lifetime.unwrap_or(Lifetime::Day).instruct(&mut instructions);
     instructions
 }

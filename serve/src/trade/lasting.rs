@@ -194,16 +194,16 @@ impl Lasting {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::records::accounts::{Kind, Lives, Terms};
+    use crate::records::accounts::{Kind, Lifetime, Terms};
 
     fn order(urn: u32, inner: &str, is_carried: bool) -> Order {
-        let (price, shares, lives) = (Price(1), Quantity(1), Some(Lives::TillCanceled));
+        let (price, shares, lifetime) = (Price(1), Quantity(1), Some(Lifetime::TillCanceled));
         let terms = Terms {
             symbol: Symbol::BLANK,
             side: None,
             price,
             shares,
-            lives,
+            lifetime,
             kind: Kind::default(),
             short: None,
         };

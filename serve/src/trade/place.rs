@@ -6,7 +6,7 @@ use super::client_ids::inner_id;
 use super::desk::{Ask, Outcome};
 use super::entry::has_controls;
 use super::keys::Caller;
-use super::kinds::{has_short_sales, instruct, lives_in_call};
+use super::kinds::{has_short_sales, instruct, lifetime_in_call};
 use super::lasting::Marks;
 use super::reasons::{self, Wish};
 use super::refusals::{Refusal, conflict, do_not_repeat, never, not_today, past_day, unknown};
@@ -27,9 +27,9 @@ pub const PATIENCE: Duration = Duration::from_secs(1);
 
 /// The order as the exchange is sent it.
 fn new_order(caller: &Caller, id: ClOrdId, terms: &Terms, capacity: Capacity) -> NewOrder {
-    let (tif, min_quantity) = match terms.lives {
-        Some(Lives::Immediate) => (TimeInForce::Immediate, None),
-        Some(Lives::FillOrKill) => (TimeInForce::Immediate, Some(terms.shares)),
+    let (tif, min_quantity) = match terms.lifetime {
+        Some(Lifetime::Immediate) => (TimeInForce::Immediate, None),
+        Some(Lifetime::FillOrKill) => (TimeInForce::Immediate, Some(terms.shares)),
         _ => (TimeInForce::Day, None),
     };
     let side = terms.side.unwrap_or(Side::Buy);
@@ -63,7 +63,6 @@ impl Trading {
         caller.needs(Role::Trade)?;
         let (terms, capacity) = (request.terms()?, request.capacity()?);
         let instructions = request.instructions(&terms)?;
-        let until = request.until(&terms)?;
         self.offers().admit(&terms)?;
         let desk = self.desk(caller)?;
         if instructions != Instructions::default() && self.live.read(has_controls) == Some(false) {
@@ -75,25 +74,28 @@ impl Trading {
         let (account, client_id) = (caller.account, &request.client_order_id);
         let id = self.inner_id(account, client_id);
         // Only what is sent depends on the call: a copy of the request that comes after its end is the same request.
-        let in_call = |records: &Records| lives_in_call(records, &terms);
+        let in_call = |records: &Records| lifetime_in_call(records, &terms);
         let joins = request.may_join_auction().then(|| self.live.read(in_call)?).flatten();
-        let sent = Terms { lives: joins.or(terms.lives), ..terms };
+        let sent = Terms { lifetime: joins.or(terms.lifetime), ..terms };
         let order = new_order(caller, id, &sent, capacity.unwrap_or(caller.capacity));
-        let order = client::Order::of_parts(order, instruct(instructions, &sent, until));
+        let order = client::Order::of_parts(order, instruct(instructions, &sent));
         let origin = self.origin(caller, client_id);
         let order = origin.map_or(order, |origin| order.origin(origin));
         let known = desk.begin(account, id, terms, Ask::Enter(order))?;
         // Also of a known order, which another host may have placed.
         self.note_id(id, client_id, origin);
-        if known.is_none() && terms.lives == Some(Lives::TillCanceled) {
+        if known.is_none() && terms.lifetime.is_some_and(Lifetime::spans_days) {
             self.tidy_lasting();
         }
         let is_same = |order: &Order| {
-            let is_for_auction = matches!(order.terms.lives, Some(Lives::OnOpen | Lives::OnClose));
+            let is_for_auction =
+                matches!(order.terms.lifetime, Some(Lifetime::OnOpen | Lifetime::OnClose));
             let has_joined = is_for_auction && request.may_join_auction();
             let both = capacity.zip(Capacity::of_letter(order.capacity));
-            order.may_be_placed_with(&Terms { lives: terms.lives.filter(|_| !has_joined), ..terms })
-                && request.may_have_instructed(order, until)
+            order.may_be_placed_with(&Terms {
+                lifetime: terms.lifetime.filter(|_| !has_joined),
+                ..terms
+            }) && request.may_have_instructed(order)
                 && both.is_none_or(|(asked, known)| asked == known)
         };
         let outcome = match known {

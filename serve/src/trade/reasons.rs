@@ -5,7 +5,7 @@
 use super::kinds::instruct;
 use crate::http::Problem;
 use crate::records::Records;
-use crate::records::accounts::{Accounts, Lives, Order, Reason, Terms, held};
+use crate::records::accounts::{Accounts, Lifetime, Order, Reason, Terms, held};
 use crate::records::market::SymbolRecords;
 use axum::http::StatusCode;
 use rialto_base::types::*;
@@ -74,7 +74,7 @@ pub fn code_of_order(order: &Order) -> Option<&'static str> {
         Reason::ReplaceRefused(_) => "change_refused",
         Reason::Canceled(b'U') => "requested",
         Reason::Canceled(b'I')
-            if matches!(order.terms.lives, Some(Lives::OnOpen | Lives::OnClose)) =>
+            if matches!(order.terms.lifetime, Some(Lifetime::OnOpen | Lifetime::OnClose)) =>
         {
             "auction_over"
         }
@@ -213,7 +213,7 @@ pub fn of_order(order: &Order) -> Option<String> {
         _ if is_by(CanceledBy::Capacity) => "the exchange had no room for its next peak, or for the triggered stop".into(),
         Reason::Canceled(b'D') => "the price test applies: a short sale must be a shown limit order above the best bid; without a bid or in a call, above the last price".into(),
         Reason::Canceled(letter) => {
-            cancel_cause(letter, &instruct(Instructions::default(), &order.terms, 0)).into()
+            cancel_cause(letter, &instruct(Instructions::default(), &order.terms)).into()
         }
         Reason::Rejected(reason) => order.barred().map_or(reject_text(reason), Barred::text).into(),
         Reason::ReplaceRefused(reason) => {

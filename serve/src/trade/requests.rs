@@ -4,7 +4,7 @@ use super::client_ids::is_client_id;
 use super::kinds::refuse_by_name;
 use crate::config::Capacity;
 use crate::http::Problem;
-use crate::records::accounts::{Kind, Lives, Order, Status, Terms};
+use crate::records::accounts::{Kind, Lifetime, Order, Status, Terms};
 use rialto_base::types::conflicts::{Asked, Conflict};
 use rialto_base::types::*;
 use rialto_base::wire::ouch::{Instructions, SelfMatch};
@@ -98,16 +98,6 @@ pub struct NewOrderRequest {
     pub is_id_made: bool,
 }
 
-/// Each time in force with its word.
-pub const LIVES: [(Lives, &str); 7] = [
-    (Lives::Day, "day"),
-    (Lives::Immediate, "ioc"),
-    (Lives::FillOrKill, "fok"),
-    (Lives::TillTime, "gtt"),
-    (Lives::TillCanceled, "gtc"),
-    (Lives::OnOpen, "on_open"),
-    (Lives::OnClose, "on_close"),
-];
 /// Seconds to live at most.
 pub const SECONDS_MAX: u32 = 86_399;
 
@@ -138,30 +128,37 @@ impl NewOrderRequest {
         Ok(Instructions::new(post_only, self.self_match.as_deref().map(mode).transpose()?))
     }
 
-    /// The seconds to live or the last date of an order with these terms; 0 = none.
-    pub fn until(&self, terms: &Terms) -> Result<u32, Problem> {
-        let found = match (terms.lives, self.seconds, self.last_date.as_deref()) {
-            (Some(Lives::TillTime), Some(seconds @ 1..=SECONDS_MAX), None) => Ok(seconds),
-            (Some(Lives::TillTime), _, None) => Err("time_in_force gtt needs seconds, 1 to 86399"),
-            (Some(Lives::TillCanceled), None, Some(date)) => {
+    /// What `time_in_force`, `seconds` and `last_date` say together.
+    fn lifetime(&self, is_market: bool) -> Result<Lifetime, &'static str> {
+        let word = self.time_in_force.as_deref().unwrap_or(if is_market { "ioc" } else { "day" });
+        match (word, self.seconds, self.last_date.as_deref()) {
+            ("day", None, None) => Ok(Lifetime::Day),
+            ("ioc", None, None) => Ok(Lifetime::Immediate),
+            ("fok", None, None) => Ok(Lifetime::FillOrKill),
+            ("gtc", None, None) => Ok(Lifetime::TillCanceled),
+            ("on_open", None, None) => Ok(Lifetime::OnOpen),
+            ("on_close", None, None) => Ok(Lifetime::OnClose),
+            ("gtt", Some(seconds @ 1..=SECONDS_MAX), None) => Ok(Lifetime::Seconds(seconds)),
+            ("gtt", _, None) => Err("time_in_force gtt needs seconds, 1 to 86399"),
+            ("gtc", None, Some(date)) => {
                 let days = date_days(date).and_then(|days| u32::try_from(days).ok());
-                days.filter(|days| *days > 0).ok_or("last_date must look like 2026-03-09")
+                days.filter(|days| *days > 0)
+                    .map(Lifetime::Date)
+                    .ok_or("last_date must look like 2026-03-09")
             }
-            (_, None, None) => Ok(0),
+            (_, None, None) => Err(
+                "time_in_force must be \"day\", \"ioc\" or \"fok\", or where offered \"gtt\", \"gtc\", \
+                 \"on_open\" or \"on_close\"",
+            ),
             _ => Err("seconds belongs to time_in_force gtt, and last_date to gtc"),
-        };
-        found.map_err(Problem::bad_request)
+        }
     }
 
-    /// True when `order` may have been placed with this post-only, prevention and [`until`](Self::until). The log of a
-    /// rejection has none of them.
-    pub fn may_have_instructed(&self, order: &Order, until: u32) -> bool {
+    /// True when `order` may have been placed with this post-only and prevention. The log of a rejection has neither.
+    pub fn may_have_instructed(&self, order: &Order) -> bool {
         let asked = (self.post_only == Some(true), self.self_match.as_deref());
-        let seconds = order.expires.map(|at| at.since(order.created) / 1_000_000_000);
-        let is_as_long =
-            until == 0 || seconds.or(order.last_date.map(u64::from)) == Some(until.into());
         order.status == Status::Rejected
-            || is_as_long && asked == (order.post_only(), order.prevention().map(Prevention::text))
+            || asked == (order.post_only(), order.prevention().map(Prevention::text))
     }
 
     /// True for a market order that names no time in force: in a call it is one for the auction.
@@ -230,19 +227,18 @@ impl NewOrderRequest {
         };
         let is_stop = kind.starts_with("stop");
         let is_market = price == Price::MARKET && !is_stop;
-        let lives = match self.time_in_force.as_deref() {
-            None if is_market => Lives::Immediate,
-            None => Lives::Day,
-            Some(word) => LIVES.iter().find(|known| known.1 == word).map(|known| known.0).ok_or_else(|| {
-                let detail = "time_in_force must be \"day\", \"ioc\" or \"fok\", or where offered \"gtt\", \"gtc\", \
-                              \"on_open\" or \"on_close\"";
-                Problem::bad_request(detail)
-            })?,
-        };
+        let lifetime = self.lifetime(is_market).map_err(Problem::bad_request)?;
         let (shares, kind) = (Quantity(self.shares), self.conditions(is_stop)?);
         let short = self.short(side)?;
-        let terms =
-            Terms { symbol, side: Some(side), price, shares, lives: Some(lives), kind, short };
+        let terms = Terms {
+            symbol,
+            side: Some(side),
+            price,
+            shares,
+            lifetime: Some(lifetime),
+            kind,
+            short,
+        };
         // The other conflicts are the exchange's to reject, so that the order and its reason are on record.
         Err(Problem::bad_request(match asked(&terms) {
             asked if asked.has(Conflict::Market) => {
@@ -257,13 +253,16 @@ impl NewOrderRequest {
 }
 
 /// What an order with these terms asks for, except post-only.
-fn asked(&Terms { price, lives, kind, .. }: &Terms) -> Asked {
+fn asked(&Terms { price, lifetime, kind, .. }: &Terms) -> Asked {
     Asked {
         market: price == Price::MARKET,
-        immediate: matches!(lives, Some(Lives::Immediate | Lives::FillOrKill)),
-        fill_or_kill: lives == Some(Lives::FillOrKill),
-        good_till: matches!(lives, Some(Lives::TillTime | Lives::TillCanceled)),
-        auction: matches!(lives, Some(Lives::OnOpen | Lives::OnClose)),
+        immediate: matches!(lifetime, Some(Lifetime::Immediate | Lifetime::FillOrKill)),
+        fill_or_kill: lifetime == Some(Lifetime::FillOrKill),
+        good_till: matches!(
+            lifetime,
+            Some(Lifetime::Seconds(_) | Lifetime::Date(_) | Lifetime::TillCanceled)
+        ),
+        auction: matches!(lifetime, Some(Lifetime::OnOpen | Lifetime::OnClose)),
         post_only: false,
         hidden: kind.hidden,
         iceberg: kind.peak.0 != 0,

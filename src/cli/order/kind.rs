@@ -1,13 +1,13 @@
 //! `rialto order buy` and `sell`: the options that say what kind of order it is, and how it is entered.
 
 use super::session::Session;
-use super::{Lifetime, OrderArguments, WRONG};
+use super::{OrderArguments, WRONG};
 use crate::cli::text::{parse_time, time_of_day};
 use clap::Args;
+use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use rialto_base::types::conflicts::{Asked, Conflict};
 use rialto_base::types::*;
-use rialto_client as client;
-use rialto_client::Order;
+use rialto_client::{Lifetime, Order};
 use rialto_control::config::date_days;
 use std::process::ExitCode;
 
@@ -57,16 +57,16 @@ impl OrderArguments {
             self.is_plain_market() && peak.is_none() && !hidden && good_till.is_none();
         let asked = Asked {
             market,
-            immediate: matches!(tif, Lifetime::Ioc | Lifetime::Fok) || is_plain_market,
-            fill_or_kill: tif == Lifetime::Fok,
-            good_till: good_till.is_some() || tif == Lifetime::Gtc,
-            auction: matches!(tif, Lifetime::Open | Lifetime::Close),
+            immediate: !tif.rests() || is_plain_market,
+            fill_or_kill: tif == Lifetime::FillOrKill,
+            good_till: good_till.is_some() || tif == Lifetime::TillCanceled,
+            auction: matches!(tif, Lifetime::OnOpen | Lifetime::OnClose),
             post_only: self.post_only,
             hidden,
             iceberg: peak.is_some(),
             stop: stop.is_some(),
         };
-        if tif == Lifetime::Gtc && matches!(good_till, Some(End::After(_) | End::At(_))) {
+        if tif == Lifetime::TillCanceled && matches!(good_till, Some(End::After(_) | End::At(_))) {
             return Some("with --tif gtc, --good-till takes a last date, such as 2027-01-29");
         }
         Some(match asked.conflict()? {
@@ -116,14 +116,9 @@ impl Session {
             (None, Lifetime::Day) if a.is_plain_market() => {
                 return self.enter_market(order, a.follow);
             }
-            (None, Lifetime::Day) => client::Lifetime::Day,
-            (None, Lifetime::Ioc) => client::Lifetime::Immediate,
-            (None, Lifetime::Fok) => client::Lifetime::FillOrKill,
-            (None, Lifetime::Gtc) => client::Lifetime::TillCanceled,
-            (None, Lifetime::Open) => client::Lifetime::OnOpen,
-            (None, Lifetime::Close) => client::Lifetime::OnClose,
-            (Some(End::After(seconds)), _) => client::Lifetime::Seconds(seconds),
-            (Some(End::On(date)), _) => client::Lifetime::Date(date),
+            (None, lifetime) => lifetime,
+            (Some(End::After(seconds)), _) => Lifetime::Seconds(seconds),
+            (Some(End::On(date)), _) => Lifetime::Date(date),
             (Some(End::At(time)), _) => {
                 let now = self.venue_time()?;
                 let Some(seconds) = seconds_until(time, now) else {
@@ -133,7 +128,7 @@ impl Session {
                     );
                     return Ok(WRONG.into());
                 };
-                client::Lifetime::Seconds(seconds)
+                Lifetime::Seconds(seconds)
             }
         };
         self.send_order(&order.lifetime(lifetime), a.follow)
@@ -143,17 +138,15 @@ impl Session {
     /// show the way; each uses a reference. An order on close would be taken at any time, so it is sent only right after the
     /// exchange has said that there is a call, and before that, that it is not an opening one.
     fn enter_market(&mut self, order: Order, follow: bool) -> anyhow::Result<ExitCode> {
-        let in_call = (client::Lifetime::Immediate, RejectReason::OrderType as u16);
-        for (lifetime, refusal) in
-            [in_call, (client::Lifetime::OnOpen, RejectCode::CROSS.0), in_call]
-        {
+        let in_call = (Lifetime::Immediate, RejectReason::OrderType as u16);
+        for (lifetime, refusal) in [in_call, (Lifetime::OnOpen, RejectCode::CROSS.0), in_call] {
             self.unsaid = Some(refusal);
             let code = self.send_order(&order.lifetime(lifetime), follow)?;
             if self.unsaid.take().is_some() {
                 return Ok(code);
             }
         }
-        self.send_order(&order.lifetime(client::Lifetime::OnClose), follow)
+        self.send_order(&order.lifetime(Lifetime::OnClose), follow)
     }
 }
 
@@ -164,6 +157,33 @@ fn seconds_until(time: u64, now: u64) -> Option<u32> {
     let time = if time < day { time + now / day * day } else { time };
     let seconds = time.checked_sub(now)?.div_ceil(SECOND_NS);
     (1..DAY_SECONDS).contains(&seconds).then_some(seconds as u32)
+}
+
+/// Reads the words of `--tif`, and lists them in the help.
+pub(super) fn tif_parser() -> impl TypedValueParser<Value = Lifetime> {
+    let word = |name: &'static str, help: &'static str| PossibleValue::new(name).help(help);
+    let words = [
+        (Lifetime::Day, word("day", "Stays open until it is filled or canceled, or the day ends")),
+        (Lifetime::Immediate, word("ioc", "Trades what it can at once; the rest is canceled")),
+        (Lifetime::FillOrKill, word("fok", "Trades all shares at once, or none")),
+        (
+            Lifetime::TillCanceled,
+            word(
+                "gtc",
+                "Stays open for as many days as the venue allows, or to the date of --good-till",
+            ),
+        ),
+        (
+            Lifetime::OnOpen,
+            word("open", "Only for the auction of the opening or re-opening call that runs now")
+                .alias("opg"),
+        ),
+        (Lifetime::OnClose, word("close", "Only for the closing auction").alias("cls")),
+    ];
+    PossibleValuesParser::new(words.clone().map(|(_, word)| word)).map(move |text: String| {
+        let found = words.iter().find(|(_, word)| word.matches(&text, false));
+        found.expect("clap takes only these words").0
+    })
 }
 
 fn parse_end(text: &str) -> Result<End, String> {

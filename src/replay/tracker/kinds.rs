@@ -1,48 +1,10 @@
 //! What kind of order it is: how long it lives, what it shows, and when it enters.
 
 use rialto_base::types::*;
+use rialto_base::wire::ouch::Lifetime;
 use rialto_exchange::command::{GOOD_TILL_CANCELED, GOOD_TILL_TIME};
 use rialto_exchange::event::{CanceledBy, Conditioned};
 use serde::{Deserialize, Serialize};
-
-/// How long an order lives.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub enum Lives {
-    /// Until it is filled or canceled, or the day ends.
-    Day,
-    /// What does not trade at once is canceled.
-    Immediate,
-    /// All of it trades at once, or nothing.
-    FillOrKill,
-    /// Until a time of its day.
-    TillTime,
-    /// Through a last date.
-    TillCanceled,
-    /// For the opening or re-opening auction whose call runs.
-    OnOpen,
-    /// For the closing auction.
-    OnClose,
-}
-
-impl Lives {
-    /// From the letters of time in force and cross, and the minimum quantity.
-    pub fn new(tif: u8, cross: u8, minimum: Quantity) -> Lives {
-        match (cross, tif, minimum) {
-            (b'O' | b'H', ..) => Lives::OnOpen,
-            (b'C', ..) => Lives::OnClose,
-            (_, b'0', _) => Lives::Day,
-            (_, GOOD_TILL_TIME, _) => Lives::TillTime,
-            (_, GOOD_TILL_CANCELED, _) => Lives::TillCanceled,
-            (.., Quantity(0)) => Lives::Immediate,
-            _ => Lives::FillOrKill,
-        }
-    }
-
-    /// False when it ends with the command that enters it.
-    pub fn rests(self) -> bool {
-        !matches!(self, Lives::Immediate | Lives::FillOrKill)
-    }
-}
 
 /// The default is that of an ordinary order.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
@@ -73,6 +35,25 @@ pub struct Conditions {
 }
 
 impl Conditions {
+    /// How long an order lives that was accepted at `time` with OUCH's letters for Time In Force and Cross Type. One that is
+    /// good till canceled has a date by then.
+    pub fn lifetime(&self, (tif, cross): (u8, u8), minimum: Quantity, time: Nanos) -> Lifetime {
+        match (cross, tif, minimum) {
+            (b'O' | b'H', ..) => Lifetime::OnOpen,
+            (b'C', ..) => Lifetime::OnClose,
+            (_, b'0', _) => Lifetime::Day,
+            (_, GOOD_TILL_TIME, _) => {
+                let seconds = self.expires.map_or(0, |at| at.since(time) / 1_000_000_000);
+                Lifetime::Seconds(seconds.try_into().unwrap_or(u32::MAX))
+            }
+            (_, GOOD_TILL_CANCELED, _) => {
+                self.last_date.map_or(Lifetime::TillCanceled, Lifetime::Date)
+            }
+            (.., Quantity(0)) => Lifetime::Immediate,
+            _ => Lifetime::FillOrKill,
+        }
+    }
+
     /// `display`: the order's letter.
     pub fn kind(&self, display: u8) -> Kind {
         let (peak, stop) = (self.peak.unwrap_or_default(), self.stop.unwrap_or_default());

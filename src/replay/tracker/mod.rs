@@ -5,17 +5,20 @@
 //! No I/O, no clock: the same events always give the same orders.
 
 mod carryover;
+mod compat;
 mod kinds;
 mod order;
 mod slots;
 mod steps;
 
 pub use carryover::Carryover;
+#[allow(clippy::disallowed_types)] // it keeps its released path
+pub use compat::Lives;
 pub use kinds::{
-    Conditions, Kind, Lives, NOT_CARRIED, cancel_words, canceled_by_text, liquidity_text,
-    short_mark,
+    Conditions, Kind, NOT_CARRIED, cancel_words, canceled_by_text, liquidity_text, short_mark,
 };
 pub use order::{Fill, Order, Reason, Status, Step, Terms, long_text};
+pub use rialto_base::wire::ouch::Lifetime;
 pub use slots::Slots;
 pub use steps::{Preface, Request, Steps};
 

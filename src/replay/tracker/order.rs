@@ -1,6 +1,6 @@
 //! One order as its owner sees it, and what each step does to it.
 
-use super::{Kind, Lives};
+use super::{Kind, Lifetime};
 use rialto_base::types::*;
 use rialto_exchange::act::Prevention;
 use rialto_exchange::command::FLAG_POST_ONLY;
@@ -48,8 +48,8 @@ pub struct Terms {
     /// Shares; of a replace, the total of its chain.
     pub shares: Quantity,
     /// How long it lives; `None` = not known, as the log of a rejection does not say.
-    pub lives: Option<Lives>,
-    /// Peak, stop price and display; the default if `lives` is not known.
+    pub lifetime: Option<Lifetime>,
+    /// Peak, stop price and display; the default if `lifetime` is not known.
     pub kind: Kind,
     /// The mark of a short sale.
     pub short: Option<ShortMark>,
@@ -58,8 +58,15 @@ pub struct Terms {
 impl Terms {
     /// True when both may be of one request: what is not known is not compared.
     pub fn may_equal(&self, other: &Terms) -> bool {
-        let known = |terms: &Terms| Terms { lives: None, kind: Kind::default(), ..*terms };
-        self == other || self.lives.and(other.lives).is_none() && known(self) == known(other)
+        let known = |terms: &Terms| Terms { lifetime: None, kind: Kind::default(), ..*terms };
+        let is_as_long = match (self.lifetime, other.lifetime) {
+            (None, _) | (_, None) => return known(self) == known(other),
+            // The exchange gives such an order its date.
+            (Some(Lifetime::TillCanceled), Some(dated))
+            | (Some(dated), Some(Lifetime::TillCanceled)) => dated.spans_days(),
+            (own, others) => own == others,
+        };
+        is_as_long && self.kind == other.kind && known(self) == known(other)
     }
 }
 
@@ -294,7 +301,7 @@ impl Order {
 
     /// Its day is over, and no event has ended it: it lasts several days, or the day was given up.
     pub fn end_day(&mut self) {
-        if self.terms.lives == Some(Lives::TillCanceled) {
+        if self.terms.lifetime.is_some_and(Lifetime::spans_days) {
             self.status = Status::Carried;
         } else {
             self.cancel(Quantity(0), b'E');
@@ -305,6 +312,9 @@ impl Order {
         (self.open, self.status) = (Quantity(0), Status::Replaced);
         self.replaced_by = Some(new.key.urn);
         let shares = Quantity(self.executed.0.saturating_add(new.open.0));
+        // Seconds count from the first order's entry.
+        let is_timed = matches!(new.terms.lifetime, Some(Lifetime::Seconds(_)));
+        let lifetime = if is_timed { self.terms.lifetime } else { new.terms.lifetime };
         Order {
             first: self.first,
             chain: self.chain,
@@ -313,7 +323,7 @@ impl Order {
             executed_before: self.executed_before,
             flags: self.flags,
             client_id: if new.client_id.is_empty() { self.client_id } else { new.client_id },
-            terms: Terms { shares, ..new.terms },
+            terms: Terms { shares, lifetime, ..new.terms },
             shares,
             executed: self.executed,
             notional: self.notional,

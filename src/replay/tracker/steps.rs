@@ -3,7 +3,7 @@
 //! The log says an order in up to four events: the client's whole id, the name of a key, conditions, and the answer. A
 //! carried order has its identity in Genesis. This is the one place that joins them. It keeps no order.
 
-use super::{Conditions, Fill, Kind, Lives, Order, Step, Terms, long_text};
+use super::{Conditions, Fill, Kind, Order, Step, Terms, long_text};
 use rialto_base::types::*;
 use rialto_exchange::event::*;
 use rialto_exchange::identity::{DayCode, Identities, Identity, OrderId, OrderKey};
@@ -141,7 +141,7 @@ impl Steps {
             side: Some(m.side),
             price: m.price,
             shares: m.quantity,
-            lives: Some(Lives::new(m.tif, m.cross, minimum)),
+            lifetime: Some(conditions.lifetime((m.tif, m.cross), minimum, at.1)),
             kind: conditions.kind(m.display),
             short: m.short_mark(),
         };
@@ -177,7 +177,7 @@ impl Steps {
         let price = Price(u32::try_from(m.price).unwrap_or(0));
         let (side, short) = (Side::of_order(m.side), ShortMark::from_letter(m.side));
         let (shares, kind) = (m.quantity, Kind::default());
-        let terms = Terms { symbol: m.symbol, side, price, shares, lives: None, kind, short };
+        let terms = Terms { symbol: m.symbol, side, price, shares, lifetime: None, kind, short };
         let mut order = Order {
             received: m.received,
             cl_ord_id: m.cl_ord_id,

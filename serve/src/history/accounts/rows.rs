@@ -11,7 +11,7 @@ use rialto_control::config::date_days;
 use rialto_exchange::act::Prevention;
 use rialto_exchange::command::FLAG_POST_ONLY;
 use rialto_exchange::event::Barred;
-use rialto_replay::tracker::{Fill, Step, canceled_by_text, short_mark};
+use rialto_replay::tracker::{Conditions, Fill, Step, canceled_by_text, short_mark};
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
@@ -201,12 +201,18 @@ fn row(
             }
         };
         let minimum = Quantity(small(minimum)?);
+        let conditions = Conditions {
+            expires: expires.map(Nanos),
+            last_date: date_days(last_date).and_then(|days| days.try_into().ok()),
+            ..Conditions::default()
+        };
         let terms = Terms {
             symbol: Symbol::new(symbol).unwrap_or_default(),
             side: Side::from_letter(letter(side).to_ascii_uppercase()),
             price,
             shares,
-            lives: (event != "rejected").then(|| Lives::new(letter(tif), letter(cross), minimum)),
+            lifetime: (event != "rejected")
+                .then(|| conditions.lifetime((letter(tif), letter(cross)), minimum, at.1)),
             kind: Kind {
                 peak: Quantity(small(peak)?),
                 stop: Price(small(stop)?),
@@ -220,8 +226,8 @@ fn row(
             (continues.parse().ok(), Quantity(small(before)?));
         (order.reference, order.chain) =
             (OrderRef(reference.unwrap_or(0)), OrderRef(chain.unwrap_or(0)));
-        (order.expires, order.earlier) = (expires.map(Nanos), earlier.map(OrderRef));
-        order.last_date = date_days(last_date).and_then(|days| days.try_into().ok());
+        (order.expires, order.earlier) = (conditions.expires, earlier.map(OrderRef));
+        order.last_date = conditions.last_date;
         // A service sends a digest there, which means nothing to the client.
         order.cl_ord_id = ClOrdId::new(short_id).filter(|_| !is_service).unwrap_or(ClOrdId::BLANK);
         order.client_id = LongText::new(long_id).unwrap_or_default();

@@ -3,7 +3,7 @@
 use super::*;
 use crate::history::costs::{Costs, CostsOfDay};
 use crate::records::accounts::tests::Pair;
-use crate::records::accounts::{Account, Execution, Filter, Lives, Status, Which};
+use crate::records::accounts::{Account, Execution, Filter, Lifetime, Status, Which};
 use crate::records::tests::Day as RandomDay;
 use crate::store::orders::Orders;
 use ::parquet::basic::Type as Physical;
@@ -186,7 +186,7 @@ fn a_past_day_has_the_orders_and_executions_that_its_records_had() {
     for status in [Status::Filled, Status::Canceled, Status::Replaced, Status::Rejected] {
         assert!(orders.iter().any(|order| order.status == status), "{status:?}");
     }
-    assert!(orders.iter().any(|order| order.terms.lives == Some(Lives::Immediate)));
+    assert!(orders.iter().any(|order| order.terms.lifetime == Some(Lifetime::Immediate)));
     let executions = account.executions(&ALL).rows.into_iter();
     let executions = executions.map(|row| Execution { locate: Locate(0), position: None, ..row });
     assert!(listed::<Execution>(&past, &own).into_iter().eq(executions));

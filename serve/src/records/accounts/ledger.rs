@@ -4,7 +4,7 @@
 //! operation but a bust is O(log symbols). What is free can fall below 0 for a moment, and then shows as 0. An order of the day
 //! before may be accepted without the means, and is canceled by the same command. A range of busts is booked at once, and told one by one.
 
-use super::{Basis, EXECUTIONS_KEPT, Holding, Lives, Move, Order};
+use super::{Basis, EXECUTIONS_KEPT, Holding, Lifetime, Move, Order};
 use rialto_base::types::*;
 use rialto_exchange::event::{Broken, Executed};
 use serde::{Deserialize, Serialize};
@@ -114,7 +114,8 @@ impl Ledger {
 
     /// `order` holds the means for its open shares, a buy `each` for a share. With `sign` -1 it releases them.
     pub(super) fn hold(&mut self, order: &Order, each: Price, sign: i64) {
-        let Some(side) = order.terms.side.filter(|_| order.terms.lives.is_some_and(Lives::rests))
+        let Some(side) =
+            order.terms.side.filter(|_| order.terms.lifetime.is_some_and(Lifetime::rests))
         else {
             return;
         };

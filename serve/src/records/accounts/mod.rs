@@ -16,7 +16,7 @@ pub use account::{Account, Bust, Execution, Filter, Gap, Gaps, Page, TooLate, Wh
 pub use basis::{Average, Basis, Holding, Move};
 pub use ledger::{Ledger, Position};
 pub use rialto_exchange::identity::{DayCode, NoOrderId, OrderId, OrderKey};
-pub use rialto_replay::tracker::{Kind, Lives, Order, Reason, Status, Terms};
+pub use rialto_replay::tracker::{Kind, Lifetime, Order, Reason, Status, Terms};
 
 use crate::notes;
 use rialto_base::types::*;
@@ -353,7 +353,7 @@ impl Accounts {
     fn add(&mut self, index: usize, order: Order) {
         let (seq, key, account) = (order.created_seq, order.key, &mut self.accounts[index]);
         account.ledger.hold(&order, held(&self.genesis, account.firm, order.limit), 1);
-        account.open.extend(order.terms.lives.is_some_and(Lives::rests).then_some(seq));
+        account.open.extend(order.terms.lifetime.is_some_and(Lifetime::rests).then_some(seq));
         self.places.insert(key, (index, seq));
         account.orders.insert(seq, order);
         account.note_change(seq, seq);

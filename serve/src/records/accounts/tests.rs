@@ -257,7 +257,7 @@ fn a_rejected_order_is_found_with_its_reason() {
     let order = pair.accounts.order_of_client(alpha(A1), alpha("c1")).unwrap();
     assert_eq!((order.key, order.status), (key, Status::Rejected));
     assert_eq!(order.reason, Some(Reason::Rejected(RejectReason::Price as u16)));
-    let asked = Terms { lives: Some(Lives::Day), ..order.terms };
+    let asked = Terms { lifetime: Some(Lifetime::Day), ..order.terms };
     assert!(order.terms.may_equal(&asked));
     assert!(!order.terms.may_equal(&Terms { shares: Quantity(99), ..asked }));
 }

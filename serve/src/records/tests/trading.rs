@@ -2,7 +2,7 @@
 
 use super::acts::name;
 use super::*;
-use crate::records::accounts::{Filter, Lives, Order, Which};
+use crate::records::accounts::{Filter, Lifetime, Order, Which};
 use crate::records::market::{Candles, Cross, Ring};
 use rialto_exchange::act::{Deed, Limit, Party, Record, ShortTest, Standing, Target};
 use rialto_exchange::event::Executed;
@@ -166,9 +166,9 @@ impl Day {
             old_urn: old.key.urn,
             urn: Urn(self.next_urn[session] - 1),
             quantity: Quantity(old.executed.0 + 1 + self.below(30) as u32),
-            tif: match old.terms.lives {
-                Some(Lives::TillTime) => GOOD_TILL_TIME,
-                Some(Lives::TillCanceled) => GOOD_TILL_CANCELED,
+            tif: match old.terms.lifetime {
+                Some(Lifetime::Seconds(_)) => GOOD_TILL_TIME,
+                Some(Lifetime::Date(_)) => GOOD_TILL_CANCELED,
                 _ => b'0',
             },
             display: if old.terms.kind.hidden { b'N' } else { b'Y' },
@@ -269,7 +269,7 @@ fn records_say_what_the_exchange_says_with_orders_of_all_kinds() {
             traded(|order| order.triggered.is_some()) && traded(|order| order.terms.kind.hidden)
         );
         assert!(traded(|order| order.terms.kind.peak.0 > 0) && traded(|order| order.fees < 0));
-        assert!(traded(|order| order.terms.lives == Some(Lives::OnClose)));
+        assert!(traded(|order| order.terms.lifetime == Some(Lifetime::OnClose)));
         assert!(orders.iter().any(|order| order.expires.is_some() && order.is_expired()));
 
         let symbols = day.records.market.symbols();

@@ -9,7 +9,7 @@ use super::words::{Named, asset_id, uuid};
 use crate::history::Span;
 use crate::history::accounts::{Cursor, Query};
 use crate::http::{Params, Problem, Strict};
-use crate::records::accounts::{Lives, Order, Status, Which};
+use crate::records::accounts::{Lifetime, Order, Status, Which};
 use crate::records::companies::Company;
 use crate::values::{Time, When};
 use axum::extract::{Path, State};
@@ -53,7 +53,7 @@ pub fn order_json(order: &Order, answer: OrderAnswer) -> Value {
         "order_type": answer.kind,
         "type": answer.kind,
         "side": answer.side,
-        "time_in_force": lives_text(order),
+        "time_in_force": lifetime_text(order),
         "limit_price": answer.price,
         "stop_price": answer.stop_price,
         "expires_at": answer.expires,
@@ -68,14 +68,14 @@ pub fn order_json(order: &Order, answer: OrderAnswer) -> Value {
 }
 
 /// The time in force in the word of these clients' closed list.
-pub fn lives_text(order: &Order) -> &'static str {
-    match order.terms.lives {
-        Some(Lives::Day | Lives::TillTime) | None => "day",
-        Some(Lives::Immediate) => "ioc",
-        Some(Lives::FillOrKill) => "fok",
-        Some(Lives::TillCanceled) => "gtc",
-        Some(Lives::OnOpen) => "opg",
-        Some(Lives::OnClose) => "cls",
+pub fn lifetime_text(order: &Order) -> &'static str {
+    match order.terms.lifetime {
+        Some(Lifetime::Immediate) => "ioc",
+        Some(Lifetime::FillOrKill) => "fok",
+        Some(Lifetime::Date(_) | Lifetime::TillCanceled) => "gtc",
+        Some(Lifetime::OnOpen) => "opg",
+        Some(Lifetime::OnClose) => "cls",
+        _ => "day",
     }
 }
 

@@ -7,7 +7,7 @@ use super::super::keys::Caller;
 use super::super::kinds::Offers;
 use super::super::refusals::Refusal;
 use super::super::requests::{ChangeRequest, NewOrderRequest, OtherFields, named_price, side};
-use super::lists::{lives_text, order_json};
+use super::lists::{lifetime_text, order_json};
 use super::words::{Digits, locate};
 use crate::http::{Params, Problem};
 use crate::records::accounts::Status;
@@ -132,7 +132,7 @@ pub async fn change(
         client_order_id: change.client_order_id,
     };
     let old = trading.find_any(&caller, &id).await?;
-    let own = if old.is_open() { lives_text(&old) } else { "day" };
+    let own = if old.is_open() { lifetime_text(&old) } else { "day" };
     let is_own = |word: &str| {
         word == own || word == "gtc" && (!old.is_open() || own == "day" && !offers.gtc)
     };

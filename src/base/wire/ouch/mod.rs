@@ -9,6 +9,7 @@ mod appendage;
 mod inbound;
 pub(super) mod instructions;
 mod keep;
+mod lifetime;
 mod notices;
 mod origin;
 mod outbound;
@@ -34,6 +35,7 @@ pub use instructions::{
     split_instructions,
 };
 pub use keep::{KEEP_TAG, put_keep, split_keep};
+pub use lifetime::Lifetime;
 pub use notices::{Broken, Notice, Restated};
 pub use origin::{ORIGIN_TAG, WITH_ORIGIN_BYTES_MAX, encode_with_origin, put_origin, split_origin};
 pub use outbound::{
