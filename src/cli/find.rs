@@ -39,6 +39,7 @@ const SHOWN_MAX: usize = 20;
   rialto admin find my-order-1           a client order id, or the id of a deposit or a withdrawal
   rialto admin find 20260131-0041-8000-8000-000100000007
                                          an order id or an execution id of the APIs
+  rialto admin find 20260131-17B         an ExecID or an OrderID of FIX
   rialto admin find 17 --day 2026-01-30")]
 pub struct Arguments {
     /// The id
@@ -78,6 +79,11 @@ pub fn run(a: Arguments, config: &Path, json: bool) -> anyhow::Result<ExitCode> 
     } else if all.found.is_empty() {
         let days = all.days.join(" and ");
         eprintln!("rialto: nothing in {days} has the id {:?}; --day searches another day", a.id);
+        if Wanted::of(a.id.trim()).of_day == Some(ApiId::FixRefusal) {
+            eprintln!(
+                "rialto: a FIX gateway has refused that order itself, so it never reached the exchange. The report's Text says why"
+            );
+        }
     } else {
         all.found.iter().for_each(print);
         if all.more > 0 {
@@ -100,13 +106,13 @@ fn find(data: &Path, a: &Arguments) -> anyhow::Result<Findings> {
             newest.with_context(|| format!("{} has no day", data.display()))?.dir
         }
     };
-    // A number may be the trade of an earlier day as well as an order of the newest one, and an order may have been carried.
+    // The id may also mean something on the newest day, and an order may have been carried.
     let mut days = vec![other];
     if let (Some(named), None) = (named, &a.day)
         && !days.contains(&named)
     {
         let is_order = matches!(wanted.of_day, Some(ApiId::Order(_)));
-        days.truncate((wanted.number.is_some() || is_order).into());
+        days.truncate((wanted.is_ambiguous() || is_order).into());
         days.push(named);
     }
     let mut all = Findings::default();

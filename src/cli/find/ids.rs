@@ -1,8 +1,8 @@
-//! What a text can mean as an id. The forms of the APIs are those that `docs/trading-api.md` describes.
+//! What a text can mean as an id. The forms of the APIs are those that `docs/trading-api.md` and `docs/fix.md` describe.
 
 use rialto_base::types::*;
 use rialto_control::config::{date_days, date_text};
-use rialto_exchange::identity::OrderId;
+use rialto_exchange::identity::{DayCode, Identity, OrderId};
 use sha2::{Digest, Sha256};
 
 /// The last ten digits of a public trade id are the match number. The digits before them count days and incarnations.
@@ -30,16 +30,39 @@ pub enum ApiId {
     /// The number of its event.
     Execution(Seq),
     Trade(MatchNumber),
+    /// FIX's OrderID: the day and the reference with which the order was entered.
+    FixOrder(DayCode, OrderRef),
+    /// FIX's ExecID of an execution.
+    FixExecution(MatchNumber, Side),
+    /// FIX's ExecID of any other report: the number of its event.
+    FixReport(Seq),
+    /// FIX's ExecID of a refusal by the gateway. No log has that request.
+    FixRefusal,
+}
+
+impl ApiId {
+    /// True if it names this order of an earlier day.
+    pub fn names(self, carried: &Identity) -> bool {
+        match self {
+            ApiId::Order(id) => [carried.first, carried.last].contains(&id),
+            _ => self == ApiId::FixOrder(carried.first.day, carried.first_reference),
+        }
+    }
 }
 
 impl Wanted {
+    /// True if it may be an id of any day although it names one: a number, or a client order id such as `20261223-1`.
+    pub fn is_ambiguous(&self) -> bool {
+        !matches!(self.of_day, Some(ApiId::Order(_) | ApiId::Execution(_)))
+    }
+
     pub fn of(text: &str) -> Wanted {
         let number = text.parse().ok();
         let of_user = text.split_once([':', '/', ' ']).and_then(|(user, urn)| {
             Some((User::new(&user.to_uppercase())?, Urn(urn.trim().parse().ok()?)))
         });
         let api = number.and_then(trade).or_else(|| uuid(text)).or_else(|| execution(text));
-        let (day, of_day) = api.unzip();
+        let (day, of_day) = api.or_else(|| fix(text)).unzip();
         Wanted { text: text.into(), number, of_user, day, of_day }
     }
 
@@ -90,6 +113,29 @@ fn execution(text: &str) -> Option<(String, ApiId)> {
     Some((day_name(date_text(date_days(date)?), letter), ApiId::Execution(Seq(seq.parse().ok()?))))
 }
 
+/// `20261223-8589934594`, `20261223-17B` or `20261223-E255`. The letter of a later incarnation follows the date.
+fn fix(text: &str) -> Option<(String, ApiId)> {
+    let (day, rest) = text.split_once('-')?;
+    let (date, letter) = day.split_at_checked(8)?;
+    let incarnation = match letter.as_bytes() {
+        [] => b'A',
+        [letter @ b'B'..=b'Z'] => *letter,
+        _ => return None,
+    };
+    let day = DayCode { date: date.parse().ok()?, incarnation };
+    date_days(&day.name()[..10])?;
+    let id = match rest.as_bytes() {
+        [b'E', ..] => ApiId::FixReport(Seq(rest[1..].parse().ok()?)),
+        [b'G', b'0'..=b'9', ..] if rest.contains('.') => ApiId::FixRefusal,
+        [number @ .., side @ b'A'..=b'Z'] => {
+            let number = MatchNumber(rest[..number.len()].parse().ok()?);
+            ApiId::FixExecution(number, Side::of_order(*side)?)
+        }
+        _ => ApiId::FixOrder(day, OrderRef(rest.parse().ok()?)),
+    };
+    Some((day.name(), id))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -107,11 +153,27 @@ mod tests {
             ("20261223093000123::20261223-0041-8003-8000-0000000000ff", "2026-12-23", execution),
             ("2026-12-23-C.255", "2026-12-23-C", execution),
             (&trade, "2026-12-23-B", ApiId::Trade(MatchNumber(7))),
+            (
+                "20261223-9",
+                "2026-12-23",
+                ApiId::FixOrder(DayCode::of_name("2026-12-23"), OrderRef(9)),
+            ),
+            ("20261223B-17E", "2026-12-23-B", ApiId::FixExecution(MatchNumber(17), Side::Sell)),
+            ("20261223-E17", "2026-12-23", ApiId::FixReport(Seq(17))),
+            ("20261223-G3420.5", "2026-12-23", ApiId::FixRefusal),
         ] {
             let wanted = Wanted::of(text);
             assert_eq!((wanted.day.as_deref(), wanted.of_day), (Some(day), Some(id)), "{text}");
         }
-        for text in ["7", "../../../x.1", "2026-12-2é.1", "20261323-0041-8000-8000-000100000007"] {
+        for text in [
+            "7",
+            "20261323-9",
+            "20261223-9X",
+            "20261223-",
+            "../../../x.1",
+            "2026-12-2é.1",
+            "20261323-0041-8000-8000-000100000007",
+        ] {
             assert_eq!(Wanted::of(text).day, None, "{text}");
         }
         assert_eq!(Wanted::of("alfa01:17").of_user, Some((User::new("ALFA01").unwrap(), Urn(17))));

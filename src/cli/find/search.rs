@@ -104,22 +104,20 @@ impl Search<'_> {
 
     /// An event of Genesis, which enters the orders of the day before.
     fn carried(&mut self, at: (Seq, Nanos), event: &Event) {
-        self.steps.note(event);
         let Some(Step::Entered(order)) = self.steps.step(at, event) else { return };
         let OrderKey { session, urn } = order.key;
         let is_long = order.client_id.as_str() == self.wanted.text;
         self.order(session, (urn, urn), order.cl_ord_id, is_long);
-        if [order.first, order.continues]
-            .into_iter()
-            .flatten()
-            .any(|id| self.wanted.of_day == Some(ApiId::Order(id)))
-        {
+        let known = self.wanted.of_day.zip(self.steps.identity(&order));
+        if known.is_some_and(|(id, identity)| id.names(identity)) {
             self.hit(session, (urn, urn), "order id of an earlier day");
         }
     }
 
     fn event(&mut self, (seq, time): (Seq, Nanos), event: &Event) {
         let (session, number) = (event.head.session, self.wanted.number);
+        let changed = self.steps.note(event);
+        self.fix_ids(seq, event, changed);
         if event.head.command == self.genesis {
             self.carried((seq, time), event);
         }
@@ -157,6 +155,33 @@ impl Search<'_> {
         if let Some(record) = self.recorder.take(&event.body) {
             self.act(&record);
         }
+    }
+
+    /// `changed`: the order that the event makes or changes.
+    fn fix_ids(&mut self, seq: Seq, event: &Event, changed: Option<OrderKey>) {
+        let session = event.head.session;
+        let (urn, found_by) = match (self.of_day, &event.body) {
+            (Some(ApiId::FixOrder(_, wanted)), EventBody::Accepted(m)) if wanted == m.order_ref => {
+                (m.urn, "FIX OrderID")
+            }
+            (Some(id), EventBody::Executed(m))
+                if id == ApiId::FixExecution(m.match_number, m.side) =>
+            {
+                (m.urn, "FIX ExecID")
+            }
+            (Some(ApiId::FixReport(wanted)), body) if wanted == seq => match body {
+                EventBody::Broken(m) => (m.urn, "FIX ExecID"),
+                EventBody::MassCanceled(m) => (m.urn, "FIX OrderID"),
+                _ => {
+                    // A replace that changes only the ClOrdID has a report too.
+                    let asked = self.steps.request(session).map(|request| request.about);
+                    let Some(key) = changed.or(asked) else { return };
+                    (key.urn, "FIX ExecID")
+                }
+            },
+            _ => return,
+        };
+        self.hit(session, (urn, urn), found_by);
     }
 
     /// `known`: an URN under which the exchange has the order now.
