@@ -23,7 +23,7 @@ const PIECE_BYTES: usize = 1 << 20;
 const MAGIC: &str = "rialto-serve state";
 /// Version of all states; a file of another version is not used. Raise it when the layout or the meaning of a state
 /// changes.
-const VERSION: &str = "11";
+const VERSION: &str = "12";
 
 /// A state as bytes.
 pub fn encode(state: &impl Serialize) -> Vec<u8> {
@@ -184,9 +184,9 @@ pub(crate) mod tests {
     /// Fails when the state of a fixed day has other bytes than it had when [`VERSION`] was set.
     pub(crate) fn assert_layout(service: &str, state: &[u8]) {
         let known = [
-            ("11", "records", 0x3dc05384),
-            ("11", "books", 0x37096d7b),
-            ("11", "feeds", 0xd8a40fff),
+            ("12", "records", 0x6bd7ce2a),
+            ("12", "books", 0x37096d7b),
+            ("12", "feeds", 0xd8a40fff),
         ];
         let sum = crc32c::crc32c(state);
         assert!(

@@ -303,6 +303,7 @@ def test_the_tables_of_a_release_are_migrated(server, small, version):
         reporter.stop()
         # The day stays without partitions of the new tables. Its report is newer, as if it were made again.
         undo = f"""DROP TABLE companies, changes; ALTER TABLE positions DROP account_id, DROP company_id;
+            ALTER TABLE orders DROP busted_before;
             ALTER TABLE cash DROP account_id; UPDATE days SET report_ns = 0; UPDATE schema_version SET version = {version};"""
         if version == 1:
             # The rows that are there get no values.

@@ -151,6 +151,9 @@ columns!(Order, "orders" by "seq", |it|
         earlier_order_id: Text = it.of.continues.map(|id| id.text()).as_ref(),
         executed_before: Number = some(it.of.executed_before),
     }
+    since 7 {
+        busted_before: Number = some(it.of.busted_before),
+    }
 );
 
 /// A row of `executions`: one side of a match.

@@ -17,7 +17,7 @@ pub const WITH_FEES: u8 = 4;
 pub const WITH_SETTLEMENT: u8 = 5;
 /// The same for the ids of orders over several days. Release 0.4.0 ends here.
 pub const WITH_FIRST_IDS: u8 = 6;
-/// The same for the files with lasting ids, and those for regulators. It adds no column to the tables.
+/// The same for the files with lasting ids, those for regulators, and an order's busts of earlier days.
 pub const WITH_LASTING_IDS: u8 = 7;
 /// Steps of this release.
 pub const STEPS: u8 = 7;

@@ -48,6 +48,11 @@ impl OrderRow<'_> {
         said.or(self.made.map(|order| &order.capacity)).map(letter)
     }
 
+    fn amount_before(&self) -> Option<i64> {
+        let order = self.accepted.filter(|order| order.executed_before.0 > 0)?;
+        order.notional_before?.0.try_into().ok()
+    }
+
     fn refused(&self) -> Option<u16> {
         some(self.canceled?.refused)
     }
@@ -104,6 +109,10 @@ columns!(OrderRow<'_>, "orders" by "symbol, seq", |it|
         reason_code: Word = it.canceled.map(|e| letter(&e.reason)).or(it.rejected.map(reject_code).as_deref()),
         replace_refused_code: Word = it.refused().map(reject_code).as_ref(),
         cause_code: Number = it.made.and_then(|order| some(u32::from(order.barred))),
+    }
+    since 4 {
+        busted_before: Number = it.accepted.and_then(|order| some(order.busted_before)),
+        amount_before: Money = it.amount_before(),
     }
 );
 

@@ -115,6 +115,8 @@ async fn positions(
         available: valued.position.free,
         bought: valued.position.bought,
         sold: valued.position.sold,
+        bought_busted: valued.position.bought_busted,
+        sold_busted: valued.position.sold_busted,
         average_price: valued.average.map(|average| Money(average.times(1))),
         cost: valued.cost().map(Money),
         price: valued.price.map(Money::from),

@@ -211,6 +211,10 @@ pub struct OrderAnswer {
     pub continues: Option<String>,
     /// Shares executed since it was placed, on all days; null when it is not known.
     pub executed_in_all: Option<u64>,
+    /// Those of `executed` that were busted. They do not trade again.
+    pub busted: u32,
+    /// Those of `executed_in_all` that were busted; null when it is not known.
+    pub busted_in_all: Option<u32>,
     /// For stock clients.
     #[serde(skip)]
     pub company: Option<Arc<Company>>,
@@ -287,6 +291,8 @@ impl OrderAnswer {
             first_id: order.first.map(|id| id.to_string()),
             continues: order.continues.map(|id| id.to_string()),
             executed_in_all: order.executed_in_all(),
+            busted: order.busted.0,
+            busted_in_all: order.first.and(order.notional_before).map(|_| order.totals().busted),
         }
     }
 }
@@ -331,7 +337,7 @@ pub struct ExecutionAnswer {
     pub id: String,
     /// What the account has paid for it, besides price x shares.
     pub fee: Fee,
-    /// The venue has undone it: shares, cash and fee have gone back. Its order stays as it is.
+    /// The venue has undone it: shares, cash and fee have gone back. Its order counts the shares as `executed` and as `busted`.
     pub busted: bool,
     /// As in its order.
     pub short: Option<&'static str>,
@@ -412,6 +418,10 @@ pub struct PositionAnswer {
     /// `value` less `cost`.
     #[schema(example = "-12.50")]
     pub profit: Option<String>,
+    /// Those of `bought` that were busted.
+    pub bought_busted: u64,
+    /// Those of `sold` that were busted.
+    pub sold_busted: u64,
 }
 
 /// Cash of the account.

@@ -99,7 +99,9 @@ impl Trading {
     /// 409 for an order that cannot be changed or canceled any more.
     pub(super) fn done(&self, order: &Order) -> Problem {
         let detail = match order.status {
-            Status::Filled => format!("Too late: all {} shares have traded", order.executed.0),
+            Status::Filled => {
+                format!("Too late: all {} shares have traded", order.totals().executed)
+            }
             Status::Replaced => "a later order took its place: see replaced_by".into(),
             Status::Carried => "it went on to the next day".into(),
             Status::Rejected => "the exchange had rejected the order".into(),

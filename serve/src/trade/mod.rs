@@ -18,6 +18,7 @@ mod desk;
 mod document;
 mod entry;
 mod fees;
+mod filled;
 mod firms;
 mod follows;
 mod keys;

@@ -10,6 +10,7 @@ mod kinds;
 mod order;
 mod slots;
 mod steps;
+mod totals;
 
 pub use carryover::Carryover;
 #[allow(clippy::disallowed_types)] // it keeps its released path
@@ -21,6 +22,7 @@ pub use order::{Fill, Order, Reason, Status, Step, Terms, long_text};
 pub use rialto_base::wire::ouch::Lifetime;
 pub use slots::Slots;
 pub use steps::{Preface, Request, Steps};
+pub use totals::Totals;
 
 use rialto_base::types::*;
 use rialto_exchange::event::{Event, EventBody};
@@ -41,7 +43,7 @@ pub struct Change<'a> {
     pub replaced: Option<&'a Order>,
 }
 
-/// All open orders of one day: some 420 bytes for each slot that the exchange has used.
+/// All open orders of one day: some 460 bytes for each slot that the exchange has used.
 pub struct Tracker {
     steps: Steps,
     /// An order that has ended stays until its slot is used again.

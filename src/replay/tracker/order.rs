@@ -158,17 +158,25 @@ pub struct Order {
     pub locate: Locate,
     /// Shares wanted now, those executed in its replace chain included: `executed + open` while it is open.
     pub shares: Quantity,
-    /// Shares executed in its chain today. A bust changes nothing of an order.
+    /// Shares executed in its chain today, also busted ones.
     pub executed: Quantity,
     /// Those of them that earlier orders of the chain have executed.
     pub inherited: Quantity,
     /// Shares executed in its chain on earlier days; 0 also without `first`.
     pub executed_before: Quantity,
+    /// Those of `executed_before` that were busted.
+    pub busted_before: Quantity,
+    /// What the rest of `executed_before` has cost; `None` = not known.
+    pub notional_before: Option<Notional>,
+    /// Those of `executed` that were [busted](Order::bust).
+    pub busted: Quantity,
+    /// Their part of `notional`.
+    pub busted_notional: Notional,
     /// Shares that cancels have taken off this very order.
     pub canceled: Quantity,
     /// `refused` of its last cancel.
     pub refused: u16,
-    /// Cash of those executions.
+    /// What `executed` has cost.
     pub notional: Notional,
     /// Shares that can still trade.
     pub open: Quantity,
@@ -230,6 +238,10 @@ impl Order {
             executed: Quantity(0),
             inherited: Quantity(0),
             executed_before: Quantity(0),
+            busted_before: Quantity(0),
+            notional_before: Some(Notional(0)),
+            busted: Quantity(0),
+            busted_notional: Notional(0),
             canceled: Quantity(0),
             refused: 0,
             notional: Notional(0),
@@ -321,6 +333,10 @@ impl Order {
             replaced_reference: self.reference,
             inherited: self.executed,
             executed_before: self.executed_before,
+            busted_before: self.busted_before,
+            notional_before: self.notional_before,
+            busted: self.busted,
+            busted_notional: self.busted_notional,
             flags: self.flags,
             client_id: if new.client_id.is_empty() { self.client_id } else { new.client_id },
             terms: Terms { shares, lifetime, ..new.terms },

@@ -166,6 +166,8 @@ impl Steps {
             (order.first, order.continues) = (Some(known.first), Some(known.last));
             (order.client_id, order.api_key) = (known.origin.client_id, known.origin.key);
             order.executed_before = known.executed;
+            order.busted_before = Quantity(known.executed.0.saturating_sub(known.standing.0));
+            order.notional_before = Some(known.notional);
         } else if order.earlier.is_some() {
             order.first = None;
         }

@@ -51,12 +51,8 @@ impl Part {
         self.named.contains(&crc32c::crc32c(&id.0))
     }
 
-    /// The orders that begin here, as they ended, and the executions. Both oldest first. Reads one row group.
-    pub fn read(
-        &self,
-        file: &Parquet,
-        owner: &Owner,
-    ) -> anyhow::Result<(Vec<Order>, Vec<Execution>)> {
+    /// As [`Index::read`], but the orders lack their busts.
+    fn read(&self, file: &Parquet, owner: &Owner) -> anyhow::Result<(Vec<Order>, Vec<Execution>)> {
         let (mut open, mut orders, mut executions) =
             (self.carried.clone(), BTreeMap::new(), Vec::new());
         for row in rows::read(file, self.group, (owner, self.name))? {
@@ -85,6 +81,8 @@ pub(super) struct Index {
     open: Open,
     /// The chains that were carried into the day: each with its reference of the day before, and its newest order.
     continued: BTreeMap<OrderRef, (OrderRef, Order)>,
+    /// The executions that were busted, by chain and number.
+    busted: BTreeMap<(OrderRef, Seq), Execution>,
     /// Orders and parts that it holds: a measure of its memory.
     weight: usize,
 }
@@ -100,7 +98,50 @@ impl Index {
     }
 
     pub fn weight(&self) -> usize {
-        1 + self.weight + self.open.len() + self.continued.len()
+        1 + self.weight + self.open.len() + self.continued.len() + self.busted.len()
+    }
+
+    /// The orders that begin in `part`, as they ended, and its executions. Both oldest first. Reads one row group.
+    pub fn read(
+        &self,
+        part: &Part,
+        file: &Parquet,
+        owner: &Owner,
+    ) -> anyhow::Result<(Vec<Order>, Vec<Execution>)> {
+        let (mut orders, executions) = part.read(file, owner)?;
+        orders.iter_mut().for_each(|order| self.add_busts(order));
+        Ok((orders, executions))
+    }
+
+    /// An order counts all that its chain has executed until its last change.
+    fn add_busts(&self, order: &mut Order) {
+        let own = self.busted.range((order.chain, Seq(0))..=(order.chain, order.changed_seq));
+        own.for_each(|(_, execution)| order.bust(execution.price, execution.shares));
+    }
+
+    /// Takes the busts among `rows`. Such a row does not name its chain, so the parts with the executions are read again.
+    fn note_busts(
+        &mut self,
+        rows: &[rows::Row],
+        file: &Parquet,
+        owner: &Owner,
+    ) -> anyhow::Result<()> {
+        let mut affected = BTreeSet::new();
+        for number in rows.iter().filter_map(rows::Row::busts) {
+            // The two sides of a match may lie in two parts.
+            let first = self.parts.partition_point(|part| part.last_match < number.0);
+            for (index, part) in self.parts.iter_mut().enumerate().skip(first).take(2) {
+                part.busted.insert(number.0);
+                affected.insert(index);
+            }
+        }
+        for index in affected {
+            let (_, executions) = self.parts[index].read(file, owner)?;
+            let busted = executions.into_iter().filter(|execution| execution.busted);
+            self.busted
+                .extend(busted.map(|execution| ((execution.chain, execution.seq), execution)));
+        }
+        Ok(())
     }
 
     /// What the day has made of `order`, which the day before has left open. O(carried orders of the account).
@@ -110,6 +151,7 @@ impl Index {
         if next.is_open() {
             next.end_day();
         }
+        self.add_busts(&mut next);
         // A day between the two may have been removed.
         let is_same = match next.first {
             Some(first) => order.first == Some(first),
@@ -166,14 +208,7 @@ impl Index {
                 + (part.ordered.len() + part.traded.len() + part.named.len()) / 10;
             self.parts.push(part);
             ended.into_iter().for_each(|order| self.note_end(order));
-            for number in rows.iter().filter_map(rows::Row::busts) {
-                // The two sides of a match may lie in two parts.
-                let first = self.parts.partition_point(|part| part.last_match < number.0);
-                self.parts[first..]
-                    .iter_mut()
-                    .take(2)
-                    .for_each(|part| _ = part.busted.insert(number.0));
-            }
+            self.note_busts(&rows, file, owner)?;
         }
         self.groups += 1;
         if self.is_complete(file) {

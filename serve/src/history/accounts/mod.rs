@@ -114,7 +114,7 @@ impl PastAccounts {
                     return Ok(());
                 }
                 decoded += part.rows.max(ROWS_OF_GROUP_MIN);
-                let rows = T::among(part.read(&file, owner).map_err(unreadable(day))?);
+                let rows = T::among(index.read(part, &file, owner).map_err(unreadable(day))?);
                 page.take(query, day, in_order(&rows, query).copied());
                 if page.more.is_some() {
                     return Ok(());
@@ -131,7 +131,7 @@ impl PastAccounts {
         let Some((file, written)) = self.open(day)? else { return Ok(None) };
         let index = self.index(day, (&file, written), owner, &Deadline::new())?;
         for part in index.parts.iter().filter(|part| part.may_have(key)) {
-            let (orders, _) = part.read(&file, owner).map_err(unreadable(day))?;
+            let (orders, _) = index.read(part, &file, owner).map_err(unreadable(day))?;
             if let Some(order) = orders.into_iter().find(|order| order.key == key) {
                 return Ok(Some(order));
             }
@@ -153,7 +153,7 @@ impl PastAccounts {
             let Some((file, written)) = opened else { continue };
             let index = self.index(day, (&file, written), owner, &deadline)?;
             for part in index.parts.iter().rev().filter(|part| part.may_have_client(id)) {
-                let (orders, _) = part.read(&file, owner).map_err(unreadable(day))?;
+                let (orders, _) = index.read(part, &file, owner).map_err(unreadable(day))?;
                 let Some(mut order) = orders.into_iter().rfind(|order| order.client_id == *id)
                 else {
                     continue;

@@ -59,7 +59,7 @@ static REJECTS: LazyLock<BTreeMap<&str, u16>> =
 const OLD_CAUSE: (&str, Barred) =
     ("the symbol's auction is making its matches", Barred::Uncrossing);
 
-const NUMBERS: [&str; 18] = [
+const NUMBERS: [&str; 20] = [
     "seq",
     "time",
     "order_id",
@@ -78,6 +78,8 @@ const NUMBERS: [&str; 18] = [
     "reference",
     "executed_before",
     "cause_code",
+    "busted_before",
+    "amount_before",
 ];
 const TEXTS: [&str; 24] = [
     "event",
@@ -150,7 +152,8 @@ fn row(
     owner: &Owner,
 ) -> anyhow::Result<Option<Row>> {
     let [seq, time, chain, urn, price, shares, leaves, number, minimum, post_only, ..] = numbers;
-    let [.., hidden, peak, stop, expires, earlier, reference, before, cause_code] = numbers;
+    let [.., hidden, peak, stop, expires, earlier, reference, before, cause_code, busted, amount] =
+        numbers;
     let [
         event,
         firm,
@@ -224,6 +227,10 @@ fn row(
         order.first = first.parse().ok().or(order.first.filter(|_| earlier.is_none()));
         (order.continues, order.executed_before) =
             (continues.parse().ok(), Quantity(small(before)?));
+        order.busted_before = Quantity(small(busted)?);
+        if before.is_some() {
+            order.notional_before = amount.map(Notional);
+        }
         (order.reference, order.chain) =
             (OrderRef(reference.unwrap_or(0)), OrderRef(chain.unwrap_or(0)));
         (order.expires, order.earlier) = (conditions.expires, earlier.map(OrderRef));

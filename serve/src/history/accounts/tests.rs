@@ -163,6 +163,11 @@ fn a_past_day_has_conditions_fees_busts_and_short_marks() {
             .eq(executions.iter().copied())
     );
     assert!(executions.iter().any(|row| row.busted && row.fee != 0));
+    let last_of_chains = orders.iter().filter(|order| order.replaced_by.is_none());
+    assert_eq!(
+        last_of_chains.map(|order| order.busted.0).sum::<u32>(),
+        executions.iter().filter(|row| row.busted).map(|row| row.shares.0).sum::<u32>()
+    );
     for mark in [None, Some(ShortMark::Short), Some(ShortMark::Exempt)] {
         assert!(executions.iter().any(|row| (row.side, row.short) == (Side::Sell, mark)));
     }

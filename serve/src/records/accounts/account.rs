@@ -23,6 +23,8 @@ pub struct Execution {
     pub order: OrderKey,
     /// The first order of its chain; `None` = the logs do not say.
     pub first: Option<OrderId>,
+    /// [`Order::chain`].
+    pub chain: OrderRef,
     /// The order's client order id.
     pub cl_ord_id: ClOrdId,
     /// The client's whole id; empty when the log does not have it.
@@ -38,7 +40,7 @@ pub struct Execution {
     pub price: Price,
     /// Shares.
     pub shares: Quantity,
-    /// Shares that its order has executed by then.
+    /// Shares that its order has executed by then, on all days.
     pub executed: Quantity,
     /// Shares that its order could still trade then.
     pub leaves: Quantity,
@@ -89,6 +91,7 @@ impl Execution {
             match_number,
             order: order.key,
             first: order.first,
+            chain: order.chain,
             cl_ord_id: order.cl_ord_id,
             client_id: order.client_id,
             symbol: order.terms.symbol,
@@ -97,7 +100,7 @@ impl Execution {
             side: order.terms.side.unwrap_or(Side::Buy),
             price,
             shares,
-            executed: order.executed,
+            executed: Quantity(order.totals().executed),
             leaves: order.open,
             added: matches!(liquidity, b'A' | b'J'),
             liquidity,
@@ -353,6 +356,13 @@ impl Account {
     /// The execution of a bust, if it is still kept. O(log executions).
     pub fn execution_of(&self, bust: &Bust) -> Option<&Execution> {
         self.executions.get(self.index_of(bust)?)
+    }
+
+    /// The oldest order that is still kept of those that count the execution of a bust. O(orders).
+    pub(super) fn heir_of(&self, bust: &Bust) -> Option<OrderKey> {
+        let execution = self.execution_of(bust)?;
+        let mut later = self.orders.range(execution.seq..).map(|(_, order)| order);
+        later.find(|order| order.chain == execution.chain).map(|order| order.key)
     }
 
     /// An account may be on both sides of a match.

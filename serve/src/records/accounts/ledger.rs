@@ -23,6 +23,10 @@ pub struct Position {
     pub bought: u64,
     /// Sold today.
     pub sold: u64,
+    /// Those of `bought` that were busted.
+    pub bought_busted: u64,
+    /// Those of `sold` that were busted.
+    pub sold_busted: u64,
     /// With what today's purchases have made of the average price.
     holding: Holding,
     /// Open shares of both sides: with `bought` and `sold` they count against the day's limit.
@@ -162,7 +166,12 @@ impl Ledger {
             Some(at) => _ = self.moves.remove(at),
             None => before.shares -= busted.2.shares,
         }
-        let holding = &mut self.positions.entry(m.locate).or_default().holding;
+        let position = self.positions.entry(m.locate).or_default();
+        match m.side {
+            Side::Buy => position.bought_busted += u64::from(m.quantity.0),
+            Side::Sell => position.sold_busted += u64::from(m.quantity.0),
+        }
+        let holding = &mut position.holding;
         *holding = *before;
         self.moves
             .iter()

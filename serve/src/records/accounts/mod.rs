@@ -393,17 +393,17 @@ impl Accounts {
         let Broken { match_number, side, price, quantity: shares, fee, urn, .. } = *m;
         let (account, order) = (&mut self.accounts[index], OrderKey { session, urn });
         account.ledger.bust(m);
-        account.note_bust(Bust {
-            seq,
-            time,
-            match_number,
-            order,
-            symbol,
-            side,
-            price,
-            shares,
-            fee,
-        });
+        let bust = Bust { seq, time, match_number, order, symbol, side, price, shares, fee };
+        account.note_bust(bust);
+        // Each later order of the chain has inherited the execution.
+        let is_kept = self.places.contains_key(&order);
+        let mut next = if is_kept { Some(order) } else { account.heir_of(&bust) };
+        while let Some(order) =
+            next.and_then(|key| account.orders.get_mut(&self.places.get(&key)?.1))
+        {
+            order.bust(price, shares);
+            next = order.replaced_by.map(|urn| OrderKey { session, urn });
+        }
     }
 
     /// The venue's account gets a fee.

@@ -2,6 +2,7 @@
 
 use super::super::Trading;
 use super::super::answers::{Names, OrderAnswer};
+use super::super::filled;
 use super::super::keys::Caller;
 use super::super::ticks::Ticks;
 use super::pages::{is_newest_first, names};
@@ -46,9 +47,10 @@ pub fn order_json(order: &Order, answer: OrderAnswer) -> Value {
         "symbol": answer.symbol,
         "asset_class": "us_equity",
         "notional": null,
-        "qty": order.shares.0.to_string(),
-        "filled_qty": order.executed.0.to_string(),
-        "filled_avg_price": answer.average_price,
+        "qty": order.totals().quantity.to_string(),
+        "filled_qty": order.totals().executed.to_string(),
+        "filled_avg_price": filled::average_price(order),
+        "busted_qty": answer.busted_in_all.map(|shares| shares.to_string()),
         "order_class": "simple",
         "order_type": answer.kind,
         "type": answer.kind,
@@ -82,7 +84,7 @@ pub fn lifetime_text(order: &Order) -> &'static str {
 /// The same for the status.
 pub fn status_text(order: &Order) -> &'static str {
     match order.status {
-        Status::Open if order.executed.0 == 0 => "new",
+        Status::Open if order.totals().executed == 0 => "new",
         Status::Open => "partially_filled",
         Status::Filled => "filled",
         Status::Canceled if order.is_expired() => "expired",

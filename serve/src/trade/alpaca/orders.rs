@@ -10,7 +10,7 @@ use super::super::requests::{ChangeRequest, NewOrderRequest, OtherFields, named_
 use super::lists::{lifetime_text, order_json};
 use super::words::{Digits, locate};
 use crate::http::{Params, Problem};
-use crate::records::accounts::Status;
+use crate::records::accounts::{Order, Status};
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use axum::{Extension, Json};
@@ -117,6 +117,17 @@ pub struct Change {
     others: OtherFields,
 }
 
+/// `qty` counts the executions of all days, and the exchange only today's.
+fn shares_of_today(order: &Order, qty: u32) -> Result<u32, Problem> {
+    let before = order.executed_before.0;
+    if before > 0 && qty <= before && order.is_open() {
+        return Err(Problem::bad_request(format!(
+            "qty must be above the {before} shares that were filled on earlier days. To end the order, cancel it"
+        )));
+    }
+    Ok(qty.saturating_sub(before))
+}
+
 pub async fn change(
     State(trading): State<Arc<Trading>>,
     Extension(caller): Extension<Caller>,
@@ -126,12 +137,13 @@ pub async fn change(
     let offers = trading.offers_to_stock(&caller);
     let stop = change.others.take("stop_price", offers.stop);
     change.others.refuse(|_, _| false)?;
+    let qty = change.qty.as_ref().map(shares).transpose()?;
+    let old = trading.find_any(&caller, &id).await?;
     let request = ChangeRequest {
         price: change.limit_price.map(|price| price.0),
-        shares: change.qty.as_ref().map(shares).transpose()?,
+        shares: qty.map(|qty| shares_of_today(&old, qty)).transpose()?,
         client_order_id: change.client_order_id,
     };
-    let old = trading.find_any(&caller, &id).await?;
     let own = if old.is_open() { lifetime_text(&old) } else { "day" };
     let is_own = |word: &str| {
         word == own || word == "gtc" && (!old.is_open() || own == "day" && !offers.gtc)

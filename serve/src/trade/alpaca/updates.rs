@@ -3,6 +3,7 @@
 use super::super::Trading;
 use super::super::access::too_many;
 use super::super::answers::{Names, OrderAnswer};
+use super::super::filled;
 use super::super::follows::{Follows, open};
 use super::super::keys::Caller;
 use super::lists::order_json;
@@ -185,7 +186,7 @@ fn updates(
     }
     for (order, answer) in changed.values() {
         if order.created_seq > after && order.status != Status::Rejected {
-            let begun = earlier(answer, "new", traded[&order.key]);
+            let begun = earlier(order, answer, "new", traded[&order.key]);
             all.push((order.created_seq, update("new", order.created, begun)));
         }
     }
@@ -206,7 +207,7 @@ fn updates(
             "order": answer,
         });
         if execution.seq != order.changed_seq {
-            update["order"] = earlier(answer, status, (*shares, *cash));
+            update["order"] = earlier(order, answer, status, (*shares, *cash));
         }
         all.push((execution.seq, update));
     }
@@ -245,16 +246,20 @@ fn update(event: &str, time: Nanos, order: Value) -> Value {
     json!({ "event": event, "timestamp": Time(time), "order": order })
 }
 
-/// An order before its last change.
-fn earlier(answer: &Value, status: &str, (shares, cash): (Quantity, Notional)) -> Value {
-    let mut order = answer.clone();
-    order["status"] = status.into();
-    order["filled_qty"] = shares.0.to_string().into();
+/// The `answer` about `order` as it was before its last change, with the shares and the cash that it had traded today by then.
+fn earlier(
+    order: &Order,
+    answer: &Value,
+    status: &str,
+    (executed, notional): (Quantity, Notional),
+) -> Value {
+    let then = Order { executed, notional, ..*order };
+    let mut answer = answer.clone();
+    answer["status"] = status.into();
+    answer["filled_qty"] = then.totals().executed.to_string().into();
+    answer["filled_avg_price"] = json!(filled::average_price(&then));
     for end in ["filled_at", "canceled_at", "expired_at", "replaced_at", "replaced_by", "reason"] {
-        order[end] = Value::Null;
+        answer[end] = Value::Null;
     }
-    let count = u64::from(shares.0);
-    let average = (cash.0 + count / 2).checked_div(count).map(Money);
-    order["filled_avg_price"] = json!(average);
-    order
+    answer
 }

@@ -3,6 +3,7 @@
 use super::super::Trading;
 use super::super::answers::OrderAnswer;
 use super::super::fees::FeeSchedule;
+use super::super::filled;
 use super::super::keys::Caller;
 use super::super::lists::{Executed, Listed, Source};
 use super::super::ticks::Ticks;
@@ -61,7 +62,7 @@ pub fn order_json(order: &Order, answer: &OrderAnswer) -> Value {
         "max_floor": answer.peak.map(|peak| peak.to_string()),
         "expire_time": answer.expires,
         "price": answer.price.map(|price| number(price.0)),
-        "size": order.shares.0.to_string(),
+        "size": order.totals().quantity.to_string(),
         "time_in_force": time_in_force,
         "post_only": answer.post_only,
         "stp": STP.iter().find(|(_, word)| Some(*word) == answer.self_match).map(|(stp, _)| stp),
@@ -69,8 +70,9 @@ pub fn order_json(order: &Order, answer: &OrderAnswer) -> Value {
         "cancel_reason": answer.reason_code.filter(|_| order.status != Status::Rejected),
         "created_at": answer.created,
         "done_at": (!order.is_open()).then_some(answer.changed),
-        "filled_size": order.executed.0.to_string(),
-        "executed_value": number(order.notional.0),
+        "filled_size": order.totals().executed.to_string(),
+        "executed_value": filled::value(order).map(|value| number(value.0)),
+        "busted_size": answer.busted_in_all.map(|shares| shares.to_string()),
         "fill_fees": fee(order.fees),
         "status": status,
         "done_reason": reason,

@@ -211,7 +211,7 @@ fn own(known: Seq, orders: &[Order], executions: &[Execution], names: &Names<'_>
                 "type": "received", "order_id": id, "side": side, "price": price,
                 "client_oid": names.client_text(order),
                 "order_type": if is_market { "market" } else { "limit" },
-                "size": order.terms.shares.0.to_string(),
+                "size": order.terms.shares.0.saturating_add(order.executed_before.0).to_string(),
                 "remaining_size": order.terms.shares.0.saturating_sub(inherited).to_string(),
             });
             tell(order.created_seq, 0, order.created, message);
@@ -226,7 +226,7 @@ fn own(known: Seq, orders: &[Order], executions: &[Execution], names: &Names<'_>
         };
         let message = json!({
             "type": kind, "order_id": id, "side": side, "price": price, "reason": reason,
-            "size": order.shares.0.to_string(), "remaining_size": left, "cancel_reason": code_of_order(order),
+            "size": order.totals().quantity.to_string(), "remaining_size": left, "cancel_reason": code_of_order(order),
         });
         tell(order.changed_seq, if order.is_open() { 2 } else { 3 }, order.changed, message);
     }
