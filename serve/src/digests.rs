@@ -4,11 +4,12 @@
 //! checks just what it reads. Whoever finds damage leaves a mark in the directory, and the service that has made the files
 //! makes them again. Releases before 0.4.0 wrote no list. Everything here blocks.
 
+use crate::whole_file::{self, Readers, Survives};
 use axum::body::Bytes;
 use rialto_base::types::Nanos;
 use sha2::{Digest, Sha256};
 use std::fs::File;
-use std::io::{self, BufRead, BufReader, BufWriter, ErrorKind, Read, Write};
+use std::io::{self, BufRead, BufReader, ErrorKind, Read};
 use std::ops::Range;
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
@@ -53,12 +54,8 @@ pub fn write(dir: &Path, names: &[&str]) -> io::Result<()> {
         digests += &format!("{:x}  {name}\n", digest.finalize());
         sizes += &format!("# {name} {bytes}\n");
     }
-    let draft = dir.join(format!("{LIST}.tmp"));
-    let mut out = BufWriter::new(File::create(&draft)?);
-    write!(out, "{digests}{sizes}{lines}")?;
-    out.into_inner()?.sync_all()?;
-    std::fs::rename(draft, dir.join(LIST))?;
-    File::open(dir)?.sync_all()
+    let list = digests + &sizes + &lines;
+    whole_file::write(&dir.join(LIST), list.as_bytes(), Readers::All, Survives::PowerCut)
 }
 
 /// Removes the list and the marks, before files are made again in their directory.

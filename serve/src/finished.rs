@@ -1,6 +1,7 @@
 //! Which days a service has finished, for `rialto days remove`: it keeps what any service still needs.
 
 use crate::home;
+use crate::whole_file::{self, Readers, Survives};
 use std::io;
 use std::path::Path;
 
@@ -10,9 +11,12 @@ pub fn note(data: &Path, service: &str, day: &str) -> io::Result<()> {
     home::check(data).map_err(io::Error::other)?;
     let dir = data.join("read");
     std::fs::create_dir_all(&dir)?;
-    let draft = dir.join(format!("{service}.tmp"));
-    std::fs::write(&draft, format!("{day}\n"))?;
-    std::fs::rename(draft, dir.join(service))
+    whole_file::write(
+        &dir.join(service),
+        format!("{day}\n").as_bytes(),
+        Readers::All,
+        Survives::Kill,
+    )
 }
 
 /// Notes that `service` needs every day, unless it has noted something: on its first run, it needs the oldest days too.

@@ -15,6 +15,7 @@
 
 pub mod values;
 pub mod columns;
+mod whole_file;
 pub mod digests;
 mod pace;
 mod gate;

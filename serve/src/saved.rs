@@ -7,10 +7,10 @@
 //! state means.
 
 use crate::database::{DatabaseError, check_room, private_directory};
+use crate::whole_file::{Draft, Readers, Survives};
 use rialto_store::Bookmark;
 use serde::{Deserialize, Serialize};
 use std::io::Write;
-use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 use std::thread::JoinHandle;
 
@@ -152,28 +152,14 @@ fn head(version: &str, mark: &Bookmark, state: &[u8]) -> String {
 /// The name is not synced: whatever a power cut leaves there, a damaged file has the wrong checksum.
 fn write(path: &Path, head: &str, state: &[u8]) -> Result<(), DatabaseError> {
     let fault = |error| DatabaseError::Files { path: path.into(), error };
-    let draft = path.with_extension("tmp");
-    let written = write_draft(&draft, head, state)
-        .and_then(|()| std::fs::rename(&draft, path).map_err(fault));
-    if written.is_err() {
-        // It would keep the room that others need.
-        let _ = std::fs::remove_file(&draft);
-    }
-    written
-}
-
-fn write_draft(draft: &Path, head: &str, state: &[u8]) -> Result<(), DatabaseError> {
-    let fault = |error| DatabaseError::Files { path: draft.into(), error };
-    let mut options = std::fs::File::options();
-    let options = options.create(true).write(true).truncate(true).mode(0o600);
-    let mut file = options.open(draft).map_err(fault)?;
+    let (draft, mut file) = Draft::create(path, Readers::Owner).map_err(fault)?;
     file.write_all(head.as_bytes()).map_err(fault)?;
     for piece in state.chunks(PIECE_BYTES) {
         // Other services may write at the same time.
-        check_room(draft)?;
+        check_room(draft.path())?;
         file.write_all(piece).and_then(|()| file.sync_data()).map_err(fault)?;
     }
-    Ok(())
+    draft.publish(&file, Survives::Kill).map_err(fault)
 }
 
 #[cfg(test)]

@@ -5,11 +5,10 @@
 //! not know what is counted.
 
 use crate::home;
+use crate::whole_file::{self, Readers, Survives};
 use std::collections::BTreeMap;
 use std::fmt::Write;
-use std::fs::File;
-use std::io::{self, ErrorKind, Write as _};
-use std::os::unix::fs::OpenOptionsExt;
+use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
 /// `N` sums for each key.
@@ -84,12 +83,8 @@ impl<const N: usize> DaySums<N> {
             // A String takes everything.
             let _ = writeln!(text, "{},{key},{sums}", self.day);
         }
-        let draft = self.path.with_extension("csv.tmp");
-        let mut options = File::options();
         // What firms used is no business of the host's other users.
-        let options = options.write(true).create(true).truncate(true).mode(0o640);
-        options.open(&draft)?.write_all(text.as_bytes())?;
-        std::fs::rename(&draft, &self.path)?;
+        whole_file::write(&self.path, text.as_bytes(), Readers::Group, Survives::Kill)?;
         self.changed = false;
         Ok(())
     }

@@ -353,7 +353,8 @@ fn services_use_the_logs_and_the_interfaces_for_clients() {
 const SERVE: &[(&str, &[&str])] = &[
     ("values", &[]),
     ("columns", &[]),
-    ("digests", &[]),
+    ("whole_file", &[]),
+    ("digests", &["whole_file"]),
     ("pace", &[]),
     ("gate", &[]),
     ("notes", &[]),
@@ -364,16 +365,16 @@ const SERVE: &[(&str, &[&str])] = &[
     ("events", &[]),
     ("progress", &[]),
     ("database", &["home", "progress"]),
-    ("finished", &["home"]),
-    ("usage", &["home"]),
-    ("saved", &["database"]),
+    ("finished", &["whole_file", "home"]),
+    ("usage", &["whole_file", "home"]),
+    ("saved", &["whole_file", "database"]),
     ("records", &["notes", "saved", "values"]),
     ("driver", &["events", "saved"]),
     ("node", &["config"]),
     ("follow", &["driver", "events", "history", "node", "records", "saved", "values"]),
     ("http", &["config", "values"]),
     ("remote", &["http"]),
-    ("history", &["config", "digests", "http", "records", "values"]),
+    ("history", &["whole_file", "config", "digests", "http", "records", "values"]),
     ("entitlements", &["config", "follow", "http", "usage"]),
     ("app", &["http", "page"]),
     // The services.
@@ -382,13 +383,23 @@ const SERVE: &[(&str, &[&str])] = &[
     (
         "gateways",
         &[
-            "config", "database", "driver", "events", "gate", "http", "node", "notes", "pace",
+            "whole_file",
+            "config",
+            "database",
+            "driver",
+            "events",
+            "gate",
+            "http",
+            "node",
+            "notes",
+            "pace",
             "saved",
         ],
     ),
     (
         "report",
         &[
+            "whole_file",
             "columns",
             "config",
             "database",
@@ -424,6 +435,7 @@ const SERVE: &[(&str, &[&str])] = &[
     (
         "trade",
         &[
+            "whole_file",
             "config",
             "entitlements",
             "follow",
@@ -460,6 +472,7 @@ const SERVE: &[(&str, &[&str])] = &[
     (
         "metrics",
         &[
+            "whole_file",
             "config::Regulation",
             "database",
             "follow",

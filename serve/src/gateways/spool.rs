@@ -6,6 +6,7 @@
 
 mod mapped;
 
+use crate::whole_file::{Draft, Readers, Survives};
 use mapped::Mapped;
 use std::fs::{DirBuilder, File};
 use std::io::{self, BufReader, Read};
@@ -65,12 +66,13 @@ fn read_record(from: &mut impl Read, record: &mut Vec<u8>) -> bool {
 
 /// Opens a file and cuts it to `bytes`. Creates the file and its directory if they are missing.
 fn open_cut(path: &Path, bytes: u64) -> io::Result<File> {
-    DirBuilder::new()
-        .recursive(true)
-        .mode(0o700)
-        .create(path.parent().unwrap_or(Path::new(".")))?;
+    create_directory_of(path)?;
     let file = File::options().read(true).write(true).create(true).truncate(false).open(path)?;
     file.set_len(bytes).map(|()| file)
+}
+
+fn create_directory_of(path: &Path) -> io::Result<()> {
+    DirBuilder::new().recursive(true).mode(0o700).create(path.parent().unwrap_or(Path::new(".")))
 }
 
 /// Gives `each` the records of a file, at most `most`, and changes nothing. A missing file has none.
@@ -216,11 +218,10 @@ impl Spool {
 
     /// Writes the first records. A kill leaves these or the earlier ones, never an empty file: FIX numbers would then fall.
     fn replace_file(&mut self) -> io::Result<()> {
-        let mut draft = self.path.clone().into_os_string();
-        draft.push(".tmp");
-        let file = open_cut(draft.as_ref(), 0)?;
+        create_directory_of(&self.path)?;
+        let (draft, file) = Draft::create(&self.path, Readers::All)?;
         file.write_all_at(&self.last.bytes, 0)?;
-        std::fs::rename(draft, &self.path)?;
+        draft.publish(&file, Survives::Kill)?;
         self.file = Some(file);
         Ok(())
     }

@@ -9,12 +9,11 @@
 use super::{Parquet, Summary, candle_of};
 use crate::digests::{self, Checked};
 use crate::records::market::Candle;
+use crate::whole_file::{self, Readers, Survives};
 use anyhow::Context;
 use rialto_base::types::*;
 use serde::Deserialize;
 use std::collections::BTreeMap;
-use std::fs::File;
-use std::io::Write;
 use std::path::Path;
 
 /// Name of the file with the figures of each symbol that traded.
@@ -50,11 +49,7 @@ pub fn write(dir: &Path) -> anyhow::Result<()> {
         bytes.extend(symbol.0);
         bytes.extend(prices.into_iter().chain(sums).chain(places).flat_map(u64::to_le_bytes));
     }
-    let draft = dir.join(format!("{INDEX}.tmp"));
-    let mut file = File::create(&draft)?;
-    file.write_all(&bytes)?;
-    file.sync_all()?;
-    Ok(std::fs::rename(draft, dir.join(INDEX))?)
+    Ok(whole_file::write(&dir.join(INDEX), &bytes, Readers::All, Survives::PowerCut)?)
 }
 
 /// The day's candle of each symbol that traded on the day in `dir`.

@@ -9,6 +9,7 @@ use crate::database::{Health, private_directory};
 use crate::feeds::Counts;
 use crate::http::{Tls, Traffic};
 use crate::report::{Backlog, Standing};
+use crate::whole_file::{self, Readers, Survives};
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::Nanos;
 use std::path::{Path, PathBuf};
@@ -136,10 +137,8 @@ impl Part {
 
     fn write(&self, data: &Path, now: Nanos) -> anyhow::Result<()> {
         private_directory(data)?;
-        let path = file(data, self.service);
-        let draft = path.with_extension("tmp");
-        std::fs::write(&draft, serde_json::to_vec(&(now.0, (self.read)(now)))?)?;
-        Ok(std::fs::rename(draft, path)?)
+        let json = serde_json::to_vec(&(now.0, (self.read)(now)))?;
+        Ok(whole_file::write(&file(data, self.service), &json, Readers::All, Survives::Kill)?)
     }
 }
 

@@ -6,13 +6,13 @@ use super::step;
 use crate::columns::{Kind, Row, Value};
 use crate::database::check_room;
 use crate::values::Time;
+use crate::whole_file::{self, Readers, Survives};
 use csv::ByteRecord;
 use rialto_base::types::Nanos;
 use std::fmt::{Display, Write};
 use std::fs::File;
 use std::io;
-use std::os::unix::fs::OpenOptionsExt;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 pub use rialto_base::types::spreadsheet_text as plain;
 
@@ -27,8 +27,7 @@ pub fn writer<W: io::Write>(out: W) -> csv::Writer<W> {
 /// A CSV file that gets its name when it is complete.
 pub struct Draft {
     out: csv::Writer<File>,
-    draft: PathBuf,
-    path: PathBuf,
+    draft: whole_file::Draft,
     /// The line that is being made, and its newest field: their memory is used again.
     line: ByteRecord,
     field: String,
@@ -37,12 +36,10 @@ pub struct Draft {
 impl Draft {
     /// The file `name` in `dir`, with the header line `head`.
     pub fn new(dir: &Path, name: &str, head: &str) -> io::Result<Draft> {
-        let (draft, path) = (dir.join(format!("{name}.tmp")), dir.join(name));
-        let file =
-            File::options().write(true).create(true).truncate(true).mode(0o600).open(&draft)?;
+        let (draft, file) = whole_file::Draft::create(&dir.join(name), Readers::Owner)?;
         let mut out = writer(file);
         out.write_record(head.split(','))?;
-        Ok(Draft { out, draft, path, line: ByteRecord::new(), field: String::new() })
+        Ok(Draft { out, draft, line: ByteRecord::new(), field: String::new() })
     }
 
     /// Adds a line whose fields are ready.
@@ -82,14 +79,12 @@ impl Draft {
     /// and the disk has it twice meanwhile. An error if that would take the exchange's share of the disk.
     pub fn rewrite(&mut self, mut change: impl FnMut(&mut ByteRecord)) -> io::Result<()> {
         self.out.flush()?;
-        let mut old = csv::Reader::from_path(&self.draft)?;
-        std::fs::remove_file(&self.draft)?;
-        self.out =
-            writer(File::options().write(true).create_new(true).mode(0o600).open(&self.draft)?);
+        let mut old = csv::Reader::from_path(self.draft.path())?;
+        self.out = writer(self.draft.begin_again()?);
         self.out.write_byte_record(old.byte_headers()?)?;
         while old.read_byte_record(&mut self.line)? {
             if old.position().record().is_multiple_of(LINES_PER_LOOK) {
-                check_room(&self.draft).map_err(io::Error::other)?;
+                check_room(self.draft.path()).map_err(io::Error::other)?;
             }
             change(&mut self.line);
             self.end_line()?;
@@ -105,18 +100,10 @@ impl Draft {
     /// Gives it its name, and returns when the disk has both.
     pub fn finish(mut self) -> io::Result<()> {
         self.out.flush()?;
-        self.out.get_ref().sync_all()?;
         step();
-        std::fs::rename(&self.draft, &self.path)?;
+        self.draft.publish(self.out.get_ref(), Survives::PowerCut)?;
         step();
-        File::open(self.path.parent().unwrap_or(Path::new(".")))?.sync_all()
-    }
-}
-
-impl Drop for Draft {
-    fn drop(&mut self) {
-        // A full disk gets its room back. A file that is complete has its name, and there is no draft.
-        let _ = std::fs::remove_file(&self.draft);
+        Ok(())
     }
 }
 

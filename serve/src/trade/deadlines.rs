@@ -4,11 +4,11 @@
 //! One small file, written whole: a new one is synced and takes the place of the old one before anybody is told. It has
 //! wall time, which counts after a restart only: somebody may set the host's clock while a deadline runs.
 
+use crate::whole_file::{self, Readers, Survives};
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::*;
 use std::collections::BTreeMap;
-use std::fs::File;
-use std::io::{self, Write};
+use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -157,16 +157,11 @@ impl<C: Clock> Deadlines<C> {
     }
 
     fn write(&self, deadlines: &BTreeMap<AccountName, Deadline>) -> io::Result<()> {
-        let (path, new) = (self.dir.join(FILE), self.dir.join("cancel-after.new"));
         let line = |(account, at): (&AccountName, &Deadline)| {
             format!("{} {}\n", account.text(), at.wall.0)
         };
-        let lines = deadlines.iter().map(line);
-        let mut file = File::create(&new)?;
-        file.write_all(lines.collect::<String>().as_bytes())?;
-        file.sync_all()?;
-        std::fs::rename(&new, &path)?;
-        File::open(&self.dir)?.sync_all()
+        let lines: String = deadlines.iter().map(line).collect();
+        whole_file::write(&self.dir.join(FILE), lines.as_bytes(), Readers::All, Survives::PowerCut)
     }
 }
 

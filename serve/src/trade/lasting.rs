@@ -6,6 +6,7 @@
 
 use super::client_ids::MODE;
 use crate::records::accounts::{Accounts, DayCode, Order, OrderId, OrderKey};
+use crate::whole_file::{self, Readers, Survives};
 use rialto_base::types::*;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
@@ -181,11 +182,10 @@ impl Lasting {
             .orders
             .iter()
             .flat_map(|(mark, (text, ids))| ids.iter().map(move |id| line(*id, *mark, true, text)));
-        let new = self.path.with_extension("new");
-        // It may be left from a run that ended here.
-        let _ = std::fs::remove_file(&new);
-        let written = Lasting::append(&new, &lines.collect::<String>());
-        if let Err(error) = written.and_then(|()| std::fs::rename(&new, &self.path)) {
+        let text: String = lines.collect();
+        if let Err(error) =
+            whole_file::write(&self.path, text.as_bytes(), Readers::Owner, Survives::Kill)
+        {
             tracing::warn!("{}: cannot be written: {error}", self.path.display());
         }
     }
