@@ -101,3 +101,9 @@ impl Venue {
         time.since(self.genesis.midnight)
     }
 }
+
+/// Counts the weeks, which begin on Sunday. `day`: a [`Venue::number`].
+pub fn week_of(day: u32) -> u32 {
+    // 1970 began on a Thursday.
+    (day / 32 + 4) / 7
+}

@@ -3,7 +3,7 @@
 //! A report has a *position*: today's count from 1, the last one before today has 0, and earlier ones are below. The same logs
 //! give the same positions on every host, however many days it keeps.
 
-use super::numbers::{Numbers, Standing};
+use super::numbers::{Numbers, SequenceState};
 use crate::gateways::SECOND;
 use crate::gateways::orders::{Files, Orders, Saved};
 use crate::gateways::report::{Ended, Order, Report};
@@ -24,7 +24,7 @@ const WAY_NS: u64 = 5 * SECOND;
 #[derive(Clone, Copy, Serialize, Deserialize)]
 pub struct Noted {
     pub time: Nanos,
-    pub standing: Standing,
+    pub state: SequenceState,
 }
 
 /// An earlier day of a login.
@@ -160,15 +160,13 @@ impl History {
         Before {
             days: [today].into_iter().chain(self.before.days.clone()).take(DAYS_KEPT).collect(),
             is_whole: self.before.is_whole && self.before.days.len() < DAYS_KEPT,
-            noted: self
-                .noted
-                .map(|noted| Noted { standing: noted.standing.overnight(reports), ..noted }),
+            noted: self.noted.map(|noted| Noted { state: noted.state.overnight(reports), ..noted }),
         }
     }
 
     /// Takes the words of a note of its session.
     pub fn take_note(&mut self, time: Nanos, words: &str) {
-        self.noted = Standing::of(words).map(|standing| Noted { time, standing }).or(self.noted);
+        self.noted = SequenceState::of(words).map(|state| Noted { time, state }).or(self.noted);
     }
 
     /// Continues the numbers of the last earlier day that has any, unless today has its own.
@@ -208,7 +206,7 @@ impl History {
 
     /// True when every report has a number.
     pub fn is_sent(&self) -> bool {
-        self.numbers.counts.standing.reported >= self.last()
+        self.numbers.counts.state.reported >= self.last()
     }
 
     /// The report of a position above [`History::first`], and the name of its day unless that is today. An error if it cannot be read.

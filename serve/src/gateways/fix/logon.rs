@@ -3,7 +3,7 @@
 use super::Version;
 use super::dictionary::check;
 use super::message::{Body, Frame, Header, Message, Time, frame};
-use super::run::NUMBER_MAX;
+use super::start::NUMBER_MAX;
 use crate::gateways::SECOND;
 use rialto_base::types::Nanos;
 

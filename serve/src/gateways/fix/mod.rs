@@ -10,8 +10,8 @@ mod message;
 mod numbers;
 mod reports;
 mod requests;
-mod run;
 mod session;
+mod start;
 mod status;
 mod terms;
 #[cfg(test)]

@@ -36,33 +36,36 @@ pub struct Mark {
 
 /// What another host needs to continue. It is noted in the event log.
 #[derive(Clone, Copy, Default, PartialEq, Debug, Serialize, Deserialize)]
-pub struct Standing {
+pub struct SequenceState {
     /// Names the run of numbers that one file has: from a reset, or from taking over.
     pub run: u32,
     /// The [number](crate::gateways::venue::Venue::number) of the day on which the numbers began at 1.
     pub day: u32,
     /// The number of the last message that was sent; 0 = none.
-    pub last: u64,
+    pub last_sent: u64,
     /// The position of the last report that has a number.
     pub reported: i64,
     /// The client has answered a TestRequest that was sent then. It has these reports, and the gateway's own answers to these requests.
     pub confirmed: Mark,
 }
 
-impl Standing {
+impl SequenceState {
     /// Its note. It has at most 64 bytes while the numbers have at most nine digits.
     pub fn words(&self) -> String {
-        let Standing { run, day, last, reported, confirmed } = self;
-        format!("fix {run} {day} {last} {reported} {} {}", confirmed.reported, confirmed.received)
+        let SequenceState { run, day, last_sent, reported, confirmed } = self;
+        format!(
+            "fix {run} {day} {last_sent} {reported} {} {}",
+            confirmed.reported, confirmed.received
+        )
     }
 
     /// `None` for other words.
-    pub fn of(words: &str) -> Option<Standing> {
+    pub fn of(words: &str) -> Option<SequenceState> {
         let mut words = words.strip_prefix("fix ")?.split(' ');
-        Some(Standing {
+        Some(SequenceState {
             run: words.next()?.parse().ok()?,
             day: words.next()?.parse().ok()?,
-            last: words.next()?.parse().ok()?,
+            last_sent: words.next()?.parse().ok()?,
             reported: words.next()?.parse().ok()?,
             confirmed: Mark {
                 reported: words.next()?.parse().ok()?,
@@ -72,7 +75,7 @@ impl Standing {
     }
 
     /// With the positions of the next day, after a day of so many `reports`. A loss may have taken some that were sent.
-    pub fn overnight(mut self, reports: u64) -> Standing {
+    pub fn overnight(mut self, reports: u64) -> SequenceState {
         for position in [&mut self.reported, &mut self.confirmed.reported] {
             *position = (*position - reports as i64).min(0);
         }
@@ -80,18 +83,33 @@ impl Standing {
     }
 }
 
-/// What has to outlive a connection and the process.
-#[derive(Clone, Copy, Default, Serialize, Deserialize)]
+/// The reports that the client may have had under other numbers: those up to either bound. They get PossResend.
+#[derive(Clone, Copy, Default, PartialEq, Debug, Serialize, Deserialize)]
+pub struct Repeats {
+    pub position: i64,
+    pub time: Nanos,
+}
+
+/// What the client's Logouts with "MsgSeqNum too low" have shown.
+#[derive(Clone, Copy, Default, PartialEq, Debug, Serialize, Deserialize)]
+pub struct TooLow {
+    /// The next Logon skips so many more numbers: the gap that the last such Logout has named, or else a guess.
+    pub gap: u64,
+    /// How many of them have named no number. Each doubles the guess.
+    pub guesses: u8,
+}
+
+/// What has to outlive a connection and the process. The order of the fields is the format of the file.
+#[derive(Clone, Copy, Default, PartialEq, Debug, Serialize, Deserialize)]
 pub struct Counts {
-    pub standing: Standing,
+    pub state: SequenceState,
     /// The client's messages up to this number need not come again.
     pub received: u64,
     /// The client's last message that the gateway has answered itself.
     pub answered: u64,
     /// The client's messages up to this number may have had an answer that this file does not know.
     pub doubtful: u64,
-    /// The client may have the reports up to this position, and up to this time, under other numbers.
-    pub old: (i64, Nanos),
+    pub repeats: Repeats,
     /// Messages of this file that are no reports.
     pub own: u64,
     /// The run that the log had when this one began.
@@ -104,21 +122,21 @@ pub struct Counts {
     pub is_presumed: bool,
     /// The client may expect a higher number than ours.
     pub is_unproven: bool,
-    /// It has said so: by how many, and how often in a row without a figure.
-    pub shortfall: (u64, u8),
+    pub too_low: TooLow,
 }
 
 impl Counts {
     /// For the next day, whose file cannot send today's numbers again. So what the client has not confirmed gets new ones.
     pub fn overnight(mut self, reports: u64) -> Counts {
-        self.old.0 = (self.old.0.max(self.standing.reported) - reports as i64).min(0);
-        self.standing = self.standing.overnight(reports);
+        self.repeats.position =
+            (self.repeats.position.max(self.state.reported) - reports as i64).min(0);
+        self.state = self.state.overnight(reports);
         self.fills_only = self.fills_only.map(|position| position - reports as i64);
-        let confirmed = self.standing.confirmed;
+        let confirmed = self.state.confirmed;
         if self.answered > confirmed.received {
             (self.doubtful, self.received) = (self.doubtful.max(self.received), confirmed.received);
         }
-        (self.standing.reported, self.own) = (confirmed.reported, 0);
+        (self.state.reported, self.own) = (confirmed.reported, 0);
         self
     }
 }
@@ -156,7 +174,7 @@ impl Numbers {
 
     /// The number of the last message that was sent; 0 = none.
     pub fn last(&self) -> u64 {
-        self.counts.standing.last
+        self.counts.state.last_sent
     }
 
     /// The last number that the file does not have.
@@ -172,7 +190,7 @@ impl Numbers {
 
     /// Uses the next number, and returns it. The message may leave after [`Numbers::flush`].
     pub fn take(&mut self, time: Nanos, content: Content) -> u64 {
-        self.counts.standing.last += 1;
+        self.counts.state.last_sent += 1;
         self.counts.own += u64::from(!matches!(content, Content::Report(_)));
         self.spool.push(&encode(&Sent { time, counts: self.counts, content }));
         self.time = Some(time);
@@ -187,5 +205,35 @@ impl Numbers {
     pub fn sent(&mut self, number: u64) -> io::Result<Sent> {
         let record = self.spool.get(number - self.before())?;
         decode(record).ok_or_else(|| io::Error::other("a FIX number is damaged"))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_record_of_release_0_4_keeps_its_meaning() {
+        let record =
+            [1, 2, 3, 4, 10, 12, 7, 8, 9, 10, 22, 12, 13, 14, 15, 1, 32, 1, 0, 17, 18, 1, 38];
+        let Some(Sent { time: Nanos(1), counts, content: Content::Report(19) }) = decode(&record)
+        else {
+            panic!("it cannot be read")
+        };
+        let expected = Counts {
+            state: SequenceState::of("fix 2 3 4 5 6 7").unwrap(),
+            received: 8,
+            answered: 9,
+            doubtful: 10,
+            repeats: Repeats { position: 11, time: Nanos(12) },
+            own: 13,
+            parent: 14,
+            boot: 15,
+            fills_only: Some(16),
+            is_presumed: true,
+            is_unproven: false,
+            too_low: TooLow { gap: 17, guesses: 18 },
+        };
+        assert_eq!(counts, expected);
     }
 }

@@ -11,7 +11,7 @@ use super::history::History;
 use super::message::{Body, Header};
 use super::numbers::{Content, Counts};
 use super::requests::Desk;
-use super::run;
+use super::start::{Facts, Start, Stored};
 use super::{Host, Logon, Version, reports};
 use crate::config::Login;
 use crate::gateways::{End, Io, MESSAGES_PER_TURN, SECOND, own_pace};
@@ -169,8 +169,7 @@ impl Turn<'_, '_> {
     fn log_on(&mut self) -> Result<bool, End> {
         let Some((logon, mut noted)) = self.s.logon.take() else { return Ok(true) };
         if noted.is_none() && self.io.window.has_room() {
-            let desk = &self.s.desk;
-            run::begin(&logon, (&desk.login, &desk.host), self.history, self.io);
+            self.set_numbers(&logon);
             self.s.expected = self.counts().received + 1;
             if logon.number < self.s.expected {
                 // No session has begun, so cancel on disconnect does not act.
@@ -208,6 +207,39 @@ impl Turn<'_, '_> {
         Ok(true)
     }
 
+    /// Sets the numbers for the answer to `logon`.
+    fn set_numbers(&mut self, logon: &Logon) {
+        let (history, io, desk) = (&mut *self.history, &*self.io, &self.s.desk);
+        history.carry_numbers();
+        let facts = Facts {
+            logon,
+            login: &desk.login,
+            host: &desk.host,
+            can_note: io.window.is_linked(),
+            stored: history
+                .numbers
+                .time
+                .map(|time| Stored { time, counts: history.numbers.counts }),
+            noted: history.noted,
+            first_position: history.first(),
+            last_position: history.last(),
+            kept_since: history.began().unwrap_or(io.venue.changes.began),
+            today: io.venue.number(),
+            today_began: io.venue.changes.began,
+            now: io.wall,
+        };
+        let (start, counts) = facts.choose();
+        match start {
+            Start::Continue => history.numbers.counts = counts,
+            Start::Reset => history.numbers.begin(io.wall, counts),
+            Start::TakeOver(doubt) => {
+                let (name, last) = (desk.login.name(), counts.state.last_sent);
+                tracing::info!("{name}: taking over the numbers after {last}: {}", doubt.text());
+                history.numbers.begin(io.wall, counts);
+            }
+        }
+    }
+
     fn too_low(&self, number: u64) -> String {
         format!("MsgSeqNum too low, expecting {} but received {number}", self.s.expected)
     }
@@ -235,7 +267,7 @@ impl Turn<'_, '_> {
 
     /// `None` if the client does not get it.
     fn report(&mut self, position: i64) -> Result<Option<Body>, End> {
-        let Counts { old, fills_only, .. } = *self.counts();
+        let Counts { repeats, fills_only, .. } = *self.counts();
         let (report, earlier) = self.history.report(position)?;
         if Some(position) <= fills_only && !report.is_fill() {
             return Ok(None);
@@ -249,14 +281,14 @@ impl Turn<'_, '_> {
             &self.io.venue.roster.numbers,
             self.s.header.version,
         );
-        body.is_repeat = position <= old.0 || report.time <= old.1;
+        body.is_repeat = position <= repeats.position || report.time <= repeats.time;
         Ok(Some(body))
     }
 
     fn send_report(&mut self) -> Result<(), End> {
-        let position = self.counts().standing.reported + 1;
+        let position = self.counts().state.reported + 1;
         let body = self.report(position)?;
-        self.counts().standing.reported = position;
+        self.counts().state.reported = position;
         body.inspect(|body| self.send(body, Content::Report(position)));
         Ok(())
     }

@@ -1,6 +1,6 @@
 //! The file of numbers as release 0.3 wrote it: record N is message N of its day.
 
-use super::{Body, Content, Counts, Mark, Sent, Standing};
+use super::{Body, Content, Counts, Mark, Repeats, Sent, SequenceState};
 use crate::gateways::spool::{self, Spool};
 use crate::saved::{decode, encode};
 use rialto_base::types::Nanos;
@@ -41,11 +41,20 @@ pub fn convert(path: &Path, day: u32, spool: &mut Spool) {
                 Content::Answer(body)
             }
         };
-        let (reported, last) = (reported as i64, spool.last() + 1);
-        let standing =
-            Standing { run: 0, day, last, reported, confirmed: Mark { reported, received } };
-        let counts =
-            Counts { standing, received, old: (old as i64, Nanos(0)), ..Counts::default() };
+        let (reported, last_sent) = (reported as i64, spool.last() + 1);
+        let state = SequenceState {
+            run: 0,
+            day,
+            last_sent,
+            reported,
+            confirmed: Mark { reported, received },
+        };
+        let counts = Counts {
+            state,
+            received,
+            repeats: Repeats { position: old as i64, time: Nanos(0) },
+            ..Counts::default()
+        };
         spool.push(&encode(&Sent { time, counts, content }));
     });
     if let Err(error) = spool.sync().and_then(|()| std::fs::remove_file(path)) {
@@ -72,9 +81,9 @@ mod tests {
         old.flush().unwrap();
         for _ in 0..2 {
             let mut numbers = Numbers::open(&files, 77);
-            let Counts { standing, received, old, .. } = numbers.counts;
+            let Counts { state, received, repeats, .. } = numbers.counts;
             assert_eq!(
-                (standing.last, standing.reported, standing.day, received, old.0),
+                (state.last_sent, state.reported, state.day, received, repeats.position),
                 (3, 1, 77, 3, 1)
             );
             assert!(matches!(numbers.sent(2).unwrap().content, Content::Report(1)));

@@ -6,7 +6,7 @@
 use super::Turn;
 use crate::gateways::fix::message::Body;
 use crate::gateways::fix::numbers::Mark;
-use crate::gateways::fix::run::SPARE;
+use crate::gateways::fix::start::SPARE;
 use crate::notes;
 use rialto_base::types::Nanos;
 
@@ -34,14 +34,13 @@ impl Turn<'_, '_> {
     /// Sends a TestRequest if something is not confirmed, and it is time. It does not wait after a takeover, nor at the end of the day.
     pub(super) fn ask_to_confirm(&mut self) {
         let (counts, last) = (&self.history.numbers.counts, &self.s.confirmations);
-        let (standing, confirmed) = (counts.standing, counts.standing.confirmed);
-        let is_open =
-            standing.reported > confirmed.reported || counts.answered > confirmed.received;
+        let (state, confirmed) = (counts.state, counts.state.confirmed);
+        let is_open = state.reported > confirmed.reported || counts.answered > confirmed.received;
         let is_level = (confirmed.received + 1..self.s.expected).contains(&counts.doubtful)
             && last.asked.1.is_none();
-        let is_last = self.io.venue.is_over && last.asked.1 != Some(standing.reported);
+        let is_last = self.io.venue.is_over && last.asked.1 != Some(state.reported);
         let is_due = self.io.now.since(last.asked_at) >= self.s.interval_ns
-            || standing.last - last.asked.0 >= UNCONFIRMED_MAX
+            || state.last_sent - last.asked.0 >= UNCONFIRMED_MAX
             || (is_level || is_last) && !self.has_reports();
         if is_open && is_due && !self.s.holds_reports && !self.s.is_tested {
             self.test();
@@ -50,12 +49,10 @@ impl Turn<'_, '_> {
 
     /// Sends a TestRequest.
     pub(super) fn test(&mut self) {
-        let (standing, received) = (self.counts().standing, self.counts().received);
+        let (state, received) = (self.counts().state, self.counts().received);
         self.s.confirmations.asked_at = self.io.now;
-        self.s.confirmations.asked = (standing.last, Some(standing.reported));
-        self.say(
-            Body::new('1').with(112, format!("{}:{}:{received}", standing.run, standing.reported)),
-        );
+        self.s.confirmations.asked = (state.last_sent, Some(state.reported));
+        self.say(Body::new('1').with(112, format!("{}:{}:{received}", state.run, state.reported)));
     }
 
     /// Takes the TestReqID of a Heartbeat.
@@ -63,10 +60,10 @@ impl Turn<'_, '_> {
         let counts = self.counts();
         let (run, mark) = id.split_once(':')?;
         let (reported, received) =
-            mark.split_once(':').filter(|_| run.parse() == Ok(counts.standing.run))?;
+            mark.split_once(':').filter(|_| run.parse() == Ok(counts.state.run))?;
         let (reported, received): (i64, u64) = (reported.parse().ok()?, received.parse().ok()?);
-        let confirmed = &mut counts.standing.confirmed;
-        confirmed.reported = confirmed.reported.max(reported.min(counts.standing.reported));
+        let confirmed = &mut counts.state.confirmed;
+        confirmed.reported = confirmed.reported.max(reported.min(counts.state.reported));
         confirmed.received = confirmed.received.max(received.min(counts.received));
         self.proves(0);
         Some(())
@@ -75,15 +72,15 @@ impl Turn<'_, '_> {
     /// The client has shown that it expects no higher number than `next`.
     pub(super) fn proves(&mut self, next: u64) {
         let counts = self.counts();
-        if next <= counts.standing.last + 1 {
-            (counts.is_unproven, counts.is_presumed, counts.shortfall) = Default::default();
+        if next <= counts.state.last_sent + 1 {
+            (counts.is_unproven, counts.is_presumed, counts.too_low) = Default::default();
         }
     }
 
     /// Notes the numbers if the log's last note is no longer good enough, and there is room.
     pub(super) fn note_changes(&mut self) {
         let (counts, (confirmed, own)) = (&self.history.numbers.counts, self.s.confirmations.noted);
-        let is_due = counts.standing.confirmed != confirmed || counts.own >= own + SPARE / 2;
+        let is_due = counts.state.confirmed != confirmed || counts.own >= own + SPARE / 2;
         if is_due && self.io.window.has_room() {
             self.note();
         }
@@ -92,9 +89,8 @@ impl Turn<'_, '_> {
     /// Notes the numbers; the window must have room. Returns the note's client sequence, or 0 without a session.
     pub(super) fn note(&mut self) -> u64 {
         let counts = *self.counts();
-        self.s.confirmations.noted = (counts.standing.confirmed, counts.own);
-        let message =
-            notes::message(&counts.standing.words()).filter(|_| self.io.window.is_linked());
+        self.s.confirmations.noted = (counts.state.confirmed, counts.own);
+        let message = notes::message(&counts.state.words()).filter(|_| self.io.window.is_linked());
         message.map_or(0, |message| self.io.window.push(&message))
     }
 }

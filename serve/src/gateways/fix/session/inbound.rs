@@ -5,7 +5,7 @@ use crate::gateways::fix::dictionary::{Fault, Reason, VALUE_BYTES_MAX, check};
 use crate::gateways::fix::logon::is_timely;
 use crate::gateways::fix::message::{Body, Frame, Message, frame};
 use crate::gateways::fix::requests::{Asked, Decision};
-use crate::gateways::fix::run;
+use crate::gateways::fix::start;
 use crate::gateways::fix::{Logon, Version};
 use crate::gateways::{End, Io, MESSAGES_PER_TURN};
 
@@ -176,7 +176,7 @@ impl Turn<'_, '_> {
                 self.count(number);
                 // After such a complaint it comes back at once, so cancel on disconnect waits.
                 let complains =
-                    run::take_complaint(message.get(58).unwrap_or_default(), self.counts());
+                    start::take_complaint(message.get(58).unwrap_or_default(), self.counts());
                 let end = if complains { End::gateway } else { End::client };
                 let why = message.get(58).map(|why| format!(": {:?}", format!("{why:.100}")));
                 return Err(end(format!("the client has logged out{}", why.unwrap_or_default())));
@@ -237,7 +237,7 @@ impl Turn<'_, '_> {
     fn ask_for_all(&mut self) {
         let (day, doubtful) = (self.io.venue.number(), self.s.expected - 1);
         let counts = self.counts();
-        (counts.standing.day, counts.standing.confirmed.received) = (day, 0);
+        (counts.state.day, counts.state.confirmed.received) = (day, 0);
         counts.doubtful = counts.doubtful.max(doubtful);
         (self.s.expected, self.s.gap.0) = (1, 0);
         self.count_received();
