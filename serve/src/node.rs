@@ -30,6 +30,20 @@ pub struct Turn {
     term: u64,
 }
 
+impl Turn {
+    /// `None` unless `node` leads.
+    fn of_leader(node: &cluster::Node) -> Option<Turn> {
+        (node.leader == Some(node.row.id))
+            .then_some(Turn { generation: node.generation, term: node.term })
+    }
+
+    /// True if no term lies between `earlier` and this one. A term has one leader at most.
+    fn adjoins(self, earlier: Turn) -> bool {
+        self.generation == earlier.generation
+            && matches!(self.term.checked_sub(earlier.term), Some(0 | 1))
+    }
+}
+
 /// See the module's head. The default is a venue of one machine.
 #[derive(Default)]
 pub struct Node {
@@ -47,6 +61,8 @@ struct Seen {
     is_cluster: bool,
     /// What the running node has written last, and until when that counts.
     cluster: Option<(cluster::Node, Nanos)>,
+    /// The last turn in which the node has led, and [`Node::alone_since`] then.
+    led: Option<(Turn, Nanos)>,
 }
 
 impl Seen {
@@ -58,7 +74,7 @@ impl Seen {
 impl Node {
     /// Before the first look at the file. `is_cluster`: the configuration has `[cluster]`.
     pub fn new(active: Active, is_cluster: bool) -> Node {
-        let seen = RwLock::new(Seen { is_cluster, cluster: None });
+        let seen = RwLock::new(Seen { is_cluster, ..Seen::default() });
         Node {
             active,
             is_configured: is_cluster,
@@ -113,12 +129,17 @@ impl Node {
         match self.active {
             Active::Never => None,
             Active::Leader if seen.is_cluster => {
-                let leads =
-                    seen.current(self.clock.now()).filter(|node| node.leader == Some(node.row.id));
-                leads.map(|node| Turn { generation: node.generation, term: node.term })
+                seen.current(self.clock.now()).and_then(Turn::of_leader)
             }
             Active::Leader | Active::Always => Some(Turn::default()),
         }
+    }
+
+    /// The time of day since which no other host of the cluster has been active; `None` if that is not known, or if this one is
+    /// not active. An election does not change it if this node wins at once, as it normally does when a day begins.
+    pub fn alone_since(&self) -> Option<Nanos> {
+        let now = self.turn().filter(|_| matches!(self.active, Active::Leader))?;
+        self.seen().led.filter(|(turn, _)| *turn == now).map(|(_, since)| since)
     }
 
     /// Takes a new content of the file, which was not written before `written` by this node's clock.
@@ -127,7 +148,14 @@ impl Node {
         // A day that began before the configuration got `[cluster]` is one machine's.
         let is_cluster = cluster.is_some() || self.is_configured && !runs;
         let cluster = cluster.filter(|_| runs).map(|node| (node, written.plus(STALE_NS)));
-        *self.seen.write().unwrap_or_else(PoisonError::into_inner) = Seen { is_cluster, cluster };
+        let mut seen = self.seen.write().unwrap_or_else(PoisonError::into_inner);
+        let mut led = seen.led;
+        if let Some(turn) = cluster.as_ref().and_then(|(node, _)| Turn::of_leader(node)) {
+            let since = led.filter(|(last, _)| turn.adjoins(*last)).map(|(_, since)| since);
+            // The services of the leader before may stay active until their node's file is stale.
+            led = Some((turn, since.unwrap_or_else(|| self.clock.wall().plus(STALE_NS))));
+        }
+        *seen = Seen { is_cluster, cluster, led };
     }
 }
 
@@ -237,6 +265,21 @@ pub(crate) mod tests {
             });
             assert_eq!(turns, [leads, true, false], "{state} {leader:?}");
         }
+    }
+
+    #[test]
+    fn a_host_is_alone_while_it_leads_every_term() {
+        for (term, is_same) in [(5, true), (6, true), (7, false), (4, false)] {
+            let node = Node::new(Active::Leader, true);
+            node.seen.write().unwrap().led = Some((Turn { generation: 1, term: 5 }, Nanos(1)));
+            node.take(State::Ended, Some(view(Some(1), 5)), FRESH);
+            assert_eq!(node.alone_since(), None);
+            node.take(State::Running, Some(view(Some(1), term)), FRESH);
+            assert_eq!(node.alone_since().unwrap() == Nanos(1), is_same, "term {term}");
+        }
+        let node = Node::new(Active::Always, true);
+        node.take(State::Running, Some(view(Some(1), 5)), FRESH);
+        assert_eq!(node.alone_since(), None);
     }
 
     #[test]

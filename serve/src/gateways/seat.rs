@@ -446,7 +446,12 @@ impl Seat {
             }
             Hello::Fix(logon) => {
                 let (boot, currency) = (c.shared.boot, c.shared.currency.clone());
-                let host = fix::Host { is_cluster: c.shared.node.is_cluster(), boot, currency };
+                let host = fix::Host {
+                    is_cluster: c.shared.node.is_cluster(),
+                    alone_since: c.shared.node.alone_since(),
+                    boot,
+                    currency,
+                };
                 Session::Fix(fix::Session::new(logon, &pass.login, host, c.now).into())
             }
         };

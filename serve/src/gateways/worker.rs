@@ -99,8 +99,7 @@ fn serve(
         let (worker, now) = (&mut driver.service, clock.now());
         worker.fault.take().map_or(Ok(()), Err)?;
         arrivals.try_iter().for_each(|arrival| worker.arrive(arrival, now));
-        let standby =
-            shared.node.turn().is_none().then_some("this host does not lead: use another one");
+        let standby = worker.why_not_active();
         let has_more = worker.turn(&clock, poll, standby) || has_events;
         let mut pause = if has_more { Duration::ZERO } else { worker.pause() };
         if let Some(short) = driver.feed_pause().filter(|short| *short < pause) {
@@ -213,6 +212,19 @@ impl Worker {
         };
         let refuse = |arrival: Arrival| arrival.refuse(&Refusal::unavailable(why), &self.shared);
         self.closing.extend(refused.map(refuse));
+    }
+
+    /// What clients are told while this host does not serve. Each node starts again for the next day, so no host leads for a moment.
+    fn why_not_active(&self) -> Option<&'static str> {
+        if self.shared.node.turn().is_some() {
+            None
+        } else if self.shared.node.follows() {
+            Some("this host does not lead: use another one")
+        } else if self.past.is_some() || self.day.as_ref().is_some_and(|day| day.venue.is_over) {
+            Some("the trading day has ended: log on again for the next one")
+        } else {
+            Some("this host knows no leader now: try each host")
+        }
     }
 
     /// Gives each seat a turn. With a `dismissal`, all clients have to go. True if there is more to do at once.

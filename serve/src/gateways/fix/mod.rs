@@ -22,11 +22,15 @@ pub use logon::Logon;
 pub use message::Date;
 pub use session::Session;
 
+use rialto_base::types::Nanos;
+
 /// What a session knows of the host that serves it.
 #[derive(Clone)]
 pub struct Host {
     /// Other hosts may serve the same login.
     pub is_cluster: bool,
+    /// The time of day since which none of them has served; `None` = not known.
+    pub alone_since: Option<Nanos>,
     /// Differs after each start of the host. Files that were written before may lack their end.
     pub boot: u32,
     /// Of all prices.

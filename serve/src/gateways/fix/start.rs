@@ -143,7 +143,11 @@ impl Facts<'_> {
     /// True if another host can have served the client without leaving a note.
     fn log_may_lack_a_note(&self) -> bool {
         let is_noted_today = self.noted.is_some_and(|noted| noted.time >= self.today_began);
-        self.host.is_cluster && !(self.can_note && is_noted_today)
+        let was_last_here = self
+            .stored
+            .zip(self.host.alone_since)
+            .is_some_and(|(stored, since)| stored.time > since);
+        self.host.is_cluster && !(was_last_here || self.can_note && is_noted_today)
     }
 
     /// The state of the newest run that is known.

@@ -173,6 +173,7 @@ struct World {
     /// The one that serves, and how often each has started.
     host: usize,
     boots: [u32; 3],
+    serves_since: Nanos,
     gateway: Option<Gateway>,
     connection: Option<Connection>,
     engine: Engine,
@@ -226,6 +227,7 @@ impl World {
         let kind = self.random.draw() % 6;
         if kind > 0 {
             self.gateway = None;
+            self.serves_since = self.now;
         }
         let numbers = self.files(self.host, self.days.len() - 1).with_extension("sent");
         match kind {
@@ -283,7 +285,12 @@ impl World {
             input.drain(..size);
             // The second host refuses what the others take.
             let currency = ["USD", "EUR", "USD"][self.host].into();
-            let host = Host { is_cluster: true, boot: 1 + self.boots[self.host], currency };
+            let host = Host {
+                is_cluster: true,
+                alone_since: Some(self.serves_since),
+                boot: 1 + self.boots[self.host],
+                currency,
+            };
             *session = Some(Session::new(logon, &self.login, host, now));
         }
         let session = session.as_mut().unwrap();
@@ -424,6 +431,7 @@ fn the_three_promises_hold_through_every_fault() {
             login,
             host: 0,
             boots: [0; 3],
+            serves_since: Nanos(0),
             gateway: None,
             connection: None,
             engine: Engine::new(habit),

@@ -42,7 +42,7 @@ impl Case {
         Case {
             logon,
             login: crate::gateways::tests::login(),
-            host: Host { is_cluster: true, boot: 1, currency: "USD".into() },
+            host: Host { is_cluster: true, alone_since: None, boot: 1, currency: "USD".into() },
             can_note: true,
             stored: Some(Stored { time: NOW, counts }),
             noted: Some(Noted { time: NOW, state }),
@@ -122,6 +122,7 @@ fn a_whole_file_continues() {
     check("a file of release 0.3", |c| c.file().boot = 0, Continue, same);
     check("the next day", |c| _ = c.days_old(1), Continue, same);
     check("a night on one machine", |c| c.days_old(1).number(30).host.is_cluster = false, Continue, same);
+    check("a night with one leader", |c| c.days_old(1).number(30).host.alone_since = Some(Nanos(1)), Continue, same);
     check("1 within the week", |c| c.days_old(2).number(1).login.is_weekly = true, Continue, same);
 }
 
@@ -155,5 +156,5 @@ fn each_doubt_leads_to_a_takeover() {
     let perhaps = TakeOver(PerhapsServedElsewhere);
     check("a gap after the close", |c| c.number(30).can_note = false, perhaps, [1_051, 16, 29, 6]);
     check("a reset after the close", |c| c.number(3).can_note = false, perhaps, [1_051, 1, 2, 6]);
-    check("a gap after a night", |c| _ = c.days_old(1).number(30), perhaps, [1_053, 16, 29, 6]);
+    check("a night with a new leader", |c| c.days_old(1).number(30).host.alone_since = Some(BEGAN), perhaps, [1_053, 16, 29, 6]);
 }
