@@ -1,7 +1,7 @@
 //! The orders of one session, or of one firm for a drop copy, and their reports in a spool.
 //!
 //! Consumes the events of these sessions. The same log always gives the same reports with the same numbers, on any host.
-//! Only open orders are in memory: one that has ended is read from its last report.
+//! Only open orders are in memory, where the tracker changes them. One that has ended is read from its last report.
 
 mod follow;
 
@@ -9,6 +9,7 @@ use super::report::{Kind, Order, Report, alias};
 use super::spool::{self, Spool};
 use crate::saved::{decode, encode};
 use rialto_base::types::*;
+use rialto_replay::tracker;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::io;
@@ -17,14 +18,21 @@ use std::path::PathBuf;
 /// An order as the exchange names it.
 type Key = (SessionSlot, Urn);
 
+/// An order that has open shares.
+#[derive(Clone, Serialize, Deserialize)]
+struct Open {
+    tracked: tracker::Order,
+    /// Its figures, with the ids of FIX.
+    shown: Order,
+}
+
 /// What the spools do not say, for the next start.
 #[derive(Default, Serialize, Deserialize)]
 pub struct Saved {
     /// Records of the spools.
     pub reports: u64,
     lasting: u64,
-    /// Of a drop copy, whose spool has only executions.
-    open: Vec<Order>,
+    open: Vec<Open>,
     mass_cancels: BTreeMap<Urn, String>,
 }
 
@@ -55,6 +63,7 @@ pub struct Orders {
     carried: Option<BTreeMap<OrderRef, Order>>,
     before: Option<PathBuf>,
     index: Index,
+    open: BTreeMap<Key, Box<Open>>,
     /// The client's ids of the mass cancels that run.
     mass_cancels: BTreeMap<Urn, String>,
 }
@@ -62,7 +71,6 @@ pub struct Orders {
 /// Finds orders. It follows from the reports.
 #[derive(Default)]
 struct Index {
-    open: BTreeMap<Key, Box<Order>>,
     /// By [`Order::chain`]: the order's name now, and the number of its last report.
     chains: Vec<(Key, u32)>,
     /// Chains by every name that they had in a report.
@@ -92,7 +100,7 @@ fn id_key(id: &str) -> Option<(u64, u64)> {
 
 impl Index {
     /// `number`: of the report in the spool, if it is there.
-    fn take(&mut self, report: Report, number: Option<u32>, is_drop_copy: bool) {
+    fn take(&mut self, report: &Report, number: Option<u32>, is_drop_copy: bool) {
         let key = (report.order.session, report.order.urn);
         if let Some(request) = report.request().filter(|_| !is_drop_copy) {
             self.requests.insert(request_key(request), report.order.chain.unwrap_or(NO_ORDER));
@@ -109,13 +117,6 @@ impl Index {
                 self.ids.extend(id_key(&report.order.id).map(|id| (id, chain)));
             }
         }
-        if let Kind::Replaced { old_urn, .. } = report.kind {
-            self.open.remove(&(key.0, old_urn));
-        }
-        match report.order.leaves {
-            0 => self.open.remove(&key),
-            _ => self.open.insert(key, report.order.into()),
-        };
     }
 }
 
@@ -126,22 +127,21 @@ impl Orders {
         let reports = Spool::open(files.today.with_extension("reports"), saved.reports, |record| {
             if let Some(report) = decode(record) {
                 count += 1;
-                index.take(report, Some(count), is_drop_copy);
+                index.take(&report, Some(count), is_drop_copy);
             }
         });
         let lasting = Spool::open(files.today.with_extension("lasting"), saved.lasting, |_| {});
         if u64::from(count) != saved.reports || lasting.last() != saved.lasting {
             return None;
         }
-        if is_drop_copy {
-            index.open.clear();
-            for order in saved.open {
-                let key = (order.session, order.urn);
-                if let Some(chain) = order.chain {
-                    index.chains.get_mut(chain as usize)?.0 = key;
-                }
-                index.open.insert(key, order.into());
+        let mut open = BTreeMap::new();
+        for order in saved.open {
+            let key = (order.shown.session, order.shown.urn);
+            if let Some(chain) = order.shown.chain {
+                // A drop copy has no report of a replace.
+                index.chains.get_mut(chain as usize)?.0 = key;
             }
+            open.insert(key, Box::new(order));
         }
         let (before, mass_cancels) = (files.before, saved.mass_cancels);
         let notes_lasting = saved.lasting > 0;
@@ -153,17 +153,17 @@ impl Orders {
             carried: None,
             before,
             index,
+            open,
             mass_cancels,
         })
     }
 
-    /// What [`Orders::open`] needs, once the spools are flushed. O(open orders) for a drop copy.
+    /// What [`Orders::open`] needs, once the spools are flushed. O(open orders).
     pub fn saved(&self) -> Saved {
-        let open = self.index.open.values().take_while(|_| self.is_drop_copy);
         Saved {
             reports: self.reports.last(),
             lasting: self.lasting.last(),
-            open: open.map(|order| Order::clone(order)).collect(),
+            open: self.open.values().map(|open| Open::clone(open)).collect(),
             mass_cancels: self.mass_cancels.clone(),
         }
     }
@@ -208,23 +208,26 @@ impl Orders {
 
     /// The orders that have open shares.
     pub fn open_orders(&self) -> impl Iterator<Item = &Order> {
-        self.index.open.values().map(|order| &**order)
+        self.open.values().map(|open| &open.shown)
     }
 
     /// An order by any name that the exchange has had for it. A drop copy forgets an order that ends without an execution.
     fn order(&mut self, key: Key) -> io::Result<Option<Order>> {
-        match self.index.open.get(&key) {
-            Some(order) => Ok(Some(Order::clone(order))),
+        match self.open.get(&key) {
+            Some(open) => Ok(Some(open.shown.clone())),
             None => self.index.keys.get(&key).copied().map(|chain| self.chain(chain)).transpose(),
         }
     }
 
     fn chain(&mut self, chain: u32) -> io::Result<Order> {
         let (key, number) = self.index.chains[chain as usize];
-        match self.index.open.get(&key) {
-            Some(order) => Ok(Order::clone(order)),
+        match self.open.get(&key) {
+            Some(open) => Ok(open.shown.clone()),
             // A drop copy has no report of the cancel.
-            None => self.report(number.into()).map(|report| Order { leaves: 0, ..report.order }),
+            None if self.is_drop_copy => {
+                Ok(Order { leaves: 0, ..self.report(number.into())?.order })
+            }
+            None => Ok(self.report(number.into())?.order),
         }
     }
 
@@ -244,8 +247,9 @@ impl Orders {
         carried.remove(&reference)
     }
 
-    /// `old`: the order's reference before this report.
-    fn add(&mut self, mut report: Report, old: OrderRef) {
+    /// Stores a report. If its order is among the open ones, that becomes the report's, or leaves them.
+    fn add(&mut self, mut report: Report) {
+        let key = (report.order.session, report.order.urn);
         let mut number = None;
         if report.is_fill() || !self.is_drop_copy {
             if report.order.urn != Urn(0) {
@@ -255,8 +259,14 @@ impl Orders {
             number = Some(self.reports.last() as u32);
         }
         if report.order.tif == b'1' && self.notes_lasting {
+            let old = self.open.get(&key).map_or(&report.order, |open| &open.shown).reference;
             self.lasting.push(&encode(&(old, &report.order)));
         }
-        self.index.take(report, number, self.is_drop_copy);
+        self.index.take(&report, number, self.is_drop_copy);
+        if report.order.leaves == 0 {
+            self.open.remove(&key);
+        } else if let Some(open) = self.open.get_mut(&key) {
+            open.shown = report.order;
+        }
     }
 }

@@ -1,10 +1,14 @@
 //! An order with all that has happened to it, and a report that needs no earlier one to be understood.
 //!
 //! OUCH says only what has changed. FIX and a drop copy repeat the whole order each time. Must not know either format.
+//!
+//! These types are the format of the spools, which a later release reads for seven days. So a report has a copy of the tracker's
+//! figures, and not the tracker's order.
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use rialto_base::types::*;
+use rialto_replay::tracker::{self, Reason, Status};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
@@ -36,7 +40,7 @@ pub enum Ended {
     Rejected,
 }
 
-/// An order through all its replaces.
+/// An order through all its replaces and days, as a report shows it.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Order {
     /// The venue's id; empty for an order that was rejected.
@@ -62,9 +66,32 @@ pub struct Order {
     /// Shares executed and not busted, and what they cost in 1/10,000.
     pub executed: u32,
     pub notional: u64,
-    /// Shares of `quantity` that were executed on earlier days. The exchange does not count them.
+    /// Shares of `quantity` that were executed on earlier days, also busted ones. The exchange does not count them.
     pub earlier: u32,
     pub ended: Option<Ended>,
+}
+
+impl Order {
+    /// Copies all that events can change, except the client's id.
+    pub fn update(&mut self, tracked: &tracker::Order) {
+        let totals = tracked.totals();
+        self.urn = tracked.key.urn;
+        self.reference = tracked.reference;
+        self.alias = tracked.cl_ord_id;
+        self.tif = tracked.letters.0;
+        self.price = tracked.terms.price.0;
+        self.quantity = totals.quantity;
+        self.leaves = tracked.open.0;
+        self.executed = totals.standing();
+        self.notional = totals.notional.map_or(0, |notional| notional.0);
+        self.earlier = tracked.executed_before.0;
+        self.ended = match (tracked.status, tracked.reason) {
+            (Status::Canceled, Some(Reason::Canceled(b'T'))) => Some(Ended::Expired),
+            (Status::Canceled, _) => Some(Ended::Canceled),
+            (Status::Rejected, _) => Some(Ended::Rejected),
+            _ => None,
+        };
+    }
 }
 
 /// One side of a match.

@@ -5,7 +5,7 @@ use rialto_base::types::*;
 use rialto_exchange::act::Packed;
 use rialto_exchange::event::{Event, EventBody};
 use rialto_exchange::genesis::{Genesis, StoredGenesis};
-use rialto_exchange::identity::DayCode;
+use rialto_exchange::identity::{DayCode, OrderKey};
 use rialto_exchange::roster::Roster;
 use rialto_replay::tracker::Steps;
 use serde::{Deserialize, Serialize};
@@ -38,6 +38,8 @@ pub struct Venue {
     pub renamed: BTreeMap<Symbol, Symbol>,
     /// Has noted the last event. A state is saved between two commands, where this keeps nothing.
     pub steps: Steps,
+    /// The order that the last event makes or changes.
+    pub changed: Option<OrderKey>,
     /// What a saved state keeps.
     pub changes: Changes,
     /// No further report will come.
@@ -56,12 +58,21 @@ impl Venue {
         let is_over = changes.phase == b'C';
         let renamed = stored.register().history.renamed_today().into_iter();
         let renamed = renamed.map(|(_, [old, new])| (old, new)).collect();
-        Some(Venue { day: day.replace('-', ""), genesis, roster, renamed, steps, changes, is_over })
+        Some(Venue {
+            day: day.replace('-', ""),
+            genesis,
+            roster,
+            renamed,
+            steps,
+            changed: None,
+            changes,
+            is_over,
+        })
     }
 
     /// Takes the next event, of any kind.
     pub fn take(&mut self, time: Nanos, event: &Event) {
-        self.steps.note(event);
+        self.changed = self.steps.note(event);
         let changes = &mut self.changes;
         match &event.body {
             EventBody::Enacted(m) => {

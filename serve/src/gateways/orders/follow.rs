@@ -1,6 +1,6 @@
-//! What each event of a session makes of its order.
+//! Which report each event of a session makes. The tracker says what the event does to its order.
 
-use super::Orders;
+use super::{Key, Open, Orders};
 use crate::events::Entry;
 use crate::gateways::report::{Ended, Fill, Kind, Order, REASON_NOT_CARRIED, Report, Terms, Why};
 use crate::gateways::venue::Venue;
@@ -18,86 +18,140 @@ impl Orders {
     /// no report. O(log orders).
     pub fn take(&mut self, entry: &Entry, event: &Event, venue: &Venue) -> io::Result<()> {
         let session = event.head.session;
-        let request = venue.steps.request(session);
-        let made = match &event.body {
-            EventBody::Accepted(_) => match venue.steps.step((entry.seq, entry.time), event) {
-                Some(Step::Entered(new)) => {
-                    Some(self.accepted(&new, event.echoed().until != 0, venue))
-                }
-                _ => None,
-            },
-            EventBody::Executed(m) => self.order((session, m.urn))?.map(|order| executed(order, m)),
-            EventBody::Broken(m) => self.order((session, m.urn))?.map(|order| busted(order, m)),
-            EventBody::Canceled(m) => {
-                self.order((session, m.urn))?.map(|order| canceled(order, m, request))
+        let at = (entry.seq, entry.time);
+        let made = match (&event.body, venue.steps.step(at, event), venue.changed) {
+            (EventBody::Accepted(_), Some(Step::Entered(new)), _) => {
+                Some(self.accepted(new, event.echoed().until != 0, venue))
             }
-            EventBody::Replaced(m) => {
-                self.order((session, m.old_urn))?.map(|order| replaced(order, m, request))
+            (EventBody::Broken(m), ..) => self.busted(session, m)?,
+            (_, Some(step), Some(key)) if !matches!(step, Step::Entered(_)) => {
+                self.changed((session, key.urn), at, &step, venue.steps.request(session))
             }
             // It may give an order a new id, which later executions have in a drop copy too.
-            body @ EventBody::Applied(_) => self.answer(body, session, venue)?,
+            (body @ EventBody::Applied(_), ..) => self.answer(body, session, venue)?,
             _ if self.is_drop_copy => None,
-            EventBody::Restated(m) if m.reason == b'T' => {
-                self.order((session, m.urn))?.map(|order| (Kind::Triggered, order))
-            }
-            body => self.answer(body, session, venue)?,
+            (body, ..) => self.answer(body, session, venue)?,
         };
-        if let Some((kind, mut order)) = made {
-            let old = order.reference;
-            if let EventBody::Replaced(m) = &event.body {
-                order.reference = m.order_ref;
-            }
+        if let Some((kind, order)) = made {
             let user = venue.user(session);
-            self.add(Report { seq: entry.seq, time: entry.time, user, kind, order }, old);
+            self.add(Report { seq: entry.seq, time: entry.time, user, kind, order });
         }
         Ok(())
     }
 
-    fn accepted(&mut self, new: &tracker::Order, is_dated: bool, venue: &Venue) -> (Kind, Order) {
-        let mut order = Order {
-            id: format!("{}-{}", venue.day, new.reference.0),
-            client_id: id_of(Some(new.client_id), new.cl_ord_id),
-            alias: new.cl_ord_id,
-            session: new.key.session,
-            urn: new.key.urn,
-            reference: new.reference,
-            terms: terms_of(new, venue),
+    fn accepted(
+        &mut self,
+        mut tracked: tracker::Order,
+        is_dated: bool,
+        venue: &Venue,
+    ) -> (Kind, Order) {
+        let mut shown = Order {
+            id: format!("{}-{}", venue.day, tracked.reference.0),
+            client_id: id_of(Some(tracked.client_id), tracked.cl_ord_id),
+            session: tracked.key.session,
+            terms: terms_of(&tracked, venue),
             is_dated,
-            tif: new.letters.0,
-            price: new.terms.price.0,
-            quantity: new.open.0,
-            leaves: new.open.0,
             ..Order::default()
         };
-        if let Some(known) = venue.steps.identity(new) {
-            let id =
-                format!("{}-{}", known.first.day.name().replace('-', ""), known.first_reference.0);
-            let (executed, notional, is_dated) =
-                (known.standing.0, known.notional.0, known.is_dated);
-            let (quantity, earlier) = (order.leaves.saturating_add(executed), executed);
-            return (
-                Kind::Carried,
-                Order { id, is_dated, executed, notional, quantity, earlier, ..order },
-            );
+        if let Some(known) = venue.steps.identity(&tracked) {
+            let day = known.first.day.name().replace('-', "");
+            shown.id = format!("{day}-{}", known.first_reference.0);
+            shown.is_dated = known.is_dated;
+        } else {
+            // The log of the next day will not have what is known of it.
+            self.notes_lasting |= tracked.earlier.is_some() || venue.genesis.core_version < 4;
+            self.continue_from_files(&mut tracked, &mut shown);
         }
-        // The log of the next day will not have what is known of it.
-        self.notes_lasting |= new.earlier.is_some() || venue.genesis.core_version < 4;
-        let Some(earlier) = new.earlier else { return (Kind::Accepted, order) };
-        // The files may be of an even earlier day, whose references meant other orders.
-        let is_same = |old: &Order| {
-            (old.alias, old.terms.symbol, old.terms.side)
-                == (order.alias, order.terms.symbol, order.terms.side)
+        shown.update(&tracked);
+        self.open.insert((shown.session, shown.urn), Open { tracked, shown: shown.clone() }.into());
+        (if tracked.earlier.is_some() { Kind::Carried } else { Kind::Accepted }, shown)
+    }
+
+    /// Gives a carried order that began before release 0.4 what this host's files have of it.
+    fn continue_from_files(&mut self, tracked: &mut tracker::Order, shown: &mut Order) {
+        let Some(old) = tracked.earlier.and_then(|earlier| self.take_carried(earlier)) else {
+            return;
         };
-        if let Some(old) = self.take_carried(earlier).filter(is_same) {
-            let Order { id, client_id, is_dated, .. } = old;
-            // Other open shares mean that the gateway has missed the end of that day.
-            let (executed, notional) =
-                if old.leaves == order.leaves { (old.executed, old.notional) } else { (0, 0) };
-            let (quantity, earlier) = (order.leaves + executed, executed);
-            order =
-                Order { id, client_id, is_dated, executed, notional, quantity, earlier, ..order };
+        // The files may be of an even earlier day, whose references meant other orders.
+        if (old.alias, old.terms.symbol, old.terms.side)
+            != (tracked.cl_ord_id, shown.terms.symbol, shown.terms.side)
+        {
+            return;
         }
-        (Kind::Carried, order)
+        // Other open shares mean that the gateway has missed the end of that day.
+        if old.leaves == tracked.open.0 {
+            tracked.executed_before = Quantity(old.quantity.saturating_sub(old.leaves));
+            tracked.busted_before =
+                Quantity(tracked.executed_before.0.saturating_sub(old.executed));
+            tracked.notional_before = Some(Notional(old.notional));
+        }
+        shown.id = old.id;
+        shown.client_id = old.client_id;
+        shown.is_dated = old.is_dated;
+    }
+
+    /// Applies a step to the open order `key`. `request`: the client's message that has caused the event.
+    fn changed(
+        &mut self,
+        key: Key,
+        at: (Seq, Nanos),
+        step: &Step,
+        request: Option<&Request>,
+    ) -> Option<(Kind, Order)> {
+        let mut open = self.open.remove(&key)?;
+        if let Some(new) = open.tracked.apply(at, step) {
+            open.tracked = new;
+        }
+        let mut order = open.shown.clone();
+        order.update(&open.tracked);
+        let kind = match *step {
+            Step::Entered(_) => unreachable!("a new order changes no other"),
+            Step::Triggered => Kind::Triggered,
+            Step::Executed(tracker::Fill {
+                match_number: number,
+                price,
+                shares,
+                liquidity,
+                fee,
+                ..
+            }) => Kind::Executed(Fill {
+                number,
+                urn: order.urn,
+                quantity: shares,
+                price,
+                liquidity,
+                fee,
+            }),
+            Step::Replaced(ref new) => {
+                let id = id_of(Some(new.client_id), new.cl_ord_id);
+                let previous = std::mem::replace(&mut order.client_id, id);
+                Kind::Replaced { previous, old_urn: open.shown.urn }
+            }
+            Step::Canceled { reason, .. } => canceled(&mut order, &open.tracked, reason, request),
+        };
+        self.open.insert((order.session, order.urn), open);
+        Some((kind, order))
+    }
+
+    fn busted(
+        &mut self,
+        session: SessionSlot,
+        m: &event::Broken,
+    ) -> io::Result<Option<(Kind, Order)>> {
+        let event::Broken { match_number: number, urn, quantity, price, fee, .. } = *m;
+        let Some(mut order) = self.order((session, urn))? else { return Ok(None) };
+        if let Some(open) = self.open.get_mut(&(session, order.urn)) {
+            open.tracked.bust(price, quantity);
+            order.update(&open.tracked);
+        } else {
+            // Only its last report is left of it.
+            order.executed = order.executed.saturating_sub(quantity.0);
+            order.notional = order.notional.saturating_sub(price.times(quantity).0);
+        }
+        Ok(Some((
+            Kind::Busted(Fill { number, urn, quantity, price, liquidity: 0, fee: -fee }),
+            order,
+        )))
     }
 
     /// The events that change no order.
@@ -201,55 +255,34 @@ fn rejected(m: &event::Rejected, session: SessionSlot, request: Option<&Request>
     }
 }
 
-fn executed(mut order: Order, m: &event::Executed) -> (Kind, Order) {
-    let event::Executed { match_number: number, urn, quantity, price, liquidity, fee, .. } = *m;
-    order.leaves = m.leaves.0;
-    order.executed += quantity.0;
-    order.notional += price.times(quantity).0;
-    (Kind::Executed(Fill { number, urn, quantity, price, liquidity, fee }), order)
-}
-
-fn busted(mut order: Order, m: &event::Broken) -> (Kind, Order) {
-    let event::Broken { match_number: number, urn, quantity, price, fee, .. } = *m;
-    order.executed = order.executed.saturating_sub(quantity.0);
-    order.notional = order.notional.saturating_sub(price.times(quantity).0);
-    (Kind::Busted(Fill { number, urn, quantity, price, liquidity: 0, fee: -fee }), order)
-}
-
-fn canceled(mut order: Order, m: &event::Canceled, request: Option<&Request>) -> (Kind, Order) {
+/// What FIX calls a loss of shares. A replace to fewer shares reaches the exchange as a cancel of the rest.
+fn canceled(
+    order: &mut Order,
+    tracked: &tracker::Order,
+    reason: u8,
+    request: Option<&Request>,
+) -> Kind {
+    let is_by = |by: CanceledBy| tracked.canceled_by == by as u8;
     let is_own = |request: &&Request| {
-        request.letter == b'X' && request.about.urn == m.urn && m.by == CanceledBy::Client as u8
+        request.letter == b'X' && request.about == tracked.key && is_by(CanceledBy::Client)
     };
-    let request = request.filter(is_own);
-    let previous =
-        request.map(|request| std::mem::replace(&mut order.client_id, request.id.as_str().into()));
-    let is_replace = request.is_some_and(|request| request.quantity.0 > 0);
-    order.leaves = m.leaves.0;
-    if is_replace || order.leaves > 0 {
-        order.quantity -= m.decrement.0;
-    }
-    let kind = match previous {
-        Some(previous) if is_replace => Kind::Replaced { previous, old_urn: m.urn },
-        _ if order.leaves > 0 => Kind::Reduced { reason: m.reason },
-        previous => {
-            order.ended = Some(if m.reason == b'T' { Ended::Expired } else { Ended::Canceled });
-            let is_carry = m.by == CanceledBy::Carry as u8;
-            Kind::Canceled {
-                previous,
-                reason: if is_carry { REASON_NOT_CARRIED } else { m.reason },
+    let Some(request) = request.filter(is_own) else {
+        return match order.leaves {
+            0 if is_by(CanceledBy::Carry) => {
+                Kind::Canceled { previous: None, reason: REASON_NOT_CARRIED }
             }
-        }
+            0 => Kind::Canceled { previous: None, reason },
+            _ => Kind::Reduced { reason },
+        };
     };
-    (kind, order)
-}
-
-fn replaced(mut order: Order, m: &event::Replaced, request: Option<&Request>) -> (Kind, Order) {
-    let previous = std::mem::replace(
-        &mut order.client_id,
-        id_of(request.map(|request| request.id), m.cl_ord_id),
-    );
-    order.quantity = order.quantity - order.leaves + m.quantity.0;
-    (order.urn, order.alias, order.leaves) = (m.urn, m.cl_ord_id, m.quantity.0);
-    (order.price, order.tif) = (m.price.0, m.tif);
-    (Kind::Replaced { previous, old_urn: m.old_urn }, order)
+    let previous = std::mem::replace(&mut order.client_id, request.id.as_str().into());
+    if request.quantity.0 == 0 {
+        return Kind::Canceled { previous: Some(previous), reason };
+    }
+    if order.leaves == 0 {
+        // A replace to the executed shares or fewer ends the order as filled.
+        order.quantity = tracked.totals().executed;
+        order.ended = None;
+    }
+    Kind::Replaced { previous, old_urn: order.urn }
 }
