@@ -75,13 +75,20 @@ struct Index {
     chains: Vec<(Key, u32)>,
     /// Chains by every name that they had in a report.
     keys: BTreeMap<Key, u32>,
-    /// Chains by every id of a request; [`NO_ORDER`] for a mass cancel.
-    requests: BTreeMap<RequestKey, u32>,
+    /// By every id of a request.
+    requests: BTreeMap<RequestKey, Answer>,
     /// Chains by the venue's id.
     ids: BTreeMap<(u64, u64), u32>,
 }
 
-const NO_ORDER: u32 = u32::MAX;
+/// Where the answer to a request is.
+#[derive(Clone, Copy)]
+struct Answer {
+    /// The number of its report.
+    report: u32,
+    /// `None` for a mass cancel.
+    chain: Option<u32>,
+}
 
 /// The alias of a client's id as numbers, which compare faster than bytes.
 type RequestKey = (u64, u64);
@@ -102,8 +109,9 @@ impl Index {
     /// `number`: of the report in the spool, if it is there.
     fn take(&mut self, report: &Report, number: Option<u32>, is_drop_copy: bool) {
         let key = (report.order.session, report.order.urn);
-        if let Some(request) = report.request().filter(|_| !is_drop_copy) {
-            self.requests.insert(request_key(request), report.order.chain.unwrap_or(NO_ORDER));
+        if let Some((request, number)) = report.request().zip(number).filter(|_| !is_drop_copy) {
+            self.requests
+                .insert(request_key(request), Answer { report: number, chain: report.order.chain });
         }
         if let Some(chain) = report.order.chain {
             match (self.chains.get_mut(chain as usize), number) {
@@ -194,10 +202,20 @@ impl Orders {
             || self.mass_cancels.values().any(|running| running == client_id)
     }
 
+    /// The report that has answered the request with this id. A mass cancel has none while it runs.
+    pub fn answer_to(&mut self, client_id: &str) -> io::Result<Option<Report>> {
+        let answer = self.index.requests.get(&request_key(client_id)).copied();
+        answer.map(|answer| self.report(answer.report.into())).transpose()
+    }
+
+    /// The [`Order::chain`] of the order that a request with this id was about.
+    pub fn chain_of(&self, client_id: &str) -> Option<u32> {
+        self.index.requests.get(&request_key(client_id))?.chain
+    }
+
     /// The order that a request with this id was about, as it is now.
     pub fn find(&mut self, client_id: &str) -> io::Result<Option<Order>> {
-        let chain = self.index.requests.get(&request_key(client_id)).copied();
-        chain.filter(|chain| *chain != NO_ORDER).map(|chain| self.chain(chain)).transpose()
+        self.chain_of(client_id).map(|chain| self.chain(chain)).transpose()
     }
 
     /// The same by the venue's id.

@@ -4,7 +4,6 @@
 //! give the same positions on every host, however many days it keeps.
 
 use super::numbers::{Numbers, SequenceState};
-use crate::gateways::SECOND;
 use crate::gateways::orders::{Files, Orders, Saved};
 use crate::gateways::report::{Ended, Order, Report};
 use crate::gateways::spool::{self, Spool};
@@ -17,8 +16,6 @@ use std::path::{Path, PathBuf};
 
 /// Earlier trading days whose reports are kept.
 pub const DAYS_KEPT: usize = 7;
-/// A request may have been sent so much earlier than its age says: it has also waited on its way here.
-const WAY_NS: u64 = 5 * SECOND;
 
 /// The last note of a login's numbers in the log.
 #[derive(Clone, Copy, Serialize, Deserialize)]
@@ -86,15 +83,6 @@ impl Before {
     pub fn precedes(&self, venue: &Venue) -> bool {
         self.days.iter().all(|day| day.number < venue.number())
     }
-}
-
-/// Whether the exchange has had a request on an earlier day.
-pub enum Recalled {
-    Never,
-    /// With its order as it is now; a mass cancel has none.
-    Known(Option<Order>),
-    /// It is older than the days that are kept.
-    Forgotten,
 }
 
 /// See the module's head.
@@ -229,7 +217,18 @@ impl History {
         Orders::open(files, self.is_drop_copy, Saved::of_reports(day.reports))
     }
 
-    fn day(&mut self, index: usize) -> io::Result<&mut Orders> {
+    /// When each earlier day that is kept began, the newest first.
+    pub(super) fn beginnings(&self) -> Vec<Nanos> {
+        self.before.days.iter().map(|day| day.began).collect()
+    }
+
+    /// True if the venue has had no other days than those that are kept.
+    pub(super) fn has_all_days(&self) -> bool {
+        self.before.is_whole
+    }
+
+    /// The orders of an earlier day, by its index in [`History::beginnings`]. The first call reads its reports.
+    pub(super) fn day(&mut self, index: usize) -> io::Result<&mut Orders> {
         let Some(orders) = self.earlier[index].take().or_else(|| self.read_day(index)) else {
             let path = self.before.days[index].files(&self.files).with_extension("reports");
             // If it stays, the same happens after the start.
@@ -241,7 +240,7 @@ impl History {
     }
 
     /// An order of an earlier day as it is now. One that has not continued today has ended.
-    fn now(&mut self, order: Option<Order>) -> io::Result<Option<Order>> {
+    pub(super) fn now(&mut self, order: Option<Order>) -> io::Result<Option<Order>> {
         let Some(order) = order else { return Ok(None) };
         let ended = order.ended.or((order.leaves > 0).then_some(Ended::Canceled));
         Ok(self.today.find_id(&order.id)?.or(Some(Order {
@@ -269,27 +268,5 @@ impl History {
             }
             found => Ok(found),
         }
-    }
-
-    /// Looks for a request in the earlier days since it was `first_sent`, or without that time in the last one. `began`: today.
-    pub(super) fn recall(
-        &mut self,
-        client_id: &str,
-        first_sent: Option<Nanos>,
-        mut began: Nanos,
-    ) -> io::Result<Recalled> {
-        for index in 0..self.earlier.len() {
-            if first_sent.map_or(index > 0, |sent| sent > began.plus(WAY_NS)) {
-                break;
-            }
-            let orders = self.day(index)?;
-            if orders.knows(client_id) {
-                let order = orders.find(client_id)?;
-                return Ok(Recalled::Known(self.now(order)?));
-            }
-            began = self.before.days[index].began;
-        }
-        let is_older = first_sent.is_some_and(|sent| sent < began) && !self.before.is_whole;
-        Ok(if is_older { Recalled::Forgotten } else { Recalled::Never })
     }
 }

@@ -8,7 +8,7 @@ use crate::gateways::SECOND;
 use rialto_base::types::Nanos;
 
 /// How far a client's SendingTime may be from the time of day.
-const LATENCY_NS_MAX: u64 = 120 * SECOND;
+pub const LATENCY_NS_MAX: u64 = 120 * SECOND;
 /// More than the longest report.
 const MESSAGE_BYTES_MIN: u64 = 1_024;
 

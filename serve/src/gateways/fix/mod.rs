@@ -8,6 +8,7 @@ mod history;
 mod logon;
 mod message;
 mod numbers;
+mod repeat;
 mod reports;
 mod requests;
 mod session;

@@ -81,7 +81,8 @@ fn refusal_of(why: Why) -> Refusal {
     Refusal::of(Cause::of(why.reason), text)
 }
 
-fn side_of(letter: u8) -> Option<char> {
+/// FIX's Side for OUCH's letter.
+pub fn side_of(letter: u8) -> Option<char> {
     b"BSTE".iter().zip(['1', '2', '5', '6']).find(|pair| *pair.0 == letter).map(|pair| pair.1)
 }
 

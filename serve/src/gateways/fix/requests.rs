@@ -4,8 +4,9 @@
 //! known when it comes again.
 
 use super::dictionary::not_offered;
-use super::history::{History, Recalled};
+use super::history::History;
 use super::message::{Body, Message};
+use super::repeat::{Recalled, age, recall};
 use super::reports::{self, Cause};
 use super::status::Subscriptions;
 use super::terms::{self, Scope};
@@ -165,7 +166,7 @@ impl Desk {
     ) -> io::Result<Decision> {
         let &Asked { message, number, is_settled, .. } = asked;
         let (client_id, kind) = (message.get(11).unwrap_or_default(), message.kind());
-        let (id, mut is_known) = (alias(client_id), history.today.knows(client_id));
+        let (id, is_known) = (alias(client_id), history.today.knows(client_id));
         let (named, is_change) = (message.get(41), matches!(kind, "F" | "G"));
         // A cancel need not wait for the answer to its order, whose URN is known.
         let under_way = named.filter(|_| is_change).map(alias);
@@ -179,36 +180,30 @@ impl Desk {
             }
             Some(_) => return Ok(Decision::Waits),
         };
-        if !is_known && (message.flag(43) || message.flag(97)) {
-            // With both flags, OrigSendingTime is only that of the second attempt.
-            let first_sent = match message.flag(97) {
-                true => age(message, 60).map(|entered| entered.max(age(message, 122).unwrap_or(0))),
-                false => age(message, 122),
-            };
-            let first_sent = first_sent.map(|age| Nanos(io.wall.0.saturating_sub(age)));
-            match history.recall(client_id, first_sent, io.venue.changes.began)? {
-                Recalled::Known(known) => (is_known, order) = (true, known),
-                Recalled::Forgotten if !is_settled => return Ok(Decision::Waits),
-                Recalled::Forgotten => {
-                    let why = "it is too old to say what became of it, and was not entered again";
-                    return Ok(Decision::Answers(vec![reports::business_reject(
-                        message, number, 0, why,
-                    )]));
-                }
-                Recalled::Never => {}
+        let is_repeat = match recall(message, history, io.wall, io.venue.changes.began)? {
+            Recalled::Never => false,
+            Recalled::Repeat(known) => {
+                order = known;
+                true
             }
-        }
+            Recalled::Unsure(_) if !is_settled => return Ok(Decision::Waits),
+            Recalled::Unsure(why) => {
+                return Ok(Decision::Answers(vec![reports::business_reject(
+                    message, number, 0, why,
+                )]));
+            }
+        };
         let chain = order.as_ref().and_then(|order| order.chain);
         let is_in_the_way =
             |other: &Unanswered| other.id == id || chain.is_some() && other.chain == chain;
         if self.unanswered.iter().any(is_in_the_way) {
             return Ok(Decision::Waits);
-        } else if message.flag(43) && is_known {
+        } else if message.flag(43) && is_repeat {
             return Ok(Decision::Forwarded);
-        } else if message.flag(97) && !is_known && self.refused.contains(&id) {
+        } else if message.flag(97) && !is_known && !is_repeat && self.refused.contains(&id) {
             return Ok(Decision::Answers(Vec::new()));
         }
-        let refusal = match is_known {
+        let refusal = match is_known || is_repeat {
             true => Refusal::of(
                 Cause::Repeated,
                 "this ClOrdID was used today, or its order continues from the day before",
@@ -233,7 +228,7 @@ impl Desk {
         };
         if !is_settled {
             return Ok(Decision::Waits);
-        } else if is_known && message.flag(97) {
+        } else if is_repeat {
             // The status has the order's newest ClOrdID, and the client waits for an answer that names this one.
             let status = |order: &Order| {
                 let earlier = Some(client_id).filter(|id| **id != order.client_id[..]);
@@ -335,12 +330,6 @@ const NOT_ROUTED: &str = "the venue routes for nobody: leave out OnBehalfOf and 
 
 fn is_routed(message: &Message<'_>) -> bool {
     [115, 116, 144, 128, 129, 145].into_iter().any(|tag| message.get(tag).is_some())
-}
-
-/// How long before its SendingTime the time in `tag` is, ns. So the client's clock may be wrong.
-fn age(message: &Message<'_>, tag: u32) -> Option<u64> {
-    let first = message.time(tag)?;
-    Some(message.time(52)?.since(first))
 }
 
 fn check_offered(message: &Message<'_>) -> Result<(), Refusal> {

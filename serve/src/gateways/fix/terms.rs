@@ -43,13 +43,14 @@ fn amount(message: &Message<'_>, tag: u32, decimals: u8, most: u32) -> Result<Op
     message.get(tag).map(units).transpose()
 }
 
-fn shares(message: &Message<'_>, tag: u32) -> Result<Option<u32>, Refusal> {
+/// The whole shares in a tag, if the message has it.
+pub fn shares(message: &Message<'_>, tag: u32) -> Result<Option<u32>, Refusal> {
     amount(message, tag, 0, 999_999)
         .map_err(|()| format!("tag {tag} must be whole shares, at most 999,999").into())
 }
 
 /// A price of 0 is how some engines say that there is none.
-fn price(message: &Message<'_>, tag: u32) -> Result<Option<u32>, Refusal> {
+pub fn price(message: &Message<'_>, tag: u32) -> Result<Option<u32>, Refusal> {
     let why = |()| format!("tag {tag} must be a price up to 199,999.99 with at most four decimals");
     Ok(amount(message, tag, 4, Price::MAX.0).map_err(why)?.filter(|price| *price > 0))
 }
