@@ -354,8 +354,12 @@ fn open_orders<'a>(
         .get(55)
         .and_then(Symbol::new)
         .map_or(Ok(()), |symbol| terms::check_symbol(symbol, scope))?;
-    let is_named =
-        |order: &&Order| matches!(terms::has_names(message, &order.terms, scope), Ok(true));
+    let is_named = |order: &&Order| {
+        // Side 2 includes short sales, as in a mass cancel.
+        let unmarked = Side::of_order(order.terms.side).map_or(0, Side::letter);
+        let has_names = |side| terms::has_names(message, &Terms { side, ..order.terms }, scope);
+        [order.terms.side, unmarked].into_iter().any(|side| matches!(has_names(side), Ok(true)))
+    };
     Ok(history.today.open_orders().filter(is_named).collect())
 }
 
