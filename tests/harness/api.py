@@ -29,6 +29,8 @@ class Api:
         """The headers that sign a request."""
         if self.key is None:
             return {}
+        if path.startswith("/v2/"):
+            return {"APCA-API-KEY-ID": self.key, "APCA-API-SECRET-KEY": self.secret}
         now = str(int(time.time()) + self.clock_offset_seconds)
         mac = hmac.digest(base64.b64decode(self.secret), (now + method + path).encode() + body, "sha256")
         signature = base64.b64encode(mac).decode()

@@ -101,6 +101,18 @@ def test_a_drop_copy_follows_a_replace_that_changes_only_the_id(node):
     assert [report[11] for report in copy.reports.values() if report[57] == "ALFAFX"] == ["new"]
 
 
+def test_a_mass_status_lists_what_a_mass_cancel_ends(node):
+    fix, _ = start(node)
+    for side in "1256":
+        fix.ask("D", side, order("B", 1, 900 if side == "1" else 1100) | {54: side})
+    for side in "125":
+        fix.send({35: "AF", 584: side, 585: 7, 54: side})
+    fix.settle()
+    listed = [[it[11] for it in fix.received.values() if it.get(584) == side] for side in "125"]
+    assert listed == [["1"], ["2", "5", "6"], ["5"]]
+    assert fix.ask("q", "all", {530: "7", 54: "2"})[533] == "3"
+
+
 def test_cancel_on_disconnect_acts_when_the_client_goes_and_not_when_the_gateway_does(node):
     for table in node.config["serve"]["login"][:2]:
         table["cancel_on_disconnect"] = True

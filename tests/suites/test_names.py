@@ -55,11 +55,6 @@ class Trade:
     firms: tuple
 
 
-class Alpaca(Api):
-    def headers(self, *_):
-        return {"APCA-API-KEY-ID": self.key, "APCA-API-SECRET-KEY": self.secret}
-
-
 class Play:
     """A venue, and what has happened in it."""
 
@@ -110,7 +105,7 @@ class Play:
             until("its key", lambda account=account: self.api(account).ask("GET", "/v1/account")[0] == 200)
         assert len({account.letters for account in self.accounts}) == len(self.accounts)
         for company in filter(lambda company: company.listed, self.companies):
-            asset = Alpaca(self.url, "10000").get(f"/v2/assets/{company.ticker}")["id"]
+            asset = Api(self.url, "10000").get(f"/v2/assets/{company.ticker}")["id"]
             assert self.assets.setdefault(asset, company) is company
         assert len(self.assets) == len(self.companies), "each company has one asset id"
 
@@ -295,7 +290,7 @@ def check_accounts(game):
             assert [(row["symbol"], Decimal(row["price"])) for row in reversed(found)] == [
                 (one.ticker, one.price) for one in own
             ]
-        orders = Alpaca(game.url, account.number).get("/v2/orders?status=all&direction=asc&after=2000-01-01T00:00:00Z")
+        orders = Api(game.url, account.number).get("/v2/orders?status=all&direction=asc&after=2000-01-01T00:00:00Z")
         assert [game.assets[row["asset_id"]] for row in orders] == [trade.company for trade in own]
         for company in filter(lambda company: company.listed, game.companies):
             prices = [trade.price for trade in reversed(own) if trade.company is company]

@@ -2,6 +2,7 @@
 record says what the broker's own reports add up to."""
 
 import csv
+import json
 import os
 import random
 import re
@@ -216,6 +217,8 @@ def check_api(broker, orders):
             said = broker.alfa.get(f"/v1/orders/{id}")
             expected = (order.ids[-1], order.ids[0], order.status, order.open, sum(fill[2] for fill in order.fills))
             assert tuple(said[key] for key in ("id", "first_id", "status", "open", "executed_in_all")) == expected, id
+            assert said["busted_in_all"] == sum(fill[2] for fill in order.fills if fill[4]), id
+            assert int(broker.alfa.get(f"/v2/orders/{id}")["filled_qty"]) == said["executed_in_all"], id
         assert order.session == FIX or said["client_order_id"] == broker.placed[order.ids[0]]
 
 
@@ -241,6 +244,7 @@ def check_fix(broker, orders):
     for order in (order for order in orders if order.session == FIX and order.ids[-1].startswith(today)):
         standing = sum(fill[2] for fill in order.fills if not fill[4])
         assert (int(last[order.fix_id][151]), int(last[order.fix_id][14])) == (order.open, standing), order
+        assert not order.open or int(last[order.fix_id][38]) == order.open + sum(fill[2] for fill in order.fills), order
 
 
 def check_files(node, orders):
@@ -335,3 +339,72 @@ def test_a_renamed_order_and_a_refused_change():
             first["id"],
             "c",
         )
+
+
+@pytest.fixture
+def broker():
+    with Venue(settings()) as venue:
+        (node,) = venue.nodes
+        node.start()
+        broker = Broker(node, 1)
+        broker.start_services()
+        yield broker
+
+
+def sell(broker, shares):
+    broker.other_side({"symbol": "ALPH", "side": "sell", "shares": shares, "price": "10", "time_in_force": "ioc"})
+
+
+def test_an_order_over_http_has_one_quantity(broker):
+    def change(qty, price):
+        return broker.alfa.insist("PATCH", f"/v2/orders/{order['id']}", {"qty": qty, "limit_price": price})
+
+    def figures():
+        alpaca, ccxt = (broker.alfa.get(f"{route}/{order['id']}") for route in ("/v2/orders", "/orders"))
+        shares = [alpaca[key] for key in ("qty", "filled_qty", "busted_qty")]
+        assert [ccxt[key] for key in ("size", "filled_size", "busted_size")] == shares
+        assert Decimal(ccxt["executed_value"]) == int(shares[1]) * Decimal(alpaca["filled_avg_price"])
+        return *map(int, shares), float(alpaca["filled_avg_price"])
+
+    wish = {"symbol": "ALPH", "side": "buy", "shares": 100, "price": "10", "time_in_force": "gtc"}
+    _, order = broker.alfa.insist("POST", "/v1/orders", wish | {"client_order_id": "a"})
+    sell(broker, 10), sell(broker, 30)
+    _, order = change(100, "10.01")
+    broker.node.rialto("admin", "bust", 1, "--why", "test")
+    until("the bust", lambda: figures() == (100, 40, 10, 10))
+    (position,) = broker.alfa.get("/v1/positions")["positions"]
+    assert [position[key] for key in ("bought", "bought_busted", "sold_busted")] == [40, 10, 0]
+
+    broker.next_day(without_services=False)
+    assert figures() == (100, 40, 10, 10)
+    assert "earlier days" in change(40, "10.03")[1]["message"]
+    _, order = change(100, "10.03")
+    sell(broker, 500)
+    assert figures() == (100, 100, 10, 10.02)
+    broker.next_day(without_services=False)
+    assert figures() == (100, 100, 10, 10.02)
+    report = broker.node.directory / "serve/private/reports" / broker.node.days()[1].name
+    until("the report", (report / "summary.csv").exists)
+    with closing(sqlite3.connect(report / "report.db")) as db:
+        assert set(db.execute("SELECT executed_before, busted_before FROM orders WHERE firm = 'ALFA'")) == {(40, 10)}
+
+
+def test_an_order_over_fix_has_one_quantity_and_is_found_by_its_ids(broker):
+    fix, node = broker.fix, broker.node
+    order_id = fix.ask("D", "a", gateways.order("B", 100, 1000, "1"))[37]
+    sell(broker, 10), sell(broker, 30)
+    fix.ask("G", "b", {41: "a", 44: "10.01"})
+    node.rialto("admin", "bust", 1, "--why", "test")
+    fix.wait("the bust", lambda: any(report[150] == "H" for report in fix.reports.values()))
+    broker.next_day(without_services=False)
+    replaced = fix.ask("G", "c", {41: "b", 38: "100", 44: "10.02"})
+    assert [replaced[tag] for tag in (150, 38, 14, 151)] == ["5", "100", "30", "60"]
+
+    def found(id):
+        return [(it["day"], it["name"][:6]) for it in json.loads(node.rialto("admin", "find", id, "--json"))["found"]]
+
+    days = {day.name.replace("-", ""): (day.name, "ALFAFX") for day in node.days()}
+    assert sorted(found(order_id)) == list(days.values())
+    assert {report[150] for report in fix.reports.values()} == set("0F5HD")
+    for exec_id in fix.reports:
+        assert found(exec_id) == [days[exec_id.split("-")[0]]], exec_id

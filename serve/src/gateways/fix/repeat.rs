@@ -111,7 +111,9 @@ fn may_answer(report: &Report, message: &Message<'_>, orders: &Orders) -> bool {
         && has_price(44, order.price)
         && quantity == order.quantity;
     match (message.kind(), &report.kind) {
-        ("D" | "G", Kind::Carried) => true,
+        // A night can change its ticker, and earlier requests its other terms.
+        ("D", Kind::Carried) => has_side(order.terms.side),
+        ("G", Kind::Carried) => true,
         ("D", Kind::Accepted) => has_terms && has_price(99, order.terms.stop),
         // The log has no terms of an order that the exchange could not read.
         ("D", Kind::Rejected(_)) => has_terms || order.terms.symbol.is_blank(),

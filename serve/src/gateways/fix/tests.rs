@@ -2,6 +2,7 @@
 //! power or all their files, and hand over by day and by night. `RIALTO_LONG` tries 50 times as many seeds, and `SEED` is the first.
 
 mod engine;
+mod repeats;
 
 use super::{Before, History, Host, Logon, Session};
 use crate::config::Login;
