@@ -8,7 +8,7 @@ import tomllib
 from datetime import UTC, datetime
 
 import pytest
-from harness import Api, Venue, faketime, program, rialto, run, until
+from harness import Api, Venue, config, faketime, program, rialto, run, until
 from harness.gateways import Fix, order
 
 NOON = datetime(2027, 3, 1, 12, tzinfo=UTC).timestamp()
@@ -230,3 +230,20 @@ def test_a_venue_changes_from_day_to_day():
             for path in (venue.directory / "backup").rglob("*")
             if path.is_file() and path.read_bytes() == right.encode()
         ]
+
+
+def test_a_sheet_has_the_ticks():
+    settings = config.example()
+    first, second, *others = settings["symbol"]
+    first.pop("tick", None)
+    first["ticks"] = [{"from": "0.01", "tick": "0.01"}, {"from": "10.00", "tick": "0.05"}]
+    second["tick"] = "0.005"
+    with Venue(settings) as venue:
+        (node,) = venue.nodes
+        node.start()
+        file = node.directory / "sheet.toml"
+        file.write_text(node.rialto("config", "sheet", "ALFA"))
+        sheet = config.read(file)
+        assert (sheet["tick 0.01 from 0.01, 0.05 from 10.00"], sheet["tick 0.005"]) == ("ALPH", "BETA")
+        assert sum(len(names.split()) for key, names in sheet.items() if key.startswith("tick ")) == 2 + len(others)
+        run(program("rialto"), "order", "list", "--sheet", file)

@@ -1,9 +1,12 @@
 //! A member's sheet: its addresses, keys and accounts, as `rialto_client::Sheet` reads them.
 
 use anyhow::Context;
+use rialto_base::types::Locate;
+use rialto_client::broker::Decimal;
 use rialto_control::config::{Config, SnapshotsConfig, Table, Value, serve};
 use rialto_exchange::act::FirmName;
 use rialto_exchange::genesis::{Genesis, Register};
+use std::collections::BTreeMap;
 use std::net::SocketAddrV4;
 use std::path::Path;
 
@@ -27,7 +30,7 @@ fn tables<'a>(serve: &'a Table, key: &str) -> impl Iterator<Item = &'a Table> + 
 }
 
 /// The sheet of `firm`, with the accounts that it has on a day. It has the firm's first session with a key, its first login
-/// over FIX, and the API key whose id is the firm's name. Err: it has no such session. O(accounts).
+/// over FIX, and the API key whose id is the firm's name. Err: it has no such session. O(accounts + symbols).
 pub fn of(
     config: &Config,
     serve: &Table,
@@ -107,10 +110,34 @@ pub fn of(
         config.name
     );
     sheet.extend(lines.iter().map(|(key, text)| format!("{key} = {text:?}\n")));
+    sheet += &ticks(day);
     sheet += "\n# Each account's number, and the letters that OUCH has for it.\n[accounts]\n";
     let own = day.accounts.iter().filter(|account| day.firms[usize::from(account.firm)] == firm);
     sheet.extend(own.map(|account| {
         format!("{:?} = {:?}\n", register.numbers.shown(account.name), account.name)
     }));
     Ok(sheet)
+}
+
+/// The lines with the price steps, which the feed does not have. They are no table, because libraries of release 0.4.0 refuse
+/// any but `[accounts]`. Tickers stand in values, because such a library also refuses a key with `=`.
+fn ticks(day: &Genesis) -> String {
+    let mut ranges = BTreeMap::<Locate, Vec<String>>::new();
+    for range in &day.tick_ranges {
+        let text = format!("{} from {}", Decimal(range.tick.into()), Decimal(range.from.0.into()));
+        ranges.entry(range.locate).or_default().push(text);
+    }
+    let mut tickers = BTreeMap::<String, Vec<String>>::new();
+    for (locate, spec) in (1..).map(Locate).zip(&day.symbols) {
+        let steps = ranges
+            .get(&locate)
+            .map_or_else(|| Decimal(spec.tick.into()).to_string(), |ranges| ranges.join(", "));
+        tickers.entry(steps).or_default().push(spec.symbol.text());
+    }
+    let mut text = String::from("\n# Each price step, and the symbols that have it.\n");
+    for (steps, tickers) in tickers {
+        let tickers = tickers.join(" ").replace('\\', "\\\\").replace('"', "\\u0022");
+        text += &format!("\"tick {steps}\" = \"{tickers}\"\n");
+    }
+    text
 }
