@@ -80,6 +80,10 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
             give_way();
         }
         if nice && a.parent.is_some() && shadow.waiting_commands() > STARVED_COMMANDS {
+            tracing::warn!(
+                "the shadow is {} commands behind, because other work takes its CPU. It starts again at normal priority",
+                grouped(shadow.waiting_commands())
+            );
             return Ok(ExitCode::from(STARVED));
         }
         let before = shadow.applied();
