@@ -386,6 +386,9 @@ impl Books {
             Outbound::Accepted(m) => return self.orders.on_accepted(name, m.order_ref),
             Outbound::Rejected(m) => {
                 seat.rejected = urn;
+                if m.reason == RejectReason::PortRate as u16 {
+                    self.timing.on_throttled(now);
+                }
                 *self.reasons.entry(m.reason).or_default() += 1;
                 return self.orders.end(name);
             }

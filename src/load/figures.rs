@@ -130,6 +130,7 @@ impl Figures {
             "latency_us": percentiles_us(&timing.latency),
             "send_delay_us": percentiles_us(&timing.delay),
             "outages": { "count": timing.outages, "total_ms": ms(timing.outage_ns), "longest_ms": ms(timing.outage_ns_max) },
+            "throttled_ms": ms(timing.throttled_ns),
             "feed": self.feed,
         })
     }

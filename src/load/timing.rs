@@ -5,6 +5,9 @@ use rialto_base::types::Nanos;
 
 /// Messages that wait for so long without any answer are an outage.
 const OUTAGE_NS: u64 = 50_000_000;
+/// Above twice its rate a session's datagrams are dropped without an answer. A silence counts as that if it is shorter than this,
+/// and began within this time after a rejection for the rate. At 15 messages a second, the tokens for a full datagram take so long.
+const THROTTLED_NS: u64 = 1_000_000_000;
 /// Longer latencies count as this one.
 const LATENCY_NS_MAX: u64 = 3_600_000_000_000;
 /// A run has at most so many steps. Then each two become one.
@@ -41,6 +44,10 @@ pub struct Timing {
     pub outage_ns: u64,
     /// The longest, ns.
     pub outage_ns_max: u64,
+    /// The sum of the silences that were no outages, because the sessions sent above their rate, ns.
+    pub throttled_ns: u64,
+    /// When an order was last rejected for its session's rate.
+    throttled_at: Option<Nanos>,
     pub(super) begun: Nanos,
     pub(super) last_answer: Nanos,
     pub(super) steps: Vec<Step>,
@@ -63,6 +70,8 @@ impl Timing {
             outages: 0,
             outage_ns: 0,
             outage_ns_max: 0,
+            throttled_ns: 0,
+            throttled_at: None,
             begun,
             last_answer: begun,
             steps: Vec::new(),
@@ -103,6 +112,13 @@ impl Timing {
         self.silence.get_or_insert((now, now)).1 = now;
     }
 
+    /// An order is rejected for its session's rate.
+    pub(super) fn on_throttled(&mut self, now: Nanos) {
+        // What has queued during an outage is often throttled, and does not explain it.
+        self.end_silence();
+        self.throttled_at = Some(now);
+    }
+
     /// Nothing waits any more, or the run is over.
     pub(super) fn end_silence(&mut self) {
         let Some((from, to)) =
@@ -110,6 +126,11 @@ impl Timing {
         else {
             return;
         };
+        let was_throttled = self.throttled_at.is_some_and(|at| from.since(at) < THROTTLED_NS);
+        if was_throttled && to.since(from) < THROTTLED_NS {
+            self.throttled_ns += to.since(from);
+            return;
+        }
         (self.outages, self.outage_ns) = (self.outages + 1, self.outage_ns + to.since(from));
         self.outage_ns_max = self.outage_ns_max.max(to.since(from));
         let last = self.step(to);
@@ -154,6 +175,20 @@ mod tests {
         assert_eq!((timing.outages, timing.outage_ns), (1, ms(120).0));
         let touched = timing.steps.iter().map(|step| u8::from(step.has_outage));
         assert!(touched.eq([0, 0, 0, 0, 0, 0, 1, 1]));
+    }
+
+    #[test]
+    fn a_short_silence_of_a_throttled_session_is_no_outage() {
+        let mut timing = Timing::new(ms(0));
+        // Each ends with a rejection for the rate. Only the second is short, and follows one.
+        for (from, to) in [(0, 120), (121, 261), (262, 2_262), (4_000, 4_100)] {
+            (from..=to).for_each(|at| timing.on_wait(ms(at)));
+            timing.on_throttled(ms(to));
+        }
+        assert_eq!(
+            (timing.outages, timing.outage_ns, timing.throttled_ns),
+            (3, ms(2_220).0, ms(140).0)
+        );
     }
 
     #[test]

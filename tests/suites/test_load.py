@@ -72,6 +72,14 @@ def test_every_reason_for_a_missed_rate_is_named(node):
     assert "not sent" in printed and "the venue refused" in printed and "were rejected" not in printed
 
 
+def test_throttling_is_told_apart_from_an_outage(node):
+    for session in node.config["session"]:
+        session |= {"rate": 40, "burst": 40}
+    node.start()
+    figures, printed = load(node, "--rate", 600, "--seconds", 3, codes=(1,))
+    assert figures["throttled_ms"] > 0 and "while sessions sent above their `rate`" in printed
+
+
 def test_real_balances_need_yes(node):
     node.config["venue"]["test_keys"] = False
     for number, session in enumerate(node.config["session"]):

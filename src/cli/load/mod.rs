@@ -383,6 +383,10 @@ fn print(figures: &Figures, limit: Option<Limit>, open: u64) {
             say!("outages of 50 ms or more: {count}, {all} ms in all, the longest {longest} ms")
         }
     }
+    if timing.throttled_ns > 0 {
+        let ms = grouped(timing.throttled_ns / 1_000_000);
+        say!("throttled: {ms} ms without an answer, while sessions sent above their `rate`");
+    }
     match figures.feed {
         None => say!("feed: not compared"),
         Some(feed) => {
