@@ -149,6 +149,10 @@ fn check(path: PathBuf) -> anyhow::Result<ExitCode> {
         "    disk    {:>9}  report, trades and day files, if `rialto serve` runs",
         size(s.services())
     );
+    say!(
+        "    disk    {:>9}  of that on the disk of the data directory",
+        size(rialto_node::disk_room::planned_bytes(&config))
+    );
     say!("    memory  {:>9}  hot tier of both logs (shared memory)", size(s.hot_tier));
     say!("    memory  {:>9}  orders, price pages and indices", size(s.tables));
     say!("    memory  {:>9}  accounts and their holdings", size(s.accounts));

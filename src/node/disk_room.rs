@@ -32,7 +32,7 @@ pub struct Room {
     /// Bytes that the exchange may still write.
     pub free_bytes: u64,
     /// What 24 hours may take: the largest of what the exchange has written in the last 24 hours, its largest day of the
-    /// last week (24 hours of one that lasted longer), and what the disk has lost in the last 24 hours.
+    /// last week (24 hours of one that lasted longer), and what the disk has lost in the last 24 hours. See also [`Watch::with_plan`].
     pub bytes_per_day: u64,
     /// What the days have grown by in a minute, in the last five.
     pub bytes_per_minute: u64,
@@ -103,6 +103,12 @@ pub fn services_bytes(config: &Config) -> u64 {
     if places.iter().any(is_here) { config.sizing().services() } else { 0 }
 }
 
+/// What a day of `orders_per_day` takes on the disk of the data directory: both logs, and [`services_bytes`].
+pub fn planned_bytes(config: &Config) -> u64 {
+    let sizing = config.sizing();
+    sizing.command_log + sizing.event_log + services_bytes(config)
+}
+
 /// What earlier looks at the disk have shown.
 #[derive(Default)]
 pub struct Watch {
@@ -114,6 +120,8 @@ pub struct Watch {
     grown: VecDeque<(Nanos, u64)>,
     /// What the services store for 100 bytes of the logs. They write most of it after the day.
     services_percent: u64,
+    /// [`planned_bytes`], or 0. It counts until the venue has run for a day.
+    planned: u64,
 }
 
 impl Watch {
@@ -125,28 +133,40 @@ impl Watch {
         Watch { services_percent, ..Watch::default() }
     }
 
+    /// The same, with a day of `orders_per_day` as the least forecast of a new venue. The alarm does without: it tells what is written.
+    pub fn with_plan(config: &Config) -> Watch {
+        Watch { planned: planned_bytes(config), ..Watch::of(config) }
+    }
+
     /// Looks at the disk at `now`, the host's time; `None` = it tells no size. Cost: looks at each file of the days of the
     /// last 24 hours, some thousands for a busy one; the first time, at those of a week.
     pub fn look(&mut self, data: &Path, now: Nanos) -> Option<Room> {
         let free_bytes = files().file_system(data).ok()?.free_bytes?;
         let (mut written, mut stored, mut age, mut largest) = (0, 0, HOUR_NS, 0);
+        let mut last_segments = 0;
         let mut past = BTreeMap::new();
+        let percent = 100 + self.services_percent;
+        let with_services = |bytes: u64| bytes.saturating_mul(percent) / 100;
         for dir in std::fs::read_dir(data).ok()?.flatten() {
             let Ok(meta) = dir.metadata() else { continue };
             if !meta.is_dir() {
                 continue;
             }
             age = age.max(age_ns(&meta, now));
+            let whole_day = |sizes: Sizes| {
+                per_day(with_services(sizes.grown) + sizes.last_segments, lasted_ns(&meta))
+            };
             // A day that is written gets new files all the time, if only `status.json`: the other ones have nothing recent.
             if is_within(&meta, now, DAY_NS) {
-                let (all, recent) = bytes_of(&dir.path(), now);
-                stored += all;
-                (written, largest) =
-                    (written + recent, largest.max(per_day(all, lasted_ns(&meta))));
+                let sizes = Sizes::of(&dir.path(), now);
+                stored += sizes.grown + sizes.last_segments;
+                written += sizes.recent;
+                last_segments += sizes.last_segments;
+                largest = largest.max(whole_day(sizes));
             } else if is_within(&meta, now, RECENT_NS) {
                 let (name, changed) = (dir.file_name(), meta.mtime());
                 let known = self.past.get(&name).filter(|(at, _)| *at == changed);
-                let look = || per_day(bytes_of(&dir.path(), now).0, lasted_ns(&meta));
+                let look = || whole_day(Sizes::of(&dir.path(), now));
                 let bytes = known.map_or_else(look, |(_, bytes)| *bytes);
                 past.insert(name, (changed, bytes));
                 largest = largest.max(bytes);
@@ -154,9 +174,9 @@ impl Watch {
         }
         self.past = past;
         // A data directory that is younger than a day: at the rate since it was made; its first hour counts as a whole one.
-        let written = per_day(written, age.min(DAY_NS));
-        let with_services = written.max(largest).saturating_mul(100 + self.services_percent) / 100;
-        let bytes_per_day = with_services.max(self.lost(free_bytes, now));
+        let written = with_services(per_day(written, age.min(DAY_NS))) + last_segments;
+        let planned = if age < DAY_NS { self.planned } else { 0 };
+        let bytes_per_day = written.max(largest).max(planned).max(self.lost(free_bytes, now));
         Some(Room { free_bytes, bytes_per_day, bytes_per_minute: self.per_minute(stored, now) })
     }
 
@@ -183,14 +203,39 @@ impl Watch {
     }
 }
 
-/// What the files of a directory take on the disk: all of them, and those that have changed in the last 24 hours.
-fn bytes_of(dir: &Path, now: Nanos) -> (u64, u64) {
-    let entries = std::fs::read_dir(dir).into_iter().flatten().flatten();
-    let files = entries.filter_map(|entry| entry.metadata().ok());
-    files.fold((0, 0), |(all, recent), meta| {
-        let bytes = meta.blocks() * 512;
-        (all + bytes, recent + if is_within(&meta, now, DAY_NS) { bytes } else { 0 })
-    })
+/// What the files of a day take on the disk, in bytes.
+#[derive(Clone, Copy, Default)]
+struct Sizes {
+    /// The newest segment of each log, and drafts. They have their full size from the start and are not packed, so they say
+    /// nothing of how fast the day grows.
+    last_segments: u64,
+    /// All other files.
+    grown: u64,
+    /// Those of them that have changed in the last 24 hours.
+    recent: u64,
+}
+
+impl Sizes {
+    fn of(dir: &Path, now: Nanos) -> Sizes {
+        let entries = std::fs::read_dir(dir).into_iter().flatten().flatten();
+        let files = entries.filter_map(|entry| {
+            Some((entry.file_name().into_string().ok()?, entry.metadata().ok()?))
+        });
+        let files = BTreeMap::from_iter(files);
+        let newest = ["command-", "event-"]
+            .map(|log| files.keys().rfind(|name| name.starts_with(log) && name.ends_with(".seg")));
+        let mut sizes = Sizes::default();
+        for (name, meta) in &files {
+            let bytes = meta.blocks() * 512;
+            if newest.contains(&Some(name)) || name.ends_with(".tmp") {
+                sizes.last_segments += bytes;
+            } else {
+                sizes.grown += bytes;
+                sizes.recent += if is_within(meta, now, DAY_NS) { bytes } else { 0 };
+            }
+        }
+        sizes
+    }
 }
 
 /// Bytes in 24 hours at the rate of those that came in `long_ns`, which is not 0.
@@ -252,6 +297,22 @@ mod tests {
         };
         assert_eq!([percent(""), percent("[serve]\ndata = \"/proc/serve\"")], [0, 0]);
         assert_eq!([percent("[serve]"), percent("[serve]\n[storage]\npack = true")], [73, 600]);
+    }
+
+    #[test]
+    fn a_new_venue_is_told_its_plan_until_it_writes_more() {
+        const MIB: u64 = 1 << 20;
+        let data = tempfile::tempdir().unwrap();
+        let day = data.path().join("2026-01-30");
+        std::fs::create_dir(&day).unwrap();
+        let after_segment = |name: &str| {
+            std::fs::write(day.join(name), vec![1; MIB as usize]).unwrap();
+            let mut watch = Watch { services_percent: 600, planned: 10 * MIB, ..Watch::default() };
+            watch.look(data.path(), changed(&day.metadata().unwrap())).unwrap().bytes_per_day / MIB
+        };
+        assert_eq!(after_segment("command-0000000000.seg"), 10);
+        assert_eq!(after_segment("event-0000000000.seg"), 10);
+        assert_eq!(after_segment("event-0000000001.seg"), 24 * 7 + 2);
     }
 
     #[test]

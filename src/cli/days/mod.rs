@@ -189,8 +189,10 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
 
 fn list(data: &Path, config: Option<&Config>, json: bool) -> anyhow::Result<ExitCode> {
     let days = found::all(data)?;
-    let room =
-        config.map(disk_room::Watch::of).unwrap_or_default().look(data, SystemClock::new().wall());
+    let room = config
+        .map(disk_room::Watch::with_plan)
+        .unwrap_or_default()
+        .look(data, SystemClock::new().wall());
     if json {
         let days: Vec<_> = days.iter().map(FoundDay::json).collect();
         say!("{:#}", json!({ "days": days, "disk": room.as_ref().map(disk_room::Room::status) }));

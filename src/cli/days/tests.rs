@@ -194,6 +194,8 @@ fn the_rate_is_that_of_the_last_hours_or_of_a_large_day() {
         Nanos(since.as_nanos() as u64)
     };
     let day = stored(home.path());
+    // The first segment is full.
+    fs::write(day.dir.join("command-0000000001.seg"), "").unwrap();
     let now = now(day.dir.metadata().unwrap());
     let young = disk_room::Watch::default().look(home.path(), now).unwrap();
     // It is younger than an hour.
