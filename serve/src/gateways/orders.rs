@@ -106,6 +106,10 @@ fn id_key(id: &str) -> Option<(u64, u64)> {
 }
 
 impl Index {
+    fn answer(&self, client_id: &str) -> Option<Answer> {
+        self.requests.get(&request_key(client_id)).copied()
+    }
+
     /// `number`: of the report in the spool, if it is there.
     fn take(&mut self, report: &Report, number: Option<u32>, is_drop_copy: bool) {
         let key = (report.order.session, report.order.urn);
@@ -204,18 +208,21 @@ impl Orders {
 
     /// The report that has answered the request with this id. A mass cancel has none while it runs.
     pub fn answer_to(&mut self, client_id: &str) -> io::Result<Option<Report>> {
-        let answer = self.index.requests.get(&request_key(client_id)).copied();
+        let answer = self.index.answer(client_id);
         answer.map(|answer| self.report(answer.report.into())).transpose()
     }
 
-    /// The [`Order::chain`] of the order that a request with this id was about.
-    pub fn chain_of(&self, client_id: &str) -> Option<u32> {
-        self.index.requests.get(&request_key(client_id))?.chain
+    /// The [`Order::chain`] that `client_id` had named today before the request `later` came. A client can name an order by an id
+    /// of yesterday, and then use that id again.
+    pub fn chain_before(&self, client_id: &str, later: &str) -> Option<u32> {
+        let (answer, later) = (self.index.answer(client_id)?, self.index.answer(later)?);
+        answer.chain.filter(|_| answer.report < later.report)
     }
 
     /// The order that a request with this id was about, as it is now.
     pub fn find(&mut self, client_id: &str) -> io::Result<Option<Order>> {
-        self.chain_of(client_id).map(|chain| self.chain(chain)).transpose()
+        let chain = self.index.answer(client_id).and_then(|answer| answer.chain);
+        chain.map(|chain| self.chain(chain)).transpose()
     }
 
     /// The same by the venue's id.

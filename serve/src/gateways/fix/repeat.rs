@@ -39,9 +39,10 @@ pub fn recall(
         return Ok(Recalled::Never);
     }
     let client_id = message.get(11).unwrap_or_default();
+    let first_sent = first_sent(message, wall);
     let is_of_today = match history.today.answer_to(client_id)? {
-        // Only the day of that request knows what it has asked for. With 97=Y alone the client gets an answer in any case.
-        Some(Report { kind: Kind::Carried, .. }) => !message.flag(43),
+        // Only the day of the carried order's request knows what that has asked for. With 97=Y alone the client gets a status.
+        Some(Report { kind: Kind::Carried, .. }) if message.flag(43) => false,
         Some(report) => may_answer(&report, message, &history.today),
         None => message.kind() == "q" && history.today.knows(client_id),
     };
@@ -49,7 +50,6 @@ pub fn recall(
         return Ok(Recalled::Repeat(history.today.find(client_id)?));
     }
 
-    let first_sent = first_sent(message, wall);
     let is_sent_after = |time: Nanos| first_sent.is_some_and(|sent| sent > time);
     let mut next_began = began;
     for (index, day_began) in history.beginnings().into_iter().enumerate() {
@@ -57,18 +57,23 @@ pub fn recall(
             break;
         }
         let orders = history.day(index)?;
-        match orders.answer_to(client_id)?.filter(|report| may_answer(report, message, orders)) {
-            Some(_) if !is_sent_after(next_began) => {
-                let order = orders.find(client_id)?;
-                return Ok(Recalled::Repeat(history.now(order)?));
-            }
-            Some(report) if !is_sent_after(report.time.plus(LATENCY_NS_MAX)) => {
+        let answer =
+            orders.answer_to(client_id)?.filter(|report| may_answer(report, message, orders));
+        // A request that was sent long after the answer is another one. TransactTime is the application's, and proves less.
+        let is_later = |report: &Report| {
+            is_sent_after(report.time.plus(LATENCY_NS_MAX))
+                && (is_sent_after(next_began) || !message.flag(97))
+        };
+        if answer.is_some_and(|report| !is_later(&report)) {
+            if is_sent_after(next_began) {
                 return Ok(Recalled::Unsure(
                     "it may repeat a request of the day before with this ClOrdID, and was not entered again",
                 ));
             }
-            _ => next_began = day_began,
+            let order = orders.find(client_id)?;
+            return Ok(Recalled::Repeat(history.now(order)?));
         }
+        next_began = day_began;
     }
     Ok(match first_sent.is_some_and(|sent| sent < next_began) && !history.has_all_days() {
         true => {
@@ -76,6 +81,12 @@ pub fn recall(
         }
         false => Recalled::Never,
     })
+}
+
+/// Tells requests with one ClOrdID apart that the gateway has refused itself, and so have no report.
+pub fn checksum(message: &Message<'_>) -> u32 {
+    let terms = [41, 55, 54, 38, 44, 99].map(|tag| message.get(tag).unwrap_or_default());
+    crc32c::crc32c(format!("{}{terms:?}", message.kind()).as_bytes())
 }
 
 /// How long before its SendingTime the time in `tag` is, ns. So the client's clock may be wrong.
@@ -104,7 +115,8 @@ fn may_answer(report: &Report, message: &Message<'_>, orders: &Orders) -> bool {
         terms::price(message, tag).is_ok_and(|asked| asked.is_none_or(|asked| asked == price))
     };
     let quantity = terms::shares(message, 38).ok().flatten().unwrap_or(order.quantity);
-    let named = message.get(41).and_then(|id| orders.chain_of(id));
+    let named =
+        message.get(41).zip(message.get(11)).and_then(|(id, own)| orders.chain_before(id, own));
     let names_order = named.is_none() || named == order.chain;
     let has_terms = has_symbol(order.terms.symbol)
         && has_side(order.terms.side)

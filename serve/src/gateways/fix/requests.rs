@@ -6,7 +6,7 @@
 use super::dictionary::not_offered;
 use super::history::History;
 use super::message::{Body, Message};
-use super::repeat::{Recalled, age, recall};
+use super::repeat::{Recalled, age, checksum, recall};
 use super::reports::{self, Cause};
 use super::status::Subscriptions;
 use super::terms::{self, Scope};
@@ -96,7 +96,8 @@ pub struct Desk {
     pub login: Login,
     pub host: Host,
     unanswered: VecDeque<Unanswered>,
-    refused: BTreeSet<ClOrdId>,
+    /// With the [`checksum`] of each.
+    refused: BTreeSet<(ClOrdId, u32)>,
     pub status: Subscriptions,
 }
 
@@ -200,7 +201,11 @@ impl Desk {
             return Ok(Decision::Waits);
         } else if message.flag(43) && is_repeat {
             return Ok(Decision::Forwarded);
-        } else if message.flag(97) && !is_known && !is_repeat && self.refused.contains(&id) {
+        } else if message.flag(97)
+            && !is_known
+            && !is_repeat
+            && self.refused.contains(&(id, checksum(message)))
+        {
             return Ok(Decision::Answers(Vec::new()));
         }
         let refusal = match is_known || is_repeat {
@@ -239,7 +244,7 @@ impl Desk {
         if self.refused.len() >= REFUSED_MAX {
             self.refused.clear();
         }
-        self.refused.insert(id);
+        self.refused.insert((id, checksum(message)));
         Ok(Decision::Answers(vec![reports::refusal(
             message,
             order.as_ref(),

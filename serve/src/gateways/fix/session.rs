@@ -29,6 +29,7 @@ pub struct Session {
     header: Header,
     /// The client's Logon, until it is answered. Once its numbers are set, the client sequence of their note.
     logon: Option<(Logon, Option<u64>)>,
+    /// 0 until a Logon is answered.
     interval_ns: u64,
     /// The number of the client's next message.
     expected: u64,
@@ -104,7 +105,10 @@ impl Session {
         if let Some((logon, _)) = &self.logon {
             return output.extend(logon.refusal(why, wall));
         }
-        let number = history.numbers.take(wall, Content::Session);
+        // A refused Logon does not show that the client was last served here, so the file keeps its time.
+        let is_refusal = self.interval_ns == 0;
+        let time = history.numbers.time.filter(|_| is_refusal).unwrap_or(wall);
+        let number = history.numbers.take(time, Content::Session);
         if history.numbers.flush().is_ok() {
             self.header.write(number, wall, None, &Body::new('5').with(58, why), output);
         }

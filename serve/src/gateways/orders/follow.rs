@@ -62,6 +62,10 @@ impl Orders {
             self.notes_lasting |= tracked.earlier.is_some() || venue.genesis.core_version < 4;
             self.continue_from_files(&mut tracked, &mut shown);
         }
+        if venue.genesis.core_version < 5 {
+            // Release 0.4 may have served this day, and has told the client an OrderQty without yesterday's busted shares.
+            tracked.executed_before.0 -= std::mem::take(&mut tracked.busted_before).0;
+        }
         shown.update(&tracked);
         self.open.insert((shown.session, shown.urn), Open { tracked, shown: shown.clone() }.into());
         (if tracked.earlier.is_some() { Kind::Carried } else { Kind::Accepted }, shown)

@@ -186,7 +186,8 @@ fn updates(
     }
     for (order, answer) in changed.values() {
         if order.created_seq > after && order.status != Status::Rejected {
-            let begun = earlier(order, answer, "new", traded[&order.key]);
+            let status = if order.executed_before.0 > 0 { "partially_filled" } else { "new" };
+            let begun = earlier(order, answer, status, traded[&order.key]);
             all.push((order.created_seq, update("new", order.created, begun)));
         }
     }

@@ -42,6 +42,7 @@ fn a_repeat_has_the_terms_and_the_time_of_the_first_request() {
         (same("early"), -800, "repeat"),
         (same("late"), -2, "repeat"),
         (same("today"), 8, "repeat"),
+        (same("early"), -1, "new"),
         (same("early"), 1, "new"),
         (same("late"), 1, "unsure"),
         (same("late"), 6, "new"),
