@@ -32,6 +32,8 @@ pub struct Status {
     pub cancels: Option<bool>,
     /// Event that last added a symbol or changed a price band; 0 = none did today. Then read `/v1/symbols` again.
     pub symbols_seq: u64,
+    /// Event that last changed a symbol's `next_day`; 0 = none did today. Then read `/v1/symbols` again.
+    pub next_day_seq: u64,
     /// Name of the trading day; null until one has been read.
     pub day: Option<String>,
     /// Event through which all answers hold.

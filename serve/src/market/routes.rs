@@ -29,14 +29,15 @@ impl MarketData {
         let day = self.live.read(|records| {
             let state = (records.state(), records.state_since());
             let market = &records.market;
-            let acts =
-                (market.halt.clone(), market.breaker_level, records.takes_cancels(), market.listed);
+            let lists = (market.listed, records.tally.announced);
+            let acts = (market.halt.clone(), market.breaker_level, records.takes_cancels(), lists);
             (records.day().to_string(), records.seq().0, records.time(), state, acts)
         });
-        let (day, seq, time, (state, since), (halt, level, cancels, listed)) = match day {
+        let (day, seq, time, (state, since), (halt, level, cancels, lists)) = match day {
             Some((day, seq, time, state, acts)) => (Some(day), seq, Some(Time(time)), state, acts),
             None => (None, 0, None, (MarketState::Closed, None), Default::default()),
         };
+        let (listed, announced) = lists;
         // A day that was given up ends without an event that closes the market.
         let state =
             if standing.exchange == ExchangeState::Ended { MarketState::Closed } else { state };
@@ -50,6 +51,7 @@ impl MarketData {
             breaker_level: (level > 0).then_some(level),
             cancels: (serves && state == MarketState::Halted).then_some(cancels),
             symbols_seq: listed.0,
+            next_day_seq: announced.0,
             day,
             seq,
             time,

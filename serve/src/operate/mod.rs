@@ -1,9 +1,10 @@
 //! The routes of the operator's page: the state of the venue, and the way to the admin port.
 //!
-//! Consumes the records, `status.json`, and requests that a browser has signed. Must not know an operator's key: the
+//! Consumes the records, the event log, `status.json`, and requests that a browser has signed. Must not know an operator's key: the
 //! exchange checks each signature.
 
 mod guard;
+mod preview;
 mod relay;
 mod state;
 mod trends;
@@ -14,14 +15,15 @@ use crate::config::Config;
 use crate::follow::Live;
 use crate::http::{Problem, Strict};
 use axum::extract::{Request, State};
-use axum::http::{HeaderMap, HeaderValue, header};
+use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
 use axum::middleware::{Next, from_fn_with_state};
 use axum::response::Response;
 use axum::routing::{get, post};
 use axum::{Json, Router};
 use guard::Guard;
 use rialto_base::clock::{Clock, SystemClock};
-use rialto_base::types::Nanos;
+use rialto_base::types::{Nanos, Seq};
+use serde::Deserialize;
 use serde_json::Value;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -93,6 +95,7 @@ pub fn router(desk: Desk) -> Router {
         .route("/v1/prepare", post(relay::prepare))
         .route("/v1/send", post(relay::send))
         .route("/v1/state", get(state))
+        .route("/v1/matches", get(bust_matches))
         .route_layer(from_fn_with_state(desk.clone(), admit))
         .with_state(desk)
 }
@@ -116,4 +119,24 @@ async fn state(
     desk.passes().check_pass(&headers, desk.clock.now())?;
     let data = &desk.exchange.data;
     Ok(Json(state::all(&desk.live, data, &locked(&desk.trends), wanted, desk.clock.wall())))
+}
+
+/// Names a bust.
+#[derive(Deserialize)]
+struct BustParams {
+    /// The log number of its request.
+    request: u64,
+}
+
+async fn bust_matches(
+    State(desk): State<Arc<Desk>>,
+    headers: HeaderMap,
+    Strict(wanted): Strict<BustParams>,
+) -> Result<Json<Value>, Problem> {
+    desk.passes().check_pass(&headers, desk.clock.now())?;
+    let read = move || preview::matches_of(&desk, Seq(wanted.request));
+    let found = tokio::task::spawn_blocking(read).await.map_err(|_| {
+        Problem::new(StatusCode::SERVICE_UNAVAILABLE, "failed", "the service has failed")
+    })?;
+    found.map(Json).map_err(|error| Problem::not_found("no_matches", error.to_string()))
 }

@@ -26,7 +26,7 @@ use std::sync::Arc;
 /// Requests that wait for their signature at most; the oldest makes room. A browser signs within milliseconds.
 const TICKETS_MAX: usize = 4_096;
 
-const UNREAD: &str = "the service has not read the day yet";
+pub const UNREAD: &str = "the service has not read the day yet";
 
 /// Prepared requests by their ticket, oldest first. Each is sent once, so a request that somebody has seen is of no use.
 pub type Tickets = VecDeque<(String, Topic, Prepared)>;
@@ -112,7 +112,7 @@ pub async fn prepare(
 }
 
 /// The day's matches, as far as the service knows its busts.
-fn tape(desk: &Desk) -> Result<Tape, String> {
+pub fn tape(desk: &Desk) -> Result<Tape, String> {
     let known =
         desk.live.read(|records| (records.day().clone(), records.journal().records().to_vec()));
     let (name, acts) = known.ok_or(UNREAD)?;

@@ -1,6 +1,7 @@
 //! `GET /v1/state`: the venue as the page shows it, from the records, `status.json` and the trends. What is not known is
 //! null or missing, never 0.
 
+use super::preview;
 use super::trends::Trends;
 use crate::follow::Live;
 use crate::records::market::Call;
@@ -13,6 +14,7 @@ use rialto_control::status::Status;
 use rialto_exchange::act::{Limit, Outcome, Record};
 use rialto_exchange::closing::CorporateAction;
 use rialto_exchange::event::Barred;
+use rialto_exchange::genesis::Register;
 use rialto_exchange::roster::{Place, Roster};
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -103,6 +105,7 @@ struct Trading {
     state: u8,
     held: bool,
     last: Option<Price>,
+    previous_close: Option<Price>,
     volume: u64,
     call: Option<Call>,
 }
@@ -113,6 +116,7 @@ struct Day {
     market: MarketState,
     unserved_ns: Option<u64>,
     roster: Arc<Roster>,
+    register: Arc<Register>,
     /// By locate - 1.
     symbols: Vec<Trading>,
     /// The level of the breaker that halts the market, unless an operator has halted it too.
@@ -147,12 +151,14 @@ impl Day {
             market: records.state(),
             unserved_ns: tally.knows_outages().then(|| tally.unserved_ns(now)),
             roster: records.roster().clone(),
+            register: records.register().clone(),
             symbols: symbols
                 .iter()
                 .map(|s| Trading {
                     state: s.state,
                     held: s.held,
                     last: s.statistics.last,
+                    previous_close: s.statistics.previous_close,
                     volume: s.statistics.volume,
                     call: s.auctions.call,
                 })
@@ -195,8 +201,19 @@ impl Day {
             "symbols": self.symbols(),
             "acts_total": self.acts_total,
             "acts": self.acts.iter().map(|act| record(act, &self.roster.numbers)).collect::<Value>(),
-            "requests": self.requests.iter().map(|act| record(act, &self.roster.numbers)).collect::<Value>(),
+            "requests": self.requests.iter().map(|act| self.request(act)).collect::<Value>(),
         })
+    }
+
+    /// A record with its terms.
+    fn request(&self, act: &Record) -> Value {
+        let price_of = |locate: Locate| {
+            let trading = self.symbols.get(usize::from(locate.0) - 1)?;
+            trading.last.or(trading.previous_close)
+        };
+        let mut row = record(act, &self.roster.numbers);
+        row["terms"] = preview::terms(act.deed, &self.roster, price_of);
+        row
     }
 
     /// Sessions, firms, and the orders a second and rejects of all.
@@ -258,12 +275,13 @@ impl Day {
 
     fn symbols(&self) -> Value {
         let rows = self.roster.symbols.iter().zip(&self.symbols).map(
-            |(listing, &Trading { state, held, last, volume, call })| {
+            |(listing, &Trading { state, held, last, previous_close, volume, call })| {
                 let next_day =
                     CorporateAction::waiting(listing.spec.symbol, listing.split, listing.dividend);
                 let price = last.or(Some(listing.reference)).filter(|price| price.0 > 0);
                 json!({
                     "name": listing.spec.symbol.text(),
+                    "company": self.register.companies.get(&listing.spec.symbol),
                     "state": match state {
                         b'H' => "halted",
                         b'P' => "cancels only",
@@ -276,6 +294,7 @@ impl Day {
                     "held": held,
                     "short_test": short_test_text(listing.short_test),
                     "last": last.map(Money::from),
+                    "previous_close": previous_close.map(Money::from),
                     "volume": volume,
                     "call": call.map(|call| json!({"price": call.price.map(Money::from), "volume": call.paired})),
                     "price_min": Money::from(listing.spec.price_min),
