@@ -19,6 +19,12 @@ def shot(shown: Page, name: str) -> None:
         shown.screenshot(path=folder / f"{name}.png")
 
 
+def legible(shown: Page) -> None:
+    """The page is no wider than the window. No text leaves its box, touches another one, or is broken inside a number."""
+    found = shown.evaluate((Path(__file__).parent / "legible.js").read_text())
+    assert not found, (shown.viewport_size, found)
+
+
 def fits(shown: Page) -> None:
     """Nothing scrolls, nothing is cut off, all parts are inside the window."""
     size = shown.viewport_size
@@ -28,7 +34,8 @@ def fits(shown: Page) -> None:
         box = region.bounding_box()
         assert box and box["x"] >= 0 and box["x"] + box["width"] <= size["width"] + 1, (region, box)
         assert box["y"] + box["height"] <= size["height"] + 1, (region, box)
-    cut = """() => [...document.querySelectorAll('button, dt, dd, td, th, h1, .price, .values, .note, .status span, .message')]
+    cut = """() => [...document.querySelectorAll('button, dt, dd, td, th, h1, .box input, .price, .values, .note, .status span, .message')]
         .filter((e) => e.offsetParent && getComputedStyle(e).display !== 'inline' && e.clientWidth
             && e.scrollWidth > e.clientWidth + 1).map((e) => e.className + ': ' + e.textContent)"""
     assert not (found := shown.evaluate(cut)), found
+    legible(shown)

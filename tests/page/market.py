@@ -67,6 +67,8 @@ class Book:
     halt: dict[str, str] | None = None
     held: bool = False
     short_test: str = "off"
+    company: str | None = None
+    next_day: dict[str, object] | None = None
     levels: dict[bool, dict[int, list[Order]]] = field(default_factory=lambda: {True: {}, False: {}})
     trades: list[dict[str, object]] = field(default_factory=list)
     candles: list[list[int]] = field(default_factory=list)  # start s, open, high, low, close, volume, trades
@@ -107,6 +109,15 @@ class Market:
                     price = book.last + (-step if side else step + 1) * book.tick
                     self.rest(book, side, price, self.random.randrange(1, 40) * 100, now)
         self.books["NOVA"].state = "halted"
+
+    def enlarge(self, now: float) -> None:
+        """Adds LONGNAME with the highest prices and many shares, and makes the account rich."""
+        book = self.books["LONGNAME"] = Book("LONGNAME", units("188888.88"), units("188000.00"))
+        self.history(book, now)
+        for step in range(15):
+            self.rest(book, True, book.last - step * book.tick, 8_888_888, now)
+            self.rest(book, False, book.last + (step + 1) * book.tick, 8_888_888, now)
+        self.cash, self.shares["LONGNAME"] = units("888888888888.88"), 888_888_888
 
     def rest(self, book: Book, buy: bool, price: int, shares: int, now: float) -> None:
         """Adds an order of the crowd that does not trade."""

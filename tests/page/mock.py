@@ -15,6 +15,8 @@ an operator's halt with {"halt": {"reason": "News"}} beside either of the first 
 {"sees": {"everybody": ["L1", 900], "key": ["L2-5", 0]}} (level and delay in seconds; the data is not really late),
 {"symbol": "ALPH", "last": "48.10"} (its last price),
 {"symbol": "ALPH", "state": "call", "held": true, "short_test": "started"} (a hold, the price test for short sales),
+{"symbol": "ALPH", "company": "Alpha Mills", "next_day": {...}} (as in /v1/symbols),
+{"long": true} (the symbol LONGNAME, and long numbers for it and for the account),
 {"morning": true} (no symbol has a last price), {"fills": 835} (the account gets so many more executions).
 """
 
@@ -78,6 +80,7 @@ class Mock:
         self.sees = {"everybody": ["L3", 0], "key": ["L3", 0]}
         self.logins: set[Socket] = set()
         self.morning = False
+        self.account = "A001"
 
     # ---- what is said ----
 
@@ -112,7 +115,7 @@ class Mock:
         return [
             {"symbol": name, "lot": 1, "price_min": text(round(b.previous * 0.95 / 100) * 100), "state": b.state,
              "price_max": text(round(b.previous * 1.05 / 100) * 100), "protection": "1.00",
-             "ticks": [{"from": "0.00", "tick": "0.01"}]}
+             "ticks": [{"from": "0.00", "tick": "0.01"}], "company": b.company, "next_day": b.next_day}
             for name, b in self.market.books.items()
         ]  # fmt: skip
 
@@ -232,7 +235,7 @@ class Mock:
         market, now = self.market, time.time()
         open_orders = [o for o in market.orders.values() if o.status == "open"]
         if part[0] == "account":
-            return 200, {"account": "A001", "firm": "ALFA", "role": "trade", "key": "alfa-1"}
+            return 200, {"account": self.account, "firm": "ALFA", "role": "trade", "key": "alfa-1"}
         if part[0] == "balances":
             held = self.held()
             return 200, {"cash": text(market.cash), "available": text(market.cash - held), "held": text(held)}
@@ -321,11 +324,18 @@ class Mock:
             self.market.books[wish["add"]] = dataclasses.replace(self.market.books["NOVA"], symbol=wish["add"])
             self.market.seq += 1
             self.state["symbols_seq"] = self.market.seq
+        if "long" in wish:
+            self.market.enlarge(time.time())
+            self.account = "DE893704004405320130"
         if "cluster" in wish:
             self.state["cluster"] = wish["cluster"]
         if "symbol" in wish:
             book = self.market.books[wish["symbol"]]
-            book.halt = wish.get("halt")
+            book.halt, book.company = wish.get("halt"), wish.get("company", book.company)
+            if "next_day" in wish:
+                book.next_day = wish["next_day"]
+                self.market.seq += 1
+                self.state["next_day_seq"] = self.market.seq
             book.held, book.short_test = wish.get("held", book.held), wish.get("short_test", book.short_test)
             book.state, book.last = wish.get("state", book.state), units(wish.get("last", text(book.last)))
         if "day" in wish:

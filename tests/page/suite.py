@@ -15,8 +15,10 @@ from collections.abc import Callable
 from contextlib import ExitStack
 from pathlib import Path
 
+import approvals
 import demo
 import figures  # noqa: F401 (it adds its checks)
+import names  # noqa: F401 (it adds its checks)
 import operator_day
 import trader_day
 from browser import launch, log_in, order, page, venue
@@ -311,20 +313,20 @@ def a_hold_and_the_price_test_are_shown(browser: Browser) -> None:
             expect(mark).to_have_text("Call held")
             expect(shown.locator(".status")).to_contain_text("Call held")
             expect(row.locator(".change")).to_have_text("Held")
-            expect(row.locator(".tested")).to_have_attribute("title", re.compile("through the next trading day"))
+            expect(row.locator(".noted")).to_have_attribute("title", re.compile("through the next trading day"))
             expect(shown.locator(".head").get_by_text("Price test").filter(visible=True)).to_have_count(1)
             fits(shown)
             shot(shown, name)
 
             server.does(symbol="ALPH", state="open", held=False, short_test="continues")
             expect(mark).to_have_count(0)
-            expect(shown.locator(".head")).to_contain_text("Price test for short salesToday")
-            expect(row.locator(".tested")).to_have_attribute("title", re.compile("through today"))
+            expect(shown.locator(".head")).to_contain_text("Price test for short sales, through today")
+            expect(row.locator(".noted")).to_have_attribute("title", re.compile("through today"))
             fits(shown)
             shot(shown, name.replace("held", "price-test"))
             server.does(symbol="ALPH", short_test="off")
             expect(shown.locator(".page")).not_to_contain_text("Price test")
-            expect(row.locator(".tested")).to_have_count(0)
+            expect(row.locator(".noted")).to_have_count(0)
 
 
 @check
@@ -555,6 +557,8 @@ def main() -> None:
             run("a_call_ends_in_an_auction", lambda: trader_day.a_call_ends_in_an_auction(browser))
         if wanted.real and wanted.only in "two_operators_run_the_market":
             run("two_operators_run_the_market", lambda: operator_day.two_operators_run_the_market(browser))
+        if wanted.real and wanted.only in "approvals_on_a_real_exchange":
+            run("approvals_on_a_real_exchange", lambda: approvals.on_a_real_exchange(browser))
         browser.close()
     if wanted.picture:
         with sync_playwright() as playwright:

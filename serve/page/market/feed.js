@@ -137,10 +137,10 @@ function takeSymbols({ day, seq, symbols }) {
   set({ symbols: new Map(symbols.map((entry) => [entry.symbol, specification(entry)])) });
 }
 
-/** An operator has added a symbol or changed a band. If the request fails, the next status causes another one. */
-async function followSymbols({ day, symbols_seq }) {
+/** An operator has added a symbol, changed a band, or announced something. If the request fails, the next status causes another one. */
+async function followSymbols({ day, symbols_seq, next_day_seq }) {
   const isNews = (seq) => day === listed.day && seq > listed.seq;
-  if (!isNews(symbols_seq)) return;
+  if (!isNews(symbols_seq) && !isNews(next_day_seq)) return;
   const list = await read("/v1/symbols").catch(() => null);
   if (list?.day !== day || !isNews(list.seq)) return;
   takeSymbols(list);
@@ -149,9 +149,11 @@ async function followSymbols({ day, symbols_seq }) {
 
 function specification(entry) {
   const ticks = entry.ticks.map((range) => ({ from: units(range.from) ?? 0, tick: units(range.tick) }));
+  const next = entry.next_day;
   return {
     symbol: entry.symbol, lot: entry.lot, ticks, places: placesOf(ticks), protection: units(entry.protection),
-    priceMin: units(entry.price_min), priceMax: units(entry.price_max),
+    priceMin: units(entry.price_min), priceMax: units(entry.price_max), company: entry.company,
+    nextDay: next && { symbol: next.symbol, splitNew: next.split_new, splitOld: next.split_old, perShare: units(next.per_share) },
   };
 }
 

@@ -70,8 +70,8 @@ export const ACTS = {
       says: (it, v) => [`Shares, cash and fees of the matches in ${it} from ${v.from || "…"} to ${v.to || "…"} go back.`,
         "With a price, only matches beyond it. The request says how many there are. It stops at a match that cannot go back."] },
     { label: "Price", title: "Set the price of", act: "price", second: true, typed: true, fields: [{ name: "price", label: "Price" }],
-      says: (it, v) => [`The price of record of ${it} becomes ${v.price || "…"}, until its next match.`,
-        "Collars, the moving band, the index, the close and the next reference take it. The day's band stays."] },
+      says: (it, v, row) => [`The price of record of ${it} becomes ${v.price || "…"}, until its next match.`,
+        `${row?.last ? `It is ${row.last} now. ` : ""}Collars, the moving band, the index, the close and the next reference take it. The day's band stays.`] },
     { label: "Short test", title: "Set the price test for short sales in", act: "short_test", fields: [choice("on", "The test", ["true", "starts"], ["false", "ends"])],
       ends: (row) => isTested(row) && { what: `is under the price test for short sales, ${shortTestEnd(row.short_test)}`, label: "End the test", values: { on: "false" } },
       says: (it, { on }) => (on === "true"

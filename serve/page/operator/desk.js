@@ -7,6 +7,7 @@ import { html } from "../vendor/htm-preact.js";
 import { Choice, focusDrawn, moveFocus } from "../views/parts.js";
 import { ACTS, count, decision, KINDS } from "./acts.js";
 import { act, newId, refresh } from "./link.js";
+import { Preview } from "./preview.js";
 
 const WHY_BYTES = 120;
 const OFFERED = 200; // names that the target's field suggests
@@ -91,7 +92,7 @@ function Field({ label, value, options, empty, onEnter, ...more }) {
     : html`<input value=${value} placeholder=${empty} onInput=${onInput} autocomplete="off" spellcheck=${false} ...${more} />`}</label>`;
 }
 
-function Draft({ state: { draft, seen, me } }) {
+function Draft({ state: { draft, seen, me, lost } }) {
   const { kind, form, values, why, typed, sent, busy } = draft;
   const [, title, list] = KINDS.find(([name]) => name === kind);
   const named = list && !form.request;
@@ -123,6 +124,7 @@ function Draft({ state: { draft, seen, me } }) {
       </div>
       ${!form.looks && html`<${Field} label="Why (kept in the record)" value=${why} empty=${form.request && "optional"} onEnter=${(why) => put({ why })} />`}
       <p class="says"><b>${main}</b> ${rest}</p>
+      ${form.request && html`<${Preview} number=${form.request.number} seen=${seen} lost=${lost} />`}
       ${form.typed && html`<${Field} label="Type ${name || "the name"} to confirm" value=${typed} onEnter=${(typed) => put({ typed })} />`}
     </fieldset>
     <button class="send ${closed ? "closed" : ""}" aria-disabled=${String(Boolean(closed))}>

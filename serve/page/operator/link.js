@@ -49,6 +49,12 @@ export async function act(wish) {
   return { ...answer, key: hex(unhex(answer.key.masked).map((byte, at) => byte ^ mask[at])) };
 }
 
+/** Rows {asset, free, held} of an account, from the exchange itself. */
+export const balancesOf = async (account) => (await list({ id: newId(), deed: { act: "show", account } })).filter((row) => row.asset);
+
+/** The matches that the bust with this request number would take back, and their sums. */
+export const matchesOf = (number) => ask("GET", `/v1/matches?request=${number}`);
+
 async function prove() {
   const answer = await relay({});
   pass = answer.pass;

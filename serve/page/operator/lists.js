@@ -16,7 +16,7 @@ const text = (id, name, view = (row) => row[id]) => ({ id, name, view, sort: (ro
 const figure = (id, name, view = (row) => shares(row[id])) => ({ ...text(id, name, view), number: true });
 const price = (id, name) => ({ ...figure(id, name, (row) => row[id]), sort: (row) => Number(row[id] ?? 0) });
 const marked = (is, content) => (is ? html`<b class="mark">${content}</b>` : content);
-const title = (name) => text("name", name, (row) => html`<b>${row.name}</b>`);
+const title = (name) => text("name", name, (row) => html`<b title=${row.company}>${row.name}</b>`);
 const FLOW = [figure("orders_per_second", "Orders/s"), figure("open_orders", "Open orders")];
 const REJECTS = figure("rejects", "Rejects");
 
@@ -48,7 +48,7 @@ export function Lists({ state: { seen, who, tab, draft } }) {
   const columns = all.filter(({ id }) => id !== "short_test" || seen.symbols?.some(isTested)); // the table is narrow
   const [typed, setTyped] = useState({ tab, text: "" });
   const wanted = typed.tab === tab ? typed.text : "";
-  const has = (row) => [row.name, row.letters, row.firm].some((name) => name?.includes(wanted.trim().toUpperCase()));
+  const has = (row) => [row.name, row.letters, row.firm, row.company?.toUpperCase()].some((name) => name?.includes(wanted.trim().toUpperCase()));
   const rows = (seen[list] ?? []).filter(has).map((row) => ({ ...(tab === "user" && who.get(row.name)), ...row, id: row.name }));
   const onKey = (event, row) => {
     if (event.key !== "Enter") return;

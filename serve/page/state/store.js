@@ -14,7 +14,7 @@ let state = {
   delay: 0, // seconds by which this viewer's market data is late
   depth: Infinity, // price levels of each side that this viewer sees
   hours: null, // /v1/hours
-  symbols: new Map(), // name -> {symbol, lot, ticks, places, priceMin, priceMax, protection}
+  symbols: new Map(), // name -> {symbol, lot, ticks, places, priceMin, priceMax, protection, company, nextDay}
   statistics: new Map(), // name -> {last, change, percent, ..., state}
   symbol: null,
   resolution: "5m",
@@ -42,7 +42,7 @@ let state = {
   },
   confirm: null, // {what, until}: an act that waits for its second press
   chosen: null, // id of the order selected in the table
-  panel: null, // "help", "account" or "symbols"
+  panel: null, // "help", "about", "account" or "symbols"
   tab: "orders", // of the tables
   screen: "trade", // of the phone
   say: { polite: "", assertive: "" }, // for screen readers

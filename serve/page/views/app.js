@@ -2,6 +2,7 @@
 
 import { useStore } from "../state/store.js";
 import { html } from "../vendor/htm-preact.js";
+import { About } from "./about.js";
 import { Account } from "./account.js";
 import { Book } from "./book.js";
 import { Chart } from "./chart.js";
@@ -37,6 +38,7 @@ export function App() {
     ${kind === "login" && html`<${Login} error=${state.loginError} />`}
     <${Screens} kind=${kind} screen=${state.screen} orders=${state.orders} />
     ${state.panel === "help" && html`<${Help} />`}
+    ${state.panel === "about" && html`<${About} spec=${state.symbols.get(state.symbol)} shortTest=${state.statistics.get(state.symbol)?.shortTest} />`}
     ${state.panel === "account" && html`<${Account} session=${state.session} />`}
     <p class="unseen" role="status">${state.say.polite}</p>
     <p class="unseen" role="alert">${state.say.assertive}</p>

@@ -59,6 +59,16 @@ function note(book, pointed, spec) {
   return ask && bid ? `Spread ${decimal(ask.price - bid.price, spec.places)}` : "";
 }
 
+/** How many digits wide the columns must be for these levels. A comma or a point counts half. */
+function widths(levels, places = 2) {
+  const widest = (text) => String(Math.max(0, ...levels.map(text).map((number) => (number.length + number.replace(/\D/g, "").length) / 2)));
+  return {
+    "--whole": widest((level) => decimal(level.price).split(".")[0]),
+    "--rest": String(places + 0.5),
+    "--shares": widest((level) => shares(level.shares)),
+  };
+}
+
 export const Book = memo(({ book, trades, spec, orders, delay, depth }) => {
   const element = useRef();
   const [levels, setLevels] = useState(levelsIn(COLUMN));
@@ -80,7 +90,7 @@ export const Book = memo(({ book, trades, spec, orders, delay, depth }) => {
   const row = (side, sellers, mine) => (index) => html`<${Row} key=${index} level=${side[index]} index=${index}
     sellers=${sellers} spec=${spec} most=${most} mine=${mine} onPoint=${setPointed} />`;
   return html`<section class="book" aria-label="Order book of ${name}" ref=${element}>
-    <div class="ladder" onKeyDown=${moveFocus} onPointerLeave=${() => setPointed(null)}>
+    <div class="ladder" style=${widths([...asks, ...bids], spec?.places)} onKeyDown=${moveFocus} onPointerLeave=${() => setPointed(null)}>
       <div class="columns"><b>Sellers</b><span>Shares</span><span>${delay ? html`<${Delay} delay=${delay} />` : "Mine"}</span></div>
       <ol class="sellers" aria-label="Sellers">${[...places].reverse().map(row(asks, true, mineOf("sell")))}</ol>
       <ol class="buyers" aria-label="Buyers">${places.map(row(bids, false, mineOf("buy")))}</ol>

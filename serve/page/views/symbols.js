@@ -5,16 +5,20 @@ import { decimal } from "../state/numbers.js";
 import { set } from "../state/store.js";
 import { haltWords } from "../trade/words.js";
 import { html, useState } from "../vendor/htm-preact.js";
-import { Delay, direction, memo, moveFocus, percent, shortTestEnd } from "./parts.js";
+import { notices } from "./about.js";
+import { Delay, direction, memo, moveFocus, percent } from "./parts.js";
 
 const SHOWN_MAX = 300; // rows that are drawn; the others are found by typing
 
-const Row = memo(({ symbol, places, statistics: s = {}, chosen, stop }) => {
+const Row = memo(({ spec, statistics: s = {}, chosen, stop }) => {
+  const { symbol, places, company } = spec;
+  const told = notices(spec, s.shortTest);
   const halted = s.state === "halted";
   const change = halted ? "Halted" : s.held ? "Held" : s.call ? "Call" : s.last == null && s.previous != null ? "No trade" : percent(s.percent);
   return html`<button type="button" role="option" data-stop class="symbol" aria-selected=${String(chosen)} tabindex=${stop ? 0 : -1}
     onClick=${() => { set({ panel: null }); show(symbol); }}>
-    ${s.shortTest ? html`<span class="tested" title="Price test for short sales, ${shortTestEnd(s.shortTest)}">${symbol}</span>` : html`<span>${symbol}</span>`}
+    <span class=${told.length ? "noted" : ""} title=${[company, ...told].filter(Boolean).join("\n")}>${symbol}</span>
+    ${company && html`<span class="company narrow">${company}</span>`}
     <span class="last">${decimal(s.price, places)}</span>
     <span class="change ${halted || s.held || s.call ? "halted" : direction(s.percent)}" title=${haltWords(s.halt).trim()}>${change}</span>
   </button>`;
@@ -23,8 +27,9 @@ const Row = memo(({ symbol, places, statistics: s = {}, chosen, stop }) => {
 export const Symbols = memo(({ symbols, statistics, symbol, delay, open }) => {
   const [wanted, setWanted] = useState("");
   const text = wanted.trim().toUpperCase();
-  const found = [...symbols.values()].filter((spec) => spec.symbol.includes(text));
-  found.sort((a, b) => b.symbol.startsWith(text) - a.symbol.startsWith(text));
+  const found = [...symbols.values()].filter((spec) => [spec.symbol, spec.nextDay?.symbol, spec.company?.toUpperCase()].some((name) => name?.includes(text)));
+  const rank = ({ symbol }) => (symbol === text) + symbol.startsWith(text) + symbol.includes(text);
+  found.sort((a, b) => rank(b) - rank(a));
   const shown = found.slice(0, SHOWN_MAX);
   const stop = shown.some((spec) => spec.symbol === symbol) ? symbol : shown[0]?.symbol;
   const onKeyDown = (event) => {
@@ -47,7 +52,7 @@ export const Symbols = memo(({ symbols, statistics, symbol, delay, open }) => {
     <${Delay} delay=${delay} />
     <div class="columns" aria-hidden="true"><span>Symbol</span><span>Last</span><span>Change</span></div>
     <div class="list" role="listbox" aria-label="Symbols" onKeyDown=${moveFocus}>
-      ${shown.map((spec) => html`<${Row} key=${spec.symbol} symbol=${spec.symbol} places=${spec.places}
+      ${shown.map((spec) => html`<${Row} key=${spec.symbol} spec=${spec}
         statistics=${statistics.get(spec.symbol)} chosen=${spec.symbol === symbol} stop=${spec.symbol === stop} />`)}
     </div>
     ${symbols.size > 0 && !found.length && html`<p class="hint">No symbol has “${wanted.trim()}” in its name.</p>`}

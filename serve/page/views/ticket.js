@@ -35,7 +35,7 @@ function Field({ id, label, link, text, wrong, warning, move, onText, next, clos
     onClick=${(event) => change(count * (event.shiftKey ? 10 : 1))}>${sign}</button>`;
   return html`<div class="field">
     <div class="caption"><label for=${id}>${label}</label>${link}</div>
-    <div class="box">${step(-1, "−", "one step less")}
+    <div class="box" style=${{ "--length": String(text.length) }}>${step(-1, "−", "one step less")}
       <input id=${id} type="text" inputmode=${id === "shares" ? "numeric" : "decimal"} autocomplete="off" value=${text} disabled=${closed}
         aria-invalid=${String(Boolean(wrong))} aria-describedby="${id}-note" onKeyDown=${onKeyDown}
         onInput=${(event) => onText(tidy ? tidy(event) : event.target.value)} onFocus=${(event) => event.target.select()} />
