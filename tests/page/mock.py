@@ -243,6 +243,7 @@ class Mock:
             held_shares = {s: sum(o.open for o in open_orders if o.symbol == s and not o.buy) for s in market.shares}
             return 200, {"positions": [
                 {"symbol": s, "shares": n, "available": n - held_shares[s], "bought": 0, "sold": 0,
+                 "bought_busted": 0, "sold_busted": 0,
                  "average_price": text(market.books[s].previous), "cost": text(n * market.books[s].previous)}
                 for s, n in market.shares.items()
             ]}  # fmt: skip

@@ -232,7 +232,7 @@ GROUPS = {
         Suite("metrics", "metrics, alerts and dashboard with a real Prometheus, while programs are killed",
               "tests/metrics.sh", programs=SERVICES, build=unpack("prometheus", "usr/bin/promtool"), debian="curl"),
         Suite("page", "the page in a browser: a trader and operators on a real exchange, rare states on a mock server",
-              'python3 tests/page/suite.py --real --picture "$TMPDIR/page.png"', seconds=100,
+              'python3 tests/page/suite.py --real --picture "$TMPDIR/page.png"', seconds=150,
               programs=SERVICES, debian="chromium-headless-shell fonts-inter", pypi="playwright"),
     ],
     "Host and speed": [

@@ -13,6 +13,10 @@ import { html, useEffect } from "../vendor/htm-preact.js";
 import { Delay, focusDrawn, memo, moveFocus, Profit } from "./parts.js";
 import { Table } from "./table.js";
 
+// A position's trades of today that stand, as in the daily report.
+const bought = (position) => position.bought - position.bought_busted;
+const sold = (position) => position.sold - position.sold_busted;
+
 const side = (row) => html`<b class=${row.side === "buy" ? "up" : "down"}>${sideWord(row.side)}</b>`;
 const symbol = (row) => html`<button class="plain" tabindex="-1" onClick=${() => show(row.symbol)}><b>${row.symbol}</b></button>`;
 const number = (id, name, sort, view) => ({ id, name, sort, view, number: true });
@@ -128,8 +132,8 @@ function Positions({ state }) {
     symbolColumn,
     number("open", "Shares", (row) => row.shares, (row) => shares(row.shares)),
     number("done", "Available", (row) => row.available, (row) => shares(row.available)),
-    number("bought", "Bought today", (row) => row.bought, (row) => shares(row.bought)),
-    number("sold", "Sold today", (row) => row.sold, (row) => shares(row.sold)),
+    number("bought", "Bought today", bought, (row) => shares(bought(row))),
+    number("sold", "Sold today", sold, (row) => shares(sold(row))),
     number("average", "Average", (row) => units(row.average_price), (row) => average(row.average_price)),
     number("last", lastName(state.delay), last, (row) => decimal(last(row), state.symbols.get(row.symbol)?.places)),
     number("value", "Value", worth, (row) => decimal(worth(row))),
