@@ -79,6 +79,8 @@ struct Index {
     requests: BTreeMap<RequestKey, Answer>,
     /// Chains by the venue's id.
     ids: BTreeMap<(u64, u64), u32>,
+    /// The last chain that comes from the day before. Such orders are a day's first.
+    last_carried: Option<u32>,
 }
 
 /// Where the answer to a request is.
@@ -124,6 +126,9 @@ impl Index {
             }
             if number.is_some() {
                 self.keys.insert(key, chain);
+            }
+            if report.kind == Kind::Carried {
+                self.last_carried = Some(chain);
             }
             if matches!(report.kind, Kind::Accepted | Kind::Carried) {
                 self.ids.extend(id_key(&report.order.id).map(|id| (id, chain)));
@@ -210,6 +215,11 @@ impl Orders {
     pub fn answer_to(&mut self, client_id: &str) -> io::Result<Option<Report>> {
         let answer = self.index.answer(client_id);
         answer.map(|answer| self.report(answer.report.into())).transpose()
+    }
+
+    /// True if an order of these reports comes from the day before.
+    pub fn is_carried(&self, order: &Order) -> bool {
+        order.chain <= self.index.last_carried
     }
 
     /// The [`Order::chain`] that `client_id` had named today before the request `later` came. A client can name an order by an id

@@ -117,15 +117,21 @@ fn may_answer(report: &Report, message: &Message<'_>, orders: &Orders) -> bool {
     let quantity = terms::shares(message, 38).ok().flatten().unwrap_or(order.quantity);
     let named =
         message.get(41).zip(message.get(11)).and_then(|(id, own)| orders.chain_before(id, own));
-    let names_order = named.is_none() || named == order.chain;
+    let names_order = match named {
+        Some(_) => named == order.chain,
+        // The request may have named it by its OrderID, or by a ClOrdID of the day before.
+        None => message.get(37) == Some(&order.id[..]) || orders.is_carried(order),
+    };
     let has_terms = has_symbol(order.terms.symbol)
         && has_side(order.terms.side)
         && has_price(44, order.price)
         && quantity == order.quantity;
     match (message.kind(), &report.kind) {
-        // A night can change its ticker, and earlier requests its other terms.
-        ("D", Kind::Carried) => has_side(order.terms.side),
-        ("G", Kind::Carried) => true,
+        // Since that request the order may have lost shares, and a night may have changed its ticker.
+        ("D" | "G", Kind::Carried) => {
+            let may_have_side = message.get(54).is_none() || has_side(order.terms.side);
+            may_have_side && has_price(44, order.price) && quantity >= order.quantity
+        }
         ("D", Kind::Accepted) => has_terms && has_price(99, order.terms.stop),
         // The log has no terms of an order that the exchange could not read.
         ("D", Kind::Rejected(_)) => has_terms || order.terms.symbol.is_blank(),

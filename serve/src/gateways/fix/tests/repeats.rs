@@ -10,7 +10,7 @@ fn at(seconds: i64) -> Nanos {
     Nanos((1_772_463_600 + seconds) as u64 * SECOND)
 }
 
-/// A day on which each of `orders` buys 10 ALPH at 10.00: its ClOrdID, and its time.
+/// A day on which each of `orders` buys 10 ALPH at 10.00: its ClOrdID, and its time. The request `cancel` then ends the first one.
 fn day_with(index: usize, began: i64, orders: &[(&str, i64)]) -> Day {
     let mut day = Day::begin(index, at(began));
     day.log_in(OWN, at(began));
@@ -18,6 +18,9 @@ fn day_with(index: usize, began: i64, orders: &[(&str, i64)]) -> Day {
         let origin = Origin { client_id: LongText::new(id).unwrap(), ..Origin::default() };
         day.send(OWN, order(Urn(urn), b'B', 10, b'0'), &origin, at(*time));
     }
+    let cancel = MessageBody::Cancel(command::Cancel { urn: Urn(1), quantity: Quantity(0) });
+    let origin = Origin { client_id: LongText::new("cancel").unwrap(), ..Origin::default() };
+    day.send(OWN, cancel, &origin, at(orders.last().unwrap().1));
     day
 }
 
@@ -52,6 +55,9 @@ fn a_repeat_has_the_terms_and_the_time_of_the_first_request() {
         (new("late", "ALPH", 1, 10, "8"), 1, "new"),
         (same("late").with(99, 9), 1, "new"),
         (Body::new('F').with(11, "late").with(41, "early"), 1, "new"),
+        (Body::new('F').with(11, "cancel").with(41, "early"), -2, "repeat"),
+        (Body::new('F').with(11, "cancel").with(41, "late"), 1, "new"),
+        (Body::new('F').with(11, "cancel").with(41, "other"), 1, "new"),
         (Body::new('q').with(11, "late").with(530, 7), 1, "new"),
         (new("today", "ALPH", 1, 7, "10"), 9, "new"),
     ] {
