@@ -160,7 +160,7 @@ GROUPS = {
               debian="g++ pkgconf default-jdk-headless libjna-java tshark nftables"),
         Suite("certify", "the market makers in Rust and C++ pass the certification; that of 0.4.0 in C++ fails at the silent feed",
               "pytest tests/suites/test_certify.py", seconds=200, programs="rialto examples/market_maker",
-              build="tests/suites/kit/prepare.sh", debian="g++ git pkgconf"),
+              build='client/c/install.sh "$TMPDIR/librialto"', debian="g++ git pkgconf"),
         Suite("interop", "decoders and clients by others, on samples and around a live venue",
               "tests/interop.sh", BACKGROUND, 120, build="cargo test -p rialto-interop --no-run", debian="tshark",
               pypi="itchfeed", root=True),

@@ -1,16 +1,17 @@
-"""examples/certify.py judges engines (docs/certify.md). kit/prepare.sh has installed librialto."""
+"""examples/certify.py judges engines (docs/certify.md)."""
 
 import os
 import re
 import subprocess
 import sys
+import tempfile
 from pathlib import Path
 
 import pytest
 from harness import REPOSITORY, program, run
-from runner.suite import TARGET
 
-KIT = TARGET / "suites/kit"
+KIT = Path(tempfile.gettempdir()) / "librialto"
+"""The suite's build installs it there. The suite `kit` may be replacing its own copy meanwhile."""
 
 
 def certify(directory, *engine):
