@@ -244,6 +244,6 @@ def test_a_sheet_has_the_ticks():
         file = node.directory / "sheet.toml"
         file.write_text(node.rialto("config", "sheet", "ALFA"))
         sheet = config.read(file)
-        assert (sheet["tick 0.01 from 0.01, 0.05 from 10.00"], sheet["tick 0.005"]) == ("ALPH", "BETA")
+        assert (sheet["tick 0.01 from 0.01, 0.05 from 10.00"], sheet["tick 0.0050"]) == ("ALPH", "BETA")
         assert sum(len(names.split()) for key, names in sheet.items() if key.startswith("tick ")) == 2 + len(others)
         run(program("rialto"), "order", "list", "--sheet", file)
