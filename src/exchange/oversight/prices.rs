@@ -36,6 +36,8 @@ struct Watched {
     is_uncrossed: bool,
     /// An auction has made a match, and has not said Crossed.
     in_auction: bool,
+    /// One of its matches was no self-match.
+    auction_has_price: bool,
     /// A match has asked for the price test, which has not started yet.
     must_start: bool,
     /// The highest price of the matches that the test rests on, and those of them that stand.
@@ -146,7 +148,7 @@ impl Prices {
                 symbol.in_auction = false;
                 if m.volume > 0 {
                     symbol.printed = m.price;
-                    if symbol.record.1 == m.price {
+                    if std::mem::take(&mut symbol.auction_has_price) && symbol.record.1 == m.price {
                         symbol.restart_band(m.price, false);
                     }
                 }
@@ -246,6 +248,7 @@ impl Prices {
             symbol.printed = price;
         }
         if !matched.is_self_match {
+            symbol.auction_has_price |= m.in_auction();
             (symbol.record, symbol.middles) =
                 ((number, price), join(symbol.middles, (price, price)));
         }

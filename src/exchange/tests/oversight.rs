@@ -119,6 +119,14 @@ fn finds_the_faults_of_core_version_4_and_none_in_the_present_rules() {
     }
 }
 
+/// The auction has the price of record by chance. The pause comes at 9.50, the end of the band around 10.00.
+#[test]
+fn an_auction_of_self_matches_leaves_the_band_where_it_was() {
+    let steps =
+        "S10@10.40 B10@10.40 prevent call S10@10.40 B10@10.40 uncross B10@9.20/other S10@9.20";
+    assert_eq!(first_breach(repairing(), steps, Oversight::new), None);
+}
+
 #[cfg(feature = "planted-bugs")]
 #[test]
 fn finds_each_planted_bug() {
