@@ -173,9 +173,13 @@ impl Machine<'_> {
         match stepped.flatten() {
             Some(Ok(Joined::NotYet(work))) => work as u64,
             Some(Ok(Joined::Ready)) => {
+                // The timekeeper may write its file, so the process can die here too.
+                let read =
+                    |machine: &mut Self| Some(machine.as_node().joining.as_ref()?.keeper.read());
+                let Some(reading) = self.guarded(read).flatten() else { return 0 };
                 let node = self.as_node();
                 let joining = *node.joining.take().expect("it has just taken a step");
-                node.clock = node.clock.anchored(joining.keeper.read().time);
+                node.clock = node.clock.anchored(reading.time);
                 let clock = node.clock.clone();
                 self.open_day(clock.clone(), clock.now(), Some(joining));
                 1
