@@ -46,6 +46,8 @@ struct Standing {
     /// Another program has the login, or had it last.
     is_displaced: bool,
     was_logged_in: bool,
+    /// Who has refused the present login, and why.
+    refusal: Option<(SocketAddrV4, RefusedCode)>,
     /// Reports may have been missing when the logoff began, and it was not answered.
     left_in_doubt: bool,
     /// The last cancel that keeps shares, until it is settled.
@@ -80,6 +82,7 @@ impl<P: Port> Session<P> {
             owes_ready: false,
             is_displaced: false,
             was_logged_in: false,
+            refusal: None,
             left_in_doubt: false,
             reduction: None,
             has_last_report: false,
@@ -133,6 +136,12 @@ impl<P: Port> Session<P> {
     pub fn ready(&self) -> Result<(), Error> {
         self.owned()?;
         self.state.not_ready.map_or(Ok(()), |why| Err(Error::NotReady(why)))
+    }
+
+    /// The gateway that has last refused the login, and why; `None` once a login is accepted. It is
+    /// [`RefusedCode::NotLeader`] only if no gateway has given another reason.
+    pub fn refusal(&self) -> Option<(SocketAddrV4, RefusedCode)> {
+        self.state.refusal
     }
 
     /// Takes a new order. Like every message, it leaves with the next flush or poll. O(1).
@@ -332,10 +341,17 @@ impl Standing {
                 self.owes_ready = true;
                 self.is_displaced = false;
                 self.was_logged_in = true;
+                self.refusal = None;
                 return None;
             }
-            BrokerEvent::Refused { why: RefusedCode::NotLeader, .. } => return None,
-            BrokerEvent::Refused { why, .. } => Event::LoginRefused(why),
+            BrokerEvent::Refused { gateway, why: why @ RefusedCode::NotLeader, .. } => {
+                self.refusal.get_or_insert((gateway, why));
+                return None;
+            }
+            BrokerEvent::Refused { gateway, why, .. } => {
+                self.refusal = Some((gateway, why));
+                Event::LoginRefused(why)
+            }
             BrokerEvent::Disconnected(gone) => {
                 if gone == Gone::Displaced {
                     self.is_displaced = true;

@@ -129,8 +129,6 @@ type Answer = (SettledBy, Option<Report>, Option<Ticket>);
 
 struct Desk {
     session: Session<UdpPort>,
-    /// Their addresses, for people.
-    gateways: String,
     clock: SystemClock,
     records: Records,
 }
@@ -294,13 +292,21 @@ impl Broker {
     /// As [`Broker::connect`]. At night it tries until the timeout has passed. `keep_unsettled` is always off: after a
     /// lost login nobody waits for an old message any more.
     pub fn connect_with(config: BrokerConfig, options: Options) -> Result<Broker, Error> {
-        let gateways =
-            config.gateways.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
         let session = Session::open(BrokerConfig { keep_unsettled: false, ..config })?;
+        let broker = Broker::start(session, options)?;
+        broker.await_login().map(|()| broker)
+    }
+
+    /// Takes over a new session with all its settings, and does not wait for the login. [`Broker::next_event`] tells how
+    /// that goes: send after [`Event::Ready`].
+    ///
+    /// # Errors
+    /// [`Error::Host`] without a thread.
+    pub fn start(session: Session<UdpPort>, options: Options) -> Result<Broker, Error> {
         let (fds, tickets, answers) =
             (session.broker().poll_fd().into_iter().collect(), BTreeMap::new(), BTreeMap::new());
         let records = Records {
-            unread: Unread::new(),
+            unread: Unread::new(options.unread_max),
             day: 0,
             tickets,
             tickets_max: 0,
@@ -309,12 +315,7 @@ impl Broker {
             done: Urn(0),
             refusal: None,
         };
-        let broker = Broker(Kept::new(
-            Desk { session, gateways, clock: SystemClock::new(), records },
-            fds,
-            options,
-        )?);
-        broker.await_login().map(|()| broker)
+        Kept::new(Desk { session, clock: SystemClock::new(), records }, fds, options).map(Broker)
     }
 
     /// Logs in again after another program has logged in as this user, or after [`Broker::close`]. That ends the other
@@ -350,10 +351,16 @@ impl Broker {
                 Err(Error::Timeout("the earlier reports of the day have stopped coming".into()))
             }
             (_, Some(why)) => Err(Error::LoginRefused(why)),
-            _ => Err(Error::Timeout(format!(
-                "no answer from {}: is the exchange running there?",
-                desk.gateways
-            ))),
+            _ => {
+                let gateways = desk.session.broker().gateways().iter().map(ToString::to_string);
+                let gateways = gateways.collect::<Vec<_>>().join(", ");
+                Err(Error::Timeout(match desk.session.refusal() {
+                    Some(_) => format!(
+                        "no answer from a leader at {gateways}: the nodes that answered do not lead"
+                    ),
+                    None => format!("no answer from {gateways}: is the exchange running there?"),
+                }))
+            }
         }
     }
 
@@ -427,6 +434,18 @@ impl Broker {
                 return Ok(by);
             }
         }
+    }
+
+    /// Sends the message that `verb` gives to the session, and waits until the exchange has applied it: for the rarer
+    /// verbs, such as `disable_entry`. `verb` must not wait.
+    ///
+    /// # Errors
+    /// Those of `verb`; [`Error::Rejected`], [`Error::NotApplied`].
+    pub fn request(
+        &self,
+        verb: impl FnOnce(&mut Session<UdpPort>) -> Result<Sent, Error>,
+    ) -> Result<Sent, Error> {
+        self.ask(verb).map(|(sent, _)| sent)
     }
 
     /// Sends an order, and waits until it is accepted. Executions can follow: see [`Broker::wait`].
@@ -509,7 +528,7 @@ impl Broker {
     /// # Errors
     /// Those of [`Session::cancel_all`]; [`Error::Rejected`], [`Error::NotApplied`].
     pub fn cancel_all(&self, filter: &OrderFilter) -> Result<(), Error> {
-        let (sent, _) = self.ask(|session| session.cancel_all(filter))?;
+        let sent = self.request(|session| session.cancel_all(filter))?;
         let done = self.0.wait(self.0.options.timeout, |desk| {
             (desk.records.done >= sent.urn).then_some(Ok(()))
         })?;
@@ -523,6 +542,18 @@ impl Broker {
     /// [`Error::Timeout`] while an earlier call's message has no answer, or reports are missing; [`Error::NotReady`] if no
     /// more reports can come.
     pub fn orders(&self) -> Result<Vec<Ticket>, Error> {
+        self.tickets_of(|_| true)
+    }
+
+    /// The open order with this reference. O(orders).
+    ///
+    /// # Errors
+    /// [`Error::NotOpen`], and those of [`Broker::orders`].
+    pub fn order(&self, urn: Urn) -> Result<Ticket, Error> {
+        self.tickets_of(|order| order.urn == urn)?.pop().ok_or(Error::NotOpen(urn))
+    }
+
+    fn tickets_of(&self, is_wanted: impl Fn(&OwnOrder) -> bool) -> Result<Vec<Ticket>, Error> {
         let found = self.0.wait(self.0.options.timeout, |desk| {
             if let Some(stopped) = desk.stopped() {
                 return Some(stopped);
@@ -539,7 +570,7 @@ impl Broker {
                     own.instructions(order.urn),
                 )
             };
-            is_known.then(|| Ok(own.live().map(ticket).collect()))
+            is_known.then(|| Ok(own.live().filter(|order| is_wanted(order)).map(ticket).collect()))
         })?;
         found.ok_or_else(|| {
             Error::Timeout("the open orders are not known: the exchange has not answered".into())
@@ -583,7 +614,7 @@ impl Broker {
     /// The next report, from the first one of the day on; `None` if none comes within `timeout`.
     ///
     /// # Errors
-    /// [`Error::Overrun`], once, if more than 65,536 reports were waiting; [`Error::NotReady`] if no more can come.
+    /// [`Error::Overrun`], once, if more than [`Options::unread_max`] reports were waiting; [`Error::NotReady`] if no more can come.
     pub fn next_report(&self, timeout: Duration) -> Result<Option<Update>, Error> {
         self.0.wait(timeout, |desk| {
             let report = std::iter::from_fn(|| desk.records.pop()).find_map(|next| match next {
@@ -610,7 +641,11 @@ impl Broker {
         self.close_within(self.0.options.timeout)
     }
 
-    fn close_within(&self, timeout: Duration) -> Result<(), Error> {
+    /// As [`Broker::close`], but waits for `timeout` at most.
+    ///
+    /// # Errors
+    /// [`Error::Timeout`]. The broker is closed then too.
+    pub fn close_within(&self, timeout: Duration) -> Result<(), Error> {
         if self.owned().is_err() {
             return Ok(());
         }

@@ -46,8 +46,12 @@ impl Market {
     /// As [`Market::join`].
     pub fn new(feed: Feed<UdpPort>, options: Options) -> Result<Market, Error> {
         let fds = feed.handler().ports().into_iter().filter_map(Port::poll_fd).collect();
-        let follower =
-            Follower { feed, clock: SystemClock::new(), unread: Unread::new(), is_closed: false };
+        let follower = Follower {
+            feed,
+            clock: SystemClock::new(),
+            unread: Unread::new(options.unread_max),
+            is_closed: false,
+        };
         let market = Market(Kept::new(follower, fds, options)?);
         let mut why = String::new();
         let joined = market.0.wait_while_it_moves(
@@ -55,7 +59,7 @@ impl Market {
             |follower| {
                 let books = follower.feed.books(follower.clock.now());
                 books.map_err(|error| why = error.to_string()).ok()?;
-                follower.unread = Unread::new();
+                follower.unread = Unread::new(options.unread_max);
                 Some(Ok(()))
             },
         )?;
@@ -116,7 +120,7 @@ impl Market {
     /// The next event since [`Market::join`] returned; `None` if none comes within `timeout`.
     ///
     /// # Errors
-    /// [`Error::Overrun`], once, if more than 65,536 events were waiting; [`Error::NotReady`] after [`Market::close`].
+    /// [`Error::Overrun`], once, if more than [`Options::unread_max`] events were waiting; [`Error::NotReady`] after [`Market::close`].
     pub fn next_event(&self, timeout: Duration) -> Result<Option<FeedEvent>, Error> {
         self.0.wait(timeout, |follower| match follower.is_closed {
             true => Some(Err(CLOSED)),

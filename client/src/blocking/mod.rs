@@ -30,8 +30,6 @@ const SPIN_NS: u64 = 200_000;
 const SLEEP_NS: u64 = 1_000_000;
 /// Time between two calls of [`Options::is_interrupted`].
 const INTERRUPT_NS: u64 = 50_000_000;
-/// Reports or messages that wait to be read at most: some 20 MB.
-const UNREAD_MAX: usize = 65_536;
 
 /// How a client waits.
 #[derive(Clone, Copy, Debug)]
@@ -42,11 +40,14 @@ pub struct Options {
     pub timeout: Duration,
     /// Asked every 50 ms of a wait, on the waiting thread. If it says yes, the call ends with [`Error::Interrupted`].
     pub is_interrupted: fn() -> bool,
+    /// Most reports or feed messages that wait to be read; 65,536 by default, which is some 20 MB. Beyond that the oldest
+    /// are dropped: see [`Error::Overrun`].
+    pub unread_max: usize,
 }
 
 impl Default for Options {
     fn default() -> Options {
-        Options { timeout: Duration::from_secs(10), is_interrupted: || false }
+        Options { timeout: Duration::from_secs(10), is_interrupted: || false, unread_max: 65_536 }
     }
 }
 
@@ -139,17 +140,17 @@ impl<T: Polled> Kept<T> {
 /// What has come and was not read yet. When it is full, the oldest item is dropped.
 struct Unread<T> {
     items: VecDeque<T>,
+    items_max: usize,
     dropped: u64,
 }
 
 impl<T> Unread<T> {
-    fn new() -> Unread<T> {
-        Unread { items: VecDeque::new(), dropped: 0 }
+    fn new(items_max: usize) -> Unread<T> {
+        Unread { items: VecDeque::new(), items_max, dropped: 0 }
     }
 
     fn push(&mut self, item: T) {
-        if self.items.len() == UNREAD_MAX {
-            self.items.pop_front();
+        if self.items.len() >= self.items_max && self.items.pop_front().is_some() {
             self.dropped += 1;
         }
         self.items.push_back(item);
@@ -166,7 +167,7 @@ impl<T> Unread<T> {
 
 #[test]
 fn a_slow_reader_is_told_how_many_items_it_has_missed() {
-    let mut unread = Unread::new();
-    (0..UNREAD_MAX + 3).for_each(|item| unread.push(item));
+    let mut unread = Unread::new(10);
+    (0..13).for_each(|item| unread.push(item));
     assert!(matches!([unread.pop(), unread.pop()], [Some(Err(Error::Overrun(3))), Some(Ok(3))]));
 }

@@ -359,6 +359,11 @@ impl<P: Port> Broker<P> {
         self.core.name
     }
 
+    /// The gateways of its settings.
+    pub(crate) fn gateways(&self) -> &[SocketAddrV4] {
+        &self.core.config.gateways
+    }
+
     /// Gateway in use: in a cluster the leader, unless the library is looking for it.
     pub fn gateway(&self) -> SocketAddrV4 {
         self.core.address()
