@@ -8,6 +8,7 @@ mod list;
 mod output;
 mod requests;
 mod session;
+mod single;
 
 use anyhow::Context;
 use clap::{Args, Subcommand, ValueEnum};
@@ -15,15 +16,15 @@ use output::Output;
 use rialto_base::types::*;
 use rialto_base::wire::ouch::SelfMatch;
 use rialto_base::wire::session::RefusedCode;
-use rialto_client::broker::{Broker, BrokerConfig, OrderFilter, StartAt, refusal_text};
+use rialto_client::broker::{BrokerConfig, OrderFilter, StartAt, refusal_text};
 use rialto_client::{Lifetime, Sheet};
 use rialto_control::config::Config;
-use rialto_net::UdpPort;
 use rialto_node::text::with_causes;
 use session::Session;
-use std::net::{Ipv4Addr, SocketAddrV4};
+use std::net::SocketAddrV4;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
+use std::time::Duration;
 
 /// The exchange refused what was asked for.
 const REFUSED: u8 = 3;
@@ -261,14 +262,13 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
         packet_mac: a.mac || needs_mac,
         ..BrokerConfig::new(user, key, gateways.clone())
     };
-    let port = UdpPort::bind(SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, 0))?;
-    let mut broker = Broker::new(config, port)?;
+    let mut connection = rialto_client::Session::open(config)?;
     if matches!(a.verb, Verb::List { take_over: false }) {
-        broker.give_way();
+        connection.broker_mut().give_way();
     }
-    let mut session = Session::new(broker, a.timeout_ms, output, tail);
-    if let Some(why) = session.log_in(&gateways)? {
-        let gateway = session.gateway();
+    let mut session =
+        Session::start(connection, Duration::from_millis(a.timeout_ms), output, tail)?;
+    if let Some((gateway, why)) = session.log_in(&gateways)? {
         match (why, &a.verb) {
             (RefusedCode::BoundElsewhere, Verb::List { .. }) => eprintln!(
                 "rialto: another program is logged in as {user} at {gateway}. To end its login \
@@ -296,7 +296,9 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
             session.replace(Urn(urn), quantity, price, follow)
         }
         Verb::List { .. } => {
-            list::print(session.own(), &list::Logged::default(), &numbers, output);
+            session.broker.session(|session| {
+                list::print(session.orders(), &list::Logged::default(), &numbers, output)
+            });
             Ok(ExitCode::SUCCESS)
         }
     };

@@ -3,14 +3,13 @@
 
 use super::REFUSED;
 use super::output::side_text;
-use super::requests::Answer;
+use super::requests::Progress;
 use super::session::Session;
 use anyhow::bail;
-use rialto_base::clock::Clock;
 use rialto_base::types::*;
-use rialto_client::broker::{
-    Change, Gone, OrderFilter, OrderState, OwnOrder, SendError, refusal_text,
-};
+use rialto_client::broker::{Broker, OrderFilter, OrderState, OwnOrder};
+use rialto_client::{Error, Report};
+use rialto_net::UdpPort;
 use rialto_node::text::counted;
 use serde_json::json;
 use std::collections::BTreeMap;
@@ -33,17 +32,15 @@ pub(super) enum Fate {
 }
 
 impl Fate {
-    /// Takes over what a report changed. An order that is not among `fates` is none of ours.
-    pub(super) fn note(fates: &mut BTreeMap<Urn, Fate>, change: &Change) {
-        let (urn, fate) = match change {
-            Change::Canceled { order, reason, .. } if order.state == OrderState::Canceled => {
-                let asked = *reason == CancelReason::User as u8;
-                (order.urn, if asked { Fate::Canceled } else { Fate::Gone })
+    /// Takes over what a report changed; `order` is its order afterwards. One that is not among `fates` is none of ours.
+    pub(super) fn note(fates: &mut BTreeMap<Urn, Fate>, report: &Report, order: Option<OwnOrder>) {
+        let (urn, fate) = match (report, order.map(|order| order.state)) {
+            (Report::Canceled(m, _), Some(OrderState::Canceled)) => {
+                let asked = m.reason == CancelReason::User as u8;
+                (m.urn, if asked { Fate::Canceled } else { Fate::Gone })
             }
-            Change::Executed { order, .. } if order.state == OrderState::Filled => {
-                (order.urn, Fate::Gone)
-            }
-            Change::CancelRefused { urn } => (*urn, Fate::Refused),
+            (Report::Executed(m), Some(OrderState::Filled)) => (m.urn, Fate::Gone),
+            (Report::CancelRefused(m), _) => (m.urn, Fate::Refused),
             _ => return,
         };
         if let Some(known) = fates.get_mut(&urn) {
@@ -57,20 +54,22 @@ impl Session {
     pub(super) fn cancel_all(&mut self, filter: OrderFilter) -> anyhow::Result<ExitCode> {
         // Only the exchange knows the account of an order that names none.
         let wanted = |order: &&OwnOrder| filter.admits(order.symbol, Some(order.side));
-        self.fates = self.own.live().filter(wanted).map(|order| (order.urn, Fate::Open)).collect();
+        self.fates = self.broker.session(|session| {
+            session.orders().live().filter(wanted).map(|order| (order.urn, Fate::Open)).collect()
+        });
         if self.fates.is_empty() {
             let side = filter.side.map_or(String::new(), |side| format!(" {}", side_text(side)));
             let place = filter.symbol.map_or(String::new(), |symbol| format!(" in {symbol}"));
             return Ok(self.sum_up(Some(format!("no open{side} order{place}"))));
         }
-        let sent = self.broker.mass_cancel(&filter)?;
-        match self.answer(sent)? {
+        let applied = self.broker.request(|session| session.cancel_all(&filter));
+        match self.await_done(applied) {
             // What is left belongs to other accounts.
-            Answer::Done => self.fates.retain(|_, fate| *fate != Fate::Open),
-            answer if answer == Answer::Running || filter.account.is_some() => {
-                return self.conclude(answer);
+            Ok(Progress::Done) => self.fates.retain(|_, fate| *fate != Fate::Open),
+            Err(Error::Rejected(_) | Error::NotApplied(_)) if filter.account.is_none() => {
+                self.cancel_each()?
             }
-            _ => self.cancel_each()?,
+            answer => return self.conclude(answer),
         }
         Ok(self.sum_up(None))
     }
@@ -82,18 +81,13 @@ impl Session {
                 break;
             }
             for urn in open {
-                while let Err(error) = self.broker.cancel(urn, Quantity(0)) {
-                    match error {
-                        SendError::WindowFull => {
-                            self.settle(|session| session.broker.free() > 0)?
-                        }
-                        _ => bail!("cannot cancel order {}: {error}", urn.0),
-                    }
+                self.await_window(|window| window.free() > 0)?;
+                match self.broker.session(|session| session.cancel(urn, 0)) {
+                    Ok(_) | Err(Error::NotOpen(_)) => {}
+                    Err(error) => bail!("cannot cancel order {}: {error}", urn.0),
                 }
             }
-            self.settle(|session| {
-                session.broker.unsettled() == 0 && session.broker.is_caught_up()
-            })?;
+            self.await_window(|window| window.unsettled() == 0 && window.is_caught_up())?;
         }
         Ok(())
     }
@@ -123,33 +117,10 @@ impl Session {
         self.fates.iter().filter(move |(_, known)| **known == fate).map(|(urn, _)| *urn)
     }
 
-    /// Polls until `done`. An error when the exchange is silent for too long, or somebody else logs in.
-    pub(super) fn settle(&mut self, done: impl Fn(&Session) -> bool) -> anyhow::Result<()> {
-        let mut heard = self.clock.now();
-        while !done(self) {
-            let progress = self.poll();
-            let now = self.clock.now();
-            if progress.any {
-                heard = now;
-            }
-            if progress.gone == Some(Gone::Displaced) {
-                bail!(
-                    "another program logged in as this user, which ended this login. `rialto \
-                     order list` shows what is open"
-                );
-            }
-            if let Some(why) = progress.refused {
-                bail!("the venue ended the login, and refuses a new one: {}", refusal_text(why));
-            }
-            if now.since(heard) > self.silent_after_ns {
-                bail!(
-                    "no answer within {} ms: it is not known what was applied. Check with `rialto \
-                     order list`",
-                    self.silent_after_ns / 1_000_000
-                );
-            }
-        }
-        Ok(())
+    /// Prints reports until the connection's messages are as `is_done` wants them.
+    fn await_window(&mut self, is_done: fn(&Broker<UdpPort>) -> bool) -> anyhow::Result<()> {
+        self.print_until(|this| this.broker.session(|session| is_done(session.broker())))
+            .map_err(|stop| self.in_doubt(stop))
     }
 }
 
@@ -157,7 +128,7 @@ impl Session {
 mod tests {
     use super::*;
     use rialto_base::wire::ouch::{self, Outbound};
-    use rialto_client::broker::OwnOrders;
+    use rialto_client::broker::{Change, OwnOrders};
 
     fn accepted(urn: u32) -> Outbound {
         Outbound::Accepted(ouch::Accepted {
@@ -210,7 +181,11 @@ mod tests {
             canceled(6, 10, b'U'), // not asked for
         ];
         for report in &reports {
-            Fate::note(&mut fates, &own.apply(report).unwrap());
+            let order = match own.apply(report).unwrap() {
+                Change::Executed { order, .. } | Change::Canceled { order, .. } => Some(order),
+                _ => None,
+            };
+            Fate::note(&mut fates, &Report::of(*report, &[]), order);
         }
         let found: Vec<Fate> = fates.into_values().collect();
         assert_eq!(found, [Fate::Canceled, Fate::Gone, Fate::Gone, Fate::Refused, Fate::Open]);

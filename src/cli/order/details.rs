@@ -5,10 +5,9 @@
 
 use super::list::running_day;
 use rialto_base::types::*;
-use rialto_base::wire::ouch::{
-    Cross, GoodTill, Instructions, Outbound, REPORT_BYTES_MAX, refused_replace,
-};
-use rialto_client::broker::{FullWords, KindWords, RejectWords, Words, cancel_cause, reject_text};
+use rialto_base::wire::ouch::{Cross, GoodTill, Instructions, REPORT_BYTES_MAX};
+use rialto_client::Report;
+use rialto_client::broker::{RejectWords, cancel_cause, reject_text};
 use rialto_control::config::Config;
 use rialto_exchange::event::{Barred, Event, EventBody, EventHead};
 use rialto_path::gateway::write_report;
@@ -30,9 +29,9 @@ impl Tail {
         Some(Tail { events, midnight: day.midnight })
     }
 
-    /// The event behind report `number`, which is `block`; `None` if this node does not have it yet. Ask in the order of
+    /// The event behind `report`, which has this `number`; `None` if this node does not have it yet. Ask in the order of
     /// the reports. Cost: the events since the last call.
-    pub(super) fn event(&mut self, number: u64, block: &[u8]) -> Option<EventBody> {
+    pub(super) fn event(&mut self, number: u64, report: &Report) -> Option<EventBody> {
         let mut bytes = [0; REPORT_BYTES_MAX];
         loop {
             let record = self.events.next().ok()??;
@@ -40,7 +39,7 @@ impl Tail {
                 && let Some(event) = Event::decode(record.kind, record.payload)
                 && let Some(len) =
                     write_report(&event, record.time.since(self.midnight), &mut bytes)
-                && bytes[..len] == *block
+                && Report::decode(&bytes[..len]) == *report
             {
                 return Some(event.body);
             }
@@ -66,17 +65,17 @@ impl Details {
     }
 
     /// The report as one line.
-    pub(super) fn words(&self, report: &Outbound, block: &[u8]) -> String {
+    pub(super) fn words(&self, report: &Report) -> String {
         match report {
-            Outbound::Accepted(_) => format!("{}{}", Words(report), KindWords(&self.instructions)),
-            Outbound::Rejected(m) => {
+            Report::Accepted(m, _) => Report::Accepted(*m, self.instructions).to_string(),
+            Report::Rejected(m) => {
                 format!("rejected: order {}: {:#06X}, {}", m.urn.0, m.reason, self.cause(m.reason))
             }
-            Outbound::Canceled(m) if refused_replace(block).is_none() => {
+            Report::Canceled(m, None) => {
                 let why = cancel_cause(m.reason, &self.instructions);
                 format!("canceled: order {} loses {} shares: {why}", m.urn.0, m.decrement.0)
             }
-            _ => format!("{}{}", FullWords(report, block), fee_words(self.fee().unwrap_or(0))),
+            _ => format!("{report}{}", fee_words(self.fee().unwrap_or(0))),
         }
     }
 

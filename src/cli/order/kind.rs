@@ -7,7 +7,8 @@ use clap::Args;
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use rialto_base::types::conflicts::{Asked, Conflict};
 use rialto_base::types::*;
-use rialto_client::{Lifetime, Order};
+use rialto_client::blocking::Ticket;
+use rialto_client::{Error, Lifetime, Order, Report};
 use rialto_control::config::date_days;
 use std::process::ExitCode;
 
@@ -114,13 +115,14 @@ impl Session {
         }
         let lifetime = match (good_till, a.tif) {
             (None, Lifetime::Day) if a.is_plain_market() => {
-                return self.enter_market(order, a.follow);
+                let answer = self.send_market(order);
+                return self.print_outcome(answer, a.follow);
             }
             (None, lifetime) => lifetime,
             (Some(End::After(seconds)), _) => Lifetime::Seconds(seconds),
             (Some(End::On(date)), _) => Lifetime::Date(date),
             (Some(End::At(time)), _) => {
-                let now = self.venue_time()?;
+                let now = self.ask_time()?;
                 let Some(seconds) = seconds_until(time, now) else {
                     let now = &time_of_day(now)[..8];
                     eprintln!(
@@ -131,22 +133,29 @@ impl Session {
                 Lifetime::Seconds(seconds)
             }
         };
-        self.send_order(&order.lifetime(lifetime), a.follow)
+        let answer = self.send(&order.lifetime(lifetime));
+        self.print_outcome(answer, a.follow)
+    }
+
+    fn send(&mut self, order: &Order) -> Result<Ticket, Error> {
+        self.asked = order.instructions();
+        self.broker.enter(order)
     }
 
     /// A call takes a market order only for its auction, and no report says which call runs. So the exchange's refusals
     /// show the way; each uses a reference. An order on close would be taken at any time, so it is sent only right after the
     /// exchange has said that there is a call, and before that, that it is not an opening one.
-    fn enter_market(&mut self, order: Order, follow: bool) -> anyhow::Result<ExitCode> {
+    fn send_market(&mut self, order: Order) -> Result<Ticket, Error> {
         let in_call = (Lifetime::Immediate, RejectReason::OrderType as u16);
         for (lifetime, refusal) in [in_call, (Lifetime::OnOpen, RejectCode::CROSS.0), in_call] {
-            self.unsaid = Some(refusal);
-            let code = self.send_order(&order.lifetime(lifetime), follow)?;
-            if self.unsaid.take().is_some() {
-                return Ok(code);
+            match self.send(&order.lifetime(lifetime)) {
+                Err(Error::Rejected(reason)) if reason == refusal => {
+                    self.print_unread(|report| !matches!(report, Report::Rejected(_)))
+                }
+                answer => return answer,
             }
         }
-        self.send_order(&order.lifetime(Lifetime::OnClose), follow)
+        self.send(&order.lifetime(Lifetime::OnClose))
     }
 }
 

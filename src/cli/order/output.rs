@@ -3,10 +3,8 @@
 use super::details::{Details, fee_text};
 use crate::cli::text::{money, time_of_day};
 use rialto_base::types::*;
-use rialto_base::wire::ouch::{
-    Cross, GoodTill, Instructions, Notice, Outbound, Request, Response, refused_replace,
-};
-use rialto_client::broker::{NoticeWords, ResponseWords};
+use rialto_base::wire::ouch::{Cross, GoodTill, Instructions, Request};
+use rialto_client::Report;
 use rialto_control::config::date_text;
 use rialto_node::say;
 use serde_json::{Value, json};
@@ -73,61 +71,49 @@ impl Output {
         self.line(text, fields);
     }
 
-    /// `block`: the report's bytes.
-    pub(super) fn report(self, report: &Outbound, block: &[u8], details: &Details) {
+    /// Prints a report with its time.
+    pub(super) fn report(self, report: &Report, details: &Details) {
         let mut fields = match report {
-            Outbound::Accepted(m) => json!({
+            Report::Accepted(m, _) => json!({
                 "type": "accepted", "order": m.urn.0, "symbol": m.symbol.text(), "side": side_text(m.side),
                 "shares": m.quantity.0, "price": price_text(m.price), "id": m.cl_ord_id.text(),
             }),
-            Outbound::Replaced(m) => json!({
+            Report::Replaced(m) => json!({
                 "type": "replaced", "order": m.urn.0, "replaces": m.old_urn.0, "shares": m.quantity.0,
                 "price": price_text(m.price),
             }),
-            Outbound::Executed(m) => json!({
+            Report::Executed(m) => json!({
                 "type": "executed", "order": m.urn.0, "shares": m.quantity.0, "price": price_text(m.price),
                 "match": m.match_number.0, "liquidity": char::from(m.liquidity), "fee": details.fee().map(fee_text),
             }),
-            Outbound::Canceled(m) => json!({
+            Report::Canceled(m, refused) => json!({
                 "type": "canceled", "order": m.urn.0, "shares": m.decrement.0, "reason": char::from(m.reason),
-                "replace_refused": refused_replace(block).filter(|_| m.reason == CancelReason::User as u8),
+                "replace_refused": refused.filter(|_| m.reason == CancelReason::User as u8),
             }),
-            Outbound::Rejected(m) => {
+            Report::Rejected(m) => {
                 json!({ "type": "rejected", "order": m.urn.0, "reason": m.reason })
             }
-            Outbound::CancelRefused(m) => json!({ "type": "cancel_refused", "order": m.urn.0 }),
-            Outbound::SystemEvent(_) | Outbound::QueryResponse(_) | Outbound::NotApplied(_) => {
-                json!({ "type": "note" })
-            }
-        };
-        if let Outbound::Accepted(_) = report {
-            add_kind(&mut fields, &details.instructions);
-        }
-        self.timed(report.timestamp(), &details.words(report, block), fields);
-    }
-
-    pub(super) fn notice(self, notice: &Notice) {
-        let fields = match notice {
-            Notice::Restated(m) => json!({
+            Report::CancelRefused(m) => json!({ "type": "cancel_refused", "order": m.urn.0 }),
+            Report::Restated(m) => json!({
                 "type": "restated", "order": m.urn.0, "reason": char::from(m.reason), "shares": m.quantity.0,
             }),
-            Notice::Broken(m) => {
+            Report::Broken(m) => {
                 json!({ "type": "broken", "order": m.urn.0, "match": m.match_number.0 })
             }
+            Report::Done(response) => match response.request {
+                Request::MassCancel(_) => json!({ "type": "mass_canceled" }),
+                Request::SwitchEntry(m) => {
+                    let account = (!m.firm.is_blank()).then(|| m.firm.text());
+                    json!({ "type": "order_entry", "enabled": m.enable, "account": account })
+                }
+                _ => json!({ "type": "note" }),
+            },
             _ => json!({ "type": "note" }),
         };
-        self.timed(notice.timestamp(), &NoticeWords(notice).to_string(), fields);
-    }
-
-    pub(super) fn response(self, response: &Response) {
-        let fields = match response.request {
-            Request::MassCancel(_) => json!({ "type": "mass_canceled" }),
-            Request::SwitchEntry(m) => {
-                let account = (!m.firm.is_blank()).then(|| m.firm.text());
-                json!({ "type": "order_entry", "enabled": m.enable, "account": account })
-            }
-            _ => json!({ "type": "note" }),
-        };
-        self.timed(response.timestamp, &ResponseWords(response).to_string(), fields);
+        if let Report::Accepted(..) = report {
+            add_kind(&mut fields, &details.instructions);
+        }
+        let (_, timestamp, _) = report.head();
+        self.timed(timestamp, &details.words(report), fields);
     }
 }

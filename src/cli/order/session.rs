@@ -1,390 +1,240 @@
-//! The connection of `rialto order`: logs in, sends one message, prints reports until what it caused is
-//! there, logs off.
+//! The blocking client as `rialto order` uses it: prints its reports, and turns its errors into messages and exit codes.
 
 use super::REFUSED;
 use super::cancel_all::Fate;
 use super::details::{Details, Tail};
 use super::output::Output;
-use super::requests::Answer;
-use anyhow::bail;
+use anyhow::{anyhow, bail};
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::*;
-use rialto_base::wire::ouch::{Instructions, Notice, Outbound, Response};
+use rialto_base::wire::ouch::Instructions;
 use rialto_base::wire::session::RefusedCode;
-use rialto_client::Order;
-use rialto_client::broker::*;
+use rialto_client::blocking::{Broker, Options};
+use rialto_client::broker::{Gone, OrderState, refusal_text};
+use rialto_client::{Error, Event, Report, Update};
 use rialto_net::UdpPort;
 use std::collections::BTreeMap;
 use std::net::SocketAddrV4;
 use std::process::ExitCode;
 use std::time::Duration;
 
-/// After a message is settled, reports are still printed for this long.
-const AFTER_NS: u64 = 20_000_000;
+/// How often a wait looks at its condition while no report comes.
+const LOOK_EVERY: Duration = Duration::from_millis(1);
+/// Longest wait for the answer to the logoff. An exchange ends a silent login by itself.
+const LOGOFF_TIMEOUT: Duration = Duration::from_millis(500);
 
 pub(super) struct Session {
-    refused_by: Option<SocketAddrV4>,
-    pub(super) broker: Broker<UdpPort>,
-    pub(super) clock: SystemClock,
-    pub(super) own: OwnOrders,
-    pub(super) silent_after_ns: u64,
-    /// Reports of before are not printed.
-    quiet: bool,
-    /// Orders that this command is about, the open one first.
-    watched: [Urn; 2],
-    /// Orders that `cancel all` is about, and what became of each.
-    pub(super) fates: BTreeMap<Urn, Fate>,
-    /// The mass cancel or the switch of order entry that was sent, and its answer.
-    pub(super) request: Option<(Urn, Option<Answer>)>,
+    pub(super) broker: Broker,
     pub(super) output: Output,
+    timeout: Duration,
     /// `None` where the day's logs cannot be read.
     tail: Option<Tail>,
-    /// Those of the order that was sent.
-    asked: Instructions,
-    /// A Rejected with this reason is not printed, and makes this `None`.
-    pub(super) unsaid: Option<u16>,
-    /// Timestamp of the answer to a query, which is not printed.
-    venue_time: Option<u64>,
+    /// Those of the order that was sent. Its Accepted repeats only some.
+    pub(super) asked: Instructions,
+    /// Those of the open orders, by their first reference. They explain a Canceled.
+    instructions: BTreeMap<Urn, Instructions>,
+    /// The orders that are to be canceled or replaced, and what became of each.
+    pub(super) fates: BTreeMap<Urn, Fate>,
+    /// The last mass cancel or switch of order entry that is done.
+    pub(super) done: Urn,
+    /// Timestamp of the answer to a query, ns since midnight.
+    pub(super) venue_time: Option<u64>,
+    /// Set when no more reports can come.
+    end: Option<Stop>,
 }
 
-/// What one poll brought, as far as a verb waits for it.
-#[derive(Default)]
-pub(super) struct Progress {
-    settled: Option<Settled>,
-    pub(super) refused: Option<RefusedCode>,
-    pub(super) gone: Option<Gone>,
-    /// The exchange refused a watched order, or to cancel one.
-    rejected: bool,
-    /// A watched order changed; with `canceled`, it lost shares.
-    changed: bool,
-    canceled: bool,
-    /// A node of a cluster refused the login, because it does not lead.
-    not_leader: bool,
-    pub(super) any: bool,
-}
-
-impl Progress {
-    /// Takes over what a report changed about the `watched` orders.
-    fn note(&mut self, change: &Change, watched: &[Urn]) {
-        match change {
-            Change::Rejected { urn, .. } | Change::CancelRefused { urn } => {
-                self.rejected |= watched.contains(urn);
-            }
-            Change::Canceled { order, .. } if watched.contains(&order.urn) => {
-                self.changed = true;
-                self.canceled = true;
-            }
-            Change::Replaced { old, .. } if watched.contains(&old.urn) => self.changed = true,
-            _ => {}
-        }
-    }
+/// Why a wait has ended before its condition held.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Stop {
+    /// Nothing came for the time of `--timeout-ms`.
+    Silence,
+    /// The day is over, or this program has logged off.
+    Closed,
+    /// Another program has logged in as this user.
+    Displaced,
+    /// The venue has ended the login, and refuses a new one.
+    Refused(RefusedCode),
 }
 
 impl Session {
-    pub(super) fn new(
-        broker: Broker<UdpPort>,
-        timeout_ms: u64,
+    /// Begins to log in. `timeout` bounds each wait for an answer.
+    pub(super) fn start(
+        session: rialto_client::Session<UdpPort>,
+        timeout: Duration,
         output: Output,
         tail: Option<Tail>,
-    ) -> Session {
-        Session {
-            broker,
-            clock: SystemClock::new(),
-            own: OwnOrders::new(),
-            silent_after_ns: timeout_ms.saturating_mul(1_000_000),
-            quiet: true,
-            watched: [Urn(0); 2],
-            fates: BTreeMap::new(),
-            request: None,
+    ) -> Result<Session, Error> {
+        let mut options = Options::default();
+        options.timeout = timeout;
+        // The reports of a mass cancel come faster than they are printed, and none may be left out.
+        options.unread_max = usize::MAX;
+        Ok(Session {
+            broker: Broker::start(session, options)?,
             output,
+            timeout,
             tail,
             asked: Instructions::default(),
-            unsaid: None,
-            refused_by: None,
+            instructions: BTreeMap::new(),
+            fates: BTreeMap::new(),
+            done: Urn(0),
             venue_time: None,
-        }
+            end: None,
+        })
     }
 
-    /// The address that has refused a login, or else the one in use.
-    pub(super) fn gateway(&self) -> SocketAddrV4 {
-        self.refused_by.unwrap_or(self.broker.gateway())
-    }
-
-    /// Own orders, whole once [`Session::log_in`] is done.
-    pub(super) fn own(&self) -> &OwnOrders {
-        &self.own
-    }
-
-    pub(super) fn poll(&mut self) -> Progress {
-        let mut progress = Progress::default();
-        let (own, quiet, watched) = (&mut self.own, self.quiet, self.watched);
-        let (fates, request, output) = (&mut self.fates, &mut self.request, self.output);
-        let work = self.broker.poll_with_bytes(self.clock.now(), |event, block| {
-            // Nodes that do not lead can say so for ever: that is no answer of the exchange.
-            if matches!(event, BrokerEvent::Refused { why: RefusedCode::NotLeader, .. }) {
-                progress.not_leader = true;
-                return;
-            }
-            progress.any = true;
-            if let Some((urn, answer @ (None | Some(Answer::Running)))) = request {
-                *answer = Answer::of(*urn, &event, block).or(*answer);
-            }
-            match event {
-                BrokerEvent::Report { number, report } => {
-                    let mut details = Details { instructions: self.asked, event: None };
-                    let is_said = match report {
-                        // Who sent a request says what these two mean for it.
-                        Outbound::NotApplied(_) | Outbound::Rejected(_) if request.is_some() => {
-                            false
-                        }
-                        _ if quiet => false,
-                        Outbound::Rejected(m) => {
-                            self.unsaid.take_if(|reason| *reason == m.reason).is_none()
-                        }
-                        Outbound::Canceled(m) => {
-                            details.instructions = own.instructions(m.urn);
-                            true
-                        }
-                        Outbound::QueryResponse(m) => {
-                            self.venue_time = Some(m.timestamp);
-                            false
-                        }
-                        _ => true,
-                    };
-                    if is_said {
-                        details.event =
-                            self.tail.as_mut().and_then(|tail| tail.event(number, block));
-                        output.report(&report, block, &details);
-                    }
-                    if let Some(change) = own.apply_block(block) {
-                        Fate::note(fates, &change);
-                        progress.note(&change, &watched);
-                    }
-                }
-                BrokerEvent::Settled(settled) => progress.settled = Some(settled),
-                BrokerEvent::Refused { why, gateway, .. } => {
-                    (progress.refused, self.refused_by) = (Some(why), Some(gateway))
-                }
-                BrokerEvent::Disconnected(gone) => progress.gone = Some(gone),
-                BrokerEvent::SessionChanged { .. } => own.clear(),
-                BrokerEvent::UnknownReport { .. } => {
-                    if !quiet && let Ok(response) = Response::decode(block) {
-                        output.response(&response);
-                    }
-                    if !quiet && let Ok(notice) = Notice::decode(block) {
-                        output.notice(&notice);
-                    }
-                    own.apply_block(block);
-                }
-                BrokerEvent::LoggedIn(_) | BrokerEvent::LoggedOff | BrokerEvent::EndOfDay => {}
-            }
-        });
-        if work == 0 {
-            std::thread::sleep(Duration::from_micros(100));
-        }
-        progress
-    }
-
-    /// Returns why the exchange refused. Err: none of the broker's `gateways` serves.
+    /// Waits for the login, and does not print the earlier reports of the day. Returns the gateway that has refused the
+    /// login, and why. An error if none of `gateways` serves.
     pub(super) fn log_in(
         &mut self,
         gateways: &[SocketAddrV4],
-    ) -> anyhow::Result<Option<RefusedCode>> {
-        let (mut heard, mut has_follower) = (self.clock.now(), false);
-        while !self.broker.is_caught_up() {
-            let progress = self.poll();
-            if progress.refused.is_some() {
-                return Ok(progress.refused);
-            }
-            has_follower |= progress.not_leader;
-            if progress.any {
-                heard = self.clock.now();
-            }
-            if self.clock.now().since(heard) > self.silent_after_ns {
-                let gateways: Vec<String> = gateways.iter().map(|g| g.to_string()).collect();
-                let (gateways, ms) = (gateways.join(", "), self.silent_after_ns / 1_000_000);
-                if has_follower {
-                    bail!(
-                        "no answer from a leader at {gateways} within {ms} ms: the nodes that \
-                         answered do not lead. `rialto cluster status` shows which node can"
-                    );
-                }
-                bail!(
-                    "no answer from {gateways} within {ms} ms. Check that the exchange is running \
-                     there (`rialto run`) and that no firewall blocks UDP; --gateway names \
-                     another address"
-                );
-            }
-        }
-        self.quiet = false;
-        Ok(None)
-    }
-
-    /// Asks the venue for its time, ns since midnight.
-    pub(super) fn venue_time(&mut self) -> anyhow::Result<u64> {
-        self.broker.query()?;
-        self.settle(|session| session.venue_time.is_some())?;
-        Ok(self.venue_time.unwrap_or_default())
-    }
-
-    pub(super) fn send_order(&mut self, order: &Order, follow: bool) -> anyhow::Result<ExitCode> {
-        let sent = self.broker.send(order)?;
-        (self.watched, self.asked) = ([sent.urn; 2], order.instructions());
-        self.wait(sent, sent.urn, follow)
-    }
-
-    /// The order, or else what is open, told.
-    fn open_order(&self, urn: Urn) -> Option<OwnOrder> {
-        let order = self.own.get(urn).copied();
-        if order.is_none() {
-            let open: Vec<String> = self.own.live().map(|o| o.urn.0.to_string()).collect();
-            match open.as_slice() {
-                [] => {
-                    eprintln!("rialto: order {} is not open; this session has no open order", urn.0)
-                }
-                _ => eprintln!(
-                    "rialto: order {} is not open; the open orders are {}",
-                    urn.0,
-                    open.join(", ")
-                ),
-            }
-        }
-        order
-    }
-
-    pub(super) fn cancel(&mut self, urn: Urn, keep: u32) -> anyhow::Result<ExitCode> {
-        let Some(order) = self.open_order(urn) else { return Ok(REFUSED.into()) };
-        if keep >= order.open.0 {
-            bail!("--keep {keep}: order {} has only {} shares open", urn.0, order.open.0);
-        }
-        let total = if keep == 0 { 0 } else { order.executed.0.saturating_add(keep) };
-        let sent = self.broker.cancel(urn, Quantity(total))?;
-        self.watched = [urn; 2];
-        self.wait(sent, urn, false)
-    }
-
-    pub(super) fn replace(
-        &mut self,
-        old: Urn,
-        quantity: u32,
-        price: Price,
-        follow: bool,
-    ) -> anyhow::Result<ExitCode> {
-        let Some(order) = self.open_order(old) else { return Ok(REFUSED.into()) };
-        let total = Quantity(order.executed.0.saturating_add(quantity));
-        let mut replace = ReplaceOrder::new(old, total, price);
-        replace.cl_ord_id = order.cl_ord_id;
-        let sent = self.broker.replace_with(&replace, self.own.instructions(old), None)?;
-        self.watched = [old, sent.urn];
-        self.wait(sent, sent.urn, follow)
-    }
-
-    /// Prints reports until the message is settled, and what it caused is there.
-    fn wait(&mut self, sent: Sent, urn: Urn, follow: bool) -> anyhow::Result<ExitCode> {
-        let mut settled: Option<Settled> = None;
-        let (mut rejected, mut changed, mut canceled) = (false, false, false);
-        let (mut heard, has_unsaid) = (self.clock.now(), self.unsaid.is_some());
-        loop {
-            let progress = self.poll();
-            if has_unsaid && self.unsaid.is_none() {
-                return Ok(REFUSED.into());
-            }
-            rejected |= progress.rejected;
-            changed |= progress.changed;
-            canceled |= progress.canceled;
-            if let Some(s) = progress.settled.filter(|s| s.sequence == sent.sequence) {
-                settled = Some(s);
-            }
-            if progress.any {
-                heard = self.clock.now();
-            }
-            match progress.gone {
-                Some(Gone::Displaced) => {
-                    bail!("another program logged in as this user, which ended this login")
-                }
-                Some(Gone::Silence | Gone::TokenDead) => eprintln!("rialto: reconnecting"),
-                None => {}
-            }
-            if let Some(why @ (RefusedCode::NoSession | RefusedCode::NotAuthorised)) =
-                progress.refused
-            {
-                let why = refusal_text(why);
-                if settled.is_none() {
-                    bail!(
-                        "it is not known whether the message was applied: the venue ended the login, and refuses a new one: {why}"
-                    );
-                }
-                eprintln!("rialto: the venue ended the login, and refuses a new one: {why}");
-                return Ok(REFUSED.into());
-            }
-            let now = self.clock.now();
-            let silent = now.since(heard) > self.silent_after_ns;
-            match settled {
-                Some(s) => {
-                    let open = self.own.get(urn).is_some();
-                    // The answer is here. An exchange that has died since sends no later report.
-                    let waits = (follow && open) || !(silent || self.broker.is_caught_up());
-                    // The day's end ends the login, and orders with it.
-                    if now.since(s.at) > AFTER_NS && (!waits || self.is_over()) {
-                        break;
+    ) -> anyhow::Result<Option<(SocketAddrV4, RefusedCode)>> {
+        while let Some(event) = self.broker.next_event(self.timeout)? {
+            match event {
+                Event::Ready => return Ok(None),
+                Event::Report(update) => self.note(&update),
+                Event::LoginRefused(why) => {
+                    // There is none if a later attempt has succeeded meanwhile.
+                    if let Some((gateway, _)) = self.broker.session(|session| session.refusal()) {
+                        return Ok(Some((gateway, why)));
                     }
                 }
-                None if silent => bail!(
-                    "no answer within {} ms: it is not known whether the message was applied. \
-                     Check with `rialto order list`",
-                    self.silent_after_ns / 1_000_000
-                ),
-                None => {}
+                _ => {}
             }
         }
-        match settled.map(|s| s.by) {
-            Some(SettledBy::Report | SettledBy::Applied) if rejected => Ok(REFUSED.into()),
-            Some(SettledBy::Report) => Ok(ExitCode::SUCCESS),
-            Some(SettledBy::Applied) if canceled && sent.urn != Urn(0) => {
-                self.output.note("the replace was not valid: the exchange canceled the old order");
-                Ok(REFUSED.into())
-            }
-            Some(SettledBy::Applied) if changed => Ok(ExitCode::SUCCESS),
-            Some(SettledBy::Applied) => {
-                let urn = self.watched[0].0;
-                self.output.note(&format!("nothing changed: order {urn} was no longer open"));
-                Ok(REFUSED.into())
-            }
-            Some(SettledBy::Unknown) => bail!(
-                "it is not known whether the message was applied. Check with `rialto order list` \
-                 before you send it again"
+        let gateways = gateways.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
+        let ms = self.timeout.as_millis();
+        match self.broker.session(|session| session.refusal()) {
+            Some((_, RefusedCode::NotLeader)) => bail!(
+                "no answer from a leader at {gateways} within {ms} ms: the nodes that answered do not \
+                 lead. `rialto cluster status` shows which node can"
             ),
-            Some(SettledBy::NotApplied | SettledBy::Withdrawn) | None => {
-                self.output.note("not applied: the message was lost on the network; send it again");
-                Ok(REFUSED.into())
+            _ => bail!(
+                "no answer from {gateways} within {ms} ms. Check that the exchange is running there \
+                 (`rialto run`) and that no firewall blocks UDP; --gateway names another address"
+            ),
+        }
+    }
+
+    /// Logs off, and prints the reports that come before the answer. Orders stay.
+    pub(super) fn log_off(mut self) {
+        let _ = self.broker.close_within(LOGOFF_TIMEOUT); // the exit code is that of the order
+        self.print_unread(|_| true);
+    }
+
+    /// Prints reports until `is_done` holds, and all that came before are printed.
+    pub(super) fn print_until(&mut self, is_done: impl Fn(&Session) -> bool) -> Result<(), Stop> {
+        let clock = SystemClock::new();
+        let mut heard = clock.now();
+        while !is_done(self) {
+            if let Some(end) = self.end {
+                return Err(end);
+            } else if self.print_next(LOOK_EVERY, |_| true) {
+                heard = clock.now();
+            } else if Duration::from_nanos(clock.now().since(heard)) > self.timeout {
+                return Err(Stop::Silence);
             }
         }
+        self.print_unread(|_| true);
+        Ok(())
     }
 
-    fn is_over(&self) -> bool {
-        self.broker.state() == State::Stopped
+    /// Reads the reports that have come, and prints those that are `wanted`. Does not wait.
+    pub(super) fn print_unread(&mut self, wanted: fn(&Report) -> bool) {
+        while self.print_next(Duration::ZERO, wanted) {}
     }
 
-    /// Says goodbye; orders stay. An exchange that does not answer finds out by itself.
-    pub(super) fn log_off(&mut self) {
-        self.broker.logoff();
-        let from = self.clock.now();
-        while !self.is_over() && self.clock.now().since(from) < 500_000_000 {
-            self.poll();
+    /// False if nothing came within `timeout`.
+    fn print_next(&mut self, timeout: Duration, wanted: fn(&Report) -> bool) -> bool {
+        if self.end.is_some() {
+            return false;
         }
+        match self.broker.next_event(timeout) {
+            Ok(None) => return false,
+            Ok(Some(Event::Report(update))) => {
+                if wanted(&update.report) {
+                    self.print(&update);
+                }
+                self.note(&update);
+            }
+            Ok(Some(Event::Disconnected(Gone::Displaced))) => self.end = Some(Stop::Displaced),
+            Ok(Some(Event::Disconnected(_))) => eprintln!("rialto: reconnecting"),
+            Ok(Some(Event::LoginRefused(
+                why @ (RefusedCode::NoSession | RefusedCode::NotAuthorised),
+            ))) => self.end = Some(Stop::Refused(why)),
+            Ok(Some(Event::EndOfDay)) | Err(_) => self.end = Some(Stop::Closed),
+            Ok(Some(_)) => {}
+        }
+        true
     }
-}
 
-#[cfg(test)]
-mod tests {
-    use super::*;
+    fn print(&mut self, &Update { number, report, order, .. }: &Update) {
+        let instructions = match (report, order) {
+            (Report::Query(_) | Report::Unknown(_), _) => return,
+            (Report::Canceled(..), Some(order)) => {
+                self.instructions.get(&order.first_urn).copied().unwrap_or_default()
+            }
+            (Report::Canceled(..), None) => Instructions::default(),
+            _ => self.asked,
+        };
+        let event = self.tail.as_mut().and_then(|tail| tail.event(number, &report));
+        self.output.report(&report, &Details { instructions, event });
+    }
 
-    #[test]
-    fn an_order_that_cannot_be_canceled_now_is_refused_and_not_gone() {
-        let mut progress = Progress::default();
-        progress.note(&Change::CancelRefused { urn: Urn(8) }, &[Urn(7); 2]);
-        assert!(!progress.rejected, "another order");
-        progress.note(&Change::CancelRefused { urn: Urn(7) }, &[Urn(7); 2]);
-        assert!(progress.rejected && !progress.changed);
+    fn note(&mut self, &Update { report, order, .. }: &Update) {
+        match report {
+            Report::Accepted(m, instructions) => _ = self.instructions.insert(m.urn, instructions),
+            Report::Done(response) => self.done = response.request.urn(),
+            Report::Query(m) => self.venue_time = Some(m.timestamp),
+            _ => {}
+        }
+        if let Some(ended) = order.filter(|order| order.state != OrderState::Live) {
+            self.instructions.remove(&ended.first_urn);
+        }
+        Fate::note(&mut self.fates, &report, order);
+    }
+
+    /// Prints the reports that have come, and says what `error` of a message means; the exit code.
+    pub(super) fn explain(&mut self, error: Error) -> anyhow::Result<ExitCode> {
+        self.print_unread(|_| true);
+        match error {
+            Error::Timeout(_) => return Err(self.in_doubt(self.end.unwrap_or(Stop::Silence))),
+            // In these two cases the report has said why.
+            Error::Rejected(_) => {}
+            _ if self.fates.values().any(|fate| *fate == Fate::Refused) => {}
+            Error::ReplaceRefused(_) => {
+                self.output.note("the replace was not valid: the exchange canceled the old order")
+            }
+            Error::NotOpen(urn) => {
+                self.output.note(&format!("nothing changed: order {} was no longer open", urn.0))
+            }
+            Error::NotApplied(why) => {
+                self.output.note(&format!("not applied: {why}; send it again"))
+            }
+            other => return Err(other.into()),
+        }
+        Ok(REFUSED.into())
+    }
+
+    /// The error for a message whose answer did not come.
+    pub(super) fn in_doubt(&self, stop: Stop) -> anyhow::Error {
+        anyhow!(
+            "{}: it is not known whether the message was applied. Check with `rialto order list` \
+             before you send it again",
+            self.words(stop)
+        )
+    }
+
+    /// `stop` for people.
+    pub(super) fn words(&self, stop: Stop) -> String {
+        match stop {
+            Stop::Silence => format!("no answer within {} ms", self.timeout.as_millis()),
+            Stop::Closed => "the day has ended".into(),
+            Stop::Displaced => {
+                "another program logged in as this user, which ended this login".into()
+            }
+            Stop::Refused(why) => {
+                format!("the venue ended the login, and refuses a new one: {}", refusal_text(why))
+            }
+        }
     }
 }
