@@ -28,9 +28,10 @@ pub enum Recalled {
 }
 
 /// Looks for a D, F, G or q in today's reports, and in the earlier days since it was first sent. Without that time it looks in the
-/// last one. `wall` is the time of day, and today `began` then. An error if a report cannot be read.
+/// last one. `account` finds the one that it names, `wall` is the time of day, and today `began` then. An error if a report cannot be read.
 pub fn recall(
     message: &Message<'_>,
+    account: impl Fn() -> Option<AccountName>,
     history: &mut History,
     wall: Nanos,
     began: Nanos,
@@ -40,10 +41,14 @@ pub fn recall(
     }
     let client_id = message.get(11).unwrap_or_default();
     let first_sent = first_sent(message, wall);
+    let has_account = |report: &Report| {
+        report.kind != Kind::Accepted
+            || account().is_none_or(|name| name == report.order.terms.account)
+    };
     let is_of_today = match history.today.answer_to(client_id)? {
         // Only the day of the carried order's request knows what that has asked for. With 97=Y alone the client gets a status.
         Some(Report { kind: Kind::Carried, .. }) if message.flag(43) => false,
-        Some(report) => may_answer(&report, message, &history.today),
+        Some(report) => may_answer(&report, message, &history.today) && has_account(&report),
         None => message.kind() == "q" && history.today.knows(client_id),
     };
     if is_of_today {
@@ -64,8 +69,9 @@ pub fn recall(
             is_sent_after(report.time.plus(LATENCY_NS_MAX))
                 && (is_sent_after(next_began) || !message.flag(97))
         };
-        if answer.is_some_and(|report| !is_later(&report)) {
-            if is_sent_after(next_began) {
+        if let Some(answer) = answer.filter(|report| !is_later(report)) {
+            // An account's number may have meant another account on that day.
+            if is_sent_after(next_began) || !has_account(&answer) {
                 return Ok(Recalled::Unsure(
                     "it may repeat a request of the day before with this ClOrdID, and was not entered again",
                 ));
@@ -85,7 +91,7 @@ pub fn recall(
 
 /// Tells requests with one ClOrdID apart that the gateway has refused itself, and so have no report.
 pub fn checksum(message: &Message<'_>) -> u32 {
-    let terms = [41, 55, 54, 38, 44, 99].map(|tag| message.get(tag).unwrap_or_default());
+    let terms = [41, 1, 55, 54, 38, 40, 44, 99, 59].map(|tag| message.get(tag).unwrap_or_default());
     crc32c::crc32c(format!("{}{terms:?}", message.kind()).as_bytes())
 }
 
@@ -132,7 +138,7 @@ fn may_answer(report: &Report, message: &Message<'_>, orders: &Orders) -> bool {
             let may_have_side = message.get(54).is_none() || has_side(order.terms.side);
             may_have_side && has_price(44, order.price) && quantity >= order.quantity
         }
-        ("D", Kind::Accepted) => has_terms && has_price(99, order.terms.stop),
+        ("D", Kind::Accepted) => has_terms && terms::asks_for(message, order),
         // The log has no terms of an order that the exchange could not read.
         ("D", Kind::Rejected(_)) => has_terms || order.terms.symbol.is_blank(),
         ("F", Kind::Canceled { .. } | Kind::Refused { is_replace: false, .. })

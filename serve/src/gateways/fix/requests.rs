@@ -181,7 +181,8 @@ impl Desk {
             }
             Some(_) => return Ok(Decision::Waits),
         };
-        let is_repeat = match recall(message, history, io.wall, io.venue.changes.began)? {
+        let account = || terms::named_account(message, self.scope(io));
+        let is_repeat = match recall(message, account, history, io.wall, io.venue.changes.began)? {
             Recalled::Never => false,
             Recalled::Repeat(known) => {
                 order = known;

@@ -75,6 +75,20 @@ impl Scope<'_> {
     }
 }
 
+/// The account that a message names. `None` if it leaves that to the session's default, or names no account of the firm.
+pub fn named_account(message: &Message<'_>, scope: Scope<'_>) -> Option<AccountName> {
+    scope.account(message.get(1)?).filter(|name| *name != scope.firm)
+}
+
+/// True if a D asks for the shares, the type, the prices and the time in force of `order`.
+pub fn asks_for(message: &Message<'_>, order: &Order) -> bool {
+    let kind = |order: &Order| {
+        (order.quantity, order.price, order.terms.stop, order.tif, order.terms.cross)
+    };
+    overlay(message, Order { tif: DAY, ..Order::default() })
+        .is_ok_and(|asked| kind(&asked) == kind(order))
+}
+
 /// Puts the symbol, the side and the account that a message has into `terms`.
 fn put_names(message: &Message<'_>, terms: &mut Terms, scope: Scope<'_>) -> Result<(), Refusal> {
     if let Some(symbol) = message.get(55) {

@@ -54,6 +54,13 @@ fn a_repeat_has_the_terms_and_the_time_of_the_first_request() {
         (new("late", "ALPH", 1, 7, "10"), 1, "new"),
         (new("late", "ALPH", 1, 10, "8"), 1, "new"),
         (same("late").with(99, 9), 1, "new"),
+        (same("today").with(40, 2).with(59, 0).with(1, "A001"), 8, "repeat"),
+        (new("today", "ALPH", 1, 10, "0").with(40, 1), 9, "new"),
+        (same("today").with(40, 'B'), 9, "new"),
+        (same("today").with(59, 1), 9, "new"),
+        (same("late").with(59, 3), -1, "new"),
+        (same("today").with(1, "A002"), 9, "new"),
+        (same("late").with(1, "A002"), -1, "unsure"),
         (Body::new('F').with(11, "late").with(41, "early"), 1, "new"),
         (Body::new('F').with(11, "cancel").with(41, "early"), -2, "repeat"),
         (Body::new('F').with(11, "cancel").with(41, "late"), 1, "new"),
@@ -65,7 +72,8 @@ fn a_repeat_has_the_terms_and_the_time_of_the_first_request() {
         let mut bytes = Vec::new();
         header.write(2, at(10), Some(at(first_sent)), &body, &mut bytes);
         let Frame::Whole(message, _) = frame(&bytes) else { panic!() };
-        let found = match recall(&message, &mut today.history, at(10), at(0)).unwrap() {
+        let account = || message.get(1).and_then(AccountName::new);
+        let found = match recall(&message, account, &mut today.history, at(10), at(0)).unwrap() {
             Recalled::Never => "new",
             Recalled::Repeat(_) => "repeat",
             Recalled::Unsure(_) => "unsure",
