@@ -228,6 +228,22 @@ def test_two_leaders_are_named_and_one_gives_way_when_they_meet():
         assert cluster[cluster.leader()] is not loser
 
 
+def test_the_readings_of_the_clock_are_restored_also_if_the_host_lost_them_first(node):
+    serve = node.directory / "serve"
+    clock = serve / "private/clock"
+    clock.mkdir(parents=True)
+    (serve / "other").write_text("a file of the services")
+    readings = {"2026-03-02": b"monday  ", "2026-03-03": b"tuesday "}
+    for date, samples in readings.items():
+        (clock / date).write_bytes(samples)
+        node.rialto("backup", "--to", "b")
+        (clock / date).unlink()
+    lose(node)
+    shutil.rmtree(serve)
+    node.rialto("restore", "--from", "b")
+    assert {file.name: file.read_bytes() for file in clock.iterdir()} == readings
+
+
 def test_a_restore_compares_the_configurations(node):
     node.rialto("backup", "--to", "b")
     lose(node)

@@ -179,12 +179,15 @@ impl Update {
                 self.stage_dir(&mut part, &name, &day.path(), |_| true)?;
             }
         }
-        let missing = self.missing(&part, "serve/");
+        let mut missing = self.missing(&part, "serve/");
+        // The services never remove readings of the clock. So one that is gone was lost, and the backup keeps it.
+        missing.retain(|name| !name.starts_with("serve/private/clock/"));
         if !part.present.is_empty() {
             part.gone = missing;
         } else if !missing.is_empty() {
             say!("warning: {} has no files, so the backup keeps its own", serve.display());
         }
+        self.stage_dir(&mut part, "serve/private/clock", &serve.join("private/clock"), |_| true)?;
         self.accept(part);
         Ok(())
     }
