@@ -232,7 +232,8 @@ fn print_next_steps(
             open.map(|firm| firm.1).collect(),
         );
         say!(
-            "note: FIX has no TLS until you set serve.tls_certificate, and the trading API is on loopback until then"
+            "note: FIX has no TLS until you set serve.tls_certificate and serve.tls_key, and remove serve.gateways_tls. \
+             The trading API is on loopback until you change serve.trade"
         );
     }
     let dir = a.dir.display();
