@@ -5,7 +5,8 @@ from .api import Api
 from .cluster import Cluster, cluster_of
 from .network import LOOPBACK, Host, veth_pair
 from .operators import Operator
-from .process import LONG, REPOSITORY, Process, faketime, program, rialto, run, until
+from .process import LONG, REPOSITORY, Process, faketime, program, refusal, rialto, run, setting, until
+from .remote import remote_venue
 from .venue import Node, Services, Venue
 from .witness import Witnesses
 
@@ -26,8 +27,11 @@ __all__ = [
     "config",
     "faketime",
     "program",
+    "refusal",
+    "remote_venue",
     "rialto",
     "run",
+    "setting",
     "until",
     "veth_pair",
 ]

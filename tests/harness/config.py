@@ -74,6 +74,15 @@ def under_load(sessions: int, symbols: list[str]) -> Config:
     return config
 
 
+def for_witnesses(sessions: int, symbols: int, durability: str = "memory") -> Config:
+    """`under_load` with the symbols SYM000 and up. Market orders trade at most 5.00 from the best price."""
+    config = under_load(sessions, [f"SYM{n:03}" for n in range(symbols)])
+    config["venue"]["durability"] = durability
+    for symbol in config["symbol"]:
+        symbol["protection"] = "5.00"
+    return config
+
+
 def operated(config: Config, two_people: bool = False) -> None:
     """Adds the admin port of rialto.toml and its operators: OP-1, OP-2, and ALFA-RISK of the firm ALFA."""
     config |= {table: keys for table, keys in example().items() if table in ("admin", "operator")}

@@ -2,15 +2,15 @@
 
 import os
 import signal
-import subprocess
 import sys
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 
 from .cluster import RAFT_PORT, Cluster
+from .disks import Disk, tmpfs
 from .network import Host
-from .process import has_ended, run, until
+from .process import has_ended, until
 from .venue import Node
 
 
@@ -102,36 +102,8 @@ class GatewayNetwork:
         self._clients.ip("link", "set", f"gateway{id}", state)
 
 
-class Disk:
-    """The file system of a node's data directory, which a test can fill."""
-
-    def __init__(self, data: Path) -> None:
-        self._data = data
-
-    def fill(self) -> None:
-        """Shrinks it to what is used now."""
-
-        def shrinks() -> bool:
-            state = os.statvfs(self._data)
-            size = f"remount,size={(state.f_blocks - state.f_bfree) * state.f_frsize}"
-            # This fails if the node has written more meanwhile.
-            return subprocess.run(["mount", "-o", size, self._data], capture_output=True).returncode == 0
-
-        until(f"{self._data} is full", shrinks)
-
-    def free(self) -> None:
-        run("mount", "-o", "remount,size=1g", self._data)
-
-
 @contextmanager
 def own_disks(cluster: Cluster) -> Iterator[dict[int, Disk]]:
     """Gives each node, by id, a file system for its data directory. No node runs yet."""
     with ExitStack() as undo:
-        disks = {}
-        for id, node in enumerate(cluster.nodes, 1):
-            data = node.directory / node.config["venue"]["data"]
-            data.mkdir()
-            run("mount", "-t", "tmpfs", "-o", "size=1g", "tmpfs", data)
-            undo.callback(run, "umount", "--lazy", data)
-            disks[id] = Disk(data)
-        yield disks
+        yield {id: undo.enter_context(tmpfs(node.data_directory())) for id, node in enumerate(cluster.nodes, 1)}

@@ -21,14 +21,22 @@ Environment = Mapping[str, str]
 T = TypeVar("T")
 
 
+def setting(name: str, default: int) -> int:
+    """A number that the environment variable `name` can replace, as in `SEED=7 tests/run frames`."""
+    return int(os.environ.get(name) or default)
+
+
 def program(name: str) -> Path:
     """A release program that tests/run has built, such as `rialto-serve` or `examples/witness`."""
     assert "RIALTO_PROGRAMS" in os.environ, "start suites with tests/run, or set RIALTO_PROGRAMS"
     return Path(os.environ["RIALTO_PROGRAMS"], name)
 
 
-def run(*command: Word, cwd: Path | None = None, env: Environment | None = None, seconds: float = 600) -> str:
-    """Runs a command, which must succeed, and returns its standard output. `env` adds to the environment."""
+def run(*command: Word, cwd: Path | None = None, env: Environment | None = None, seconds: float | None = 600) -> str:
+    """Runs a command, which must succeed, and returns its standard output. `env` adds to the environment.
+
+    With `seconds=None` only the suite's time limit ends it.
+    """
     words = list(map(str, command))
     environment = {**os.environ, **(env or {})}
     done = subprocess.run(words, cwd=cwd, env=environment, capture_output=True, text=True, timeout=seconds)
@@ -39,6 +47,14 @@ def run(*command: Word, cwd: Path | None = None, env: Environment | None = None,
 def rialto(*arguments: Word) -> str:
     """Runs a command of `rialto`, which must succeed, and returns its standard output."""
     return run(program("rialto"), *arguments)
+
+
+def refusal(*arguments: Word, codes: Sequence[int] = (1,)) -> str:
+    """Runs a command of `rialto`, which must end with one of these exit codes, and returns its standard error."""
+    words = list(map(str, [program("rialto"), *arguments]))
+    done = subprocess.run(words, capture_output=True, text=True, timeout=TIMEOUT_SECONDS)
+    assert done.returncode in codes, f"{' '.join(words)}: exit code {done.returncode}\n{done.stdout}{done.stderr}"
+    return done.stderr
 
 
 def until(what: str, condition: Callable[[], T | None], seconds: float = TIMEOUT_SECONDS) -> T:
@@ -133,7 +149,7 @@ class Process:
     def signal(self, number: int) -> None:
         self._child.send_signal(number)
 
-    def wait(self, *codes: int, seconds: float = TIMEOUT_SECONDS) -> int:
+    def wait(self, *codes: int, seconds: float | None = TIMEOUT_SECONDS) -> int:
         """Waits for its end, and returns the exit code. It must be one of `codes`; without any, 0."""
         code = self._child.wait(seconds)
         assert code in (codes or (0,)), f"{self.log.stem}: exit code {code}\n{self.output()[-3000:]}"

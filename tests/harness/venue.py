@@ -2,11 +2,13 @@
 
 import json
 import os
+import re
 import shutil
 import signal
 import tempfile
 import time
 from collections.abc import Sequence
+from contextlib import suppress
 from pathlib import Path
 from typing import Any, Self
 
@@ -93,14 +95,28 @@ class Node:
         command = self.host.command(self.program, *arguments, "--config", self.file())
         return self.venue.spawn(f"{self.name}/{log}", command, self.env)
 
-    def start(self, wait: bool = True) -> None:
-        self.process = self.spawn("exchange", "run")
+    def start(self, wait: bool = True, options: Sequence[Word] = ()) -> None:
+        """Starts `rialto run` with further `options`. With `wait`, it returns when the exchange serves."""
+        self.process = self.spawn("exchange", "run", *options)
         if wait:
             self.ready()
 
     def ready(self) -> str:
         """Waits until the exchange serves, and returns the line that says so."""
         return self.process.expect(r"^ready.*\n")[0]
+
+    def commands_from_snapshot(self) -> int:
+        """How many commands the latest start did not replay, because it loaded a snapshot."""
+        (count,) = re.findall(r"\(([\d,]+) of a snapshot\)", self.ready())
+        return int(count.replace(",", ""))
+
+    def shadow(self) -> int | None:
+        """The id of the process that writes snapshots, if there is one now."""
+        for pid in self.process.family():
+            with suppress(FileNotFoundError, ProcessLookupError):  # it has just ended
+                if Path(f"/proc/{pid}/cmdline").read_text().split("\0")[1:2] == ["shadow"]:
+                    return pid
+        return None
 
     def kill(self) -> None:
         """`kill -9` of the exchange, which must still run."""
@@ -125,9 +141,13 @@ class Node:
         assert self.process.alive(), f"{self.name} ended by itself:\n{self.process.output()[-3000:]}"
         self.process.stop()
 
+    def data_directory(self) -> Path:
+        """Where it stores its days. The first start makes it."""
+        return Path(self.directory, self.config["venue"]["data"])
+
     def days(self) -> list[Path]:
         """The directories of its days, oldest first."""
-        return sorted((self.directory / self.config["venue"]["data"]).glob("2*"))
+        return sorted(self.data_directory().glob("2*"))
 
     def next_day(self) -> None:
         """Ends the open day by a start with days of one second. The next day reads the file again, and lasts an hour."""
@@ -145,6 +165,19 @@ class Node:
         until(str(file), file.exists)
         status: dict[str, Any] = json.loads(file.read_text())
         return status
+
+    def fresh_status(self) -> dict[str, Any]:
+        """Waits for a status whose counters were read after this call began."""
+        file = self.days()[-1] / "status.json"
+        versions = set()
+
+        def written_twice() -> bool:
+            versions.add(file.stat().st_mtime_ns)
+            return len(versions) > 2
+
+        # The first write may have been under way.
+        until(f"{file} is written twice", written_twice)
+        return self.status()
 
     def applies(self, commands: int) -> None:
         """Waits until the exchange has applied so many more commands."""

@@ -63,15 +63,20 @@ class Witnesses:
                 yield time, data[at + 11 : at + 2 + length]
             at += 2 + length
 
-    def audit(self, node: Node, others: Sequence[str] = ()) -> dict[str, Any]:
+    def audit(
+        self, node: Node, others: Sequence[str] = (), partial: bool = False, seconds: float | None = 600
+    ) -> dict[str, Any]:
         """Checks that the node's newest day has lost and doubled nothing. Returns all figures of `rialto audit`.
 
         `others` are users who traded without a witness: the audit reports one fault for each, and must have no other.
+        `partial`: the day began before the witnesses did. `seconds` limits the audit's time.
         """
         file, evidence = self._venue.directory / "verdict.json", sorted(self._evidence.glob("*.evidence"))
         words: list[Word] = ["audit", node.days()[-1], *evidence, "--kills", self._venue.kills, "--json", file]
+        if partial:
+            words.append("--partial")
         audit = self._venue.spawn("audit", [program("rialto"), *words])
-        audit.wait(1 if others else 0, seconds=600)
+        audit.wait(1 if others else 0, seconds=seconds)
         print(audit.output())
         assert all(f"FAULT: {user} has reports in the log, but no evidence" in audit.output() for user in others)
         verdict: dict[str, Any] = json.loads(file.read_text())
