@@ -3,7 +3,6 @@
 Output that a page shows must come as shown. Arguments: the pages.
 """
 
-import atexit
 import glob
 import os
 import re
@@ -11,10 +10,10 @@ import shutil
 import signal
 import subprocess
 import sys
-import tempfile
-import time
+from contextlib import closing
 
-REPOSITORY = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
+from harness import REPOSITORY, Venue, until
+
 BUILD = os.environ["RIALTO_PROGRAMS"]
 PAGES = sys.argv[1:] or ["README.md", "docs/connect.md", "docs/founding.md"]
 # A line of a block is a command when it begins with one of these; a block without any is a picture or bytes.
@@ -27,8 +26,8 @@ ELSEWHERE = [
     (r"cargo test$", "a step of .ci/run"),
     (r"cargo build --release -p rialto -p rialto-serve$", "tests/run build"),
     (r"target/release/rialto demo --serve$", "tests/run market starts and ends it"),
-    (r"cargo install ", "takes minutes: tests/package.sh installs the program"),
-    (r"cargo run --release --example bypass ", "needs a NIC and a second host: tests/clients.sh makes both"),
+    (r"cargo install ", "takes minutes: tests/run package installs the program"),
+    (r"cargo run --release --example bypass ", "needs a NIC and a second host: tests/run clients makes both"),
 ]
 # Runs until it is stopped: what it says when it works, and what it must have said by the end of the page (None: it is
 # stopped at once).
@@ -74,10 +73,11 @@ def timeless(text):
 class Page:
     """A page's commands in a directory of their own, which looks like a clean clone that was built."""
 
-    def __init__(self, name):
-        self.name, self.running, self.exports, self.count = name, [], "", 0
-        self.home = tempfile.mkdtemp(prefix="rialto-docs-")
-        atexit.register(self.end)
+    def __init__(self, name, venue):
+        self.name, self.venue, self.home = name, venue, venue.directory
+        self.exports, self.count = "", 0
+        self.running = {}
+        """The endless processes, each with what it must have said by the end of the page."""
         os.makedirs(os.path.join(self.home, "target"))
         os.symlink(BUILD, os.path.join(self.home, "target/release"))
         os.symlink(os.path.join(REPOSITORY, "examples"), os.path.join(self.home, "examples"))
@@ -86,22 +86,8 @@ class Page:
     def start(self, command):
         # What cargo would build and start is built.
         command = re.sub(r"^cargo run --release --example (\w+)( --)?", r"target/release/examples/\1", command)
-        log = tempfile.TemporaryFile("w+", dir=self.home)
-        process = subprocess.Popen(
-            ["bash", "-c", self.exports + "exec " + command],
-            cwd=self.home,
-            env={**os.environ, "PATH": BUILD + ":" + os.environ["PATH"]},  # installed
-            stdin=subprocess.DEVNULL,
-            stdout=log,
-            stderr=subprocess.STDOUT,
-        )
-        process.log, process.command = log, command
-        return process
-
-    @staticmethod
-    def said(process):
-        # Its own offset: the process goes on writing at the end.
-        return os.pread(process.log.fileno(), 1 << 24, 0).decode(errors="replace")
+        installed = {"PATH": BUILD + ":" + os.environ["PATH"]}
+        return self.venue.spawn(f"command-{self.count:02}", ["bash", "-c", self.exports + "exec " + command], installed)
 
     def run(self, command, shown=None):
         for pattern, why in ELSEWHERE:
@@ -113,40 +99,28 @@ class Page:
             return ""
         self.count += 1
         endless = next((row for row in ENDLESS if re.search(row[0], command)), None)
+        print(f"   {self.count:02}        {command}")
         process = self.start(command)
-        until = time.monotonic() + SECONDS_MAX
         if endless:
-            _, line, process.must_say = endless
-            self.running.append(process)
-            while not re.search(line, self.said(process), re.M):
-                if process.poll() is not None or time.monotonic() > until:
-                    fails(f"{self.name}: {command}\nnever says {line!r}:\n{self.said(process)}")
-                time.sleep(0.05)
-            if process.must_say is None:
+            _, works, must_say = endless
+            self.running[process] = must_say
+            process.expect(works)
+            if must_say is None:
                 self.stop(process)
         else:
-            try:
-                code = process.wait(SECONDS_MAX)
-            except subprocess.TimeoutExpired:
-                process.kill()
-                fails(f"{self.name}: {command}\ndoes not end:\n{self.said(process)}")
-            if code != 0 and not (code == 1 and re.search(UNTUNED, command)):
-                fails(f"{self.name}: {command}\nends with exit code {code}:\n{self.said(process)}")
-        said = self.said(process)
+            codes = (0, 1) if re.search(UNTUNED, command) else (0,)
+            process.wait(*codes, seconds=SECONDS_MAX)
+        said = process.output()
         if shown is not None and timeless(said) != timeless(shown):
             fails(f"{self.name}: {command}\nsays:\n{said}\nand the page shows:\n{shown}")
-        print(f"   ok        {command}")
         return said
 
     def stop(self, process):
-        if process.poll() is None:
-            process.send_signal(signal.SIGTERM)
-            try:
-                process.wait(30)
-            except subprocess.TimeoutExpired:
-                process.kill()
-                process.wait()
-        self.running.remove(process)
+        """With any exit code: some examples have no handler for the signal."""
+        process.signal(signal.SIGTERM)
+        until(f"{process.log.stem} ends", lambda: not process.alive())
+        if must_say := self.running.pop(process):
+            process.expect(must_say)
 
     def program(self, text):
         """A program must be a file of examples/, so that it is built and started: here, or by the suite `kit`."""
@@ -173,20 +147,19 @@ class Page:
         self.count += 1
         print("   built     a program of its own with the lines for Cargo.toml")
 
-    def end(self):
-        for process in reversed(self.running[:]):
-            self.stop(process)
+    def close(self):
+        """Removes the shared memory that the page's venues have chosen."""
+        for process in self.running:
+            process.kill()
         hot = [open(os.path.join(at, "hot")).read().strip() for at, _, files in os.walk(self.home) if "hot" in files]
         for directory in hot:
             shutil.rmtree(directory, ignore_errors=True)
             if os.path.isdir(os.path.dirname(directory)) and not os.listdir(os.path.dirname(directory)):
                 os.rmdir(os.path.dirname(directory))
-        shutil.rmtree(self.home, ignore_errors=True)
 
 
-for name in PAGES:
-    print(name)
-    page = Page(name)
+def check(page):
+    name = page.name
     for language, text in blocks(name):
         if language in ("rust", "python", "c", "java"):
             page.program(text)
@@ -206,14 +179,17 @@ for name in PAGES:
     # How to be rid of it again stands in the text.
     with open(os.path.join(REPOSITORY, name)) as f:
         removal = re.search(r"`(rm -r [^`]+)`", f.read())
-    for process in reversed(page.running[:]):
+    for process in reversed(list(page.running)):
         page.stop(process)
-        if not re.search(process.must_say, page.said(process), re.M):
-            fails(f"{name}: {process.command}\nnever says {process.must_say!r}:\n{page.said(process)}")
     if removal:
         process = subprocess.run(["bash", "-c", removal[1]], cwd=page.home)
         if process.returncode or os.path.exists(os.path.join(page.home, "data")):
             fails(f"{name}: {removal[1]} does not remove the day")
         print(f"   ok        {removal[1]}")
-    page.end()
+
+
+for name in PAGES:
+    print(name)
+    with Venue() as venue, closing(Page(name, venue)) as page:
+        check(page)
 print("every command that the pages show works")
