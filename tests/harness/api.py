@@ -24,6 +24,8 @@ class Api:
     secret: str = SECRET
     clock_offset_seconds: int = 0
     """How far the clock of the services is ahead of ours."""
+    timestamp: str | None = None
+    """Is signed and sent in place of the current time."""
 
     def headers(self, method: str, path: str, body: bytes) -> dict[str, str]:
         """The headers that sign a request."""
@@ -31,16 +33,20 @@ class Api:
             return {}
         if path.startswith("/v2/"):
             return {"APCA-API-KEY-ID": self.key, "APCA-API-SECRET-KEY": self.secret}
-        now = str(int(time.time()) + self.clock_offset_seconds)
+        now = self.timestamp or str(int(time.time()) + self.clock_offset_seconds)
         mac = hmac.digest(base64.b64decode(self.secret), (now + method + path).encode() + body, "sha256")
         signature = base64.b64encode(mac).decode()
         return {"X-Rialto-Key": self.key, "X-Rialto-Timestamp": now, "X-Rialto-Signature": signature}
+
+    def connection(self) -> closing[http.client.HTTPConnection]:
+        """For `with`: a connection that opens with its first request, and waits 10 s for an answer. It signs nothing."""
+        return closing(http.client.HTTPConnection(urlsplit(self.url).netloc, timeout=10))
 
     def ask(self, method: str, path: str, body: object = None) -> tuple[int | None, Any]:
         """One request: the status and the JSON of the answer, or (None, None) if no whole answer came."""
         data = b"" if body is None else json.dumps(body).encode()
         try:
-            with closing(http.client.HTTPConnection(urlsplit(self.url).netloc, timeout=10)) as connection:
+            with self.connection() as connection:
                 connection.request(method, path, data or None, self.headers(method, path, data))
                 answer = connection.getresponse()
                 return answer.status, json.loads(answer.read())
