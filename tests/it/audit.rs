@@ -3,8 +3,9 @@
 //! Real processes keep the evidence; then one file at a time is written anew with one thing changed, as a
 //! witness would have written it (checksums right), and the audit must say no.
 
-use crate::host::free_port;
+use crate::host::local_venue;
 use crate::program::{Program, rialto};
+use crate::venue::world::Settings;
 use std::path::{Path, PathBuf};
 use std::process::Output;
 use std::time::Duration;
@@ -45,31 +46,27 @@ fn write(path: &Path, head: &[u8], records: &[Record]) {
     std::fs::write(path, bytes).unwrap();
 }
 
-fn configuration() -> String {
-    let (gateway, repair) = (free_port(), free_port());
-    let mut text = format!(
-        "[venue]\nname = \"AUDIT\"\ndata = \"data\"\nhot = \"hot\"\ndegraded = true\ntest_keys = true\n\
-         [capacity]\norders_max = 10000\nsegment_mib = 1\nhot_segments_max = 16\n\
-         [gateway]\nlisten = \"127.0.0.1:{gateway}\"\n\
-         [feed]\na = \"239.192.251.1:{repair}\"\nb = \"239.192.251.2:{repair}\"\n\
-         repair = \"127.0.0.1:{repair}\"\n[auctions]\nopening_seconds = 1\nrandom_ms = 1\n\
-         [[symbol]]\nname = \"ALPH\"\n[[symbol]]\nname = \"BETA\"\n"
-    );
-    for (i, name) in ["ALFA", "BRVO"].iter().enumerate() {
-        text += &format!(
-            "[[firm]]\nname = \"{name}\"\n[[account]]\nname = \"{name}\"\nfirm = \"{name}\"\n\
-             cash = \"1000000000.00\"\nshares = 10000000\n\
-             [[session]]\nuser = \"{name}01\"\nfirm = \"{name}\"\naccount = \"{name}\"\n\
-             allow = [\"127.0.0.1\"]\nkey = \"{}\"\n",
-            format!("{:02x}", i + 1).repeat(32)
+fn settings() -> Settings {
+    let mut settings = local_venue("AUDIT")
+        .set("capacity.orders_max", 10_000)
+        .set("capacity.hot_segments_max", 16)
+        .set("auctions.opening_seconds", 1)
+        .set("auctions.random_ms", 1)
+        .symbol("ALPH")
+        .symbol("BETA");
+    for name in ["ALFA", "BRVO"] {
+        settings = settings.member(name, name, &format!("{name}01")).funds(
+            name,
+            "1000000000.00",
+            10_000_000,
         );
     }
-    text
+    settings
 }
 
 /// A short day with opening auctions and evidence: its directory, and the paths of the evidence.
 fn day(dir: &Path) -> (PathBuf, Vec<PathBuf>) {
-    std::fs::write(dir.join("rialto.toml"), configuration()).unwrap();
+    settings().write(dir);
     let (mut exchange, _) = Program::serve(dir);
     let witness = |arguments: &[&str]| {
         let mut command = rialto(dir, &["witness"]);

@@ -1,30 +1,33 @@
 //! `rialto order` against a running venue: what it does to other programs of the user, and what it tells.
 #![allow(clippy::disallowed_types)] // it uses released views, as older programs do
 
-use crate::host::{free_port, loopback, noon};
+use crate::host::{free_port, local_venue, loopback};
 use crate::program::{Program, rialto};
-use rialto::testing::MustReplace;
+use crate::venue::world::Settings;
 use std::path::Path;
 
-/// Writes a configuration with one session, ALFA01, and its key as a file; returns the gateway's address.
-fn configure(dir: &Path) -> String {
-    let (gateway, repair) = (format!("127.0.0.1:{}", free_port()), free_port());
-    let key = "01".repeat(32);
-    let text = format!(
-        "[venue]\nname = \"BYHAND\"\ndata = \"data\"\nhot = \"hot\"\ndegraded = true\ntest_keys = true\n{}\
-         [capacity]\norders_max = 1000\nsegment_mib = 1\nhot_segments_max = 4\n\
-         [gateway]\nlisten = \"{gateway}\"\n\
-         [feed]\ninterface = \"127.0.0.1\"\na = \"239.192.251.1:{repair}\"\n\
-         b = \"239.192.251.2:{repair}\"\nrepair = \"127.0.0.1:{repair}\"\n\
-         [[symbol]]\nname = \"ALPH\"\n[[symbol]]\nname = \"BETA\"\n[[firm]]\nname = \"ALFA\"\n\
-         [[account]]\nname = \"A001\"\nfirm = \"ALFA\"\ncash = \"1000.00\"\n\
-         [[session]]\nuser = \"ALFA01\"\nfirm = \"ALFA\"\naccount = \"A001\"\n\
-         allow = [\"127.0.0.1\"]\nkey = \"{key}\"\n",
-        noon()
-    );
-    std::fs::write(dir.join("rialto.toml"), text).unwrap();
-    std::fs::write(dir.join("alfa01.key"), key).unwrap();
-    gateway
+fn settings() -> Settings {
+    local_venue("BYHAND")
+        .symbol("ALPH")
+        .symbol("BETA")
+        .member("ALFA", "A001", "ALFA01")
+        .funds("A001", "1000.00", 0)
+}
+
+/// The same with an operator, OP, who needs no approval.
+fn with_operator() -> Settings {
+    settings()
+        .set("admin.listen", format!("127.0.0.1:{}", free_port()))
+        .set("admin.two_people", false)
+        .operator("OP", [7; 32])
+        .set("operator[OP].allow", vec!["127.0.0.1"])
+}
+
+/// Writes the configuration and the key of ALFA01. Returns the options with which `rialto order` needs only the key.
+fn configure(dir: &Path, settings: &Settings) -> String {
+    settings.write(dir);
+    std::fs::write(dir.join("alfa01.key"), "01".repeat(32)).unwrap();
+    format!("--gateway {} --user ALFA01 --key-file alfa01.key", settings.config(dir).gateway.listen)
 }
 
 /// `rialto order` with these words: exit code, and all that it said.
@@ -42,7 +45,7 @@ fn a_list_ends_nobodys_connection() {
     }
     let home = tempfile::tempdir().unwrap();
     let dir = home.path();
-    let remote = format!("--gateway {} --user ALFA01 --key-file alfa01.key", configure(dir));
+    let remote = configure(dir, &settings());
     let (venue, _) = Program::serve(dir);
     // The user's own program: it stays logged in while its order is open.
     let follow = ["order", "buy", "ALPH", "10", "10.00", "--follow"];
@@ -67,7 +70,7 @@ fn a_refused_replace_says_why_and_cancel_all_counts() {
     }
     let home = tempfile::tempdir().unwrap();
     let dir = home.path();
-    configure(dir);
+    settings().write(dir);
     let (venue, _) = Program::serve(dir);
     for (urn, (replace, reason)) in
         (1..).zip([("10 10.005", "0x001D"), ("1000000 10.00", "0x0013"), ("999 10.00", "0x0020")])
@@ -97,11 +100,7 @@ fn who_follows_an_order_hears_of_the_days_end_and_stops() {
     }
     let home = tempfile::tempdir().unwrap();
     let dir = home.path();
-    configure(dir);
-    let file = dir.join("rialto.toml");
-    let short = "degraded = true\nopen = \"immediate\"\ntrial_day_seconds = 4\nlinger_seconds = 1";
-    let text = std::fs::read_to_string(&file).unwrap().must_replace("degraded = true", short);
-    std::fs::write(&file, text).unwrap();
+    settings().set("venue.open", "immediate").trial_days(4).write(dir);
     let (venue, _) = Program::serve(dir);
     let (code, said) = order(dir, "buy ALPH 10 10.00 --follow");
     assert!(code == 0 && said.contains("accepted: order 1"), "{code}: {said}");
@@ -115,11 +114,7 @@ fn members_controls_by_hand() {
     }
     let home = tempfile::tempdir().unwrap();
     let dir = home.path();
-    configure(dir);
-    let file = dir.join("rialto.toml");
-    let text =
-        std::fs::read_to_string(&file).unwrap().must_replace("cash =", "shares = 100\ncash =");
-    std::fs::write(&file, text).unwrap();
+    settings().funds("A001", "1000.00", 100).write(dir);
     let (venue, _) = Program::serve(dir);
     for (words, code, expected) in [
         ("sell ALPH 50 10.00", 0, "accepted: order 1"),
@@ -163,21 +158,16 @@ fn kinds_of_orders_by_hand() {
     }
     let home = tempfile::tempdir().unwrap();
     let dir = home.path();
-    let remote = format!("--gateway {} --user ALFA01 --key-file alfa01.key", configure(dir));
-    let file = dir.join("rialto.toml");
-    let more = format!(
-        "[[account]]\nname = \"FEES\"\nfirm = \"ALFA\"\ncash = \"0\"\n\
-         [orders]\nicebergs = true\nstops = true\ngood_till = true\nlasting_max = 10\n[auctions]\n\
-         [fees]\naccount = \"FEES\"\n[[fees.schedule]]\nname = \"ALL\"\nremove = \"0.003\"\nadd = \"-0.002\"\n\
-         [admin]\nlisten = \"127.0.0.1:{}\"\ntwo_people = false\n\
-         [[operator]]\nname = \"OP\"\nallow = [\"127.0.0.1\"]\nkey = \"{}\"\n",
-        free_port(),
-        "07".repeat(32)
-    );
-    let text = std::fs::read_to_string(&file)
-        .unwrap()
-        .must_replace("cash = \"1000", "shares = 500\ncash = \"5000");
-    std::fs::write(&file, text + &more).unwrap();
+    let settings = with_operator()
+        .funds("A001", "5000.00", 500)
+        .account("FEES", "ALFA")
+        .fees("FEES")
+        .set("orders.icebergs", true)
+        .set("orders.stops", true)
+        .set("orders.good_till", true)
+        .set("orders.lasting_max", 10)
+        .table("auctions");
+    let remote = configure(dir, &settings);
     let (venue, _) = Program::serve(dir);
     let check = |rows: &[(&str, i32, &str)]| {
         for (words, code, expected) in rows {
@@ -215,7 +205,7 @@ fn kinds_of_orders_by_hand() {
         ("buy ALPH 1 9.00 --exempt", 2, "only with `sell`"),
         ("buy ALPH 1 9.00 --tif close --json", 0, r#""tif":"close""#),
     ]);
-    let config = rialto::config::Config::load(&file).unwrap();
+    let config = rialto::config::Config::load(&dir.join("rialto.toml")).unwrap();
     let mut client =
         rialto::admin::Client::of(&config, Alpha::new("OP").unwrap(), [7; 32]).unwrap();
     let mut act = |deed| {
@@ -248,16 +238,9 @@ fn what_an_operator_adds_works_by_hand() {
     }
     let home = tempfile::tempdir().unwrap();
     let dir = home.path();
-    configure(dir);
-    let (file, port) = (dir.join("rialto.toml"), free_port());
-    let admin = format!(
-        "[admin]\nlisten = \"127.0.0.1:{port}\"\ntwo_people = false\n\
-         [[operator]]\nname = \"OP\"\nallow = [\"127.0.0.1\"]\nkey = \"{}\"\n",
-        "07".repeat(32)
-    );
-    std::fs::write(&file, std::fs::read_to_string(&file).unwrap() + &admin).unwrap();
+    with_operator().write(dir);
     let (venue, _) = Program::serve(dir);
-    let config = rialto::config::Config::load(&file).unwrap();
+    let config = rialto::config::Config::load(&dir.join("rialto.toml")).unwrap();
     let mut client =
         rialto::admin::Client::of(&config, Alpha::new("OP").unwrap(), [7; 32]).unwrap();
     let mut act = |deed| {

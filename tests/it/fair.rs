@@ -1,7 +1,8 @@
 //! No report before its public message, whatever threads publisher and egress have: agents are called one by one,
 //! the publisher last, and what arrives is looked at after each.
 
-use crate::roll::world::*;
+use crate::roll::market::*;
+use crate::venue::world::*;
 use rialto::config::AgentName;
 use rialto::net::{MemoryPort, Port};
 use rialto::topology::PlacedAgent;
@@ -9,18 +10,15 @@ use rialto::types::*;
 use rialto::wire::mold::{self, Packet};
 
 /// Publisher and egress on threads of their own.
-const APART: &str = r#"
-[[thread]]
-agents = ["ingress", "sequencer", "engine", "timer"]
-[[thread]]
-agents = ["publisher"]
-[[thread]]
-agents = ["egress"]
-[[thread]]
-agents = ["replayer", "retransmitter"]
-[[thread]]
-agents = ["archiver"]
-"#;
+fn apart() -> Settings {
+    use AgentName::*;
+    settings()
+        .thread(&[Ingress, Sequencer, Engine, Timer])
+        .thread(&[Publisher])
+        .thread(&[Egress])
+        .thread(&[Resender, Retransmitter])
+        .thread(&[Archiver])
+}
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Heard {
@@ -35,10 +33,10 @@ struct Scene {
 
 impl Scene {
     /// An open market whose publisher has its turn behind everybody else.
-    fn new(threads: &str) -> Scene {
-        let mut world = World::open(&format!("{TEXT}{threads}"));
+    fn new(settings: &Settings) -> Scene {
+        let mut world = open_market(settings);
         let line = world.network.join(world.config.feed.a, "10.0.3.1".parse().unwrap()).unwrap();
-        let venue = world.process.as_mut().unwrap();
+        let venue = world.venue.as_mut().unwrap();
         venue.agents.sort_by_key(|placed| placed.name == AgentName::Publisher);
         Scene { world, line }
     }
@@ -57,10 +55,9 @@ impl Scene {
             }
         });
         let firm = &mut self.world.firms[0];
-        let before = firm.reports().count();
-        let events = &mut firm.events;
-        firm.broker.poll(now, |event| events.push(event));
-        heard.extend((before..firm.reports().count()).map(|_| Heard::Report));
+        let before = firm.reports.len();
+        firm.poll(now);
+        heard.extend((before..firm.reports.len()).map(|_| Heard::Report));
         heard
     }
 
@@ -69,7 +66,7 @@ impl Scene {
         let mut heard = Vec::new();
         for turn in 0..cycles * self.world.venue().agents.len() {
             let now = self.world.now();
-            let agents = &mut self.world.process.as_mut().unwrap().agents;
+            let agents = &mut self.world.venue.as_mut().unwrap().agents;
             let at = turn % agents.len();
             agents[at].agent.duty_cycle(now);
             heard.extend(self.listen());
@@ -79,27 +76,19 @@ impl Scene {
 
     /// The publisher's thread stands still.
     fn take_publisher(&mut self) -> PlacedAgent {
-        self.world.process.as_mut().unwrap().take(&[AgentName::Publisher]).remove(0)
+        self.world.venue.as_mut().unwrap().take(&[AgentName::Publisher]).remove(0)
     }
 
     fn ahead_of_feed(&self) -> u64 {
-        let mut count = None;
-        for set in &self.world.venue().counters {
-            set.visit(&mut |name, value| {
-                if name == "ahead_of_feed" {
-                    count = Some(value);
-                }
-            });
-        }
-        count.expect("egress counts it")
+        self.world.counter("gateway_egress", "ahead_of_feed")
     }
 }
 
 #[test]
 fn a_report_leaves_after_its_public_message_however_the_agents_are_placed() {
     // An engine on another thread may commit between the turns of publisher and egress.
-    for threads in [APART, ""] {
-        let mut scene = Scene::new(threads);
+    for settings in [apart(), settings()] {
+        let mut scene = Scene::new(&settings);
         for _ in 0..3 {
             scene.enter();
             assert_eq!(scene.cycles(4), [Heard::Feed, Heard::Report]);
@@ -109,7 +98,7 @@ fn a_report_leaves_after_its_public_message_however_the_agents_are_placed() {
 
 #[test]
 fn the_services_see_the_mark_only_when_the_message_has_left() {
-    let mut scene = Scene::new("");
+    let mut scene = Scene::new(&settings());
     let publisher = scene.take_publisher();
     let page = scene.world.venue().day.control().clone();
     let committed = || page.committed(rialto::store::LogIndex::Event).seq;
@@ -117,14 +106,14 @@ fn the_services_see_the_mark_only_when_the_message_has_left() {
     scene.enter();
     scene.cycles(2);
     assert!(committed() > before && page.published() == Some(before));
-    scene.world.process.as_mut().unwrap().agents.push(publisher);
+    scene.world.venue.as_mut().unwrap().agents.push(publisher);
     assert_eq!(scene.cycles(1), [Heard::Feed]);
     assert_eq!(page.published(), Some(committed()));
 }
 
 #[test]
 fn a_feed_that_stands_still_holds_no_report_for_ever() {
-    let mut scene = Scene::new(APART);
+    let mut scene = Scene::new(&apart());
     let publisher = scene.take_publisher();
     scene.enter();
     for _ in 0..100 {
@@ -137,7 +126,7 @@ fn a_feed_that_stands_still_holds_no_report_for_ever() {
     scene.enter();
     assert_eq!(scene.cycles(3), [Heard::Report]);
     assert_eq!(scene.ahead_of_feed(), 2);
-    scene.world.process.as_mut().unwrap().agents.push(publisher);
+    scene.world.venue.as_mut().unwrap().agents.push(publisher);
     assert!(scene.cycles(2).contains(&Heard::Feed));
     scene.enter();
     assert_eq!(scene.cycles(4), [Heard::Feed, Heard::Report]);

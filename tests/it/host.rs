@@ -1,5 +1,6 @@
 //! What a host may not give: a test that cannot run says so past the harness's capture.
 
+use crate::venue::world::Settings;
 use rialto::clock::{Clock, SystemClock};
 use rialto::testing::skipped;
 use std::net::UdpSocket;
@@ -33,8 +34,24 @@ pub fn free_port() -> u16 {
     }
 }
 
-/// A line of `[venue]`: it is noon there, so that no restart finds that its day is over.
-pub fn noon() -> String {
+/// `venue.zone_offset_minutes` of a zone where it is noon, so that no restart finds that its day is over.
+pub fn noon() -> i64 {
     let second = (SystemClock::new().now().0 / 1_000_000_000 % 86_400) as i64;
-    format!("zone_offset_minutes = {}\n", (43_200 - second) / 60)
+    (43_200 - second) / 60
+}
+
+/// A small venue for a process of this host, on free ports and at noon. It has no symbols or members yet.
+pub fn local_venue(name: &str) -> Settings {
+    let feed_port = free_port();
+    Settings::small()
+        .on_real_files()
+        .set("venue.name", name)
+        .set("venue.zone_offset_minutes", noon())
+        .set("capacity.orders_max", 1_000)
+        .set("capacity.hot_segments_max", 4)
+        .set("gateway.listen", format!("127.0.0.1:{}", free_port()))
+        .set("feed.interface", "127.0.0.1")
+        .set("feed.a", format!("239.192.250.1:{feed_port}"))
+        .set("feed.b", format!("239.192.250.2:{feed_port}"))
+        .set("feed.repair", format!("127.0.0.1:{feed_port}"))
 }

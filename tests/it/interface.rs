@@ -41,7 +41,7 @@ fn venue(address: Ipv4Addr, path: &str) -> tempfile::TempDir {
     let dir = if shm.is_dir() { tempfile::tempdir_in(shm) } else { tempfile::tempdir() }.unwrap();
     let text = include_str!("../../rialto.toml")
         .must_replace("127.0.0.1", &address.to_string())
-        .must_replace("[venue]\n", &format!("[venue]\n{}", noon()))
+        .must_replace("[venue]\n", &format!("[venue]\nzone_offset_minutes = {}\n", noon()))
         .must_replace("hot = \"auto\"", "hot = \"hot\"")
         .must_replace("degraded = false", "degraded = true")
         .must_replace("segment_mib = 4", "segment_mib = 1")

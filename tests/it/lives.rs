@@ -1,54 +1,43 @@
 //! The program as an operator runs it: killed, without its hot tier, on the next day, twice.
 
-use crate::host::{free_port, noon};
+use crate::host::local_venue;
 use crate::program::{Program, rialto};
+use crate::venue::world::Settings;
 use rialto::guard::{command_checksum, crash};
 use rialto::store::{DayView, LogIndex};
-use rialto::testing::MustReplace;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
+
+/// Each call has other ports.
+fn settings(durability: &str) -> Settings {
+    local_venue("LIVES")
+        .set("venue.incarnation", "A")
+        .set("venue.durability", durability)
+        .symbol("ALPH")
+        .member("ALFA", "A001", "ALFA01")
+        .funds("A001", "1000.00", 0)
+        .operator("ANNA", [0x0a; 32])
+        .operator("BERT", [0x0b; 32])
+}
 
 /// A configuration in a directory of its own, hot tier and all.
 struct Place {
     dir: tempfile::TempDir,
+    settings: Settings,
 }
 
 impl Place {
     fn new(durability: &str) -> Place {
         let shm = Path::new("/dev/shm");
         let dir = if shm.is_dir() { tempfile::tempdir_in(shm) } else { tempfile::tempdir() };
-        let place = Place { dir: dir.unwrap() };
-        let (gateway, repair) = (free_port(), free_port());
-        let text = format!(
-            "[venue]\nname = \"LIVES\"\nincarnation = \"A\"\ndata = \"data\"\nhot = \"hot\"\ndegraded = true\n\
-             durability = \"{durability}\"\ntest_keys = true\n{}\
-             [capacity]\norders_max = 1000\nsegment_mib = 1\nhot_segments_max = 4\n\
-             [gateway]\nlisten = \"127.0.0.1:{gateway}\"\n\
-             [feed]\ninterface = \"127.0.0.1\"\na = \"239.192.250.1:{repair}\"\n\
-             b = \"239.192.250.2:{repair}\"\nrepair = \"127.0.0.1:{repair}\"\n\
-             [[symbol]]\nname = \"ALPH\"\n[[firm]]\nname = \"ALFA\"\n\
-             [[account]]\nname = \"A001\"\nfirm = \"ALFA\"\ncash = \"1000.00\"\n\
-             [[session]]\nuser = \"ALFA01\"\nfirm = \"ALFA\"\naccount = \"A001\"\n\
-             allow = [\"127.0.0.1\"]\nkey = \"{}\"\n\
-             [[operator]]\nname = \"ANNA\"\nkey = \"{}\"\n\
-             [[operator]]\nname = \"BERT\"\nkey = \"{}\"\n",
-            noon(),
-            "01".repeat(32),
-            "0a".repeat(32),
-            "0b".repeat(32)
-        );
-        std::fs::write(place.path("rialto.toml"), text).unwrap();
-        place
+        let dir = dir.unwrap();
+        let settings = settings(durability);
+        settings.write(dir.path());
+        Place { dir, settings }
     }
 
     fn path(&self, name: &str) -> PathBuf {
         self.dir.path().join(name)
-    }
-
-    fn set(&self, from: &str, to: &str) {
-        let file = self.path("rialto.toml");
-        let text = std::fs::read_to_string(&file).unwrap();
-        std::fs::write(&file, text.must_replace(from, to)).unwrap();
     }
 
     /// Starts it, and returns when it serves: the process and the line that says so.
@@ -141,7 +130,7 @@ fn without_its_hot_tier_the_day_goes_on_or_says_how() {
         let why = place.refused();
         assert!(why.contains("set `incarnation = \"B\"` in [venue]"), "{why}");
     }
-    place.set("incarnation = \"A\"", "incarnation = \"B\"");
+    place.settings.clone().set("venue.incarnation", "B").write(place.dir.path());
     let (child, ready) = place.start();
     assert!(ready.contains(" 0 commands recovered"), "{ready}");
     child.terminate();
@@ -162,10 +151,8 @@ fn a_second_venue_on_the_same_data_is_refused() {
     }
     let place = Place::new("memory");
     let (child, _) = place.start();
-    place.set("[gateway]\nlisten = \"127.0.0.1:", "[gateway]\nlisten = \"127.0.0.2:");
-    place.set("repair = \"127.0.0.1:", "repair = \"127.0.0.2:");
-    place.set("239.192.250.1", "239.192.251.1");
-    place.set("239.192.250.2", "239.192.251.2");
+    // The same file, but for its ports.
+    settings("memory").write(place.dir.path());
     let why = place.refused();
     assert!(why.contains(&format!("locked by process {}", child.id())), "{why}");
     child.terminate();

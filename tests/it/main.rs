@@ -5,12 +5,11 @@
 //!
 //! | harness | what it is | a suite that uses it |
 //! |---|---|---|
-//! | [`venue::Venue`] | all agents on one thread, each within reach; a raw client that sends exact bytes | `journeys` |
-//! | [`assembled::Assembled`] | a venue as its configuration makes it: days, snapshots, repair | `silent`, by way of `roll::world` |
+//! | [`venue::world::World`] | the test venue: the product's assembly on one thread, with brokers and a subscriber | `roll` |
+//! | [`venue::Venue`] | agents that are wired by hand, so that a test can reach into each | `journeys` |
 //! | [`program::Program`] | the program `rialto` as a process of this host | `lives` |
 //!
-//! `roll::world` is the second with brokers and a subscriber of the library, `snapshot::world` the second on a
-//! simulated disk.
+//! [`venue::world::Settings`] builds the configuration for the first and the last.
 //! `feed` needs no venue: it writes the event log by hand.
 //!
 //! Some tests prove more the longer they run: `cargo test` runs a short form of them, `cargo test --release
@@ -18,7 +17,6 @@
 
 mod access;
 mod alloc;
-mod assembled;
 mod attack;
 mod audit;
 mod backpressure;

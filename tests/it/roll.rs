@@ -1,13 +1,14 @@
-//! The day's roll, whole venues: assembled from a configuration on a network in memory and a clock
-//! moved by hand, with brokers and a subscriber of the libraries. `world` has the surroundings.
+//! The change from one day to the next, with brokers and a subscriber.
 
 mod acts;
 mod auctions;
 mod crash;
 mod hours;
 mod rules;
-pub mod world;
+pub mod market;
 
+use crate::venue::world::*;
+use market::*;
 use rialto::broker::{BrokerEvent, NewOrder, SettledBy};
 use rialto::exchange::event::EventBody;
 use rialto::exchange::genesis::Limits;
@@ -16,7 +17,6 @@ use rialto::topology::{Next, StartError, next_day};
 use rialto::types::*;
 use rialto::wire::ouch::Outbound;
 use std::collections::BTreeMap;
-use world::*;
 
 fn name(text: &str) -> SessionName {
     SessionName::new(text).unwrap()
@@ -54,7 +54,7 @@ fn moved(days: u64) -> Holdings {
 
 #[test]
 fn cash_and_shares_are_carried_and_every_number_starts_anew() {
-    let mut world = World::open(TEXT);
+    let mut world = open_market(&settings());
     for day in 1..=3u64 {
         let date = format!("2025-01-0{}", day + 1);
         let session = format!("00{}", day + 1);
@@ -84,10 +84,10 @@ fn cash_and_shares_are_carried_and_every_number_starts_anew() {
         assert!(ended.ends_with(&date));
         let (exchange, _) = replayed(&ended);
         assert_eq!(holdings(&exchange), moved(day));
-        assert!(!world.home.path().join("hot").join(format!("RIALTO-{date}")).exists());
+        assert!(!world.hot().join(format!("RIALTO-{date}")).exists());
         for firm in &world.firms {
             assert_eq!(firm.events.last(), Some(&BrokerEvent::EndOfDay));
-            let last = firm.reports().last().unwrap();
+            let last = firm.reports.last().unwrap();
             assert!(matches!(last.1, Outbound::SystemEvent(s) if s.code == b'E'), "{last:?}");
         }
         assert_eq!(world.heard.ends.len(), day as usize);
@@ -104,6 +104,7 @@ fn cash_and_shares_are_carried_and_every_number_starts_anew() {
         assert!(matches!(world.start(), Err(StartError::BetweenDays { .. })));
         for firm in &mut world.firms {
             firm.events.clear();
+            firm.reports.clear();
             firm.broker.login();
         }
         world.run(SECOND);
@@ -123,7 +124,7 @@ fn cash_and_shares_are_carried_and_every_number_starts_anew() {
 
 #[test]
 fn the_old_name_is_answered_with_the_new_one() {
-    let mut world = World::open(TEXT);
+    let mut world = open_market(&settings());
     trade(&mut world);
     world.skip_to(MIDNIGHT.plus(17 * HOUR));
     world.roll_off();
@@ -131,7 +132,7 @@ fn the_old_name_is_answered_with_the_new_one() {
     world.clock.set(MIDNIGHT.plus(33 * HOUR));
     world.start().unwrap();
     let old = name("FIRM00A002");
-    let firm = Firm::new(&world, 0, |config| {
+    let firm = world.firm(0, |config| {
         config.wanted = old;
         config.start_at = rialto::broker::StartAt::Report(9);
     });
@@ -139,7 +140,7 @@ fn the_old_name_is_answered_with_the_new_one() {
     world.until(|w| w.firms[0].broker.is_caught_up());
     let new = name("FIRM00A003");
     assert!(world.firms[0].has(BrokerEvent::SessionChanged { old, new }));
-    let numbers: Vec<u64> = world.firms[0].reports().map(|r| r.0).collect();
+    let numbers: Vec<u64> = world.firms[0].reports.iter().map(|r| r.0).collect();
     assert_eq!(numbers, [1]);
     let urn = world.firms[0].broker.enter(&order(Side::Sell, "AAPL", 1, 50_0000)).unwrap().urn;
     assert_eq!(urn, Urn(1));
@@ -147,7 +148,7 @@ fn the_old_name_is_answered_with_the_new_one() {
 
 #[test]
 fn many_orders_expire_in_bounded_steps() {
-    let mut world = World::open(TEXT);
+    let mut world = open_market(&settings());
     const ORDERS: u32 = 10_500;
     for i in 0..ORDERS {
         let firm = (i % 2) as usize;
@@ -175,7 +176,7 @@ fn many_orders_expire_in_bounded_steps() {
     assert!(expired.values().all(|&n| n <= 256));
     assert_eq!(holdings(&exchange), moved(0), "what orders held is free again");
     for firm in &world.firms {
-        let canceled = firm.reports().filter(|r| matches!(r.1, Outbound::Canceled(_))).count();
+        let canceled = firm.reports.iter().filter(|r| matches!(r.1, Outbound::Canceled(_))).count();
         assert_eq!(canceled as u32, ORDERS / 2);
         assert_eq!(firm.events.last(), Some(&BrokerEvent::EndOfDay));
     }
@@ -183,7 +184,7 @@ fn many_orders_expire_in_bounded_steps() {
 
 #[test]
 fn orders_in_flight_at_the_end_are_applied_or_taken_back_never_both() {
-    let mut world = World::open(TEXT);
+    let mut world = open_market(&settings());
     world.skip_to(MIDNIGHT.plus(17 * HOUR - 20 * MS));
     let mut sent = 0;
     // The end falls somewhere among these.
@@ -197,8 +198,7 @@ fn orders_in_flight_at_the_end_are_applied_or_taken_back_never_both() {
         // Brokers send, the venue's agents take their turns, nobody waits for rest.
         let now = world.clock.advance(MS);
         for firm in &mut world.firms {
-            let events = &mut firm.events;
-            firm.broker.poll(now, |event| events.push(event));
+            firm.poll(now);
         }
         for turn in 0..10 {
             world.step_agent(turn);
@@ -210,7 +210,7 @@ fn orders_in_flight_at_the_end_are_applied_or_taken_back_never_both() {
     let (mut reported, mut withdrawn) = (0, 0);
     for firm in &world.firms {
         assert_eq!(firm.events.last(), Some(&BrokerEvent::EndOfDay));
-        for settled in firm.settled() {
+        for settled in &firm.settled {
             match settled.by {
                 SettledBy::Report => reported += 1,
                 SettledBy::Withdrawn => withdrawn += 1,
@@ -229,7 +229,7 @@ fn orders_in_flight_at_the_end_are_applied_or_taken_back_never_both() {
 
 #[test]
 fn an_ended_day_still_answers_replay_and_repair() {
-    let mut world = World::open(TEXT);
+    let mut world = open_market(&settings());
     trade(&mut world);
     // One firm and the subscriber are cut off when the day ends, for less than the dead time.
     world.skip_to(MIDNIGHT.plus(17 * HOUR - 100 * MS));
@@ -241,7 +241,7 @@ fn an_ended_day_still_answers_replay_and_repair() {
         world.network.set_cut(world.config.feed.b, cut);
     };
     cut(&world, true);
-    world.until(World::over);
+    world.until(|world| world.over());
     world.run(3 * SECOND);
     assert!(!world.firms[0].has(BrokerEvent::EndOfDay));
     assert_eq!(world.firms[1].events.last(), Some(&BrokerEvent::EndOfDay));
@@ -249,12 +249,12 @@ fn an_ended_day_still_answers_replay_and_repair() {
     cut(&world, false);
     world.run(1_200 * MS);
     assert_eq!(world.firms[0].events.last(), Some(&BrokerEvent::EndOfDay));
-    let numbers: Vec<u64> = world.firms[0].reports().map(|r| r.0).collect();
+    let numbers: Vec<u64> = world.firms[0].reports.iter().map(|r| r.0).collect();
     assert_eq!(numbers, (1..=numbers.len() as u64).collect::<Vec<_>>());
-    let last = world.firms[0].reports().last().unwrap();
+    let last = world.firms[0].reports.last().unwrap();
     assert!(matches!(last.1, Outbound::SystemEvent(s) if s.code == b'E'), "{last:?}");
     assert_eq!(world.heard.ends.len(), 1);
-    assert!(world.feed.counters().repaired > 0);
+    assert!(world.feed.as_ref().unwrap().counters().repaired > 0);
     assert!(world.venue().status.day_over().is_some());
     // A login to a day that is over is refused; the next one is logged in to by itself.
     world.firms[0].broker.login();
@@ -262,22 +262,22 @@ fn an_ended_day_still_answers_replay_and_repair() {
     assert!(!world.firms[0].broker.is_bound());
     assert!(world.firms[0].events.iter().any(|e| matches!(e, BrokerEvent::Refused { .. })));
     // And it is told the end again by the next process, should this one die now.
-    world.crash();
+    world.kill();
     world.start().unwrap();
     assert!(world.over());
     let before = world.heard.sessions.clone();
     world.run(SECOND);
     assert_eq!(world.heard.sessions, before);
     assert!(!world.day("2025-01-02").join("ended").exists(), "only when it was served");
-    world.end_day();
+    world.close_day();
     assert!(world.day("2025-01-02").join("ended").exists());
 }
 
 #[test]
 fn a_day_that_nobody_ended_is_ended_before_the_next_begins() {
-    let mut world = World::open(TEXT);
+    let mut world = open_market(&settings());
     trade(&mut world);
-    world.crash();
+    world.kill();
     // Down over the end of the day and the whole next date.
     world.clock.set(MIDNIGHT.plus(2 * 24 * HOUR + 10 * HOUR));
     world.start().unwrap();
@@ -298,7 +298,7 @@ fn a_day_that_nobody_ended_is_ended_before_the_next_begins() {
     assert_eq!(opening(&world.venue().genesis), moved(1));
     // Once only: a restart finds it begun.
     world.run(SECOND);
-    world.crash();
+    world.kill();
     world.start().unwrap();
     assert_eq!(world.venue().facts.carried_from, None);
     assert!(!world.venue().facts.configuration_differs);

@@ -1,9 +1,11 @@
 //! A front that is switched on and off, as on a node of a cluster. Silent, it refuses logins and repairs the feed;
 //! switched on, the same agents serve.
 
-use crate::roll::world::*;
+use crate::roll::market::*;
 use crate::venue::client::{RawClient, Received, buy};
+use crate::venue::world::*;
 use rialto::broker::BrokerEvent;
+use rialto::config::AgentName;
 use rialto::exchange::mass::STEP_ORDERS;
 use rialto::net::{MemoryPort, Port};
 use rialto::publisher::RESENT_MESSAGES;
@@ -33,13 +35,13 @@ fn commands(world: &World) -> Seq {
 
 /// Executions that each firm was told.
 fn executions(world: &World) -> [usize; 2] {
-    let is_one = |(_, report): &(u64, Outbound)| matches!(report, Outbound::Executed(_));
-    [0, 1].map(|firm| world.firms[firm].reports().filter(is_one).count())
+    let is_one = |(_, report): &&(u64, Outbound)| matches!(report, Outbound::Executed(_));
+    [0, 1].map(|firm| world.firms[firm].reports.iter().filter(is_one).count())
 }
 
 /// An open market behind a switch, in term 3, and a client that has not logged in.
 fn serving(flags: u8) -> (World, Switch, RawClient) {
-    let mut world = World::new(TEXT, MIDNIGHT.plus(9 * HOUR));
+    let mut world = world_at(&settings(), MIDNIGHT.plus(9 * HOUR));
     let switch = Switch::silent();
     world.start_behind(&switch).unwrap();
     switch.serve(3);
@@ -112,10 +114,10 @@ fn numbers(line: &mut MemoryPort) -> Vec<u64> {
 
 #[test]
 fn a_silent_front_sequences_nothing_and_serves_once_it_is_switched_on() {
-    let mut world = World::new(TEXT, MIDNIGHT.plus(9 * HOUR));
+    let mut world = world_at(&settings(), MIDNIGHT.plus(9 * HOUR));
     let switch = Switch::silent();
     world.start_behind(&switch).unwrap();
-    world.firms = vec![Firm::new(&world, 0, |_| {}), Firm::new(&world, 1, |_| {})];
+    world.add_firms();
     let mut line = world.network.join(world.config.feed.a, STRANGER).unwrap();
     let mut asker = world.network.bind(SocketAddrV4::new(STRANGER, 7_000)).unwrap();
 
@@ -145,11 +147,11 @@ fn a_silent_front_sequences_nothing_and_serves_once_it_is_switched_on() {
 
 #[test]
 fn a_silent_front_follows_a_day_that_others_have_traded_in() {
-    let mut world = World::open(TEXT);
+    let mut world = open_market(&settings());
     world.firms[0].broker.enter(&order(Side::Sell, "AAPL", 300, 50_0000)).unwrap();
     world.run(10 * MS);
     let heard = world.heard.sessions[0].1;
-    world.crash();
+    world.kill();
     let switch = Switch::silent();
     world.start_behind(&switch).unwrap();
     let before = commands(&world);
@@ -196,7 +198,7 @@ fn each_turn_tells_bound_clients_its_epoch() {
     let login = signed_login(&mut world, &mut client);
     assert!(matches!(answer(&mut world, &mut client, &login), Block::Accepted(a) if a.epoch == 3));
     // This process knows the login from the log only, as another node does.
-    world.crash();
+    world.kill();
     switch.silence();
     world.start_behind(&switch).unwrap();
     // The last two turns follow the one before without a silent cycle.
@@ -259,14 +261,12 @@ fn a_silent_node_repairs_up_to_the_leaders_number_and_takes_over_from_there() {
     rest_orders(&mut world, &mut client, 10);
     let early = world.venue().released.get();
     // Orders are applied and not published, as on a follower.
-    let agents = &mut world.process.as_mut().unwrap().agents;
-    let at = agents.iter().position(|placed| placed.agent.name() == "publisher").unwrap();
-    let publisher = agents.remove(at);
+    world.still = Some(AgentName::Publisher);
     rest_orders(&mut world, &mut client, 1);
     world.run(150 * MS); // egress gives up on the feed
     rest_orders(&mut world, &mut client, 2_999);
     switch.silence();
-    world.process.as_mut().unwrap().agents.insert(at, publisher);
+    world.still = None;
     let (leaders, last) = (early + 2_500, early + 3_000);
     let mut line = world.network.join(world.config.feed.a, STRANGER).unwrap();
     let mut asker = world.network.bind(SocketAddrV4::new(STRANGER, 7_000)).unwrap();
@@ -289,7 +289,7 @@ fn a_silent_node_repairs_up_to_the_leaders_number_and_takes_over_from_there() {
     assert_eq!(numbers(&mut line), recent, "in the first cycle");
     switch.silence();
     world.venue().released.follow(last + 100);
-    world.crash();
+    world.kill();
     world.start_behind(&switch).unwrap();
     world.run(10 * MS);
     switch.serve(6);

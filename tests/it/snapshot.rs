@@ -1,9 +1,10 @@
 //! Start from a snapshot: the same to brokers and subscribers as a start from Genesis; and whatever
 //! is wrong with snapshots, a start finds an older one or does the whole day again.
 
-mod world;
+mod scene;
 
 use crate::length;
+use crate::venue::world::MS;
 use rialto::agent::Agent;
 use rialto::exchange::command::Command;
 use rialto::exchange::event::Event;
@@ -11,13 +12,13 @@ use rialto::replay::{Until, replay};
 use rialto::snapshot;
 use rialto::store::{DayView, Faults, HEADER_BYTES, LogIndex, Storage, Tier};
 use rialto::types::*;
+use scene::Scene;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
 use std::sync::Arc;
-use world::{MS, World};
 
 /// What two brokers and a subscriber are told again after a restart: reports by session, messages.
-fn told(world: &mut World, reports: [u64; 2], messages: u64) -> Vec<(u64, String)> {
+fn told(world: &mut Scene, reports: [u64; 2], messages: u64) -> Vec<(u64, String)> {
     let mut told = Vec::new();
     for (slot, last) in reports.into_iter().enumerate() {
         let near = last.saturating_sub(30);
@@ -38,9 +39,7 @@ fn told(world: &mut World, reports: [u64; 2], messages: u64) -> Vec<(u64, String
 
 #[test]
 fn a_start_from_a_snapshot_tells_the_same_as_one_from_genesis() {
-    let mut world = World::new(1, "memory");
-    world.login(0);
-    world.login(1);
+    let mut world = Scene::logged_in(1, "memory");
     world.trade(1_400);
     let covered = world.snapshot();
     // Behind it: trades, a login that displaces, a logoff, and orders that rest.
@@ -52,7 +51,7 @@ fn a_start_from_a_snapshot_tells_the_same_as_one_from_genesis() {
     let messages = world.venue().released.get();
     let applied = world.venue().status.applied();
     world.kill();
-    world.start();
+    world.restart().unwrap();
     let facts = world.venue().facts.clone();
     assert_eq!(facts.snapshot, covered);
     assert_eq!(facts.commands, applied.0);
@@ -66,7 +65,7 @@ fn a_start_from_a_snapshot_tells_the_same_as_one_from_genesis() {
     world.check_logs();
     world.kill();
     world.remove_snapshots();
-    world.start();
+    world.restart().unwrap();
     assert_eq!(world.venue().facts.snapshot, Seq(0));
     assert_eq!(world.venue().status.phase(), phase);
     world.run(5 * MS);
@@ -79,31 +78,21 @@ fn a_start_from_a_snapshot_tells_the_same_as_one_from_genesis() {
 /// One pass checks, executes and compares the logs behind the snapshot. Nothing of them is left for the engine.
 #[test]
 fn a_start_goes_through_the_logs_behind_the_snapshot_once() {
-    let compared_by_engine = |world: &World| {
-        let sets = &world.venue().counters;
-        let outbound = sets.iter().find(|set| set.agent() == "sequencer_outbound").unwrap();
-        let mut compared = None;
-        outbound.visit(&mut |name, value| {
-            compared = compared.or((name == "compared").then_some(value))
-        });
-        compared.unwrap()
-    };
+    let compared_by_engine = |world: &Scene| world.counter("sequencer_outbound", "compared");
     for level in ["memory", "disk"] {
-        let mut world = World::new(14, level);
-        world.login(0);
-        world.login(1);
+        let mut world = Scene::logged_in(14, level);
         world.trade(40);
         let covered = world.snapshot();
         world.trade(300);
         let applied = world.venue().status.applied();
         world.kill();
-        world.start();
+        world.restart().unwrap();
         assert_eq!((world.venue().facts.snapshot, compared_by_engine(&world)), (covered, 0));
         let state = world.venue().status.state_hash();
         assert_eq!(state.0, applied);
         world.kill();
         world.remove_snapshots();
-        world.start();
+        world.restart().unwrap();
         assert!(compared_by_engine(&world) > 300);
         assert_eq!(world.venue().status.state_hash(), state);
     }
@@ -111,43 +100,35 @@ fn a_start_goes_through_the_logs_behind_the_snapshot_once() {
 
 #[test]
 fn an_event_behind_the_snapshot_that_no_command_made_refuses_the_start() {
-    let mut world = World::new(15, "memory");
-    world.login(0);
-    world.login(1);
+    let mut world = Scene::logged_in(15, "memory");
     world.trade(20);
     world.snapshot();
     world.trade(20);
     world.kill();
     world.forge_an_event();
-    let refused = catch_unwind(AssertUnwindSafe(|| world.start())).unwrap_err();
-    let text = refused.downcast_ref::<String>().expect("a text");
+    let text = world.restart().unwrap_err().to_string();
     assert!(text.contains("in the log is not what command"), "{text}");
 }
 
 #[test]
 fn a_term_that_falls_behind_the_snapshot_refuses_the_start() {
-    let mut world = World::new(16, "memory");
-    world.login(0);
-    world.login(1);
+    let mut world = Scene::logged_in(16, "memory");
     world.trade(20);
     world.snapshot();
     world.kill();
     world.forge_a_command(Command::Tick, 2);
-    world.start();
+    world.restart().unwrap();
     world.login(0);
     world.login(1);
     world.trade(20);
     world.stop_well();
-    let refused = catch_unwind(AssertUnwindSafe(|| world.start())).unwrap_err();
-    let text = refused.downcast_ref::<String>().expect("a text");
+    let text = world.restart().unwrap_err().to_string();
     assert!(text.contains("term went back"), "{text}");
 }
 
 #[test]
 fn lives_from_snapshot_to_snapshot() {
-    let mut world = World::new(2, "memory");
-    world.login(0);
-    world.login(1);
+    let mut world = Scene::logged_in(2, "memory");
     let mut last = Seq(0);
     for life in 0..6u64 {
         world.trade(30 + life as u32 * 11);
@@ -157,7 +138,7 @@ fn lives_from_snapshot_to_snapshot() {
         world.trade(7);
         let before = [world.last_report(0), world.last_report(1)];
         world.kill();
-        world.start();
+        world.restart().unwrap();
         assert_eq!(world.venue().facts.snapshot, last, "life {life}");
         world.run(5 * MS);
         for (slot, last) in before.into_iter().enumerate() {
@@ -174,22 +155,20 @@ fn lives_from_snapshot_to_snapshot() {
 
 #[test]
 fn a_damaged_snapshot_gives_way_to_an_older_one_and_at_last_to_genesis() {
-    let mut world = World::new(3, "memory");
-    world.login(0);
-    world.login(1);
+    let mut world = Scene::logged_in(3, "memory");
     let mut taken = Vec::new();
     for _ in 0..4 {
         world.trade(20);
         taken.push(world.snapshot());
     }
     let dir = world.day_dir();
-    let kept = snapshot::list(&*world.storage, &dir).unwrap();
+    let kept = snapshot::list(&*world.files(), &dir).unwrap();
     assert_eq!(kept, [taken[3], taken[2], taken[1]], "the last three");
     let files: Vec<_> = kept.iter().map(|&seq| dir.join(snapshot::name_of(seq))).collect();
-    let whole: Vec<Vec<u8>> = files.iter().map(|f| world.storage.look(f).unwrap()).collect();
-    let put_back = |world: &World| {
+    let whole: Vec<Vec<u8>> = files.iter().map(|f| world.storage().look(f).unwrap()).collect();
+    let put_back = |world: &Scene| {
         for (file, bytes) in files.iter().zip(&whole) {
-            world.storage.put(file, bytes).unwrap();
+            world.storage().put(file, bytes).unwrap();
         }
     };
     let header = 160;
@@ -199,18 +178,18 @@ fn a_damaged_snapshot_gives_way_to_an_older_one_and_at_last_to_genesis() {
     for at in places {
         world.kill();
         put_back(&world);
-        assert!(world.storage.damage(&files[0], at, 0x10));
-        world.start();
+        assert!(world.storage().damage(&files[0], at, 0x10));
+        world.restart().unwrap();
         assert_eq!(world.venue().facts.snapshot, taken[2], "damage at {at}");
-        assert!(!world.storage.exists(&files[0]), "it is put aside");
+        assert!(!world.storage().exists(&files[0]), "it is put aside");
         world.run(3 * MS);
     }
     world.kill();
     put_back(&world);
     for (file, at) in files.iter().zip([3, 170, 400]) {
-        assert!(world.storage.damage(file, at, 0xFF));
+        assert!(world.storage().damage(file, at, 0xFF));
     }
-    world.start();
+    world.restart().unwrap();
     assert_eq!(world.venue().facts.snapshot, Seq(0), "from Genesis");
     world.trade(5);
     world.check_logs();
@@ -218,9 +197,7 @@ fn a_damaged_snapshot_gives_way_to_an_older_one_and_at_last_to_genesis() {
 
 #[test]
 fn damage_before_a_snapshot_that_the_feed_would_say_again_is_named() {
-    let mut world = World::new(12, "memory");
-    world.login(0);
-    world.login(1);
+    let mut world = Scene::logged_in(12, "memory");
     world.trade(60);
     let covered = world.snapshot();
     world.trade(2);
@@ -239,29 +216,26 @@ fn damage_before_a_snapshot_that_the_feed_would_say_again_is_named() {
     world.kill();
     let file = Path::new("/memory/hot/RIALTO-2025-01-02/event-0000000000.seg");
     // In its payload: lengths and numbers stay right, only the checksum tells.
-    assert!(world.storage.damage(file, place + HEADER_BYTES as u64, 0x01));
-    let refused = catch_unwind(AssertUnwindSafe(|| world.start())).unwrap_err();
-    let text = refused.downcast_ref::<String>().expect("a text");
+    assert!(world.storage().damage(file, place + HEADER_BYTES as u64, 0x01));
+    let text = world.restart().unwrap_err().to_string();
     assert!(text.contains(&format!("log position {place} is damaged")), "{text}");
     // With the good byte back it starts from the snapshot as ever.
-    assert!(world.storage.damage(file, place + HEADER_BYTES as u64, 0x01));
-    world.start();
+    assert!(world.storage().damage(file, place + HEADER_BYTES as u64, 0x01));
+    world.restart().unwrap();
     assert_eq!(world.venue().facts.snapshot, covered);
 }
 
 #[test]
 fn what_is_wrong_with_a_log_leaves_the_snapshots_where_they_are() {
-    let mut world = World::new(13, "disk");
-    world.login(0);
-    world.login(1);
+    let mut world = Scene::logged_in(13, "disk");
     let taken = [40, 40].map(|rounds| {
         world.trade(rounds);
         world.snapshot()
     });
     let dir = world.day_dir();
-    let there = |world: &World| snapshot::list(&*world.storage, &dir).unwrap();
+    let there = |world: &Scene| snapshot::list(&*world.files(), &dir).unwrap();
     let path = dir.join(snapshot::name_of(taken[1]));
-    let last = snapshot::read(&*world.storage, &path).unwrap().reach;
+    let last = snapshot::read(&*world.files(), &path).unwrap().reach;
     world.trade(20);
     world.kill();
 
@@ -269,56 +243,52 @@ fn what_is_wrong_with_a_log_leaves_the_snapshots_where_they_are() {
     let file = Path::new("/memory/hot/RIALTO-2025-01-02/command-0000000000.seg");
     let end = last[LogIndex::Command as usize].end;
     for at in [last[LogIndex::Command as usize].start, end] {
-        assert!(world.storage.damage(file, at + HEADER_BYTES as u64, 0x01));
-        catch_unwind(AssertUnwindSafe(|| world.start())).expect_err("damaged");
+        assert!(world.storage().damage(file, at + HEADER_BYTES as u64, 0x01));
+        world.restart().expect_err("damaged");
         assert_eq!(there(&world), [taken[1], taken[0]]);
-        assert!(world.storage.damage(file, at + HEADER_BYTES as u64, 0x01));
+        assert!(world.storage().damage(file, at + HEADER_BYTES as u64, 0x01));
     }
     // A disk that does not take the rest of the logs.
-    let well = world.storage.faults(Tier::Disk);
-    world.storage.set_faults(Tier::Disk, Faults { sync_eio_ppm: 1_000_000, ..well });
-    let refused = catch_unwind(AssertUnwindSafe(|| world.start())).unwrap_err();
-    let text = refused.downcast_ref::<String>().expect("a text");
+    let well = world.storage().faults(Tier::Disk);
+    world.storage().set_faults(Tier::Disk, Faults { sync_eio_ppm: 1_000_000, ..well });
+    let text = world.restart().unwrap_err().to_string();
     assert!(text.contains("Input/output error"), "{text}");
     assert_eq!(there(&world), [taken[1], taken[0]]);
-    world.storage.set_faults(Tier::Disk, well);
-    world.start();
+    world.storage().set_faults(Tier::Disk, well);
+    world.restart().unwrap();
     assert_eq!(world.venue().facts.snapshot, taken[1]);
     world.check_logs();
 }
 
 #[test]
 fn a_snapshot_of_another_day_or_ahead_of_the_log_is_refused() {
-    let mut other = World::new(4, "memory");
-    other.login(0);
-    other.login(1);
+    let mut other = Scene::logged_in(4, "memory");
     other.trade(60);
     let foreign = other.snapshot();
     let file = other.day_dir().join(snapshot::name_of(foreign));
-    let bytes = other.storage.look(&file).unwrap();
+    let bytes = other.storage().look(&file).unwrap();
 
-    let mut world = World::new(5, "memory");
-    world.login(0);
-    world.login(1);
+    let mut world = Scene::logged_in(5, "memory");
     world.trade(60);
     let own = world.snapshot();
     // The run ends well; what comes later is lost, all but a snapshot of it.
     world.stop_well();
     let backup = world.copy_disk();
-    world.start();
+    world.restart().unwrap();
     world.trade(40);
     let ahead = world.snapshot();
-    let ahead_bytes = world.storage.look(&world.day_dir().join(snapshot::name_of(ahead))).unwrap();
+    let ahead_bytes =
+        world.storage().look(&world.day_dir().join(snapshot::name_of(ahead))).unwrap();
     let dir = world.day_dir();
     world.lose_power();
     world.put_disk(&backup);
-    world.storage.put(&dir.join(snapshot::name_of(ahead)), &ahead_bytes).unwrap();
-    world.storage.put(&dir.join(snapshot::name_of(Seq(ahead.0 + 1))), &bytes).unwrap();
-    world.start();
+    world.storage().put(&dir.join(snapshot::name_of(ahead)), &ahead_bytes).unwrap();
+    world.storage().put(&dir.join(snapshot::name_of(Seq(ahead.0 + 1))), &bytes).unwrap();
+    world.restart().unwrap();
     assert_eq!(world.venue().facts.snapshot, own);
     assert!(world.venue().facts.commands < ahead.0);
     for seq in [ahead, Seq(ahead.0 + 1)] {
-        assert!(!world.storage.exists(&dir.join(snapshot::name_of(seq))));
+        assert!(!world.storage().exists(&dir.join(snapshot::name_of(seq))));
     }
     // Other commands get the numbers of the lost ones; the lost snapshot, were it back, is not theirs.
     world.login(0);
@@ -326,8 +296,8 @@ fn a_snapshot_of_another_day_or_ahead_of_the_log_is_refused() {
     world.trade(80);
     assert!(world.venue().status.applied() > ahead);
     world.kill();
-    world.storage.put(&dir.join(snapshot::name_of(ahead)), &ahead_bytes).unwrap();
-    world.start();
+    world.storage().put(&dir.join(snapshot::name_of(ahead)), &ahead_bytes).unwrap();
+    world.restart().unwrap();
     assert_eq!(world.venue().facts.snapshot, own);
     world.check_logs();
 }
@@ -335,13 +305,11 @@ fn a_snapshot_of_another_day_or_ahead_of_the_log_is_refused() {
 #[test]
 fn a_shadow_that_dies_in_the_midst_of_a_snapshot_leaves_the_older_one() {
     for operation in (1..14).step_by(length(4, 1) as usize) {
-        let mut world = World::new(10 + operation, "memory");
-        world.login(0);
-        world.login(1);
+        let mut world = Scene::logged_in(10 + operation, "memory");
         world.trade(20);
         let first = world.snapshot();
         world.trade(20);
-        let storage = Arc::new(world.storage.process());
+        let storage = Arc::new(world.storage().process());
         let (mut shadow, refused) = world.shadow(storage.clone());
         assert!(refused.is_empty());
         assert_eq!(shadow.applied(), first, "it begins with its own snapshot");
@@ -353,8 +321,8 @@ fn a_shadow_that_dies_in_the_midst_of_a_snapshot_leaves_the_older_one() {
         }));
         storage.crash();
         drop(shadow);
-        world.lose_or_kill(operation);
-        world.start();
+        world.kill();
+        world.restart().unwrap();
         let used = world.venue().facts.snapshot;
         match died {
             Err(_) => assert!(used >= first, "operation {operation}: {used:?}"),
@@ -369,9 +337,7 @@ fn a_shadow_that_dies_in_the_midst_of_a_snapshot_leaves_the_older_one() {
 #[test]
 fn power_is_lost() {
     for seed in 30..30 + length(2, 6) {
-        let mut world = World::new(seed, "disk");
-        world.login(0);
-        world.login(1);
+        let mut world = Scene::logged_in(seed, "disk");
         let mut last = Seq(0);
         for cut in 0..4u32 {
             world.trade(25 + cut);
@@ -381,7 +347,7 @@ fn power_is_lost() {
             world.trade(11);
             let acknowledged = [world.last_report(0), world.last_report(1)];
             world.lose_power();
-            world.start();
+            world.restart().unwrap();
             assert_eq!(world.venue().facts.snapshot, last, "seed {seed}, cut {cut}");
             world.run(5 * MS);
             for (slot, last) in acknowledged.into_iter().enumerate() {
@@ -394,13 +360,11 @@ fn power_is_lost() {
 
 #[test]
 fn a_full_disk_stops_snapshots_and_nothing_else() {
-    let mut world = World::new(50, "memory");
-    world.login(0);
-    world.login(1);
+    let mut world = Scene::logged_in(50, "memory");
     world.trade(20);
     let first = world.snapshot();
     world.trade(20);
-    let (mut shadow, _) = world.shadow(Arc::new(world.storage.process()));
+    let (mut shadow, _) = world.shadow(Arc::new(world.storage().process()));
     world.follow(&mut shadow);
     world.disk_is_full(true);
     shadow.want_snapshot();
@@ -421,11 +385,9 @@ fn a_full_disk_stops_snapshots_and_nothing_else() {
 /// Without room for its next segments the archive would stop, and trading with it.
 #[test]
 fn a_snapshot_leaves_the_archive_its_room() {
-    let mut world = World::new(51, "memory");
-    world.login(0);
-    world.login(1);
+    let mut world = Scene::logged_in(51, "memory");
     world.trade(20);
-    let (mut shadow, _) = world.shadow(Arc::new(world.storage.process()));
+    let (mut shadow, _) = world.shadow(Arc::new(world.storage().process()));
     world.follow(&mut shadow);
     // Four segments, and the snapshot would take some of it.
     world.disk_has_room(4 << 20);
@@ -441,19 +403,17 @@ fn a_snapshot_leaves_the_archive_its_room() {
 /// A shadow far behind leaves a snapshot on its way, so that the one after it has less to do.
 #[test]
 fn catching_up_leaves_snapshots_on_the_way() {
-    let mut world = World::new(56, "memory");
-    world.login(0);
-    world.login(1);
+    let mut world = Scene::logged_in(56, "memory");
     world.trade(300);
     world.run(500 * MS);
-    let (mut shadow, _) = world.shadow(Arc::new(world.storage.process()));
+    let (mut shadow, _) = world.shadow(Arc::new(world.storage().process()));
     shadow.set_every_commands(5_000);
     assert!(shadow.is_far_behind());
     shadow.duty_cycle(world.now());
     let first = shadow.written();
     assert!(first > Seq(0) && first < world.venue().status.applied(), "{first:?}");
     drop(shadow);
-    let (mut shadow, _) = world.shadow(Arc::new(world.storage.process()));
+    let (mut shadow, _) = world.shadow(Arc::new(world.storage().process()));
     assert_eq!(shadow.applied(), first);
     shadow.set_every_commands(5_000);
     world.follow(&mut shadow);
@@ -464,10 +424,8 @@ fn catching_up_leaves_snapshots_on_the_way() {
 /// once per count, not without end.
 #[test]
 fn many_commands_bring_a_snapshot_before_its_time() {
-    let mut world = World::new(55, "memory");
-    world.login(0);
-    world.login(1);
-    let (mut shadow, _) = world.shadow(Arc::new(world.storage.process()));
+    let mut world = Scene::logged_in(55, "memory");
+    let (mut shadow, _) = world.shadow(Arc::new(world.storage().process()));
     world.follow(&mut shadow);
     world.trade(20);
     world.follow(&mut shadow);
@@ -496,9 +454,9 @@ fn many_commands_bring_a_snapshot_before_its_time() {
 
 #[test]
 fn a_shadow_that_is_ahead_of_the_engine_waits_for_its_events() {
-    let mut world = World::new(61, "memory");
+    let mut world = Scene::new(61, "memory");
     world.login(0);
-    let (mut shadow, _) = world.shadow(Arc::new(world.storage.process()));
+    let (mut shadow, _) = world.shadow(Arc::new(world.storage().process()));
     world.follow(&mut shadow);
     let level = shadow.applied();
     world.offer(3);
@@ -511,18 +469,16 @@ fn a_shadow_that_is_ahead_of_the_engine_waits_for_its_events() {
     assert!(shadow.fault().is_none() && shadow.written().0 >= level.0 + 3);
     assert_eq!(Seq(shadow.counters().events.get()), world.view().last(LogIndex::Event).unwrap());
     world.kill();
-    world.start();
+    world.restart().unwrap();
     assert_eq!(world.venue().facts.snapshot, shadow.written());
 }
 
 /// The event log says what no command made: an alarm, and no snapshot of it.
 #[test]
 fn a_divergence_is_an_alarm_and_ends_the_snapshots() {
-    let mut world = World::new(60, "memory");
-    world.login(0);
-    world.login(1);
+    let mut world = Scene::logged_in(60, "memory");
     world.trade(20);
-    let (mut shadow, _) = world.shadow(Arc::new(world.storage.process()));
+    let (mut shadow, _) = world.shadow(Arc::new(world.storage().process()));
     world.follow(&mut shadow);
     assert!(shadow.fault().is_none());
     world.kill();
@@ -540,10 +496,8 @@ fn a_divergence_is_an_alarm_and_ends_the_snapshots() {
 /// Snapshots while orders come: each is one that a start takes, and the shadow holds nobody up.
 #[test]
 fn snapshots_under_load() {
-    let mut world = World::new(70, "memory");
-    world.login(0);
-    world.login(1);
-    let (mut shadow, _) = world.shadow(Arc::new(world.storage.process()));
+    let mut world = Scene::logged_in(70, "memory");
+    let (mut shadow, _) = world.shadow(Arc::new(world.storage().process()));
     let mut seen = Vec::new();
     let steps = length(20, 60);
     for step in 0..steps {
@@ -559,7 +513,7 @@ fn snapshots_under_load() {
     assert!(seen.len() as u64 > steps / 6, "{seen:?}");
     let applied = world.venue().status.applied();
     world.kill();
-    world.start();
+    world.restart().unwrap();
     assert_eq!(world.venue().facts.snapshot, *seen.last().unwrap());
     assert_eq!(world.venue().facts.commands, applied.0);
     world.check_logs();

@@ -4,52 +4,27 @@ mod controls;
 mod kinds;
 mod session;
 
+use crate::venue::world::Firm;
 use crate::venue::{GATEWAY, MS, Options, Venue, key, user};
 use rialto::agent::Agent;
 use rialto::broker::*;
 use rialto::exchange::event::{Event, EventBody};
-use rialto::net::MemoryPort;
 use rialto::types::*;
 use rialto::wire::ouch::{Outbound, refused_replace};
 use std::collections::BTreeSet;
-use std::net::{Ipv4Addr, SocketAddrV4};
 
-struct Firm {
-    slot: u16,
-    broker: Broker<MemoryPort>,
-    own: OwnOrders,
-    reports: Vec<(u64, Outbound)>,
-    settled: Vec<Settled>,
-    other: Vec<BrokerEvent>,
+fn firm_of(venue: &Venue, slot: u16, change: impl FnOnce(&mut BrokerConfig)) -> Firm {
+    firm_at(venue, slot, slot as u8 + 1, change)
+}
+
+fn firm_at(venue: &Venue, slot: u16, host: u8, change: impl FnOnce(&mut BrokerConfig)) -> Firm {
+    let mut config = BrokerConfig::new(user(slot as usize), key(slot as usize), vec![GATEWAY]);
+    config.seed = Some(slot as u64 + venue.now().0);
+    change(&mut config);
+    Firm::new(&venue.network, host, config)
 }
 
 impl Firm {
-    fn new(venue: &Venue, slot: u16, change: impl FnOnce(&mut BrokerConfig)) -> Firm {
-        Firm::at(venue, slot, slot as u8 + 1, change)
-    }
-
-    fn at(venue: &Venue, slot: u16, host: u8, change: impl FnOnce(&mut BrokerConfig)) -> Firm {
-        let address = SocketAddrV4::new(Ipv4Addr::new(10, 0, 1, host), 5_000);
-        let mut config = BrokerConfig::new(user(slot as usize), key(slot as usize), vec![GATEWAY]);
-        config.seed = Some(slot as u64 + venue.now().0);
-        change(&mut config);
-        let broker = Broker::new(config, venue.network.bind(address).unwrap()).unwrap();
-        let (reports, settled, other) = (Vec::new(), Vec::new(), Vec::new());
-        Firm { slot, broker, own: OwnOrders::new(), reports, settled, other }
-    }
-
-    fn poll(&mut self, now: Nanos) -> usize {
-        let Firm { broker, own, reports, settled, other, .. } = self;
-        broker.poll(now, |event| match event {
-            BrokerEvent::Report { number, report } => {
-                own.apply(&report);
-                reports.push((number, report));
-            }
-            BrokerEvent::Settled(s) => settled.push(s),
-            event => other.push(event),
-        })
-    }
-
     fn letters(&self) -> String {
         self.reports.iter().map(|(_, report)| crate::venue::client::letter(report)).collect()
     }
@@ -115,7 +90,7 @@ fn told(events: &[(u64, Event)], slot: u16) -> Vec<Event> {
 #[test]
 fn a_day_of_two_brokers() {
     let mut venue = Venue::new();
-    let mut firms = [Firm::new(&venue, 0, |_| {}), Firm::new(&venue, 1, |c| c.packet_mac = true)];
+    let mut firms = [firm_of(&venue, 0, |_| {}), firm_of(&venue, 1, |c| c.packet_mac = true)];
     run_until(&mut venue, &mut firms, all_caught_up);
     let ask = firms[0].broker.enter(&limit(Side::Sell, 100, 1_000_000)).unwrap();
     run(&mut venue, &mut firms, MS);
@@ -143,11 +118,13 @@ fn a_day_of_two_brokers() {
 
     // Idle for ten seconds: alive on both sides, nothing repeated.
     run(&mut venue, &mut firms, 10_000 * MS);
-    assert!(firms.iter().all(|f| f.other.len() == 1 && f.broker.counters().repeats == 0));
+    assert!(
+        firms.iter().all(|f| f.session_events().len() == 1 && f.broker.counters().repeats == 0)
+    );
 
     firms.iter_mut().for_each(|f| f.broker.logoff());
     run(&mut venue, &mut firms, 100 * MS);
-    assert!(firms.iter().all(|f| f.other.last() == Some(&BrokerEvent::LoggedOff)));
+    assert!(firms.iter().all(|f| f.session_events().last() == Some(&BrokerEvent::LoggedOff)));
     firms.iter_mut().for_each(|f| f.broker.login());
     run_until(&mut venue, &mut firms, all_caught_up);
     let sent = firms[0].broker.enter(&limit(Side::Sell, 1, 1_000_000)).unwrap();
@@ -160,7 +137,7 @@ fn a_day_of_two_brokers() {
 #[test]
 fn a_refused_replace_tells_why_now_and_when_it_is_replayed() {
     let mut venue = Venue::new();
-    let mut firms = [Firm::new(&venue, 0, |_| {})];
+    let mut firms = [firm_of(&venue, 0, |_| {})];
     run_until(&mut venue, &mut firms, all_caught_up);
     let rows = [
         (10, 1_000_050, RejectReason::Price),
@@ -183,7 +160,7 @@ fn a_refused_replace_tells_why_now_and_when_it_is_replayed() {
     let wanted = rows.map(|(.., reason)| reason as u16);
     assert_eq!(told, wanted);
     // A new process hears the same from the exchange's memory.
-    let mut again = Firm::at(&venue, 0, 9, |_| {});
+    let mut again = firm_at(&venue, 0, 9, |_| {});
     let mut replayed = Vec::new();
     for _ in 0..200 {
         again.broker.poll_with_bytes(venue.now(), |event, block| {
@@ -204,7 +181,7 @@ fn a_refused_replace_tells_why_now_and_when_it_is_replayed() {
 #[test]
 fn a_new_process_rebuilds_its_orders_and_takes_over() {
     let mut venue = Venue::new();
-    let mut firms = vec![Firm::new(&venue, 0, |_| {})];
+    let mut firms = vec![firm_of(&venue, 0, |_| {})];
     run_until(&mut venue, &mut firms, all_caught_up);
     for i in 0..300 {
         firms[0].broker.enter(&limit(Side::Buy, 10, 990_000 + i * 100)).unwrap();
@@ -213,7 +190,7 @@ fn a_new_process_rebuilds_its_orders_and_takes_over() {
     let before: Vec<OwnOrder> = firms[0].own.live().copied().collect();
     // The process is gone without a word; a new one comes up at another port.
     drop(firms.pop());
-    let mut again = Firm::new(&venue, 0, |_| {});
+    let mut again = firm_of(&venue, 0, |_| {});
     assert_eq!(again.own.live().len(), 0);
     run_until(&mut venue, std::slice::from_mut(&mut again), all_caught_up);
     let after: Vec<OwnOrder> = again.own.live().copied().collect();
@@ -227,7 +204,7 @@ fn a_new_process_rebuilds_its_orders_and_takes_over() {
 #[test]
 fn cancel_on_disconnect_after_silence() {
     let mut venue = Venue::new();
-    let mut firms = [Firm::new(&venue, 0, |c| {
+    let mut firms = [firm_of(&venue, 0, |c| {
         c.cancel_on_disconnect = true;
         c.dead_time_ms = 1_000;
     })];
@@ -236,7 +213,7 @@ fn cancel_on_disconnect_after_silence() {
     run(&mut venue, &mut firms, 2 * MS);
     venue.network.set_cut(GATEWAY, true);
     run(&mut venue, &mut firms, 3_000 * MS);
-    assert!(firms[0].other.contains(&BrokerEvent::Disconnected(Gone::Silence)));
+    assert!(firms[0].events.contains(&BrokerEvent::Disconnected(Gone::Silence)));
     venue.network.set_cut(GATEWAY, false);
     run_until(&mut venue, &mut firms, all_caught_up);
     assert_eq!(firms[0].letters(), "SAC");
@@ -251,7 +228,7 @@ fn loss_cuts_and_restarts_change_nothing_that_counts() {
         let mut venue = Venue::with(Options { reports_kept: 64, ..Options::default() });
         let mut firms: Vec<Firm> = (0..3)
             .map(|slot| {
-                Firm::new(&venue, slot, |c| {
+                firm_of(&venue, slot, |c| {
                     c.packet_mac = slot as u64 == seed % 3;
                     c.dead_time_ms = 1_000;
                 })
@@ -305,8 +282,8 @@ fn loss_cuts_and_restarts_change_nothing_that_counts() {
         run_until(&mut venue, &mut firms, all_caught_up);
         run(&mut venue, &mut firms, 1_200 * MS);
         let events = venue.events();
-        for firm in &firms {
-            let told = told(&events, firm.slot);
+        for (firm, slot) in firms.iter().zip(0..) {
+            let told = told(&events, slot);
             let numbers: Vec<u64> = firm.reports.iter().map(|(number, _)| *number).collect();
             assert_eq!(numbers, (1..=told.len() as u64).collect::<Vec<_>>(), "seed {seed}");
             for (event, (number, report)) in told.iter().zip(&firm.reports) {
@@ -327,7 +304,7 @@ fn loss_cuts_and_restarts_change_nothing_that_counts() {
             let exchange = venue.engine.exchange();
             for side in [Side::Buy, Side::Sell] {
                 for order in exchange.orders(Locate(1), side) {
-                    if order.session.0 == firm.slot {
+                    if order.session.0 == slot {
                         expected.insert((order.urn, order.open, order.price));
                     }
                 }
@@ -358,7 +335,7 @@ fn a_rebuild_longer_than_the_dead_time_keeps_the_session() {
         replay_rate: 200_000,
         ..Options::default()
     });
-    let mut firms = vec![Firm::new(&venue, 0, |_| {})];
+    let mut firms = vec![firm_of(&venue, 0, |_| {})];
     run_until(&mut venue, &mut firms, all_caught_up);
     firms[0].broker.enter(&limit(Side::Buy, 10, 500_000)).unwrap();
     run(&mut venue, &mut firms, MS);
@@ -371,7 +348,7 @@ fn a_rebuild_longer_than_the_dead_time_keeps_the_session() {
         run(&mut venue, &mut firms, 2 * MS);
     }
     firms.clear();
-    firms.push(Firm::new(&venue, 0, |c| {
+    firms.push(firm_of(&venue, 0, |c| {
         c.cancel_on_disconnect = true;
         c.dead_time_ms = 1_000;
     }));
@@ -386,7 +363,7 @@ fn a_rebuild_longer_than_the_dead_time_keeps_the_session() {
 #[test]
 fn what_another_process_did_under_a_number_is_not_told_as_ones_own() {
     let mut venue = Venue::new();
-    let mut firms = vec![Firm::at(&venue, 0, 1, |_| {})];
+    let mut firms = vec![firm_at(&venue, 0, 1, |_| {})];
     run_until(&mut venue, &mut firms, all_caught_up);
     let live = firms[0].broker.enter(&limit(Side::Buy, 5, 980_000)).unwrap();
     run(&mut venue, &mut firms, 2 * MS);
@@ -396,7 +373,7 @@ fn what_another_process_did_under_a_number_is_not_told_as_ones_own() {
     firms[0].broker.enter(&limit(Side::Buy, 100, 990_000)).unwrap();
     run(&mut venue, &mut firms, MS);
     // Another process takes over, uses the same two numbers and the same URN, and dies.
-    firms.push(Firm::at(&venue, 0, 77, |_| {}));
+    firms.push(firm_at(&venue, 0, 77, |_| {}));
     run_until(&mut venue, &mut firms, |f| f[1].broker.is_caught_up());
     firms[1].broker.query().unwrap();
     firms[1].broker.enter(&limit(Side::Sell, 7, 1_010_000)).unwrap();

@@ -4,8 +4,9 @@
 //! one accepts is encoded again as it was read. A datagram that is signed, new and well-formed goes to no node: Raft trusts
 //! whoever has the key.
 
-use super::nodes::{COPY, Heard, KEY, Nodes, host};
+use super::nodes::{COPY, Heard, Nodes};
 use super::{MUTATIONS, Random, Tally, mutate_some};
+use crate::venue::world::{CLUSTER_KEY, host};
 use rialto_net::{BURST, DATAGRAM_BYTES_MAX, Taps};
 use rialto_node::cluster::codecs::{MAC_BYTES, recode, signer};
 use rialto_node::cluster::{Role, Verb};
@@ -44,7 +45,7 @@ pub fn run(seed: u64, count: u64) -> Tally {
     nodes.instruct(Verb::Promote, 1, |all| all.is_led_by(1));
     through_node(&mut nodes, &heard, &mut random, count / 8, &mut tally);
 
-    let leader = nodes.nodes[0].shared.clone();
+    let leader = nodes.world.machines[0].shared().unwrap().clone();
     leader.close_day(leader.serving_turn().expect("node 1 serves"));
     nodes.run_until("the day ends", |_| leader.closed().is_some());
     heard.append(&mut nodes.heard);
@@ -73,7 +74,7 @@ fn eventful_day() -> Nodes {
     nodes.add();
     nodes.run_until("the copy has the day", |all| all.report(COPY).place.is_open());
     // From now on the copy's id is free for datagrams that are signed here.
-    nodes.nodes.pop();
+    nodes.world.machines.pop();
     nodes.instruct(Verb::AddVoter, 3, |all| {
         all.is_led_by(2) && all.report(3).role == Role::Follower
     });
@@ -117,10 +118,10 @@ fn through_node(
     count: u64,
     tally: &mut Tally,
 ) {
-    let own = *nodes.nodes[0].config.cluster.as_ref().unwrap().own();
+    let own = *nodes.world.machines[0].config.cluster.as_ref().unwrap().own();
     let kinds = by_kind(heard.iter().filter(|one| *one.to.ip() == host(1)));
     let kinds: Vec<_> = kinds.into_values().collect();
-    let (sign, mut made, mut again) = (signer(&KEY), [0; MUTATIONS.len()], [0; 2_048]);
+    let (sign, mut made, mut again) = (signer(&CLUSTER_KEY), [0; MUTATIONS.len()], [0; 2_048]);
     let (before, mut number) = (nodes.report(1), (1 << 62) + tally.mutants);
     let (first, mut taps) = (counted(nodes), Taps::default());
     let mut expected = first;
@@ -145,13 +146,13 @@ fn through_node(
                 (bytes, to, reason) = (signed, sample.to, "malformed");
             }
         }
-        nodes.network.inject(sample.from, to, &bytes);
+        nodes.world.network.inject(sample.from, to, &bytes);
         let at = REASONS.iter().position(|known| *known == reason).unwrap();
         expected[usize::from(to == own.peer)][at] += 1;
         if mutant.is_multiple_of(BURST as u64) || mutant == count {
-            while nodes.cycle(0) > 0 {}
+            nodes.settle_first();
             assert_eq!(counted(nodes), expected, "{REASONS:?} at both ports, mutant {mutant}");
-            nodes.network.swap_taps(&mut taps);
+            nodes.world.network.swap_taps(&mut taps);
             taps.each(|is_sent, _, to, _| assert!(!is_sent, "answered to {to}"));
         }
         if mutant.is_multiple_of(ROUND) || mutant == count {
@@ -173,12 +174,6 @@ fn through_node(
 
 /// Node 1's counters for [`REASONS`], at the ports `raft` and `peer`.
 fn counted(nodes: &Nodes) -> [[u64; 3]; 2] {
-    let sets = &nodes.nodes[0].assembly.as_ref().unwrap().counters;
-    ["cluster_raft", "cluster_peer"].map(|agent| {
-        let mut counts = [0; 3];
-        sets.iter().find(|set| set.agent() == agent).unwrap().visit(&mut |name, value| {
-            REASONS.iter().position(|r| *r == name).into_iter().for_each(|at| counts[at] = value);
-        });
-        counts
-    })
+    ["cluster_raft", "cluster_peer"]
+        .map(|agent| REASONS.map(|reason| nodes.world.counter(agent, reason)))
 }

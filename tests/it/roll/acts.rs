@@ -1,26 +1,24 @@
 //! Acts in stored days: what the next day has of them, and what the commands that read a day show.
 #![allow(clippy::disallowed_types)] // it uses released views, as older programs do
 
+use super::market::*;
 use super::trade;
-use super::world::*;
 use crate::program::rialto;
+use crate::venue::world::*;
 use rialto::broker::ReplaceOrder;
 use rialto::exchange::act::*;
 use rialto::exchange::command::kind;
 use rialto::exchange::roster::Roster;
-use rialto::store::{CommitPolicy, Day, DaySpec, LogIndex};
-use rialto::testing::MustReplace;
+use rialto::store::{CommitPolicy, LogIndex};
 use rialto::types::*;
 use rialto::wire::ouch::{GoodTill, Instructions};
 use serde_json::Value;
 
-const TODAY: &str = "2025-01-02";
-
-fn with_room(text: &str) -> String {
-    text.must_replace(
-        "[capacity]",
-        "[capacity]\nspare_symbols = 1\nspare_accounts = 1\nacts_max = 99",
-    )
+fn with_room() -> Settings {
+    settings()
+        .set("capacity.spare_symbols", 1)
+        .set("capacity.spare_accounts", 1)
+        .set("capacity.acts_max", 99)
 }
 
 fn name<const N: usize>(text: &str) -> Alpha<N> {
@@ -29,19 +27,9 @@ fn name<const N: usize>(text: &str) -> Alpha<N> {
 
 /// The process dies with these acts in its command log, and starts again.
 fn act(world: &mut World, deeds: &[Deed]) {
-    world.crash();
-    let (config, now) = (&world.config, world.now());
-    let spec = DaySpec {
-        storage: world.files.clone(),
-        data: config.data.clone(),
-        hot: world.hot.clone(),
-        name: config.name.text(),
-        date: TODAY.into(),
-        archive: true,
-        segment_bytes: config.segment_bytes,
-        hot_segments_max: config.hot_segments_max,
-    };
-    let day = Day::open(&spec, now).unwrap();
+    world.kill();
+    let now = world.now();
+    let day = world.open_logs(now);
     let log = day.log(LogIndex::Command);
     let mut writer = log.writer(&log.recover().unwrap()).unwrap();
     for deed in deeds {
@@ -76,7 +64,7 @@ fn next_morning(world: &mut World) -> Roster {
 #[track_caller]
 fn run(world: &World, arguments: &str, code: i32) -> String {
     let arguments: Vec<&str> = arguments.split(' ').collect();
-    let output = rialto(world.home.path(), &arguments).output().unwrap();
+    let output = rialto(world.disk.home(), &arguments).output().unwrap();
     let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
     assert_eq!(output.status.code(), Some(code), "{text}");
     text
@@ -89,8 +77,8 @@ fn assert_has(text: &str, parts: &[&str]) {
 
 /// [`trade`]; NEWC is added and trades; FIRM00 replaces its first order, and an operator cancels it.
 fn busy_day() -> World {
-    let mut world = World::open(&with_room(TEXT));
-    std::fs::write(world.home.path().join("rialto.toml"), with_room(TEXT)).unwrap();
+    let mut world = open_market(&with_room());
+    with_room().write(world.disk.home());
     trade(&mut world);
     let (symbol, account) = (symbol("NEWC"), name("N1"));
     let (price_min, price_max, reference) = (Price(100), Price(100_0000), Price(0));
@@ -135,13 +123,18 @@ fn busy_day() -> World {
 
 #[test]
 fn commands_show_fees_hidden_shares_auctions_busts_and_carried_orders() {
-    let text = with_room(TEXT)
-        + "[orders]\nicebergs = true\nhidden = true\nlasting_max = 10\n[auctions]\n\
-           [[firm]]\nname = \"FEES\"\n[[account]]\nname = \"FEES\"\nfirm = \"FEES\"\n\
-           [fees]\naccount = \"FEES\"\n[[fees.schedule]]\nname = \"ALL\"\nremove = \"0.003\"\n\
-           add = \"-0.002\"\nhidden = \"0\"\nauction = \"0.001\"\n";
-    let mut world = World::open(&text);
-    std::fs::write(world.home.path().join("rialto.toml"), text).unwrap();
+    let settings = with_room()
+        .set("orders.icebergs", true)
+        .set("orders.hidden", true)
+        .set("orders.lasting_max", 10)
+        .table("auctions")
+        .firm("FEES")
+        .account("FEES", "FEES")
+        .fees("FEES")
+        .set("fees.schedule[ALL].hidden", "0")
+        .set("fees.schedule[ALL].auction", "0.001");
+    let mut world = open_market(&settings);
+    settings.write(world.disk.home());
     let [plain, mut hidden, mut iceberg] = [Instructions::default(); 3];
     hidden.hidden = true;
     (iceberg.peak, iceberg.good_till) = (Some(Quantity(100)), Some(GoodTill::Canceled));
@@ -238,34 +231,31 @@ fn the_next_day_begins_with_what_acts_have_changed() {
     assert_eq!((opening["A00"].1["NEWC"], opening["A01"].1["NEWC"]), (133, 16));
     assert_eq!(roster.symbols[2].reference, Price(6_0000));
     world.run(SECOND);
-    world.crash();
+    world.kill();
     world.start().unwrap();
     assert!(world.venue().facts.changes.is_empty() && world.venue().facts.ignored.is_empty());
 }
 
 #[test]
 fn a_key_that_was_configured_during_the_day_and_then_replaced_stays_replaced() {
-    let with_key =
-        |first: &str| with_room(TEXT).must_replace("key = \"01", &format!("key = \"{first}"));
-    for (tomorrow, stays_replaced) in [("aa", true), ("bb", false)] {
-        let mut world = World::open(&with_room(TEXT));
+    let with_key = |byte: u8| with_room().set("session[FIRM00].key", [byte; 32]);
+    for (tomorrow, stays_replaced) in [(0xaa, true), (0xbb, false)] {
+        let mut world = open_market(&with_room());
         world.firms.clear();
-        world.configure(|_| with_key("aa"));
+        world.configure(&with_key(0xaa));
         act(&mut world, &[]);
         act(&mut world, &[Deed::NewKey { user: name("FIRM00"), key: 0 }]);
-        world.configure(|_| with_key(tomorrow));
+        world.configure(&with_key(tomorrow));
         assert_eq!(next_morning(&mut world).sessions[0].key != 0, stays_replaced);
     }
 }
 
 #[test]
 fn a_day_without_room_continues_when_the_configuration_gets_some() {
-    let mut world = World::open(TEXT);
+    let mut world = open_market(&settings());
     trade(&mut world);
-    world.crash();
-    world.configure(|text| {
-        with_room(text).must_replace("name = \"F00\"", "name = \"F00\"\ncollar_percent = 5")
-    });
+    world.kill();
+    world.configure(&with_room().set("firm[F00].collar_percent", 5));
     world.start().unwrap();
     assert_has(&world.venue().facts.changes[0], &["capacity.acts_max; changed firms F00"]);
     assert_eq!(next_morning(&mut world).firms[0].controls.venue.of(Limit::Collar), 5_0000);
@@ -334,16 +324,14 @@ fn find_shows_the_way_of_an_order_by_each_of_its_ids() {
 #[test]
 fn a_day_that_is_given_up_leaves_its_acts_and_splits_once() {
     for (hours, shares) in [(1, 100_000), (24, 200_000)] {
-        let mut world = World::open(&with_room(TEXT));
+        let mut world = open_market(&with_room());
         world.firms.clear();
         let split = Deed::Split { symbol: name("AAPL"), new: 2, old: 1 };
         act(&mut world, &[split, Deed::Block { firm: name("F01"), cancel: false, own: false }]);
         world.run(2 * SECOND);
-        world.crash();
-        std::fs::remove_dir_all(&world.hot).unwrap();
-        world.configure(|text| {
-            with_room(text).must_replace("[venue]", "[venue]\nincarnation = \"B\"")
-        });
+        world.kill();
+        std::fs::remove_dir_all(world.hot()).unwrap();
+        world.configure(&with_room().set("venue.incarnation", "B"));
         world.clock.advance(hours * HOUR);
         world.start().unwrap();
         let genesis = &world.venue().genesis;

@@ -1,12 +1,17 @@
 //! Days with calls, by a clock moved by hand: their phases, their end, and starts with another configuration.
 
-use super::world::*;
+use super::market::*;
+use crate::venue::world::*;
 use rialto::exchange::command::Phase;
 use rialto::exchange::event::EventBody;
-use rialto::testing::MustReplace;
 use rialto::types::*;
 
-const CALLS: &str = "[auctions]\nopening_seconds = 5\nclosing_seconds = 5\nrandom_ms = 3000\n";
+fn with_calls(settings: Settings) -> Settings {
+    settings
+        .set("auctions.opening_seconds", 5)
+        .set("auctions.closing_seconds", 5)
+        .set("auctions.random_ms", 3_000)
+}
 
 fn phase(world: &World) -> Phase {
     world.venue().status.phase()
@@ -33,8 +38,7 @@ fn matches(world: &mut World) -> Vec<(char, u32)> {
 
 #[test]
 fn a_trial_day_has_both_auctions_and_ends_after_the_second() {
-    let hours = "begin = \"08:00\"\nopen = \"09:00\"\nclose = \"16:30\"\nend = \"17:00\"";
-    let mut world = World::open(&(TEXT.must_replace(hours, "trial_day_seconds = 20") + CALLS));
+    let mut world = open_market(&with_calls(without_hours().set("venue.trial_day_seconds", 20)));
     assert_eq!(phase(&world), Phase::OpeningCall);
     cross(&mut world, 50_0000);
     world.until(|world| phase(world) == Phase::Open);
@@ -42,7 +46,7 @@ fn a_trial_day_has_both_auctions_and_ends_after_the_second() {
     assert_eq!(world.now().since(MIDNIGHT.plus(9 * HOUR)) / SECOND, 15);
     cross(&mut world, 51_0000);
     // The process dies in the call, and starts again just after the day's end.
-    world.crash();
+    world.kill();
     world.clock.set(MIDNIGHT.plus(9 * HOUR + 21 * SECOND));
     world.start().unwrap();
     assert_eq!(matches(&mut world), [('O', 50_0000), ('C', 51_0000)]);
@@ -53,15 +57,15 @@ fn a_trial_day_has_both_auctions_and_ends_after_the_second() {
 #[test]
 fn a_day_keeps_what_it_began_with_when_the_table_comes_or_goes() {
     let close = MIDNIGHT.plus(16 * HOUR + HOUR / 2);
-    let timed = format!("{}{CALLS}", TEXT.must_replace("end = \"17:00\"", "end = \"16:30\""));
-    let plain = timed.must_replace(CALLS, "");
+    let plain = settings().set("venue.end", "16:30");
+    let timed = with_calls(plain.clone());
     for (first, second, before_close, liquidity) in
         [(&plain, &timed, Phase::Open, "A"), (&timed, &plain, Phase::ClosingCall, "CK")]
     {
-        let mut world = World::open(first);
+        let mut world = open_market(first);
         let restart = |world: &mut World, at: Nanos| {
-            world.crash();
-            world.configure(|_| second.clone());
+            world.kill();
+            world.configure(second);
             world.clock.set(at);
             world.start().unwrap();
         };

@@ -1,14 +1,14 @@
 //! The process dies at any step between EndOfDay and the first command of the new day, and again: what
 //! comes up carries exactly once, loses nothing, and knows one Genesis a day.
 
-use super::world::*;
+use super::market::*;
 use super::{moved, trade};
 use crate::length;
+use crate::venue::world::*;
 use rialto::broker::SendError;
 use rialto::exchange::command::kind;
 use rialto::exchange::event::EventBody;
 use rialto::store::{Day, DayView, LogIndex};
-use rialto::testing::MustReplace;
 use rialto::topology::{Assembly, close_day};
 use rialto::types::*;
 
@@ -16,8 +16,7 @@ use rialto::types::*;
 const ORDERS: u32 = 900;
 
 fn world() -> World {
-    let text = TEXT.must_replace("linger_seconds = 10", "linger_seconds = 1");
-    let mut world = World::open(&text);
+    let mut world = open_market(&settings().set("venue.linger_seconds", 1));
     trade(&mut world);
     for i in 0..ORDERS {
         let order = order(Side::Sell, "AAPL", 1, 80_0000 + i * 100);
@@ -51,7 +50,7 @@ fn check_begun(world: &mut World) {
     assert_eq!(opening(&world.venue().genesis), moved(1));
     assert!(world.venue().facts.day.ends_with("2025-01-03"));
     world.run(200 * MS);
-    world.crash();
+    world.kill();
     let (exchange, _) = replayed(&world.day("2025-01-03"));
     assert_eq!(holdings(&exchange), moved(1));
 }
@@ -81,12 +80,12 @@ fn at_every_step_of_the_end() {
         }
         lives += 1;
         if !world.over() {
-            world.crash();
+            world.kill();
             world.start().unwrap();
         }
     }
     assert!(lives > 10, "{lives} lives");
-    world.crash();
+    world.kill();
     world.start().unwrap();
     finish(world);
 }
@@ -102,7 +101,7 @@ fn at_every_step_of_the_end_in_one_life_each() {
                 world.clock.advance(21 * MS);
             }
         }
-        world.crash();
+        world.kill();
         world.clock.advance(50 * MS);
         world.start().unwrap();
         finish(world);
@@ -126,10 +125,9 @@ fn at_every_step_of_closing_the_day_and_beginning_the_next() {
         println!("{dies:?}");
         let mut world = world();
         world.firms.clear();
-        world.until(World::over);
+        world.until(|world| world.over());
         world.run(SECOND);
-        let Assembly { agents, preparer, day, status, .. } = world.process.take().unwrap();
-        drop((agents, preparer));
+        let Assembly { day, status, .. } = world.stop_agents();
         let hash = status.state_hash().1;
         let half = |day: Day| {
             if dies == Dies::BeforeSealing {
@@ -167,7 +165,7 @@ fn at_every_step_of_closing_the_day_and_beginning_the_next() {
                 world.step_agent(turn);
             }
             let before = log_id(&world);
-            world.crash();
+            world.kill();
             world.start().unwrap();
             assert_eq!(log_id(&world), before, "the Genesis that was written counts");
         }
@@ -183,18 +181,16 @@ fn a_day_whose_memory_is_lost_is_not_begun_under_the_same_names_again() {
     world.clock.set(MIDNIGHT.plus(33 * HOUR));
     world.start().unwrap();
     // The machine's memory is gone before any agent took a step.
-    world.crash();
-    std::fs::remove_dir_all(world.home.path().join("hot")).unwrap();
+    world.kill();
+    std::fs::remove_dir_all(world.hot()).unwrap();
     let error = world.start().unwrap_err().to_string();
     assert!(error.contains("set `incarnation = \"B\"` in [venue]"), "{error}");
-    world.configure(|text| {
-        text.must_replace("name = \"RIALTO\"", "name = \"RIALTO\"\nincarnation = \"B\"")
-    });
+    world.configure(&settings().set("venue.incarnation", "B"));
     for _ in 0..2 {
         world.start().unwrap();
         assert!(world.venue().facts.day.ends_with("2025-01-03-B"));
         assert_eq!(opening(&world.venue().genesis), moved(1), "carried all the same");
-        world.crash();
+        world.kill();
     }
     // The next day has its first letter again, whatever the configuration still says.
     world.start().unwrap();
@@ -205,15 +201,13 @@ fn a_day_whose_memory_is_lost_is_not_begun_under_the_same_names_again() {
     assert_eq!(world.venue().genesis.incarnation, b'A');
     assert!(world.venue().facts.day.ends_with("2025-01-04"));
     // Left over, it agrees to nothing that this day may lose.
-    world.crash();
-    std::fs::remove_dir_all(world.home.path().join("hot")).unwrap();
+    world.kill();
+    std::fs::remove_dir_all(world.hot()).unwrap();
     for _ in 0..2 {
         let error = world.start().unwrap_err().to_string();
         assert!(error.contains("set `incarnation = \"C\"` in [venue]"), "{error}");
     }
-    world.configure(|text| {
-        text.must_replace("name = \"RIALTO\"", "name = \"RIALTO\"\nincarnation = \"C\"")
-    });
+    world.configure(&settings().set("venue.incarnation", "C"));
     world.start().unwrap();
     assert!(world.venue().facts.day.ends_with("2025-01-04-C"));
 }

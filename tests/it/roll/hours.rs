@@ -1,23 +1,14 @@
 //! A venue's hours by a clock moved by hand: time zones, calendars, days over midnight and without an end, and a host
 //! whose wall clock is set.
 
-use super::world::*;
+use super::market::*;
+use crate::venue::world::*;
 use rialto::clock::{Clock, ManualClock};
 use rialto::config::date_days;
 use rialto::exchange::command::Phase;
 use rialto::store::{DayView, LogIndex, files};
-use rialto::testing::MustReplace;
 use rialto::topology::{Next, StartError, next_day};
 use rialto::types::*;
-
-const HOURS: &str =
-    "begin = \"08:00\"\nopen = \"09:00\"\nclose = \"16:30\"\nend = \"17:00\"\nlinger_seconds = 10";
-
-/// [`TEXT`] with these hours.
-fn with(keys: &str) -> String {
-    assert!(TEXT.contains(HOURS));
-    TEXT.must_replace(HOURS, keys)
-}
 
 /// An instant of UTC.
 fn utc(date: &str, hour: u64, minute: u64) -> Nanos {
@@ -30,16 +21,13 @@ fn phase(world: &World) -> Phase {
 
 #[test]
 fn new_york_opens_at_half_past_nine_on_both_sides_of_a_change_of_clocks() {
-    let text = with(
-        "zone = \"America/New_York\"\nbegin = \"08:00\"\nopen = \"09:30\"\nclose = \"16:00\"\nend = \"17:00\"\n\
-         linger_seconds = 10",
-    );
+    let settings = settings().set("venue.zone", "America/New_York").market_hours("09:30", "16:00");
     for (friday, monday, winter_first) in
         [("2026-03-06", "2026-03-09", true), ("2026-10-30", "2026-11-02", false)]
     {
         // 09:30 is 14:30 UTC in winter and 13:30 in summer.
         let ahead = if winter_first { [5, 4] } else { [4, 5] };
-        let mut world = World::new(&text, utc(friday, 8 + ahead[0], 0));
+        let mut world = world_at(&settings, utc(friday, 8 + ahead[0], 0));
         for (date, ahead) in [friday, monday].into_iter().zip(ahead) {
             let early = Nanos(utc(date, 8 + ahead, 0).0 - 1);
             let Next::Wait { until, .. } = next_day(&world.config, &*files(), early).unwrap()
@@ -70,7 +58,10 @@ fn a_calendar_says_on_which_dates_a_day_begins() {
     let home = tempfile::tempdir().unwrap();
     let rows = "date,open,close\n2026-11-25,09:30,16:00\n2026-11-27,09:30,13:00\n";
     std::fs::write(home.path().join("X.csv"), rows).unwrap();
-    let config = config(home.path(), &with("calendar = \"X.csv\"\nbegin = \"08:00\""));
+    let config = without_hours()
+        .set("venue.calendar", "X.csv")
+        .set("venue.begin", "08:00")
+        .config(home.path());
     let next = |date, hour| match next_day(&config, &*files(), utc(date, hour, 0)) {
         Ok(Next::Open(plan)) => Ok((plan.name(), None)),
         Ok(Next::Wait { until, plan }) => Ok((plan.name(), Some(until))),
@@ -87,15 +78,15 @@ fn a_calendar_says_on_which_dates_a_day_begins() {
 
 #[test]
 fn a_day_over_midnight_is_one_day() {
-    let text = with("open = \"18:00\"\nclose = \"17:00\"\nlinger_seconds = 10");
-    let mut world = World::new(&text, utc("2026-03-08", 18, 30));
+    let settings = without_hours().market_hours("18:00", "17:00");
+    let mut world = world_at(&settings, utc("2026-03-08", 18, 30));
     world.start().unwrap();
     let day = world.venue().facts.day.clone();
     assert!(day.ends_with("2026-03-09"), "{}", day.display());
     world.run(100 * MS);
     assert_eq!(phase(&world), Phase::Open);
     // A start behind midnight goes on with it.
-    world.crash();
+    world.kill();
     world.clock.set(utc("2026-03-09", 1, 0));
     world.start().unwrap();
     assert_eq!(world.venue().facts.day, day);
@@ -109,7 +100,8 @@ fn a_day_over_midnight_is_one_day() {
 
 #[test]
 fn a_day_without_an_end_ends_before_the_times_of_the_feed_run_out() {
-    let mut world = World::new(&with("linger_seconds = 1"), utc("2026-03-05", 23, 50));
+    let mut world =
+        world_at(&without_hours().set("venue.linger_seconds", 1), utc("2026-03-05", 23, 50));
     world.start().unwrap();
     for date in ["2026-03-06", "2026-03-07"] {
         world.skip_to(utc(date, 23, 59));
@@ -120,7 +112,7 @@ fn a_day_without_an_end_ends_before_the_times_of_the_feed_run_out() {
     world.start().unwrap();
     assert!(world.venue().facts.day.ends_with("2026-03-08"));
     // Where no next day could be opened, it goes on.
-    world.crash();
+    world.kill();
     world.config.day.ends_unasked = false;
     world.start().unwrap();
     assert_eq!(world.venue().facts.ends, None);
@@ -140,11 +132,10 @@ fn last_time(world: &World) -> Nanos {
 
 /// Whether a broker gets in whose clock is the wall clock, within ten seconds.
 fn logs_in(world: &mut World) -> bool {
-    let mut firm = Firm::new(world, 0, |_| {});
+    let mut firm = world.firm(0, |_| {});
     for _ in 0..1_000 {
         world.run(10 * MS);
-        let (wall, events) = (world.clock.wall(), &mut firm.events);
-        firm.broker.poll(wall, |event| events.push(event));
+        firm.poll(world.clock.wall());
         if firm.broker.is_caught_up() {
             return true;
         }
@@ -154,7 +145,7 @@ fn logs_in(world: &mut World) -> bool {
 
 #[test]
 fn a_clock_that_was_set_past_the_end_has_to_stay_there() {
-    let mut world = World::new(TEXT, MIDNIGHT.plus(10 * HOUR));
+    let mut world = world_at(&settings(), MIDNIGHT.plus(10 * HOUR));
     world.start().unwrap();
     let over = |world: &World| world.venue().status.day_ended();
     for step in [8, -8, 8] {
@@ -172,7 +163,7 @@ fn a_clock_that_was_set_past_the_end_has_to_stay_there() {
 
 #[test]
 fn a_clock_that_was_an_hour_ahead_is_corrected_while_the_venue_runs() {
-    let mut world = World::new(TEXT, MIDNIGHT.plus(10 * HOUR));
+    let mut world = world_at(&settings(), MIDNIGHT.plus(10 * HOUR));
     world.start().unwrap();
     assert!(logs_in(&mut world));
     world.clock.step_wall(-(HOUR as i64));
@@ -189,7 +180,7 @@ fn a_clock_that_was_an_hour_ahead_is_corrected_while_the_venue_runs() {
     assert!(logs_in(&mut world), "by the right time, without a restart");
     // The next process has the right time from the start. The log goes on behind what is there.
     let last = last_time(&world);
-    world.crash();
+    world.kill();
     world.clock = ManualClock::new(world.clock.wall());
     world.start().unwrap();
     let ahead = world.venue().facts.clock_ahead_ns;

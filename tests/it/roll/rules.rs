@@ -1,15 +1,15 @@
 //! What a changed configuration does to the next day, and when days begin and end.
 
-use super::world::*;
+use super::market::*;
 use super::{moved, trade};
+use crate::venue::world::*;
 use rialto::store::files;
-use rialto::testing::MustReplace;
 use rialto::topology::{Next, ignored_values, next_day, rehearse};
 use rialto::types::*;
 
 /// Evening of a day with [`trade`] in it.
 fn evening() -> World {
-    let mut world = World::open(TEXT);
+    let mut world = open_market(&settings());
     trade(&mut world);
     world.firms.clear();
     world.skip_to(MIDNIGHT.plus(17 * HOUR));
@@ -21,22 +21,24 @@ fn evening() -> World {
 #[test]
 fn carried_holdings_win_and_limits_are_the_configurations() {
     let mut world = evening();
-    world.configure(|text| {
-        text.must_replace("order_quantity_max = 5000", "order_quantity_max = 7000")
-            // Configured cash and shares of an account that exists: the carried ones win.
-            .must_replace("cash = \"1000000.00\"\nshares = 100000", "cash = \"5.00\"\nshares = 5")
-            // The symbols change places, and one is new.
-            .must_replace("name = \"AAPL\"\nprice_max", "name = \"NEWS\"\nprice_max")
-            .must_replace(
-                "name = \"MSFT\"\nprice_max = \"1000.00\"",
-                "name = \"MSFT\"\n[[symbol]]\nname = \"AAPL\"\nband_percent = 10\nreference = 7",
-            )
-            // An account without anything goes, another one is new.
-            .must_replace(
-                "name = \"A02\"\nfirm = \"F01\"",
-                "name = \"A03\"\nfirm = \"F01\"\ncash = \"77.00\"\nshares = 3",
-            )
-    });
+    let changed = settings()
+        .set("account[A00].order_quantity_max", 7_000)
+        // Configured cash and shares of an account that exists: the carried ones win.
+        .funds("A00", "5.00", 5)
+        // The symbols change places, and one is new.
+        .without("symbol[AAPL]")
+        .without("symbol[MSFT]")
+        .symbol("NEWS")
+        .set("symbol[NEWS].price_max", "1000.00")
+        .symbol("MSFT")
+        .symbol("AAPL")
+        .set("symbol[AAPL].band_percent", 10)
+        .set("symbol[AAPL].reference", 7)
+        // An account without anything goes, another one is new.
+        .without("account[A02]")
+        .account("A03", "F01")
+        .funds("A03", "77.00", 3);
+    world.configure(&changed);
     rehearse(&world.config, &files(), world.now()).unwrap();
     world.start().unwrap();
     let genesis = world.venue().genesis.clone();
@@ -58,10 +60,8 @@ fn carried_holdings_win_and_limits_are_the_configurations() {
     assert_eq!((band.price_min, band.price_max), (Price(45_0000), Price(55_0000)));
     // A limit changed during a day is told, and counts from the next.
     world.run(SECOND);
-    world.crash();
-    let changed =
-        |text: &str| text.must_replace("order_quantity_max = 5000", "order_quantity_max = 9000");
-    world.configure(changed);
+    world.kill();
+    world.configure(&settings().set("account[A00].order_quantity_max", 9_000));
     world.start().unwrap();
     assert!(world.venue().facts.configuration_differs);
     assert_eq!(world.venue().genesis.accounts[0].limits.order_quantity_max, 7_000);
@@ -69,19 +69,19 @@ fn carried_holdings_win_and_limits_are_the_configurations() {
 
 #[test]
 fn changes_that_wait_for_the_next_day_are_named() {
-    let mut world = World::open(TEXT);
+    let mut world = open_market(&settings());
     world.run(SECOND);
     let told = |world: &World| ignored_values(&world.config, &files(), world.now()).unwrap();
     assert_eq!(told(&world), Vec::<String>::new());
-    world.configure(|text| {
+    let changed = settings()
         // The hours apply from the next start on: they are not among the changes.
-        text.must_replace("close = \"16:30\"", "close = \"16:00\"")
-            .must_replace("orders_max = 20000", "orders_max = 30000")
-            .must_replace("order_quantity_max = 5000", "order_quantity_max = 7000")
-            .must_replace("name = \"MSFT\"", "name = \"NEWS\"")
-            .must_replace("name = \"A02\"", "name = \"A03\"")
-            .must_replace("user = \"FIRM01\"", "user = \"FIRM07\"")
-    });
+        .set("venue.close", "16:00")
+        .set("capacity.orders_max", 30_000)
+        .set("account[A00].order_quantity_max", 7_000)
+        .set("symbol[MSFT].name", "NEWS")
+        .set("account[A02].name", "A03")
+        .set("session[FIRM01].user", "FIRM07");
+    world.configure(&changed);
     let expected = [
         "the configuration has changed since this day began. From the next day on: \
          capacity.orders_max; new symbols NEWS; new accounts A03; changed accounts A00; new users \
@@ -91,23 +91,19 @@ fn changes_that_wait_for_the_next_day_are_named() {
         "removed users FIRM01: they cannot log in",
     ];
     assert_eq!(told(&world), expected);
-    world.crash();
+    world.kill();
     world.start().unwrap();
     assert_eq!(world.venue().facts.changes, expected);
 }
 
 #[test]
 fn an_end_that_has_passed_is_told_before_a_start_is_refused() {
-    let mut world = World::open(TEXT);
+    let mut world = open_market(&settings());
     world.run(SECOND);
-    world.configure(|text| {
-        text.must_replace("open = \"09:00\"", "open = \"08:10\"")
-            .must_replace("close = \"16:30\"", "close = \"08:40\"")
-            .must_replace("end = \"17:00\"", "end = \"08:45\"")
-    });
+    world.configure(&settings().market_hours("08:10", "08:40").set("venue.end", "08:45"));
     let told = ignored_values(&world.config, &files(), world.now()).unwrap();
     assert!(told.len() == 1 && told[0].contains("end was 15 minutes ago"), "{told:?}");
-    world.crash();
+    world.kill();
     let refused = world.start().unwrap_err().to_string();
     assert!(refused.contains("15 minutes after the end"), "{refused}");
 }
@@ -115,14 +111,9 @@ fn an_end_that_has_passed_is_told_before_a_start_is_refused() {
 #[test]
 fn what_holds_something_cannot_be_taken_out_of_the_configuration() {
     let mut world = evening();
-    let without = |text: &str| {
-        let (head, rest) = text.split_once("[[account]]\nname = \"A01\"").unwrap();
-        let (_, rest) = rest.split_once("[[account]]").unwrap();
-        let (rest, _) = rest.split_once("[[session]]\nuser = \"FIRM01\"").unwrap();
-        format!("{head}[[account]]{rest}")
-            .must_replace("[[symbol]]\nname = \"MSFT\"\nprice_max = \"1000.00\"\n", "")
-    };
-    world.configure(without);
+    let fewer =
+        settings().without("account[A01]").without("session[FIRM01]").without("symbol[MSFT]");
+    world.configure(&fewer);
     let told = world.start().unwrap_err().to_string();
     for part in [
         "cannot be carried from",
@@ -134,51 +125,43 @@ fn what_holds_something_cannot_be_taken_out_of_the_configuration() {
     assert_eq!(told, rehearse(&world.config, &files(), world.now()).unwrap_err().to_string());
     assert!(!world.day("2025-01-03").exists());
     // Nothing was begun: with the account back the day begins, and with what was carried.
-    world.configure(str::to_string);
+    world.configure(&settings());
     world.start().unwrap();
     assert_eq!(opening(&world.venue().genesis), moved(1));
 }
 
 #[test]
 fn a_day_begins_and_ends_at_its_hours() {
-    let next = |text: &str, at: u64| {
+    let next = |settings: &Settings, at: u64| {
         let home = tempfile::tempdir().unwrap();
-        match next_day(&config(home.path(), text), &*files(), MIDNIGHT.plus(at)).unwrap() {
+        match next_day(&settings.config(home.path()), &*files(), MIDNIGHT.plus(at)).unwrap() {
             Next::Open(plan) => (plan.name(), None),
             Next::Wait { until, plan } => (plan.name(), Some(until.since(MIDNIGHT) / HOUR)),
         }
     };
     let name = |text: &str| text.to_string();
-    assert_eq!(next(TEXT, 7 * HOUR), (name("2025-01-02"), Some(8)));
-    assert_eq!(next(TEXT, 8 * HOUR), (name("2025-01-02"), None));
-    assert_eq!(next(TEXT, 17 * HOUR - 1), (name("2025-01-02"), None));
-    assert_eq!(next(TEXT, 17 * HOUR), (name("2025-01-03"), Some(32)));
+    assert_eq!(next(&settings(), 7 * HOUR), (name("2025-01-02"), Some(8)));
+    assert_eq!(next(&settings(), 8 * HOUR), (name("2025-01-02"), None));
+    assert_eq!(next(&settings(), 17 * HOUR - 1), (name("2025-01-02"), None));
+    assert_eq!(next(&settings(), 17 * HOUR), (name("2025-01-03"), Some(32)));
     // Two hours ahead of UTC, 8 o'clock is 6.
-    let zone = TEXT.must_replace("begin =", "zone_offset_minutes = 120\nbegin =");
+    let zone = settings().set("venue.zone_offset_minutes", 120);
     assert_eq!(next(&zone, 6 * HOUR), (name("2025-01-02"), None));
     assert_eq!(next(&zone, 15 * HOUR), (name("2025-01-03"), Some(30)));
-    let always = TEXT.must_replace(
-        "begin = \"08:00\"\nopen = \"09:00\"\nclose = \"16:30\"\nend = \"17:00\"",
-        "",
-    );
-    assert_eq!(next(&always, 23 * HOUR), (name("2025-01-02"), None));
+    assert_eq!(next(&without_hours(), 23 * HOUR), (name("2025-01-02"), None));
 }
 
 #[test]
 fn trial_days_follow_each_other_under_the_next_dates() {
-    let trial = TEXT.must_replace(
-        "begin = \"08:00\"\nopen = \"09:00\"\nclose = \"16:30\"\nend = \"17:00\"\nlinger_seconds = 10",
-        "open = \"immediate\"\ntrial_day_seconds = 2\nlinger_seconds = 1",
-    );
-    let mut world = World::new(&trial, MIDNIGHT.plus(12 * HOUR));
+    let trial = without_hours().set("venue.open", "immediate").trial_days(2);
+    let mut world = world_at(&trial, MIDNIGHT.plus(12 * HOUR));
     for day in 2..6 {
         world.firms.clear();
         world.start().unwrap();
-        world.firms = vec![Firm::new(&world, 0, |_| {}), Firm::new(&world, 1, |_| {})];
-        world.until(|w| w.firms.iter().all(|f| f.broker.is_caught_up()));
+        world.log_in();
         world.run(100 * MS);
         trade(&mut world);
-        let report = world.firms[0].reports().nth(1).unwrap().1;
+        let report = world.firms[0].reports[1].1;
         let rialto::wire::ouch::Outbound::Accepted(accepted) = report else { panic!("{report:?}") };
         assert!(accepted.timestamp / HOUR == 12, "times are the clock's, not the date's");
         let dir = world.roll_off();

@@ -1,6 +1,8 @@
 //! A client that does what it is told: every datagram by hand, everything received kept.
 
-use super::{GATEWAY, Venue, key, user};
+use super::world::World;
+use super::{GATEWAY, MS, Venue, key, user};
+use rialto_base::clock::ManualClock;
 use rialto_base::types::*;
 use rialto_base::wire::mold::{self, END_OF_SESSION, Header, PacketBuilder};
 use rialto_base::wire::ouch::{self, Appendage, Inbound, Outbound};
@@ -15,6 +17,33 @@ pub enum Received {
     Reports(u64, Vec<Outbound>),
     Heartbeat(u64),
     End(u64),
+}
+
+/// A venue that a client can run while it logs in.
+pub trait Answering {
+    fn clock(&self) -> &ManualClock;
+    /// Runs until what was sent has been answered.
+    fn answer(&mut self);
+}
+
+impl Answering for Venue {
+    fn clock(&self) -> &ManualClock {
+        &self.clock
+    }
+
+    fn answer(&mut self) {
+        self.settle();
+    }
+}
+
+impl Answering for World {
+    fn clock(&self) -> &ManualClock {
+        &self.clock
+    }
+
+    fn answer(&mut self) {
+        self.run(MS);
+    }
 }
 
 pub struct RawClient {
@@ -99,7 +128,7 @@ impl RawClient {
     }
 
     /// The whole login; panics unless A comes. Time moves by 1 us, so that logins are told apart.
-    pub fn login(&mut self, venue: &mut Venue) -> Accepted {
+    pub fn login(&mut self, venue: &mut impl Answering) -> Accepted {
         match self.try_login(venue) {
             Some(Block::Accepted(accepted)) => accepted,
             other => panic!("login answered by {other:?}"),
@@ -107,13 +136,12 @@ impl RawClient {
     }
 
     /// The whole login; the last own block that answered.
-    pub fn try_login(&mut self, venue: &mut Venue) -> Option<Block> {
-        venue.clock.advance(1_000);
+    pub fn try_login(&mut self, venue: &mut impl Answering) -> Option<Block> {
         self.nonce += 1;
-        let time = venue.now();
+        let time = venue.clock().advance(1_000);
         let first = self.login_block(time, [0; 16]);
         self.send_own(&first.bytes());
-        venue.settle();
+        venue.answer();
         self.receive();
         let challenge = self.inbox.drain(..).find_map(|r| match r {
             Received::Own(Block::Challenge(c)) => Some(c.server_nonce),
@@ -123,7 +151,7 @@ impl RawClient {
         let second = self.login_block(time, challenge?);
         let block = self.signed(&second);
         self.send_own(&block);
-        venue.settle();
+        venue.answer();
         self.receive_login(challenge?)
     }
 

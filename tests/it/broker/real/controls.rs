@@ -21,7 +21,7 @@ fn begin() -> (Venue, [Firm; 1]) {
 
 fn begin_with(genesis: fn(usize) -> Genesis) -> (Venue, [Firm; 1]) {
     let mut venue = Venue::with(Options { genesis, ..Options::default() });
-    let mut firms = [Firm::new(&venue, 0, |_| {})];
+    let mut firms = [firm_of(&venue, 0, |_| {})];
     run_until(&mut venue, &mut firms, all_caught_up);
     (venue, firms)
 }
@@ -153,13 +153,13 @@ fn no_order_waits_for_the_end_of_a_block_or_for_a_new_key() {
         (Deed::Block { firm, cancel: false, own: false }, Some(RefusedCode::NoSession)),
         (Deed::NewKey { user, key: 0 }, Some(RefusedCode::NotAuthorised)),
     ] {
-        firms[0].other.clear();
+        firms[0].events.clear();
         let deed = act(&mut venue, deed);
         // The broker has not heard of it yet.
         let late = firms[0].broker.enter(&buy).unwrap();
         if let Some(code) = refusal {
             let is_refusal = |event: &BrokerEvent| matches!(event, BrokerEvent::Refused { why, .. } if *why == code);
-            run_until(&mut venue, &mut firms, |firms| firms[0].other.iter().any(is_refusal));
+            run_until(&mut venue, &mut firms, |firms| firms[0].events.iter().any(is_refusal));
             assert_eq!(firms[0].broker.enter(&buy), Err(SendError::NotLoggedIn));
         }
         match deed {
@@ -170,7 +170,11 @@ fn no_order_waits_for_the_end_of_a_block_or_for_a_new_key() {
             _ => {}
         }
         run_until(&mut venue, &mut firms, all_caught_up);
-        assert_eq!(firms[0].other[0], BrokerEvent::Disconnected(Gone::TokenDead), "{deed}");
+        assert_eq!(
+            firms[0].session_events()[0],
+            BrokerEvent::Disconnected(Gone::TokenDead),
+            "{deed}"
+        );
         let last = firms[0].settled.last().unwrap();
         let by = if refusal.is_some() { SettledBy::Withdrawn } else { SettledBy::Report };
         assert_eq!((last.urn, last.by), (late.urn, by), "{deed}");
@@ -185,7 +189,7 @@ fn by_default_orders_wait_through_refused_logins() {
     act(&mut venue, Deed::Block { firm, cancel: false, own: false });
     firms[0].broker.enter(&buy).unwrap();
     let is_refusal = |event: &BrokerEvent| matches!(event, BrokerEvent::Refused { .. });
-    run_until(&mut venue, &mut firms, |firms| firms[0].other.iter().any(is_refusal));
+    run_until(&mut venue, &mut firms, |firms| firms[0].events.iter().any(is_refusal));
     firms[0].broker.enter(&buy).unwrap();
     act(&mut venue, Deed::Unblock { firm, own: false });
     run_until(&mut venue, &mut firms, all_caught_up);

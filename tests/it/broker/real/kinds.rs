@@ -34,7 +34,7 @@ fn heard(venue: &mut Venue, firm: &mut Firm, own: &mut OwnOrders) -> String {
 
 fn begin(genesis: fn(usize) -> Genesis) -> (Venue, Firm, OwnOrders) {
     let mut venue = Venue::with(Options { genesis, reports_kept: 512, ..Options::default() });
-    let (mut firm, mut own) = (Firm::new(&venue, 0, |_| {}), OwnOrders::new());
+    let (mut firm, mut own) = (firm_of(&venue, 0, |_| {}), OwnOrders::new());
     for _ in 0..100 {
         heard(&mut venue, &mut firm, &mut own);
         if firm.broker.is_caught_up() {

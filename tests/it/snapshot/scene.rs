@@ -1,103 +1,59 @@
-//! A venue assembled on a simulated host, its shadow as another process of that host, and clients.
-#![allow(clippy::disallowed_types)] // it uses released views, as older programs do
+//! What the tests of snapshots do to a world: they trade with raw clients, run a shadow, and forge records.
 
-use crate::assembled::Assembled;
 use crate::venue::client::*;
+use crate::venue::world::{Disk, MS, REPAIR, Settings, TODAY, World};
 use rialto::agent::Agent;
-use rialto::config::Config;
+use rialto::config::AgentName;
 use rialto::exchange::command::{Command, Phase};
 use rialto::exchange::event::Event;
-use rialto::net::{MemoryPort, Port};
+use rialto::net::{MemoryNetwork, MemoryPort, Port};
 use rialto::replay::{Until, replay};
 use rialto::shadow::Shadow;
 use rialto::snapshot::{self, Refusal};
 use rialto::store::*;
-use rialto::topology::Assembly;
+use rialto::topology::StartError;
 use rialto::types::*;
 use rialto::wire::mold::{self, Header};
 use rialto::wire::ouch::Outbound;
-use rialto::wire::session::{Accepted, Block};
+use rialto::wire::session::Accepted;
 use std::net::{Ipv4Addr, SocketAddrV4};
-use std::path::{Path, PathBuf};
+use std::ops::{Deref, DerefMut};
+use std::path::PathBuf;
 use std::sync::Arc;
 
-pub const MS: u64 = 1_000_000;
-/// 2025-01-02, 09:00 UTC.
-const START: Nanos = Nanos(1_735_776_000_000_000_000 + 9 * 3_600_000_000_000);
-const REPAIR: SocketAddrV4 = SocketAddrV4::new(Ipv4Addr::new(10, 0, 0, 1), 9_100);
-const DISK: &str = "/disk/data";
-
-fn text(durability: &str) -> String {
-    let mut text = format!(
-        r#"
-[venue]
-name = "RIALTO"
-data = "data"
-hot = "/memory/hot"
-durability = "{durability}"
-open = "immediate"
-test_keys = true
-[capacity]
-orders_max = 20000
-segment_mib = 1
-hot_segments_max = 8
-[gateway]
-listen = "10.0.0.1:9000"
-key = "5555555555555555555555555555555555555555555555555555555555555555"
-[feed]
-interface = "10.0.0.1"
-a = "239.1.1.1:26400"
-b = "239.1.1.2:26400"
-repair = "10.0.0.1:9100"
-[[symbol]]
-name = "AAPL"
-[[symbol]]
-name = "MSFT"
-"#
-    );
-    for slot in 0..3 {
-        let key = format!("{:02x}", slot + 1).repeat(32);
-        text += &format!(
-            r#"
-[[firm]]
-name = "F{slot:02}"
-[[account]]
-name = "A{slot:02}"
-firm = "F{slot:02}"
-cash = "10000000000.00"
-shares = 100000000
-[[session]]
-user = "FIRM{slot:02}"
-firm = "F{slot:02}"
-account = "A{slot:02}"
-key = "{key}"
-allow = ["10.0.0.0/8"]
-rate = 1000000
-burst = 100000
-"#
-        );
-    }
-    text
-}
-
-pub struct World {
-    pub storage: Arc<MemoryStorage>,
+pub struct Scene {
+    world: World,
     pub clients: Vec<RawClient>,
-    host: Assembled,
     subscriber: MemoryPort,
     urn: [u32; 2],
 }
 
-/// Files of the day's directory.
-pub type Disk = (PathBuf, Vec<(std::ffi::OsString, Vec<u8>)>);
+impl Deref for Scene {
+    type Target = World;
 
-impl World {
-    pub fn new(seed: u64, durability: &str) -> World {
-        let config = Config::parse(Path::new("/disk/rialto.toml"), &text(durability))
-            .unwrap_or_else(|e| panic!("{e}"));
-        let storage = Arc::new(MemoryStorage::new(seed, Path::new("/memory")));
-        let host = Assembled::new(config, storage.clone(), Path::new("/memory/hot"), START);
-        let network = &host.network;
+    fn deref(&self) -> &World {
+        &self.world
+    }
+}
+
+impl DerefMut for Scene {
+    fn deref_mut(&mut self) -> &mut World {
+        &mut self.world
+    }
+}
+
+/// Files of the day's directory.
+pub type Backup = (PathBuf, Vec<(std::ffi::OsString, Vec<u8>)>);
+
+impl Scene {
+    /// An open market, and two clients that have not logged in.
+    pub fn new(seed: u64, durability: &str) -> Scene {
+        let settings =
+            Settings::market(3).set("venue.durability", durability).set("gateway.key", [0x55; 32]);
+        let mut world = World::on(MemoryNetwork::new(), Disk::simulated(seed), &settings);
+        world.start().unwrap();
+        world.until(|world| world.venue().status.phase() == Phase::Open);
+        let network = &world.network;
         let client = |slot: usize| {
             let host = Ipv4Addr::new(10, 0, 1, slot as u8 + 1);
             RawClient::new(network.bind(SocketAddrV4::new(host, 5_000)).unwrap(), slot)
@@ -105,64 +61,34 @@ impl World {
         let clients = (0..2).map(client).collect();
         let subscriber = SocketAddrV4::new(Ipv4Addr::new(10, 0, 2, 1), 6_000);
         let subscriber = network.bind(subscriber).unwrap();
-        let mut world = World { storage, clients, host, subscriber, urn: [0; 2] };
-        world.start();
-        while world.venue().status.phase() != Phase::Open {
-            world.run(MS);
-        }
-        world
+        Scene { world, clients, subscriber, urn: [0; 2] }
     }
 
-    pub fn now(&self) -> Nanos {
-        self.host.now()
+    /// The same with both clients logged in.
+    pub fn logged_in(seed: u64, durability: &str) -> Scene {
+        let mut scene = Scene::new(seed, durability);
+        scene.login(0);
+        scene.login(1);
+        scene
     }
 
-    pub fn venue(&self) -> &Assembly {
-        self.host.venue()
-    }
-
-    /// The venue's process comes up.
-    pub fn start(&mut self) {
-        self.host.clock.advance(700 * MS);
-        self.host.start().unwrap_or_else(|e| panic!("start: {e}"));
-    }
-
-    /// SIGKILL.
-    pub fn kill(&mut self) {
-        self.storage.crash();
-        self.host.process = None;
-    }
-
-    /// The host's power is gone; the memory tier with it.
-    pub fn lose_power(&mut self) {
-        self.storage.lose_power();
-        self.host.process = None;
-    }
-
-    pub fn lose_or_kill(&mut self, _choice: u64) {
-        self.kill();
+    /// Starts the venue after a pause.
+    pub fn restart(&mut self) -> Result<(), StartError> {
+        self.clock.advance(700 * MS);
+        self.start()
     }
 
     /// SIGTERM: the archive gets everything.
     pub fn stop_well(&mut self) {
-        let Assembly { agents, preparer, day, .. } = self.host.process.take().unwrap();
-        drop((agents, preparer));
-        assert!(day.seal().unwrap());
-        drop(day);
-        self.storage.crash();
-    }
-
-    pub fn cycle(&mut self) -> usize {
-        self.host.cycle()
+        assert!(self.stop_agents().day.seal().unwrap());
+        self.kill();
     }
 
     /// A cycle that commits commands and makes no events.
     pub fn cycle_without_engine(&mut self) {
-        let now = self.now();
-        let agents = self.host.process.iter_mut().flat_map(|venue| &mut venue.agents);
-        for placed in agents.filter(|placed| placed.name != rialto::config::AgentName::Engine) {
-            placed.agent.duty_cycle(now);
-        }
+        self.still = Some(AgentName::Engine);
+        self.cycle();
+        self.still = None;
     }
 
     /// Client 0 sends `count` offers, and no agent runs.
@@ -173,40 +99,9 @@ impl World {
         }
     }
 
-    pub fn run(&mut self, ns: u64) {
-        let end = self.now().plus(ns);
-        while self.now() < end {
-            self.host.clock.advance(MS.min(end.since(self.now())));
-            while self.cycle() > 0 {}
-        }
-        self.host.housekeeping();
-    }
-
     pub fn login(&mut self, slot: usize) -> Accepted {
-        self.host.clock.advance(1_000);
-        let time = self.now();
-        let client = &mut self.clients[slot];
-        client.take();
-        client.nonce += 1;
-        let first = client.login_block(time, [0; 16]);
-        client.send_own(&first.bytes());
-        self.run(MS);
-        let client = &mut self.clients[slot];
-        client.receive();
-        let challenge = client.inbox.drain(..).find_map(|r| match r {
-            Received::Own(Block::Challenge(c)) => Some(c.server_nonce),
-            _ => None,
-        });
-        client.raw.clear();
-        let nonce = challenge.expect("a challenge");
-        let second = client.login_block(time, nonce);
-        let block = client.signed(&second);
-        client.send_own(&block);
-        self.run(MS);
-        match self.clients[slot].receive_login(nonce) {
-            Some(Block::Accepted(accepted)) => accepted,
-            other => panic!("login answered by {other:?}"),
-        }
+        self.clients[slot].take();
+        self.clients[slot].login(&mut self.world)
     }
 
     /// `rounds` times: client 0 offers, one of two offers is taken by client 1, now and then a cancel.
@@ -268,11 +163,7 @@ impl World {
     }
 
     pub fn day_dir(&self) -> PathBuf {
-        Path::new(DISK).join("2025-01-02")
-    }
-
-    pub fn view(&self) -> DayView {
-        DayView::open_in(Arc::new(self.storage.process()), &self.day_dir()).unwrap()
+        self.day(TODAY)
     }
 
     /// The logs agree, and the exchange that made them is sound.
@@ -296,7 +187,7 @@ impl World {
 
     /// A shadow's snapshot of what is there now.
     pub fn snapshot(&mut self) -> Seq {
-        let (mut shadow, refused) = self.shadow(Arc::new(self.storage.process()));
+        let (mut shadow, refused) = self.shadow(Arc::new(self.storage().process()));
         assert!(refused.is_empty(), "{refused:?}");
         while shadow.duty_cycle(self.now()) > 0 {}
         shadow.want_snapshot();
@@ -308,55 +199,40 @@ impl World {
 
     pub fn remove_snapshots(&self) {
         let dir = self.day_dir();
-        for seq in snapshot::list(&*self.storage, &dir).unwrap() {
-            self.storage.unlink(&dir.join(snapshot::name_of(seq))).unwrap();
+        for seq in snapshot::list(&*self.files(), &dir).unwrap() {
+            self.storage().unlink(&dir.join(snapshot::name_of(seq))).unwrap();
         }
     }
 
-    pub fn copy_disk(&self) -> Disk {
-        (self.day_dir(), self.storage.look_at_all(&self.day_dir()))
+    pub fn copy_disk(&self) -> Backup {
+        (self.day_dir(), self.storage().look_at_all(&self.day_dir()))
     }
 
     /// The day's directory as it was, and no hot tier.
-    pub fn put_disk(&self, (dir, files): &Disk) {
-        self.storage.remove_all(dir).unwrap();
-        self.storage.create_private_dir(dir).unwrap();
+    pub fn put_disk(&self, (dir, files): &Backup) {
+        self.storage().remove_all(dir).unwrap();
+        self.storage().create_private_dir(dir).unwrap();
         for (name, bytes) in files {
-            self.storage.put(&dir.join(name), bytes).unwrap();
+            self.storage().put(&dir.join(name), bytes).unwrap();
         }
     }
 
     pub fn disk_is_full(&self, full: bool) {
-        let mut faults = self.storage.faults(Tier::Disk);
+        let mut faults = self.storage().faults(Tier::Disk);
         faults.limit_bytes = if full { 0 } else { u64::MAX };
-        self.storage.set_faults(Tier::Disk, faults);
+        self.storage().set_faults(Tier::Disk, faults);
     }
 
     /// The disk takes so many bytes more.
     pub fn disk_has_room(&self, bytes: u64) {
-        let mut faults = self.storage.faults(Tier::Disk);
-        faults.limit_bytes = self.storage.used(Tier::Disk) + bytes;
-        self.storage.set_faults(Tier::Disk, faults);
-    }
-
-    /// For writing, with no venue up.
-    fn day(&self) -> Day {
-        let spec = DaySpec {
-            storage: self.storage.clone(),
-            data: PathBuf::from(DISK),
-            hot: PathBuf::from("/memory/hot"),
-            name: "RIALTO".into(),
-            date: "2025-01-02".into(),
-            archive: true,
-            segment_bytes: 1 << 20,
-            hot_segments_max: 8,
-        };
-        Day::open(&spec, self.now()).unwrap()
+        let mut faults = self.storage().faults(Tier::Disk);
+        faults.limit_bytes = self.storage().used(Tier::Disk) + bytes;
+        self.storage().set_faults(Tier::Disk, faults);
     }
 
     /// With no venue up: one event more than the commands give, then a command that gives one.
     pub fn forge_an_event(&self) {
-        let day = self.day();
+        let day = self.open_logs(self.now());
         let events = day.log(LogIndex::Event);
         let made = events.recover().unwrap();
         let mut reader = events.reader().unwrap();
@@ -376,7 +252,7 @@ impl World {
 
     /// With no venue up. The venue's own records have term 1.
     pub fn forge_a_command(&self, command: Command, term: u32) {
-        let (day, mut bytes) = (self.day(), [0; 64]);
+        let (day, mut bytes) = (self.open_logs(self.now()), [0; 64]);
         let commands = day.log(LogIndex::Command);
         let (kind, len) = command.encode(&mut bytes);
         let mut writer = commands.writer(&commands.recover().unwrap()).unwrap();
