@@ -4,10 +4,9 @@ mod busts;
 mod keys;
 mod measures;
 
-use super::cluster::Cluster;
+use super::cluster::trading_cluster;
 use super::*;
 use rialto_base::random::SplitMix64;
-use rialto_base::testing::MustReplace;
 use rialto_control::admin::wire::{ANSWER, Datagram, Head, Topic, Wish, mac};
 use rialto_control::admin::{Answer, Client, Denial, Error, Match, NoMatch, Sweep, Transport};
 use rialto_exchange::act::{
@@ -20,17 +19,19 @@ use std::cell::{RefCell, RefMut};
 use std::collections::VecDeque;
 use std::rc::Rc;
 
-const PORT: u16 = 9_003;
-const ADMIN: SocketAddrV4 = SocketAddrV4::new(*GATEWAY.ip(), PORT);
-/// RISK is the risk officer of ALFA, and FAR may come from another network only.
-const TABLES: &str = "[admin]\nlisten = \"10.0.0.1:9003\"\n\
-    [[operator]]\nname = \"RISK\"\nfirm = \"ALFA\"\n\
-    key = \"0d0d0d0d0d0d0d0d0d0d0d0d0d0d0d0d0d0d0d0d0d0d0d0d0d0d0d0d0d0d0d0d\"\n\
-    [[operator]]\nname = \"FAR\"\nallow = [\"10.9.0.0/16\"]\n\
-    key = \"0e0e0e0e0e0e0e0e0e0e0e0e0e0e0e0e0e0e0e0e0e0e0e0e0e0e0e0e0e0e0e0e\"\n";
 const ANNA: (&str, u8) = ("ANNA", 0x0a);
 const BERT: (&str, u8) = ("BERT", 0x0b);
 const RISK: (&str, u8) = ("RISK", 0x0d);
+
+/// RISK is the risk officer of ALFA, and FAR may come from another network only.
+fn with_admin() -> Settings {
+    settings()
+        .set("admin.listen", ADMIN)
+        .operator("RISK", [0x0d; 32])
+        .set("operator[RISK].firm", "ALFA")
+        .operator("FAR", [0x0e; 32])
+        .set("operator[FAR].allow", vec!["10.9.0.0/16"])
+}
 
 fn name<const N: usize>(text: &str) -> Alpha<N> {
     Alpha::new(text).unwrap()
@@ -48,52 +49,9 @@ fn deposit() -> Deed {
     Deed::Deposit { account: name("A001"), symbol: Alpha::BLANK, amount: 5, id: name("T1") }
 }
 
-/// One machine, or three.
-trait Site {
-    fn world(&mut self) -> &mut World;
-    /// A millisecond passes.
-    fn pass(&mut self);
-}
-
-/// Gives the port of a venue that has just started its address, and a place among the agents.
-fn open_port(venue: Option<&mut Assembly>, config: &Config, network: &MemoryNetwork) {
-    let Some(venue) = venue else { return };
-    if let Some(service) = venue.admin.take() {
-        let port = network.bind(config.admin.as_ref().unwrap().listen).unwrap();
-        let (name, agent) = (AgentName::Retransmitter, Box::new(service.at(port)));
-        venue.agents.push(crate::topology::PlacedAgent { name, agent, poll_fd: None });
-    }
-}
-
-impl Site for World {
-    fn world(&mut self) -> &mut World {
-        self
-    }
-
-    fn pass(&mut self) {
-        open_port(self.venue.as_mut(), &self.config, &self.network);
-        self.run(MS);
-        assert_eq!(self.died, None);
-    }
-}
-
-impl Site for Cluster {
-    fn world(&mut self) -> &mut World {
-        &mut self.world
-    }
-
-    fn pass(&mut self) {
-        for machine in &mut self.machines {
-            open_port(machine.venue.as_mut(), &machine.config, &self.world.network);
-        }
-        let mut is_done = false;
-        self.run_until(|_| std::mem::replace(&mut is_done, true));
-    }
-}
-
 /// A client's port. Time passes while the client waits.
-struct Link<S> {
-    site: Rc<RefCell<S>>,
+struct Link {
+    world: Rc<RefCell<World>>,
     port: MemoryPort,
     clock: ManualClock,
     inbox: VecDeque<(Vec<u8>, SocketAddrV4)>,
@@ -101,7 +59,7 @@ struct Link<S> {
     loses: bool,
 }
 
-impl<S: Site> Transport for Link<S> {
+impl Transport for Link {
     fn clock(&self) -> &dyn Clock {
         &self.clock
     }
@@ -117,7 +75,8 @@ impl<S: Site> Transport for Link<S> {
 
     fn receive(&mut self, _: u64) -> std::io::Result<Option<(Vec<u8>, SocketAddrV4)>> {
         if self.inbox.is_empty() {
-            self.site.borrow_mut().pass();
+            self.world.borrow_mut().run(MS);
+            assert_eq!(self.world.borrow().died, None);
             self.clock.advance(MS);
             while self.port.receive(|bytes, from| self.inbox.push_back((bytes.to_vec(), from))) > 0
             {
@@ -127,7 +86,7 @@ impl<S: Site> Transport for Link<S> {
     }
 }
 
-impl<S: Site> Link<S> {
+impl Link {
     /// Sends datagrams at once; all that comes back within some milliseconds.
     fn answers(&mut self, datagrams: &[Vec<u8>]) -> Vec<Vec<u8>> {
         datagrams.iter().for_each(|bytes| self.send(ADMIN, bytes).unwrap());
@@ -139,34 +98,34 @@ impl<S: Site> Link<S> {
     }
 }
 
-struct Bench<S>(Rc<RefCell<S>>, std::cell::Cell<u16>);
+struct Bench(Rc<RefCell<World>>, std::cell::Cell<u16>);
 
-impl<S: Site> Bench<S> {
-    fn new(site: S) -> Bench<S> {
-        Bench(Rc::new(RefCell::new(site)), 6_000.into())
+impl Bench {
+    fn new(world: World) -> Bench {
+        Bench(Rc::new(RefCell::new(world)), 6_000.into())
     }
 
     fn world(&self) -> RefMut<'_, World> {
-        RefMut::map(self.0.borrow_mut(), S::world)
+        self.0.borrow_mut()
     }
 
-    fn link(&self) -> Link<S> {
+    fn link(&self) -> Link {
         let address =
             SocketAddrV4::new(Ipv4Addr::new(10, 0, 2, 1), self.1.replace(self.1.get() + 1));
         let world = self.world();
         let (port, clock) =
             (world.network.bind(address).unwrap(), ManualClock::new(world.clock.now()));
-        Link { site: self.0.clone(), port, clock, inbox: VecDeque::new(), loses: false }
+        Link { world: self.0.clone(), port, clock, inbox: VecDeque::new(), loses: false }
     }
 
-    fn client_at(&self, link: Link<S>, (operator, key): (&str, u8)) -> Client<Link<S>> {
-        let nodes = if self.world().venue.is_some() { 1..=1 } else { 1..=3 };
-        let addresses = nodes.map(|id| SocketAddrV4::new(Ipv4Addr::new(10, 0, 0, id), PORT));
+    fn client_at(&self, link: Link, (operator, key): (&str, u8)) -> Client<Link> {
+        let nodes = 1..=self.world().machines.len() as u8;
+        let addresses = nodes.map(|id| SocketAddrV4::new(host(id), ADMIN.port()));
         let timeout = std::time::Duration::from_millis(400);
         Client::over(link, addresses.collect(), name(operator), [key; 32]).with_timeout(timeout)
     }
 
-    fn client(&self, who: (&str, u8)) -> Client<Link<S>> {
+    fn client(&self, who: (&str, u8)) -> Client<Link> {
         self.client_at(self.link(), who)
     }
 
@@ -180,11 +139,9 @@ impl<S: Site> Bench<S> {
             self.client_at(Link { loses: true, ..self.link() }, who).act(id, deed, Why::NONE);
         assert!(matches!(error, Err(Error::Unknown { id: told, .. }) if told == id), "{error:?}");
     }
-}
 
-impl Bench<World> {
-    fn started() -> Bench<World> {
-        Bench::new(World::started(config(TABLES, "/memory/hot")))
+    fn started() -> Bench {
+        Bench::new(World::started(&with_admin()))
     }
 
     fn restart(&self) {
@@ -193,11 +150,7 @@ impl Bench<World> {
     }
 
     fn count(&self, agent: &str, counter: &str) -> u64 {
-        let mut found = None;
-        for set in self.world().venue().counters.iter().filter(|set| set.agent() == agent) {
-            set.visit(&mut |name, value| found = found.or((name == counter).then_some(value)));
-        }
-        found.unwrap()
+        self.world().counter(agent, counter)
     }
 
     /// The head of a request of ANNA for today.
@@ -242,10 +195,7 @@ fn an_act_is_done_once_and_is_on_record_after_a_restart() {
 
 #[test]
 fn the_price_test_outlives_a_restart_and_one_night() {
-    let b = Bench::new(World::started(config(
-        &format!("short_test_percent = 10\n{TABLES}"),
-        "/memory/hot",
-    )));
+    let b = Bench::new(World::started(&with_admin().set("venue.short_test_percent", 10)));
     // What the newest day has said on the feed.
     let said = |world: &World| {
         let (mut events, mut tests) =
@@ -514,19 +464,19 @@ fn a_market_that_was_closed_early_gets_no_further_phase() {
 
 #[test]
 fn a_day_that_takes_no_acts_says_why() {
-    let denial = |b: &Bench<World>, id| match b.client(ANNA).act(id, halt(), Why::NONE) {
+    let denial = |b: &Bench, id| match b.client(ANNA).act(id, halt(), Why::NONE) {
         Err(Error::Denied(denial)) => denial,
         other => panic!("{other:?}"),
     };
-    let b = Bench::new(World::started(config("", "/memory/hot")));
-    assert!(b.world().venue().admin.is_none());
-    b.world().config = config(TABLES, "/memory/hot");
+    let b = Bench::new(World::started(&settings()));
+    assert!(b.world().admin.is_none());
+    b.world().configure(&with_admin());
     b.restart();
     assert_eq!(denial(&b, 1), Denial::NoRoom);
     assert_eq!(b.client(ANNA).sessions().unwrap().len(), 2);
 
-    let ending = TABLES.must_replace("[admin]", "end = \"09:31\"\n[admin]");
-    let b = Bench::new(World::started(config(&ending, "/memory/hot")));
+    let ending = with_admin().set("venue.end", "09:31");
+    let b = Bench::new(World::started(&ending));
     let done = b.act(ANNA, 1, halt());
     b.world().clock.advance(60 * S);
     b.world().run_until(S, |world| world.venue().status.day_ended());
@@ -536,16 +486,16 @@ fn a_day_that_takes_no_acts_says_why() {
 
 #[test]
 fn a_request_and_its_repeat_outlive_the_leader() {
-    let b = Bench::new(Cluster::trading_with(TABLES));
+    let b = Bench::new(trading_cluster(with_admin()));
     b.act_unheard(ANNA, 1, deposit());
     {
-        let mut cluster = b.0.borrow_mut();
-        cluster.machines[0].stopped = Some(crate::cluster::Stop::Voided);
+        let mut cluster = b.world();
+        cluster.machines[0].node.stopped = Some(crate::cluster::Stop::Voided);
         cluster.machines[0].kill();
     }
     let error = b.client(ANNA).act(1, deposit(), Why::NONE);
     assert!(matches!(error, Err(Error::Denied(Denial::NotLeader))), "{error:?}");
-    b.0.borrow_mut().promote(2);
+    b.world().promote(2);
 
     let request = b.act(ANNA, 1, deposit()).record;
     assert_eq!(request.acted.outcome(), Outcome::Requested);

@@ -1,7 +1,7 @@
 //! The end of a day while a thread stands still: nobody's last message is given up.
 
 use super::*;
-use crate::day::{DayPlan, Next, close_day, next_day};
+use crate::day::{DayPlan, Next, next_day};
 use rialto_exchange::command::Phase;
 use rialto_exchange::event::EventBody;
 use rialto_replay::shadow::Shadow;
@@ -9,11 +9,10 @@ use rialto_store::{Faults, Tier};
 
 /// A venue whose day is over while the thread of `agent` stands still.
 fn over_without(agent: AgentName) -> World {
-    let mut world =
-        World::started(config("trial_day_seconds = 3\nlinger_seconds = 1", "/memory/hot"));
+    let mut world = World::started(&settings().trial_days(3));
     world.still = Some(agent);
     world.rest_orders(10);
-    world.run_until(4 * S, |w| w.venue().status.day_over().is_some());
+    world.run_until(4 * S, |w| w.over());
     world
 }
 
@@ -25,17 +24,17 @@ fn served_at(world: &World, now: Nanos) -> bool {
 /// Tomorrow's hours, written today: the day would end at once, and all orders with it.
 #[test]
 fn an_end_that_the_day_has_long_passed_is_refused() {
-    let hours = |end: &str| config(&format!("begin = \"09:00\"\nend = \"{end}\""), "/memory/hot");
-    let mut world = World::started(hours("17:00"));
+    let hours = |end: &str| settings().day_hours("09:00", end);
+    let mut world = World::started(&hours("17:00"));
     world.rest_orders(10);
     world.run(S);
     world.kill();
-    world.config = hours("09:20");
+    world.configure(&hours("09:20"));
     let refused = world.start().expect_err("it ended before it did");
     assert!(matches!(refused, StartError::EndPassed { minutes: 10, .. }), "{refused}");
-    world.storage.crash();
+    world.storage().crash();
     // An end that has passed since the last command is one that the venue was not there for.
-    world.config = hours("09:31");
+    world.configure(&hours("09:31"));
     world.clock.advance(10 * 60 * S);
     world.start().unwrap();
     assert!(world.venue().facts.ended_late);
@@ -44,17 +43,16 @@ fn an_end_that_the_day_has_long_passed_is_refused() {
 /// Half past ten in London is past midnight on Kiritimati: the venue's zone was changed during the day.
 #[test]
 fn a_date_that_has_passed_in_a_new_zone_only_does_not_end_the_day() {
-    const HOUR: u64 = 3_600 * S;
-    let moved = |hours: &str| {
-        let mut world = World::started(config(hours, "/memory/hot"));
+    let moved = |settings: Settings| {
+        let mut world = World::started(&settings);
         world.rest_orders(10);
         world.run(S);
         world.kill();
         world.clock.advance(HOUR);
-        world.config = config(&format!("{hours}\nzone_offset_minutes = 840"), "/memory/hot");
+        world.configure(&settings.set("venue.zone_offset_minutes", 840));
         world
     };
-    let mut world = moved("");
+    let mut world = moved(settings());
     world.start().unwrap();
     assert!(!world.venue().facts.ended_late);
     world.kill();
@@ -62,7 +60,7 @@ fn a_date_that_has_passed_in_a_new_zone_only_does_not_end_the_day() {
     world.start().unwrap();
     assert!(world.venue().facts.ended_late, "the next date where it began");
     // An end that has passed in the new zone is judged like one that was changed.
-    let refused = moved("begin = \"09:00\"\nend = \"17:00\"").start().expect_err("it would end");
+    let refused = moved(settings().day_hours("09:00", "17:00")).start().expect_err("it would end");
     assert!(matches!(refused, StartError::EndPassed { minutes: 390, .. }), "{refused}");
 }
 
@@ -73,42 +71,36 @@ fn a_day_that_is_given_up_on_a_closed_date_opens_no_market() {
     let calendar = home.path().join("X.csv");
     let rows = "date,open,close\n2025-01-02,09:00,16:00\n2025-01-06,09:00,16:00\n";
     std::fs::write(&calendar, rows).unwrap();
-    let keys = format!("calendar = \"{}\"", calendar.display());
-    let mut world = World::started(config(&keys, "/memory/hot"));
-    world.storage.lose_power();
-    world.venue = None;
+    let settings = settings().set("venue.calendar", calendar.to_str().unwrap());
+    let mut world = World::started(&settings);
+    world.lose_power();
     world.firms.clear();
     // From 09:30 to noon.
     world.clock.advance((2 * 24 * 60 + 150) * 60 * S);
-    world.config = config(&format!("{keys}\nincarnation = \"B\""), "/memory/hot");
+    world.configure(&settings.set("venue.incarnation", "B"));
     world.start().unwrap();
     let facts = &world.venue().facts;
     assert!(facts.day.ends_with("2025-01-04-B") && facts.ended_late, "{}", facts.day.display());
     // A process that was killed before the day's end was in the log leaves the end to the next one.
-    let next = next_day(&world.config, &*world.storage, world.clock.now()).unwrap();
+    let next = next_day(&world.config, &*world.files(), world.clock.now()).unwrap();
     assert!(matches!(&next, Next::Open(plan) if plan.overdue), "{next:?}");
-    world.run_until(2 * S, |w| w.venue().status.day_over().is_some());
+    world.run_until(2 * S, |w| w.over());
     assert_eq!(world.venue().status.phase(), Phase::PreOpen);
-    let Some(Assembly { agents, preparer, day, status, .. }) = world.venue.take() else {
-        panic!("it runs")
-    };
-    drop((agents, preparer));
-    assert!(close_day(day, Some(&status)).unwrap());
-    let next = next_day(&world.config, &*world.storage, world.clock.now()).unwrap();
+    world.close_day();
+    let next = next_day(&world.config, &*world.files(), world.clock.now()).unwrap();
     assert!(matches!(&next, Next::Wait { plan, .. } if plan.name() == "2025-01-06"), "{next:?}");
 }
 
 /// A run may die before the log has all of the new day's Genesis. The next one makes it again, of the same balances.
 #[test]
 fn a_day_behind_one_that_was_given_up_takes_over_from_that_one() {
-    let mut world = World::started(config("", "/memory/hot"));
-    world.storage.lose_power();
-    world.venue = None;
+    let mut world = World::started(&settings());
+    world.lose_power();
     world.firms.clear();
-    world.config = config("incarnation = \"B\"", "/memory/hot");
+    world.configure(&settings().set("venue.incarnation", "B"));
     world.start().unwrap();
     assert!(world.venue().facts.day.ends_with("2025-01-02-B"));
-    let next = next_day(&world.config, &*world.storage, world.clock.now()).unwrap();
+    let next = next_day(&world.config, &*world.files(), world.clock.now()).unwrap();
     let Next::Open(DayPlan { incarnation: b'B', from: Some(from), .. }) = &next else {
         panic!("{next:?}")
     };
@@ -153,14 +145,13 @@ fn an_end_that_cannot_be_told_holds_the_day_up_for_a_minute() {
 /// shadow does not try without end.
 #[test]
 fn a_full_disk_at_the_end_of_the_day_is_asked_by_time_only() {
-    let mut world =
-        World::started(config("trial_day_seconds = 3\nlinger_seconds = 1", "/memory/hot"));
+    let mut world = World::started(&settings().trial_days(3));
     world.rest_orders(10);
-    world.run_until(4 * S, |w| w.venue().status.day_over().is_some());
+    world.run_until(4 * S, |w| w.over());
     world.run(S + 50 * MS);
-    let shadow = Shadow::open(Arc::new(world.storage.process()), Path::new(DAY), 15 * S);
+    let shadow = Shadow::open(Arc::new(world.storage().process()), Path::new(DAY), 15 * S);
     let (mut shadow, _) = shadow.unwrap();
-    world.storage.set_faults(Tier::Disk, Faults { limit_bytes: 0, ..Faults::default() });
+    world.storage().set_faults(Tier::Disk, Faults { limit_bytes: 0, ..Faults::default() });
     let now = world.clock.now();
     let cycles = |shadow: &mut Shadow, now| {
         for _ in 0..100 {
@@ -171,7 +162,7 @@ fn a_full_disk_at_the_end_of_the_day_is_asked_by_time_only() {
     assert_eq!(cycles(&mut shadow, now), 1);
     assert_eq!(cycles(&mut shadow, now.plus(15 * S - 1)), 1);
     assert_eq!(cycles(&mut shadow, now.plus(15 * S)), 2);
-    world.storage.set_faults(Tier::Disk, Faults::default());
+    world.storage().set_faults(Tier::Disk, Faults::default());
     assert_eq!(cycles(&mut shadow, now.plus(30 * S)), 2);
     assert!(shadow.is_done() && shadow.counters().snapshots.get() == 1);
 }
@@ -179,15 +170,14 @@ fn a_full_disk_at_the_end_of_the_day_is_asked_by_time_only() {
 /// The nodes of a cluster must write the same file, whenever each of them was started.
 #[test]
 fn the_closing_balances_name_the_command_that_ended_the_day() {
-    let mut world =
-        World::started(config("trial_day_seconds = 3\nlinger_seconds = 2", "/memory/hot"));
+    let mut world = World::started(&settings().trial_days(3).set("venue.linger_seconds", 2));
     world.rest_orders(10);
-    world.run_until(4 * S, |w| w.venue().status.day_over().is_some());
+    world.run_until(4 * S, |w| w.over());
     let closing = world.venue().status.closing().cloned().unwrap();
     world.run(S);
     assert!(world.venue().status.applied() > closing.command);
 
-    let shadow = Shadow::open(Arc::new(world.storage.process()), Path::new(DAY), 15 * S);
+    let shadow = Shadow::open(Arc::new(world.storage().process()), Path::new(DAY), 15 * S);
     let (mut shadow, _) = shadow.unwrap();
     while !shadow.is_done() {
         shadow.duty_cycle(world.clock.now());
@@ -207,14 +197,15 @@ fn the_closing_balances_name_the_command_that_ended_the_day() {
 #[test]
 fn a_day_with_its_last_seal_is_neither_served_nor_signed_again() {
     use rialto_store::Storage;
-    let mut sealed = config("", "/memory/hot");
-    sealed.audit.seals = true;
-    let mut world = World::started(sealed);
+    let mut world = World::new(&settings());
+    world.config.audit.seals = true;
+    world.start().unwrap();
+    world.log_in();
     world.end_day();
-    let file = |world: &World, name| world.storage.look(&Path::new(DAY).join(name)).unwrap();
+    let file = |world: &World, name| world.storage().look(&Path::new(DAY).join(name)).unwrap();
     let names = ["ended", "closing", "audit.seal", "command.confirmed"];
     let before = names.map(|name| file(&world, name));
-    names[..2].iter().for_each(|name| world.storage.unlink(&Path::new(DAY).join(name)).unwrap());
+    names[..2].iter().for_each(|name| world.storage().unlink(&Path::new(DAY).join(name)).unwrap());
     world.config.audit.key = Some([9; 32]);
     world.start().unwrap();
     assert!(world.venue().facts.carried_from.is_some());
@@ -228,11 +219,11 @@ fn a_day_whose_events_outlived_their_commands_is_given_up() {
         let is_accepted = |event: &Event| matches!(event.body, EventBody::Accepted(_));
         Vec::from_iter(world.events().into_iter().filter(is_accepted).map(|e| e.head.command))
     };
-    let mut world = World::started(config("", "/memory/hot"));
+    let mut world = World::started(&settings());
     world.rest_orders(10);
     world.run(S);
     let orders = accepted(&world);
-    let day = world.venue.take().unwrap().day;
+    let day = world.stop_agents().day;
     let log = day.log(LogIndex::Command);
     let mut reader = log.reader().unwrap();
     reader.seek_seq(orders[4]).unwrap();
@@ -240,9 +231,9 @@ fn a_day_whose_events_outlived_their_commands_is_given_up() {
     drop(reader);
     log.cut(log.recover().unwrap(), position, orders[4]).unwrap();
     drop(day);
-    world.storage.lose_power();
+    world.lose_power();
 
-    world.config = config("incarnation = \"B\"", "/memory/hot");
+    world.configure(&settings().set("venue.incarnation", "B"));
     world.start().unwrap();
     assert_eq!(accepted(&world), orders[..4]);
 }

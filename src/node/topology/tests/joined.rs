@@ -7,16 +7,13 @@ use rialto_path::sequencer::inbound::OWN_BATCH;
 /// whether the fields go through a ring or into the log at once.
 #[test]
 fn either_way_a_datagram_of_many_blocks_is_answered_whole() {
-    let apart = r#"
-        [[thread]]
-        agents = ["ingress"]
-        [[thread]]
-        agents = ["sequencer", "engine", "publisher", "egress", "timer", "replayer", "retransmitter"]
-        [[thread]]
-        agents = ["archiver"]
-    "#;
-    for (joined, threads) in [(true, ""), (false, apart)] {
-        let mut world = World::started(config(threads, "/memory/hot"));
+    use AgentName::*;
+    let apart = settings()
+        .thread(&[Ingress])
+        .thread(&[Sequencer, Engine, Publisher, Egress, Timer, Resender, Retransmitter])
+        .thread(&[Archiver]);
+    for (joined, settings) in [(true, settings()), (false, apart)] {
+        let mut world = World::started(&settings);
         let sequencers =
             world.venue().agents.iter().filter(|a| a.name == AgentName::Sequencer).count();
         assert_eq!(sequencers, usize::from(!joined));
@@ -40,15 +37,9 @@ fn either_way_a_datagram_of_many_blocks_is_answered_whole() {
             w.firms[0].reports.len() == queries + 1 && w.firms[1].reports.len() == 2
         });
         world.firms[0].check();
-        assert!(world.firms.iter().all(|f| f.not_applied() == 0 && f.disconnects == 0));
+        assert!(world.firms.iter().all(|f| f.not_applied() == 0 && f.disconnects() == 0));
         // The datagram was too much for one cycle where the log is written at once.
-        let ingress = world.venue().counters.iter().find(|c| c.agent() == "gateway_ingress");
-        let mut waited = 0;
-        ingress.unwrap().visit(&mut |name, value| {
-            if name == "no_room" {
-                waited = value;
-            }
-        });
+        let waited = world.counter("gateway_ingress", "no_room");
         assert_eq!(waited > 0, joined);
     }
 }

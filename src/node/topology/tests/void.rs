@@ -25,23 +25,23 @@ fn operator(name: &str) -> Operator {
 impl World {
     fn place(&self) -> Place {
         let log_id = self.view().log(LogIndex::Command).options().log_id;
-        Place { storage: self.storage.clone(), dir: DAY.into(), log_id }
+        Place { storage: self.storage().clone(), dir: DAY.into(), log_id }
     }
 
     fn crash(&self) -> Option<crash::Crash> {
-        crash::read(&*self.storage, Path::new(DAY)).unwrap()
+        crash::read(&*self.files(), Path::new(DAY)).unwrap()
     }
 
     /// The crash file becomes another release's: `release` is the line that names it.
     fn crashed_by(&self, release: &str) {
         let path = crash::path(Path::new(DAY));
-        let text = String::from_utf8(self.storage.look(&path).unwrap()).unwrap();
+        let text = String::from_utf8(self.storage().look(&path).unwrap()).unwrap();
         let own = format!("release {}\n", env!("CARGO_PKG_VERSION"));
         assert!(text.contains(&own), "{text}");
         let text = text.must_replace(&own, release);
         let text = &text[..text.rfind("crc ").unwrap()];
         let crc = crc32c::crc32c(text.as_bytes());
-        self.storage.put(&path, format!("{text}crc {crc:08x}\n").as_bytes()).unwrap();
+        self.storage().put(&path, format!("{text}crc {crc:08x}\n").as_bytes()).unwrap();
     }
 
     /// One operator voids what the crash file names; false = he has already.
@@ -51,7 +51,7 @@ impl World {
     }
 
     fn names(&self) -> Vec<String> {
-        let files = self.storage.look_at_all(Path::new(DAY));
+        let files = self.storage().look_at_all(Path::new(DAY));
         let mut names: Vec<String> =
             files.into_iter().map(|(name, _)| name.to_string_lossy().into_owned()).collect();
         names.retain(|name| name.starts_with("void") || name == "crash");
@@ -62,7 +62,7 @@ impl World {
 
 /// A venue that was killed twice by the same order, with orders resting before and sent behind it.
 fn dead_twice() -> (World, Seq) {
-    let mut world = World::started(config("", "/memory/hot"));
+    let mut world = World::started(&settings());
     world.rest_orders(5);
     world.firms[0].broker.enter(&poison()).unwrap();
     world.firms[0].broker.enter(&order(Side::Sell, 10_0000)).unwrap();
@@ -116,12 +116,13 @@ fn twice_dead_it_stands_halted_until_two_people_void_the_command() {
     world.run(10 * S);
     assert_eq!(world.venue().day.control().written(LogIndex::Command), written);
     for firm in &world.firms {
-        assert!(firm.broker.is_bound() && firm.disconnects == 0, "heartbeats go on");
+        assert!(firm.broker.is_bound() && firm.disconnects() == 0, "heartbeats go on");
     }
     assert_eq!(world.firms[0].reports.len(), seen);
     assert_eq!((world.firms[0].broker.unsettled(), world.firms[1].broker.unsettled()), (2, 1));
     // Who comes back gets no new binding, but no wrong answer either.
-    let late = Firm::new(&world.network, "ALFA", 9);
+    let stranger = BrokerConfig::new(User::new("ALFA01").unwrap(), [9; 32], vec![GATEWAY]);
+    let late = Firm::new(&world.network, 9, BrokerConfig { seed: Some(9), ..stranger });
     world.firms.push(late);
     world.run(2 * S);
     assert!(!world.firms.pop().unwrap().broker.is_bound());
@@ -224,7 +225,7 @@ fn a_crash_file_of_another_command_is_nobodys() {
 
 #[test]
 fn a_void_of_what_never_killed_is_ignored_and_a_damaged_file_is_named() {
-    let mut world = World::started(config("", "/memory/hot"));
+    let mut world = World::started(&settings());
     world.rest_orders(3);
     let command = world.venue().status.applied();
     let crash = crash::Crash {
@@ -244,7 +245,7 @@ fn a_void_of_what_never_killed_is_ignored_and_a_damaged_file_is_named() {
     assert_eq!(world.venue().status.state_hash().1, hash.1);
     world.kill();
     world
-        .storage
+        .storage()
         .put(&crash::path(Path::new(DAY)), b"rialto crash 1\nlog 0\ncrc 00000000\n")
         .unwrap();
     let refused = world.start().expect_err("a file that does not check");

@@ -5,7 +5,7 @@ use rialto_base::wire::ouch::{Instructions, SelfMatch};
 use rialto_control::admin::{Selection, Tape};
 
 /// One match of 10 ALPH at each of these prices, in cents.
-pub(super) fn trade(b: &Bench<World>, cents: impl IntoIterator<Item = u32>) {
+pub(super) fn trade(b: &Bench, cents: impl IntoIterator<Item = u32>) {
     let mut world = b.world();
     for price in cents.into_iter().map(|cents| Price(cents * 100)) {
         for (firm, side) in [(0, Side::Sell), (1, Side::Buy)] {
@@ -16,32 +16,32 @@ pub(super) fn trade(b: &Bench<World>, cents: impl IntoIterator<Item = u32>) {
     }
 }
 
-fn tape(b: &Bench<World>) -> Tape {
+fn tape(b: &Bench) -> Tape {
     let mut client = b.client(ANNA);
     let (day, acts) = (client.venue().unwrap().day, client.history(Seq(0), usize::MAX).unwrap());
     Tape::new(b.world().view(), day, acts).unwrap()
 }
 
 /// Asks as ANNA, and gives the approval that BERT's command would send.
-fn ask(b: &Bench<World>, id: u64, deed: Deed) -> Deed {
+fn ask(b: &Bench, id: u64, deed: Deed) -> Deed {
     let request = b.act(ANNA, id, tape(b).with_standing(deed).unwrap()).record;
     tape(b).approval(&request).unwrap()
 }
 
-fn bust(b: &Bench<World>, number: u64) {
+fn bust(b: &Bench, number: u64) {
     let deed = b.client(ANNA).bust_of(&tape(b).find(MatchNumber(number)).unwrap()).unwrap();
     let approval = ask(b, number, deed);
     assert!(b.act(BERT, number, approval).record.is_done());
 }
 
 /// The price of record of ALPH, in cents.
-fn price(b: &Bench<World>) -> u64 {
+fn price(b: &Bench) -> u64 {
     let shown = b.client(ANNA).show(Target::Symbol(name("ALPH"))).unwrap();
     shown.iter().find(|row| row.limit == Limit::Reference as u8).unwrap().used / 100
 }
 
 /// Events of the log of this kind.
-fn count(b: &Bench<World>, is_it: fn(&EventBody) -> bool) -> usize {
+fn count(b: &Bench, is_it: fn(&EventBody) -> bool) -> usize {
     let (mut events, mut count) = (b.world().view().log(LogIndex::Event).reader().unwrap(), 0);
     while let Some(record) = events.next().unwrap() {
         count += usize::from(is_it(&Event::decode(record.kind, record.payload).unwrap().body));
@@ -50,7 +50,7 @@ fn count(b: &Bench<World>, is_it: fn(&EventBody) -> bool) -> usize {
 }
 
 /// Matches that the log has taken back, less the one that is busted by itself.
-fn broken(b: &Bench<World>) -> usize {
+fn broken(b: &Bench) -> usize {
     count(b, |body| matches!(body, EventBody::Broken(_))) / 2 - 1
 }
 
@@ -123,7 +123,7 @@ fn a_range_is_one_act_and_goes_on_after_a_restart() {
 }
 
 /// Restarts as soon as `is_time`. By then so many matches are `taken` back.
-fn restart_in_a_range(is_time: fn(&Bench<World>) -> bool, taken: std::ops::Range<usize>) {
+fn restart_in_a_range(is_time: fn(&Bench) -> bool, taken: std::ops::Range<usize>) {
     let b = Bench::started();
     trade(&b, (0..600).map(|n| if n % 3 == 1 { 1_000 + n } else { 100 }));
     bust(&b, 3);
@@ -134,7 +134,7 @@ fn restart_in_a_range(is_time: fn(&Bench<World>) -> bool, taken: std::ops::Range
     let mut link = b.link();
     link.send(ADMIN, &head.signed(&approval, &[BERT.1; 32])).unwrap();
     for _ in (0..200).take_while(|_| !is_time(&b)) {
-        b.world().step();
+        b.world().cycle();
     }
     assert!(is_time(&b) && taken.contains(&broken(&b)), "{} are taken back", broken(&b));
     b.restart();

@@ -6,28 +6,23 @@ fn new_key() -> Deed {
     Deed::NewKey { user: name("ALFA01"), key: 0 }
 }
 
-fn with_tables(tables: &str) -> Bench<World> {
-    Bench::new(World::started(config(tables, "/memory/hot")))
-}
-
 impl World {
     /// Whether a new program of `user` gets in with `key`.
     fn logs_in(&mut self, user: &str, key: [u8; 32]) -> bool {
         self.firms.clear();
-        let port = self.network.bind("10.0.1.9:5000".parse().unwrap()).unwrap();
-        let mut broker =
-            Broker::new(BrokerConfig::new(name(user), key, vec![GATEWAY]), port).unwrap();
+        let mut firm =
+            Firm::new(&self.network, 9, BrokerConfig::new(name(user), key, vec![GATEWAY]));
         for _ in 0..20 {
             self.run(MS);
-            broker.poll(self.clock.now(), |_| {});
+            firm.poll(self.now());
         }
-        broker.is_bound()
+        firm.broker.is_bound()
     }
 }
 
 #[test]
 fn a_replaced_key_never_works_again() {
-    let b = with_tables(TABLES);
+    let b = Bench::started();
     let (first, at_noon, fresh) = ([1; 32], [7; 32], [8; 32]);
     b.world().config.sessions[0].key = at_noon;
     b.restart();
@@ -55,7 +50,7 @@ fn a_replaced_key_never_works_again() {
 
 #[test]
 fn a_replaced_key_opens_no_other_session_on_the_same_day() {
-    let b = with_tables(TABLES);
+    let b = Bench::started();
     let [given, last] = [1, 2].map(|id| b.act(ANNA, id, new_key()).key.unwrap());
     for (key, works) in [([1; 32], false), (given, false), ([8; 32], true)] {
         b.world().config.sessions[1].key = key;
@@ -67,7 +62,7 @@ fn a_replaced_key_opens_no_other_session_on_the_same_day() {
 
 #[test]
 fn one_person_ends_a_key_and_a_new_one_needs_two() {
-    let b = with_tables(&TABLES.must_replace("[admin]", "[admin]\ntwo_people_keys = true"));
+    let b = Bench::new(World::started(&with_admin().set("admin.two_people_keys", true)));
     let asked = b.act(ANNA, 1, new_key());
     assert_eq!((asked.record.acted.outcome(), asked.key), (Outcome::Requested, None));
     assert!(!b.world().logs_in("ALFA01", [1; 32]));
@@ -82,10 +77,10 @@ fn one_person_ends_a_key_and_a_new_one_needs_two() {
 
 #[test]
 fn another_common_key_is_reported_until_the_sessions_have_new_keys() {
-    let b = with_tables(TABLES);
+    let b = Bench::started();
     let warnings = || {
         let world = b.world();
-        crate::day::act_notes(&world.config, &(world.storage.clone() as _)).unwrap().warnings
+        crate::day::act_notes(&world.config, &world.files()).unwrap().warnings
     };
     b.act(ANNA, 1, new_key());
     assert_eq!(warnings(), [""; 0]);
@@ -100,7 +95,7 @@ fn another_common_key_is_reported_until_the_sessions_have_new_keys() {
 
 #[test]
 fn a_request_ends_with_its_operator() {
-    let b = with_tables(TABLES);
+    let b = Bench::started();
     let request = b.act(ANNA, 1, deposit()).record.acted.number;
     b.world().config.admin.as_mut().unwrap().operators.retain(|o| o.name != name("ANNA"));
     b.restart();

@@ -4,23 +4,23 @@ use super::busts::trade;
 use super::*;
 use rialto_exchange::act::ShortTest::{self, Continues, Off, Started};
 
-fn tables() -> String {
-    format!("short_test_percent = 10\n[auctions]\n{TABLES}")
+fn with_measures() -> Settings {
+    with_admin().set("venue.short_test_percent", 10).table("auctions")
 }
 
-fn started() -> Bench<World> {
-    Bench::new(World::started(config(&tables(), "/memory/hot")))
+fn started() -> Bench {
+    Bench::new(World::started(&with_measures()))
 }
 
 /// The number of an act that takes effect.
-fn done<S: Site>(b: &Bench<S>, id: u64, deed: Deed) -> u64 {
+fn done(b: &Bench, id: u64, deed: Deed) -> u64 {
     let record = b.act(ANNA, id, deed).record;
     assert!(record.is_done(), "{record:?}");
     record.acted.number.0
 }
 
 /// Of each row: symbol, the act that holds it, its test, and the act that has started the test.
-fn check<S: Site>(b: &Bench<S>, expected: &[(&str, u64, ShortTest, u64)]) {
+fn check(b: &Bench, expected: &[(&str, u64, ShortTest, u64)]) {
     let rows = b.client(ANNA).measures().unwrap().unwrap();
     assert!(rows.iter().all(|row| row.held == (row.hold_act.0 > 0)), "{rows:?}");
     let found =
@@ -31,7 +31,7 @@ fn check<S: Site>(b: &Bench<S>, expected: &[(&str, u64, ShortTest, u64)]) {
 }
 
 /// The same before and after a restart.
-fn check_lasts(b: &Bench<World>, expected: &[(&str, u64, ShortTest, u64)]) {
+fn check_lasts(b: &Bench, expected: &[(&str, u64, ShortTest, u64)]) {
     check(b, expected);
     b.restart();
     check(b, expected);
@@ -88,12 +88,12 @@ fn the_night_ends_a_hold_and_the_price_test_follows_a_rename() {
 
 #[test]
 fn a_new_leader_has_the_same_list() {
-    let (b, symbol) = (Bench::new(Cluster::trading_with(&tables())), name("ALPH"));
+    let (b, symbol) = (Bench::new(trading_cluster(with_measures())), name("ALPH"));
     let hold = done(&b, 1, Deed::Hold { symbol });
     let start = done(&b, 2, Deed::short_test(symbol, true));
     {
-        let mut cluster = b.0.borrow_mut();
-        cluster.machines[0].stopped = Some(crate::cluster::Stop::Voided);
+        let mut cluster = b.world();
+        cluster.machines[0].node.stopped = Some(crate::cluster::Stop::Voided);
         cluster.machines[0].kill();
         cluster.promote(2);
     }
