@@ -1,5 +1,9 @@
 //! An exchange and the services on loopback, each of which can end and start again; and a client that signs.
 
+#[allow(dead_code)] // other tests use the rest
+#[path = "../../../tests/it/venue/world/settings.rs"]
+mod settings;
+
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_control::config::Config as ExchangeConfig;
 use rialto_node::topology::Venue;
@@ -9,6 +13,7 @@ use rialto_serve::records::Records;
 use rialto_serve::services::{self, Running};
 use rialto_serve::trade::Signed;
 use serde_json::Value;
+use settings::Settings;
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpStream, UdpSocket};
 use std::time::Duration;
@@ -29,51 +34,34 @@ pub struct Host {
 
 /// Sessions with a burst of 20. Symbols ALPH and BETA; accounts A001 and A002 of ALFA, B001 of BRVO. Keys `a`, `a2`, `b` trade for them, `r` reads
 /// A001, `m` may read its market data only.
-fn text(ports: [u16; 4]) -> String {
+fn settings(ports: [u16; 4]) -> Settings {
     let [gateway, a, b, repair] = ports;
     let group = a % 250;
-    let mut text = format!(
-        r#"
-[venue]
-data = "data"
-hot = "hot"
-degraded = true
-test_keys = true
-[capacity]
-orders_max = 1000
-price_pages_max = 16
-segment_mib = 1
-hot_segments_max = 8
-[snapshot]
-every_seconds = 0
-[gateway]
-listen = "127.0.0.1:{gateway}"
-[feed]
-interface = "127.0.0.1"
-a = "239.194.{group}.1:{a}"
-b = "239.194.{group}.2:{b}"
-repair = "127.0.0.1:{repair}"
-[[symbol]]
-name = "ALPH"
-[[symbol]]
-name = "BETA"
-[serve]
-public = "127.0.0.1:0"
-trade = "127.0.0.1:0"
-"#
-    );
-    for (firm, session, key) in [("ALFA", "ALFA01", "01"), ("BRVO", "BRVO01", "02")] {
-        let key = key.repeat(32);
-        text += &format!(
-            "[[firm]]\nname = \"{firm}\"\n[[session]]\nuser = \"{session}\"\nfirm = \"{firm}\"\naccount = \"{}001\"\n\
-             allow = [\"127.0.0.1\"]\nkey = \"{key}\"\nrate = 1000\nburst = 20\n[[serve.firm]]\nuser = \"{session}\"\n",
-            &firm[..1]
-        );
+    let mut settings = Settings::small()
+        .on_real_files()
+        .set("capacity.orders_max", 1_000)
+        .set("capacity.price_pages_max", 16)
+        .set("snapshot.every_seconds", 0)
+        .set("gateway.listen", format!("127.0.0.1:{gateway}"))
+        .set("feed.interface", "127.0.0.1")
+        .set("feed.a", format!("239.194.{group}.1:{a}"))
+        .set("feed.b", format!("239.194.{group}.2:{b}"))
+        .set("feed.repair", format!("127.0.0.1:{repair}"))
+        .set("serve.public", "127.0.0.1:0")
+        .set("serve.trade", "127.0.0.1:0")
+        .symbol("ALPH")
+        .symbol("BETA")
+        .member("ALFA", "A001", "ALFA01")
+        .account("A002", "ALFA")
+        .member("BRVO", "B001", "BRVO01");
+    for user in ["ALFA01", "BRVO01"] {
+        settings = settings
+            .set(&format!("session[{user}].rate"), 1_000)
+            .set(&format!("session[{user}].burst"), 20)
+            .row("serve.firm", user, &[("user", &user)]);
     }
-    for (account, firm) in [("A001", "ALFA"), ("A002", "ALFA"), ("B001", "BRVO")] {
-        text += &format!(
-            "[[account]]\nname = \"{account}\"\nfirm = \"{firm}\"\ncash = \"10000.00\"\nshares = 1000\n"
-        );
+    for account in ["A001", "A002", "B001"] {
+        settings = settings.funds(account, "10000.00", 1_000);
     }
     for (id, account, role) in [
         ("a", "A001", "trade"),
@@ -82,12 +70,13 @@ trade = "127.0.0.1:0"
         ("r", "A001", "read"),
         ("m", "A001", "market"),
     ] {
-        text += &format!(
-            "[[serve.key]]\nid = \"{id}\"\naccount = \"{account}\"\nrole = \"{role}\"\n\
-             secret = \"{SECRET_TEXT}\"\n"
+        settings = settings.row(
+            "serve.key",
+            id,
+            &[("id", &id), ("account", &account), ("role", &role), ("secret", &SECRET_TEXT)],
         );
     }
-    text
+    settings
 }
 
 impl Host {
@@ -104,7 +93,7 @@ impl Host {
         let ports = sockets.each_ref().map(|socket| socket.local_addr().unwrap().port());
         drop(sockets);
         let path = dir.path().join("rialto.toml");
-        let text = text(ports) + more;
+        let text = settings(ports).to_string() + more;
         std::fs::write(&path, &text).unwrap();
         let exchange = ExchangeConfig::parse(&path, &text).unwrap_or_else(|e| panic!("{e}"));
         let mut config = Config::parse(&path, exchange, &text).unwrap_or_else(|e| panic!("{e}"));

@@ -6,7 +6,6 @@
 mod market;
 
 use std::error::Error;
-use std::fmt::Write as _;
 use std::os::unix::fs::PermissionsExt;
 use std::path::PathBuf;
 
@@ -20,6 +19,7 @@ use rialto_exchange::command::{Command, kind};
 use rialto_exchange::event::Event;
 use rialto_store::{Archiver, ArchiverOptions, CommitPolicy, Day, DaySpec, LogIndex, Writer};
 
+use crate::venue::world::Settings;
 use market::{ACCOUNTS, FIRMS, OWNERS, SYMBOLS};
 
 const DAY: &str = "2026-03-06";
@@ -45,7 +45,7 @@ pub fn run(args: &AbuseArgs) -> Result<(), String> {
 fn write(args: &AbuseArgs) -> Result<(), Box<dyn Error>> {
     std::fs::create_dir(&args.dir)?;
     let path = args.dir.join("rialto.toml");
-    std::fs::write(&path, configuration()?)?;
+    std::fs::write(&path, settings().to_string())?;
     std::fs::set_permissions(&path, PermissionsExt::from_mode(0o600))?;
     let exchange = Exchange::new(&Config::load(&path)?.genesis(OPENING, b'A', args.seed))?;
     let spec = DaySpec { date: DAY.into(), segment_bytes: 8 << 20, ..DaySpec::small(&args.dir) };
@@ -68,34 +68,38 @@ fn write(args: &AbuseArgs) -> Result<(), Box<dyn Error>> {
 }
 
 /// Each account has a session of its own. Neighbours are at different firms.
-fn configuration() -> Result<String, std::fmt::Error> {
-    let mut text = String::from(
-        "[venue]\nname = 'RIALTO'\ndata = 'data'\n[auctions]\nrandom_ms = 0\n[gateway]\nlisten = '127.0.0.1:9001'\n\
-         [feed]\ninterface = '127.0.0.1'\na = '239.192.0.1:9101'\nb = '239.192.0.2:9102'\nrepair = '127.0.0.1:9103'\n\
-         [capacity]\norders_max = 200000\nprice_pages_max = 64\n",
-    );
-    (0..SYMBOLS).try_for_each(|n| writeln!(text, "[[symbol]]\nname = 'S{n:02}'"))?;
-    (0..FIRMS).try_for_each(|n| writeln!(text, "[[firm]]\nname = 'F{n:02}'"))?;
+fn settings() -> Settings {
+    let mut settings = Settings::default()
+        .set("venue.name", "RIALTO")
+        .set("venue.data", "data")
+        .set("auctions.random_ms", 0)
+        .set("gateway.listen", "127.0.0.1:9001")
+        .set("feed.interface", "127.0.0.1")
+        .set("feed.a", "239.192.0.1:9101")
+        .set("feed.b", "239.192.0.2:9102")
+        .set("feed.repair", "127.0.0.1:9103")
+        .set("capacity.orders_max", 200_000)
+        .set("capacity.price_pages_max", 64);
+    for n in 0..SYMBOLS {
+        settings = settings.symbol(&format!("S{n:02}"));
+    }
+    for n in 0..FIRMS {
+        settings = settings.firm(&format!("F{n:02}"));
+    }
     for n in 0..ACCOUNTS {
-        let firm = format!("firm = 'F{:02}'", n % FIRMS);
-        writeln!(
-            text,
-            "[[account]]\nname = 'A{n:03}'\n{firm}\ncash = '100000000000.00'\nshares = 1000000000"
-        )?;
-        writeln!(
-            text,
-            "[[session]]\nuser = 'U{n:03}'\n{firm}\naccount = 'A{n:03}'\nallow = ['127.0.0.1']"
-        )?;
-        writeln!(text, "key = '{:064x}'", n + 1)?;
+        let firm = format!("F{:02}", n % FIRMS);
+        let account = format!("A{n:03}");
+        settings = settings
+            .account(&account, &firm)
+            .funds(&account, "100000000000.00", 1_000_000_000)
+            .session(&firm, &account, &format!("U{n:03}"), format!("{:064x}", n + 1));
     }
     for n in OWNERS.step_by(2) {
-        writeln!(
-            text,
-            "[[serve.owner]]\nname = 'owner {n}'\naccounts = ['A{n:03}', 'A{:03}']",
-            n + 1
-        )?;
+        let name = format!("owner {n}");
+        let accounts = vec![format!("A{n:03}"), format!("A{:03}", n + 1)];
+        settings = settings.row("serve.owner", &name, &[("name", &name), ("accounts", &accounts)]);
     }
-    Ok(text)
+    settings
 }
 
 /// The exchange's core and its logs.
