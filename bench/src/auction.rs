@@ -3,8 +3,6 @@
 //! The orders are the hard case: every one accepts the auction's price or nearly so, they have all kinds and sizes, they
 //! enter in random order so that their memory is far apart, and the venue charges fees. See the README beside this crate.
 
-use std::path::PathBuf;
-
 use clap::Args;
 use rialto_base::random::SplitMix64;
 use rialto_base::types::*;
@@ -12,9 +10,11 @@ use rialto_exchange::command::{Command, Conditions, Enter, MessageBody, Phase};
 use rialto_exchange::genesis::*;
 use serde_json::json;
 
+use crate::runner::Format::Time;
+use crate::runner::Quantile::{Max, P50, P99};
+use crate::runner::{JsonArgs, Record, Rounds, fastest, table};
 use crate::scope::core::every_kind;
-use crate::timed::{Day, TICK_NS, Tally, fastest};
-use crate::wire::write_json;
+use crate::timed::{Day, TICK_NS, Tally};
 
 const SESSIONS: u16 = 1_000;
 /// Limits lie this many ticks around 100.00.
@@ -32,9 +32,8 @@ pub struct AuctionArgs {
     /// How often the same auction is run
     #[arg(long, default_value_t = 3, value_name = "N", value_parser = clap::value_parser!(u8).range(1..))]
     reps: u8,
-    /// File for the results as JSON; - is standard output
-    #[arg(long, value_name = "FILE")]
-    json: Option<PathBuf>,
+    #[command(flatten)]
+    json: JsonArgs,
 }
 
 fn name<const N: usize>(number: u16) -> Alpha<N> {
@@ -131,7 +130,7 @@ fn once(args: &AuctionArgs) -> Result<([Vec<u64>; 2], Tally), String> {
 
 /// Err: an order was rejected, an auction was not right, or two runs differ.
 pub fn run(args: &AuctionArgs) -> Result<(), String> {
-    let runs = (0..args.reps).map(|_| once(args)).collect::<Result<Vec<_>, _>>()?;
+    let [runs] = Rounds::new(args.reps.into()).run_each([args], |args, _| once(args))?;
     let tally = runs[0].1;
     if runs.iter().any(|run| run.1 != tally) {
         return Err("the same orders gave different auctions".into());
@@ -141,29 +140,29 @@ pub fn run(args: &AuctionArgs) -> Result<(), String> {
         "{} orders in {} symbols: {matches} matches of {matched} shares, {events} events",
         args.orders, args.symbols
     );
-    eprintln!(
-        "{:<24} {:>9} {:>10} {:>9} {:>9} {:>12}",
-        "", "commands", "all, ms", "p50, us", "p99, us", "longest, us"
-    );
     let row = |name: String, times: &[u64]| {
-        let mut sorted = times.to_vec();
-        sorted.sort_unstable();
-        let [p50, p99, max] =
-            [50, 99, 100].map(|percent| sorted[(sorted.len() - 1) * percent / 100]);
-        let (commands, all) = (times.len(), times.iter().sum::<u64>());
-        let [ms, a, b, c] = [all / 1_000, p50, p99, max].map(|value| value as f64 / 1e3);
-        eprintln!("{name:<24} {commands:>9} {ms:>10.1} {a:>9.1} {b:>9.1} {c:>12.1}");
-        json!({ "commands": commands, "took_ns": all, "p50_ns": p50, "p99_ns": p99, "max_ns": max })
+        Record::new(name)
+            .count("commands", times.len())
+            .figure("took_ns", "all", Time, times.iter().sum::<u64>())
+            .figure("p50_ns", "p50", Time, P50.among(times))
+            .figure("p99_ns", "p99", Time, P99.among(times))
+            .figure("max_ns", "longest", Time, Max.among(times))
     };
-    let each: Vec<_> =
-        (1..).zip(&runs).map(|(n, run)| row(format!("auctions, run {n}"), &run.0[1])).collect();
+    let each: Vec<_> = (1..)
+        .zip(runs.iter())
+        .map(|(n, run)| row(format!("auctions, run {n}"), &run.0[1]))
+        .collect();
     let [imbalances, auctions] = [(0, "imbalances"), (1, "auctions")].map(|(part, name)| {
         let times = fastest(runs.iter().map(|run| &run.0[part]));
         row(format!("{name}, best of {}", args.reps), &times)
     });
+    eprint!("{}", table("", each.iter().chain([&imbalances, &auctions])));
     let counts = json!({ "orders": args.orders, "symbols": args.symbols, "matches": matches, "events": events });
-    write_json(
-        args.json.as_deref(),
-        &json!({ "day": counts, "runs": each, "auctions": auctions, "imbalances": imbalances }),
+    args.json.write(
+        Record::default()
+            .field("day", counts)
+            .field("runs", each)
+            .field("auctions", auctions)
+            .field("imbalances", imbalances),
     )
 }

@@ -6,6 +6,8 @@ mod cpu;
 mod nodes;
 mod sender;
 
+use crate::runner::aim::{at_least, at_most};
+use crate::runner::{JsonArgs, joined, rounded, write_file};
 use crate::wire::{Place, check_interrupt, program};
 use clap::Args;
 use cpu::{Cost, Meter};
@@ -56,9 +58,8 @@ pub struct DayArgs {
     /// time is given as a multiple of theirs
     #[arg(long, value_name = "DIR")]
     against: Option<PathBuf>,
-    /// File for the results as JSON
-    #[arg(long, value_name = "FILE")]
-    json: Option<PathBuf>,
+    #[command(flatten)]
+    json: JsonArgs,
     /// SVG file for rate, latency and outages over time
     #[arg(long, value_name = "FILE")]
     chart: Option<PathBuf>,
@@ -155,7 +156,7 @@ fn trade(args: &DayArgs, kills: u64, nodes: &mut Nodes) -> Result<(Sent, Watched
         let sender = scope.spawn(|| sender::run(args, &addresses, progress));
         let watched = operate(args.messages, kills, nodes, progress, || sender.is_finished());
         progress.is_given_up.store(watched.is_err(), Relaxed);
-        let sent = sender.join().unwrap_or_else(|_| Err("the sender panicked".into()));
+        let sent = joined(sender);
         watched.and_then(|watched| Ok((sent?, watched)))
     })
 }
@@ -270,7 +271,7 @@ fn conclude(
     let clock = SystemClock::new();
     let mut cpu = cost.json();
     if let Some(against) = against {
-        let [all, leader] = cost.ratios(against).map(|ratio| (ratio * 1e3).round() / 1e3);
+        let [all, leader] = cost.ratios(against).map(|ratio| rounded(ratio, 3));
         println!(
             "processor time, as a multiple of the other release's: all threads {all:.2}, the leader's order path {leader:.2}"
         );
@@ -326,24 +327,18 @@ fn conclude(
     let (grown, outage_ms) =
         ((watched.memory.1 - watched.memory.0) / 1_000_000, figures.timing.outage_ns / 1_000_000);
     let mean = args.messages as f64 * 1e9 / tenths[10].since(tenths[0]).max(1) as f64;
-    let aim =
-        |is_met: bool, aim: &str| format!("(aim {aim}: {})", if is_met { "met" } else { "MISSED" });
-    println!(
-        "rate: {mean:.0} a second; the first tenth {first:.0}, the last {last:.0} {}",
-        aim(last >= 0.9 * first, "at most 10% slower")
-    );
-    println!("logs: {bytes:.1} bytes for each message {}", aim(bytes <= PACKED_BYTES as f64, "35"));
-    println!(
-        "memory of all processes: grew by {grown} MB after the first tenth {}",
-        aim(grown <= 200, "200")
-    );
+    println!("rate: {mean:.0} a second; the first tenth {first:.0}, the last {last:.0}");
     // A cluster's aim is for five failovers. One machine has a day's whole budget: 99.99% of 24 hours.
-    let outages = if nodes.is_cluster() {
-        aim(outage_ms < 2_000, "2,000")
-    } else {
-        aim(outage_ms <= 8_640, "8,640")
-    };
-    println!("outages: {}, {outage_ms} ms in all {outages}", figures.timing.outages);
+    let outage_ms_max = if nodes.is_cluster() { 1_999.0 } else { 8_640.0 };
+    let outages = format!("{} outages, in all:", figures.timing.outages);
+    for verdict in [
+        at_least("rate, last tenth / first tenth:", last / first, 0.9),
+        at_most("logs, for each message:", bytes, PACKED_BYTES as f64, " bytes"),
+        at_most("growth of all memory after the first tenth:", grown as f64, 200.0, " MB"),
+        at_most(&outages, outage_ms as f64, outage_ms_max, " ms"),
+    ] {
+        println!("{verdict}");
+    }
     println!(
         "starts after a kill: {:?} ms; a snapshot was {} commands old at most",
         watched.starts_ms, watched.unsaved_max
@@ -355,12 +350,9 @@ fn conclude(
         "memory_growth_mb": grown, "starts_ms": watched.starts_ms, "snapshot_age_commands_max": watched.unsaved_max, "faults": faults,
     });
     let title = format!("A day of {} messages on {} node(s)", args.messages, args.voters);
-    for (path, text) in
-        [(&args.json, format!("{json:#}\n")), (&args.chart, chart(&title, &figures.timing))]
-    {
-        path.iter().try_for_each(|path| {
-            std::fs::write(path, &text).map_err(|e| format!("write {}: {e}", path.display()))
-        })?;
+    args.json.write(json)?;
+    if let Some(path) = &args.chart {
+        write_file(path, &chart(&title, &figures.timing))?;
     }
     if faults.is_empty() { Ok(()) } else { Err(faults.join("\n")) }
 }

@@ -4,6 +4,8 @@
 //! rialto-serve. A joiner is done when its snapshot is applied and no message is missing or waiting. Afterwards all
 //! compute the digest of their books at one and the same message, while the venue trades on.
 
+use crate::runner::Format::Time;
+use crate::runner::{Record, joined, median};
 use clap::Args;
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::*;
@@ -16,7 +18,6 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
-use std::thread::ScopedJoinHandle;
 use std::time::Duration;
 
 /// How joining is measured.
@@ -257,10 +258,6 @@ fn stop_after_error<T>(meeting: &Meeting, result: Result<T, String>) -> Result<T
     result.inspect_err(|_| meeting.stop.store(true, Ordering::Relaxed))
 }
 
-fn joined<T>(thread: ScopedJoinHandle<'_, Result<T, String>>) -> Result<T, String> {
-    thread.join().unwrap_or_else(|_| Err("a subscriber panicked".into()))
-}
-
 /// Runs the command.
 pub fn run(args: &JoinArgs) -> Result<(), String> {
     let (place, meeting) = (Place::of(args)?, Meeting::default());
@@ -269,7 +266,7 @@ pub fn run(args: &JoinArgs) -> Result<(), String> {
         let is_there = || meeting.known.load(Ordering::Relaxed) > args.after.max(1);
         let measured = place.wait(&meeting, is_there).and_then(|()| {
             for joiners in [1, args.joiners] {
-                tell(&place.round(&meeting, joiners)?);
+                println!("{}", record(&place.round(&meeting, joiners)?));
             }
             Ok(())
         });
@@ -279,19 +276,15 @@ pub fn run(args: &JoinArgs) -> Result<(), String> {
     })
 }
 
-fn tell(joined: &[Joined]) {
-    let mut times: Vec<u64> = joined.iter().map(|one| one.exact_ns / 1_000_000).collect();
-    times.sort_unstable();
-    let most = |value: fn(&Joined) -> u64| joined.iter().map(value).max().unwrap_or(0);
-    println!(
-        "{} at once: exact books after {} ms (first), {} ms (median), {} ms (last); {} open orders, snapshot of {} \
-         messages, at most {} messages repaired; digests equal",
-        joined.len(),
-        times[0],
-        times[times.len() / 2],
-        times[times.len() - 1],
-        most(|one| one.orders as u64),
-        most(|one| one.snapshot),
-        most(|one| one.repaired)
-    );
+fn record(joined: &[Joined]) -> Record {
+    let each = |figure: fn(&Joined) -> u64| joined.iter().map(figure);
+    let times = || each(|one| one.exact_ns);
+    Record::new(format!("exact books, {} at once", joined.len()))
+        .column("first", Time, times().min())
+        .column("median", Time, median(times().map(|ns| ns as f64)))
+        .column("last", Time, times().max())
+        .count("open_orders", each(|one| one.orders as u64).max())
+        .count("snapshot_messages", each(|one| one.snapshot).max())
+        .count("repaired_at_most", each(|one| one.repaired).max())
+        .notes(["digests equal".to_string()])
 }

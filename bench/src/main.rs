@@ -4,7 +4,6 @@
 //! reference book, and says how long it took, under which conditions.
 
 mod auction;
-mod compare;
 mod day;
 mod host;
 mod join;
@@ -13,7 +12,7 @@ mod replay;
 mod peers;
 mod real;
 mod records;
-mod report;
+mod runner;
 mod scope;
 mod status;
 mod stream;
@@ -38,19 +37,12 @@ mod mutate;
 mod venue;
 
 use std::io::Write;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::ExitCode;
 
-use clap::{Args, Parser, Subcommand, ValueEnum};
-use serde_json::Value;
+use clap::{Args, Parser, Subcommand};
 
-use measure::{Engine, Prepared};
-use scope::venue::Venue;
-use stream::Stream;
 use stream::generate::{Recipe, generate};
-use stream::preset::Preset;
-use stream::reference::Plan;
-use ticks::Scale;
 
 /// Measurements of rialto that anyone can repeat.
 #[derive(Parser)]
@@ -65,7 +57,7 @@ enum Command {
     /// Runs a whole trading day with kills, and checks that nothing is lost: one machine or a cluster
     Day(day::DayArgs),
     /// Measures matching alone and the whole engine, on one core
-    Core(CoreArgs),
+    Core(scope::command::CoreArgs),
     /// Drives the whole order path on one thread over a card in memory; times it, or counts its
     /// instructions and compares them with the budget
     Path(wire::path::PathArgs),
@@ -120,43 +112,6 @@ enum Command {
     Attacker(flood::AttackerArgs),
 }
 
-/// Which layers are measured.
-#[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]
-enum Scopes {
-    /// The order books alone, and the whole engine.
-    All,
-    /// A plain order book that is no part of the exchange, to compare with.
-    Yardstick,
-    /// Only the order books.
-    Matching,
-    /// The whole engine.
-    Core,
-}
-
-#[derive(Args)]
-struct CoreArgs {
-    /// Standard stream of commands
-    #[arg(long, value_enum, default_value = "single", conflicts_with = "stream")]
-    preset: Preset,
-    /// Stream file instead of a preset
-    #[arg(long, value_name = "FILE")]
-    stream: Option<PathBuf>,
-    /// How often to measure the throughput
-    #[arg(long, default_value_t = 3, value_name = "N")]
-    reps: usize,
-    /// Layers to measure
-    #[arg(long, value_enum, default_value = "all")]
-    scope: Scopes,
-    /// Core to pin to [default: the last one]
-    #[arg(long, value_name = "N")]
-    core: Option<usize>,
-    /// File for the results as JSON; - is standard output
-    #[arg(long, value_name = "FILE")]
-    json: Option<PathBuf>,
-    #[command(flatten)]
-    compare: compare::CompareArgs,
-}
-
 #[derive(Args)]
 struct StreamArgs {
     /// File to write
@@ -185,7 +140,7 @@ struct StreamArgs {
 fn main() -> ExitCode {
     let done = match Cli::parse().command {
         Command::Day(args) => day::run(&args),
-        Command::Core(args) => core(&args),
+        Command::Core(args) => scope::command::run(&args),
         Command::Path(args) => wire::path::run(&args),
         Command::Replay(args) => replay::run(&args),
         Command::Records(args) => records::run(&args),
@@ -215,106 +170,6 @@ fn main() -> ExitCode {
             ExitCode::FAILURE
         }
     }
-}
-
-fn core(args: &CoreArgs) -> Result<(), String> {
-    // Before this thread pins itself, or the peers would be built on one core.
-    let peers = args.compare.find_peers()?;
-    let pinned = host::pin(args.core);
-    if args.core.is_some() && pinned.is_none() {
-        return Err("--core: no such core, or the host does not allow pinning".into());
-    }
-    let (name, stream) = match &args.stream {
-        Some(path) => (path.display().to_string(), read(path)?),
-        None => (args.preset.name().to_string(), generate(&args.preset.recipe())),
-    };
-    let source = (if args.stream.is_some() { "stream" } else { "preset" }, name.as_str());
-    let plan = Plan::of(stream);
-    let mut real = None;
-    if args.preset == Preset::Venue {
-        let (with_rules, met) = scope::venue::with_rules(&plan)?;
-        let plain = plan.expected.fills;
-        eprintln!("core runs with the rules: {met}");
-        eprintln!("other rows run without: {} fills, digest {:016x}", plain.fills, plain.digest);
-        real = Some(with_rules);
-    }
-    let expected = real.as_ref().unwrap_or(&plan).expected;
-    if args.stream.is_none() && !args.preset.is_known(&expected) {
-        return Err(format!("preset {name} is not the known stream: {expected:x?}"));
-    }
-
-    let scale = Scale::measure();
-    let conditions = host::conditions(pinned, args.compare.rounds().unwrap_or(args.reps).max(1));
-    eprintln!(
-        "{name}: {} prefill, {} timed, {} symbols, at most {} resting; {} fills, digest {:016x}",
-        plan.stream.prefill,
-        plan.stream.steps.len() - plan.stream.prefill,
-        plan.stream.symbols,
-        plan.live_max,
-        expected.fills.fills,
-        expected.fills.digest
-    );
-    eprintln!(
-        "{}; core {}; {}; kernel {}",
-        conditions["cpu"].as_str().unwrap_or("unknown processor"),
-        pinned.map_or("not pinned".to_string(), |core| core.to_string()),
-        conditions["scheduling"].as_str().unwrap_or("?"),
-        conditions["kernel"].as_str().unwrap_or("?")
-    );
-
-    let report = |measured: measure::Measured| {
-        eprintln!("{}", report::text(&measured, &scale));
-        report::json(&measured, source, &scale, &conditions)
-    };
-    let wants = |scope| args.scope == scope || args.scope == Scopes::All;
-    let mut objects: Vec<Value> = Vec::new();
-    if args.compare.rounds().is_some() {
-        let (matching, core) = (wants(Scopes::Matching), wants(Scopes::Core));
-        objects =
-            compare::run(&args.compare, &plan, real.as_ref(), (matching, core), peers, report)?;
-    } else {
-        if args.scope == Scopes::Yardstick {
-            objects.push(report(measure::run(args.compare.yardstick(&plan), args.reps)?));
-        }
-        if wants(Scopes::Matching) {
-            let scope = Prepared::new(&plan, scope::matching::Matching::fresh);
-            objects.push(report(measure::run(scope, args.reps)?));
-        }
-        if wants(Scopes::Core) {
-            objects.push(report(match &real {
-                Some(real) => measure::run(Prepared::new(real, Venue::<true>::fresh), args.reps)?,
-                None => measure::run(Prepared::new(&plan, scope::core::Core::fresh), args.reps)?,
-            }));
-        }
-    }
-    if let Some((real, core)) =
-        real.zip(objects.iter_mut().find(|object| object["scope"] == "core"))
-    {
-        let bursts = scope::bursts::measure(&real, args.compare.rounds().unwrap_or(args.reps))?;
-        let [plain, ahead] = bursts.ns.map(report::round);
-        eprintln!(
-            "from a log, in bursts of {}: {ahead} ns/op with look-ahead, {plain} without; with / without: {:.2}",
-            scope::bursts::BURST,
-            bursts.ratio
-        );
-        let ratio = (bursts.ratio * 100.0).round() / 100.0;
-        core["bursts"] = serde_json::json!({ "ns_per_op": ahead, "ns_per_op_without": plain, "to_without": ratio });
-    }
-    let text = format!("{:#}\n", Value::Array(objects));
-    match &args.json {
-        None => Ok(()),
-        Some(path) if path == Path::new("-") => std::io::stdout()
-            .write_all(text.as_bytes())
-            .map_err(|e| format!("standard output: {e}")),
-        Some(path) => {
-            std::fs::write(path, text).map_err(|e| format!("write {}: {e}", path.display()))
-        }
-    }
-}
-
-fn read(path: &Path) -> Result<Stream, String> {
-    let bytes = std::fs::read(path).map_err(|e| format!("read {}: {e}", path.display()))?;
-    Stream::parse(&bytes).map_err(|e| format!("{}: {e}", path.display()))
 }
 
 fn write_stream(args: &StreamArgs) -> Result<(), String> {

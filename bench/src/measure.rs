@@ -8,7 +8,7 @@ use hdrhistogram::Histogram;
 use crate::host::Usage;
 use crate::stream::digest::Outcome;
 use crate::stream::reference::Plan;
-use crate::ticks::{self, Scale};
+use crate::ticks;
 
 /// Turns before its own at which an engine is told of a command, three times.
 pub const DISTANCES: [usize; 3] = [16, 8, 4];
@@ -187,11 +187,6 @@ fn expect_same<E: Engine>(got: &Outcome, plan: &Plan) -> Result<(), String> {
 }
 
 impl Measured {
-    /// Nanoseconds below which the share `quantile` of the commands stayed.
-    pub fn quantile_ns(&self, scale: &Scale, quantile: f64) -> f64 {
-        scale.ns(self.latency.value_at_quantile(quantile))
-    }
-
     /// Nanoseconds per command of the fastest throughput pass.
     pub fn best_ns(&self) -> f64 {
         self.passes.iter().map(|pass| pass.wall_ns).fold(f64::INFINITY, f64::min)

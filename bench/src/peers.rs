@@ -9,7 +9,8 @@ use std::process::{Command, Stdio};
 use serde_json::{Value, json};
 use tempfile::NamedTempFile;
 
-use crate::report::round;
+use crate::runner::Format::Decimals;
+use crate::runner::{Record, rounded};
 use crate::stream::Stream;
 use crate::stream::digest::Totals;
 
@@ -74,27 +75,36 @@ impl Peer {
         self.passes.last().filter(|_| self.problem.is_none())?["ns_per_op"].as_f64()
     }
 
-    /// The row for programs; `expected` are the fills of the reference book.
-    pub fn json(&self, expected: &Totals, conditions: &Value) -> Value {
+    /// Its figures; `expected` are the fills of the reference book.
+    pub fn record(&self, expected: &Totals) -> Record {
         let last = self.passes.last().unwrap_or(&Value::Null);
         let digest = format!("{:016x}", expected.digest);
-        let times = || self.passes.iter().filter_map(|pass| pass["ns_per_op"].as_f64());
+        let times = || {
+            self.passes
+                .iter()
+                .filter_map(|pass| pass["ns_per_op"].as_f64())
+                .map(|ns| rounded(ns, 1))
+        };
         let agree = self.problem.is_none().then(|| last["fill_digest"] == digest);
-        json!({
-            "scope": self.name,
-            "version": self.version,
-            "peer": true,
-            "fills": last["fills"],
-            "volume": last["volume"],
-            "notional": last["notional"],
-            "fill_digest": last["fill_digest"],
-            "fills_agree": agree,
-            "differs_by": if agree == Some(false) { last["differs_by"].clone() } else { Value::Null },
-            "problem": self.problem,
-            "ns_per_op": times().reduce(f64::min).map(round),
-            "passes": times().map(|ns| json!({ "ns_per_op": round(ns) })).collect::<Vec<_>>(),
-            "conditions": conditions,
-        })
+        let differs_by = if agree == Some(false) { &last["differs_by"] } else { &Value::Null };
+        let fills = agree.map(|agree| match agree {
+            true => "fills agree".into(),
+            false => format!("fills differ: {}", differs_by.as_str().unwrap_or("unknown")),
+        });
+        Record::new(format!("{} {}", self.name, self.version))
+            .figure("ns_per_op", "ns/op", Decimals(1), times().reduce(f64::min))
+            .notes(fills.or(self.problem.clone()))
+            .field("scope", self.name.as_str())
+            .field("version", self.version.as_str())
+            .field("peer", true)
+            .field("fills", last["fills"].clone())
+            .field("volume", last["volume"].clone())
+            .field("notional", last["notional"].clone())
+            .field("fill_digest", last["fill_digest"].clone())
+            .field("fills_agree", agree)
+            .field("differs_by", differs_by.clone())
+            .field("problem", self.problem.clone())
+            .field("passes", Value::from_iter(times().map(|ns| json!({ "ns_per_op": ns }))))
     }
 }
 

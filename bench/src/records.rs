@@ -3,6 +3,8 @@
 //! Fills a day of each size with the synthetic flow, and runs `rialto-serve` on it, once for each of the two services.
 
 use crate::replay::children_time;
+use crate::runner::Format::{Time, Whole};
+use crate::runner::{Record, table};
 use clap::Args;
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_control::config::Config;
@@ -148,11 +150,6 @@ fn measure(program: &Path, place: &Path, day: &Path, commands: u64) -> Result<Du
         "\n{}, {commands} commands: {events} events, {executions} executions",
         program.display()
     );
-    println!(
-        "{:14}{:>14}{:>14}{:>11}{:>11}   a billion: processor, disk",
-        "", "us a command", "on the clock", "memory", "disk"
-    );
-    tell("bare reading", reading, commands);
 
     let own = place.join("serve");
     let report = serve(program, place, "report", &name)?;
@@ -162,33 +159,33 @@ fn measure(program: &Path, place: &Path, day: &Path, commands: u64) -> Result<Du
         return Err(format!("the report does not agree with the log:\n{summary}").into());
     }
     let report = Cost { disk: bytes(&reports, "")?, ..report };
-    tell("report", report, commands);
     let store = serve(program, place, "store", &name)?;
     let of = |part: &str| bytes(&own.join(part).join("days").join(&*name), "");
     let store = Cost { disk: of("public")? + of("private")?, ..store };
-    tell("files", store, commands);
     let both = Cost {
         processor: report.processor + store.processor,
         clock: report.clock + store.clock,
         memory: report.memory.zip(store.memory).map(|(one, other)| one + other),
         disk: report.disk + store.disk,
     };
-    tell("both", both, commands);
+    let rows = [("bare reading", reading), ("report", report), ("files", store), ("both", both)];
+    print!("{}", table("", &rows.map(|(name, cost)| record(name, cost, commands))));
     Ok(both.processor)
 }
 
-fn tell(what: &str, Cost { processor, clock, memory, disk }: Cost, commands: u64) {
-    let (each, billion) = (processor.as_secs_f64() / commands as f64, 1e9 / commands as f64);
-    let megabytes = |bytes: u64| format!("{:.0} MB", bytes as f64 / 1e6);
-    println!(
-        "{what:14}{:14.2}{:12.1} s{:>11}{:>11}{:19.0} min{:5.0} GB",
-        each * 1e6,
-        clock.as_secs_f64(),
-        memory.map_or("-".into(), megabytes),
-        megabytes(disk),
-        each * 1e9 / 60.0,
-        disk as f64 * billion / 1e9,
-    );
+fn record(name: &str, cost: Cost, commands: u64) -> Record {
+    let to_billion = 1e9 / commands as f64;
+    Record::new(name)
+        .column("a command", Time, cost.processor.as_nanos() as f64 / commands as f64)
+        .column("on the clock", Time, cost.clock.as_nanos() as f64)
+        .column("memory, MB", Whole, cost.memory.map(|bytes| bytes as f64 / 1e6))
+        .column("disk, MB", Whole, cost.disk as f64 / 1e6)
+        .column(
+            "a billion: processor, min",
+            Whole,
+            cost.processor.as_secs_f64() * to_billion / 60.0,
+        )
+        .column("disk, GB", Whole, cost.disk as f64 * to_billion / 1e9)
 }
 
 /// A venue whose flow keeps some 100,000 orders open. Its ports on loopback are free now.
@@ -264,10 +261,7 @@ impl Drop for Running {
 
 /// Processor time of this thread.
 fn own_time() -> Duration {
-    let mut time = libc::timespec { tv_sec: 0, tv_nsec: 0 };
-    // SAFETY: the call writes one timespec.
-    unsafe { libc::clock_gettime(libc::CLOCK_THREAD_CPUTIME_ID, &raw mut time) };
-    Duration::new(time.tv_sec as u64, time.tv_nsec as u32)
+    Duration::from_nanos(crate::host::Usage::now().cpu_ns)
 }
 
 /// Of the files in `dir` whose names begin with `prefix`.

@@ -3,6 +3,8 @@
 //! Writes a day's logs from a stream, then times whole processes on it, in turn. All that read the same day must come
 //! to the same state hash. An older release cannot read a day of the newest rules, so the stream is written twice.
 
+use crate::runner::Format::{Decimals, Ratio, Time};
+use crate::runner::{Record, Rounds, table};
 use crate::scope::core::{Core, opening, time_of};
 use crate::stream::generate::generate;
 use crate::stream::preset::Preset;
@@ -54,15 +56,13 @@ const TASKS: [Task; 2] = [("replay", replay), ("shadow", shadow)];
 struct Row {
     program: PathBuf,
     core_version: u16,
-    /// Processor time of each task in each round, seconds.
-    seconds: [Vec<f64>; TASKS.len()],
 }
 
 pub fn run(args: &ReplayArgs) -> Result<(), String> {
     if args.preset == Preset::Venue {
         return Err("--preset venue: replay has no day with rules. Use single or multi".into());
     }
-    let mut rows = rows(args)?;
+    let rows = rows(args)?;
     let root = args.dir.clone().unwrap_or_else(std::env::temp_dir);
     let scratch =
         tempfile::TempDir::new_in(&root).map_err(|e| format!("{}: {e}", root.display()))?;
@@ -75,26 +75,35 @@ pub fn run(args: &ReplayArgs) -> Result<(), String> {
         days.insert(version, (day.map_err(|e| e.to_string())?, None));
     }
 
-    // Round 0 is not counted: it brings the logs into the page cache.
-    for round in 0..=args.rounds.max(1) {
-        for (index, (name, task)) in TASKS.into_iter().enumerate() {
-            for turn in 0..rows.len() {
-                let at = (round + turn) % rows.len();
-                let Row { program, core_version, seconds } = &mut rows[at];
-                let (day, known) = days.get_mut(core_version).expect("each row has its day");
-                let before = children_time();
-                let hash = task(program, day)
-                    .map_err(|e| format!("{} {name} {}: {e}", program.display(), day.display()))?;
-                seconds[index]
-                    .extend((round > 0).then(|| (children_time() - before).as_secs_f64()));
-                if *known.get_or_insert(hash) != hash {
-                    let program = program.display();
-                    return Err(format!("{program} {name} comes to another state: {hash:016x}"));
-                }
+    println!("processor time of the whole process; medians of {} rounds", args.rounds.max(1));
+    for (name, task) in TASKS {
+        // The warm-up brings the logs into the page cache.
+        let times = Rounds::new(args.rounds).after_warm_up().run(&rows, |row, _| {
+            let (day, known) = days.get_mut(&row.core_version).expect("each row has its day");
+            let program = row.program.display();
+            let before = children_time();
+            let hash = task(&row.program, day)
+                .map_err(|e| format!("{program} {name} {}: {e}", day.display()))?;
+            if *known.get_or_insert(hash) != hash {
+                return Err(format!("{program} {name} comes to another state: {hash:016x}"));
             }
-        }
+            Ok(children_time() - before)
+        })?;
+        let ns = |time: &Duration| time.as_nanos() as f64;
+        let against = args.against.as_ref().and(times.last());
+        let records = rows.iter().zip(&times).map(|(row, own)| {
+            Record::new(format!("core version {}", row.core_version))
+                .column("time", Time, own.median(ns))
+                .column(
+                    "M commands/s",
+                    Decimals(2),
+                    plan.stream.steps.len() as f64 * 1e3 / own.median(ns),
+                )
+                .column("times as fast", Ratio, against.map(|other| other.ratio_to(own, ns)))
+                .notes([row.program.display().to_string()])
+        });
+        print!("{}", table(name, &Vec::from_iter(records)));
     }
-    tell(&rows, args.against.is_some(), plan.stream.steps.len());
     Ok(())
 }
 
@@ -112,36 +121,10 @@ fn rows(args: &ReplayArgs) -> Result<Vec<Row>, String> {
     rows.dedup();
     rows.extend(args.against.clone().map(|other| (other, older)));
     let row = |(program, core_version): (PathBuf, u16)| match program.is_file() {
-        true => Ok(Row { program, core_version, seconds: Default::default() }),
+        true => Ok(Row { program, core_version }),
         false => Err(format!("{}: no such program; build it first", program.display())),
     };
     rows.into_iter().map(row).collect()
-}
-
-/// `compares`: the last row is that of `--against`.
-fn tell(rows: &[Row], compares: bool, commands: usize) {
-    println!("processor time of the whole process; medians of {} rounds", rows[0].seconds[0].len());
-    for (index, (name, _)) in TASKS.into_iter().enumerate() {
-        for (at, Row { program, core_version, seconds }) in rows.iter().enumerate() {
-            let each = median(seconds[index].iter().copied());
-            let rate = commands as f64 / each / 1e6;
-            print!("{name}  core version {core_version} {each:6.2} s {rate:5.2} M commands/s");
-            match rows[at + 1..].last().filter(|_| compares) {
-                Some(other) => {
-                    let pairs = other.seconds[index].iter().zip(&seconds[index]);
-                    print!("  {:.2} times as fast", median(pairs.map(|(other, own)| other / own)));
-                }
-                None => print!("{:20}", ""),
-            }
-            println!("  {}", program.display());
-        }
-    }
-}
-
-fn median(values: impl Iterator<Item = f64>) -> f64 {
-    let mut values: Vec<f64> = values.collect();
-    values.sort_by(f64::total_cmp);
-    values.get(values.len() / 2).copied().unwrap_or(f64::NAN)
 }
 
 /// Reads the command log and applies it.

@@ -3,6 +3,8 @@
 //! On x86-64 the processor's time-stamp counter, which runs at one rate on anything of this century;
 //! elsewhere the system's monotonic clock, which costs more and says so. Neither leaves the process.
 
+use crate::runner::Quantile;
+
 /// A reading before the measured code: what stands before has finished, what follows has not begun.
 #[cfg(target_arch = "x86_64")]
 #[inline(always)]
@@ -67,14 +69,13 @@ impl Scale {
             std::hint::spin_loop();
         }
         let per_ns = (start() - first) as f64 / wall.elapsed().as_nanos() as f64;
-        let mut empty: Vec<u64> = (0..10_000)
+        let empty: Vec<u64> = (0..10_000)
             .map(|_| {
                 let before = start();
                 stop() - before
             })
             .collect();
-        empty.sort_unstable();
-        Scale { per_ns, overhead: empty[empty.len() / 2] }
+        Scale { per_ns, overhead: Quantile::P50.among(&empty) }
     }
 
     /// Nanoseconds of a measured distance, without what measuring costs.

@@ -98,9 +98,3 @@ impl Day {
         self.finish(first)
     }
 }
-
-/// The shortest time of each command, over runs that have the same commands. A pause of the host shows in one run only.
-pub fn fastest<'a>(runs: impl Iterator<Item = &'a Vec<u64>>) -> Vec<u64> {
-    let shorter = |a: Vec<u64>, b: Vec<u64>| a.into_iter().zip(b).map(|(a, b)| a.min(b)).collect();
-    runs.cloned().reduce(shorter).unwrap_or_default()
-}

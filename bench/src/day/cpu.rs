@@ -4,6 +4,8 @@
 //! each message. Must not know what a thread does, except for the names of the order path's.
 
 use crate::host::{ThreadTime, thread_times};
+use crate::runner::Format::Decimals;
+use crate::runner::{Record, rounded, table};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
@@ -162,29 +164,28 @@ impl Cost {
             sums.sort_by(|a, b| b.1.total_cmp(&a.1));
             sums.into_iter().map(|(name, _)| name)
         };
-        let line = |name: &str, us: f64, of_followers: Option<f64>| {
-            let each = of_followers.filter(|_| followers > 0).map(|us| us / followers as f64);
-            format!(
-                "{name:<26}{us:>8.2}{}\n",
-                each.map_or(String::new(), |us| format!("{us:>15.2}"))
-            )
+        let heading = if followers > 0 { "leader" } else { "node" };
+        let line = |name: &str, us: f64| Record::new(name).column(heading, Decimals(2), us);
+        let of_nodes = |name: &str, [leader, others]: [f64; 2]| match followers {
+            0 => line(name, leader),
+            _ => line(name, leader).column("each follower", Decimals(2), others / followers as f64),
         };
-        let heads = if followers > 0 { "  leader  each follower" } else { "    node" };
-        let mut text = format!("{:<26}{heads}\n", "us for each message");
-        for name in names(false) {
-            text += &line(name, self.of(Role::Leader, name), Some(self.of(Role::Follower, name)));
-        }
-        text += &line("the node", self.sum(Role::Leader), Some(self.sum(Role::Follower)));
+        let roles = [Role::Leader, Role::Follower];
+        let mut lines = Vec::new();
+        lines
+            .extend(names(false).map(|name| of_nodes(name, roles.map(|role| self.of(role, name)))));
+        lines.push(of_nodes("the node", roles.map(|role| self.sum(role))));
         for name in names(true) {
-            text += &line(&format!("services: {name}"), self.of(Role::Services, name), None);
+            lines.push(line(&format!("services: {name}"), self.of(Role::Services, name)));
         }
-        text + &line("all nodes and services", self.totals()[0], None)
-            + &line("the sender, apart", self.sender, None)
+        lines.push(line("all nodes and services", self.totals()[0]));
+        lines.push(line("the sender, apart", self.sender));
+        table("us for each message", &lines)
     }
 
     /// The same figures. `followers` has the sum of all followers.
     pub fn json(&self) -> Value {
-        let round = |us: f64| (us * 1e3).round() / 1e3;
+        let round = |us: f64| rounded(us, 3);
         let threads = |role: Role| {
             let rows = self.rows.iter().filter(|((of, _), _)| *of == role);
             Value::from_iter(rows.map(|((_, name), &us)| (name.clone(), round(us))))

@@ -18,19 +18,13 @@ use super::core::Core;
 use super::venue::{Venue, stamp};
 use crate::host::Usage;
 use crate::measure::Engine;
+use crate::runner::Format::{Decimals, Ratio};
+use crate::runner::{self, Rounds, rounded};
 use crate::stream::reference::Plan;
 
 /// Commands that an engine finds waiting at once.
-pub const BURST: usize = 16;
+const BURST: usize = 16;
 const LOG: LogIndex = LogIndex::Command;
-
-/// Medians over the rounds.
-pub struct Bursts {
-    /// Processor time for each command, without and with the look-ahead.
-    pub ns: [f64; 2],
-    /// The second of those, divided by the first of the same round.
-    pub ratio: f64,
-}
 
 /// The log of a stream. Its numbers begin at 1; the exchange's continue behind its first commands.
 struct Written {
@@ -39,26 +33,21 @@ struct Written {
     marks: Vec<Mark>,
 }
 
-/// `plan` has the outcome on the real venue. Err: a pass gives another one.
-pub fn measure(plan: &Plan, rounds: usize) -> Result<Bursts, String> {
+/// Processor time for each command; medians over the rounds. `plan` has the outcome on the real venue.
+/// Err: a pass gives another one.
+pub fn measure(plan: &Plan, rounds: usize) -> Result<runner::Record, String> {
     let commands = Venue::<true>::translate(plan);
-    let mut all = Vec::new();
-    for round in 0..rounds.max(1) {
-        let mut ns = [0.0; 2];
-        for at in [round % 2, 1 - round % 2] {
-            // A commit mark never goes back, so no log serves twice.
-            let written = write(plan, &commands)
-                .map_err(|error| format!("the log of the bursts: {error}"))?;
-            ns[at] = pass(plan, &written, at == 1)?;
-        }
-        all.push(ns);
-    }
-    let median = |of: fn(&[f64; 2]) -> f64| {
-        let mut values = Vec::from_iter(all.iter().map(of));
-        values.sort_by(f64::total_cmp);
-        values[values.len() / 2]
-    };
-    Ok(Bursts { ns: [median(|ns| ns[0]), median(|ns| ns[1])], ratio: median(|ns| ns[1] / ns[0]) })
+    let [plain, ahead] = Rounds::new(rounds).run_each([false, true], |&mut looks_ahead, _| {
+        // A commit mark never goes back, so no log serves twice.
+        let written =
+            write(plan, &commands).map_err(|error| format!("the log of the bursts: {error}"))?;
+        pass(plan, &written, looks_ahead)
+    })?;
+    let ns = |ns: &f64| *ns;
+    Ok(runner::Record::new(format!("ns/op from a log, in bursts of {BURST}"))
+        .figure("ns_per_op", "with look-ahead", Decimals(1), rounded(ahead.median(ns), 1))
+        .figure("ns_per_op_without", "without", Decimals(1), rounded(plain.median(ns), 1))
+        .figure("to_without", "with / without", Ratio, rounded(ahead.ratio_to(&plain, ns), 2)))
 }
 
 fn write(plan: &Plan, commands: &[Command<'_>]) -> Result<Written, Box<dyn std::error::Error>> {

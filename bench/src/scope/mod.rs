@@ -1,6 +1,8 @@
 //! The layers of the exchange that a stream can be fed to.
 
 pub mod bursts;
+pub mod command;
+mod compare;
 pub mod core;
 pub mod matching;
 pub mod venue;

@@ -9,9 +9,10 @@ use std::path::Path;
 use rialto_base::clock::{Clock, SystemClock};
 use serde_json::{Value, json};
 
-use super::chart;
 use super::place::Place;
 use super::venue::{Setting, Venue};
+use crate::host::own_memory;
+use crate::runner::time;
 
 /// Figures of a day and its restart.
 pub struct Again {
@@ -52,7 +53,7 @@ impl Again {
             self.disk / orders.max(1),
             memory.join(", ")
         );
-        println!("  killed; served again after {}", chart::time(self.restart_ns as f64));
+        println!("  killed; served again after {}", time(self.restart_ns as f64));
         println!("  {}", self.ready);
     }
 
@@ -78,13 +79,6 @@ fn family(pid: u32) -> Vec<u32> {
         all.extend(children.flat_map(family));
     }
     all
-}
-
-/// Memory that belongs to a process alone, without files and what it shares, bytes.
-fn own_memory(pid: u32) -> Option<u64> {
-    let text = std::fs::read_to_string(format!("/proc/{pid}/status")).ok()?;
-    let line = text.lines().find_map(|line| line.strip_prefix("RssAnon:"))?;
-    line.split_whitespace().next()?.parse::<u64>().ok().map(|kib| kib << 10)
 }
 
 /// Bytes allocated below a directory.

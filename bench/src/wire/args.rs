@@ -6,6 +6,7 @@ use clap::Args;
 use rialto_net::xdp::PathWish;
 
 use crate::real::Rules;
+use crate::runner::JsonArgs;
 
 use super::place::Cpus;
 use super::rows::{Part, Plan};
@@ -13,9 +14,8 @@ use super::venue_program;
 
 #[derive(Args)]
 pub struct CommonArgs {
-    /// File for the results as JSON; - is standard output
-    #[arg(long, value_name = "FILE")]
-    pub json: Option<PathBuf>,
+    #[command(flatten)]
+    pub json: JsonArgs,
     /// CPU of the server's thread
     #[arg(long, default_value_t = 0, value_name = "N")]
     server_cpu: usize,

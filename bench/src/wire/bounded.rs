@@ -17,18 +17,18 @@ use rialto_client::broker::{Broker, BrokerConfig, BrokerEvent, NewOrder, StartAt
 use rialto_control::admin::{self, Sweep};
 use rialto_exchange::act::{Deed, Limit, Outcome as Acted, Target, Why};
 use rialto_net::UdpPort;
-use rialto_net::xdp::PathWish;
-use serde_json::{Value, json};
 
 use super::client::Outcome;
 use super::cluster::free_ports;
 use super::flow::symbol;
 use super::login::{key, user};
 use super::place::{Cpus, Place, check_interrupt, take_cpu};
-use super::rows::GROUPS;
 use super::subscribers::Broker as Others;
 use super::venue::{Setting, Venue, configure_with};
-use super::{venue_program, write_json};
+use super::venue_program;
+use crate::runner::Format::Time;
+use crate::runner::Quantile::{Max, P50, P99};
+use crate::runner::{JsonArgs, Record, joined, median, table};
 
 /// Sessions 0 and 1 are the other firms. These two have the second symbol.
 const MAKER: u32 = 2;
@@ -62,9 +62,8 @@ pub struct BoundedArgs {
     /// The venue's binary [default: the one in the directory of this program]
     #[arg(long, value_name = "FILE")]
     venue: Option<PathBuf>,
-    /// File for the results as JSON; - is standard output
-    #[arg(long, value_name = "FILE")]
-    json: Option<PathBuf>,
+    #[command(flatten)]
+    json: JsonArgs,
 }
 
 /// Err: an order was not answered, or the venue canceled or matched another number of orders than it must.
@@ -72,21 +71,9 @@ pub fn run(args: &BoundedArgs) -> Result<(), String> {
     let place = Place::around(())?;
     let first_port = free_ports(3)?;
     let [gateway, admin] = [0, 2].map(|n| SocketAddrV4::new(Ipv4Addr::LOCALHOST, first_port + n));
-    let setting = Setting {
-        program: args.venue.clone().map_or_else(venue_program, Ok)?,
-        path: PathWish::Udp,
-        cpus: Cpus { server: args.server_cpu, client: args.client_cpu, fifo: None },
-        sessions: 4,
-        gateway,
-        groups: GROUPS,
-        queues: 1,
-        apart: false,
-        snapshots: false,
-        yields: false,
-        services: false,
-        cluster: None,
-        rules: crate::real::Rules::Plain,
-    };
+    let program = args.venue.clone().map_or_else(venue_program, Ok)?;
+    let cpus = Cpus { server: args.server_cpu, client: args.client_cpu, fifo: None };
+    let setting = Setting::plain(program, cpus, 4, gateway);
     let tables = format!(
         "\n[admin]\nlisten = \"{admin}\"\ntwo_people = false\n\n[[operator]]\nname = \"BENCH\"\nkey = \"{}\"\n",
         "ad".repeat(32)
@@ -103,9 +90,12 @@ pub fn run(args: &BoundedArgs) -> Result<(), String> {
     let (cancel, matches) = (site.cancel(args)?, site.matches(args)?);
     venue.stop()?;
     let longest = longest::run(args.orders, args.matches_max)?;
-    write_json(
-        args.json.as_deref(),
-        &json!({ "cancel": cancel, "matches": matches, "longest": longest, "conditions": conditions }),
+    args.json.write(
+        Record::default()
+            .field("cancel", cancel)
+            .field("matches", matches)
+            .field("longest", longest)
+            .field("conditions", conditions),
     )
 }
 
@@ -118,7 +108,7 @@ struct Site {
 
 impl Site {
     /// The other firms' orders while the maker's are canceled, and for as long without that.
-    fn cancel(&mut self, args: &BoundedArgs) -> Result<Value, String> {
+    fn cancel(&mut self, args: &BoundedArgs) -> Result<Record, String> {
         self.fill(args.orders)?;
         let mut others =
             Others::log_in(SocketAddrV4::new(Ipv4Addr::LOCALHOST, 0), self.gateway, 2)?;
@@ -137,7 +127,7 @@ impl Site {
                 during.add(&others.trade(args.rate, 1, args.rate)?);
                 seconds += 1;
             }
-            operator.join().map_err(|_| "the operator's thread panicked")?
+            joined(operator)
         })?;
         if !matches!(sweep, Sweep::Canceled(count) if count == args.orders) || self.resting()? != 0
         {
@@ -146,64 +136,45 @@ impl Site {
         for _ in 0..seconds {
             without.add(&others.trade(args.rate, 1, args.rate)?);
         }
-        eprintln!(
-            "{} orders of one firm were canceled within {} ms",
-            args.orders,
-            took_ns.div_ceil(1_000_000)
-        );
-        eprintln!(
-            "{:<34} {:>8} {:>9} {:>9} {:>9} {:>12}",
-            "wait of other firms' orders, us", "orders", "p50", "p99", "longest", "sent late by"
-        );
-        let row = |name: &str, out: &Outcome| {
-            let lost = out.unanswered + out.rejected + out.not_applied;
-            if lost > 0 {
-                return Err(format!("{name}: {lost} of {} orders were not accepted", out.sent));
-            }
-            let [p50, p99, max] =
-                [0.5, 0.99, 1.0].map(|share| out.latency.value_at_quantile(share));
-            let late = out.lateness.max();
-            let us = [p50, p99, max, late].map(|ns| ns as f64 / 1e3);
-            eprintln!(
-                "{name:<34} {:>8} {:>9.1} {:>9.1} {:>9.1} {:>12.1}",
-                out.sent, us[0], us[1], us[2], us[3]
-            );
-            Ok(
-                json!({ "orders": out.sent, "p50_ns": p50, "p99_ns": p99, "max_ns": max, "late_max_ns": late }),
-            )
+        let cancel = Record::new("mass cancel of one firm")
+            .count("orders", args.orders)
+            .figure("took_ns", "took", Time, took_ns);
+        eprintln!("{cancel}");
+        let row = |name: &str, out: &Outcome| match out.lost() {
+            0 => Ok(Record::new(name)
+                .count("orders", out.sent)
+                .figure("p50_ns", "p50", Time, P50.of(&out.latency))
+                .figure("p99_ns", "p99", Time, P99.of(&out.latency))
+                .figure("max_ns", "longest", Time, Max.of(&out.latency))
+                .figure("late_max_ns", "sent late by", Time, Max.of(&out.lateness))),
+            lost => Err(format!("{name}: {lost} of {} orders were not accepted", out.sent)),
         };
-        let (during, without) =
-            (row("during the cancel", &during)?, row("without a cancel", &without)?);
-        Ok(
-            json!({ "orders": args.orders, "took_ns": took_ns, "during": during, "without": without }),
-        )
+        let during = row("during the cancel", &during)?;
+        let without = row("without a cancel", &without)?;
+        eprintln!("{}", table("wait of other firms' orders", [&during, &without]));
+        Ok(cancel.field("during", during).field("without", without))
     }
 
     /// The time of an order that could meet all resting ones: with the limit, then without.
-    fn matches(&mut self, args: &BoundedArgs) -> Result<Value, String> {
+    fn matches(&mut self, args: &BoundedArgs) -> Result<Record, String> {
         let quantity = args.orders.min(QUANTITY_MAX);
         let limited = args.matches_max.min(quantity);
         self.fill(args.orders + ROUNDS * limited)?;
         self.set_limit(Target::Account(name(&format!("A{TAKER:03}"))), Limit::OrderQuantity, 0)?;
         self.set_limit(Target::Market, Limit::Matches, limited)?;
-        let mut times =
+        let times =
             (0..ROUNDS).map(|_| self.take(quantity, limited)).collect::<Result<Vec<_>, _>>()?;
-        times.sort_unstable();
-        let (median, longest) = (times[times.len() / 2], times[times.len() - 1]);
+        let limited = Record::new(format!("with matches_max, median of {ROUNDS}"))
+            .count("matches", limited)
+            .figure("p50_ns", "took", Time, median(times.iter().map(|ns| *ns as f64)) as u64)
+            .figure("max_ns", "longest", Time, Max.among(&times));
         self.set_limit(Target::Market, Limit::Matches, 0)?;
-        let unlimited = self.take(quantity, quantity)?;
-        let ms = |ns: u64| ns as f64 / 1e6;
-        eprintln!(
-            "an order for {quantity} shares that reaches matches_max = {limited}: {:.3} ms (median of {ROUNDS}; longest {:.3} ms)\n\
-             the same order without the limit, {quantity} matches: {:.3} ms",
-            ms(median),
-            ms(longest),
-            ms(unlimited)
-        );
-        Ok(json!({
-            "limited": { "matches": limited, "p50_ns": median, "max_ns": longest },
-            "unlimited": { "matches": quantity, "took_ns": unlimited },
-        }))
+        let took_ns = self.take(quantity, quantity)?;
+        let unlimited = Record::new("without the limit")
+            .count("matches", quantity)
+            .figure("took_ns", "took", Time, took_ns);
+        eprintln!("{}", table(&format!("an order for {quantity} shares"), [&limited, &unlimited]));
+        Ok(Record::default().field("limited", limited).field("unlimited", unlimited))
     }
 
     /// The maker enters so many orders to sell one share. Returns when the archiver has them.

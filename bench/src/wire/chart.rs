@@ -3,9 +3,11 @@
 //! Consumes results, verdicts and conditions; produces SVG. Latency on a logarithmic axis; the share
 //! of orders on one that gives every nine the same room.
 
-use super::judge::Verdict;
-use super::results::{Quantile, RESIDENCE, Results, STAGES};
+use super::results::{RESIDENCE, Results, STAGES};
 use super::rows::{Part, Row};
+use crate::runner::Quantile::{P50, P99, P999};
+use crate::runner::aim::Verdict;
+use crate::runner::time;
 use rialto_load::svg::{Anchor, Svg};
 
 const WIDTH: f64 = 1_480.0;
@@ -58,28 +60,6 @@ impl Axes {
         let part = (ns.max(1.0).log10() - self.low) / (self.high - self.low);
         self.area.y + self.area.h * (1.0 - part.clamp(0.0, 1.0))
     }
-}
-
-/// "850 ns", "7.32 µs", "12 ms": three digits, none of them a trailing zero behind the point.
-pub fn time(ns: f64) -> String {
-    let (value, unit) = match ns {
-        ns if ns < 999.5 => (ns, "ns"),
-        ns if ns < 999.5e3 => (ns / 1e3, "µs"),
-        ns if ns < 999.5e6 => (ns / 1e6, "ms"),
-        ns => (ns / 1e9, "s"),
-    };
-    let digits = match value {
-        _ if unit == "ns" => 0,
-        value if value < 9.995 => 2,
-        value if value < 99.95 => 1,
-        _ => 0,
-    };
-    let text = format!("{value:.digits$}");
-    let text = match text.contains('.') {
-        true => text.trim_end_matches('0').trim_end_matches('.'),
-        false => &text,
-    };
-    format!("{text} {unit}")
 }
 
 /// Everything on one page. `conditions`: lines of text.
@@ -256,13 +236,13 @@ fn table(svg: &mut Svg, results: &Results, part: usize, area: Area) {
     for row in Row::ALL {
         let Some(cell) = results.cell(row, part) else { continue };
         y += 18.0;
-        let at = |q| time(cell.all.latency.value_at_quantile(q) as f64);
+        let at = |q| time(cell.all.ns(q));
         let ratio = |q| format!("{:.2}", results.ratio(row, Row::Floor, part, q));
-        let ratios = [Quantile::P50, Quantile::P99].map(ratio);
+        let ratios = [P50, P99].map(ratio);
         let [p50, p99] = if row == Row::Floor { ["1", "1"].map(String::from) } else { ratios };
         let colour = style(row).0;
         svg.text((area.x + 16.0, y), &row.letter().to_string(), (12.5, 700), colour, Anchor::Start);
-        for (x, text) in columns.iter().zip([at(0.5), at(0.99), at(0.999), p50, p99]) {
+        for (x, text) in columns.iter().zip([at(P50), at(P99), at(P999), p50, p99]) {
             svg.text((*x, y), &text, (12.0, 400), INK, Anchor::End);
         }
     }
@@ -270,7 +250,7 @@ fn table(svg: &mut Svg, results: &Results, part: usize, area: Area) {
 
 /// One order's p50 by place: in the venue, its kick, and everything outside.
 pub fn whereabouts(results: &Results) -> Option<String> {
-    let median = |row| Some(results.cell(row, 0)?.all.latency.value_at_quantile(0.5) as f64);
+    let median = |row| Some(results.cell(row, 0)?.all.ns(P50));
     let (whole, floor) = (median(Row::VenueXdp)?, median(Row::Floor)?);
     let inside = results.stage(RESIDENCE, |t| t.p50)?;
     let kick = results.stage(STAGES[STAGES.len() - 1], |t| t.p50)?;
@@ -330,16 +310,5 @@ fn breakdown(svg: &mut Svg, results: &Results, verdicts: &[Verdict], area: Area)
         };
         svg.text((x, line), &verdict.word().to_lowercase(), (12.5, 700), colour, Anchor::Start);
         svg.text((x + 74.0, line), &verdict.text, (12.5, 400), INK, Anchor::Start);
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn times_have_three_digits_at_most() {
-        let texts = [7.0, 999.6, 1e3, 7_322.0, 12_340.0, 1e5, 4.5e7, 2e9].map(time);
-        assert_eq!(texts, ["7 ns", "1 µs", "1 µs", "7.32 µs", "12.3 µs", "100 µs", "45 ms", "2 s"]);
     }
 }

@@ -15,6 +15,8 @@ use super::flow::{Flow, Message};
 use super::place::check_interrupt;
 use super::switches::stolen_ms;
 use super::timeline::{Order, Timeline};
+use crate::runner::Format::{Time, Whole};
+use crate::runner::{Quantile, Record, histogram};
 
 /// Orders of a session that may be without an answer before the oldest is given up.
 const REFERENCES: usize = 8_192;
@@ -22,15 +24,10 @@ const REFERENCES: usize = 8_192;
 pub const PATIENCE_NS: u64 = 10_000_000_000;
 /// Given up after this where a row may lose orders.
 pub const SILENCE_NS: u64 = 100_000_000;
+/// A rate counts as reached when this share of it was answered in time.
+pub const REACHED: f64 = 0.99;
 /// Datagrams that leave in one go when several are due.
 const BURST_MAX: usize = 32;
-/// Largest latency that is told apart, ns.
-const LATENCY_MAX: u64 = 60_000_000_000;
-
-/// A histogram of ns, three digits.
-pub fn histogram() -> Histogram<u64> {
-    Histogram::new_with_bounds(1, LATENCY_MAX, 3).expect("constant bounds")
-}
 
 /// What became of the orders of one part.
 pub struct Outcome {
@@ -95,6 +92,41 @@ impl Outcome {
     /// Orders answered a second.
     pub fn rate(&self) -> f64 {
         (self.sent - self.unanswered) as f64 * 1e9 / self.elapsed_ns.max(1) as f64
+    }
+
+    /// A quantile of the latencies, ns.
+    pub fn ns(&self, quantile: Quantile) -> f64 {
+        quantile.of(&self.latency) as f64
+    }
+
+    /// Orders that were not answered, were rejected, or were not applied.
+    pub fn lost(&self) -> u64 {
+        self.unanswered + self.rejected + self.not_applied
+    }
+
+    /// True if every order was accepted, and nearly at `rate` a second.
+    pub fn holds(&self, rate: u64) -> bool {
+        self.lost() == 0 && self.rate() >= REACHED * rate as f64
+    }
+
+    /// A record with the figures that say how far the latencies can be trusted.
+    pub fn summary(&self, name: impl Into<String>) -> Record {
+        Record::new(name).count("orders", self.sent).count("unanswered", self.unanswered).figure(
+            "sent_late_p99",
+            "sent late p99",
+            Time,
+            Quantile::P99.of(&self.lateness),
+        )
+    }
+
+    /// The [summary](Outcome::summary), the rate, and these quantiles of the latencies.
+    pub fn details(&self, name: impl Into<String>, quantiles: &[Quantile]) -> Record {
+        self.summary(name)
+            .count("rejected", self.rejected)
+            .figure("answered_per_second", "answered/s", Whole, self.rate().round())
+            .quantiles(quantiles, Time, |quantile| quantile.of(&self.latency))
+            .field("samples", self.latency.len())
+            .field("executions", self.executed)
     }
 
     /// Adds another round of the same part.

@@ -10,16 +10,18 @@ use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::Nanos;
 use rialto_base::wire::mold::{self, Packet, PacketBuilder};
 use rialto_net::{Port, UdpPort};
-use serde_json::{Value, json};
 use std::net::SocketAddrV4;
 
 use super::args::CommonArgs;
-use super::client::{Seat, answer, histogram, session_of};
+use super::client::{Seat, answer, session_of};
 use super::flow::Message;
-use super::place::{Place, check_interrupt, take_cpu};
-use super::rows::{GROUPS, enter, gateway, setting};
+use super::login;
+use super::place::{Place, check_interrupt};
+use super::rows::{GROUPS, as_client, gateway, setting};
 use super::venue::Venue;
-use super::{chart, login, write_json};
+use crate::runner::Format::Time;
+use crate::runner::Quantile::{Max, P50, P99, P999};
+use crate::runner::{Record, histogram, table};
 
 /// Where the broker sends from.
 const BROKER_PORT: u16 = 7_100;
@@ -60,26 +62,16 @@ pub fn run(args: &FairnessArgs) -> Result<(), String> {
         let mut setting = setting(&place, &plan, plan.path);
         setting.apart = apart;
         let venue = Venue::start(&place, &setting)?;
-        let seen = std::thread::scope(|scope| {
-            let client = scope.spawn(|| {
-                enter(&place.wire.clients)?;
-                take_cpu(plan.cpus.client, plan.cpus.fifo)?;
-                watch(&place, args)
-            });
-            client.join().unwrap_or_else(|_| Err("the client panicked".into()))
-        })?;
+        let seen = as_client(&place, plan.cpus, || watch(&place, args))?;
         let path = venue.path.clone();
         venue.stop()?;
-        println!("publisher and egress {name}, {path}, {} orders:", args.orders);
-        tell(args.subscribers, &seen);
-        all.push(as_json(name, &path, &seen));
+        all.push(report(args, &format!("publisher and egress {name}"), &path, &seen));
         (ahead, missing) = (ahead + seen.ahead, missing + seen.missing);
     }
     let conditions = crate::host::conditions(Some(plan.cpus.client), 1);
-    write_json(
-        args.common.json.as_deref(),
-        &json!({ "placements": all, "conditions": conditions }),
-    )?;
+    args.common
+        .json
+        .write(Record::default().field("placements", all).field("conditions", conditions))?;
     match (ahead, missing) {
         (0, 0) => Ok(()),
         _ => Err(format!(
@@ -199,37 +191,23 @@ fn has_answer(broker: &mut UdpPort, (session, message): (usize, &Message)) -> bo
     found
 }
 
-const FIGURES: [(&str, f64); 4] = [("p50", 0.5), ("p99", 0.99), ("p999", 0.999), ("max", 1.0)];
-
-fn tell(subscribers: u32, seen: &Seen) {
-    let figures = |histogram: &Histogram<u64>| {
-        let one = |(name, q): &(&str, f64)| {
-            format!("{name} {:>7}", chart::time(histogram.value_at_quantile(*q) as f64))
-        };
-        FIGURES.iter().map(one).collect::<Vec<_>>().join("  ")
+/// Prints the figures of one placement of the threads, and returns them.
+fn report(args: &FairnessArgs, threads: &str, path: &str, seen: &Seen) -> Record {
+    let times = |name: &str, times| {
+        Record::new(name).quantiles(&[P50, P99, P999, Max], Time, |q| q.of(times))
     };
-    println!("  last minus first of {subscribers} subscribers: {}", figures(&seen.spread));
-    println!("  report behind the first public message: {}", figures(&seen.behind));
-    println!(
-        "  reports before it: {}; one look at all sockets: {}",
-        seen.ahead,
-        figures(&seen.look)
-    );
-}
-
-fn as_json(name: &str, path: &str, seen: &Seen) -> Value {
-    let figures = |histogram: &Histogram<u64>| -> Value {
-        let one =
-            |(name, q): &(&str, f64)| ((*name).to_string(), histogram.value_at_quantile(*q).into());
-        FIGURES.iter().map(one).collect::<serde_json::Map<_, _>>().into()
-    };
-    json!({
-        "threads": format!("publisher and egress {name}"),
-        "path": path,
-        "spread_ns": figures(&seen.spread),
-        "report_behind_feed_ns": figures(&seen.behind),
-        "reports_before_feed": seen.ahead,
-        "look_ns": figures(&seen.look),
-        "missing": seen.missing,
-    })
+    let spread =
+        times(&format!("last minus first of {} subscribers", args.subscribers), &seen.spread);
+    let behind = times("report behind the first public message", &seen.behind);
+    let look = times("one look at all sockets", &seen.look);
+    let record = Record::new(format!("{threads}, {path}, {} orders", args.orders))
+        .count("reports_before_feed", seen.ahead)
+        .count("missing", seen.missing);
+    println!("{record}\n{}", table("", [&spread, &behind, &look]));
+    record
+        .field("threads", threads)
+        .field("path", path)
+        .field("spread_ns", spread)
+        .field("report_behind_feed_ns", behind)
+        .field("look_ns", look)
 }

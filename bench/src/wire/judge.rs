@@ -1,17 +1,10 @@
 //! Targets, and whether they were held. Times are judged with one order in flight and at the highest packed rate; what
 //! other rates do to them is told and shown.
 
-use super::results::{BEFORE_KICK, Quantile, Results};
+use super::results::{BEFORE_KICK, Results};
 use super::rows::Row;
-
-/// One target.
-#[derive(Clone, Debug)]
-pub struct Verdict {
-    /// It was held; `None` = not judged, of too few samples.
-    pub held: Option<bool>,
-    /// Target and figure.
-    pub text: String,
-}
+use crate::runner::Quantile::{P50, P99};
+use crate::runner::aim::{Verdict, at_least, at_most};
 
 /// Most that the venue may take of a floor's p50 and p99.
 const TO_FLOOR: [f64; 2] = [1.3, 1.6];
@@ -24,36 +17,23 @@ const TO_AGAINST: f64 = 0.5;
 /// Most that the venue may take of the floor's p50 with packed orders, at the highest rate.
 const PACKED_TO_FLOOR: f64 = 1.4;
 
-/// Held if `value` is `limit` or more; NaN is not.
-pub fn at_least(what: &str, value: f64, limit: f64) -> Verdict {
-    let text = format!("{what} {} of at least {}", short(value), short(limit));
-    Verdict { held: Some(value >= limit), text }
-}
-
-fn at_most(what: &str, value: f64, limit: f64, unit: &str) -> Verdict {
-    let text = format!("{what} {} of at most {}{unit}", short(value), short(limit));
-    Verdict { held: Some(value <= limit), text }
-}
-
-fn short(value: f64) -> String {
-    let digits = if value.abs() < 100.0 { 2 } else { 0 };
-    format!("{value:.digits$}")
-}
-
 /// All of them. A figure that is missing is a target that was missed.
 pub fn verdicts(results: &Results) -> Vec<Verdict> {
     let ratio = |row, to, quantile| results.ratio(row, to, 0, quantile);
     let mut all = Vec::new();
-    for (quantile, limit) in [Quantile::P50, Quantile::P99].into_iter().zip(TO_FLOOR) {
+    for (quantile, limit) in [P50, P99].into_iter().zip(TO_FLOOR) {
         let value = ratio(Row::VenueXdp, Row::Floor, quantile);
         all.push(at_most(&format!("{} of f / c:", quantile.name()), value, limit, ""));
     }
-    let value = ratio(Row::VenueKernel, Row::VenueXdp, Quantile::P50);
+    let value = ratio(Row::VenueKernel, Row::VenueXdp, P50);
     all.push(at_least("p50 of d / f:", value, KERNEL_TO_XDP));
-    for (quantile, limit) in [Quantile::P50, Quantile::P99].into_iter().zip(RESIDENCE_NS) {
-        let name = quantile.name();
-        let residence = results.stage(BEFORE_KICK, |t| quantile.of(t)).unwrap_or(f64::NAN);
-        all.push(at_most(&format!("{name} inside, before the kick:"), residence, limit, " ns"));
+    let inside = [
+        ("p50", results.stage(BEFORE_KICK, |t| t.p50)),
+        ("p99", results.stage(BEFORE_KICK, |t| t.p99)),
+    ];
+    for ((name, ns), limit) in inside.into_iter().zip(RESIDENCE_NS) {
+        let what = format!("{name} inside, before the kick:");
+        all.push(at_most(&what, ns.unwrap_or(f64::NAN), limit, " ns"));
     }
     if results.cell(Row::Against, 0).is_some() {
         let value = results.stage_against(BEFORE_KICK).map_or(f64::NAN, |(_, ratio)| ratio);
@@ -61,7 +41,7 @@ pub fn verdicts(results: &Results) -> Vec<Verdict> {
     }
     let packed = results.parts.iter().enumerate().filter(|(_, part)| part.packed > 1);
     if let Some((index, part)) = packed.max_by_key(|(_, part)| part.rate) {
-        let value = results.ratio(Row::VenueXdp, Row::Floor, index, Quantile::P50);
+        let value = results.ratio(Row::VenueXdp, Row::Floor, index, P50);
         all.push(at_most(&format!("p50 of f / c, {}:", part.name()), value, PACKED_TO_FLOOR, ""));
     }
     let parts = 0..results.parts.len();
@@ -77,22 +57,6 @@ pub fn verdicts(results: &Results) -> Vec<Verdict> {
     all
 }
 
-impl Verdict {
-    /// The same figure, of a run whose few samples judge nothing.
-    pub fn unjudged(self) -> Verdict {
-        Verdict { held: None, ..self }
-    }
-
-    /// In a word.
-    pub fn word(&self) -> &'static str {
-        match self.held {
-            Some(true) => "held",
-            Some(false) => "MISSED",
-            None => "not judged",
-        }
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -101,8 +65,5 @@ mod tests {
     fn a_figure_that_is_missing_holds_no_target() {
         let results = Results::new(&[super::super::rows::Part { rate: 0, packed: 1, ms: 1 }]);
         assert!(verdicts(&results).iter().all(|verdict| verdict.held == Some(false)));
-        assert_eq!(at_most("x", 1.31, 1.3, "").word(), "MISSED");
-        assert_eq!(at_most("x", 1.3, 1.3, "").word(), "held");
-        assert_eq!(at_most("x", 1.31, 1.3, "").unjudged().word(), "not judged");
     }
 }

@@ -38,7 +38,6 @@ mod venue;
 pub use place::{Place, check_interrupt};
 pub use venue::{CONFIG, Venue};
 
-use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
@@ -46,8 +45,10 @@ use clap::Args;
 use serde_json::{Value, json};
 
 use crate::real::Rules;
+use crate::runner::aim::{self, Verdict};
+use crate::runner::{Rounds, order, write_file};
 use args::{AGAINST_ROUNDS, AgainstArgs, CommonArgs};
-use results::Results;
+use results::{NO_STAGES, Results};
 use rows::{Part, Plan, Row};
 
 #[derive(Args)]
@@ -95,7 +96,7 @@ pub fn run(args: &WireArgs) -> Result<(), String> {
     let results = measure(&plan, against.as_ref(), rounds, &args.rows)?;
     let mut verdicts = judge::verdicts(&results);
     if args.quick {
-        verdicts = verdicts.into_iter().map(judge::Verdict::unjudged).collect();
+        verdicts = verdicts.into_iter().map(Verdict::unjudged).collect();
     }
     let mut conditions = conditions(&plan, &results, rounds);
     conditions["against"] = against.map(|plan| plan.program.display().to_string()).into();
@@ -105,21 +106,21 @@ pub fn run(args: &WireArgs) -> Result<(), String> {
     }
     if let Some(file) = &args.plot {
         let chart = chart::draw(&results, &verdicts, &text::lines(&conditions));
-        std::fs::write(file, chart).map_err(|e| format!("write {}: {e}", file.display()))?;
+        write_file(file, &chart)?;
     }
-    let missed = verdicts.iter().filter(|v| v.held == Some(false));
-    let missed: Vec<&str> = missed.map(|v| &*v.text).collect();
+    let missed = aim::missed(&verdicts);
+    let stages = results.stages();
     let within = (!args.quick).then_some(missed.is_empty());
     let whole = json!({
-        "rows": results.rows_json(),
+        "rows": Value::from_iter((0..plan.parts.len()).flat_map(|part| results.records(part))),
         "ratios": results.ratios_json(),
-        "stages_ns": results.stages_json(),
-        "inside_ns": { "p50": results.inside(|t| t.p50), "p99": results.inside(|t| t.p99) },
+        "stages_ns": if stages.is_empty() { NO_STAGES.into() } else { Value::from_iter(stages) },
+        "inside_ns": Value::from(results.inside()),
         "conditions": conditions,
         "within_targets": within,
         "missed_targets": missed,
     });
-    write_json(args.common.json.as_deref(), &whole)?;
+    args.common.json.write(whole)?;
     // Times are told; that orders are answered is a matter of right and wrong.
     check(&results)
 }
@@ -133,16 +134,16 @@ fn measure(
 ) -> Result<Results, String> {
     let place = Place::make()?;
     let mut results = Results::new(&plan.parts);
-    for round in 0..rounds {
-        for group in groups(round, rows, against.is_some()) {
+    Rounds::new(rounds as usize).run(groups(rows, against.is_some()), |group, round| {
+        for group in turn(group, round, against.is_some()) {
             check_interrupt()?;
             let plan = against.filter(|_| group == [Row::Against]).unwrap_or(plan);
-            for run in rows::round(&place, plan, &group)? {
+            for run in rows::round(&place, plan, group)? {
                 results.take(run);
             }
         }
-        eprintln!("round {} of {rounds}", round + 1);
-    }
+        Ok(())
+    })?;
     Ok(results)
 }
 
@@ -156,7 +157,7 @@ fn check(results: &Results) -> Result<(), String> {
             if all.latency.is_empty() {
                 faults.push(format!("{} has no samples, {name}", row.letter()));
             }
-            if part.loses_nothing() && all.unanswered + all.rejected + all.not_applied > 0 {
+            if part.loses_nothing() && all.lost() > 0 {
                 faults.push(format!(
                     "{}: {} unanswered, {} rejected, {} not applied of {}, {name}",
                     row.letter(),
@@ -191,9 +192,8 @@ fn conditions(plan: &Plan, results: &Results, rounds: u32) -> Value {
     all
 }
 
-/// Servers of a round, and the rows that each has; another one begins in each round, so that none is
-/// always the first on a warm or cold host. Row g comes before and after row f in turn.
-fn groups(round: u32, rows: &str, against: bool) -> Vec<Vec<Row>> {
+/// The servers that are wanted, each with its rows.
+fn groups(rows: &str, against: bool) -> Vec<Vec<Row>> {
     let needed = |row: Row| row == Row::Floor || (against && row == Row::VenueXdp);
     let wanted = |row: &Row| needed(*row) || rows.contains(row.letter());
     let mut groups: Vec<Vec<Row>> = [
@@ -207,12 +207,16 @@ fn groups(round: u32, rows: &str, against: bool) -> Vec<Vec<Row>> {
     .map(|group| group.iter().copied().filter(wanted).collect())
     .into();
     groups.retain(|group: &Vec<Row>| !group.is_empty());
-    let first = round as usize % groups.len();
-    groups.rotate_left(first);
-    if against && let Some(at) = groups.iter().position(|group| group[0] == Row::VenueXdp) {
-        groups.insert(at + round as usize % 2, vec![Row::Against]);
-    }
     groups
+}
+
+/// What is measured in the turn of `group`. Row g comes directly before or after the server of row f.
+fn turn(group: &[Row], round: usize, against: bool) -> Vec<&[Row]> {
+    if !against || group[0] != Row::VenueXdp {
+        return vec![group];
+    }
+    let both = [&[Row::Against], group];
+    order(both.len(), round).into_iter().map(|index| both[index]).collect()
 }
 
 fn venue_program() -> Result<PathBuf, String> {
@@ -255,20 +259,6 @@ fn write_percentiles(dir: &Path, results: &Results) -> Result<(), String> {
     Ok(())
 }
 
-/// JSON to a file, or to standard output for `-`.
-pub fn write_json(file: Option<&Path>, value: &Value) -> Result<(), String> {
-    let text = format!("{value:#}\n");
-    match file {
-        None => Ok(()),
-        Some(path) if path == Path::new("-") => std::io::stdout()
-            .write_all(text.as_bytes())
-            .map_err(|e| format!("standard output: {e}")),
-        Some(path) => {
-            std::fs::write(path, text).map_err(|e| format!("write {}: {e}", path.display()))
-        }
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -276,11 +266,13 @@ mod tests {
     #[test]
     fn the_other_program_is_measured_next_to_the_venue() {
         let letters = |round, rows, against| -> String {
-            groups(round, rows, against).concat().iter().map(|row| row.letter()).collect()
+            let groups = groups(rows, against);
+            let turns = groups.iter().flat_map(|group| turn(group, round, against));
+            turns.flatten().map(|row| row.letter()).collect()
         };
         assert_eq!(letters(0, "abcdefg", false), "abcdfe");
         assert_eq!(letters(0, "abcdef", true), "abcdgfe");
-        assert_eq!(letters(1, "abcdef", true), "bcdfega");
+        assert_eq!(letters(1, "abcdef", true), "abcdfeg");
         assert_eq!(letters(0, "c", true), "cgf");
     }
 }

@@ -7,8 +7,9 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 
-use super::chart;
 use super::switches::Turn;
+use crate::runner::Format::{Decimals, Time};
+use crate::runner::{Record, table, time};
 
 /// Longest turn that a background thread should have, ns.
 pub const TURN_NS: u64 = 100_000;
@@ -105,34 +106,28 @@ impl Occupied {
         all
     }
 
-    /// Prints it.
-    pub fn tell(&self) {
-        for (name, sum) in self.sorted() {
-            println!(
-                "  {name:<16} longest {:>7}  {:>6} turns, {:>5} above {}  {:>6.3}% of the time",
-                chart::time(sum.longest_ns as f64),
-                sum.turns,
-                sum.long,
-                chart::time(TURN_NS as f64),
-                sum.total_ns as f64 * 100.0 / self.window_ns.max(1) as f64
-            );
-        }
-        println!("  longest time without it: {}", chart::time(self.longest_gap_ns as f64));
+    fn record(&self, name: &str, sum: &Sum) -> Record {
+        let percent = sum.total_ns as f64 * 100.0 / self.window_ns.max(1) as f64;
+        Record::new(name)
+            .figure("longest_ns", "longest", Time, sum.longest_ns)
+            .count("turns", sum.turns)
+            .count("turns_above_100us", sum.long)
+            .column("% of the time", Decimals(3), percent)
+            .field("total_ns", sum.total_ns)
+            .field("own", sum.is_own)
+    }
+
+    /// Prints a table of the threads that ran on the CPU of `server`.
+    pub fn print(&self, server: &str) {
+        let records = self.sorted().into_iter().map(|(name, sum)| self.record(name, sum));
+        print!("\n{}", table(&format!("others on the CPU of {server}"), &Vec::from_iter(records)));
+        println!("longest time without its own thread: {}", time(self.longest_gap_ns as f64));
     }
 
     /// By name, ns.
     pub fn as_json(&self) -> Value {
-        let threads = self.sorted().into_iter().map(|(name, sum)| {
-            let value = json!({
-                "longest_ns": sum.longest_ns, "total_ns": sum.total_ns, "turns": sum.turns,
-                "turns_above_100us": sum.long, "own": sum.is_own,
-            });
-            (name.clone(), value)
-        });
-        json!({
-            "threads": threads.collect::<serde_json::Map<String, Value>>(),
-            "longest_gap_ns": self.longest_gap_ns,
-        })
+        let threads = self.sorted().into_iter().map(|(name, sum)| (name, self.record(name, sum)));
+        json!({ "threads": Value::from_iter(threads), "longest_gap_ns": self.longest_gap_ns })
     }
 }
 

@@ -11,17 +11,18 @@ use rialto_base::wire::mold::{self, Packet, PacketBuilder};
 use rialto_base::wire::ouch::{Accepted, Outbound};
 use rialto_control::host::wire::Wire;
 use rialto_net::{Port, UdpPort};
-use serde_json::json;
 use std::error::Error;
 use std::net::SocketAddrV4;
 
 use super::args::CommonArgs;
 use super::client::{PATIENCE_NS, Seat, session_of};
 use super::flow::{Flow, Message};
-use super::place::{Place, check_interrupt, take_cpu};
-use super::rows::{enter, gateway, setting};
+use super::login;
+use super::place::{Place, check_interrupt};
+use super::rows::{as_client, gateway, setting};
 use super::venue::{Setting, Venue};
-use super::{login, write_json};
+use crate::runner::Format::Percent;
+use crate::runner::{Record, table};
 
 /// Before each race, two other brokers send so many messages each.
 const BUSY_MESSAGES: usize = 21;
@@ -53,25 +54,19 @@ pub fn run(args: &RaceArgs) -> Result<(), String> {
         &place,
         &Setting { queues: 2, sessions: 4, ..setting(&place, &plan, plan.path) },
     )?;
-    let scores = std::thread::scope(|scope| {
-        let client = scope.spawn(|| {
-            enter(&place.wire.clients)?;
-            take_cpu(plan.cpus.client, plan.cpus.fifo)?;
-            race(&place, args.races).map_err(|error| error.to_string())
-        });
-        client.join().unwrap_or_else(|_| Err("the client panicked".into()))
-    })?;
-    let (path, mut queues) = (venue.path.clone(), Vec::new());
+    let scores =
+        as_client(&place, plan.cpus, || race(&place, args.races).map_err(|e| e.to_string()))?;
+    let path = venue.path.clone();
     venue.stop()?;
-    eprintln!("{} races over {path}", args.races);
-    for (queue, Score { races, won, in_one_poll }) in scores.into_iter().enumerate() {
-        let percent = 100.0 * f64::from(won) / f64::from(races);
-        eprintln!(
-            "earlier on queue {queue}: won {won} of {races} ({percent:.2}%); one poll took both orders in {in_one_poll}"
-        );
-        queues.push(json!({ "races": races, "won": won, "in_one_poll": in_one_poll }));
-    }
-    write_json(args.common.json.as_deref(), &json!({ "path": path, "queues": queues }))?;
+    let queues = Vec::from_iter(scores.iter().enumerate().map(|(queue, score)| {
+        Record::new(format!("earlier on queue {queue}"))
+            .count("races", score.races)
+            .count("won", score.won)
+            .column("share", Percent, f64::from(score.won) / f64::from(score.races))
+            .count("in_one_poll", score.in_one_poll)
+    }));
+    eprint!("{}", table(&path, &queues));
+    args.common.json.write(Record::default().field("path", path).field("queues", queues))?;
     match scores.iter().all(|score| 100 * score.won >= AIM_PERCENT * score.races) {
         true => Ok(()),
         false => {

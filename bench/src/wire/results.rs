@@ -1,12 +1,15 @@
 //! What came about: distributions by row and part, ratios by round, stages of the venue.
 //!
-//! Consumes the runs of every round; produces medians and JSON. Must not know how a run is made.
+//! Consumes the runs of every round; produces medians and records. Must not know how a run is made.
 
 use rialto_control::status::{Percentiles, Status};
-use serde_json::{Map, Value, json};
+use serde_json::Value;
 
-use super::client::Outcome;
+use super::client::{Outcome, REACHED};
 use super::rows::{Part, Row, Run};
+use crate::runner::Format::{Ratio, Time};
+use crate::runner::Quantile::{self, Max, P50, P90, P99, P999};
+use crate::runner::{Record, Series, rounded};
 
 /// Stages of the venue in the order of an order, as `status.json` names them. Gateway and sequencer are
 /// one: checks, decoding, number and append write the log's record together.
@@ -17,15 +20,17 @@ pub const RESIDENCE: &str = "residence";
 /// Of the same cycles, the part before the kick.
 pub const BEFORE_KICK: &str = "residence_before_last";
 
-/// A rate counts as reached when this share of it was answered in time.
-const REACHED: f64 = 0.99;
+/// In place of the stages, for a venue that has none.
+pub const NO_STAGES: &str = "this venue does not measure its stages: status.json has no stages_ns";
+/// The quantiles at which rows are compared.
+const COMPARED: [Quantile; 2] = [P50, P99];
 
 /// One row in one part, over all rounds.
 pub struct Cell {
     /// All rounds together.
     pub all: Outcome,
-    /// By round.
-    rounds: Vec<[f64; 2]>,
+    /// The [`COMPARED`] quantiles, ns. The histograms of all rounds would take too much memory.
+    rounds: Series<[f64; 2]>,
 }
 
 /// Everything that was measured.
@@ -37,38 +42,7 @@ pub struct Results {
     /// By row: the way that the server's datagrams took.
     pub paths: Vec<String>,
     /// By row and round: what the venue said behind the part with one order in flight.
-    statuses: Vec<Vec<Status>>,
-}
-
-/// p50 or p99.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Quantile {
-    /// Half are shorter.
-    P50,
-    /// 99 of 100 are shorter.
-    P99,
-}
-
-impl Quantile {
-    /// As it is called.
-    pub fn name(self) -> &'static str {
-        ["p50", "p99"][self as usize]
-    }
-
-    /// Its value in a distribution of the venue.
-    pub fn of(self, times: &Percentiles) -> u64 {
-        [times.p50, times.p99][self as usize]
-    }
-}
-
-/// Median; NaN of none.
-pub fn median(mut values: Vec<f64>) -> f64 {
-    values.sort_by(f64::total_cmp);
-    match values.len() {
-        0 => f64::NAN,
-        n if n % 2 == 1 => values[n / 2],
-        n => (values[n / 2 - 1] + values[n / 2]) / 2.0,
-    }
+    statuses: Vec<Series<Status>>,
 }
 
 impl Results {
@@ -79,18 +53,20 @@ impl Results {
             parts: parts.to_vec(),
             cells: Row::ALL.iter().map(|_| row()).collect(),
             paths: vec![String::new(); Row::ALL.len()],
-            statuses: Row::ALL.iter().map(|_| Vec::new()).collect(),
+            statuses: Row::ALL.iter().map(|_| Series::default()).collect(),
         }
     }
 
     /// Takes one run in; rounds must come in their order.
     pub fn take(&mut self, run: Run) {
         self.paths[run.row.index()] = run.path;
-        self.statuses[run.row.index()].extend(run.status.map(|[first, _]| first));
+        if let Some([first, _]) = run.status {
+            self.statuses[run.row.index()].push(first);
+        }
         for (cell, outcome) in self.cells[run.row.index()].iter_mut().zip(run.outcomes) {
-            let at = |q| outcome.latency.value_at_quantile(q) as f64;
-            let cell = cell.get_or_insert_with(|| Cell { all: Outcome::new(), rounds: Vec::new() });
-            cell.rounds.push([at(0.5), at(0.99)]);
+            let cell =
+                cell.get_or_insert_with(|| Cell { all: Outcome::new(), rounds: Series::default() });
+            cell.rounds.push(COMPARED.map(|quantile| outcome.ns(quantile)));
             cell.all.add(&outcome);
         }
     }
@@ -105,14 +81,13 @@ impl Results {
         self.cells[row.index()][part].as_ref()
     }
 
-    /// Median over the rounds of the quotient of both rows' quantiles in the same round.
+    /// Median over the rounds of the quotient of both rows' p50 or p99 in the same round.
     pub fn ratio(&self, row: Row, to: Row, part: usize, quantile: Quantile) -> f64 {
         let (Some(above), Some(below)) = (self.cell(row, part), self.cell(to, part)) else {
             return f64::NAN;
         };
-        let rounds = above.rounds.iter().zip(&below.rounds);
-        let at = quantile as usize;
-        median(rounds.map(|(above, below)| above[at] / below[at].max(1.0)).collect())
+        let at = COMPARED.iter().position(|kept| *kept == quantile).expect("p50 or p99");
+        above.rounds.ratio_to(&below.rounds, |ns| ns[at])
     }
 
     /// Median over the rounds of a stage's figure with one order in flight, ns; `None` when the venue
@@ -124,22 +99,16 @@ impl Results {
     /// The p50 of a stage in row g, ns, and row f's as a multiple of it in the same round; medians over the rounds.
     /// `None` when one of the two says nothing of it.
     pub fn stage_against(&self, stage: &str) -> Option<(f64, f64)> {
-        let p50 = |status: &Status| Some(status.stages_ns.get(stage)?.p50 as f64);
+        let p50 = |status: &Status| status.stages_ns.get(stage).map_or(f64::NAN, |t| t.p50 as f64);
         let [own, other] = [Row::VenueXdp, Row::Against].map(|row| &self.statuses[row.index()]);
-        let round = |(own, other)| Some((p50(other)?, p50(own)? / p50(other)?));
-        let (times, ratios): (Vec<_>, Vec<_>) = own.iter().zip(other).filter_map(round).unzip();
-        (!times.is_empty()).then(|| (median(times), median(ratios)))
-    }
-
-    /// As [`Results::stage`] for what the venue calls inside: a datagram's arrival to report written.
-    pub fn inside(&self, figure: impl Fn(&Percentiles) -> u64) -> Option<f64> {
-        self.told(|status| Some(figure(&status.inside_ns)))
+        let ratio = own.ratio_to(other, p50);
+        (!ratio.is_nan()).then(|| (other.median(p50), ratio))
     }
 
     fn told(&self, figure: impl Fn(&Status) -> Option<u64>) -> Option<f64> {
-        let statuses = self.statuses[Row::VenueXdp.index()].iter();
-        let values: Vec<f64> = statuses.filter_map(figure).map(|n| n as f64).collect();
-        (!values.is_empty()).then(|| median(values))
+        let statuses = &self.statuses[Row::VenueXdp.index()];
+        let median = statuses.median(|status| figure(status).map_or(f64::NAN, |ns| ns as f64));
+        (!median.is_nan()).then_some(median)
     }
 
     /// Whether every order of a row's part was answered as it had to be.
@@ -153,84 +122,82 @@ impl Results {
         self.cell(row, part).is_some_and(|c| c.all.rate() >= REACHED * rate)
     }
 
-    /// `"rows"` of the JSON.
-    pub fn rows_json(&self) -> Value {
-        let mut rows = Vec::new();
-        for (index, part) in self.parts.iter().enumerate() {
-            for row in Row::ALL {
-                let Some(cell) = self.cell(row, index) else { continue };
-                let (all, latency) = (&cell.all, &cell.all.latency);
-                rows.push(json!({
-                    "name": format!("{} {}, {}", row.letter(), row.title(), part.name()),
-                    "row": row.letter().to_string(),
-                    "part": part.name(),
-                    "rate": part.rate,
-                    "packed": part.packed,
-                    "path": self.paths[row.index()],
-                    "p50": latency.value_at_quantile(0.5),
-                    "p90": latency.value_at_quantile(0.9),
-                    "p99": latency.value_at_quantile(0.99),
-                    "p999": latency.value_at_quantile(0.999),
-                    "max": latency.max(),
-                    "samples": latency.len(),
-                    "rounds": cell.rounds.len(),
-                    "orders": all.sent,
-                    "unanswered": all.unanswered,
-                    "rejected": all.rejected,
-                    "executions": all.executed,
-                    "answered_per_second": all.rate().round(),
-                    "reached": self.is_reached(row, index),
-                    "sent_late_p99": all.lateness.value_at_quantile(0.99),
-                }));
-            }
-        }
-        rows.into()
+    /// A record for each row in the part with this index.
+    pub fn records(&self, index: usize) -> Vec<Record> {
+        let part = self.parts[index];
+        let record = |row: Row| {
+            let cell = self.cell(row, index)?;
+            let name = format!("{} {}", row.letter(), row.title());
+            let is_reached = self.is_reached(row, index);
+            let against = (row == Row::Against).then(|| self.compare(Row::VenueXdp, row, index));
+            let record = cell
+                .all
+                .details(&name, &[P50, P90, P99, P999, Max])
+                .column("p50 x c", Ratio, self.ratio(row, Row::Floor, index, P50))
+                .column("p99 x c", Ratio, self.ratio(row, Row::Floor, index, P99))
+                .notes(against.map(|ratios| ratios.to_string()))
+                .notes((!is_reached).then(|| "rate not reached".into()))
+                .field("name", format!("{name}, {}", part.name()))
+                .field("row", row.letter().to_string())
+                .field("part", part.name())
+                .field("rate", part.rate)
+                .field("packed", part.packed)
+                .field("path", self.paths[row.index()].as_str())
+                .field("rounds", cell.rounds.len())
+                .field("reached", is_reached);
+            Some(record)
+        };
+        Row::ALL.into_iter().filter_map(record).collect()
+    }
+
+    fn compare(&self, row: Row, to: Row, part: usize) -> Record {
+        Record::new(format!("{} / {}", row.letter(), to.letter()))
+            .quantiles(&COMPARED, Ratio, |q| rounded(self.ratio(row, to, part, q), 3))
+            .field("row", row.letter().to_string())
+            .field("to", to.letter().to_string())
+            .field("part", self.parts[part].name())
     }
 
     /// `"ratios"` of the JSON: each row to the floor, d to f, and f to g.
     pub fn ratios_json(&self) -> Value {
         let mut ratios = Vec::new();
-        let round = |x: f64| (x * 1_000.0).round() / 1_000.0;
-        for (index, part) in self.parts.iter().enumerate() {
+        for part in 0..self.parts.len() {
             let to_floor = Row::ALL.iter().map(|row| (*row, Row::Floor));
             let further = [(Row::VenueKernel, Row::VenueXdp), (Row::VenueXdp, Row::Against)];
             for (row, to) in to_floor.chain(further) {
-                if row == to || self.cell(row, index).and(self.cell(to, index)).is_none() {
-                    continue;
+                if row != to && self.cell(row, part).and(self.cell(to, part)).is_some() {
+                    ratios.push(self.compare(row, to, part));
                 }
-                ratios.push(json!({
-                    "row": row.letter().to_string(),
-                    "to": to.letter().to_string(),
-                    "part": part.name(),
-                    "p50": round(self.ratio(row, to, index, Quantile::P50)),
-                    "p99": round(self.ratio(row, to, index, Quantile::P99)),
-                }));
             }
         }
         ratios.into()
     }
 
-    /// `"stages_ns"` of the JSON: medians over the rounds, row f, one order in flight.
-    pub fn stages_json(&self) -> Value {
-        let mut stages = Map::new();
-        for stage in STAGES.iter().chain([&RESIDENCE, &BEFORE_KICK]) {
+    /// Each stage that the venue measures, by name: medians over the rounds, row f, one order in flight.
+    pub fn stages(&self) -> Vec<(&'static str, Record)> {
+        let record = |stage: &'static str| {
             let of = |figure: fn(&Percentiles) -> u64| self.stage(stage, figure).map(f64::round);
-            if let Some(p50) = of(|t| t.p50) {
-                let mut figures = json!({
-                    "p50": p50, "p90": of(|t| t.p90), "p99": of(|t| t.p99), "p999": of(|t| t.p999),
-                    "max": of(|t| t.max), "samples": of(|t| t.samples),
-                });
-                if let Some((p50, ratio)) = self.stage_against(stage) {
-                    figures["against_p50"] = p50.round().into();
-                    figures["p50_to_against"] = ratio.into();
-                }
-                stages.insert((*stage).into(), figures);
+            let mut record = Record::new(stage)
+                .figure("p50", "p50", Time, of(|t| t.p50)?)
+                .field("p90", of(|t| t.p90))
+                .figure("p99", "p99", Time, of(|t| t.p99))
+                .figure("p999", "p99.9", Time, of(|t| t.p999))
+                .figure("max", "max", Time, of(|t| t.max))
+                .field("samples", of(|t| t.samples));
+            if let Some((p50, ratio)) = self.stage_against(stage) {
+                record = record.figure("against_p50", "g p50", Time, p50.round());
+                record = record.figure("p50_to_against", "f / g", Ratio, ratio);
             }
-        }
-        match stages.is_empty() {
-            true => "this venue does not measure its stages: status.json has no stages_ns".into(),
-            false => stages.into(),
-        }
+            Some((stage, record))
+        };
+        STAGES.into_iter().chain([BEFORE_KICK, RESIDENCE]).filter_map(record).collect()
+    }
+
+    /// As a stage, for what the venue calls inside.
+    pub fn inside(&self) -> Record {
+        Record::new("arrival to report written, no kick")
+            .figure("p50", "p50", Time, self.told(|status| Some(status.inside_ns.p50)))
+            .figure("p99", "p99", Time, self.told(|status| Some(status.inside_ns.p99)))
     }
 }
 

@@ -15,6 +15,7 @@ use rialto_net::xdp::{Nic, NicConfig, Path, PathWish};
 use rialto_net::{Port, UdpPort};
 
 use crate::real::Rules;
+use crate::runner::{joined, on_thread};
 
 use super::client::{Client, Outcome, PATIENCE_NS, SILENCE_NS, Seat, name};
 use super::flow::Flow;
@@ -181,21 +182,8 @@ pub fn gateway(place: &Place) -> SocketAddrV4 {
 
 /// What a venue of this plan is told.
 pub fn setting(place: &Place, plan: &Plan, path: PathWish) -> Setting {
-    Setting {
-        program: plan.program.clone(),
-        path,
-        cpus: plan.cpus,
-        sessions: plan.sessions,
-        gateway: gateway(place),
-        groups: GROUPS,
-        queues: 1,
-        apart: false,
-        snapshots: false,
-        yields: false,
-        services: false,
-        cluster: None,
-        rules: plan.rules,
-    }
+    let plain = Setting::plain(plan.program.clone(), plan.cpus, plan.sessions, gateway(place));
+    Setting { path, rules: plan.rules, ..plain }
 }
 
 /// One round of `rows`, which share a server.
@@ -252,8 +240,7 @@ fn echoed(place: &Place, plan: &Plan, row: Row) -> Result<Run, String> {
             Ok(run)
         });
         stop.store(true, Ordering::Relaxed);
-        let served = server.join().unwrap_or_else(|_| Err("the server panicked".into()));
-        served.and(run)
+        joined(server).and(run)
     })
 }
 
@@ -270,6 +257,19 @@ pub fn enter(side: &Side) -> Result<(), String> {
     side.enter().map_err(|e| format!("enter a network namespace: {e}"))
 }
 
+/// Runs `job` on a thread of the client's host, on the client's CPU. Err: that of the job, or the host refuses the thread.
+pub fn as_client<T: Send>(
+    place: &Place,
+    cpus: Cpus,
+    job: impl FnOnce() -> Result<T, String> + Send,
+) -> Result<T, String> {
+    on_thread(|| {
+        enter(&place.wire.clients)?;
+        take_cpu(cpus.client, cpus.fifo)?;
+        job()
+    })
+}
+
 /// The client's side of a row; with a venue, and whether its book is still empty.
 fn asked(
     place: &Place,
@@ -277,56 +277,29 @@ fn asked(
     row: Row,
     venue: Option<(&mut Venue, bool)>,
 ) -> Result<Run, String> {
-    std::thread::scope(|scope| {
-        let client = scope.spawn(move || {
-            enter(&place.wire.clients)?;
-            take_cpu(plan.cpus.client, plan.cpus.fifo)?;
-            if plan.keeps_timeline {
-                let orders = plan
-                    .parts
-                    .iter()
-                    .map(|part| part.rate * (part.ms + 1_000) / 1_000)
-                    .sum::<u64>();
-                let local = SocketAddrV4::new(place.client(), KERNEL_CLIENT_PORT);
-                let mut port = Stamped::connect(local, gateway(place), orders as usize)?;
-                let run = parts(place, plan, row, &mut port, &mut || {}, venue)?;
-                let wire = run.outcomes.last().map(|last| port.last(last.sent as usize));
-                return Ok(Run { wire, ..run });
-            }
-            with_port(place, plan, row, |port, errand| match port {
-                Either::Kernel(port) => parts(place, plan, row, port, errand, venue),
-                Either::Xdp(port) => parts(place, plan, row, port, errand, venue),
-            })
-        });
-        client.join().unwrap_or_else(|_| Err("the client panicked".into()))
+    as_client(place, plan.cpus, move || {
+        if plan.keeps_timeline {
+            let orders =
+                plan.parts.iter().map(|part| part.rate * (part.ms + 1_000) / 1_000).sum::<u64>();
+            let local = SocketAddrV4::new(place.client(), KERNEL_CLIENT_PORT);
+            let mut port = Stamped::connect(local, gateway(place), orders as usize)?;
+            let run = parts(place, plan, row, &mut port, &mut || {}, venue)?;
+            let wire = run.outcomes.last().map(|last| port.last(last.sent as usize));
+            return Ok(Run { wire, ..run });
+        }
+        if row.client_is_xdp() {
+            let local = SocketAddrV4::new(place.client(), XDP_CLIENT_PORT);
+            return with_xdp_port(local, plan, |port, errand| {
+                parts(place, plan, row, port, errand, venue)
+            });
+        }
+        let port = UdpPort::bind(SocketAddrV4::new(place.client(), KERNEL_CLIENT_PORT));
+        parts(place, plan, row, port.map_err(|e| e.to_string())?, &mut || {}, venue)
     })
 }
 
-/// The client's port.
-pub enum Either {
-    /// A socket.
-    Kernel(UdpPort),
-    /// Past the kernel.
-    Xdp(rialto_net::XdpPort),
-}
-
-/// Opens the client's port on the calling thread's host, and calls `job` with it and with what must
-/// be called now and then until the server's Ethernet address is known.
-pub fn with_port<R>(
-    place: &Place,
-    plan: &Plan,
-    row: Row,
-    job: impl FnOnce(Either, &mut dyn FnMut()) -> Result<R, String>,
-) -> Result<R, String> {
-    let at = |port| SocketAddrV4::new(place.client(), port);
-    if !row.client_is_xdp() {
-        let port = UdpPort::bind(at(KERNEL_CLIENT_PORT)).map_err(|e| e.to_string())?;
-        return job(Either::Kernel(port), &mut || {});
-    }
-    with_xdp_port(at(XDP_CLIENT_PORT), plan, |port, errand| job(Either::Xdp(port), errand))
-}
-
-/// The same with AF_XDP at `local`.
+/// Opens an AF_XDP port at `local`, on the calling thread's host. Calls `job` with it, and with what must be called now
+/// and then until the server's Ethernet address is known.
 pub fn with_xdp_port<R>(
     local: SocketAddrV4,
     plan: &Plan,

@@ -5,17 +5,13 @@
 
 use serde_json::{Value, json};
 
-use super::judge::{Verdict, at_least};
-use super::results::median;
+use crate::runner::Format::Whole;
+use crate::runner::aim::{self, Verdict, at_least};
+use crate::runner::search::{self, Search, Tried};
+use crate::runner::{Record, Series, order, table};
 
 /// Orders in a packed datagram.
 const PACKED: usize = 25;
-/// Least rate that is tried, orders a second.
-const RATE_MIN: u64 = 1_000;
-/// Most rate that is tried, orders a second.
-const RATE_MAX: u64 = 100_000_000;
-/// First step from a guess, and from the result of earlier rounds, percent.
-const STEP_PERCENT: [u64; 2] = [25, 10];
 /// Least multiple of the other program's rate, with [`PACKED`] orders in a datagram.
 const TO_AGAINST: f64 = 2.0;
 /// Least multiple of the echo's rate, with one order in a datagram.
@@ -39,84 +35,29 @@ impl Server {
     }
 }
 
-/// What came of one rate.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Tried {
-    /// It was sustained.
-    Held,
-    /// It was sent on time and not sustained.
-    ServerFailed,
-    /// It was not sent on time: the server may be able to sustain it.
-    GeneratorFailed,
-}
-
-/// One search. It goes up or down in growing steps until one rate holds and one does not, then halves the distance
-/// between them, to 5%.
-struct Search {
-    /// The rate to try; `None` when the search is over.
-    next: Option<u64>,
-    step_percent: u64,
-    /// Highest rate that held, or 0.
-    held: u64,
-    /// Lowest rate that did not, and why.
-    failed: Option<(u64, Tried)>,
-}
-
-impl Search {
-    fn new(first: u64, step_percent: u64) -> Search {
-        Search { next: Some(first.clamp(RATE_MIN, RATE_MAX)), step_percent, held: 0, failed: None }
-    }
-
-    /// Takes what came of `rate`, which was [`Search::next`].
-    fn take(&mut self, rate: u64, tried: Tried) {
-        match tried {
-            Tried::Held => self.held = rate,
-            why => self.failed = Some((rate, why)),
-        }
-        let step = 100 + self.step_percent;
-        self.step_percent = (2 * self.step_percent).min(50);
-        self.next = match (self.held, self.failed) {
-            (low, None) => Some(low * step / 100),
-            (0, Some((high, _))) => Some(high * 100 / step),
-            (low, Some((high, _))) => (high - low > high / 20).then_some((low + high) / 2),
-        }
-        .filter(|rate| (RATE_MIN..=RATE_MAX).contains(rate));
-    }
-}
-
-/// Searches the highest rate of each of `count` servers, to 5%, from `first` on and down to 1,000 a second. The servers
-/// take turns try by try. `holds` gets the index of one, and a rate. The last rate that held is the highest.
-pub fn highest(
-    (count, first): (usize, u64),
-    mut holds: impl FnMut(usize, u64) -> Result<bool, String>,
-) -> Result<(), String> {
-    let mut searches = Vec::from_iter((0..count).map(|_| Search::new(first, STEP_PERCENT[0])));
-    while searches.iter().any(|search| search.next.is_some()) {
-        for (index, search) in searches.iter_mut().enumerate() {
-            if let Some(rate) = search.next {
-                search.take(
-                    rate,
-                    if holds(index, rate)? { Tried::Held } else { Tried::ServerFailed },
-                );
-            }
-        }
-    }
-    Ok(())
-}
-
 /// One server with one packing, over the rounds.
-struct Series {
+struct Row {
     server: Server,
     packed: usize,
-    /// By round.
-    rates: Vec<u64>,
+    /// Orders a second; 0 if no rate held.
+    rates: Series<u64>,
     /// Rounds in which the generator did not send the next higher rate on time.
     generator_limited: usize,
 }
 
-impl Series {
+impl Row {
     fn median(&self) -> f64 {
-        median(self.rates.iter().map(|rate| *rate as f64).collect())
+        self.rates.median(|rate| *rate as f64)
+    }
+
+    fn record(&self) -> Record {
+        Record::new(self.server.name())
+            .figure("packed", "per datagram", Whole, self.packed)
+            .figure("rate", "median", Whole, self.median())
+            .count("rounds_limited_by_generator", self.generator_limited)
+            .notes([format!("{:?}", &*self.rates)])
+            .field("server", self.server.name())
+            .field("rates", &*self.rates)
     }
 
     /// Begins where the earlier rounds ended, so that a round needs three or four tries.
@@ -128,14 +69,14 @@ impl Series {
             _ => 500_000,
         };
         match self.median() as u64 {
-            0 => Search::new(guess, STEP_PERCENT[0]),
-            earlier => Search::new(earlier, STEP_PERCENT[1]),
+            0 => Search::from_guess(guess),
+            earlier => Search::near(earlier),
         }
     }
 }
 
 /// The highest rates of all servers.
-pub struct Highest(Vec<Series>);
+pub struct Highest(Vec<Row>);
 
 impl Highest {
     /// Searches in `rounds`, also for another program if `against`. `try_rate` gets server, orders in a datagram, and
@@ -148,41 +89,40 @@ impl Highest {
         use Server::{Against, Echo, Venue};
         // The packed echo shows what the generator can send.
         let all = [(Venue, 1), (Echo, 1), (Venue, PACKED), (Against, PACKED), (Echo, PACKED)];
-        let mut all: Vec<Series> = all
+        let mut all: Vec<Row> = all
             .into_iter()
             .filter(|(server, _)| against || *server != Against)
-            .map(|(server, packed)| Series { server, packed, rates: vec![], generator_limited: 0 })
+            .map(|(server, packed)| Row {
+                server,
+                packed,
+                rates: Series::default(),
+                generator_limited: 0,
+            })
             .collect();
         for round in 0..rounds {
-            let mut turns: Vec<_> = all.iter_mut().map(|one| (one.search(), one)).collect();
-            if round % 2 == 1 {
-                turns.reverse();
-            }
-            while turns.iter().any(|(search, _)| search.next.is_some()) {
-                for (search, series) in &mut turns {
-                    let Some(rate) = search.next else { continue };
-                    search.take(rate, try_rate(series.server, series.packed, rate)?);
-                }
-            }
-            for (search, series) in turns {
-                series.rates.push(search.held);
-                let is_generator = matches!(search.failed, Some((_, Tried::GeneratorFailed)));
-                series.generator_limited += usize::from(is_generator);
+            let turns = order(all.len(), round as usize);
+            let searches = turns.iter().map(|&index| all[index].search());
+            let found = search::highest(searches, |turn, rate| {
+                let row = &all[turns[turn]];
+                try_rate(row.server, row.packed, rate)
+            })?;
+            for (index, search) in turns.into_iter().zip(found) {
+                all[index].rates.push(search.rate().unwrap_or(0));
+                all[index].generator_limited += usize::from(search.is_limited_by_generator());
             }
         }
         Ok(Highest(all))
     }
 
-    fn series(&self, server: Server, packed: usize) -> Option<&Series> {
-        self.0.iter().find(|series| (series.server, series.packed) == (server, packed))
+    fn row(&self, server: Server, packed: usize) -> Option<&Row> {
+        self.0.iter().find(|row| (row.server, row.packed) == (server, packed))
     }
 
     /// Median over the rounds of the venue's rate to that of `to` in the same round; `None` if that was not searched.
     /// A round in which `to` held no rate has no ratio.
     fn ratio(&self, to: Server, packed: usize) -> Option<f64> {
-        let rounds = self.series(Server::Venue, packed)?.rates.iter();
-        let rounds = rounds.zip(&self.series(to, packed)?.rates).filter(|(_, other)| **other > 0);
-        Some(median(rounds.map(|(own, other)| *own as f64 / *other as f64).collect()))
+        let own = &self.row(Server::Venue, packed)?.rates;
+        Some(own.ratio_to(&self.row(to, packed)?.rates, |rate| *rate as f64))
     }
 
     /// The aims whose figures were searched.
@@ -191,7 +131,7 @@ impl Highest {
             let what = format!("highest rate, {packed} per datagram, rialto / {}:", to.name());
             let mut verdict = at_least(&what, self.ratio(to, packed)?, limit);
             // The other server may be able to do more, so the true ratio may be lower.
-            let other = self.series(to, packed)?;
+            let other = self.row(to, packed)?;
             if verdict.held == Some(true) && 2 * other.generator_limited > other.rates.len() {
                 verdict.held = None;
                 verdict.text += ", but the generator limited the other server";
@@ -204,37 +144,16 @@ impl Highest {
 
     /// Prints the rates and the aims.
     pub fn tell(&self) {
-        println!("\nhighest that held, orders/s: the median, then each round");
-        for series in &self.0 {
-            let Series { server, packed, rates, generator_limited } = series;
-            let (name, rate) = (server.name(), series.median());
-            print!("  {name:<7} {packed:>2} per datagram: {rate:>8.0}  {rates:?}");
-            if *generator_limited > 0 {
-                let rounds = rates.len();
-                print!("; the generator was the limit in {generator_limited} of {rounds} rounds");
-            }
-            println!();
-        }
-        for verdict in self.verdicts() {
-            println!("{:<10} {}", verdict.word(), verdict.text);
-        }
+        let records = Vec::from_iter(self.0.iter().map(Row::record));
+        print!("\n{}", table("highest that held, orders/s", &records));
+        self.verdicts().iter().for_each(|verdict| println!("{verdict}"));
     }
 
     /// `"search"` of the JSON.
     pub fn as_json(&self) -> Value {
-        let series = |series: &Series| {
-            json!({
-                "server": series.server.name(),
-                "packed": series.packed,
-                "rate": series.median(),
-                "rates": series.rates,
-                "rounds_limited_by_generator": series.generator_limited,
-            })
-        };
-        let missed = self.verdicts().into_iter().filter(|verdict| verdict.held == Some(false));
-        let missed: Vec<String> = missed.map(|verdict| verdict.text).collect();
+        let missed = aim::missed(&self.verdicts());
         json!({
-            "highest": self.0.iter().map(series).collect::<Vec<_>>(),
+            "highest": Value::from_iter(self.0.iter().map(Row::record)),
             "packed_to_against": self.ratio(Server::Against, PACKED),
             "single_to_echo": self.ratio(Server::Echo, 1),
             "within_targets": missed.is_empty(),
@@ -246,25 +165,6 @@ impl Highest {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn the_highest_rate_is_found_to_5_percent_from_above_and_below() {
-        let found = |limit| {
-            let mut last = [0; 2];
-            let holds = |server: usize, rate| {
-                let is_held = server == 0 || rate <= limit;
-                last[server] = if is_held { rate } else { last[server] };
-                Ok(is_held)
-            };
-            highest((2, 200_000), holds).unwrap();
-            assert!(last[0] <= RATE_MAX);
-            last[1]
-        };
-        for limit in [0, 1_500, 30_000, 199_999, 200_000, 215_000, 7_000_000] {
-            let found = found(limit);
-            assert!((limit * 95 / 100..=limit).contains(&found), "{found} of {limit}");
-        }
-    }
 
     #[test]
     fn each_aim_is_judged_and_the_generators_limit_is_told() {
@@ -283,7 +183,7 @@ mod tests {
         .unwrap();
         let held: Vec<_> = found.verdicts().iter().map(|verdict| verdict.held).collect();
         assert_eq!(held, [Some(true), Some(false)]);
-        let limited: Vec<_> = found.0.iter().map(|series| series.generator_limited).collect();
+        let limited: Vec<_> = found.0.iter().map(|row| row.generator_limited).collect();
         assert_eq!(limited, [0, 0, 0, 0, 3]);
         assert_eq!(tries[..5], tries[5..10], "the servers take turns");
         assert!(tries.len() <= 3 * 5 * 5, "{} tries", tries.len());
@@ -291,14 +191,14 @@ mod tests {
 
     #[test]
     fn a_ratio_is_of_the_same_round_and_needs_a_rate_of_the_other() {
-        let series = |server, rates: &[u64]| Series {
+        let row = |server, rates: &[u64]| Row {
             server,
             packed: 1,
-            rates: rates.into(),
+            rates: rates.iter().copied().collect(),
             generator_limited: 0,
         };
         let found = |echo: &[u64]| {
-            Highest(vec![series(Server::Venue, &[10, 30, 80]), series(Server::Echo, echo)])
+            Highest(vec![row(Server::Venue, &[10, 30, 80]), row(Server::Echo, echo)])
         };
         assert_eq!(found(&[20, 60, 10]).ratio(Server::Echo, 1), Some(0.5));
         assert_eq!(found(&[20, 60, 10]).ratio(Server::Against, 1), None);

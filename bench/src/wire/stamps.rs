@@ -12,8 +12,9 @@ use rialto_base::types::Nanos;
 use rialto_base::wire::mold::{self, Packet};
 use rialto_net::{BURST, DATAGRAM_BYTES_MAX, Port};
 
-use super::client::{answer, histogram, session_of};
+use super::client::{answer, session_of};
 use crate::host::set_option;
+use crate::runner::histogram;
 
 /// Room for the reports and the stamps of a second's pause.
 const BUFFER_BYTES: libc::c_int = 64 << 20;

@@ -11,19 +11,23 @@ use serde_json::{Value, json};
 use super::args::CommonArgs;
 use super::occupied::{Occupied, TURN_NS};
 use super::place::{Place, check_interrupt};
-use super::results::median;
 use super::rows::{self, Part, Plan, Row, Run};
 use super::switches::{Runtime, Switches};
 use super::undisturbed::{Cause, Classified, Evidence};
-use super::{chart, write_json};
+use crate::runner::Format::{Percent, Ratio, Time};
+use crate::runner::Quantile::{self, Max, P50, P99, P999};
+use crate::runner::aim::{self, Verdict, at_most};
+use crate::runner::{Record, Rounds, Series, table, time};
 
 /// Orders a second, one in each datagram: a billion orders in a trading day of 6.5 hours.
 pub const STEADY_RATE: u64 = 43_000;
-/// Quantiles that are told, with their names.
-const QUANTILES: [(&str, f64); 4] = [("p50", 0.5), ("p99", 0.99), ("p99.9", 0.999), ("max", 1.0)];
+const QUANTILES: [Quantile; 4] = [P50, P99, P999, Max];
 /// Most that the venue may take of the echo's: of which orders, and at which quantile.
-const AIMS: [(Orders, usize, f64); 3] =
-    [(Orders::AtTheWire, 1, 2.0), (Orders::Undisturbed, 1, 1.5), (Orders::Undisturbed, 2, 2.0)];
+const AIMS: [(Orders, Quantile, f64); 3] = [
+    (Orders::AtTheWire, P99, 2.0),
+    (Orders::Undisturbed, P99, 1.5),
+    (Orders::Undisturbed, P999, 2.0),
+];
 /// Fewer orders than this have no p99.9.
 const ORDERS_MIN: u64 = 1_000;
 
@@ -86,15 +90,61 @@ impl Served {
         }
     }
 
-    /// By [`QUANTILES`], ns; `None` of too few orders.
-    fn quantiles(&self, orders: Orders) -> Option<[f64; 4]> {
-        let latencies = self.latencies(orders).filter(|all| all.len() >= ORDERS_MIN)?;
-        Some(QUANTILES.map(|(_, q)| latencies.value_at_quantile(q) as f64))
+    /// A quantile of these orders, ns; NaN if they are too few.
+    fn ns(&self, orders: Orders, quantile: Quantile) -> f64 {
+        let latencies = self.latencies(orders).filter(|all| all.len() >= ORDERS_MIN);
+        latencies.map_or(f64::NAN, |all| quantile.of(all) as f64)
     }
 
-    /// What these orders are of all, 0 to 1.
-    fn share(&self, orders: Orders) -> Option<f64> {
-        Some(self.classified.as_ref().ok()?.share(self.latencies(orders)?.len()))
+    /// What these orders are of all, 0 to 1; NaN if that is not known.
+    fn share(&self, orders: Orders) -> f64 {
+        let known = self.classified.as_ref().ok().zip(self.latencies(orders));
+        known.map_or(f64::NAN, |(all, latencies)| all.share(latencies.len()))
+    }
+
+    /// The figures of these orders.
+    fn record(&self, orders: Orders) -> Record {
+        let name = format!("  {}", orders.title());
+        let times = |record: Record| record.quantiles(&QUANTILES, Time, |q| self.ns(orders, q));
+        match orders {
+            Orders::AtTheWire => times(Record::new(name))
+                .count("stamps_missing", self.run.wire.as_ref().map(|wire| wire.unstamped)),
+            Orders::All => {
+                times(self.run.outcomes[0].summary(name)).count("stolen_ms", self.run.stolen_ms)
+            }
+            Orders::Undisturbed | Orders::WithBackground => {
+                times(Record::new(name)).figure("share", "share", Percent, self.share(orders))
+            }
+        }
+    }
+
+    /// The disturbed orders by cause. Err: why they are not known.
+    fn disturbed(&self) -> Result<Record, &str> {
+        let all = self.classified.as_ref().map_err(String::as_str)?;
+        let causes = Cause::ALL.into_iter().zip(all.disturbed);
+        Ok(causes.fold(Record::new("  disturbed"), |record, (cause, orders)| {
+            record.column(cause.name(), Percent, all.share(orders)).field(cause.name(), orders)
+        }))
+    }
+
+    fn print(&self, title: &str) {
+        print!("{}", table(title, &Orders::ALL.map(|orders| self.record(orders))));
+        match self.disturbed() {
+            Ok(causes) => println!("{causes}"),
+            Err(why) => println!("  which orders were undisturbed is not known: {why}"),
+        }
+    }
+
+    fn as_json(&self) -> Value {
+        let occupied = self.occupied.as_ref().map_err(String::as_str);
+        self.record(Orders::All)
+            .field("wire", self.record(Orders::AtTheWire))
+            .field("undisturbed", self.record(Orders::Undisturbed))
+            .field("with_background", self.record(Orders::WithBackground))
+            .field("disturbed", self.disturbed().map_or_else(Value::from, Value::from))
+            .field("occupied", occupied.map_or_else(Value::from, Occupied::as_json))
+            .field("path", self.run.path.as_str())
+            .into()
     }
 }
 
@@ -105,36 +155,52 @@ pub fn run(args: &SteadyArgs) -> Result<(), String> {
     let plan = Plan { keeps_timeline: true, ..plan };
     let place = Place::make()?;
     println!("{STEADY_RATE} orders/s, one per datagram, {rounds} rounds of {seconds} s each");
-    let mut all: Vec<[Served; 2]> = Vec::new();
-    for round in 0..rounds {
-        // Another one begins in each round.
-        let mut pair =
-            if round % 2 == 0 { [Row::Floor, Row::VenueXdp] } else { [Row::VenueXdp, Row::Floor] };
-        let [first, second] = pair.map(|row| served(&place, &plan, row));
-        pair.sort_by_key(|row| row.index());
-        let (first, second) = (first?, second?);
-        let both = if first.run.row == pair[0] { [first, second] } else { [second, first] };
-        tell_round(round + 1, &both);
-        all.push(both);
+    let rows = [("echo", Row::Floor), ("rialto", Row::VenueXdp)];
+    let [echo, venue] = Rounds::new(rounds as usize).run_each(rows, |(name, row), round| {
+        served(&place, &plan, *row)
+            .inspect(|one| one.print(&format!("round {}, {name}", round + 1)))
+    })?;
+
+    let ratio = |orders, quantile| venue.ratio_to(&echo, |one| one.ns(orders, quantile));
+    let ratios = |orders| Record::new("ratio").quantiles(&QUANTILES, Ratio, |q| ratio(orders, q));
+    println!("\nmedians over the rounds");
+    for orders in Orders::ALL {
+        let records =
+            [medians("echo", &echo, orders), medians("rialto", &venue, orders), ratios(orders)];
+        println!("{}", table(orders.title(), &records));
     }
-    tell_medians(&all);
-    let verdicts = verdicts(&all);
-    for (text, held) in &verdicts {
-        let word = if *held { "held" } else { "MISSED" };
-        println!("{text}: {}", if args.quick { "not judged" } else { word });
+    let mut verdicts = Vec::from(AIMS.map(|(orders, quantile, limit)| {
+        let what = format!("{} of {}, rialto / echo:", quantile.name(), orders.title());
+        at_most(&what, ratio(orders, quantile), limit, "")
+    }));
+    verdicts.extend(background(&venue));
+    let missed = aim::missed(&verdicts);
+    for verdict in verdicts {
+        println!("{}", if args.quick { verdict.unjudged() } else { verdict });
     }
-    tell_occupied(&all);
-    write_json(args.common.json.as_deref(), &as_json(&plan, &all, &verdicts, args.quick))?;
-    let lost: u64 = all.iter().flatten().map(|served| lacking(&served.run)).sum();
+    print_occupied("echo", &echo);
+    print_occupied("rialto", &venue);
+
+    let conditions = crate::host::conditions(Some(plan.cpus.client), venue.len());
+    let rounds = echo.iter().zip(venue.iter());
+    let rounds =
+        rounds.map(|(echo, venue)| json!({ "echo": echo.as_json(), "rialto": venue.as_json() }));
+    let results = Record::default()
+        .field("rate", STEADY_RATE)
+        .field("rounds", Value::from_iter(rounds))
+        .field("ratios_at_the_wire", ratios(Orders::AtTheWire))
+        .field("ratios", ratios(Orders::All))
+        .field("ratios_undisturbed", ratios(Orders::Undisturbed))
+        .field("ratios_with_background", ratios(Orders::WithBackground))
+        .field("within_targets", (!args.quick).then_some(missed.is_empty()))
+        .field("missed_targets", missed)
+        .field("conditions", conditions);
+    args.common.json.write(results)?;
+    let lost: u64 = echo.iter().chain(venue.iter()).map(|one| one.run.outcomes[0].lost()).sum();
     match lost {
         0 => Ok(()),
         lost => Err(format!("{lost} orders have no answer, or were refused")),
     }
-}
-
-/// Orders that were not accepted or not answered.
-fn lacking(run: &Run) -> u64 {
-    run.outcomes.iter().map(|out| out.unanswered + out.rejected + out.not_applied).sum()
 }
 
 /// One server's part of a round, and who had its CPU meanwhile.
@@ -162,173 +228,30 @@ fn served(place: &Place, plan: &Plan, row: Row) -> Result<Served, String> {
     Ok(Served { run, occupied, classified })
 }
 
-/// By [`QUANTILES`]: the venue's to the echo's in the same round, the median over the rounds that have both.
-fn ratios(all: &[[Served; 2]], orders: Orders) -> [f64; 4] {
-    let rounds =
-        all.iter().filter_map(|[echo, venue]| venue.quantiles(orders).zip(echo.quantiles(orders)));
-    let rounds: Vec<_> = rounds.collect();
-    std::array::from_fn(|at| {
-        median(rounds.iter().map(|(venue, echo)| venue[at] / echo[at]).collect())
-    })
+fn medians(name: &str, rounds: &Series<Served>, orders: Orders) -> Record {
+    Record::new(name)
+        .quantiles(&QUANTILES, Time, |q| rounds.median(|one| one.ns(orders, q)))
+        .column("share", Percent, rounds.median(|one| one.share(orders)))
 }
 
-/// A ratio that is not known holds no aim.
-fn verdicts(all: &[[Served; 2]]) -> Vec<(String, bool)> {
-    let aim = |(orders, quantile, limit): (Orders, usize, f64)| {
-        let (ratio, name) = (ratios(all, orders)[quantile], QUANTILES[quantile].0);
-        let text =
-            format!("{name} of {}, rialto / echo: {ratio:.2} of at most {limit}", orders.title());
-        (text, ratio <= limit)
-    };
-    let mut verdicts: Vec<(String, bool)> = AIMS.map(aim).into();
-    let known: Vec<&Occupied> =
-        all.iter().filter_map(|[_, venue]| venue.occupied.as_ref().ok()).collect();
-    if !known.is_empty() {
-        verdicts.push(background(&Occupied::together(&known)));
-    }
-    verdicts
-}
-
-/// How long the venue's background threads had the order path's CPU.
-fn background(together: &Occupied) -> (String, bool) {
+/// How long the venue's background threads had the order path's CPU; `None` if that is known of no round.
+fn background(rounds: &[Served]) -> Option<Verdict> {
+    let known = Vec::from_iter(rounds.iter().filter_map(|one| one.occupied.as_ref().ok()));
+    let together = (!known.is_empty()).then(|| Occupied::together(&known))?;
     let what = "longest turn of a background thread on the order path's CPU";
     let Some((ns, name)) = together.longest_background() else {
-        return (format!("{what}: none ran there"), true);
+        return Some(Verdict { held: Some(true), text: format!("{what}: none ran there") });
     };
     let (turns, long) = together.background();
-    let (longest, limit) = (chart::time(ns as f64), chart::time(TURN_NS as f64));
+    let (longest, limit) = (time(ns as f64), time(TURN_NS as f64));
     let text =
         format!("{what}: {longest} ({name}) of at most {limit}; {long} of {turns} were longer");
-    (text, ns <= TURN_NS)
+    Some(Verdict { held: Some(ns <= TURN_NS), text })
 }
 
-/// A figure for each of [`QUANTILES`], in a row.
-fn figures(values: [f64; 4], text: fn(f64) -> String) -> String {
-    let named = QUANTILES.iter().zip(values).map(|((name, _), x)| format!("{name} {:>7}", text(x)));
-    named.collect::<Vec<_>>().join("  ")
-}
-
-fn multiple(ratio: f64) -> String {
-    format!("{ratio:.2}")
-}
-
-fn tell_round(round: u32, both: &[Served; 2]) {
-    for (name, served) in ["echo", "rialto"].iter().zip(both) {
-        let times = |orders| {
-            served.quantiles(orders).map_or("too few".into(), |ns| figures(ns, chart::time))
-        };
-        let out = &served.run.outcomes[0];
-        println!(
-            "round {round:>2} {name:<6} {}   {} orders, {} without an answer, {} stamps missing; hypervisor took {} ms",
-            times(Orders::AtTheWire),
-            out.sent,
-            out.unanswered,
-            served.run.wire.as_ref().map_or(0, |wire| wire.unstamped),
-            served.run.stolen_ms
-        );
-        println!("    from due    {}", times(Orders::All));
-        match &served.classified {
-            Err(why) => println!("    which orders were undisturbed is not known: {why}"),
-            Ok(all) => {
-                let percent = |orders| format!("{:.1}%", 100.0 * all.share(orders));
-                let cause =
-                    |c: Cause| format!("{} {}", c.name(), percent(all.disturbed[c as usize]));
-                let (share, causes) = (percent(all.undisturbed.len()), Cause::ALL.map(cause));
-                let times = times(Orders::Undisturbed);
-                println!("    undisturbed {times}   {share}; {}", causes.join(", "));
-            }
-        }
+fn print_occupied(server: &str, rounds: &[Served]) {
+    match rounds.iter().map(|one| one.occupied.as_ref()).collect::<Result<Vec<_>, _>>() {
+        Ok(rounds) => Occupied::together(&rounds).print(server),
+        Err(why) => println!("who occupied the CPU of {server} is not known: {why}"),
     }
-    let ratios = ratios(std::slice::from_ref(both), Orders::AtTheWire);
-    println!("round {round:>2} ratio  {}", figures(ratios, multiple));
-}
-
-fn tell_medians(all: &[[Served; 2]]) {
-    for orders in Orders::ALL {
-        println!("{}, medians over the rounds:", orders.title());
-        for (at, name) in ["echo", "rialto"].iter().enumerate() {
-            let rounds = || all.iter().map(|both| &both[at]);
-            let known: Vec<_> = rounds().filter_map(|served| served.quantiles(orders)).collect();
-            if known.is_empty() {
-                println!("  {name:<6} not known");
-                continue;
-            }
-            let times = std::array::from_fn(|q| median(known.iter().map(|ns| ns[q]).collect()));
-            print!("  {name:<6} {}", figures(times, chart::time));
-            if !matches!(orders, Orders::AtTheWire | Orders::All) {
-                let share = median(rounds().filter_map(|served| served.share(orders)).collect());
-                print!("   {:.1}% of the orders", 100.0 * share);
-            }
-            println!();
-        }
-        println!("  ratio  {}", figures(ratios(all, orders), multiple));
-    }
-}
-
-/// An object with a field for each of [`QUANTILES`]; they are null where nothing is known.
-fn by_quantile(values: Option<[f64; 4]>) -> Value {
-    let names = QUANTILES.iter().map(|(name, _)| name.replace('.', ""));
-    names.zip(values.unwrap_or([f64::NAN; 4])).collect()
-}
-
-fn tell_occupied(all: &[[Served; 2]]) {
-    for (at, name) in ["echo", "rialto"].iter().enumerate() {
-        let told: Result<Vec<&Occupied>, &String> =
-            all.iter().map(|both| both[at].occupied.as_ref()).collect();
-        match told {
-            Err(why) => println!("who occupied the order path's CPU is not known: {why}"),
-            Ok(rounds) => {
-                println!("on the CPU of {name}, beside its own thread:");
-                Occupied::together(&rounds).tell();
-            }
-        }
-    }
-}
-
-fn as_json(plan: &Plan, all: &[[Served; 2]], verdicts: &[(String, bool)], quick: bool) -> Value {
-    let server = |served: &Served| {
-        let mut value = json!({
-            "orders": served.run.outcomes[0].sent,
-            "unanswered": served.run.outcomes[0].unanswered,
-            "path": served.run.path,
-            "stolen_ms": served.run.stolen_ms,
-            "sent_late_p99": served.run.outcomes[0].lateness.value_at_quantile(0.99),
-            "occupied": served.occupied.as_ref().map_or_else(|why| why.as_str().into(), Occupied::as_json),
-        });
-        for ((name, _), ns) in
-            QUANTILES.iter().zip(served.quantiles(Orders::All).unwrap_or([f64::NAN; 4]))
-        {
-            value[name.replace('.', "")] = ns.into();
-        }
-        for (key, orders) in
-            [("undisturbed", Orders::Undisturbed), ("with_background", Orders::WithBackground)]
-        {
-            value[key] = by_quantile(served.quantiles(orders));
-            value[key]["share"] = served.share(orders).into();
-        }
-        value["wire"] = by_quantile(served.quantiles(Orders::AtTheWire));
-        value["wire"]["stamps_missing"] =
-            served.run.wire.as_ref().map(|wire| wire.unstamped).into();
-        value["disturbed"] = match &served.classified {
-            Ok(all) => Cause::ALL.iter().map(|cause| cause.name()).zip(all.disturbed).collect(),
-            Err(why) => why.as_str().into(),
-        };
-        value
-    };
-    let rounds: Vec<Value> = all
-        .iter()
-        .map(|[echo, venue]| json!({ "echo": server(echo), "rialto": server(venue) }))
-        .collect();
-    let missed = verdicts.iter().filter(|(_, held)| !held).map(|(text, _)| text.as_str());
-    json!({
-        "rate": STEADY_RATE,
-        "rounds": rounds,
-        "ratios_at_the_wire": by_quantile(Some(ratios(all, Orders::AtTheWire))),
-        "ratios": by_quantile(Some(ratios(all, Orders::All))),
-        "ratios_undisturbed": by_quantile(Some(ratios(all, Orders::Undisturbed))),
-        "ratios_with_background": by_quantile(Some(ratios(all, Orders::WithBackground))),
-        "within_targets": (!quick).then(|| verdicts.iter().all(|(_, held)| *held)),
-        "missed_targets": missed.collect::<Vec<_>>(),
-        "conditions": crate::host::conditions(Some(plan.cpus.client), all.len()),
-    })
 }

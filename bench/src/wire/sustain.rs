@@ -3,24 +3,30 @@
 //! Produces latencies from the time an order was due, what became of every order, and how idle the
 //! exchange was meanwhile: whether it or the generator is the limit.
 
+use std::net::SocketAddrV4;
+
 use clap::Args;
-use hdrhistogram::Histogram;
 use rialto_base::clock::SystemClock;
 use rialto_base::types::Nanos;
 use rialto_control::status::Status;
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 
 use crate::real::Rules;
+use crate::runner::Format::{Decimals, Percent, Ratio, Time};
+use crate::runner::Quantile::{Max, P50, P90, P99, P999, P9999};
+use crate::runner::search::Tried;
+use crate::runner::{Record, Rounds, rounded};
 
 use super::again::Again;
 use super::args::{AGAINST_ROUNDS, AgainstArgs, CommonArgs};
 use super::client::{Client, Outcome, SILENCE_NS};
-use super::place::{Place, check_interrupt, take_cpu};
-use super::results::median;
-use super::rows::{self, Either, Part, Plan, Row, enter, gateway, setting, with_port};
-use super::search::{Highest, Server, Tried};
+use super::login;
+use super::place::{Place, check_interrupt};
+use super::rows::{
+    self, Part, Plan, Row, XDP_CLIENT_PORT, as_client, gateway, setting, with_xdp_port,
+};
+use super::search::{Highest, Server};
 use super::venue::{Setting, Venue, cpu_ns};
-use super::{chart, login, write_json};
 
 #[derive(Args)]
 pub struct SustainArgs {
@@ -63,6 +69,12 @@ struct Goal {
     seconds: u64,
 }
 
+impl std::fmt::Display for Goal {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "{}/s, {} per datagram", self.rate, self.packed)
+    }
+}
+
 /// The exchange's thread, between two looks.
 #[derive(Clone, Copy, Default, Debug)]
 struct Share {
@@ -90,8 +102,6 @@ struct Held {
     again: Option<Again>,
 }
 
-/// A goal that is told counts as held when this share of the rate was answered in time.
-pub const REACHED: f64 = 0.99;
 /// Packing of the second default goal.
 const PACKED: usize = 25;
 /// The generator does not keep its schedule if it sends half of the datagrams later than this, ns. One that keeps it
@@ -104,30 +114,64 @@ const REPEATS_MAX: u32 = 3;
 
 impl Held {
     fn is_held(&self) -> bool {
-        self.out.sent >= self.goal.rate * self.goal.seconds && holds(&self.out, self.goal.rate)
+        self.out.sent >= self.goal.rate * self.goal.seconds && self.out.holds(self.goal.rate)
     }
 
     fn tried(&self) -> Tried {
         match self.is_held() {
             true => Tried::Held,
-            false if self.out.lateness.value_at_quantile(0.5) > BEHIND_NS => Tried::GeneratorFailed,
+            false if P50.of(&self.out.lateness) > BEHIND_NS => Tried::GeneratorFailed,
             false => Tried::ServerFailed,
         }
     }
 
-    /// What came of it, in a few words.
-    fn word(&self) -> &'static str {
-        match self.tried() {
-            Tried::Held => "held",
-            Tried::ServerFailed => "NOT held",
-            Tried::GeneratorFailed => "NOT held: the generator is the limit",
+    fn record(&self) -> Record {
+        let Held { goal, out, share, .. } = self;
+        out.details("  from due to answer", &[P50, P90, P99, P999, P9999, Max])
+            .count("not_applied", out.not_applied)
+            .field("name", format!("sustain {goal}"))
+            .field("rate", goal.rate)
+            .field("packed", goal.packed)
+            .field("seconds", goal.seconds)
+            .field("held", self.is_held())
+            .field("limited_by_generator", self.tried() == Tried::GeneratorFailed)
+            .field("path", self.path.as_str())
+            .field("exchange_idle", share.idle.map(|idle| rounded(idle, 3)))
+            .field("exchange_busy_cycles", share.busy_cycles)
+            .field("exchange_longest_cycle_ns", share.longest_cycle_ns)
+            .field("exchange_cpu_ms", Value::from_iter(self.cpu_ms.clone()))
+            .field("exchange_counted", Value::from_iter(self.faults.clone()))
+            .field("restart", self.again.as_ref().map(Again::as_json))
+    }
+
+    fn print(&self) {
+        let Held { server, goal, out, share, path, .. } = self;
+        println!(
+            "{}, {goal}, {} s over {path}: {}",
+            server.name(),
+            goal.seconds,
+            self.tried().words()
+        );
+        println!("{}", self.record());
+        let late = Record::new("  the generator sent late by");
+        println!("{}", late.quantiles(&[P50, P99, Max], Time, |q| q.of(&out.lateness)));
+        if *server == Server::Echo {
+            return;
+        }
+        let per_cycle = out.sent as f64 / share.busy_cycles.max(1) as f64;
+        let exchange = Record::new("  exchange")
+            .column("idle", Percent, share.idle)
+            .column("orders per busy cycle", Decimals(1), per_cycle)
+            .column("longest cycle", Time, share.longest_cycle_ns)
+            .count("executions", out.executed)
+            .notes(self.faults.iter().map(|(name, count)| format!("{name} = {count}")));
+        println!("{exchange}");
+        let cpu = Record::new("  its threads' CPU time, ms");
+        println!("{}", self.cpu_ms.iter().fold(cpu, |cpu, (name, ms)| cpu.count(name, *ms)));
+        if let Some(again) = &self.again {
+            again.tell(out.sent);
         }
     }
-}
-
-/// True if every order was accepted, and nearly at `rate`.
-pub fn holds(out: &Outcome, rate: u64) -> bool {
-    out.unanswered + out.rejected + out.not_applied == 0 && out.rate() >= REACHED * rate as f64
 }
 
 pub fn run(args: &SustainArgs) -> Result<(), String> {
@@ -142,7 +186,7 @@ pub fn run(args: &SustainArgs) -> Result<(), String> {
             (Server::Against, Some(against)) => try_goal(&place, against, goal, args.restart),
             _ => try_goal(&place, &plan, goal, args.restart),
         };
-        held.map(|held| Held { server, ..held })
+        held.map(|held| Held { server, ..held }).inspect(Held::print)
     };
     let mut whole =
         json!({ "against": against.as_ref().map(|plan| plan.program.display().to_string()) });
@@ -152,7 +196,6 @@ pub fn run(args: &SustainArgs) -> Result<(), String> {
             let mut repeats = 0..REPEATS_MAX;
             loop {
                 let held = try_on(server, Goal { rate, packed, seconds })?;
-                tell_try(&held);
                 let (tried, stolen_ms) = (held.tried(), held.out.stolen_ms);
                 all.push(held);
                 if tried == Tried::Held
@@ -178,50 +221,32 @@ pub fn run(args: &SustainArgs) -> Result<(), String> {
         servers.extend(against.as_ref().map(|_| Server::Against));
         let mut ratios = Vec::new();
         for goal in goals {
-            let first = all.len();
-            for _ in 0..rounds {
-                for server in &servers {
-                    let held = try_on(*server, goal)?;
-                    tell(&held);
-                    all.push(held);
-                }
-                servers.reverse();
+            let series =
+                Rounds::new(rounds as usize).run(&servers, |server, _| try_on(**server, goal))?;
+            if let [own, other] = &series[..] {
+                let record = Record::new(format!("{goal}, rialto / against"))
+                    .quantiles(&[P50, P99], Ratio, |q| own.ratio_to(other, |held| held.out.ns(q)))
+                    .field("rate", goal.rate)
+                    .field("packed", goal.packed);
+                println!("{record}");
+                ratios.push(record);
             }
-            ratios.extend(against.as_ref().map(|_| tell_ratios(goal, &all[first..])));
+            all.extend(series.into_iter().flatten());
         }
         whole["ratios"] = ratios.into();
     }
     let of = |server| all.iter().filter(move |held| held.server == server);
-    whole["goals"] = of(Server::Venue).map(as_json).collect();
-    whole["goals_against"] = of(Server::Against).map(as_json).collect();
-    whole["goals_echo"] = of(Server::Echo).map(as_json).collect();
+    whole["goals"] = of(Server::Venue).map(Held::record).collect();
+    whole["goals_against"] = of(Server::Against).map(Held::record).collect();
+    whole["goals_echo"] = of(Server::Echo).map(Held::record).collect();
     whole["conditions"] = crate::host::conditions(Some(plan.cpus.client), rounds as usize);
     whole["conditions"]["real_venue"] = (plan.rules == Rules::Venue).into();
-    write_json(args.common.json.as_deref(), &whole)?;
+    args.common.json.write(whole)?;
     let missed = of(Server::Venue).filter(|held| !held.is_held()).count();
     match args.search || missed == 0 {
         true => Ok(()),
         false => Err(format!("{missed} of {} rates did not hold", of(Server::Venue).count())),
     }
-}
-
-/// Prints the venue's latencies as multiples of the other program's in the same round, medians over the `rounds` of one
-/// goal. Returns them as JSON.
-fn tell_ratios(goal: Goal, rounds: &[Held]) -> Value {
-    let [p50, p99] = [0.5, 0.99].map(|quantile| {
-        let of = |server| {
-            let rounds = rounds.iter().filter(move |held| held.server == server);
-            rounds.map(move |held| held.out.latency.value_at_quantile(quantile) as f64)
-        };
-        median(of(Server::Venue).zip(of(Server::Against)).map(|(own, other)| own / other).collect())
-    });
-    let Goal { rate, packed, .. } = goal;
-    println!(
-        "{rate} orders/s, {packed} per datagram, rialto / against: p50 {p50:.2}, p99 {p99:.2} \
-         (median over {} rounds)",
-        rounds.len() / 2
-    );
-    json!({ "rate": rate, "packed": packed, "p50": p50, "p99": p99 })
 }
 
 /// One goal on the bare echo.
@@ -241,17 +266,9 @@ fn try_goal(place: &Place, plan: &Plan, goal: Goal, again: bool) -> Result<Held,
     place.settle()?;
     let setting = Setting { snapshots: again, ..setting(place, plan, plan.path) };
     let mut venue = Venue::start(place, &setting)?;
-    let venue_ref = &mut venue;
-    let mut held = std::thread::scope(|scope| {
-        let client = scope.spawn(move || {
-            enter(&place.wire.clients)?;
-            take_cpu(plan.cpus.client, plan.cpus.fifo)?;
-            with_port(place, plan, Row::VenueXdp, |port, errand| match port {
-                Either::Xdp(port) => load(place, plan, goal, port, errand, venue_ref),
-                Either::Kernel(_) => Err("row f has an AF_XDP client".into()),
-            })
-        });
-        client.join().unwrap_or_else(|_| Err("the client panicked".into()))
+    let mut held = as_client(place, plan.cpus, || {
+        let local = SocketAddrV4::new(place.client(), XDP_CLIENT_PORT);
+        with_xdp_port(local, plan, |port, errand| load(place, plan, goal, port, errand, &mut venue))
     })?;
     held.path = venue.path.clone();
     if again {
@@ -311,10 +328,6 @@ impl Share {
             longest_cycle_ns: get(last, "longest_cycle_ns").unwrap_or(0),
         }
     }
-
-    fn idle_text(&self) -> String {
-        self.idle.map_or("an unknown part".into(), |idle| format!("{:.0}%", idle * 100.0))
-    }
 }
 
 /// Counters of the exchange that tell of something lost, refused or dropped, where they are not 0.
@@ -335,123 +348,6 @@ fn faults(status: &Status) -> Vec<(String, u64)> {
         }
     }
     all
-}
-
-/// One try of a search, in one line.
-fn tell_try(held: &Held) {
-    let Held { server, goal, out, share, .. } = held;
-    let p50 = |times: &Histogram<u64>| chart::time(times.value_at_quantile(0.5) as f64);
-    print!(
-        "{:<7} {:>2} per datagram, {:>8} orders/s: {}; answered {:.0}/s, {} unanswered, p50 {}, \
-         sent late by {}",
-        server.name(),
-        goal.packed,
-        goal.rate,
-        held.word(),
-        out.rate(),
-        out.unanswered,
-        p50(&out.latency),
-        p50(&out.lateness)
-    );
-    if share.idle.is_some() {
-        print!(", idle {}", share.idle_text());
-    }
-    for (name, count) in &held.faults {
-        print!(", {name} = {count}");
-    }
-    println!();
-}
-
-fn tell(held: &Held) {
-    let Held { goal, out, share, .. } = held;
-    let at = |q| chart::time(out.latency.value_at_quantile(q) as f64);
-    let late = |q| chart::time(out.lateness.value_at_quantile(q) as f64);
-    let how = match goal.packed {
-        1 => "one per datagram".to_string(),
-        packed => format!("{packed} per datagram"),
-    };
-    println!(
-        "{}{} orders/s, {how}, {} s over {}: {}",
-        if held.server == Server::Against { "against: " } else { "" },
-        goal.rate,
-        goal.seconds,
-        held.path,
-        held.word()
-    );
-    println!(
-        "  {} sent, {} unanswered, {} rejected, {} not applied, {} executions; answered {:.0}/s",
-        out.sent,
-        out.unanswered,
-        out.rejected,
-        out.not_applied,
-        out.executed,
-        out.rate()
-    );
-    println!(
-        "  from due to answer: p50 {} p90 {} p99 {} p99.9 {} p99.99 {} max {}",
-        at(0.5),
-        at(0.9),
-        at(0.99),
-        at(0.999),
-        at(0.9999),
-        chart::time(out.latency.max() as f64)
-    );
-    println!(
-        "  generator: sent late by p50 {} p99 {} max {}",
-        late(0.5),
-        late(0.99),
-        chart::time(out.lateness.max() as f64)
-    );
-    let per_cycle = out.sent as f64 / share.busy_cycles.max(1) as f64;
-    println!(
-        "  exchange: idle {} of the time, {per_cycle:.1} orders per busy cycle, longest {}",
-        share.idle_text(),
-        chart::time(share.longest_cycle_ns as f64)
-    );
-    let cpu: Vec<String> = held.cpu_ms.iter().map(|(name, ms)| format!("{name} {ms}")).collect();
-    println!("  its threads' CPU time, ms: {}", cpu.join(", "));
-    for (name, count) in &held.faults {
-        println!("  it counted {name} = {count}");
-    }
-    if let Some(again) = &held.again {
-        again.tell(out.sent);
-    }
-}
-
-fn as_json(held: &Held) -> Value {
-    let Held { goal, out, share, .. } = held;
-    let pairs = |list: &[(String, u64)]| -> Map<String, Value> {
-        list.iter().map(|(name, value)| (name.clone(), (*value).into())).collect()
-    };
-    json!({
-        "name": format!("sustain {}/s, {} per datagram", goal.rate, goal.packed),
-        "rate": goal.rate,
-        "packed": goal.packed,
-        "seconds": goal.seconds,
-        "held": held.is_held(),
-        "limited_by_generator": held.tried() == Tried::GeneratorFailed,
-        "path": held.path,
-        "p50": out.latency.value_at_quantile(0.5),
-        "p90": out.latency.value_at_quantile(0.9),
-        "p99": out.latency.value_at_quantile(0.99),
-        "p999": out.latency.value_at_quantile(0.999),
-        "p9999": out.latency.value_at_quantile(0.9999),
-        "max": out.latency.max(),
-        "samples": out.latency.len(),
-        "orders": out.sent,
-        "unanswered": out.unanswered,
-        "rejected": out.rejected,
-        "not_applied": out.not_applied,
-        "executions": out.executed,
-        "answered_per_second": out.rate().round(),
-        "sent_late_p99": out.lateness.value_at_quantile(0.99),
-        "exchange_idle": share.idle.map(|idle| (idle * 1_000.0).round() / 1_000.0),
-        "exchange_busy_cycles": share.busy_cycles,
-        "exchange_longest_cycle_ns": share.longest_cycle_ns,
-        "exchange_cpu_ms": pairs(&held.cpu_ms),
-        "exchange_counted": pairs(&held.faults),
-        "restart": held.again.as_ref().map(Again::as_json),
-    })
 }
 
 #[cfg(test)]

@@ -7,9 +7,9 @@
 
 use hdrhistogram::Histogram;
 
-use super::client::histogram;
 use super::switches::{Recorded, Turn};
 use super::timeline::Timeline;
+use crate::runner::histogram;
 
 /// Orders that are due so long before a pause may still be on their way when it begins, and those due so long after it
 /// meet cold caches, ns: some times a round trip on veth.

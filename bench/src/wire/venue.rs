@@ -21,6 +21,7 @@ use crate::status;
 use super::flow::{REFERENCE, symbol};
 use super::login::{key, user};
 use super::place::{Cpus, HOT_BYTES, Place, check_interrupt};
+use super::rows::GROUPS;
 
 /// Its configuration, in the directory of the run.
 pub const CONFIG: &str = "rialto.toml";
@@ -61,6 +62,27 @@ pub struct Setting {
     pub cluster: Option<String>,
     /// With the real venue's, the market is that venue's too.
     pub rules: Rules,
+}
+
+impl Setting {
+    /// One node without rules or snapshots, on the kernel's sockets, with the whole order path on one spinning thread.
+    pub fn plain(program: PathBuf, cpus: Cpus, sessions: u32, gateway: SocketAddrV4) -> Setting {
+        Setting {
+            program,
+            path: PathWish::Udp,
+            queues: 1,
+            cpus,
+            sessions,
+            gateway,
+            groups: GROUPS,
+            apart: false,
+            snapshots: false,
+            yields: false,
+            services: false,
+            cluster: None,
+            rules: Rules::Plain,
+        }
+    }
 }
 
 /// The running child.

@@ -3,14 +3,16 @@
 //! No other symbol is served during a command. The yardsticks are a step of a mass cancel, and an order with `matches_max` matches.
 
 use rialto_base::types::*;
-use rialto_exchange::act::{Deed, Limit, Record, Target};
+use rialto_exchange::act::{self, Deed, Limit, Target};
 use rialto_exchange::command::*;
 use rialto_exchange::genesis::*;
-use serde_json::{Value, json};
 
 use super::name;
+use crate::runner::Format::{Decimals, Time};
+use crate::runner::Quantile::Max;
+use crate::runner::{Record, Rounds, fastest, median, table};
 use crate::scope::core::every_kind;
-use crate::timed::{Day, fastest};
+use crate::timed::Day;
 
 /// The firm that causes the work, and another one.
 const HOG: SessionSlot = SessionSlot(0);
@@ -56,7 +58,7 @@ fn genesis(orders_max: u32, matches_max: u32) -> Genesis {
     let (target, limit, value) = (Target::Market, Limit::Matches, matches_max.into());
     let deeds =
         [Deed::SetLimit { target, limit, value, own: false }, Deed::short_test_percent(100_000)];
-    admin.add_standing(deeds.map(Record::configured));
+    admin.add_standing(deeds.map(act::Record::configured));
     Genesis {
         core_version: CORE_VERSION,
         midnight: Nanos(0),
@@ -255,32 +257,21 @@ fn once(work: &Work, orders_max: u32) -> Result<Vec<u64>, String> {
 
 /// Prints a row for each piece of work. `orders` scales them: a million gives 10,000 stops and 200,000 short sales. Err: a piece
 /// ends with other matches or orders than it must.
-pub fn run(orders: u32, matches_max: u32) -> Result<Value, String> {
-    eprintln!(
-        "{:<40} {:>11} {:>9} {:>8} {:>11} {:>8}",
-        "one firm's work, in the exchange alone",
-        "matches_max",
-        "commands",
-        "all, ms",
-        "longest, us",
-        "in steps"
-    );
-    let (mut rows, mut step_ns) = (Vec::new(), None);
-    for work in works(orders, matches_max) {
-        let runs = (0..RUNS)
-            .map(|_| once(&work, orders / 5 + matches_max + 2))
-            .collect::<Result<Vec<_>, _>>()?;
-        let mut times = fastest(runs.iter());
-        times.sort_unstable();
-        let (commands, all, longest) =
-            (times.len(), times.iter().sum::<u64>(), times[times.len() - 1]);
-        let steps = longest as f64 / *step_ns.get_or_insert(times[commands / 2].max(1)) as f64;
-        let (name, matches_max, ms, us) =
-            (work.name, work.matches_max, all as f64 / 1e6, longest as f64 / 1e3);
-        eprintln!("{name:<40} {matches_max:>11} {commands:>9} {ms:>8.1} {us:>11.1} {steps:>8.1}");
-        rows.push(json!({
-            "work": name, "matches_max": matches_max, "commands": commands, "took_ns": all, "max_ns": longest, "max_in_steps": steps,
-        }));
-    }
-    Ok(json!({ "step_ns": step_ns, "rows": rows }))
+pub fn run(orders: u32, matches_max: u32) -> Result<Record, String> {
+    let works = works(orders, matches_max);
+    let runs = Rounds::new(RUNS).run(&works, |work, _| once(work, orders / 5 + matches_max + 2))?;
+    let times = Vec::from_iter(runs.iter().map(|runs| fastest(runs.iter())));
+    let step_ns = (median(times[0].iter().map(|ns| *ns as f64)) as u64).max(1);
+    let rows = Vec::from_iter(works.iter().zip(&times).map(|(work, times)| {
+        let longest = Max.among(times);
+        Record::new(&work.name)
+            .field("work", work.name.as_str())
+            .count("matches_max", work.matches_max)
+            .count("commands", times.len())
+            .figure("took_ns", "all", Time, times.iter().sum::<u64>())
+            .figure("max_ns", "longest", Time, longest)
+            .figure("max_in_steps", "in steps", Decimals(1), longest as f64 / step_ns as f64)
+    }));
+    eprint!("{}", table("one firm's work, in the exchange alone", &rows));
+    Ok(Record::default().field("step_ns", step_ns).field("rows", rows))
 }

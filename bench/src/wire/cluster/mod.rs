@@ -9,13 +9,16 @@ mod peer;
 
 use clap::Args;
 use rialto_control::host::wire::Bridge;
-use serde_json::{Value, json};
 
 use super::args::{AgainstArgs, CommonArgs};
 use super::client::{PATIENCE_NS, SILENCE_NS};
 use super::place::Place;
 use super::rows::Plan;
-use super::{search, sustain, write_json};
+use crate::runner::Format::{Time, Whole};
+use crate::runner::Quantile::{P50, P99};
+use crate::runner::aim::{at_least, at_most};
+use crate::runner::search::{self, Search, Tried};
+use crate::runner::{Record, Rounds, Series, ratio, table, time};
 use nodes::{Cpu, Load, Site, Trial};
 pub(crate) use nodes::{Yielding, free_ports};
 
@@ -49,57 +52,68 @@ pub struct ClusterArgs {
     common: CommonArgs,
 }
 
-/// Voters of each row, and its name. The last row is that of `--against`.
-const ROWS: [(usize, &str); 4] =
-    [(0, "no cluster"), (1, "1 voter"), (3, "3 voters"), (3, "3, against")];
-/// What three voters may add to the median round trip of one, ns.
-const ADDED_AIM_NS: f64 = 45_000.0;
+/// What a row runs.
+#[derive(Clone, Copy, PartialEq, Eq)]
+struct Setup {
+    name: &'static str,
+    voters: usize,
+}
+
+const NO_CLUSTER: Setup = Setup { name: "no cluster", voters: 0 };
+const ONE: Setup = Setup { name: "1 voter", voters: 1 };
+const THREE: Setup = Setup { name: "3 voters", voters: 3 };
+/// With the program of `--against`.
+const AGAINST: Setup = Setup { name: "3, against", voters: 3 };
+
+/// What three voters may add to the median round trip of one, us.
+const ADDED_AIM_US: f64 = 45.0;
 /// The peak of a day with a billion orders, a second.
 const RATE_AIM: u64 = 215_000;
 /// A thread that works for more than this share of the time is the limit.
 const BUSY: f64 = 0.85;
 
 /// What was measured with one number of voters.
-#[derive(Default)]
 struct Row {
-    /// One for each round.
-    rounds: Vec<Trial>,
+    setup: Setup,
+    /// At the low rate.
+    rounds: Series<Trial>,
     /// The highest rate that held, and its trial.
     highest: Option<(u64, Trial)>,
 }
 
 impl Row {
-    /// The median over the rounds, ns.
-    fn round_trip(&self, quantile: f64) -> f64 {
-        median(self.rounds.iter().map(|trial| trial.out.latency.value_at_quantile(quantile) as f64))
-    }
-
-    /// What the median round trip is longer than that of `other` in the same round; the median over the rounds, ns.
+    /// What the median round trip is longer than that of `other`, ns.
     fn added_to(&self, other: &Row) -> f64 {
-        let p50 = |trial: &Trial| trial.out.latency.value_at_quantile(0.5) as f64;
-        median(self.rounds.iter().zip(&other.rounds).map(|(own, other)| p50(own) - p50(other)))
-    }
-
-    /// CPU time of the order path for one order, ns: of the leader and of a follower at the low rate, then at the highest.
-    fn costs(&self) -> [Option<f64>; 4] {
-        let of = |trial: &Trial, node: usize| Some(trial.costs.get(node)?.path.round());
-        let low = |node| {
-            let rounds: Option<Vec<_>> = self.rounds.iter().map(|trial| of(trial, node)).collect();
-            rounds.map(|costs| median(costs.into_iter()))
-        };
-        let high = |node| of(&self.highest.as_ref()?.1, node);
-        [low(0), low(1), high(0), high(1)]
+        self.rounds.added_to(&other.rounds, |trial| trial.out.ns(P50))
     }
 
     fn rate(&self) -> Option<u64> {
         self.highest.as_ref().map(|(rate, _)| *rate)
     }
+
+    /// `base` is the row without a cluster.
+    fn record(&self, base: Option<&Row>) -> Record {
+        let cpu_ns = |trial: &Trial, node: usize| {
+            trial.costs.get(node).map_or(f64::NAN, |cost| cost.path.round())
+        };
+        let low = |node| self.rounds.median(|trial| cpu_ns(trial, node));
+        let high = |node| self.highest.as_ref().map(|(_, trial)| cpu_ns(trial, node));
+        Record::new(self.setup.name)
+            .quantiles(&[P50, P99], Time, |q| self.rounds.median(|trial| trial.out.ns(q)))
+            .figure("added_p50", "added p50", Time, base.map(|base| self.added_to(base)))
+            .figure("leader_cpu_ns", "leader", Time, low(0))
+            .figure("follower_cpu_ns", "follower", Time, low(1))
+            .figure("highest_rate", "highest orders/s", Whole, self.rate())
+            .figure("leader_cpu_ns_at_highest", "leader at highest", Time, high(0))
+            .figure("follower_cpu_ns_at_highest", "follower at highest", Time, high(1))
+            .field("name", self.setup.name)
+            .field("voters", self.setup.voters)
+            .field("path", self.rounds[0].path.as_str())
+    }
 }
 
-fn median(values: impl Iterator<Item = f64>) -> f64 {
-    let mut values = Vec::from_iter(values);
-    values.sort_by(f64::total_cmp);
-    values[values.len() / 2]
+fn find(rows: &[Row], setup: Setup) -> Option<&Row> {
+    rows.iter().find(|row| row.setup == setup)
 }
 
 pub fn run(args: &ClusterArgs) -> Result<(), String> {
@@ -121,13 +135,12 @@ pub fn run(args: &ClusterArgs) -> Result<(), String> {
             continue;
         }
         let rows = measure(args, &site, against.as_ref())?;
-        tell(args, &site, &rows);
-        all.extend(ROWS.iter().zip(&rows).map(|(name, row)| as_json(*name, row, &rows)));
+        all.extend(report(args, &site, &rows));
     }
     let mut conditions = crate::host::conditions(Some(plan.cpus.client), args.rounds as usize);
     conditions["followers_share_cpu"] = (cpus == Cpu::WithClient).into();
     (conditions["rate"], conditions["packed"]) = (args.rate.into(), args.packed.into());
-    write_json(args.common.json.as_deref(), &json!({ "rows": all, "conditions": conditions }))
+    args.common.json.write(Record::default().field("rows", all).field("conditions", conditions))
 }
 
 /// Prints the commands a second of a copy that begins `orders` behind one voter, in each round.
@@ -149,91 +162,68 @@ fn catch_up(orders: u64, rounds: u32, site: &Site) -> Result<(), String> {
 /// Err: most orders at the low rate were not accepted, or with `--quick` any.
 fn measure(args: &ClusterArgs, site: &Site, against: Option<&Plan>) -> Result<Vec<Row>, String> {
     let (rounds, ms) = if args.quick { (1, 500) } else { (args.rounds, args.seconds * 1_000) };
-    let sites =
-        Vec::from_iter([*site; 3].into_iter().chain(against.map(|plan| Site { plan, ..*site })));
-    let mut rows = Vec::from_iter(sites.iter().map(|_| Row::default()));
-    for round in 1..=rounds {
-        for (((voters, name), row), site) in ROWS.into_iter().zip(&mut rows).zip(&sites) {
-            let load = Load { rate: args.rate, packed: 1, ms, patience_ns: PATIENCE_NS };
-            let trial = site.trial(voters, load)?;
-            let lost = trial.out.unanswered + trial.out.rejected + trial.out.not_applied;
-            let fault = format!("{name}: {lost} of {} orders were not accepted", trial.out.sent);
-            match lost {
-                0 => {}
-                _ if args.quick || lost > trial.out.sent / 2 => return Err(fault),
-                // The client repeats nothing, and a small socket buffer is full after a pause of some 20 ms.
-                _ => eprintln!("{fault}"),
-            }
-            row.rounds.push(trial);
+    let mut setups = Vec::from([NO_CLUSTER, ONE, THREE].map(|setup| (setup, *site)));
+    setups.extend(against.map(|plan| (AGAINST, Site { plan, ..*site })));
+    let series = Rounds::new(rounds as usize).run(&setups, |(setup, site), _| {
+        let load = Load { rate: args.rate, packed: 1, ms, patience_ns: PATIENCE_NS };
+        let trial = site.trial(setup.voters, load)?;
+        let (lost, sent) = (trial.out.lost(), trial.out.sent);
+        let fault = format!("{}: {lost} of {sent} orders were not accepted", setup.name);
+        match lost {
+            0 => {}
+            _ if args.quick || lost > sent / 2 => return Err(fault),
+            // The client repeats nothing, and a small socket buffer is full after a pause of some 20 ms.
+            _ => eprintln!("{fault}"),
         }
-        eprintln!("round {round} of {rounds}");
-    }
+        Ok(trial)
+    })?;
+    let rows = setups.iter().zip(series);
+    let mut rows =
+        Vec::from_iter(rows.map(|(&(setup, _), rounds)| Row { setup, rounds, highest: None }));
     if !args.quick {
-        search::highest((rows.len(), RATE_AIM), |index, rate| {
-            let (voters, name) = ROWS[index];
+        search::highest(vec![Search::from_guess(RATE_AIM); rows.len()], |index, rate| {
+            let (setup, site) = setups[index];
             let load = Load { rate, packed: args.packed as usize, ms, patience_ns: SILENCE_NS };
-            let trial = sites[index].trial(voters, load)?;
-            let is_held = sustain::holds(&trial.out, rate);
-            eprintln!(
-                "{name}, {rate} orders/s: {}; answered {:.0}/s, {} unanswered",
-                if is_held { "held" } else { "not held" },
-                trial.out.rate(),
-                trial.out.unanswered
-            );
-            if is_held {
+            let trial = site.trial(setup.voters, load)?;
+            let tried = Tried::held_if(trial.out.holds(rate));
+            let name = format!("{}, {rate} orders/s, {}", setup.name, tried.words());
+            eprintln!("{}", trial.out.details(name, &[P50]));
+            if tried == Tried::Held {
                 rows[index].highest = Some((rate, trial));
             }
-            Ok(is_held)
+            Ok(tried)
         })?;
     }
     Ok(rows)
 }
 
-fn tell(args: &ClusterArgs, site: &Site, rows: &[Row]) {
-    let us = |ns: f64| format!("{:.1}", ns / 1_000.0);
-    let network = site.network();
-    let line = |name: &str, cells: [&str; 8]| {
-        println!("{name:<10}{}", String::from_iter(cells.map(|cell| format!("{cell:>11}"))));
-    };
-    println!("\n{} over {network}; times in us", rows[2].rounds[0].path);
-    println!(
-        "{:18}{:<50}at the highest rate",
-        "",
-        format!("round trip and CPU time at {}/s", args.rate)
-    );
-    line("", ["p50", "p99", "added p50", "leader", "follower", "orders/s", "leader", "follower"]);
-    for ((_, name), row) in ROWS.iter().zip(rows) {
-        let [p50, p99, added] =
-            [row.round_trip(0.5), row.round_trip(0.99), row.added_to(&rows[0])].map(us);
-        let rate = row.rate().map_or("-".into(), |rate| rate.to_string());
-        let cpu = row.costs().map(|ns| ns.map_or("-".into(), us));
-        line(name, [&p50, &p99, &added, &cpu[0], &cpu[1], &rate, &cpu[2], &cpu[3]]);
-    }
+/// Prints the figures of one site, and returns them.
+fn report(args: &ClusterArgs, site: &Site, rows: &[Row]) -> Vec<Record> {
+    let records = Vec::from_iter(rows.iter().map(|row| row.record(find(rows, NO_CLUSTER))));
+    println!("\n{} over {}", rows[0].rounds[0].path, site.network());
+    print!("{}", table(&format!("at {}/s", args.rate), &records));
     println!("leader, follower: CPU time of that node's order path for one order, without polling");
     if args.quick {
-        return println!("every order was answered; there are too few to judge the times");
+        println!("every order was answered; there are too few to judge the times");
+    } else if let Some(three) = find(rows, THREE) {
+        print_aims(three, rows);
+        println!("{}", limits(site, three));
     }
-    let word = |is_met| if is_met { "met" } else { "MISSED" };
-    let (added, rate) = (rows[2].added_to(&rows[1]), rows[2].rate().unwrap_or(0));
-    println!(
-        "3 voters add {} us to the median round trip of 1 voter (aim {}: {}), and sustain {rate} \
-         orders/s (aim {RATE_AIM}: {}).",
-        us(added),
-        us(ADDED_AIM_NS),
-        word(added <= ADDED_AIM_NS),
-        word(rate >= RATE_AIM)
-    );
-    if let Some(other) = rows.get(3) {
-        let times = match other.rate().map(|other| rate as f64 / other as f64) {
-            Some(times) => format!(
-                "That is {times:.2} times the rate of the other program (aim 2: {})",
-                word(times >= 2.0)
-            ),
-            None => "The other program held no rate".into(),
-        };
-        println!("{times}. This one takes {} us more at p50.", us(rows[2].added_to(other)));
+    records
+}
+
+fn print_aims(three: &Row, rows: &[Row]) {
+    let rate = |row: &Row| row.rate().unwrap_or(0) as f64;
+    if let Some(one) = find(rows, ONE) {
+        let added_us = three.added_to(one) / 1e3;
+        println!("{}", at_most("p50 of 3 voters less that of 1:", added_us, ADDED_AIM_US, " us"));
     }
-    println!("{}", limits(site, &rows[2]));
+    println!("{}", at_least("highest rate of 3 voters:", rate(three), RATE_AIM as f64));
+    if let Some(other) = find(rows, AGAINST) {
+        let times = ratio(rate(three), rate(other));
+        println!("{}", at_least("highest rate, rialto / against:", times, 2.0));
+        println!("This program takes {} more at p50.", time(three.added_to(other)));
+    }
 }
 
 /// What limits three voters on this host, in sentences.
@@ -262,21 +252,4 @@ fn limits(site: &Site, row: &Row) -> String {
              net.core.rmem_max limits the sockets' buffers)."
         }
     }
-}
-
-fn as_json((voters, name): (usize, &str), row: &Row, rows: &[Row]) -> Value {
-    let [leader, follower, leader_at_highest, follower_at_highest] = row.costs();
-    json!({
-        "name": name,
-        "voters": voters,
-        "path": row.rounds[0].path,
-        "p50": row.round_trip(0.5),
-        "p99": row.round_trip(0.99),
-        "added_p50": row.added_to(&rows[0]),
-        "highest_rate": row.rate(),
-        "leader_cpu_ns": leader,
-        "follower_cpu_ns": follower,
-        "leader_cpu_ns_at_highest": leader_at_highest,
-        "follower_cpu_ns_at_highest": follower_at_highest,
-    })
 }

@@ -11,10 +11,11 @@ use rialto_net::xdp::PathWish;
 use rialto_net::{Port, UdpPort};
 use rialto_store::{DayView, LogIndex};
 
+use crate::runner::on_thread;
 use crate::wire::client::{Client, Outcome, SILENCE_NS};
 use crate::wire::login;
 use crate::wire::place::{Cpus, Place, check_interrupt, take_cpu};
-use crate::wire::rows::{GROUPS, Plan, XDP_CLIENT_PORT, enter, with_xdp_port};
+use crate::wire::rows::{Plan, XDP_CLIENT_PORT, enter, with_xdp_port};
 use crate::wire::sustain::THREAD;
 use crate::wire::venue::{Setting, Venue, configure, configure_unpinned, cpu_ns, repair_server};
 
@@ -148,7 +149,7 @@ impl Site<'_> {
         gateway: SocketAddrV4,
         load: Load,
     ) -> Result<Trial, String> {
-        let client = move || {
+        on_thread(move || {
             self.host(0).map(enter).transpose()?;
             if self.cpus != Cpu::Shared {
                 take_cpu(self.plan.cpus.client, self.plan.cpus.fifo)?;
@@ -162,9 +163,7 @@ impl Site<'_> {
             let port =
                 UdpPort::bind(SocketAddrV4::new(self.ip(0), 0)).map_err(|e| e.to_string())?;
             self.send(port, &mut || {}, gateway, running, load)
-        };
-        let trial = std::thread::scope(|scope| scope.spawn(client).join());
-        trial.unwrap_or_else(|_| Err("the client panicked".into()))
+        })
     }
 
     /// Writes the configurations of `nodes` new nodes. The first `voters` of them vote.
@@ -198,20 +197,14 @@ impl Site<'_> {
                 Cpu::Own(of_followers) => Some(of_followers[id - 2]),
                 Cpu::WithClient | Cpu::Shared => None,
             };
+            let placed = Cpus { server: own_cpu.unwrap_or(plan.cpus.client), ..plan.cpus };
             let setting = Setting {
-                program: plan.program.clone(),
                 path: if place.wire.is_some() { plan.path } else { PathWish::Udp },
-                cpus: Cpus { server: own_cpu.unwrap_or(plan.cpus.client), ..plan.cpus },
-                sessions: plan.sessions,
-                gateway: address(id, 0),
-                groups: GROUPS,
-                queues: 1,
-                apart: false,
                 snapshots: cpus == Cpu::Shared,
                 yields: own_cpu.is_none(),
-                services: false,
                 cluster: (voters > 0).then_some(cluster),
                 rules: plan.rules,
+                ..Setting::plain(plan.program.clone(), placed, plan.sessions, address(id, 0))
             };
             let (dir, hot) = (place.dir.join(id.to_string()), place.hot.join(id.to_string()));
             let configure = if cpus == Cpu::Shared { configure_unpinned } else { configure };

@@ -5,18 +5,18 @@
 
 use std::path::Path;
 
-use serde_json::{Value, json};
-
 use super::melin::Melin;
 use super::nodes::{Cpu, Load, Site};
-use super::{ClusterArgs, RATE_AIM, median};
+use super::{ClusterArgs, RATE_AIM};
 use crate::real::Rules;
-use crate::wire::client::PATIENCE_NS;
+use crate::runner::Format::{Ratio, Time, Whole};
+use crate::runner::Quantile::{P50, P99};
+use crate::runner::search::{self, Search, Tried};
+use crate::runner::{Record, Rounds, Series, table};
+use crate::wire::client::{PATIENCE_NS, REACHED};
 use crate::wire::place::Place;
 use crate::wire::rows::Plan;
 use crate::wire::steady::STEADY_RATE;
-use crate::wire::sustain::REACHED;
-use crate::wire::{search, write_json};
 
 const NAMES: [&str; 2] = ["rialto", "Melin"];
 /// Length of each measurement.
@@ -52,40 +52,24 @@ pub fn run(args: &ClusterArgs, dir: &Path, plan: Plan) -> Result<(), String> {
             return place.clear().and_then(|()| melin.trial(&place.dir, rate, ms));
         }
         let out = site.trial(3, Load { rate, packed, ms, patience_ns })?.out;
-        let [p50, p99] = [0.5, 0.99].map(|quantile| out.latency.value_at_quantile(quantile) as f64);
-        Ok(Answered {
-            rate: out.rate(),
-            lost: out.unanswered + out.rejected + out.not_applied,
-            p50,
-            p99,
-        })
+        Ok(Answered { rate: out.rate(), lost: out.lost(), p50: out.ns(P50), p99: out.ns(P99) })
     };
-    let mut steady = [Vec::new(), Vec::new()];
-    for round in 0..rounds as usize {
-        for who in [round % 2, 1 - round % 2] {
-            let answered = offer(who, STEADY_RATE, (1, PATIENCE_NS))?;
-            eprintln!("round {}, {}: {}", round + 1, NAMES[who], answered.text());
-            steady[who].push(answered);
-        }
-    }
+    let steady = Rounds::new(rounds as usize).run_each([0, 1], |&mut who, _| {
+        offer(who, STEADY_RATE, (1, PATIENCE_NS)).inspect(|answered| answered.print(NAMES[who]))
+    })?;
     let mut highest = [None, None];
     if !args.quick {
-        search::highest((NAMES.len(), RATE_AIM), |who, rate| {
+        let found = search::highest([Search::from_guess(RATE_AIM); 2], |who, rate| {
             let answered = offer(who, rate, (PACKED, LAST_ANSWERS_NS))?;
-            let is_held = answered.lost == 0 && answered.rate >= REACHED * rate as f64;
-            eprintln!(
-                "{}, {rate} orders/s: {}held; {}",
-                NAMES[who],
-                if is_held { "" } else { "not " },
-                answered.text()
-            );
-            highest[who] = if is_held { Some(rate) } else { highest[who] };
-            Ok(is_held)
+            let tried =
+                Tried::held_if(answered.lost == 0 && answered.rate >= REACHED * rate as f64);
+            answered.print(&format!("{}, {rate} orders/s, {}", NAMES[who], tried.words()));
+            Ok(tried)
         })?;
+        highest = [found[0].rate(), found[1].rate()];
     }
-    let mut results = tell(&steady, highest);
-    results["conditions"] = crate::host::conditions(None, rounds as usize);
-    write_json(args.common.json.as_deref(), &results)?;
+    let conditions = crate::host::conditions(None, rounds as usize);
+    args.common.json.write(report(&steady, highest, ms).field("conditions", conditions))?;
     match steady[0].iter().map(|answered| answered.lost).sum() {
         0 => Ok(()),
         lost => Err(format!("at {STEADY_RATE} a second, rialto has not accepted {lost} orders")),
@@ -93,32 +77,33 @@ pub fn run(args: &ClusterArgs, dir: &Path, plan: Plan) -> Result<(), String> {
 }
 
 impl Answered {
-    fn text(&self) -> String {
-        let Answered { rate, lost, p50, p99 } = self;
-        format!(
-            "answered {rate:.0}/s, p50 {:.2} ms, p99 {:.2} ms, {lost} not accepted",
-            p50 / 1e6,
-            p99 / 1e6
-        )
+    fn print(&self, name: &str) {
+        let record = Record::new(name)
+            .column("answered/s", Whole, self.rate)
+            .column("p50", Time, self.p50)
+            .column("p99", Time, self.p99)
+            .column("not accepted", Whole, self.lost);
+        eprintln!("{record}");
     }
 }
 
-/// Prints the table, and returns the same as JSON.
-fn tell(steady: &[Vec<Answered>; 2], highest: [Option<u64>; 2]) -> Value {
-    println!("\nthree nodes on loopback; round trips at {STEADY_RATE} a second");
-    println!("{:<8}{:>10}{:>10}{:>28}", "", "p50 ms", "p99 ms", "highest rate held for 10 s");
+/// Prints the figures of measurements that took `ms` each, and returns them.
+fn report(steady: &[Series<Answered>; 2], highest: [Option<u64>; 2], ms: u64) -> Record {
+    let held = format!("highest rate held for {} s", ms as f64 / 1e3);
     let rows = [0, 1].map(|who| {
-        let of = |figure: fn(&Answered) -> f64| median(steady[who].iter().map(figure));
-        let (p50, p99, rate) = (of(|one| one.p50), of(|one| one.p99), highest[who]);
-        let rate_text = rate.map_or("-".into(), |rate| rate.to_string());
-        println!("{:<8}{:>10.2}{:>10.2}{rate_text:>28}", NAMES[who], p50 / 1e6, p99 / 1e6);
-        json!({ "name": NAMES[who], "p50": p50, "p99": p99, "highest_rate": rate })
+        Record::new(NAMES[who])
+            .field("name", NAMES[who])
+            .figure("p50", "p50", Time, steady[who].median(|one| one.p50))
+            .figure("p99", "p99", Time, steady[who].median(|one| one.p99))
+            .figure("highest_rate", &held, Whole, highest[who])
     });
-    let p50 = median(steady[0].iter().zip(&steady[1]).map(|(own, peer)| own.p50 / peer.p50));
     let rate = highest[0].zip(highest[1]).map(|(own, peer)| own as f64 / peer as f64);
-    let rate_text = rate.map_or("not known".into(), |rate| format!("{rate:.2}"));
-    println!("rialto / peer: p50 {p50:.2}, highest rate {rate_text}");
-    json!({ "rows": rows, "p50_to_peer": p50, "rate_to_peer": rate })
+    let ratios = Record::new("rialto / peer")
+        .figure("p50_to_peer", "p50", Ratio, steady[0].ratio_to(&steady[1], |one| one.p50))
+        .figure("rate_to_peer", &held, Ratio, rate);
+    println!("\nthree nodes on loopback; round trips at {STEADY_RATE} a second");
+    print!("{}", table("", rows.iter().chain([&ratios])));
+    ratios.field("rows", rows)
 }
 
 /// Moves this process, which has one thread, into a network namespace with only loopback. Without root it also needs a user

@@ -14,13 +14,16 @@ use clap::{Args, value_parser};
 use rialto_base::clock::SystemClock;
 use rialto_control::config::Config;
 use rialto_control::host::aside::step_back;
-use rialto_net::{Port, UdpPort, xdp::PathWish};
+use rialto_net::{Port, UdpPort};
 
 use super::client::{Client, Outcome, PATIENCE_NS, Seat, name};
 use super::cluster::{Yielding, free_ports};
 use super::place::{Cpus, Place, take_cpu};
 use super::venue::{CONFIG, Setting, Venue, configure_with};
-use super::{echo, flow::Flow, login, program, rows::GROUPS, venue_program};
+use super::{echo, flow::Flow, login, program, venue_program};
+use crate::runner::Quantile::{P50, P99, P999};
+use crate::runner::aim::at_most;
+use crate::runner::{Record, Rounds, median, on_thread, table};
 use {protocol::Protocol, tcp::Connections};
 
 /// Sessions of each row of round trips, and of each gateway under load.
@@ -29,7 +32,6 @@ const MANY: u32 = 100;
 /// The sessions behind the first pair, which trades over UDP.
 const LOGINS: [(&str, u32); 4] = [("ouch", PAIR), ("fix", PAIR), ("ouch", MANY), ("fix", MANY)];
 const ROWS: [&str; 4] = ["UDP", "TCP echo", "SoupBinTCP", "FIX"];
-const HEAD: &str = "    orders  a second    p50 us    p99 us  p99.9 us  late p99";
 /// A gateway's p50 is to be at most this multiple of the sum of UDP's and the echo's.
 const AIM: f64 = 1.7;
 
@@ -55,10 +57,7 @@ pub struct GatewaysArgs {
 /// Err: a login failed, or an order was refused or not answered. Times are not judged.
 pub fn run(args: &GatewaysArgs) -> Result<(), String> {
     // A measurement lowers the priority of its thread, and pins it.
-    let alone = |programs| {
-        let run = std::thread::scope(|scope| scope.spawn(|| run_with(args, programs)).join());
-        run.unwrap_or_else(|_| Err("the client panicked".into()))
-    };
+    let alone = |programs| on_thread(|| run_with(args, programs));
     let own = alone((venue_program()?, program("rialto-serve")?))?;
     if let Some(other) = &args.against {
         let other = std::path::absolute(other).map_err(|e| e.to_string())?;
@@ -72,21 +71,10 @@ pub fn run(args: &GatewaysArgs) -> Result<(), String> {
 /// Returns the orders a second of FIX under load.
 fn run_with(args: &GatewaysArgs, (program, serve): (PathBuf, PathBuf)) -> Result<f64, String> {
     let place = Place::around(())?;
-    let setting = Setting {
-        program,
-        path: PathWish::Udp,
-        cpus: Cpus { server: 0, client: 1, fifo: None },
-        sessions: 3 * PAIR + 2 * MANY,
-        gateway: SocketAddrV4::new(Ipv4Addr::LOCALHOST, free_ports(2)?),
-        groups: GROUPS,
-        queues: 1,
-        apart: false,
-        snapshots: false,
-        yields: false,
-        services: true,
-        cluster: None,
-        rules: crate::real::Rules::Plain,
-    };
+    let cpus = Cpus { server: 0, client: 1, fifo: None };
+    let gateway = SocketAddrV4::new(Ipv4Addr::LOCALHOST, free_ports(2)?);
+    let setting =
+        Setting { services: true, ..Setting::plain(program, cpus, 3 * PAIR + 2 * MANY, gateway) };
     let mut serve = Command::new(serve);
     let mut tables = String::from("\n[serve]\nouch = \"127.0.0.1:0\"\nfix = \"127.0.0.1:0\"\n");
     if args.spin {
@@ -144,39 +132,32 @@ fn measure(
     let mut udp = Client::new(Yielding(port, yields), gateway, clock, seats);
 
     let (rounds, orders) = if args.quick { (1, args.rate / 25) } else { (9, args.rate) };
-    let mut outcomes = ROWS.map(|_| Vec::new());
-    for round in 0..=rounds {
-        for row in (0..4).map(|n| (n + round) % 4) {
-            let out = match row {
-                0 => trade(ROWS[row], &mut udp, args.rate, orders)?,
-                _ => trade(ROWS[row], &mut streams[row - 1], args.rate, orders)?,
-            };
-            // Round 0 warms up.
-            outcomes[row].extend((round > 0).then_some(out));
-        }
-    }
+    let outcomes =
+        Rounds::new(rounds).after_warm_up().run(0..ROWS.len(), |&mut row, _| match row {
+            0 => trade(ROWS[row], &mut udp, args.rate, orders),
+            _ => trade(ROWS[row], &mut streams[row - 1], args.rate, orders),
+        })?;
     drop(streams);
-    eprintln!("{:<14}{HEAD}", format!("{PAIR} sessions"));
-    ROWS.iter().zip(&outcomes).for_each(|(name, rounds)| print(name, rounds));
-    let p50 = |row: usize, n: usize| outcomes[row][n].latency.value_at_quantile(0.5) as f64;
+    let records = ROWS.iter().zip(&outcomes).map(|(name, rounds)| record(name, rounds));
+    eprint!("{}", table(&format!("{PAIR} sessions"), &Vec::from_iter(records)));
+    let p50 = |row: usize, round: usize| outcomes[row][round].ns(P50);
     for row in [2, 3] {
-        let mut all: Vec<_> = (0..rounds).map(|n| p50(row, n) / (p50(0, n) + p50(1, n))).collect();
-        all.sort_by(f64::total_cmp);
-        let (name, ratio) = (ROWS[row], all[rounds / 2]);
-        let verdict = if ratio <= AIM { "met" } else { "missed" };
-        eprintln!("{name}: {ratio:.2} x (UDP + TCP echo) at p50; the aim of {AIM} is {verdict}");
+        let ratio = median((0..rounds).map(|n| p50(row, n) / (p50(0, n) + p50(1, n))));
+        let what = format!("p50 of {} / (UDP + TCP echo):", ROWS[row]);
+        eprintln!("{}", at_most(&what, ratio, AIM, ""));
     }
 
     let orders = if args.quick { args.load / 25 } else { args.load * 10 };
-    eprintln!("\n{:<14}{HEAD}", format!("{MANY} sessions"));
+    let mut records = Vec::new();
     let mut rate = 0.0;
     for (name, protocol, to, first) in
         [(ROWS[2], Protocol::Soup, soup, 3 * PAIR), (ROWS[3], Protocol::Fix, fix, 3 * PAIR + MANY)]
     {
         let out = trade(name, &mut connect(protocol, to, first, MANY)?, args.load, orders)?;
         rate = out.rate();
-        print(name, &[out]);
+        records.push(record(name, &[out]));
     }
+    eprint!("\n{}", table(&format!("{MANY} sessions"), &records));
     eprintln!("every order was answered");
     Ok(rate)
 }
@@ -200,11 +181,9 @@ fn trade(row: &str, by: &mut Client<impl Port>, rate: u64, count: u64) -> Result
     }
 }
 
-fn print(name: &str, rounds: &[Outcome]) {
+/// The figures of all rounds together.
+fn record(name: &str, rounds: &[Outcome]) -> Record {
     let mut all = Outcome::new();
     rounds.iter().for_each(|round| all.add(round));
-    let [p50, p99, p999] = [0.5, 0.99, 0.999].map(|share| all.latency.value_at_quantile(share));
-    let times = [p50, p99, p999, all.lateness.value_at_quantile(0.99)];
-    let us = times.map(|ns| format!(" {:>9.1}", ns as f64 / 1e3)).concat();
-    eprintln!("{name:<14}{:>10}{:>10.0}{us}", all.sent, all.rate());
+    all.details(name, &[P50, P99, P999])
 }

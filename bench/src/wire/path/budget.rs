@@ -7,6 +7,8 @@ use std::path::Path;
 use std::process::Command;
 
 use super::count::Count;
+use crate::runner::Format::{Decimals, Percent};
+use crate::runner::{Record, table, write_file};
 
 /// A count may be this far above its budget.
 const TOLERANCE: f64 = 0.02;
@@ -26,7 +28,7 @@ pub fn write(path: &Path, counts: &[Count]) -> Result<(), String> {
         let _ = writeln!(text, "{name:<26} {instructions:>9.3}");
     }
     print!("{text}");
-    std::fs::write(path, text).map_err(|e| format!("write {}: {e}", path.display()))
+    write_file(path, &text)
 }
 
 /// Prints `counts` beside the budget. Err: the file cannot be read, or the counts do not keep to it.
@@ -65,8 +67,7 @@ fn parse(text: &str) -> Result<Vec<Count>, String> {
 
 /// A table, and a sentence for each count that is too high, or is on one side only.
 fn compare(budget: &[Count], counts: &[Count]) -> (String, Vec<String>) {
-    let mut table =
-        format!("{:<26} {:>9} {:>9} {:>8}\n", "instructions", "now", "budget", "change");
+    let mut records = Vec::new();
     let mut faults = Vec::new();
     for Count { name, instructions: now } in counts {
         let Some(allowed) = budget.iter().find(|b| b.name == *name).map(|b| b.instructions) else {
@@ -75,8 +76,13 @@ fn compare(budget: &[Count], counts: &[Count]) -> (String, Vec<String>) {
         };
         let change = now / allowed - 1.0;
         let percent = 100.0 * change;
-        let note = if change < -TOLERANCE { "  lower: `--write` keeps the gain" } else { "" };
-        let _ = writeln!(table, "{name:<26} {now:>9.1} {allowed:>9.1} {percent:>+7.1}%{note}");
+        records.push(
+            Record::new(name)
+                .column("now", Decimals(1), *now)
+                .column("budget", Decimals(1), allowed)
+                .column("change", Percent, change)
+                .notes((change < -TOLERANCE).then(|| "lower: `--write` keeps the gain".into())),
+        );
         if change > TOLERANCE {
             faults
                 .push(format!("{name} takes {now:.3}, which is {percent:.1}% above {allowed:.3}"));
@@ -84,7 +90,7 @@ fn compare(budget: &[Count], counts: &[Count]) -> (String, Vec<String>) {
     }
     let unused = budget.iter().filter(|b| counts.iter().all(|count| count.name != b.name));
     faults.extend(unused.map(|b| format!("{} was not counted", b.name)));
-    (table, faults)
+    (table("instructions", &records), faults)
 }
 
 #[cfg(test)]

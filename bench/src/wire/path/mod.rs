@@ -13,6 +13,9 @@ use clap::Args;
 use rialto_base::clock::{Clock, SystemClock};
 
 use crate::real::Rules;
+use crate::runner::Format::Whole;
+use crate::runner::Quantile::{self, P50, P99, P999};
+use crate::runner::{Record, histogram, table};
 use rig::{Load, Rig};
 
 /// One order in each cycle, 43,000 a second.
@@ -78,25 +81,22 @@ fn time(orders: usize) -> Result<(), String> {
     let _ = crate::host::pin(None);
     let clock = SystemClock::new();
     let mut rig = Rig::new(Rules::Plain, SEGMENT_BYTES, |stage| stage)?;
-    println!(
-        "{:<34} {:>8} {:>8} {:>8}",
-        "ns, with one reading of the clock", "p50", "p99", "p99.9"
-    );
+    let mut records = Vec::new();
     for (name, load) in [
         ("one order in a cycle", SINGLE),
         ("each of 125 orders in a cycle", BATCH),
         ("an idle cycle", IDLE),
     ] {
-        let mut took = super::client::histogram();
+        let mut took = histogram();
         rig.run(load, orders / load.units(), |runner, now| {
             let begun = clock.now();
             let work = runner.step(now);
             took.saturating_record(clock.now().since(begun).max(1));
             work
         })?;
-        let [p50, p99, p999] =
-            [0.5, 0.99, 0.999].map(|share| took.value_at_quantile(share) / load.units() as u64);
-        println!("{name:<34} {p50:>8} {p99:>8} {p999:>8}");
+        let each = |quantile: Quantile| quantile.of(&took) / load.units() as u64;
+        records.push(Record::new(name).quantiles(&[P50, P99, P999], Whole, each));
     }
+    print!("{}", table("ns, with one reading of the clock", &records));
     Ok(())
 }

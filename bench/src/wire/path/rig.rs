@@ -14,7 +14,7 @@ use rialto_base::clock::{Clock, ManualClock, SystemClock};
 use rialto_base::types::Nanos;
 use rialto_base::wire::mold::{self, Packet, PacketBuilder};
 use rialto_control::config::{AgentName, Config};
-use rialto_net::xdp::{Nic, PathWish};
+use rialto_net::xdp::Nic;
 use rialto_net::{AnyPort, Port};
 use rialto_node::topology::{Ports, Surroundings, assemble_as_run, budget_ns};
 use rialto_path::gateway::Entropy;
@@ -292,19 +292,6 @@ fn template() -> Template {
 
 /// The venue of `wire`, of which only the configuration is used.
 fn setting(rules: Rules) -> Setting {
-    Setting {
-        program: "rialto".into(),
-        path: PathWish::Udp,
-        cpus: Cpus { server: 0, client: 0, fifo: None },
-        sessions: SESSIONS,
-        gateway: GATEWAY,
-        groups: LINES,
-        queues: 1,
-        apart: false,
-        snapshots: false,
-        yields: false,
-        services: false,
-        cluster: None,
-        rules,
-    }
+    let cpus = Cpus { server: 0, client: 0, fifo: None };
+    Setting { groups: LINES, rules, ..Setting::plain("rialto".into(), cpus, SESSIONS, GATEWAY) }
 }

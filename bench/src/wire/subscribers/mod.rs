@@ -16,15 +16,14 @@ use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::Nanos;
 use std::net::SocketAddrV4;
 use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
-use std::thread::ScopedJoinHandle;
 use std::time::Duration;
 
 use super::args::CommonArgs;
 use super::client::Outcome;
-use super::place::{Place, check_interrupt, take_cpu};
-use super::rows::{Plan, enter, gateway, setting};
+use super::place::{Cpus, Place, check_interrupt, take_cpu};
+use super::rows::{Plan, as_client, gateway, setting};
 use super::venue::Venue;
-use super::write_json;
+use crate::runner::{Rounds, Series, joined, on_thread};
 pub(super) use broker::Broker;
 use crowd::Heard;
 use repair::{Outage, Repaired};
@@ -77,11 +76,11 @@ struct Crowd {
     heard: Heard,
 }
 
-/// One round.
-struct Round {
-    without: Outcome,
-    with: Outcome,
-    crowd: Crowd,
+/// All rounds.
+struct Measured {
+    without: Series<Outcome>,
+    with: Series<Outcome>,
+    crowds: Vec<Crowd>,
 }
 
 /// What the threads of a round know of each other.
@@ -140,28 +139,21 @@ pub fn run(args: &SubscribersArgs) -> Result<(), String> {
         "{} orders/s over {}; {} subscribers, {} of them lose {} messages; {rounds} rounds of twice {seconds} s",
         args.rate, venue.path, args.subscribers, args.repairing, args.messages
     );
-    let measured = std::thread::scope(|scope| {
-        let client = scope.spawn(|| {
-            enter(&place.wire.clients)?;
-            take_cpu(plan.cpus.client, None)?;
-            let mut all = Vec::new();
-            for number in 0..rounds {
-                let trade = || trade(&place, &plan, args, seconds);
-                // Another one begins in each round.
-                let round = if number % 2 == 0 {
-                    let without = trade()?;
-                    let (with, crowd) = among_subscribers(&place, args, trade)?;
-                    Round { without, with, crowd }
-                } else {
-                    let (with, crowd) = among_subscribers(&place, args, trade)?;
-                    Round { without: trade()?, with, crowd }
-                };
-                told::round(number + 1, args, &round);
-                all.push(round);
-            }
-            Ok::<_, String>(all)
-        });
-        joined(client, "the client")
+    let measured = as_client(&place, Cpus { fifo: None, ..plan.cpus }, || {
+        let trade = || trade(&place, &plan, args, seconds);
+        let mut crowds = Vec::new();
+        let [without, with] =
+            Rounds::new(rounds as usize).run_each([false, true], |has_crowd, _| {
+                if !*has_crowd {
+                    return trade().inspect(|out| println!("{}", told::orders("without", out)));
+                }
+                let (out, crowd) = among_subscribers(&place, args, trade)?;
+                println!("{}", told::orders("with", &out));
+                println!("{}\n{}", told::repairs(&crowd.repaired), told::others(&crowd.heard));
+                crowds.push(crowd);
+                Ok(out)
+            })?;
+        Ok(Measured { without, with, crowds })
     });
     // What the venue says of its end is the cause of the client's trouble, if both have one.
     let rounds = match (measured, venue.stop()) {
@@ -169,16 +161,14 @@ pub fn run(args: &SubscribersArgs) -> Result<(), String> {
         (Err(error), Ok(())) | (Ok(_), Err(error)) => return Err(error),
         (Err(client), Err(venue)) => return Err(format!("{venue}; {client}")),
     };
-    told::summary(&rounds);
-    write_json(args.common.json.as_deref(), &told::as_json(args, plan.cpus.client, &rounds))?;
+    args.common.json.write(told::report(args, plan.cpus.client, &rounds))?;
     check(&rounds, if args.quick { u64::MAX } else { REPAIR_MAX_NS })
 }
 
 /// Err: an order has no answer or was refused, or a repair was wrong, not done, or took more than `repair_max_ns`.
-fn check(rounds: &[Round], repair_max_ns: u64) -> Result<(), String> {
-    let lacking = |out: &Outcome| out.unanswered + out.rejected + out.not_applied;
-    let lost: u64 = rounds.iter().map(|r| lacking(&r.without) + lacking(&r.with)).sum();
-    let repaired = || rounds.iter().flat_map(|round| &round.crowd.repaired);
+fn check(rounds: &Measured, repair_max_ns: u64) -> Result<(), String> {
+    let lost: u64 = rounds.without.iter().chain(rounds.with.iter()).map(Outcome::lost).sum();
+    let repaired = || rounds.crowds.iter().flat_map(|crowd| &crowd.repaired);
     let late = repaired().filter(|one| one.after_ns.is_none_or(|ns| ns > repair_max_ns)).count();
     let wrong = repaired().filter(|one| one.after_ns.is_some() && !one.is_right).count();
     match (lost, late, wrong) {
@@ -197,26 +187,23 @@ fn trade(
     args: &SubscribersArgs,
     seconds: u64,
 ) -> Result<Outcome, String> {
-    std::thread::scope(|scope| {
-        let trading = scope.spawn(|| {
-            // It sleeps between two orders, so a high priority takes nothing from anybody for long. Without the
-            // permission, the subscribers' threads delay it.
-            let _ = take_cpu(plan.cpus.client, Some(1));
-            // Anew each time: sessions end while nobody sends.
-            let mut broker = Broker::log_in(
-                SocketAddrV4::new(place.client(), broker::PORT),
-                gateway(place),
-                plan.sessions,
-            )?;
-            // Each order makes one message, or is half of a pair that makes two.
-            let lost = broker.trade(LOST_RATE, LOST_PACKED, args.messages)?;
-            let mut out = broker.trade(args.rate, 1, args.rate * seconds)?;
-            out.unanswered += lost.unanswered;
-            out.rejected += lost.rejected;
-            out.not_applied += lost.not_applied;
-            Ok(out)
-        });
-        joined(trading, "the broker")
+    on_thread(|| {
+        // It sleeps between two orders, so a high priority takes nothing from anybody for long. Without the
+        // permission, the subscribers' threads delay it.
+        let _ = take_cpu(plan.cpus.client, Some(1));
+        // Anew each time: sessions end while nobody sends.
+        let mut broker = Broker::log_in(
+            SocketAddrV4::new(place.client(), broker::PORT),
+            gateway(place),
+            plan.sessions,
+        )?;
+        // Each order makes one message, or is half of a pair that makes two.
+        let lost = broker.trade(LOST_RATE, LOST_PACKED, args.messages)?;
+        let mut out = broker.trade(args.rate, 1, args.rate * seconds)?;
+        out.unanswered += lost.unanswered;
+        out.rejected += lost.rejected;
+        out.not_applied += lost.not_applied;
+        Ok(out)
     })
 }
 
@@ -260,17 +247,13 @@ fn among_subscribers(
         })();
         meeting.stop.store(true, Ordering::Relaxed);
         // A subscriber's own fault is the cause of the others'.
-        let repaired = joined(repairing, "a subscriber")?;
+        let repaired = joined(repairing)?;
         let mut heard = Heard::default();
         for thread in threads {
-            heard.add(&joined(thread, "a subscriber")?);
+            heard.add(&joined(thread)?);
         }
         Ok((traded?, Crowd { repaired, heard }))
     })
-}
-
-fn joined<T>(thread: ScopedJoinHandle<'_, Result<T, String>>, who: &str) -> Result<T, String> {
-    thread.join().unwrap_or_else(|_| Err(format!("{who} panicked")))
 }
 
 /// The others have nothing to wait for.
