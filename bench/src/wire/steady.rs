@@ -14,6 +14,7 @@ use super::place::{Place, check_interrupt};
 use super::rows::{self, Part, Plan, Row, Run};
 use super::switches::{Runtime, Switches};
 use super::undisturbed::{Cause, Classified, Evidence};
+use crate::real::Rules;
 use crate::runner::Format::{Percent, Ratio, Time};
 use crate::runner::Quantile::{self, Max, P50, P99, P999};
 use crate::runner::aim::{self, Verdict, at_most};
@@ -67,6 +68,9 @@ pub struct SteadyArgs {
     /// Three rounds of 3 seconds: checks that every order is answered, judges no time
     #[arg(long, conflicts_with_all = ["rounds", "seconds"])]
     quick: bool,
+    /// Rules of the venue, and the orders that go with them
+    #[arg(long, value_enum, default_value = "plain")]
+    rules: Rules,
     #[command(flatten)]
     common: CommonArgs,
 }
@@ -152,7 +156,7 @@ pub fn run(args: &SteadyArgs) -> Result<(), String> {
     let (rounds, seconds) = if args.quick { (3, 3) } else { (args.rounds, args.seconds) };
     let plan =
         args.common.plan(vec![Part { rate: STEADY_RATE, packed: 1, ms: seconds * 1_000 }])?;
-    let plan = Plan { keeps_timeline: true, ..plan };
+    let plan = Plan { keeps_timeline: true, rules: args.rules, ..plan };
     let place = Place::make()?;
     println!("{STEADY_RATE} orders/s, one per datagram, {rounds} rounds of {seconds} s each");
     let rows = [("echo", Row::Floor), ("rialto", Row::VenueXdp)];
@@ -181,7 +185,9 @@ pub fn run(args: &SteadyArgs) -> Result<(), String> {
     print_occupied("echo", &echo);
     print_occupied("rialto", &venue);
 
-    let conditions = crate::host::conditions(Some(plan.cpus.client), venue.len());
+    let mut conditions = crate::host::conditions(Some(plan.cpus.client), venue.len());
+    conditions["real_venue"] = (plan.rules == Rules::Venue).into();
+    conditions["seconds"] = seconds.into();
     let rounds = echo.iter().zip(venue.iter());
     let rounds =
         rounds.map(|(echo, venue)| json!({ "echo": echo.as_json(), "rialto": venue.as_json() }));

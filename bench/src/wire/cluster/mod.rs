@@ -14,6 +14,7 @@ use super::args::{AgainstArgs, CommonArgs};
 use super::client::{PATIENCE_NS, SILENCE_NS};
 use super::place::Place;
 use super::rows::Plan;
+use crate::real::Rules;
 use crate::runner::Format::{Time, Whole};
 use crate::runner::Quantile::{P50, P99};
 use crate::runner::aim::{at_least, at_most};
@@ -30,9 +31,15 @@ pub struct ClusterArgs {
     /// Orders per second while the round trip is measured
     #[arg(long, default_value_t = 10_000, value_name = "N", value_parser = clap::value_parser!(u64).range(100..=RATE_AIM))]
     rate: u64,
-    /// Length of each measurement, in seconds
-    #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u64).range(1..=600))]
-    seconds: u64,
+    /// Length of each measurement, in seconds [default: 1; with --peer 10]
+    #[arg(long, value_parser = clap::value_parser!(u64).range(1..=600))]
+    seconds: Option<u64>,
+    /// Rules of the venue, and the orders that go with them
+    #[arg(long, value_enum, default_value = "plain")]
+    rules: Rules,
+    /// Measure only the rows with so many voters; 0 is the venue without a cluster
+    #[arg(long, value_name = "N,...", value_delimiter = ',', default_value = "0,1,3", value_parser = ["0", "1", "3"], conflicts_with = "catch_up")]
+    voters: Vec<String>,
     /// Orders per datagram while the highest rate is searched
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u64).range(1..=28))]
     packed: u64,
@@ -43,13 +50,21 @@ pub struct ClusterArgs {
     #[arg(long, value_name = "ORDERS", conflicts_with_all = ["quick", "json", "against"], value_parser = clap::value_parser!(u64).range(100_000..=30_000_000))]
     catch_up: Option<u64>,
     /// Measure instead three voters in turn with the exchange Melin 0.15.0, whose programs are in DIR: the round trip at 43,000
-    /// orders a second, and the highest rate held for 10 s
-    #[arg(long, value_name = "DIR", conflicts_with_all = ["catch_up", "against", "rate", "seconds", "packed"])]
+    /// orders a second, and the highest rate. rialto runs the real venue
+    #[arg(long, value_name = "DIR", conflicts_with_all = ["catch_up", "against", "rate", "packed", "rules", "voters"])]
     peer: Option<std::path::PathBuf>,
     #[command(flatten)]
     against: AgainstArgs,
     #[command(flatten)]
     common: CommonArgs,
+}
+
+impl ClusterArgs {
+    /// The length of each measurement, ms.
+    fn ms(&self) -> u64 {
+        let usual = if self.peer.is_some() { 10 } else { 1 };
+        if self.quick { 500 } else { 1_000 * self.seconds.unwrap_or(usual) }
+    }
 }
 
 /// What a row runs.
@@ -117,7 +132,7 @@ fn find(rows: &[Row], setup: Setup) -> Option<&Row> {
 }
 
 pub fn run(args: &ClusterArgs) -> Result<(), String> {
-    let plan = args.common.plan(Vec::new())?;
+    let plan = Plan { rules: args.rules, ..args.common.plan(Vec::new())? };
     if let Some(dir) = &args.peer {
         return peer::run(args, dir, plan);
     }
@@ -140,6 +155,8 @@ pub fn run(args: &ClusterArgs) -> Result<(), String> {
     let mut conditions = crate::host::conditions(Some(plan.cpus.client), args.rounds as usize);
     conditions["followers_share_cpu"] = (cpus == Cpu::WithClient).into();
     (conditions["rate"], conditions["packed"]) = (args.rate.into(), args.packed.into());
+    conditions["real_venue"] = (plan.rules == Rules::Venue).into();
+    conditions["seconds"] = (args.ms() as f64 / 1e3).into();
     args.common.json.write(Record::default().field("rows", all).field("conditions", conditions))
 }
 
@@ -161,9 +178,11 @@ fn catch_up(orders: u64, rounds: u32, site: &Site) -> Result<(), String> {
 
 /// Err: most orders at the low rate were not accepted, or with `--quick` any.
 fn measure(args: &ClusterArgs, site: &Site, against: Option<&Plan>) -> Result<Vec<Row>, String> {
-    let (rounds, ms) = if args.quick { (1, 500) } else { (args.rounds, args.seconds * 1_000) };
+    let rounds = if args.quick { 1 } else { args.rounds };
+    let ms = args.ms();
     let mut setups = Vec::from([NO_CLUSTER, ONE, THREE].map(|setup| (setup, *site)));
     setups.extend(against.map(|plan| (AGAINST, Site { plan, ..*site })));
+    setups.retain(|(setup, _)| args.voters.contains(&setup.voters.to_string()));
     let series = Rounds::new(rounds as usize).run(&setups, |(setup, site), _| {
         let load = Load { rate: args.rate, packed: 1, ms, patience_ns: PATIENCE_NS };
         let trial = site.trial(setup.voters, load)?;

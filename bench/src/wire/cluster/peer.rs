@@ -19,8 +19,6 @@ use crate::wire::rows::Plan;
 use crate::wire::steady::STEADY_RATE;
 
 const NAMES: [&str; 2] = ["rialto", "Melin"];
-/// Length of each measurement.
-const MS: u64 = 10_000;
 /// Orders in a datagram while the highest rate is searched. The peer's client also writes all that is due at once.
 const PACKED: usize = 25;
 /// How long rialto's client waits for its last answers in that search.
@@ -46,7 +44,8 @@ pub fn run(args: &ClusterArgs, dir: &Path, plan: Plan) -> Result<(), String> {
     })?;
     let (place, plan) = (Place::around(None)?, Plan { rules: Rules::Venue, ..plan });
     let site = Site { place: &place, plan: &plan, cpus: Cpu::Shared };
-    let (rounds, ms) = if args.quick { (1, 500) } else { (args.rounds, MS) };
+    let rounds = if args.quick { 1 } else { args.rounds };
+    let ms = args.ms();
     let offer = |who: usize, rate: u64, (packed, patience_ns): (usize, u64)| {
         if who == 1 {
             return place.clear().and_then(|()| melin.trial(&place.dir, rate, ms));
@@ -68,7 +67,8 @@ pub fn run(args: &ClusterArgs, dir: &Path, plan: Plan) -> Result<(), String> {
         })?;
         highest = [found[0].rate(), found[1].rate()];
     }
-    let conditions = crate::host::conditions(None, rounds as usize);
+    let mut conditions = crate::host::conditions(None, rounds as usize);
+    conditions["seconds"] = (ms as f64 / 1e3).into();
     args.common.json.write(report(&steady, highest, ms).field("conditions", conditions))?;
     match steady[0].iter().map(|answered| answered.lost).sum() {
         0 => Ok(()),
