@@ -1,5 +1,5 @@
-//! Commands of the binary: a file or a folder for each, with its arguments, its help and its work. `plan`,
-//! `record`, `text` and `today` are shared by several commands.
+//! Commands of the binary: a file or a folder for each, with its arguments, its help and its work. `interrupt`,
+//! `plan`, `record`, `text` and `today` are shared by several commands.
 
 #[cfg(feature = "planted-bugs")]
 mod bugs;
@@ -17,6 +17,7 @@ mod feed;
 mod fill;
 mod find;
 mod init;
+mod interrupt;
 mod keeper;
 mod load;
 mod log;

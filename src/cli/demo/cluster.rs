@@ -5,8 +5,8 @@
 
 use super::Arguments;
 use super::exchange::{Exchange, Signal, rialto};
-use super::interrupt::Interrupt;
 use super::plan::Plan;
+use crate::cli::interrupt::Interrupt;
 use anyhow::{Context, bail, ensure};
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::Nanos;

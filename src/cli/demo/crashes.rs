@@ -5,7 +5,7 @@
 
 use super::Arguments;
 use super::exchange::{Exchange, Signal};
-use super::interrupt::Interrupt;
+use crate::cli::interrupt::Interrupt;
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::Nanos;
 

@@ -5,8 +5,8 @@
 
 use super::exchange::{Exchange, Signal};
 use super::floor::{Floor, LOCATE, LOSS_PPM};
-use super::interrupt::Interrupt;
 use super::plan::{BROKERS, Plan, user};
+use crate::cli::interrupt::Interrupt;
 use crate::cli::text::money;
 use anyhow::Context;
 use rialto_base::types::*;

@@ -5,10 +5,10 @@
 //! shares come from the brokers' reports alone, from the configured opening on.
 
 use super::desks::{DeskDay, Desks, ReportDigest};
-use super::interrupt::Interrupt;
 use super::judge::Seen;
 use super::plan::{CASH, Plan, SHARES, user};
 use super::viewer::{Viewed, Viewer};
+use crate::cli::interrupt::Interrupt;
 use crate::cli::mirror::{SessionLog, SessionSeen};
 use crate::cli::text::money;
 use anyhow::{Context, ensure};

@@ -2,9 +2,9 @@
 
 use super::PATIENCE_NS;
 use super::expect::ExpectedFill;
-use super::interrupt::Interrupt;
 use super::plan::{BROKERS, Plan, key, user};
 use super::viewer::Viewer;
+use crate::cli::interrupt::Interrupt;
 use crate::cli::witness::evidence::{EvidenceWriter, Witness};
 use crate::cli::witness::records;
 use anyhow::{Context, ensure};

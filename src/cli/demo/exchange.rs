@@ -1,7 +1,7 @@
 //! The exchange of a demo: a child process that runs `rialto run`, as an operator would.
 
-use super::interrupt::Interrupt;
 use super::plan::Plan;
+use crate::cli::interrupt::Interrupt;
 use anyhow::{Context, bail};
 use rialto_control::host::wire;
 use rialto_control::status::Status;

@@ -1,7 +1,7 @@
 //! The brokers and subscribers of `demo --day`: they enter the orders of a scene, and say what they hear.
 
-use super::interrupt::Interrupt;
 use super::plan::{BROKERS, Plan, key, user};
+use crate::cli::interrupt::Interrupt;
 use crate::cli::text::money;
 use anyhow::{Context, bail};
 use rialto_base::clock::{Clock, SystemClock};

@@ -4,8 +4,8 @@
 //! log in and trade as on any day. The result is the exchange's own logs, under past dates. Today's day is left open:
 //! `rialto run` continues it.
 
-use super::interrupt::Interrupt;
 use super::plan::{BROKERS, key, user};
+use crate::cli::interrupt::Interrupt;
 use anyhow::{Context, ensure};
 use rialto_base::agent::Agent;
 use rialto_base::clock::{Clock, ManualClock, SystemClock};

@@ -2,8 +2,8 @@
 
 use super::exchange::rialto;
 use super::expect::{Fill, Quote};
-use super::interrupt::Interrupt;
 use super::plan::Plan;
+use crate::cli::interrupt::Interrupt;
 use anyhow::{Context, bail};
 use serde_json::Value;
 use std::io::{BufRead, BufReader, Write};

@@ -3,9 +3,9 @@
 use super::super::serve::{MISSING, program};
 use super::super::text::money;
 use super::exchange::{Exchange, Signal};
-use super::interrupt::Interrupt;
 use super::plan::{BROKERS, Plan};
 use super::{desks, history};
+use crate::cli::interrupt::Interrupt;
 use anyhow::{Context, bail};
 use rialto_base::clock::SystemClock;
 use rialto_base::types::*;

@@ -1,7 +1,7 @@
 //! The second subscriber, in a thread of the demo: rebuilds the books and shows them live.
 
-use super::interrupt::Interrupt;
 use super::plan::Plan;
+use crate::cli::interrupt::Interrupt;
 use crate::cli::mirror::SessionLog;
 use crate::cli::text::money;
 use anyhow::bail;

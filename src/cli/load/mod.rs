@@ -2,7 +2,7 @@
 
 mod target;
 
-use super::demo::Interrupt;
+use super::interrupt::Interrupt;
 use anyhow::{Context, ensure};
 use clap::{Args, ValueEnum};
 use rialto_base::clock::SystemClock;

@@ -6,7 +6,8 @@
 
 use super::evidence::{EvidenceWriter, Witness};
 use super::tap::{SharedCopies, TapPort};
-use super::{PATIENCE_NS, QUIET_NS, Stop, records};
+use super::{PATIENCE_NS, QUIET_NS, records};
+use crate::cli::interrupt::Interrupt;
 use anyhow::ensure;
 use clap::Args;
 use rialto_base::clock::{Clock, SystemClock};
@@ -89,7 +90,7 @@ const REPLACE_EVERY: u64 = 8;
 /// Longest flow, seconds.
 const SECONDS: u64 = 7_200;
 
-pub fn run(a: Arguments, stop: Stop) -> anyhow::Result<ExitCode> {
+pub fn run(a: Arguments, interrupt: &Interrupt) -> anyhow::Result<ExitCode> {
     let config = Config::load(&a.config)?;
     std::fs::create_dir_all(&a.out)?;
     let clock = SystemClock::new();
@@ -106,7 +107,7 @@ pub fn run(a: Arguments, stop: Stop) -> anyhow::Result<ExitCode> {
         a.messages.is_some_and(|most| sessions.iter().map(|s| s.sent).sum::<u64>() >= most)
     };
     let mut is_idle = false;
-    while !stop.came() {
+    while interrupt.signal().is_none() {
         let now = clock.now();
         if start.is_none() && sessions.iter().all(|s| s.broker.is_bound()) {
             start = Some(now);

@@ -2,7 +2,8 @@
 
 use super::evidence::{EvidenceWriter, Witness};
 use super::tap::{SharedCopies, TapPort};
-use super::{PATIENCE_NS, QUIET_NS, Stop};
+use super::{PATIENCE_NS, QUIET_NS};
+use crate::cli::interrupt::Interrupt;
 use clap::Args;
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::*;
@@ -69,7 +70,7 @@ impl FeedListener for Keeper {
     }
 }
 
-pub fn run(a: Arguments, stop: Stop) -> anyhow::Result<ExitCode> {
+pub fn run(a: Arguments, interrupt: &Interrupt) -> anyhow::Result<ExitCode> {
     let config = Config::load(&a.config)?;
     std::fs::create_dir_all(&a.out)?;
     let path = a.out.join(format!("{}.evidence", a.name));
@@ -113,7 +114,7 @@ pub fn run(a: Arguments, stop: Stop) -> anyhow::Result<ExitCode> {
         if feed.next() != next {
             (next, moved) = (feed.next(), keeper.now);
         }
-        if stop.came() {
+        if interrupt.signal().is_some() {
             let since = *stopping.get_or_insert(keeper.now);
             let quiet = feed.missing() == 0 && keeper.now.since(moved) > QUIET_NS;
             if (quiet && keeper.now.since(since) > QUIET_NS)

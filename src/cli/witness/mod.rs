@@ -7,11 +7,9 @@ mod feed;
 pub mod records;
 mod tap;
 
-use anyhow::Context;
+use super::interrupt::Interrupt;
 use clap::{Args, Subcommand};
 use std::process::ExitCode;
-use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
 
 /// Trades or follows the feed until SIGTERM, and records what it sent and received as evidence for
 /// `rialto audit`
@@ -38,27 +36,9 @@ const QUIET_NS: u64 = 2_500_000_000;
 const PATIENCE_NS: u64 = 60_000_000_000;
 
 pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
-    let stop = Stop::watch()?;
+    let interrupt = Interrupt::watch()?;
     match a.role {
-        Role::Broker(a) => broker::run(a, stop),
-        Role::Feed(a) => feed::run(a, stop),
-    }
-}
-
-/// SIGTERM or SIGINT came: bring it to an end, then write it down.
-#[derive(Clone)]
-struct Stop(Arc<AtomicBool>);
-
-impl Stop {
-    fn watch() -> anyhow::Result<Stop> {
-        let stop = Arc::new(AtomicBool::new(false));
-        for signal in [signal_hook::consts::SIGTERM, signal_hook::consts::SIGINT] {
-            signal_hook::flag::register(signal, stop.clone()).context("cannot handle signals")?;
-        }
-        Ok(Stop(stop))
-    }
-
-    fn came(&self) -> bool {
-        self.0.load(Ordering::Acquire)
+        Role::Broker(a) => broker::run(a, &interrupt),
+        Role::Feed(a) => feed::run(a, &interrupt),
     }
 }

@@ -1,4 +1,4 @@
-//! SIGINT and SIGTERM in a demo: it stops, ends its children and takes its directories away.
+//! SIGINT and SIGTERM in a command that must end in good order: it stops its children, or completes its files.
 
 use anyhow::{Context, bail};
 use signal_hook::consts::{SIGINT, SIGTERM};
