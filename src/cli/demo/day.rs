@@ -195,7 +195,7 @@ fn judge(floor: &Floor<'_>, day: &Path) -> anyhow::Result<(Value, Vec<String>)> 
     );
     say!("   and in an auction both sides pay 0.001.");
     let mut cash_equal = true;
-    for (slot, (own, &fee)) in floor.own.iter().zip(&fees).enumerate() {
+    for (slot, (own, &fee)) in floor.reports().own.iter().zip(&fees).enumerate() {
         let traded = own.position(SYMBOL).cash();
         cash_equal &= cash(slot) == opening(slot) + traded - i128::from(fee);
         say!(
@@ -214,11 +214,11 @@ fn judge(floor: &Floor<'_>, day: &Path) -> anyhow::Result<(Value, Vec<String>)> 
 
     let on_tape =
         floor.screens.each_ref().map(|s| s.tape.0.iter().map(|trade| trade.shares).sum::<u64>());
-    let bought: u64 = floor.own.iter().map(|own| own.position(SYMBOL).bought).sum();
+    let bought: u64 = floor.reports().own.iter().map(|own| own.position(SYMBOL).bought).sum();
     let kinds: Vec<_> = floor.screens[0].tape.0.iter().map(|trade| trade.kind).collect();
     let auctions = b"OHC".map(TradeKind::Auction).into_iter().chain([TradeKind::Hidden]);
     let happened = auctions.into_iter().all(|kind| kinds.contains(&kind))
-        && b"RT".iter().all(|reason| floor.restated.contains(reason))
+        && b"RT".iter().all(|reason| floor.reports().restated.contains(reason))
         && floor.screens[0].states.contains(&b'P');
     let (shares, commands, loss) = (grouped(volume), ends.len(), LOSS_PPM / 10_000);
     let checks = [

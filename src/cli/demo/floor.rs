@@ -1,15 +1,17 @@
 //! The brokers and subscribers of `demo --day`: they enter the orders of a scene, and say what they hear.
 
-use super::plan::{BROKERS, Plan, key, user};
+use super::desks;
+use super::plan::{BROKERS, Plan, user};
 use crate::cli::interrupt::Interrupt;
 use crate::cli::text::money;
-use anyhow::{Context, bail};
+use anyhow::bail;
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::*;
 use rialto_base::wire::itch::{AnyMessage, Message, Notice};
 use rialto_base::wire::ouch::{self, Instructions, Outbound};
 use rialto_client::broker::*;
 use rialto_client::subscriber::*;
+use rialto_load::{Driver, Observer};
 use rialto_net::{AnyPort, LossyPort, UdpPort};
 use rialto_node::say;
 use std::net::SocketAddrV4;
@@ -111,16 +113,40 @@ fn words(message: &AnyMessage) -> Option<String> {
     })
 }
 
-/// See the module's head.
-pub struct Floor<'a> {
-    brokers: Vec<Broker<UdpPort>>,
+/// What the brokers' reports have said.
+#[derive(Default)]
+pub struct Reports {
     /// By broker.
-    pub own: Vec<OwnOrders>,
+    pub own: [OwnOrders; BROKERS],
+    /// The reasons of Restated that brokers have got.
+    pub restated: Vec<u8>,
+    /// A rejection, in words.
+    refused: Option<String>,
+}
+
+impl Observer for Reports {
+    fn on_event(&mut self, seat: usize, event: &BrokerEvent, block: &[u8], _now: Nanos) {
+        if !matches!(event, BrokerEvent::Report { .. } | BrokerEvent::UnknownReport { .. }) {
+            return;
+        }
+        self.own[seat].apply_block(block);
+        if let BrokerEvent::Report { report: report @ Outbound::Rejected(_), .. } = event {
+            self.refused = Some(Words(report).to_string());
+        } else if let BrokerEvent::Report { report: Outbound::Executed(m), .. } = event {
+            say!("    {}: {} executed at {}", user(seat), m.quantity.0, price(m.price));
+        } else if let Ok(notice @ ouch::Notice::Restated(m)) = ouch::Notice::decode(block) {
+            self.restated.push(m.reason);
+            say!("    {}: {}", user(seat), NoticeWords(&notice));
+        }
+    }
+}
+
+/// The brokers and both subscribers, on the caller's thread.
+pub struct Floor<'a> {
+    driver: Driver<Reports>,
     feeds: Vec<FeedHandler<AnyPort>>,
     /// The second one loses [`LOSS_PPM`].
     pub screens: [Screen; 2],
-    /// The reasons of Restated that brokers have got.
-    pub restated: Vec<u8>,
     clock: SystemClock,
     /// Nothing is waited for beyond this time.
     deadline: Nanos,
@@ -131,10 +157,6 @@ impl<'a> Floor<'a> {
     /// Joins the feed and binds the brokers' sockets; nothing is sent yet.
     pub fn new(plan: &Plan, interrupt: &'a Interrupt) -> anyhow::Result<Floor<'a>> {
         let socket = || UdpPort::bind(SocketAddrV4::new(plan.own, 0));
-        let broker = |index| {
-            let name = User::new(&user(index)).context("user name")?;
-            Ok(Broker::new(BrokerConfig::new(name, key(index), plan.gateways()), socket()?)?)
-        };
         let feed = |loss_ppm| {
             let [a, b] = [0, 1].map(|line| {
                 let port = UdpPort::join(plan.groups[line], plan.own);
@@ -145,20 +167,23 @@ impl<'a> Floor<'a> {
         };
         let clock = SystemClock::new();
         Ok(Floor {
-            brokers: (0..BROKERS).map(broker).collect::<anyhow::Result<_>>()?,
-            own: vec![OwnOrders::new(); BROKERS],
+            driver: desks::driver(plan, clock, 0, Reports::default())?,
             feeds: vec![feed(0)?, feed(LOSS_PPM)?],
             screens: [Screen { speaks: true, ..Screen::default() }, Screen::default()],
-            restated: Vec::new(),
             deadline: clock.now().plus(plan.day_seconds * 1_000_000_000 + super::PATIENCE_NS),
             clock,
             interrupt,
         })
     }
 
+    /// What the brokers know so far.
+    pub fn reports(&self) -> &Reports {
+        &self.driver.observer
+    }
+
     /// Waits until every broker is logged in.
     pub fn log_in(&mut self) -> anyhow::Result<()> {
-        self.until("the logins", |floor| floor.brokers.iter().all(Broker::is_caught_up))
+        self.until("the logins", |floor| floor.driver.brokers().iter().all(Broker::is_caught_up))
     }
 
     /// Enters an order, and waits for its reports.
@@ -172,54 +197,31 @@ impl<'a> Floor<'a> {
         let limit =
             if order.price == Price::MARKET { "any price".into() } else { price(order.price) };
         say!("  {} {side} {} at {limit}{}", user(broker), order.quantity.0, KindWords(&with));
-        self.brokers[broker].enter_with(&order, with, None)?;
-        self.until("the answer to an order", |floor| floor.brokers[broker].unsettled() == 0)?;
+        self.driver.brokers()[broker].enter_with(&order, with, None)?;
+        self.until("the answer to an order", |floor| {
+            floor.driver.brokers()[broker].unsettled() == 0
+        })?;
         // The story is easier to follow, and what the order has caused is told before the next one.
         let then = self.clock.now().plus(100_000_000);
         self.until("a pause", |floor| floor.clock.now() >= then)
     }
 
     /// Lets brokers and subscribers work until `done`. Errors: an order is rejected, the feed is broken, the day is long over.
-    pub fn until(&mut self, what: &str, done: impl Fn(&Floor<'_>) -> bool) -> anyhow::Result<()> {
+    pub fn until(
+        &mut self,
+        what: &str,
+        done: impl Fn(&mut Floor<'_>) -> bool,
+    ) -> anyhow::Result<()> {
         while !done(self) {
-            let (now, mut refused) = (self.clock.now(), None);
+            let now = self.clock.now();
             for (feed, screen) in self.feeds.iter_mut().zip(&mut self.screens) {
                 feed.poll(now, screen);
                 if let Some(error) = &screen.error {
                     bail!("a subscriber's books are wrong: {error}");
                 }
             }
-            for (index, (broker, own)) in self.brokers.iter_mut().zip(&mut self.own).enumerate() {
-                broker.flush(now);
-                broker.poll_with_bytes(now, |event, block| {
-                    if !matches!(
-                        event,
-                        BrokerEvent::Report { .. } | BrokerEvent::UnknownReport { .. }
-                    ) {
-                        return;
-                    }
-                    own.apply_block(block);
-                    if let BrokerEvent::Report { report: report @ Outbound::Rejected(_), .. } =
-                        event
-                    {
-                        refused = Some(Words(&report).to_string());
-                    } else if let BrokerEvent::Report { report: Outbound::Executed(m), .. } = event
-                    {
-                        say!(
-                            "    {}: {} executed at {}",
-                            user(index),
-                            m.quantity.0,
-                            price(m.price)
-                        );
-                    } else if let Ok(notice @ ouch::Notice::Restated(m)) =
-                        ouch::Notice::decode(block)
-                    {
-                        self.restated.push(m.reason);
-                        say!("    {}: {}", user(index), NoticeWords(&notice));
-                    }
-                });
-            }
-            if let Some(refused) = refused {
+            self.driver.poll();
+            if let Some(refused) = &self.reports().refused {
                 bail!("{refused}; on a busy host give the day more --seconds");
             }
             if now > self.deadline {
