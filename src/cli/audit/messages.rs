@@ -102,7 +102,8 @@ pub(super) fn conclusions(
     faults: &mut Faults,
 ) {
     for (name, file) in brokers {
-        for (sequence, message) in (file.first_sequence..).zip(&file.messages) {
+        for (index, message) in file.messages.iter().enumerate() {
+            let sequence = file.first_sequence + index as u64;
             match message.conclusion {
                 b'R' | b'K' if message.applied == 0 => {
                     told.missing += 1;
