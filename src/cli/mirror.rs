@@ -1,4 +1,4 @@
-//! `rialto mirror` (not in the help): a subscriber in a process of its own, for the demo and suites.
+//! `rialto mirror` (not in the help): a subscriber in a process of its own.
 //!
 //! Sees nothing but the multicast lines and repair. Rebuilds the books, and on "until N" on its
 //! standard input goes on to message N - 1, writes down what it saw and ends. With `--sessions N` it
@@ -59,11 +59,11 @@ struct Listener {
 
 /// What each session of a feed was, in order.
 #[derive(Default)]
-pub(in crate::cli) struct SessionLog(pub Vec<SessionSeen>);
+struct SessionLog(pub Vec<SessionSeen>);
 
 /// One session as a subscriber had it.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub(in crate::cli) struct SessionSeen {
+struct SessionSeen {
     /// Its name.
     pub name: String,
     /// Number of its first message.
@@ -116,20 +116,6 @@ impl SessionLog {
             })
         };
         self.0.iter().map(one).collect()
-    }
-
-    /// Back from the file.
-    pub fn read(value: &serde_json::Value) -> Option<SessionLog> {
-        let one = |v: &serde_json::Value| {
-            Some(SessionSeen {
-                name: v["name"].as_str()?.to_string(),
-                first: v["first"].as_u64()?,
-                messages: v["messages"].as_u64()?,
-                checksum: v["checksum"].as_u64()? as u32,
-                end: v["end"].as_u64(),
-            })
-        };
-        value.as_array()?.iter().map(one).collect::<Option<Vec<_>>>().map(SessionLog)
     }
 }
 

@@ -5,18 +5,18 @@ use super::Faults;
 use super::broker_file::BrokerFile;
 use super::matches::Matches;
 use super::messages::{Binding, applied, conclusions};
-use super::stream::Stream;
+use super::stream::{Received, Stream};
 use crate::cli::days::conserved;
 use anyhow::Context;
 use rialto_base::types::*;
 use rialto_base::wire::ouch::REPORT_BYTES_MAX;
-use rialto_client::subscriber::{BookDigest, BookMirror, MirrorListener};
+use rialto_client::subscriber::{BookDigest, BookMirror};
 use rialto_exchange::act::Deed;
 use rialto_exchange::command::Command;
 use rialto_exchange::event::{Event, EventBody};
 use rialto_path::gateway::write_report;
 use rialto_path::publisher::feed;
-use rialto_replay::replay::{Until, genesis, replay};
+use rialto_replay::replay::{Replayed, Until, genesis, replay};
 use rialto_store::{DayView, LogIndex, Reader};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -29,15 +29,51 @@ pub struct Told {
     /// Messages that the log applied more than once, and repetitions that had an effect.
     pub doubled: u64,
     pub matches: u64,
+    /// Messages of the feed that the log makes, and the number of the first one.
     pub feed_messages: u64,
-    pub gaps: u64,
-    pub repaired: u64,
-    pub copies: u64,
-    pub commands: u64,
-    pub events: u64,
-    pub verified: u64,
+    pub feed_first: Option<u64>,
+    /// In the order of their files.
+    pub subscribers: Vec<Received>,
+    /// Every session with evidence has exactly the reports of the log.
+    pub reports_equal: bool,
+    /// Every subscriber has exactly the feed of the log.
+    pub feed_equal: bool,
+    /// The books that the first subscriber's messages build.
+    pub book: Book,
+    /// They are those of the log. False without a subscriber, and for partial evidence.
     pub book_equal: bool,
-    pub state_hash: u64,
+    /// One of those messages contradicts the earlier ones.
+    pub has_contradiction: bool,
+}
+
+/// The resting orders of all symbols, in a form that can be compared.
+#[derive(Clone, Copy, PartialEq, Eq, Default)]
+pub struct Book {
+    /// How many there are.
+    pub orders: usize,
+    digest: u64,
+}
+
+impl Book {
+    /// A subscriber's. O(orders).
+    pub fn of_mirror(mirror: &BookMirror) -> Book {
+        Book { orders: mirror.open_orders(), digest: mirror.digest() }
+    }
+
+    /// The exchange's, folded as a subscriber folds its mirror.
+    fn of_exchange(exchange: &rialto_exchange::Exchange) -> Book {
+        let mut digest = BookDigest::default();
+        let mut orders = 0;
+        for locate in (1..=exchange.roster().symbols.len() as u16).map(Locate) {
+            for side in [Side::Buy, Side::Sell] {
+                for order in exchange.orders(locate, side) {
+                    digest.order(locate, side, order.price, order.order_ref, order.open);
+                    orders += 1;
+                }
+            }
+        }
+        Book { orders, digest: digest.finish() }
+    }
 }
 
 pub fn audit(
@@ -46,7 +82,7 @@ pub fn audit(
     brokers: &mut BTreeMap<String, BrokerFile>,
     subscribers: &[PathBuf],
     faults: &mut Faults,
-) -> anyhow::Result<Told> {
+) -> anyhow::Result<(Told, Replayed)> {
     let view = DayView::open(dir)
         .with_context(|| format!("{} is not the directory of a day", dir.display()))?;
     let genesis = genesis(&view)?;
@@ -87,12 +123,9 @@ pub fn audit(
     if let Err(error) = conserved(&replayed.exchange) {
         faults.add(|| error.to_string());
     }
-    told.commands = replayed.seq.0;
-    (told.events, told.verified) = (replayed.events, replayed.verified);
-    told.state_hash = replayed.exchange.state_hash();
-    if told.verified != told.events {
-        faults
-            .add(|| format!("{} events are missing in the event log", told.events - told.verified));
+    if replayed.verified != replayed.events {
+        let missing = replayed.events - replayed.verified;
+        faults.add(|| format!("{missing} events are missing in the event log"));
     }
     let covered = auditor.end(brokers, &mut told, faults);
     conclusions(brokers, &mut told, faults);
@@ -101,13 +134,13 @@ pub fn audit(
     }
     told.matches = auditor.matches.count();
     if !auditor.subscribers.is_empty() && !partial {
-        let digest = book_digest(&replayed.exchange);
-        told.book_equal = auditor.mirror.digest() == digest;
+        told.book = Book::of_mirror(&auditor.mirror);
+        told.book_equal = told.book == Book::of_exchange(&replayed.exchange);
         if !told.book_equal {
             faults.add(|| "the book built from the feed differs from the book of the log".into());
         }
     }
-    Ok(told)
+    Ok((told, replayed))
 }
 
 /// A session, and what was read of it.
@@ -132,9 +165,6 @@ struct Auditor {
     matches: Matches,
     broken: Option<anyhow::Error>,
 }
-
-struct Nobody;
-impl MirrorListener for Nobody {}
 
 impl Auditor {
     fn add_session(
@@ -219,14 +249,16 @@ impl Auditor {
         let mut bytes = [0; 64];
         let len = message.encode(&mut bytes);
         told.feed_messages += 1;
+        told.feed_first.get_or_insert(event.head.feed);
         self.matches.on_feed(&message, faults);
         // The book is made of what the first subscriber holds.
         if let Some(first) = self.subscribers.first()
             && first.number == event.head.feed
             && !first.done
             && !self.partial
-            && let Err(e) = self.mirror.apply(&first.bytes, false, &mut Nobody)
+            && let Err(e) = self.mirror.apply(&first.bytes, false, &mut ())
         {
+            told.has_contradiction = true;
             let number = first.number;
             faults.add(|| format!("the feed contradicts itself at message {number}: {e}"));
         }
@@ -299,7 +331,7 @@ impl Auditor {
                 let number = stream.number;
                 faults.add(|| format!("{name} has message {number}, which the log does not have"));
             }
-            let [_, missing, gaps, repaired, lost, copies] = stream.end;
+            let Received { missing, lost, .. } = stream.received;
             if missing + lost + stream.lost > 0 {
                 faults.add(|| format!("{name}: {missing} messages missing, {lost} lost"));
             }
@@ -307,23 +339,11 @@ impl Auditor {
                 let n = stream.conflicts;
                 faults.add(|| format!("{name}: {n} messages arrived with two different contents"));
             }
-            told.gaps += gaps;
-            told.repaired += repaired;
-            told.copies += copies;
+            told.subscribers.push(stream.received.clone());
         }
+        told.reports_equal =
+            self.sessions.iter().flat_map(|session| &session.stream).all(Stream::equals_log);
+        told.feed_equal = self.subscribers.iter().all(Stream::equals_log);
         covered
     }
-}
-
-/// Digest of the exchange's books, folded as a subscriber folds its mirror.
-fn book_digest(x: &rialto_exchange::Exchange) -> u64 {
-    let mut digest = BookDigest::default();
-    for l in 1..=x.roster().symbols.len() as u16 {
-        for side in [Side::Buy, Side::Sell] {
-            for o in x.orders(Locate(l), side) {
-                digest.order(Locate(l), side, o.price, o.order_ref, o.open);
-            }
-        }
-    }
-    digest.finish()
 }

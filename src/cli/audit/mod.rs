@@ -15,13 +15,17 @@ use super::witness::evidence::{EvidenceReader, Witness};
 use anyhow::{Context, ensure};
 use broker_file::BrokerFile;
 use clap::Args;
-use restarts::Restarts;
+pub use day::Book;
+use day::Told;
+use restarts::{Restarts, Times};
 use rialto_node::say;
 use rialto_node::text::grouped;
-use serde_json::json;
+use rialto_replay::replay::Replayed;
+use serde_json::{Value, json};
 use std::collections::BTreeMap;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
+use stream::Received;
 
 /// Compares the evidence of brokers and subscribers with a day's logs
 #[derive(Args, Debug)]
@@ -70,14 +74,55 @@ impl Faults {
             self.told.push(what());
         }
     }
+
+    /// The first faults in words, and how many more there are. Empty if everything agrees.
+    pub fn lines(&self) -> Vec<String> {
+        let more = self.count - self.told.len() as u64;
+        self.told.iter().cloned().chain((more > 0).then(|| format!("and {more} more"))).collect()
+    }
+}
+
+/// The result of an audit.
+pub struct Verdict {
+    /// What `--json` writes.
+    pub figures: Value,
+    pub faults: Faults,
+    /// How the evidence compares with the log.
+    pub told: Told,
+    /// How long the exchange was away after the kills.
+    pub times: Times,
+    /// The day at the end of its log.
+    pub replayed: Replayed,
 }
 
 pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
+    let verdict = compare(&a.dir, &a.evidence, a.kills.as_deref(), a.partial)?;
+    print(&verdict);
+    if let Some(path) = &a.json {
+        std::fs::write(path, format!("{:#}\n", verdict.figures))
+            .with_context(|| format!("cannot write {}", path.display()))?;
+    }
+    let faults = verdict.faults.lines();
+    for fault in &faults {
+        eprintln!("FAULT: {fault}");
+    }
+    say!("{}", if faults.is_empty() { "everything agrees" } else { "SOMETHING DIFFERS" });
+    Ok(if faults.is_empty() { ExitCode::SUCCESS } else { ExitCode::from(1) })
+}
+
+/// Audits the day in `dir`; the parameters are those of [`Arguments`]. Cost: one replay, and memory for every message of the
+/// brokers. Err: a file or a log cannot be read to its end.
+pub fn compare(
+    dir: &Path,
+    evidence: &[PathBuf],
+    kills: Option<&Path>,
+    partial: bool,
+) -> anyhow::Result<Verdict> {
     let mut faults = Faults::default();
-    let mut restarts = Restarts::read(a.kills.as_deref())?;
+    let mut restarts = Restarts::read(kills)?;
     let mut brokers: BTreeMap<String, BrokerFile> = BTreeMap::new();
     let mut subscribers = Vec::new();
-    for path in &a.evidence {
+    for path in evidence {
         let reader = EvidenceReader::open(path)?;
         match reader.witness {
             Witness::Broker => {
@@ -93,8 +138,9 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
             Witness::Subscriber => subscribers.push(path.clone()),
         }
     }
-    let told = day::audit(&a.dir, a.partial, &mut brokers, &subscribers, &mut faults)?;
+    let (told, replayed) = day::audit(dir, partial, &mut brokers, &subscribers, &mut faults)?;
     let sum = |f: fn(&BrokerFile) -> u64| brokers.values().map(f).sum::<u64>();
+    let feed_sum = |f: fn(&Received) -> u64| told.subscribers.iter().map(f).sum::<u64>();
     let times = restarts.times();
     let figures = json!({
         "sessions": brokers.len(),
@@ -112,14 +158,14 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
         "doubled": told.doubled,
         "matches": told.matches,
         "feed_messages": told.feed_messages,
-        "feed_gaps": told.gaps,
-        "feed_repaired": told.repaired,
-        "feed_copies": told.copies,
-        "commands": told.commands,
-        "events": told.events,
-        "events_verified": told.verified,
+        "feed_gaps": feed_sum(|s| s.gaps),
+        "feed_repaired": feed_sum(|s| s.repaired),
+        "feed_copies": feed_sum(|s| s.copies),
+        "commands": replayed.seq.0,
+        "events": replayed.events,
+        "events_verified": replayed.verified,
         "book_equal": told.book_equal,
-        "state_hash": format!("{:016x}", told.state_hash),
+        "state_hash": format!("{:016x}", replayed.exchange.state_hash()),
         "kills": restarts.kills(),
         "kills_during_restart": times.interrupted,
         "restart_ms": {
@@ -130,6 +176,11 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
         "pause_ms": times.pause,
         "faults": faults.count,
     });
+    Ok(Verdict { figures, faults, told, times, replayed })
+}
+
+fn print(verdict: &Verdict) {
+    let Verdict { figures, times, .. } = verdict;
     let n = |key: &str| grouped(figures[key].as_u64().unwrap_or(0));
     say!(
         "evidence of {} sessions and {} subscribers, compared with {} commands and {} events:",
@@ -168,7 +219,7 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
     );
     say!("  {} matches, each reported once to both sides and once on the feed", n("matches"));
     say!("  replay agrees with {} of {} events", n("events_verified"), n("events"));
-    if restarts.kills() > 0 {
+    if figures["kills"] != 0 {
         say!(
             "  {} kills, {} of them before the previous restart had answered; restart_ms p50 {} \
              max {} (kill {}; {} samples)",
@@ -188,16 +239,4 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
             pause.max
         );
     }
-    if let Some(path) = &a.json {
-        std::fs::write(path, format!("{figures:#}\n"))
-            .with_context(|| format!("cannot write {}", path.display()))?;
-    }
-    for fault in &faults.told {
-        eprintln!("FAULT: {fault}");
-    }
-    if faults.count > faults.told.len() as u64 {
-        eprintln!("FAULT: and {} more", faults.count - faults.told.len() as u64);
-    }
-    say!("{}", if faults.count == 0 { "everything agrees" } else { "SOMETHING DIFFERS" });
-    Ok(if faults.count == 0 { ExitCode::SUCCESS } else { ExitCode::from(1) })
 }

@@ -4,14 +4,14 @@
 //! Brokers and subscribers are the same processes and connections throughout. Expected cash and
 //! shares come from the brokers' reports alone, from the configured opening on.
 
-use super::desks::{DeskDay, Desks, ReportDigest};
-use super::judge::Seen;
-use super::plan::{CASH, Plan, SHARES, user};
+use super::desks::{DeskDay, Desks, close_files};
+use super::plan::{CASH, Plan, SHARES, evidence_files, user};
 use super::viewer::{Viewed, Viewer};
+use crate::cli::audit::{self, Verdict};
 use crate::cli::interrupt::Interrupt;
-use crate::cli::mirror::{SessionLog, SessionSeen};
 use crate::cli::text::money;
-use anyhow::{Context, ensure};
+use crate::cli::witness::evidence::day_directory;
+use anyhow::ensure;
 use rialto_base::types::*;
 use rialto_client::broker::LoggedIn;
 use rialto_exchange::Exchange as State;
@@ -19,10 +19,6 @@ use rialto_exchange::genesis::Genesis;
 use rialto_load::Tally;
 use rialto_node::say;
 use rialto_node::text::grouped;
-use rialto_path::gateway::report_of;
-use rialto_path::publisher::feed;
-use rialto_replay::replay::{Until, genesis, replay};
-use rialto_store::DayView;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -55,6 +51,7 @@ pub fn end(
     ensure!(has_ended, "not every broker received the end of the day");
     let sent = desks.tally().sent - before.sent;
     let unanswered = sent - (desks.tally().answered() - before.answered());
+    close_files(desks)?;
     desks.next_day();
     Ok(Day {
         dir,
@@ -79,16 +76,8 @@ pub struct Outcome {
     pub faults: Vec<String>,
 }
 
-/// Replays every day and compares.
-pub fn judge(
-    plan: &Plan,
-    days: &[Day],
-    seen: &Seen,
-    viewed: &Viewed,
-    path: &str,
-) -> anyhow::Result<Outcome> {
-    let heard =
-        SessionLog::read(&seen.result["sessions"]).context("result.json has no valid sessions")?;
+/// Audits every day, and checks what is carried from one to the next.
+pub fn judge(plan: &Plan, days: &[Day], viewed: &Viewed, path: &str) -> anyhow::Result<Outcome> {
     let symbols: Vec<Symbol> = plan.symbols.iter().filter_map(|s| Symbol::new(s)).collect();
     let opening = Holdings {
         cash: CASH as i128 * 10_000,
@@ -102,25 +91,24 @@ pub fn judge(
         }
         ok
     };
-    let whole = heard.0.len() == days.len() && viewed.sessions.0.len() == days.len();
-    check(whole, format!("subscribers followed another number of sessions than {}", days.len()));
-    check(
-        seen.result["error"].is_null(),
-        "the subscriber received contradicting feed messages".into(),
-    );
-    check(viewed.error.is_none(), "the viewer received contradicting feed messages".into());
-    check(seen.result["lost"] == 0 && viewed.counters.lost == 0, "market data was lost".into());
+    check(!viewed.has_contradiction, "the viewer received contradicting feed messages".into());
     let mut rows: Vec<Value> = Vec::new();
-    for (at, day) in days.iter().enumerate() {
-        let told = Told::read(day)?;
-        let name = &told.session;
-        let n = at + 1;
+    for (day, n) in days.iter().zip(1..) {
+        let evidence = evidence_files(&day_directory(&plan.dir, n));
+        let verdict = audit::compare(&day.dir, &evidence, None, false)?;
+        for fault in verdict.faults.lines() {
+            check(false, format!("day {n}: {fault}"));
+        }
+        let Verdict { told, replayed, figures, .. } = verdict;
+        let state = &replayed.exchange;
+        let genesis = state.genesis();
+        let name = &genesis.feed_session();
         let opened = check(
-            opens_with(&told.genesis, &expected),
+            opens_with(genesis, &expected),
             format!("day {n} opens with other cash or shares than the brokers calculated"),
         );
         let limits = check(
-            told.genesis
+            genesis
                 .accounts
                 .iter()
                 .all(|a| a.limits.order_quantity_max == plan.market.quantity_max),
@@ -130,7 +118,7 @@ pub fn judge(
             holdings.add(desk);
         }
         let closed = check(
-            ends_with(&told.state, &expected),
+            ends_with(state, &expected),
             format!("day {n} ends with other cash or shares than the brokers calculated"),
         );
         let anew = check(
@@ -141,38 +129,31 @@ pub fn judge(
             day.unanswered == 0,
             format!("day {n} ended, but {} messages have no answer", day.unanswered),
         );
-        check(told.state.day_over(), format!("the log of day {n} has no end of the day"));
-        check(told.verified, format!("day {n}: events are missing in the event log"));
-        let reports: Vec<ReportDigest> = day.desks.iter().map(|d| d.reports).collect();
-        let reports_equal = check(
-            told.reports == reports,
-            format!("day {n}: the reports that brokers received differ from the log"),
-        );
-        let feed_equal = [heard.0.get(at), viewed.sessions.0.get(at)]
-            .into_iter()
-            .all(|session| session == Some(&told.feed));
-        check(
-            feed_equal,
-            format!("day {n}: the feed messages of a subscriber differ from the log"),
+        check(state.day_over(), format!("the log of day {n} has no end of the day"));
+        let followed = check(
+            told.subscribers
+                .iter()
+                .all(|s| s.sessions == [name.text()] && s.next == replayed.feed_next),
+            format!("day {n}: a subscriber did not follow session {name} to its end"),
         );
         let moved: u64 = day.desks.iter().map(|d| shares_bought(d, &symbols)).sum();
         rows.push(json!({
             "day": day.dir.file_name().map(|n| n.to_string_lossy().into_owned()),
-            "session": told.session.text(),
+            "session": name.text(),
             "orders_sent": day.sent,
             "unanswered": day.unanswered,
             "shares_traded": moved,
-            "expired": told.expired,
-            "feed_first": told.feed.first,
-            "feed_messages": told.feed.messages,
+            "expired": day.desks.iter().map(|desk| desk.expired).sum::<u64>(),
+            "feed_first": told.feed_first.unwrap_or(0),
+            "feed_messages": told.feed_messages,
             "opening_equal": opened,
             "closing_equal": closed,
             "limits_equal": limits,
             "numbers_anew": anew,
-            "reports_equal": reports_equal,
-            "feed_equal": feed_equal,
-            "state_hash": format!("{:016x}", told.state.state_hash()),
-            "commands": told.commands,
+            "reports_equal": told.reports_equal,
+            "feed_equal": told.feed_equal && followed,
+            "state_hash": figures["state_hash"],
+            "commands": replayed.seq.0,
         }));
     }
     let names: std::collections::BTreeSet<&str> =
@@ -181,63 +162,6 @@ pub fn judge(
     let cash: Vec<String> =
         expected.iter().map(|h| u64::try_from(h.cash).map_or("below 0".into(), money)).collect();
     Ok(Outcome { json: json!({ "path": path, "days": rows, "cash": cash }), faults })
-}
-
-/// A day as its log says.
-struct Told {
-    genesis: Genesis,
-    state: State,
-    session: SessionName,
-    reports: Vec<ReportDigest>,
-    feed: SessionSeen,
-    expired: u64,
-    commands: u64,
-    verified: bool,
-}
-
-impl Told {
-    fn read(day: &Day) -> anyhow::Result<Told> {
-        let view = DayView::open(&day.dir)?;
-        let genesis = genesis(&view)?;
-        let midnight = genesis.midnight;
-        let session = genesis.feed_session();
-        let mut reports = vec![ReportDigest::default(); day.desks.len()];
-        let mut log = SessionLog::default();
-        log.begin(session);
-        let mut expired = 0;
-        let done = replay(
-            &view,
-            Until::End,
-            true,
-            |time, event| {
-                let mut bytes = [0; 64];
-                if let Some(message) = feed::message(event, time, midnight) {
-                    let len = message.encode(&mut bytes);
-                    log.message(event.head.feed, &bytes[..len]);
-                }
-                if let Some(report) = report_of(event, time.since(midnight)) {
-                    if let rialto_base::wire::ouch::Outbound::Canceled(c) = &report {
-                        expired += u64::from(matches!(c.reason, b'T' | b'E'));
-                    }
-                    if let Some(digest) = reports.get_mut(event.head.session.0 as usize) {
-                        digest.take(&report);
-                    }
-                }
-            },
-            |_| {},
-        )?;
-        log.end(done.feed_next);
-        Ok(Told {
-            genesis,
-            session,
-            reports,
-            feed: log.0.remove(0),
-            expired,
-            commands: done.seq.0,
-            verified: done.verified == done.events,
-            state: done.exchange,
-        })
-    }
 }
 
 impl Holdings {

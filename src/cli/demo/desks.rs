@@ -1,4 +1,4 @@
-//! The brokers of a demo: the driver of `rialto load`, and the evidence that is held against the log at the end.
+//! The brokers of a demo: the driver of `rialto load`, and the evidence that they keep for the audit.
 
 use super::PATIENCE_NS;
 use super::expect::ExpectedFill;
@@ -17,6 +17,7 @@ use rialto_load::{Driver, Message, Observer, Pace};
 use rialto_net::{AnyPort, LossyPort, UdpPort};
 use std::collections::BTreeMap;
 use std::net::SocketAddrV4;
+use std::path::Path;
 
 /// All brokers of a demo.
 pub type Desks = Driver<Evidence>;
@@ -26,28 +27,10 @@ pub type Desks = Driver<Evidence>;
 pub struct DeskDay {
     /// First login to it.
     pub login: Option<LoggedIn>,
-    /// Every report of it.
-    pub reports: ReportDigest,
+    /// Orders that expired.
+    pub expired: u64,
     /// What its executions moved.
     pub own: OwnOrders,
-}
-
-/// What a session was told: how many reports, and a checksum of their bytes in order.
-#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
-pub struct ReportDigest {
-    /// Reports.
-    pub count: u64,
-    checksum: u32,
-}
-
-impl ReportDigest {
-    /// Takes the next report.
-    pub fn take(&mut self, report: &Outbound) {
-        let mut bytes = [0; rialto_base::wire::ouch::REPORT_BYTES_MAX];
-        let len = report.encode(&mut bytes);
-        self.count += 1;
-        self.checksum = crc32c::crc32c_append(self.checksum, &bytes[..len]);
-    }
 }
 
 /// A recorded row's number, and its index in [`Evidence::expected`].
@@ -65,7 +48,7 @@ pub struct Evidence {
     rows: Option<BTreeMap<(usize, Urn), Row>>,
     /// There are several days, so what each one moves is worked out.
     has_days: bool,
-    /// In a cluster, by broker: all that it sent and received, for `rialto audit`.
+    /// By broker: all that it sent and received today.
     files: Vec<EvidenceWriter>,
     /// The first error of such a file.
     written: std::io::Result<()>,
@@ -96,22 +79,20 @@ pub fn driver<O: Observer>(
     Ok(driver)
 }
 
-/// The same with evidence. `is_recorded`: rows say which resting order they must hit.
+/// The same with evidence, which needs [`open_files`] for each day. `is_recorded`: rows say which resting order they must hit.
 pub fn open(
     plan: &Plan,
     clock: SystemClock,
     loss_ppm: u32,
     is_recorded: bool,
 ) -> anyhow::Result<Desks> {
-    let create =
-        |index| EvidenceWriter::create(&plan.evidence(index), Witness::Broker, &user(index));
     let evidence = Evidence {
         today: (0..BROKERS).map(|_| DeskDay::default()).collect(),
         expected: Vec::new(),
         references: BTreeMap::new(),
         rows: is_recorded.then(BTreeMap::new),
         has_days: plan.day_seconds > 0,
-        files: (0..BROKERS).filter(|_| plan.is_cluster()).map(create).collect::<Result<_, _>>()?,
+        files: Vec::new(),
         written: Ok(()),
         clock,
     };
@@ -139,7 +120,14 @@ pub fn send(
     })
 }
 
-/// Completes the evidence files, if there are any.
+/// Creates the evidence files of a day in `dir`. Call it before that day's logins.
+pub fn open_files(desks: &mut Desks, dir: &Path) -> anyhow::Result<()> {
+    let create = |index| EvidenceWriter::create(dir, Witness::Broker, &user(index));
+    desks.observer.files = (0..BROKERS).map(create).collect::<anyhow::Result<_>>()?;
+    Ok(())
+}
+
+/// Completes the day's evidence files.
 pub fn close_files(desks: &mut Desks) -> anyhow::Result<()> {
     let (files, now) = (std::mem::take(&mut desks.observer.files), desks.now());
     let mut written = std::mem::replace(&mut desks.observer.written, Ok(()));
@@ -171,10 +159,14 @@ impl Observer for Evidence {
     }
 
     fn on_event(&mut self, seat: usize, event: &BrokerEvent, block: &[u8], now: Nanos) {
+        let today = &mut self.today[seat];
+        // A new day has a new name. Only a change within the day is a fault for the audit.
+        if today.login.is_none() && matches!(event, BrokerEvent::SessionChanged { .. }) {
+            return;
+        }
         if let (Some(file), Ok(())) = (self.files.get_mut(seat), &self.written) {
             self.written = records::event(file, event, block, now);
         }
-        let today = &mut self.today[seat];
         let report = match event {
             BrokerEvent::Report { report, .. } => report,
             BrokerEvent::LoggedIn(login) => {
@@ -183,7 +175,6 @@ impl Observer for Evidence {
             }
             _ => return,
         };
-        today.reports.take(report);
         if self.has_days {
             today.own.apply(report);
         }
@@ -197,6 +188,7 @@ impl Observer for Evidence {
                     self.expected[at].matches.push(m.match_number.0);
                 }
             }
+            Outbound::Canceled(m) => today.expired += u64::from(matches!(m.reason, b'T' | b'E')),
             _ => {}
         }
     }

@@ -3,7 +3,37 @@
 //! Fills: each aggressive row names the resting order that was really filled. Quotes: an independent
 //! list of the hour's best-quote states must be found in ours, in order.
 
+use rialto_client::subscriber::{Bbo, Execution};
 use std::collections::BTreeMap;
+
+/// What the feed has shown of the only symbol.
+#[derive(Default)]
+pub struct Observed {
+    /// Executions in the order of the feed.
+    pub fills: Vec<Fill>,
+    /// Best-quote states with both sides; each differs from the one before.
+    pub quotes: Vec<Quote>,
+}
+
+impl Observed {
+    /// Takes the next execution of a resting order.
+    pub fn add_execution(&mut self, execution: &Execution) {
+        self.fills.push(Fill {
+            order_ref: execution.order_ref.0,
+            quantity: execution.quantity.0,
+            match_number: execution.match_number.0,
+        });
+    }
+
+    /// Takes the best prices after a command.
+    pub fn add_quote(&mut self, bbo: &Bbo) {
+        let (Some(ask), Some(bid)) = (bbo.ask, bbo.bid) else { return };
+        let quote = [ask.price.0.into(), ask.quantity, bid.price.0.into(), bid.quantity];
+        if self.quotes.last() != Some(&quote) {
+            self.quotes.push(quote);
+        }
+    }
+}
 
 /// One execution as a subscriber saw it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -12,8 +42,6 @@ pub struct Fill {
     pub order_ref: u64,
     /// Shares.
     pub quantity: u32,
-    /// Price.
-    pub price: u32,
     /// Match number.
     pub match_number: u64,
 }
@@ -74,12 +102,7 @@ mod tests {
 
     #[test]
     fn a_fill_counts_only_when_order_and_size_are_the_recorded_ones() {
-        let fill = |order_ref, quantity, match_number| Fill {
-            order_ref,
-            quantity,
-            price: 1,
-            match_number,
-        };
+        let fill = |order_ref, quantity, match_number| Fill { order_ref, quantity, match_number };
         let row = |resting, quantity, matches: &[u64]| ExpectedFill {
             resting,
             quantity,

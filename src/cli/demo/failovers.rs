@@ -1,29 +1,30 @@
 //! The verdict on a cluster: nothing lost or doubled, one state on all nodes, and how long brokers waited.
 //!
-//! Consumes the stopped nodes' days, the brokers' evidence files and the kills; produces figures and faults. It runs
-//! `rialto audit` and `rialto replay --verify`, so anyone can repeat it on a directory that `--keep` has kept.
+//! Consumes the stopped nodes' days, the audit of the leader's day and the kills; produces figures and faults. Anyone can
+//! repeat it with `rialto audit` and `rialto replay --verify` on a directory that `--keep` has kept.
 
 use super::cluster::{Failover, Kill};
 use super::exchange::{Exchange, rialto};
-use super::plan::{BROKERS, Plan};
+use super::report::Outcome;
+use crate::cli::audit::Verdict;
 use anyhow::{Context, ensure};
 use rialto_node::say;
 use rialto_node::text::grouped;
 use serde_json::{Value, json};
 use std::path::Path;
-use std::process::Stdio;
 
 /// Longest outage that is accepted where no operator is needed, ms.
 const AUTO_OUTAGE_MS_MAX: u64 = 2_000;
 
-/// Adds the cluster's figures to `figures`, and what is wrong to `faults`. `leader` is an index in `nodes`.
+/// Adds the cluster's figures and faults to `outcome`. `leader` is an index in `nodes`.
 pub fn judge(
-    (plan, failover): (&Plan, Failover),
+    failover: Failover,
     (nodes, leader): (&[Exchange], usize),
     kills: &[Kill],
-    (figures, faults): (&mut Value, &mut Vec<String>),
+    audit: &Verdict,
+    outcome: &mut Outcome,
 ) -> anyhow::Result<()> {
-    let audit = audit(plan, &nodes[leader].day, kills)?;
+    let Outcome { json: figures, faults } = outcome;
     let mut replays = replay_all(nodes, None)?;
     let last: Vec<u64> = replays.iter().filter_map(|r| r["commands"].as_u64()).collect();
     // The exchange makes a command every 100 ms. A node may have stopped before it learned of the last one.
@@ -32,11 +33,9 @@ pub fn judge(
         replays = replay_all(nodes, Some(common))?;
     }
     let hashes_equal = replays.iter().all(|r| r["state_hash"] == replays[0]["state_hash"]);
-    let outage = &audit["outage_ms"];
-    let is_quick = outage["max"].as_u64().is_some_and(|ms| ms <= AUTO_OUTAGE_MS_MAX);
+    let is_quick = audit.times.outage.max <= AUTO_OUTAGE_MS_MAX;
     let checks = [
-        (audit["faults"] == 0, "the brokers' files differ from the log"),
-        (audit["restart_ms"]["samples"] == kills.len(), "no order was answered after a failover"),
+        (audit.times.samples == kills.len(), "no order was answered after a failover"),
         (hashes_equal, "the nodes have different states"),
         (
             replays.iter().all(|r| r["feed_next"] == figures["feed"]["next"]),
@@ -49,9 +48,9 @@ pub fn judge(
 
     let member = |(id, (replay, last)): (u64, (&Value, &u64))| json!({ "id": id, "commands": last, "state_hash": replay["state_hash"] });
     let kill = |k: &Kill| json!({ "node": k.node, "lost_memory": k.lost_memory, "next_leader": k.next_leader });
-    figures["lost"] = audit["missing"].clone();
-    figures["doubled"] = audit["doubled"].clone();
-    figures["outage_ms"] = outage.clone();
+    figures["lost"] = audit.told.missing.into();
+    figures["doubled"] = audit.told.doubled.into();
+    figures["outage_ms"] = json!(audit.times.outage);
     figures["cluster"] = json!({
         "nodes": nodes.len(),
         "failover": failover.text(),
@@ -64,18 +63,11 @@ pub fn judge(
     Ok(())
 }
 
-/// The figures of `rialto audit`. It prints what differs itself.
-fn audit(plan: &Plan, day: &Path, kills: &[Kill]) -> anyhow::Result<Value> {
-    let [kills_file, verdict] = ["kills", "audit.json"].map(|name| plan.dir.join(name));
+/// Writes the file that `rialto audit --kills` reads.
+pub fn write_kills(path: &Path, kills: &[Kill]) -> anyhow::Result<()> {
     let line = |kill: &Kill| format!("kill {} {}\n", kill.times[0].0, kill.times[1].0);
-    std::fs::write(&kills_file, kills.iter().map(line).collect::<String>())
-        .with_context(|| format!("cannot write {}", kills_file.display()))?;
-    let mut command = rialto()?;
-    command.arg("audit").arg(day).args((0..BROKERS).map(|broker| plan.evidence(broker)));
-    command.arg("--kills").arg(&kills_file).arg("--json").arg(&verdict);
-    command.stdout(Stdio::null()).status().context("cannot run `rialto audit`")?;
-    let text = std::fs::read(&verdict).context("`rialto audit` failed; see the reason above")?;
-    Ok(serde_json::from_slice(&text)?)
+    std::fs::write(path, kills.iter().map(line).collect::<String>())
+        .with_context(|| format!("cannot write {}", path.display()))
 }
 
 /// The figures of `rialto replay --verify` for each node: after command `at`, or at the end of its log.

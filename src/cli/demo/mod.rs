@@ -1,8 +1,8 @@
 //! `rialto demo`: the whole venue on one machine, and what came of it.
 //!
 //! Starts the exchange as an operator would (a process of its own, or one for each node of a cluster), four brokers and
-//! two subscribers on real sockets, one of them in a process that sees nothing but the multicast; runs
-//! order flow; then holds what subscribers and brokers saw against the exchange's own log.
+//! two subscribers on real sockets, one of them in a process that sees nothing but the multicast; sends
+//! order flow with the driver of `rialto load`; then audits what subscribers and brokers have recorded.
 
 mod cluster;
 mod crashes;
@@ -14,23 +14,24 @@ mod expect;
 mod failovers;
 mod floor;
 mod history;
-mod judge;
 mod market;
 mod plan;
 mod report;
 mod serve;
+mod subscribers;
 mod viewer;
 
+use super::audit;
 use super::interrupt::Interrupt;
+use super::witness::evidence::day_directory;
 use anyhow::{Context, bail};
 use clap::Args;
 use cluster::Failover;
 use crashes::Crashes;
 use desks::Desks;
 use exchange::{Exchange, Signal};
-use judge::Judge;
 use market::Market;
-use plan::Plan;
+use plan::{Plan, evidence_files};
 use report::Outcome;
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_load::Pace;
@@ -42,6 +43,7 @@ use serde_json::Value;
 use std::path::{Path, PathBuf};
 use std::process::{Child, ExitCode};
 use std::time::{Duration, SystemTime};
+use subscribers::Subscribers;
 use viewer::Viewer;
 
 /// Runs a whole market on this machine and explains what happened
@@ -119,9 +121,16 @@ pub struct Arguments {
     /// Begin with five past days, keep the market running until Ctrl-C, and show it in a browser (rialto-serve)
     #[arg(long, conflicts_with_all = ["data", "seconds", "days", "crash", "loss", "json", "path"])]
     serve: bool,
-    /// Keep the directory of the run (logs and results) and print its path
+    /// Keep the directory of the run (logs, and evidence for `rialto audit`) and print its path
     #[arg(long)]
     keep: bool,
+}
+
+impl Arguments {
+    /// The number of days, if there is more than one.
+    fn several_days(&self) -> Option<u64> {
+        (self.days > 1).then_some(self.days)
+    }
 }
 
 /// "0.05" -> 50,000 parts per million, without floating point.
@@ -221,8 +230,8 @@ fn run_in(
     say!("rialto demo: a stock exchange, four brokers and two subscribers on this machine");
     // Subscribers first: then the first message of the day is no gap.
     let clock = SystemClock::new();
-    let judge = Judge::start(plan, a.loss, a.data.is_some(), None)?;
-    let viewer = Viewer::start(plan, clock, a.loss)?;
+    let mut subscribers = Subscribers::start(a, plan, clock)?;
+    let viewer = &subscribers.viewer;
     let mut nodes = Exchange::start_all(plan, a.loss, interrupt)?;
     say!("{}", path_line(plan, &nodes[0]));
     match &nodes[..] {
@@ -230,6 +239,7 @@ fn run_in(
         nodes => nodes.iter().zip(1..).for_each(|(node, id)| say!("node {id}: {}", node.ready)),
     }
     let mut desks = desks::open(plan, clock, a.loss, a.data.is_some())?;
+    desks::open_files(&mut desks, &plan.dir)?;
     desks::log_in(&mut desks, interrupt)?;
     say!(
         "brokers: 4 logged in; subscribers: 2 listening on {} and {}",
@@ -241,12 +251,12 @@ fn run_in(
     let kills = if plan.is_cluster() {
         cluster::operate(a, (plan, &mut nodes), (clock, interrupt), |progress| {
             let between = &mut || interrupt.check().and_then(|()| progress.check());
-            send_flow(a, rows, (&mut desks, &viewer), &|| progress.needs_orders(), between)
+            send_flow(a, rows, (&mut desks, viewer), &|| progress.needs_orders(), between)
         })?
     } else {
         let mut crashes = Crashes::new(a, &clock, interrupt.clone());
         let between = &mut || crashes.step(&clock, &mut nodes[0]);
-        send_flow(a, rows, (&mut desks, &viewer), &|| false, between)?;
+        send_flow(a, rows, (&mut desks, viewer), &|| false, between)?;
         crashes.finish(&mut nodes[0])?;
         Vec::new()
     };
@@ -263,28 +273,30 @@ fn run_in(
     };
     let feed_next = settled_feed(&nodes[leader], &mut desks, interrupt)?;
     desks::close_files(&mut desks)?;
-    let seen = judge.finish(feed_next, interrupt)?;
-    let viewed = viewer.finish(feed_next, interrupt)?;
+    subscribers.end_before(feed_next)?;
+    let viewed = subscribers.wait(interrupt)?;
     let (_, status) = nodes[leader].status()?;
     // The leader first: the others then have the time to apply its last command.
     for index in (leader..nodes.len()).chain(0..leader) {
         nodes[index].stop(Signal::Term)?;
     }
+    let kills_file = plan.dir.join("kills");
+    failovers::write_kills(&kills_file, &kills)?;
+    let evidence = evidence_files(&plan.dir);
+    let audit = audit::compare(&nodes[leader].day, &evidence, Some(&kills_file), false)?;
     let mut outcome = Outcome::judge(report::Evidence {
         desks: &desks,
-        seen: &seen,
+        audit: &audit,
         viewed: &viewed,
         status: &status,
-        day: &nodes[leader].day,
         feed_next,
         nanos,
         crashes: a.crash,
         is_undisturbed: a.crash == 0 && a.loss == 0 && a.data.is_none(),
         oracle,
-    })?;
+    });
     if plan.is_cluster() {
-        let verdict = (&mut outcome.json, &mut outcome.faults);
-        failovers::judge((plan, a.failover), (&nodes, leader), &kills, verdict)?;
+        failovers::judge(a.failover, (&nodes, leader), &kills, &audit, &mut outcome)?;
     }
     outcome.print();
     conclude(a, &outcome.json, &outcome.faults)
@@ -328,8 +340,8 @@ fn send_flow(
 fn run_days(a: &Arguments, plan: &Plan, interrupt: &Interrupt) -> anyhow::Result<ExitCode> {
     say!("rialto demo: a stock exchange over {} days, four brokers and two subscribers", a.days);
     let clock = SystemClock::new();
-    let judge = Judge::start(plan, a.loss, false, Some(a.days))?;
-    let viewer = Viewer::start(plan, clock, a.loss)?;
+    let subscribers = Subscribers::start(a, plan, clock)?;
+    let viewer = &subscribers.viewer;
     let mut exchange = Exchange::start(plan, a.loss, interrupt)?;
     let mut desks = desks::open(plan, clock, a.loss, false)?;
     let mut crashes = Crashes::new(a, &clock, interrupt.clone());
@@ -341,6 +353,7 @@ fn run_days(a: &Arguments, plan: &Plan, interrupt: &Interrupt) -> anyhow::Result
             say!("{}", path_line(plan, &exchange));
         }
         say!("exchange: day {}, {}", exchange.day_name(), exchange.ready);
+        desks::open_files(&mut desks, &day_directory(&plan.dir, day + 1))?;
         desks::log_in(&mut desks, interrupt)?;
         let seed = a.seed.wrapping_add(day);
         say!(
@@ -352,18 +365,17 @@ fn run_days(a: &Arguments, plan: &Plan, interrupt: &Interrupt) -> anyhow::Result
         let before = desks.tally();
         let options = SyntheticOptions::random_symbols(seed, a.symbols, a.rate, a.seconds);
         let flow = Synthetic::new(&options)?;
-        desks::send(&mut desks, (flow, Pace::Timed), &viewer, &mut || {
+        desks::send(&mut desks, (flow, Pace::Timed), viewer, &mut || {
             crashes.step(&clock, &mut exchange)
         })?;
         let dir = exchange.day.clone();
         let limit_ns = plan.day_seconds * 1_000_000_000 + PATIENCE_NS;
-        days.push(days::end(dir, &mut desks, before, &viewer, limit_ns, interrupt)?);
+        days.push(days::end(dir, &mut desks, before, viewer, limit_ns, interrupt)?);
         say!("exchange: day {} is over", exchange.day_name());
     }
-    let seen = judge.finish_days(interrupt)?;
-    let viewed = viewer.finish_days(a.days, interrupt)?;
+    let viewed = subscribers.wait(interrupt)?;
     exchange.stop(Signal::Term)?;
-    let outcome = days::judge(plan, &days, &seen, &viewed, exchange.path())?;
+    let outcome = days::judge(plan, &days, &viewed, exchange.path())?;
     outcome.print();
     conclude(a, &outcome.json, &outcome.faults)
 }

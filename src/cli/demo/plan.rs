@@ -3,6 +3,7 @@
 use super::super::text::money;
 use super::cluster::Failover;
 use super::market::Market;
+use crate::cli::witness::evidence;
 use anyhow::Context;
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_control::config::Config;
@@ -17,6 +18,9 @@ use std::path::{Path, PathBuf};
 /// Brokers of a demo, each a firm with one account and one session.
 pub const BROKERS: usize = 4;
 
+/// Names of the subscriber in a process of its own, and of the viewer.
+pub const SUBSCRIBERS: [&str; 2] = ["SUB1", "SUB2"];
+
 /// Opening cash of each, whole units; shares of every symbol.
 pub const CASH: u64 = 100_000_000_000;
 pub const SHARES: u64 = 1_000_000_000;
@@ -27,7 +31,7 @@ const SEGMENT_BYTES: u64 = 32 << 20;
 
 /// Where everything is.
 pub struct Plan {
-    /// Directory of this run: configuration, logs, mirrors' results.
+    /// Directory of this run: configuration, logs, evidence.
     pub dir: PathBuf,
     /// Shared memory of this run.
     pub hot: PathBuf,
@@ -76,6 +80,12 @@ pub fn user(broker: usize) -> String {
 /// Test key of a broker's session: nothing secret in a demo on loopback.
 pub fn key(broker: usize) -> [u8; 32] {
     [broker as u8 + 1; 32]
+}
+
+/// The evidence files of all brokers and subscribers in `dir`.
+pub fn evidence_files(dir: &Path) -> Vec<PathBuf> {
+    let names = (0..BROKERS).map(user).chain(SUBSCRIBERS.map(String::from));
+    names.map(|name| evidence::path(dir, &name)).collect()
 }
 
 impl Plan {
@@ -166,11 +176,6 @@ impl Plan {
     /// True when there are several nodes.
     pub fn is_cluster(&self) -> bool {
         self.nodes.len() > 1
-    }
-
-    /// Evidence file of a broker of a cluster.
-    pub fn evidence(&self, broker: usize) -> PathBuf {
-        self.dir.join(format!("{}.evidence", user(broker)))
     }
 
     fn write(&self, durability: &str, failover: Option<Failover>) -> anyhow::Result<()> {

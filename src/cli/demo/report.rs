@@ -1,22 +1,14 @@
-//! The verdict: what brokers and subscribers saw, held against the exchange's own log.
+//! The result of a demo of one day: the audit's verdict, the checks that only the demo can make, and both in words.
 
-use super::desks::{Desks, ReportDigest};
+use super::desks::Desks;
 use super::expect::{Quote, exact_matches, quotes_matched};
-use super::judge::Seen;
 use super::viewer::Viewed;
+use crate::cli::audit::Verdict;
 use hdrhistogram::Histogram;
-use rialto_base::types::*;
-use rialto_client::subscriber::BookDigest;
 use rialto_control::status::Status;
-use rialto_exchange::Exchange;
 use rialto_node::say;
 use rialto_node::text::grouped;
-use rialto_path::gateway::report_of;
-use rialto_path::publisher::feed;
-use rialto_replay::replay::{Until, genesis, replay};
-use rialto_store::DayView;
 use serde_json::{Value, json};
-use std::path::Path;
 
 /// An exchange that is so far behind the rate is a fault. Less may be a host that was busy for a moment.
 const BEHIND_NS_MAX: u64 = 5_000_000_000;
@@ -24,10 +16,9 @@ const BEHIND_NS_MAX: u64 = 5_000_000_000;
 /// All that is known at the end.
 pub struct Evidence<'a> {
     pub desks: &'a Desks,
-    pub seen: &'a Seen,
+    pub audit: &'a Verdict,
     pub viewed: &'a Viewed,
     pub status: &'a Status,
-    pub day: &'a Path,
     pub feed_next: u64,
     pub nanos: u64,
     pub crashes: u32,
@@ -44,83 +35,39 @@ pub struct Outcome {
 }
 
 impl Outcome {
-    /// Replays the day and compares.
-    pub fn judge(e: Evidence<'_>) -> anyhow::Result<Outcome> {
-        let view = DayView::open(e.day)?;
-        let mut told: Vec<ReportDigest> = Vec::new();
-        let mut published = 0;
-        let mut bytes = [0; 64];
-        let midnight = genesis(&view)?.midnight;
-        let replayed = replay(
-            &view,
-            Until::End,
-            true,
-            |time, event| {
-                if let Some(message) = feed::message(event, time, midnight) {
-                    let len = message.encode(&mut bytes);
-                    published = crc32c::crc32c_append(published, &bytes[..len]);
-                }
-                if let Some(report) = report_of(event, time.since(midnight)) {
-                    let slot = event.head.session.0 as usize;
-                    told.resize(told.len().max(slot + 1), ReportDigest::default());
-                    told[slot].take(&report);
-                }
-            },
-            |_| {},
-        )?;
-        let mut faults = Vec::new();
+    /// Takes the audit's faults, and adds its own.
+    pub fn judge(e: Evidence<'_>) -> Outcome {
+        let Verdict { told, replayed, .. } = e.audit;
+        let mut faults = e.audit.faults.lines();
         let mut check = |ok: bool, what: &str| {
             if !ok {
                 faults.push(what.to_string());
             }
             ok
         };
-        let x = &replayed.exchange;
-        let (digest, resting) = book_digest(x);
-        let r = &e.seen.result;
-        let book_equal = check(
-            r["book_digest"] == format!("{digest:016x}"),
-            "the subscriber's book differs from the exchange's book",
-        ) & check(
-            e.viewed.digest == digest,
-            "the viewer's book differs from the exchange's book",
-        ) & check(
-            r["error"].is_null(),
-            "the subscriber received contradicting feed messages",
-        ) & check(
-            e.viewed.error.is_none(),
-            "the viewer received contradicting feed messages",
-        ) & check(
-            r["next"] == e.feed_next,
-            "the subscriber has not reached the end of the feed",
-        );
+        let subscriber = &told.subscribers[0];
+        let book_checks = [
+            told.book_equal && !told.has_contradiction,
+            check(e.viewed.book == told.book, "the two subscribers have different books"),
+            check(!e.viewed.has_contradiction, "the viewer received contradicting feed messages"),
+            check(
+                subscriber.next == e.feed_next,
+                "the subscriber has not reached the end of the feed",
+            ),
+        ];
         check(
             replayed.feed_next == e.feed_next,
             "the log has feed messages that were not published",
         );
-        check(r["lost"] == 0 && e.viewed.counters.lost == 0, "market data was lost");
-        check(
-            resting == e.seen.book.len() as u64,
-            "the subscriber's book has another number of orders",
-        );
         let (brokers, timing) = (&e.desks.observer, e.desks.timing());
-        let evidence: Vec<_> = brokers.today.iter().map(|day| day.reports).collect();
-        told.resize(evidence.len(), ReportDigest::default());
-        let messages_equal = check(
-            r["checksum"] == published,
-            "a feed message at the subscriber differs from the log",
-        );
-        let reports_equal = check(
-            told == evidence,
-            "the reports that brokers received differ from those in the log, or are not in order",
-        );
         let tally = e.desks.tally();
         let unanswered = tally.sent - tally.answered();
         check(unanswered == 0, "messages without an answer");
 
-        let exact = exact_matches(&brokers.expected, &e.seen.fills, |id| {
-            brokers.references.get(&id).copied()
-        });
+        let observed = e.viewed.observed.as_ref();
+        let reference = |id| brokers.references.get(&id).copied();
+        let exact =
+            observed.map_or(0, |seen| exact_matches(&brokers.expected, &seen.fills, reference));
         let expected = brokers.expected.len() as u64;
         if expected > 0 {
             check(exact == expected, "a recorded execution hit another order or size");
@@ -145,38 +92,34 @@ impl Outcome {
             "rate": tally.answered() * 1_000 / (e.nanos / 1_000_000).max(1),
             "kept_up": timing.kept_up(),
             "executions": tally.executions,
-            "matches": e.seen.fills.len(),
+            "matches": e.viewed.matches,
             "matches_expected": expected,
             "matches_exact": exact,
-            "shares": e.seen.fills.iter().map(|f| f.quantity as u64).sum::<u64>(),
-            "resting": e.seen.book.len(),
+            "shares": e.viewed.shares,
+            "resting": told.book.orders,
             "feed": {
-                "messages": r["messages"],
+                "messages": subscriber.messages,
                 "next": e.feed_next,
-                "gaps": r["gaps"],
-                "repaired": r["repaired"],
-                "lost": r["lost"],
-                "book_equal": book_equal,
-                "messages_equal": messages_equal,
+                "gaps": subscriber.gaps,
+                "repaired": subscriber.repaired,
+                "lost": subscriber.lost,
+                "book_equal": book_checks.iter().all(|&ok| ok),
+                "messages_equal": told.feed_equal,
             },
             "latency_ns": { "wire": percentiles(&timing.latency), "inside": inside },
             "scheduling": e.status.scheduling,
-            "state_hash": format!("{:016x}", x.state_hash()),
+            "state_hash": e.audit.figures["state_hash"],
             "commands": replayed.seq.0,
             "events": replayed.events,
             "events_verified": replayed.verified,
-            "reports_equal": reports_equal,
+            "reports_equal": told.reports_equal,
             "restarts": e.crashes,
         });
-        check(
-            replayed.verified == replayed.events,
-            "events of committed commands are missing in the event log",
-        );
-        if let Some(oracle) = &e.oracle {
+        if let (Some(oracle), Some(seen)) = (&e.oracle, observed) {
             json["quotes_expected"] = json!(oracle.len());
-            json["quotes_matched"] = json!(quotes_matched(oracle, &e.seen.quotes));
+            json["quotes_matched"] = json!(quotes_matched(oracle, &seen.quotes));
         }
-        Ok(Outcome { json, faults })
+        Outcome { json, faults }
     }
 
     /// In words, for somebody who sees it for the first time.
@@ -283,19 +226,4 @@ pub fn percentiles(h: &Histogram<u64>) -> Value {
         "p50": p(0.5), "p90": p(0.9), "p99": p(0.99), "p999": p(0.999),
         "max": h.max(), "samples": h.len(),
     })
-}
-
-/// Digest of the exchange's books, folded as a subscriber folds its mirror.
-fn book_digest(x: &Exchange) -> (u64, u64) {
-    let mut digest = BookDigest::default();
-    let mut resting = 0;
-    for l in 1..=x.genesis().symbols.len() as u16 {
-        for side in [Side::Buy, Side::Sell] {
-            for o in x.orders(Locate(l), side) {
-                digest.order(Locate(l), side, o.price, o.order_ref, o.open);
-                resting += 1;
-            }
-        }
-    }
-    (digest.finish(), resting)
 }

@@ -1,17 +1,19 @@
-//! The second subscriber, in a thread of the demo: rebuilds the books and shows them live.
+//! The second subscriber, in a thread of the demo: a recorder that also rebuilds the books and shows them live.
 
-use super::plan::Plan;
-use crate::cli::interrupt::Interrupt;
-use crate::cli::mirror::SessionLog;
+use super::Arguments;
+use super::expect::Observed;
+use super::plan::{Plan, SUBSCRIBERS};
+use crate::cli::audit::Book;
 use crate::cli::text::money;
-use anyhow::bail;
+use crate::cli::witness::recorder::{Files, Recorder, Source};
+use anyhow::{Context, bail};
 use rialto_base::clock::{Clock, SystemClock};
-use rialto_base::types::SessionName;
+use rialto_base::types::{Locate, SessionName};
 use rialto_client::subscriber::{
-    BookMirror, Execution, FeedCounters, FeedHandler, FeedListener, FeedOptions, MirrorListener,
+    Bbo, BookMirror, Execution, FeedCounters, FeedListener, FeedOptions, MirrorListener,
 };
 use rialto_load::Tally;
-use rialto_net::{AnyPort, LossyPort, UdpPort};
+use rialto_net::UdpPort;
 use rialto_node::text::grouped;
 use std::io::{IsTerminal, Write};
 use std::net::SocketAddrV4;
@@ -29,91 +31,83 @@ struct Shared {
     answered: AtomicU64,
     executions: AtomicU64,
     until: AtomicU64,
-    sessions: AtomicU64,
 }
 
 /// The thread and what it is told.
 pub struct Viewer {
-    thread: JoinHandle<Viewed>,
+    thread: JoinHandle<std::io::Result<Viewed>>,
     shared: Arc<Shared>,
-    clock: SystemClock,
 }
 
 /// What it saw.
-pub struct Viewed {
-    /// Counters of the feed.
-    pub counters: FeedCounters,
-    /// Digest of the books.
-    pub digest: u64,
-    /// The sessions it followed.
-    pub sessions: SessionLog,
-    /// First contradiction in the feed.
-    pub error: Option<String>,
-}
-
 #[derive(Default)]
-struct Trades {
-    count: u64,
-    last: Option<Execution>,
+pub struct Viewed {
+    /// Its books at the end.
+    pub book: Book,
+    /// Executions of resting orders, and their shares.
+    pub matches: u64,
+    pub shares: u64,
+    /// Only for recorded orders.
+    pub observed: Option<Observed>,
+    /// A message contradicted the earlier ones.
+    pub has_contradiction: bool,
 }
 
-impl MirrorListener for Trades {
+impl MirrorListener for Viewed {
     fn on_execution(&mut self, execution: &Execution) {
-        self.count += 1;
-        self.last = Some(*execution);
+        self.matches += 1;
+        self.shares += u64::from(execution.quantity.0);
+        if let Some(observed) = &mut self.observed {
+            observed.add_execution(execution);
+        }
+    }
+
+    fn on_bbo(&mut self, _locate: Locate, bbo: &Bbo, _timestamp: u64) {
+        if let Some(observed) = &mut self.observed {
+            observed.add_quote(bbo);
+        }
     }
 }
 
 struct Listener {
     mirror: BookMirror,
-    trades: Trades,
-    sessions: SessionLog,
-    error: Option<String>,
+    viewed: Viewed,
 }
 
 impl FeedListener for Listener {
-    fn on_message(&mut self, sequence: u64, payload: &[u8], end_of_packet: bool) {
-        self.sessions.message(sequence, payload);
-        if let Err(e) = self.mirror.apply(payload, end_of_packet, &mut self.trades)
-            && self.error.is_none()
-        {
-            self.error = Some(format!("message {sequence}: {e}"));
-        }
+    fn on_message(&mut self, _sequence: u64, payload: &[u8], end_of_packet: bool) {
+        let applied = self.mirror.apply(payload, end_of_packet, &mut self.viewed);
+        self.viewed.has_contradiction |= applied.is_err();
     }
 
-    fn on_session(&mut self, session: SessionName) {
-        self.sessions.begin(session);
+    fn on_session(&mut self, _session: SessionName) {
         self.mirror.clear();
-    }
-
-    fn on_end(&mut self, next: u64) {
-        self.sessions.end(next);
     }
 }
 
 impl Viewer {
     /// Joins the groups and starts the thread.
-    pub fn start(plan: &Plan, clock: SystemClock, loss_ppm: u32) -> anyhow::Result<Viewer> {
-        let lossy = |port: UdpPort, seed| match loss_ppm {
-            0 => AnyPort::Udp(port),
-            ppm => AnyPort::Lossy(LossyPort::new(port, seed, ppm)),
+    pub fn start(a: &Arguments, plan: &Plan, clock: SystemClock) -> anyhow::Result<Viewer> {
+        let source = Source {
+            ports: [
+                UdpPort::join(plan.groups[0], plan.own)?,
+                UdpPort::join(plan.groups[1], plan.own)?,
+                UdpPort::bind(SocketAddrV4::new(plan.own, 0))?,
+            ],
+            repair_servers: plan.nodes.iter().map(|node| node.repair).collect(),
+            options: FeedOptions::default(),
+            loss_ppm: a.loss,
+            loss_seed: 71, // other losses than those of the first subscriber
         };
-        let interface = plan.own;
-        let feed = FeedHandler::new(
-            lossy(UdpPort::join(plan.groups[0], interface)?, 71),
-            lossy(UdpPort::join(plan.groups[1], interface)?, 72),
-            lossy(UdpPort::bind(SocketAddrV4::new(interface, 0))?, 73),
-            plan.nodes.iter().map(|node| node.repair).collect(),
-            FeedOptions::default(),
-        );
-        let shared = Arc::new(Shared::default());
-        shared.until.store(u64::MAX, Ordering::Relaxed);
-        shared.sessions.store(u64::MAX, Ordering::Relaxed);
-        let (told, time) = (shared.clone(), clock);
+        let files = Files::create(&plan.dir, SUBSCRIBERS[1], a.several_days())?;
+        let observed = a.data.is_some().then(Observed::default);
+        let viewed = Viewed { observed, ..Viewed::default() };
+        let shared = Arc::new(Shared { until: u64::MAX.into(), ..Shared::default() });
+        let told = shared.clone();
         let thread = std::thread::Builder::new()
             .name("viewer".into())
-            .spawn(move || follow(feed, told, time))?;
-        Ok(Viewer { thread, shared, clock })
+            .spawn(move || follow(Recorder::new(source, files), viewed, &told, clock))?;
+        Ok(Viewer { thread, shared })
     }
 
     /// Shows it the brokers' figures.
@@ -123,78 +117,62 @@ impl Viewer {
         self.shared.executions.store(tally.executions, Ordering::Relaxed);
     }
 
-    /// Lets it go on to message `next - 1` and takes what it saw.
-    pub fn finish(self, next: u64, interrupt: &Interrupt) -> anyhow::Result<Viewed> {
+    /// Tells it to end when it has all messages before `next`.
+    pub fn end_before(&self, next: u64) {
         self.shared.until.store(next, Ordering::Release);
-        self.join(&format!("message {next} of the feed"), interrupt)
     }
 
-    /// Lets it go on to the end of `days` sessions and takes what it saw.
-    pub fn finish_days(self, days: u64, interrupt: &Interrupt) -> anyhow::Result<Viewed> {
-        self.shared.sessions.store(days, Ordering::Release);
-        self.join("the end of its last day", interrupt)
+    /// True when [`Viewer::join`] would not wait.
+    pub fn has_ended(&self) -> bool {
+        self.thread.is_finished()
     }
 
-    fn join(self, wanted: &str, interrupt: &Interrupt) -> anyhow::Result<Viewed> {
-        let since = self.clock.now();
-        while !self.thread.is_finished() {
-            if self.clock.now().since(since) > 60_000_000_000 {
-                bail!("the viewer did not reach {wanted} within 60 s");
-            }
-            interrupt.check()?;
-            std::thread::sleep(Duration::from_millis(10));
-        }
+    /// Waits for its end, and takes what it saw.
+    pub fn join(self) -> anyhow::Result<Viewed> {
         match self.thread.join() {
-            Ok(viewed) => Ok(viewed),
+            Ok(viewed) => viewed.context("cannot write the viewer's evidence file"),
             Err(_) => bail!("the viewer panicked; see the reason above"),
         }
     }
 }
 
-fn follow(mut feed: FeedHandler<AnyPort>, shared: Arc<Shared>, clock: SystemClock) -> Viewed {
-    let mut listener = Listener {
-        mirror: BookMirror::new(1 << 16),
-        trades: Trades::default(),
-        sessions: SessionLog::default(),
-        error: None,
-    };
+fn follow(
+    mut recorder: Recorder,
+    viewed: Viewed,
+    shared: &Shared,
+    clock: SystemClock,
+) -> std::io::Result<Viewed> {
+    let mut listener = Listener { mirror: BookMirror::new(1 << 16), viewed };
     let mut screen = Screen { terminal: std::io::stdout().is_terminal(), lines: 0 };
     let start = clock.now();
     let interval = if screen.terminal { 200_000_000 } else { 1_000_000_000 };
     let mut next_view = start.plus(interval);
-    while feed.next() < shared.until.load(Ordering::Acquire)
-        && listener.sessions.ended() < shared.sessions.load(Ordering::Acquire)
-    {
+    while !recorder.is_done(shared.until.load(Ordering::Acquire)) {
         let now = clock.now();
-        if feed.poll(now, &mut listener) == 0 {
+        if recorder.poll(now, &mut listener)? == 0 {
             std::thread::sleep(Duration::from_micros(500));
         }
         if now >= next_view {
             next_view = now.plus(interval);
-            screen.show(&view(now.since(start), &feed, &listener, &shared));
+            screen.show(&view(now.since(start), recorder.feed().counters(), &listener, shared));
         }
     }
-    listener.mirror.end_of_command(&mut listener.trades);
-    Viewed {
-        counters: feed.counters(),
-        digest: listener.mirror.digest(),
-        sessions: listener.sessions,
-        error: listener.error,
-    }
+    recorder.finish(clock.now())?;
+    listener.mirror.end_of_command(&mut listener.viewed);
+    Ok(Viewed { book: Book::of_mirror(&listener.mirror), ..listener.viewed })
 }
 
-fn view(ns: u64, feed: &FeedHandler<AnyPort>, seen: &Listener, shared: &Shared) -> Vec<String> {
+fn view(ns: u64, feed: FeedCounters, seen: &Listener, shared: &Shared) -> Vec<String> {
     let get = |counter: &AtomicU64| grouped(counter.load(Ordering::Relaxed));
-    let c = feed.counters();
     let mut lines = vec![format!(
         "{:>3} s  sent {:>9}  answered {:>9}  executions {:>8}  |  feed {:>9}  gaps {}  repaired {}",
         ns / 1_000_000_000,
         get(&shared.sent),
         get(&shared.answered),
         get(&shared.executions),
-        grouped(c.messages),
-        c.gaps,
-        c.repaired
+        grouped(feed.messages),
+        feed.gaps,
+        feed.repaired
     )];
     for (locate, symbol) in seen.mirror.symbols().take(SHOWN) {
         let Some(bbo) = seen.mirror.bbo(locate) else { continue };

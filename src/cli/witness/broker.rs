@@ -3,6 +3,9 @@
 //! Orders, cancels and reductions are those of the synthetic flow; some cancels become replaces, now
 //! and then a session asks a query. While the exchange is silent a session fills its window and then
 //! passes rows over: nobody queues quotes for an exchange that does not answer.
+//!
+//! They do not use the driver of `rialto load`. It measures a rate, so it waits at a full window and sends the rows late. It
+//! also sends no replaces or queries, and does not show the copies of a report that the library drops.
 
 use super::evidence::{EvidenceWriter, Witness};
 use super::tap::{SharedCopies, TapPort};
@@ -92,7 +95,6 @@ const SECONDS: u64 = 7_200;
 
 pub fn run(a: Arguments, interrupt: &Interrupt) -> anyhow::Result<ExitCode> {
     let config = Config::load(&a.config)?;
-    std::fs::create_dir_all(&a.out)?;
     let clock = SystemClock::new();
     let mut sessions = sessions(&a, &config)?;
     let symbols: Vec<Symbol> = config.symbols.iter().map(|s| s.symbol).collect();
@@ -181,12 +183,11 @@ fn sessions(a: &Arguments, config: &Config) -> anyhow::Result<Vec<Session>> {
         let copies = SharedCopies::default();
         copies.borrow_mut().with_mac(a.mac);
         let port = UdpPort::bind(SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, 0))?;
-        let path = a.out.join(format!("{}.evidence", user.text()));
         sessions.push(Session {
             user: user.text(),
             broker: Broker::new(settings, TapPort::new(port, copies.clone()))?,
             copies,
-            file: EvidenceWriter::create(&path, Witness::Broker, &user.text())?,
+            file: EvidenceWriter::create(&a.out, Witness::Broker, &user.text())?,
             sent: 0,
             entered: false,
             heard: 0,

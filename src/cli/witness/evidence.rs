@@ -24,6 +24,16 @@ pub enum Witness {
     Subscriber = b'S',
 }
 
+/// The file of the session or subscriber `name` in `dir`.
+pub fn path(dir: &Path, name: &str) -> PathBuf {
+    dir.join(format!("{name}.evidence"))
+}
+
+/// Where the files of one of several days are within `dir`. Days count from 1.
+pub fn day_directory(dir: &Path, day: u64) -> PathBuf {
+    dir.join(format!("day-{day}"))
+}
+
 /// Writes one file.
 pub struct EvidenceWriter {
     out: BufWriter<File>,
@@ -33,10 +43,13 @@ pub struct EvidenceWriter {
 }
 
 impl EvidenceWriter {
-    /// Creates the file; one that is there already is evidence and is not touched.
-    pub fn create(path: &Path, witness: Witness, name: &str) -> anyhow::Result<EvidenceWriter> {
-        let file =
-            File::create_new(path).with_context(|| format!("cannot create {}", path.display()))?;
+    /// Creates the file of `name` in `dir`, and `dir` if it is missing. A file that is there already is evidence: it is
+    /// not touched, and that is an error.
+    pub fn create(dir: &Path, witness: Witness, name: &str) -> anyhow::Result<EvidenceWriter> {
+        let path = path(dir, name);
+        let file = std::fs::create_dir_all(dir)
+            .and_then(|()| File::create_new(&path))
+            .with_context(|| format!("cannot create {}", path.display()))?;
         let mut writer = EvidenceWriter {
             out: BufWriter::with_capacity(BUFFER, file),
             records: 0,
@@ -205,12 +218,11 @@ mod tests {
     use super::*;
 
     fn written(dir: &Path) -> PathBuf {
-        let path = dir.join("a.evidence");
-        let mut writer = EvidenceWriter::create(&path, Witness::Broker, "ALFA01").unwrap();
+        let mut writer = EvidenceWriter::create(dir, Witness::Broker, "ALFA01").unwrap();
         writer.append(b'M', Nanos(7), &[&5u64.to_le_bytes(), b"abc"]).unwrap();
         writer.append(b'G', Nanos(8), &[b"S"]).unwrap();
         writer.finish(Nanos(9), &[1, 2]).unwrap();
-        path
+        path(dir, "ALFA01")
     }
 
     fn read(path: &Path) -> anyhow::Result<Vec<(u8, u64, Vec<u8>)>> {
@@ -233,7 +245,8 @@ mod tests {
         assert_eq!(records[2].2[FIGURES..], [1u64.to_le_bytes(), 2u64.to_le_bytes()].concat());
         let reader = EvidenceReader::open(&path).unwrap();
         assert_eq!((reader.witness, reader.name.as_str()), (Witness::Broker, "ALFA01"));
-        assert!(EvidenceWriter::create(&path, Witness::Broker, "X").is_err(), "evidence stays");
+        let again = EvidenceWriter::create(dir.path(), Witness::Broker, "ALFA01");
+        assert!(again.is_err(), "evidence stays");
     }
 
     #[test]

@@ -1,19 +1,19 @@
-//! A subscriber that writes down every message of the feed.
+//! `rialto witness feed`: a recorder in a process of its own, and when it ends.
 
-use super::evidence::{EvidenceWriter, Witness};
-use super::tap::{SharedCopies, TapPort};
+use super::recorder::{Files, Recorder, Source};
 use super::{PATIENCE_NS, QUIET_NS};
 use crate::cli::interrupt::Interrupt;
 use clap::Args;
 use rialto_base::clock::{Clock, SystemClock};
-use rialto_base::types::*;
-use rialto_client::subscriber::{FeedHandler, FeedListener, FeedOptions};
+use rialto_client::subscriber::FeedOptions;
 use rialto_control::config::Config;
-use rialto_net::{AnyPort, LossyPort, UdpPort};
+use rialto_net::UdpPort;
 use rialto_node::say;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::path::PathBuf;
 use std::process::ExitCode;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 #[derive(Args, Debug)]
@@ -38,88 +38,38 @@ pub struct Arguments {
     interface: Option<Ipv4Addr>,
     #[command(flatten)]
     lines: crate::cli::feed::LineInterfaces,
-}
-
-struct Keeper {
-    file: EvidenceWriter,
-    copies: SharedCopies,
-    now: Nanos,
-    fault: Option<std::io::Error>,
-}
-
-impl Keeper {
-    fn keep(&mut self, letter: u8, parts: &[&[u8]]) {
-        if let Err(e) = self.file.append(letter, self.now, parts) {
-            self.fault.get_or_insert(e);
-        }
-    }
-}
-
-impl FeedListener for Keeper {
-    fn on_message(&mut self, sequence: u64, payload: &[u8], _end_of_packet: bool) {
-        self.keep(b'F', &[&sequence.to_le_bytes(), payload]);
-    }
-
-    fn on_session(&mut self, session: SessionName) {
-        self.copies.borrow_mut().follow(session);
-        self.keep(b'V', &[session.text().as_bytes()]);
-    }
-
-    fn on_lost(&mut self, from: u64, count: u64) {
-        self.keep(b'Y', &[&from.to_le_bytes(), &count.to_le_bytes()]);
-    }
+    /// Record N days, each in a directory of its own, and exit at the end of the last one
+    #[arg(long, hide = true, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=30))]
+    days: Option<u64>,
+    /// Read a number from standard input, and exit when all messages before it are recorded. Exit
+    /// at once if the input ends without a number
+    #[arg(long, hide = true)]
+    until_input: bool,
 }
 
 pub fn run(a: Arguments, interrupt: &Interrupt) -> anyhow::Result<ExitCode> {
-    let config = Config::load(&a.config)?;
-    std::fs::create_dir_all(&a.out)?;
-    let path = a.out.join(format!("{}.evidence", a.name));
-    let clock = SystemClock::new();
-    let copies = SharedCopies::default();
-    let mut keeper = Keeper {
-        file: EvidenceWriter::create(&path, Witness::Subscriber, &a.name)?,
-        copies: copies.clone(),
-        now: clock.now(),
-        fault: None,
-    };
-    let port = |port: UdpPort, salt: u64| {
-        let port = match a.loss_ppm {
-            0 => AnyPort::Udp(port),
-            ppm => AnyPort::Lossy(LossyPort::new(port, salt, ppm)),
-        };
-        TapPort::new(port, copies.clone())
-    };
-    let interface = a.interface.unwrap_or(config.feed.interface);
-    let lines = a.lines.or_of(Some(&config)).map(|own| own.unwrap_or(interface));
-    let mut feed = FeedHandler::new(
-        port(UdpPort::join(config.feed.a, lines[0])?, 1),
-        port(UdpPort::join(config.feed.b, lines[1])?, 2),
-        port(UdpPort::bind(SocketAddrV4::new(interface, 0))?, 3),
-        config.repair_servers(),
-        // An exchange that recovers is silent: nothing is given up meanwhile.
-        FeedOptions { from: a.from, give_up_ns: PATIENCE_NS, ..FeedOptions::default() },
-    );
+    let source = source(&a)?;
+    let mut recorder = Recorder::new(source, Files::create(&a.out, &a.name, a.days)?);
     say!("listening");
+    let until = Arc::new(AtomicU64::new(u64::MAX));
+    if a.until_input {
+        let until = until.clone();
+        std::thread::spawn(move || until.store(read_number().unwrap_or(0), Ordering::Release));
+    }
 
+    let clock = SystemClock::new();
     let (mut next, mut moved, mut stopping) = (0, clock.now(), None);
-    loop {
-        keeper.now = clock.now();
-        let work = feed.poll(keeper.now, &mut keeper);
-        if let Some(error) = keeper.fault.take() {
-            return Err(error.into());
-        }
-        for number in std::mem::take(&mut copies.borrow_mut().conflicts) {
-            keeper.keep(b'X', &[&number.to_le_bytes()]);
-        }
+    while !recorder.is_done(until.load(Ordering::Acquire)) {
+        let now = clock.now();
+        let work = recorder.poll(now, &mut |_, _: &[u8], _| {})?;
+        let feed = recorder.feed();
         if feed.next() != next {
-            (next, moved) = (feed.next(), keeper.now);
+            (next, moved) = (feed.next(), now);
         }
         if interrupt.signal().is_some() {
-            let since = *stopping.get_or_insert(keeper.now);
-            let quiet = feed.missing() == 0 && keeper.now.since(moved) > QUIET_NS;
-            if (quiet && keeper.now.since(since) > QUIET_NS)
-                || keeper.now.since(since) > PATIENCE_NS
-            {
+            let since = *stopping.get_or_insert(now);
+            let quiet = feed.missing() == 0 && now.since(moved) > QUIET_NS;
+            if (quiet && now.since(since) > QUIET_NS) || now.since(since) > PATIENCE_NS {
                 break;
             }
         }
@@ -127,10 +77,9 @@ pub fn run(a: Arguments, interrupt: &Interrupt) -> anyhow::Result<ExitCode> {
             std::thread::sleep(Duration::from_micros(200));
         }
     }
+    recorder.finish(clock.now())?;
+    let feed = recorder.feed();
     let c = feed.counters();
-    let repeated = copies.borrow().repeated;
-    let figures = [feed.next(), feed.missing(), c.gaps, c.repaired, c.lost, repeated];
-    keeper.file.finish(clock.now(), &figures)?;
     say!(
         "{}: {} messages, {} gaps, {} repaired, {} lost, {} missing",
         a.name,
@@ -145,4 +94,28 @@ pub fn run(a: Arguments, interrupt: &Interrupt) -> anyhow::Result<ExitCode> {
         return Ok(ExitCode::from(1));
     }
     Ok(if feed.missing() == 0 && c.lost == 0 { ExitCode::SUCCESS } else { ExitCode::from(1) })
+}
+
+/// Joins the feed of the configuration.
+fn source(a: &Arguments) -> anyhow::Result<Source> {
+    let config = Config::load(&a.config)?;
+    let interface = a.interface.unwrap_or(config.feed.interface);
+    let lines = a.lines.or_of(Some(&config)).map(|own| own.unwrap_or(interface));
+    Ok(Source {
+        ports: [
+            UdpPort::join(config.feed.a, lines[0])?,
+            UdpPort::join(config.feed.b, lines[1])?,
+            UdpPort::bind(SocketAddrV4::new(interface, 0))?,
+        ],
+        repair_servers: config.repair_servers(),
+        // An exchange that recovers is silent: nothing is given up meanwhile.
+        options: FeedOptions { from: a.from, give_up_ns: PATIENCE_NS, ..FeedOptions::default() },
+        loss_ppm: a.loss_ppm,
+        loss_seed: 1,
+    })
+}
+
+/// Waits for the first line of standard input.
+fn read_number() -> Option<u64> {
+    std::io::stdin().lines().next()?.ok()?.parse().ok()
 }

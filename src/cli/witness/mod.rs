@@ -1,9 +1,10 @@
-//! `rialto witness` (not in the help): brokers and subscribers of the suites, in processes of their own,
-//! that keep evidence of all they sent and received. `rialto audit` holds it against the logs.
+//! `rialto witness` (not in the help): brokers and subscribers of the suites and the demo, in processes of their
+//! own, that keep evidence of all they sent and received. `rialto audit` holds it against the logs.
 
 mod broker;
 pub mod evidence;
 mod feed;
+pub mod recorder;
 pub mod records;
 mod tap;
 
