@@ -23,7 +23,6 @@ mod load;
 mod log;
 mod man;
 mod minutes;
-mod mirror;
 mod order;
 mod plan;
 mod record;
@@ -83,8 +82,6 @@ enum Command {
     #[command(hide = true)]
     Keeper(keeper::Arguments),
     #[command(hide = true)]
-    Mirror(mirror::Arguments),
-    #[command(hide = true)]
     Witness(witness::Arguments),
     #[command(hide = true)]
     Fill(fill::Arguments),
@@ -122,7 +119,6 @@ pub fn run(arguments: Arguments) -> anyhow::Result<ExitCode> {
         Command::Capture(a) => capture::run(a),
         Command::Completions(a) => man::completions(a),
         Command::Man(a) => man::man(a),
-        Command::Mirror(a) => mirror::run(a),
         Command::Witness(a) => witness::run(a),
         Command::Shadow(a) => shadow::run(a),
         Command::Keeper(a) => keeper::run(a),
