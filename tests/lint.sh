@@ -3,7 +3,8 @@
 # linters, and are left out.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-. tests/programs.sh
+# tests/run installs the linters.
+[ -n "${RIALTO_SUITE:-}" ] || exec tests/run lint
 
 # The repository's files, also those that are not committed yet, without the older ones.
 files() { git ls-files --cached --others --exclude-standard | grep -vxFf tests/unlinted.txt; }
@@ -28,6 +29,7 @@ ruff check --no-cache .
 ruff format --no-cache --check .
 mypy --strict --ignore-missing-imports --cache-dir "$TMPDIR/mypy" \
     examples/{certify,client}.py client/python/rialto.pyi interop/python/itchfeed_dump.py tests/sim.py \
+    tests/suites/cases/users.py \
     tests/{cache,harness,interface,runner} tests/booted/{image,guest,flow,appliance,trunk}.py
 
 cargo fmt --all --check

@@ -71,7 +71,7 @@ enum Command {
     Mutate(mutate::MutateArgs),
     /// Attacks a running venue, and measures the effect on honest brokers
     Flood(flood::FloodArgs),
-    /// Sends hostile Ethernet frames to a venue over AF_XDP (see tests/frames.sh)
+    /// Sends hostile Ethernet frames to a venue over AF_XDP (see tests/suites/test_frames.py)
     Frames(frames::FramesArgs),
     /// Answers the TCP connection that `frames` uses
     #[command(hide = true)]

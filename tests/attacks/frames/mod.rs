@@ -1,6 +1,6 @@
 //! `frames`: hostile Ethernet frames at a venue over AF_XDP, from the other end of its wire.
 //!
-//! Consumes a running venue (tests/frames.sh starts it, honest brokers, and afterwards holds what they
+//! Consumes a running venue (tests/suites/test_frames.py starts it, honest brokers, and afterwards holds what they
 //! wrote down against the logs); hears their frames, sends mutants of them, and asks of each frame what
 //! the XDP program says of it (`BPF_PROG_TEST_RUN`) and what a plain model says. Produces tables. Fails
 //! when the two differ, when a frame is not accounted for, when a reason to refuse was never met, or when
