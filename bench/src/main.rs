@@ -63,7 +63,7 @@ enum Command {
     Path(wire::path::PathArgs),
     /// Times `rialto replay` and the shadow on a day with a million resting orders, also beside another release
     Replay(replay::ReplayArgs),
-    /// Times the report and the files of days with 1 and 10 million commands, beside a bare reading of the log
+    /// Times the report and the files of days with 3 and 30 million commands, beside a bare reading of the log
     Records(records::RecordsArgs),
     /// Writes a stream file
     Stream(StreamArgs),

@@ -7,6 +7,10 @@
 //! Produces a table of order -> Accepted times and their ratios. Fails on what must not happen at all:
 //! an order without an answer, a hole in the reports, a lost session. Times are told, not judged.
 
+use crate::runner::Format::{Ratio, Time};
+use crate::runner::Quantile::{self, P50, P99};
+use crate::runner::aim::at_most;
+use crate::runner::{Record, Rounds, Series, histogram, ratio, table};
 use clap::{Args, ValueEnum};
 use hdrhistogram::Histogram;
 use rialto_base::clock::{Clock, SystemClock};
@@ -164,7 +168,7 @@ pub fn run(args: &FloodArgs) -> Result<(), String> {
     }
     println!(
         "2 brokers x {} orders/s open loop, attacker {} datagrams/s; {} rounds of each kind, {} s quiet, \
-         {} s beside (the attacker sends to a socket where nobody reads), {} s attacked; us of all rounds, \
+         {} s beside (the attacker sends to a socket where nobody reads), {} s attacked; times of all rounds, \
          ratios: medians over rounds",
         args.rate, args.attack_rate, args.rounds, args.seconds, args.seconds, args.seconds
     );
@@ -174,16 +178,13 @@ pub fn run(args: &FloodArgs) -> Result<(), String> {
         std::net::SocketAddr::V4(at) => at,
         at => return Err(format!("{at} is no IPv4 address")),
     };
-    let mut rounds: [Vec<Round>; KINDS.len()] = Default::default();
-    for _ in 0..args.rounds {
-        for (kind, rounds) in KINDS.iter().zip(&mut rounds) {
-            let quiet = part(&mut traders, &clock, args)?;
-            let mut under = |aim| attacked(*kind, aim, &mut traders, &clock, args);
-            let beside = under(elsewhere)?;
-            rounds.push([quiet, beside, under(args.gateway)?]);
-        }
-    }
-    table(&rounds);
+    let series = Rounds::new(args.rounds).run(KINDS, |kind, _| {
+        let quiet = part(&mut traders, &clock, args)?;
+        let mut under = |aim| attacked(*kind, aim, &mut traders, &clock, args);
+        Ok([quiet, under(elsewhere)?, under(args.gateway)?])
+    })?;
+    let records = KINDS.into_iter().zip(&series).map(|(kind, rounds)| record(kind, rounds));
+    print!("{}", table("", &Vec::from_iter(records)));
     let mut faults = Vec::new();
     for (trader, user) in traders.iter().zip(["ALFA01", "BRVO01"]) {
         println!("{user}: {} orders, {} answered", trader.sent, trader.answered);
@@ -244,44 +245,27 @@ const QUIET: usize = 0;
 const BESIDE: usize = 1;
 const ATTACKED: usize = 2;
 
-/// A line a kind: times of all its rounds together, ratios as medians over the rounds.
-fn table(rounds: &[Vec<Round>; KINDS.len()]) {
-    println!(
-        "{:<12}{:>20}{:>20}{:>20}{:>12}{:>12}{:>12}",
-        "us p50 / p99", "quiet", "beside", "attacked", "/ quiet p50", "p99", "/ beside p99"
-    );
-    let us = |times: &Histogram<u64>, q| times.value_at_quantile(q) as f64 / 1_000.0;
-    for (kind, rounds) in KINDS.iter().zip(rounds) {
-        print!("{:<12}", name(*kind));
-        for part in [QUIET, BESIDE, ATTACKED] {
-            let mut all = histogram();
-            rounds.iter().for_each(|round| all += &round[part]);
-            print!("{:>10.1} /{:>8.1}", us(&all, 0.5), us(&all, 0.99));
+/// The times of all rounds of one kind together, and their ratios as medians over the rounds.
+fn record(kind: Kind, rounds: &Series<Round>) -> Record {
+    let mut record = Record::new(name(kind));
+    for (part, name) in [(QUIET, "quiet"), (BESIDE, "beside"), (ATTACKED, "attacked")] {
+        let mut all = histogram();
+        rounds.iter().for_each(|round| all += &round[part]);
+        for q in [P50, P99] {
+            record = record.column(&format!("{name} {}", q.name()), Time, q.of(&all));
         }
-        let ratio = |base: usize, q| {
-            let of = |round: &Round| us(&round[ATTACKED], q) / us(&round[base], q).max(0.001);
-            let mut ratios: Vec<f64> = rounds.iter().map(of).collect();
-            ratios.sort_by(f64::total_cmp);
-            ratios.get(ratios.len() / 2).copied().unwrap_or(0.0)
-        };
-        let p99 = ratio(QUIET, 0.99);
-        println!(
-            "{:>12.2}{:>12.2}{:>12.2}  {}",
-            ratio(QUIET, 0.5),
-            p99,
-            ratio(BESIDE, 0.99),
-            if p99 <= P99_RATIO_MAX { "held" } else { "MISSED" }
-        );
     }
-    println!("(held: p99 attacked at most {P99_RATIO_MAX} x quiet)");
+    let to = |base: usize, q: Quantile| {
+        rounds.median(|round| ratio(q.of(&round[ATTACKED]) as f64, q.of(&round[base]) as f64))
+    };
+    record
+        .column("p50 / quiet", Ratio, to(QUIET, P50))
+        .column("p99 / beside", Ratio, to(BESIDE, P99))
+        .notes([at_most("p99 / quiet:", to(QUIET, P99), P99_RATIO_MAX, "").to_string()])
 }
 
 fn name(kind: Kind) -> String {
     kind.to_possible_value().map_or_else(String::new, |value| value.get_name().to_string())
-}
-
-fn histogram() -> Histogram<u64> {
-    Histogram::new_with_bounds(1, 60_000_000_000, 3).expect("constant bounds")
 }
 
 /// One part of the run: orders on the schedule, whatever the answers do; then all answers.
