@@ -144,6 +144,10 @@ impl<P: Port> Port for TapPort<P> {
     fn dropped(&self) -> u64 {
         self.inner.dropped()
     }
+
+    fn renew(&mut self) {
+        self.inner.renew();
+    }
 }
 
 #[cfg(test)]
