@@ -77,7 +77,8 @@ pub struct Arguments {
     /// Orders per second; with --serve 300 unless given
     #[arg(long, default_value = "10000", default_value_if("serve", "true", "300"), value_parser = clap::value_parser!(u64).range(1..=10_000_000))]
     rate: u64,
-    /// How long to send orders, in seconds; with --day the length of the day, 50 unless given
+    /// How long to send orders, in seconds; with --day the length of the day, 50 unless given. The audit at
+    /// the end needs disk and memory for each order, so use `rialto load` for a run of hours
     #[arg(long, default_value = "10", default_value_if("day", "true", "50"), value_parser = clap::value_parser!(u64).range(1..=86_400))]
     seconds: u64,
     /// Play one trading day with a few orders, and explain its auctions, order types and fees
