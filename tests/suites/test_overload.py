@@ -4,7 +4,7 @@ import json
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from harness import Api, Venue, config, gateways, until
+from harness import Api, Venue, Witnesses, config, gateways, until
 from harness.gateways import Fix, Soup, order
 
 OVERLOADED = (0x0028).to_bytes(2)
@@ -69,3 +69,18 @@ def test_a_pause_under_load_leaves_no_order_open_and_no_message_unanswered():
         assert figures["answered"] == figures["sent"] and figures["lost"] == figures["left_open"] == 0
         assert figures["feed"]["differences"] == 0 and "most often: the venue is overloaded" in load.output()
         until("every cancel is applied", lambda: node.status()["open_orders"] == 0)
+
+
+def test_the_audit_accepts_that_a_throttled_query_is_not_applied():
+    settings = config.for_witnesses(sessions=1, symbols=1)
+    # A witness's thousandth message is a query. It is above the burst, and below twice the burst, where it would be dropped.
+    settings["session"][0] |= {"rate": 1, "burst": 700}
+    with Venue(settings) as venue:
+        (node,) = venue.nodes
+        node.start()
+        witnesses = Witnesses(venue)
+        (broker,) = witnesses.brokers(1, 2_000, 1, "--messages", 1_100)
+        broker.expect("idle")
+        witnesses.stop()
+        node.stop()
+        assert witnesses.audit(node)["not_applied"] == 1

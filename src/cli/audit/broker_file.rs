@@ -20,6 +20,8 @@ pub struct Message {
     pub conclusion: u8,
     /// How often the log says that it was applied.
     pub applied: u8,
+    /// It is a query that the gateway has throttled. It has no URN for a Rejected, so its refusal is an N.
+    pub is_throttled_query: bool,
 }
 
 /// One order, by URN.
@@ -160,7 +162,12 @@ impl BrokerFile {
             }
             *order = Order { sequence, sent, entered, ..Order::default() };
         }
-        self.messages.push(Message { inbound, conclusion: 0, applied: 0 });
+        self.messages.push(Message {
+            inbound,
+            conclusion: 0,
+            applied: 0,
+            is_throttled_query: false,
+        });
     }
 
     fn order(&mut self, urn: Urn) -> &mut Order {

@@ -68,6 +68,8 @@ pub(super) fn applied(
         return;
     };
     message.applied = message.applied.saturating_add(1);
+    message.is_throttled_query =
+        head.verdict == Verdict::Throttled as u8 && matches!(body, MessageBody::Query);
     if message.applied > 1 {
         told.doubled += 1;
         faults.add(|| format!("the log applied message {sequence} of {name} twice"));
@@ -113,6 +115,7 @@ pub(super) fn conclusions(
                         )
                     });
                 }
+                b'N' if message.is_throttled_query => {}
                 // W: the day ended before the message.
                 how @ (b'N' | b'W') if message.applied > 0 => {
                     faults.add(|| {
