@@ -137,6 +137,9 @@ pub fn run(args: &ClusterArgs) -> Result<(), String> {
         return peer::run(args, dir, plan);
     }
     let against = args.against.plan(&plan)?;
+    if against.is_some() && !args.voters.iter().any(|voters| voters == "3") {
+        return Err("--against compares three voters: add 3 to --voters".into());
+    }
     let cpus = core_affinity::get_core_ids().unwrap_or_default().into_iter().map(|core| core.id);
     let spare =
         Vec::from_iter(cpus.filter(|id| ![plan.cpus.server, plan.cpus.client].contains(id)));
