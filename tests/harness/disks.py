@@ -33,7 +33,7 @@ class Disk:
 
 
 @contextmanager
-def _mounted(directory: Path, *arguments: Word) -> Iterator[None]:
+def _mounted(directory: Path, *arguments: Word, stays_in_use: bool = True) -> Iterator[None]:
     directory.mkdir(exist_ok=True)
     try:
         run("mount", *arguments, directory)
@@ -42,24 +42,23 @@ def _mounted(directory: Path, *arguments: Word) -> Iterator[None]:
         # Unchecked, because the failure may be that of `mount`.
         subprocess.run(["umount", "--lazy", directory])
         raise
-    # Lazy, because a node may still have files open.
-    run("umount", "--lazy", directory)
+    run("umount", *["--lazy"] * stays_in_use, directory)
 
 
 @contextmanager
-def tmpfs(directory: Path, size_mib: int = 1024) -> Iterator[Disk]:
-    """Mounts an empty file system whose size a test can change."""
-    with _mounted(directory, "-t", "tmpfs", "-o", f"size={size_mib}m", "tmpfs"):
+def tmpfs(directory: Path, size_mib: int = 1024, *, stays_in_use: bool = True) -> Iterator[Disk]:
+    """Mounts an empty file system whose size a test can change. Unless it `stays_in_use`, an open file fails the end."""
+    with _mounted(directory, "-t", "tmpfs", "-o", f"size={size_mib}m", "tmpfs", stays_in_use=stays_in_use):
         yield Disk(directory)
 
 
 @contextmanager
 def ext4(directory: Path, size_mib: int) -> Iterator[None]:
-    """Mounts an empty file system that can be `frozen`. The kernel frees its loop device when its last file is closed."""
+    """Mounts an empty file system that can be `frozen`. A file that is still open at the end is a failure."""
     image = directory.with_suffix(".img")
     run("truncate", "--size", f"{size_mib}M", image)
     run("mkfs.ext4", "-q", image)
-    with _mounted(directory, "-o", "loop", image):
+    with _mounted(directory, "-o", "loop", image, stays_in_use=False):
         yield
 
 

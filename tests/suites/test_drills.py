@@ -109,7 +109,7 @@ def test_a_start_on_read_only_data_is_refused_and_damages_nothing():
 @contextmanager
 def full_disk(level):
     """A node under load whose logs have just filled its disk, its witnesses, and the disk."""
-    with machine(level) as node, disks.tmpfs(node.data_directory(), size_mib=24) as disk:
+    with machine(level) as node, disks.tmpfs(node.data_directory(), size_mib=24, stays_in_use=False) as disk:
         node.config["capacity"]["segment_mib"] = 2
         witnesses = start_under_load(node, seconds=0)
         until("the archiver waits for room", lambda: node.status()["archive_waits"], seconds=300)

@@ -14,11 +14,13 @@ from glob import glob
 from pathlib import Path
 
 import pytest
-from harness import LOOPBACK, Venue, config, program, rialto, run, veth_pair
+from harness import LOOPBACK, REPOSITORY, Venue, config, program, rialto, run, veth_pair
 
 CPU = len(os.sched_getaffinity(0)) - 1
 """The last one, for the order path."""
 HUGE_PAGES = Path("/sys/kernel/mm/hugepages/hugepages-2048kB/nr_hugepages")
+RECORD = Path("/run/rialto-test-host/configure.json")
+"""Where `configure` keeps the old values. It outlasts a run that is killed, so that the next one can restore them."""
 SYSCTL_TREES = "kernel", "vm", "net/core", "net/ipv4"
 OTHER_SETTINGS = (
     "/proc/irq/*/smp_affinity*",
@@ -61,9 +63,23 @@ def differences(before, after):
     return {file for file in before | after if before.get(file) != after.get(file)}
 
 
+def restore():
+    """Undoes what `RECORD` has, if there is one. No signal interrupts that: the child inherits that they are ignored."""
+    before = {
+        number: signal.signal(number, signal.SIG_IGN) for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
+    }
+    try:
+        if RECORD.exists():
+            print(rialto("configure", "fini", "--config", REPOSITORY / "rialto.toml", "--state", RECORD))
+    finally:
+        for number, handler in before.items():
+            signal.signal(number, handler)
+
+
 @pytest.fixture(scope="module")
 def changed():
     """A function that returns the settings which are not as they were at first, but for those that change by themselves."""
+    restore()
     first = kernel_settings()
     time.sleep(1)
     before = kernel_settings()
@@ -82,28 +98,20 @@ def signals_end_the_run_like_ctrl_c():
 
 
 @pytest.fixture
-def record():
-    """Where `configure` keeps the old values, in a directory for the test."""
-    with Venue() as venue:
-        yield venue.directory / "configure.json"
-
-
-@pytest.fixture
-def file(record):
+def file():
     """A configuration that asks for a CPU and for four more huge pages. Whatever it has changed is restored at the end."""
     assert CPU >= 1, "needs two CPUs"
     settings = config.example()
     huge_pages = int(HUGE_PAGES.read_text()) if HUGE_PAGES.exists() else 0
-    settings["host"] = {"state": str(record), "huge_pages": huge_pages + 4}
+    settings["host"] = {"state": str(RECORD), "huge_pages": huge_pages + 4}
     settings["thread"] = [
         {"agents": ["ingress", "sequencer", "engine", "publisher", "egress", "timer"], "cpu": CPU},
         {"agents": ["replayer", "retransmitter"]},
         {"agents": ["archiver"]},
     ]
-    file = config.write(record.with_name("rialto.toml"), settings)
-    yield file
-    if record.exists():
-        print(rialto("configure", "fini", "--config", file, "--state", record))
+    with Venue() as venue:
+        yield config.write(venue.directory / "rialto.toml", settings)
+        restore()
 
 
 def attempt(*command, seconds=120):
@@ -149,7 +157,7 @@ def test_init_without_root_says_why_it_is_refused(file, changed):
     assert not changed()
 
 
-def test_init_tunes_the_machine_once_and_fini_restores_every_setting(file, record, changed):
+def test_init_tunes_the_machine_once_and_fini_restores_every_setting(file, changed):
     before = doctor(file)
     check = attempt(program("rialto"), "configure", "check", "--config", file)
     assert check.returncode == 1, "nothing to change on this machine: boot it again"
@@ -158,7 +166,7 @@ def test_init_tunes_the_machine_once_and_fini_restores_every_setting(file, recor
     output = rialto("configure", "init", "--config", file)
     print(output)
     assert changed()
-    old_values = record.read_bytes()
+    old_values = RECORD.read_bytes()
     after = doctor(file)
     assert len(warnings(after)) < len(warnings(before))
     for name in TUNED_ROWS:
@@ -166,19 +174,19 @@ def test_init_tunes_the_machine_once_and_fini_restores_every_setting(file, recor
         assert states in (["ok"], ["not_applicable"]) or "not available" in output, name
 
     assert not re.search(r"[1-9]\d* changed", rialto("configure", "init", "--config", file))
-    assert record.read_bytes() == old_values
+    assert RECORD.read_bytes() == old_values
 
     print(rialto("configure", "fini", "--config", file))
     assert not changed()
-    assert not record.exists()
+    assert not RECORD.exists()
     assert "nothing to restore" in rialto("configure", "fini", "--config", file)
 
 
-def test_fini_restores_every_setting_after_init_was_killed(file, record, changed):
+def test_fini_restores_every_setting_after_init_was_killed(file, changed):
     for milliseconds in range(3, 31, 3):
         with suppress(subprocess.TimeoutExpired):
             attempt(program("rialto"), "configure", "init", "--config", file, seconds=milliseconds / 1000)
-        print(f"after {milliseconds} ms: {'old values are saved' if record.exists() else 'nothing is saved yet'}")
+        print(f"after {milliseconds} ms: {'old values are saved' if RECORD.exists() else 'nothing is saved yet'}")
         rialto("configure", "fini", "--config", file)
         assert not changed()
 

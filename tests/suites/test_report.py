@@ -59,11 +59,21 @@ def end_day(node):
     node.stop()
 
 
-def finish(node, day):
-    """Runs the services until each of them has noted that it needs this day no more."""
+@contextmanager
+def finishing(node, day):
+    """`services` that then run on until each of them has noted anew that it needs this day no more."""
     notes = [node.directory / "serve/read" / service for service in ("report", "store")]
-    with services(node):
-        until("the notes", lambda: all(note.exists() and note.read_text().strip() == day.name for note in notes), 60)
+    for note in notes:
+        note.unlink(missing_ok=True)
+    with services(node) as process:
+        yield process
+        until("the notes", lambda: all(note.exists() and note.read_text().strip() == day.name for note in notes))
+
+
+def finish(node, day):
+    """Runs the services until they have finished this day."""
+    with finishing(node, day):
+        pass
 
 
 class Report:
@@ -231,21 +241,19 @@ def test_a_damaged_database_is_made_again(node, report, expected):
     with open(report.database, "r+b") as file:
         file.seek(report.database.stat().st_size // 2)
         file.write(b"\xa5" * 8192)
-    with services(node) as process:
+    with finishing(node, report.day) as process:
         process.expect(report.announcement)
-    finish(node, report.day)
     assert not report.differences(expected)
 
 
 def test_a_full_disk_is_logged_and_the_report_continues_when_there_is_room(node, report, expected):
     with tmpfs(node.directory / "serve", size_mib=3) as disk:  # room for some thousand rows
-        with services(node) as process:
+        with finishing(node, report.day) as process:
             process.expect("nothing is written now")
             assert not report.is_complete()
             disk.free()
             report.wait()
         assert not report.differences(expected)
-        finish(node, report.day)
 
 
 @pytest.fixture(scope="module")

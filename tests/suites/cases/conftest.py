@@ -1,6 +1,9 @@
 """Each test here is something that a user did and that went wrong. It checks what the user sees: whether rialto accepts the
 input, the exit code, and the output. A message must name the cause: the key, the value, the group."""
 
+import re
+import shutil
+
 import pytest
 from harness import Venue, config
 
@@ -17,5 +20,9 @@ def node(request):
     settings["session"][0] |= {"rate": 1_000_000, "burst": 1_000_000}
     failures, venue = request.session.testsfailed, Venue(settings)
     yield venue.nodes[0]
+    # With hot = "auto" the venue has chosen a directory that the harness does not know.
+    notes = "\n".join(note.read_text() for note in venue.directory.rglob("data/*/hot"))
     # No exception reaches a fixture, so `with` would not show the logs after a failure.
     venue.__exit__(request.session.testsfailed > failures)
+    for hot in set(re.findall(r"^/dev/shm/rialto-\w+(?=/)", notes, re.MULTILINE)):
+        shutil.rmtree(hot, ignore_errors=True)

@@ -28,8 +28,8 @@ def test_a_start_on_the_next_morning_begins_the_new_day(node):
     node.start(wait=False)
     today = time.strftime("%Y-%m-%d", time.gmtime(time.time() + 60 * node.config["venue"]["zone_offset_minutes"]))
     until("the new day", lambda: node.days()[-1].name == today, seconds=30)
-    until("an order", lambda: node.spawn("order", "order", "buy", "ALPH", 1, "1.00").wait(0, 1, 3) == 0)
-    until("the sandbox", lambda: (node.status()["sandbox"] or {}).get("system_calls") == "full")
+    until("an order", lambda: node.spawn("order", "order", "buy", "ALPH", 1, "1.00").wait(0, 1, 3) == 0, seconds=15)
+    until("the sandbox", lambda: (node.status()["sandbox"] or {}).get("system_calls") == "full", seconds=15)
 
 
 def test_a_start_waits_for_its_address(node):
@@ -115,7 +115,7 @@ def test_a_copy_of_a_running_day_stays_readable(node, tmp_path):
     copy = shutil.copytree(day, tmp_path / day.name)
     rialto("replay", copy, "--verify")
 
-    broker.buy_many(20_000)  # several segments
+    Broker(node).buy_many(20_000)  # several segments
     wait_for_the_disk(node, orders=20_300)
     assert re.search(r"resting orders +300\b", rialto("replay", copy, "--verify"))
     assert "order_ref" in rialto("log", copy, "--no-ticks")

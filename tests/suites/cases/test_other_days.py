@@ -30,7 +30,7 @@ def test_an_order_of_yesterday_has_its_last_state(node, first_day):
     pass_the_night(node)
     ALFA.place("buy", 1, "1.00")
     for route, executed in (("/v1/orders", "executed"), ("/orders", "filled_size"), ("/v2/orders", "filled_qty")):
-        assert float(ALFA.get(f"{route}/{order}")[executed]) == 4, route
+        assert float(ALFA.get(f"{route}/{order}", insists=True)[executed]) == 4, route
 
 
 def test_the_report_has_the_ids_of_an_order_over_http(node, first_day):
@@ -78,13 +78,13 @@ def test_orders_beyond_the_memory_of_the_services_are_there_on_the_next_day(node
 
     def pages(query):
         path = f"/v1/orders?limit=1000&{query}"
-        found = [ALFA.get(path)]
+        found = [ALFA.get(path, insists=True)]
         while cursor := found[-1]["next"]:
-            found.append(ALFA.get(f"{path}&cursor={cursor}"))
+            found.append(ALFA.get(f"{path}&cursor={cursor}", insists=True))
         return found
 
     def newest_urns():
-        return [int(order["id"][-8:], 16) for order in ALFA.get("/v1/orders?limit=1")["orders"]]
+        return [int(order["id"][-8:], 16) for order in ALFA.get("/v1/orders?limit=1", insists=True)["orders"]]
 
     count, broker = 11_500, Broker(node)
     broker.buy_many(count)  # the venue holds 1,000, and rejects the others

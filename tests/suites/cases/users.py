@@ -79,6 +79,18 @@ class Trader(Api):
             signed = dict(zip(("CB-ACCESS-KEY", "CB-ACCESS-TIMESTAMP", "CB-ACCESS-SIGN"), signed.values(), strict=True))
         return signed | {"Content-Type": "application/json"}
 
+    def ask(self, method: str, path: str, body: object = None) -> tuple[int | None, Any]:
+        """No case kills the services during a request, so each one must get a whole answer."""
+        status, answer = super().ask(method, path, body)
+        assert status is not None, f"{method} {path}: no answer"
+        return status, answer
+
+    def get(self, path: str, *, insists: bool = False) -> Any:
+        """The JSON of the first answer, whose status must be 200. With `insists`, 429 and 503 are asked again."""
+        status, answer = (self.insist if insists else self.ask)("GET", path)
+        assert status == 200, f"GET {path}: {status} {answer}"
+        return answer
+
     def place(self, side: str, shares: int, price: str, client_order_id: str | None = None) -> Any:
         """Returns the order, which must be accepted. Waits until the services have logged in."""
         order = {"symbol": "ALPH", "side": side, "shares": shares, "price": price}
@@ -90,7 +102,7 @@ class Trader(Api):
     def wait_for_day(self, day: str) -> None:
         """Waits until the answers are of this day, and its market is open."""
         wanted = {"day": day, "market": "open"}
-        until(f"the services show {day}", lambda: wanted.items() <= self.get("/v1/status").items())
+        until(f"the services show {day}", lambda: wanted.items() <= self.get("/v1/status", insists=True).items())
 
 
 ALFA, BRVO = (Trader("http://127.0.0.1:8081", key) for key in ("alfa", "brvo"))
