@@ -136,6 +136,8 @@ struct Desk {
 struct Records {
     /// Reports, and what happens to the session, each with its `day`.
     unread: Unread<(u32, Event)>,
+    /// How many have been put there.
+    events: u64,
     /// New sessions so far. Each numbers its orders from 1.
     day: u32,
     /// By the first reference of each order. Those that nobody holds are removed when the map reaches `tickets_max`.
@@ -165,6 +167,7 @@ impl Records {
         let is_repeat = matches!(event, Event::LoginRefused(why) if self.refusal == Some(why));
         if !is_repeat && !matches!(event, Event::Settled(_)) {
             self.unread.push((self.day, event));
+            self.events += 1;
         }
         match event {
             Event::Report(update) => {
@@ -307,6 +310,7 @@ impl Broker {
             (session.broker().poll_fd().into_iter().collect(), BTreeMap::new(), BTreeMap::new());
         let records = Records {
             unread: Unread::new(options.unread_max),
+            events: 0,
             day: 0,
             tickets,
             tickets_max: 0,
@@ -393,10 +397,7 @@ impl Broker {
             desk.records.answers.insert(sent.sequence, place.clone());
             Ok::<_, Error>(sent)
         })??;
-        let answer = self.0.wait(self.0.options.timeout, |desk| match place.get() {
-            Some(answer) => Some(Ok(answer.clone())),
-            None => desk.session.ready().err().map(|why| Err(unknown(&why.to_string()))),
-        });
+        let answer = self.await_answer(&place);
         match answer?.ok_or_else(|| unknown("the exchange has not answered in time"))? {
             (_, Some(Report::Rejected(m)), _) => Err(Error::Rejected(m.reason)),
             (SettledBy::NotApplied | SettledBy::Withdrawn, ..) => {
@@ -405,6 +406,27 @@ impl Broker {
             (SettledBy::Unknown, ..) => Err(unknown("the session has changed meanwhile")),
             answer => Ok((sent, answer)),
         }
+    }
+
+    /// `None` when the timeout has passed.
+    fn await_answer(&self, place: &OnceLock<Answer>) -> Result<Option<Answer>, Error> {
+        let find = |desk: &mut Desk| match place.get() {
+            Some(answer) => Some(Ok(answer.clone())),
+            None => desk.session.ready().err().map(|why| Err(unknown(&why.to_string()))),
+        };
+        if !self.0.options.waits_while_served {
+            return self.0.wait(self.0.options.timeout, find);
+        }
+        let locked_out = |desk: &Desk| match desk.session.refusal()? {
+            (_, why @ (RefusedCode::NoSession | RefusedCode::NotAuthorised)) => {
+                Some(Err(unknown(&Error::LoginRefused(why).to_string())))
+            }
+            _ => None,
+        };
+        self.0.wait_while_it_moves(
+            |desk| desk.records.events,
+            |desk| find(desk).or_else(|| locked_out(desk)),
+        )
     }
 
     /// [`Broker::ask`] with the order's present reference; again if another thread's replace has come first. A reference of

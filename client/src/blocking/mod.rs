@@ -38,6 +38,9 @@ pub struct Options {
     /// Longest wait for a login, an answer or current books; 10 s by default. At the start it begins again as long as the
     /// earlier part of the day keeps coming.
     pub timeout: Duration,
+    /// A [`Broker`] waits for an answer as long as the exchange serves its session, and no longer. Each report or login
+    /// then extends the wait by `timeout`, and the refusal of a blocked firm or a replaced key ends it. Off by default.
+    pub waits_while_served: bool,
     /// Asked every 50 ms of a wait, on the waiting thread. If it says yes, the call ends with [`Error::Interrupted`].
     pub is_interrupted: fn() -> bool,
     /// Most reports or feed messages that wait to be read; 65,536 by default, which is some 20 MB. Beyond that the oldest
@@ -47,7 +50,12 @@ pub struct Options {
 
 impl Default for Options {
     fn default() -> Options {
-        Options { timeout: Duration::from_secs(10), is_interrupted: || false, unread_max: 65_536 }
+        Options {
+            timeout: Duration::from_secs(10),
+            waits_while_served: false,
+            is_interrupted: || false,
+            unread_max: 65_536,
+        }
     }
 }
 

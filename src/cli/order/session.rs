@@ -57,7 +57,7 @@ pub(super) enum Stop {
 }
 
 impl Session {
-    /// Begins to log in. `timeout` bounds each wait for an answer.
+    /// Begins to log in. A wait ends when the exchange has been silent for `timeout`.
     pub(super) fn start(
         session: rialto_client::Session<UdpPort>,
         timeout: Duration,
@@ -66,6 +66,7 @@ impl Session {
     ) -> Result<Session, Error> {
         let mut options = Options::default();
         options.timeout = timeout;
+        options.waits_while_served = true;
         // The reports of a mass cancel come faster than they are printed, and none may be left out.
         options.unread_max = usize::MAX;
         Ok(Session {

@@ -8,7 +8,7 @@ use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::*;
 use rialto_client::Error;
 use rialto_client::blocking::Ticket;
-use rialto_client::broker::OrderState;
+use rialto_client::broker::{OrderState, OwnOrder};
 use std::process::ExitCode;
 
 /// After the answer, reports are still printed for this long: the executions of a new order follow its Accepted.
@@ -18,12 +18,13 @@ impl Session {
     /// Cancels an order down to `keep` open shares.
     pub(super) fn cancel(&mut self, urn: Urn, keep: u32) -> anyhow::Result<ExitCode> {
         let Some(ticket) = self.open_order(urn)? else { return Ok(REFUSED.into()) };
-        let open = ticket.status().order.open.0;
+        let OwnOrder { open: Quantity(open), executed, .. } = ticket.status().order;
         if keep >= open {
             bail!("--keep {keep}: order {} has only {open} shares open", urn.0);
         }
         let answer = match self.broker.cancel(&ticket, keep) {
-            Ok(status) if status.order.state == OrderState::Filled => Err(Error::NotOpen(urn)),
+            // All its shares have traded, so the cancel came too late.
+            Ok(status) if status.order.executed.0 >= executed.0 + open => Err(Error::NotOpen(urn)),
             answer => answer.map(|_| ticket),
         };
         self.print_outcome(answer, false)
