@@ -130,8 +130,15 @@ class Node:
 
     def freeze(self) -> None:
         """SIGSTOP to all processes of the exchange. Returns when all their threads have stopped."""
-        # The kernel gives the signal to one thread. The others run on until that one gets a CPU.
-        until(f"{self.name} is stopped", lambda: all(map(is_stopped, self.process.signal_family(signal.SIGSTOP))))
+
+        def stops(pid: int) -> bool:
+            with suppress(ProcessLookupError):
+                os.kill(pid, signal.SIGSTOP)
+            # The kernel gives the signal to one thread. The others run on until that one gets a CPU.
+            return is_stopped(pid)
+
+        # A child gets the signal only when its parent has stopped: a parent in vfork cannot stop before its child's exec.
+        until(f"{self.name} is stopped", lambda: all(map(stops, self.process.family())))
 
     def thaw(self) -> None:
         self.process.signal_family(signal.SIGCONT)
