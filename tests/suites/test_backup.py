@@ -137,9 +137,10 @@ def test_a_copy_continues_with_a_warning_until_a_loss_is_declared(node):
     assert node.days()[-1].name.endswith("-B")
 
 
+# By default rsync skips a file of the same size and second, and a test can take less than a second.
 PUT_BACK = {
-    "rsync": "rsync -a --delete copy/ data/",
-    "rsync in place": "rsync -a --inplace --delete copy/ data/",
+    "rsync": "rsync -a --modify-window=-1 --delete copy/ data/",
+    "rsync in place": "rsync -a --modify-window=-1 --inplace --delete copy/ data/",
     "cp": "cp -a copy/. data/",
     "tar": "tar -C copy -c . | tar -C data -x",
 }
