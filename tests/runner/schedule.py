@@ -158,6 +158,9 @@ def may_start(suite: Suite, running: list[Job], waiting: list[Suite], options: O
     lanes = Counter(job.suite.lane for job in running)
     if suite.lane in (Lane.SHARED, Lane.BACKGROUND):
         return lanes[suite.lane] < (options.jobs if suite.lane is Lane.SHARED else 2 if lanes[Lane.SHARED] else 3)
+    # A simulator would take the huge pages that `host` reserves, which could then not be given back.
+    if running and not all(each.isolated for each in (suite, *(job.suite for job in running))):
+        return False
     left = {*lanes, *(other.lane for other in waiting)}
     return not lanes[suite.lane] and left <= {Lane.ALONE, Lane.IDLE}
 

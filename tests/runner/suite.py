@@ -23,7 +23,7 @@ class Lane(Enum):
 
     SHARED = "It mostly waits. Several of these run side by side."
     BACKGROUND = "It compiles or computes. Two of these run beside the shared ones, three without them."
-    ALONE = "It needs quiet CPUs, or changes the host. Only a suite of the lane IDLE runs beside it."
+    ALONE = "It needs quiet CPUs, or changes the host. Only a suite of the lane IDLE runs beside it, if it is isolated."
     IDLE = "It only computes, and can wait. One of these at a time takes the processor time that ALONE leaves."
 
 
