@@ -1,6 +1,6 @@
 //! The rule that nothing private leaves before its public message, for everybody who tells members of events.
 //!
-//! Consumes an event's number and the publisher's mark; produces whether the event may be told now. A mark that stands still
+//! Consumes an event's number and the publisher's mark; produces whether the event may be told now. A feed that stands still
 //! holds events back for [`FEED_TIMEOUT_NS`], because a member without reports is worse off than one who hears them early.
 //! Must not know what events say, or where the mark is kept.
 
@@ -10,9 +10,24 @@ use rialto_base::types::{Nanos, Seq};
 /// Longest wait for a mark that does not move. Longer than a thread on a shared CPU stays without it (some 10 ms), and shorter
 /// than what a broker would call an outage.
 pub const FEED_TIMEOUT_NS: u64 = 100_000_000;
+/// Longest wait for one command while messages still leave. A million matches need less than a second. Without this limit the
+/// services of a follower whose publisher stands still would wait for ever, because the leader's messages go on leaving.
+const COMMAND_TIMEOUT_NS: u64 = 5_000_000_000;
 /// The time between two looks counts for so much at most. When the whole host has stood still, the publisher gets its turn
 /// before anybody gives up on it.
 const STEP_NS_MAX: u64 = 20_000_000;
+
+/// The counter of the control page that has [`Mark::message`].
+pub const RELEASED_COUNTER: usize = 0;
+
+/// How far the feed has left.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Mark {
+    /// The last event that may be told. It moves by whole commands.
+    pub event: Seq,
+    /// Number of the last message that has left. It also moves within a command, which can have a million matches.
+    pub message: u64,
+}
 
 /// Whether an event may be told.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -33,31 +48,46 @@ pub struct FeedWait(State);
 enum State {
     #[default]
     Idle,
-    /// The mark has stood at `published` for `waited_ns`, as of the look at `looked`.
-    Waiting { published: Seq, waited_ns: u64, looked: Nanos },
+    Waiting(Waiting),
     /// Nothing waits until the mark has reached the last event that was told.
     TimedOut,
 }
 
+/// What the last look has found.
+#[derive(Clone, Copy)]
+struct Waiting {
+    published: Mark,
+    looked: Nanos,
+    /// For so long the mark's event has not moved.
+    waited_ns: u64,
+    /// For so long its message has not moved either.
+    silent_ns: u64,
+}
+
 impl FeedWait {
     /// Judges `event`, the next one to be told, by the mark `published`. O(1).
-    pub fn clear(&mut self, event: Seq, published: Seq, now: Nanos) -> Clearance {
-        if event <= published || planted::is(Bug::ReportBeforeFeed) {
+    pub fn clear(&mut self, event: Seq, published: Mark, now: Nanos) -> Clearance {
+        if event <= published.event || planted::is(Bug::ReportBeforeFeed) {
             self.reset();
             return Clearance::Published;
         }
-        let waited_ns = match self.0 {
-            State::TimedOut if published.0 + 1 < event.0 => return Clearance::AheadOfFeed,
-            State::Waiting { published: before, waited_ns, looked } if before == published => {
-                waited_ns + now.since(looked).min(STEP_NS_MAX)
+        let mut waiting = Waiting { published, looked: now, waited_ns: 0, silent_ns: 0 };
+        match self.0 {
+            State::TimedOut if published.event.0 + 1 < event.0 => return Clearance::AheadOfFeed,
+            State::Waiting(before) if before.published.event == published.event => {
+                let step_ns = now.since(before.looked).min(STEP_NS_MAX);
+                waiting.waited_ns = before.waited_ns + step_ns;
+                if before.published.message == published.message {
+                    waiting.silent_ns = before.silent_ns + step_ns;
+                }
             }
-            _ => 0,
-        };
-        if waited_ns >= FEED_TIMEOUT_NS {
+            _ => {}
+        }
+        if waiting.silent_ns >= FEED_TIMEOUT_NS || waiting.waited_ns >= COMMAND_TIMEOUT_NS {
             self.0 = State::TimedOut;
             return Clearance::AheadOfFeed;
         }
-        self.0 = State::Waiting { published, waited_ns, looked: now };
+        self.0 = State::Waiting(waiting);
         Clearance::Wait
     }
 
@@ -69,7 +99,7 @@ impl FeedWait {
 
     /// How long the reader has waited so far, ns; `None` when it does not wait.
     pub fn waited_ns(&self) -> Option<u64> {
-        if let State::Waiting { waited_ns, .. } = self.0 { Some(waited_ns) } else { None }
+        if let State::Waiting(waiting) = self.0 { Some(waiting.waited_ns) } else { None }
     }
 }
 
@@ -82,11 +112,8 @@ mod tests {
     fn check(rows: impl IntoIterator<Item = (u64, u64, u64, Clearance)>) {
         let mut wait = FeedWait::default();
         for (ms, event, published, expected) in rows {
-            assert_eq!(
-                wait.clear(Seq(event), Seq(published), Nanos(ms * 1_000_000)),
-                expected,
-                "at {ms} ms"
-            );
+            let mark = Mark { event: Seq(published), message: published };
+            assert_eq!(wait.clear(Seq(event), mark, Nanos(ms * 1_000_000)), expected, "at {ms} ms");
         }
     }
 
@@ -101,6 +128,16 @@ mod tests {
                 .chain(then)
                 .chain([(104, 8, 7, Wait), (105, 8, 8, Published)]),
         );
+    }
+
+    #[test]
+    fn messages_that_leave_hold_one_command_for_five_seconds() {
+        let mut wait = FeedWait::default();
+        let told_at = (0..10_000).find(|&ms| {
+            let mark = Mark { event: Seq(4), message: ms / 90 };
+            wait.clear(Seq(5), mark, Nanos(ms * 1_000_000)) == AheadOfFeed
+        });
+        assert_eq!(told_at, Some(5_000));
     }
 
     #[test]

@@ -132,3 +132,26 @@ fn a_feed_that_stands_still_holds_no_report_for_ever() {
     assert_eq!(scene.cycles(4), [Heard::Feed, Heard::Report]);
     assert_eq!(scene.ahead_of_feed(), 2);
 }
+
+#[test]
+fn reports_wait_for_a_long_command_while_its_public_messages_leave() {
+    const MATCHES: u32 = 600;
+    let mut scene = Scene::new(&apart());
+    for _ in 0..MATCHES {
+        scene.world.firms[0].broker.enter(&order(Side::Sell, "AAPL", 1, 50_0000)).unwrap();
+        scene.world.run(MS);
+        scene.listen();
+    }
+    let mut publisher = scene.take_publisher();
+    scene.world.firms[1].broker.enter(&order(Side::Buy, "AAPL", MATCHES, 50_0000)).unwrap();
+    let before = scene.world.firms[0].reports.len();
+    let mut turns = 0;
+    while scene.world.firms[0].reports.len() == before {
+        publisher.agent.duty_cycle(scene.world.now());
+        scene.world.run(60 * MS);
+        turns += 1;
+        assert!(turns < 50, "no report has come");
+    }
+    assert_eq!(scene.ahead_of_feed(), 0);
+    assert!(turns > 3, "the command is too short for this test");
+}

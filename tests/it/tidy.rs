@@ -62,13 +62,13 @@ const LAYERS: &[(&str, Rows)] = &[
         &[
             ("board", &[]),
             ("feed_wait", &[]),
+            ("publisher", &[]),
             ("sequencer", &[]),
             // Where both share a thread, ingress drives the inbound sequencer: its commands' fields
             // are written into the log's record and nowhere before.
-            ("gateway", &["board", "sequencer", "feed_wait"]),
+            ("gateway", &["board", "sequencer", "feed_wait", "publisher"]),
             // The engine drives the outbound sequencer: the sink of apply is where events get their place.
             ("engine", &["board", "sequencer"]),
-            ("publisher", &[]),
             ("retransmitter", &["publisher"]),
             ("timer", &["board"]),
         ],

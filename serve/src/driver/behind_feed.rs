@@ -4,7 +4,7 @@
 //! [`FeedWait`] has the rule. Must not know what the service does with an event.
 
 use rialto_base::types::{Nanos, Seq};
-use rialto_path::feed_wait::{Clearance, FeedWait};
+use rialto_path::feed_wait::{Clearance, FeedWait, Mark, RELEASED_COUNTER};
 use rialto_store::{DayView, Follower, LogIndex};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -78,7 +78,9 @@ impl BehindFeed {
             return self.was_found(event);
         }
         self.cleared = self.cleared.max(Some(published));
-        let clearance = self.wait.clear(event, published, self.now);
+        let page = follower.day().and_then(DayView::control);
+        let message = page.map_or(0, |page| page.counter(RELEASED_COUNTER).load(Ordering::Relaxed));
+        let clearance = self.wait.clear(event, Mark { event: published, message }, self.now);
         if clearance == Clearance::AheadOfFeed {
             self.count_ahead();
         }

@@ -3,6 +3,8 @@ pub(crate) mod written;
 use super::*;
 use crate::saved::{decode, encode};
 use rialto_exchange::event::Event;
+use rialto_path::feed_wait::RELEASED_COUNTER;
+use std::sync::atomic::Ordering::Relaxed;
 use std::sync::mpsc::{Sender, channel};
 use written::Written;
 
@@ -89,9 +91,13 @@ fn a_service_gets_a_command_after_its_public_messages_or_after_100_ms() {
     exchange.write(unpublished);
     assert!((1..1_002).all(|ms| last_at(ms) == history), "a slow start is no exception");
     exchange.page().set_published(Seq(published as u64));
-    assert!((1_002..1_102).all(|ms| last_at(ms) == published));
+    for ms in 1_002..2_002 {
+        exchange.page().counter(RELEASED_COUNTER).store(ms, Relaxed);
+        assert_eq!(last_at(ms), published, "the feed moves within a long command");
+    }
+    assert!((2_002..2_101).all(|ms| last_at(ms) == published));
     let before = ahead_of_feed();
-    assert_eq!(last_at(1_102), unpublished);
+    assert_eq!(last_at(2_101), unpublished);
     assert_eq!(ahead_of_feed() - before, (unpublished - published) as u64);
 }
 

@@ -16,15 +16,13 @@ use rialto_base::types::*;
 use rialto_control::config::AgentName;
 use rialto_net::Port;
 use rialto_path::board::SessionBoard;
+use rialto_path::feed_wait::RELEASED_COUNTER;
 use rialto_path::gateway::{self, Egress, EgressLinks, GatewayConfig, Ingress, Refusals, Resender};
 use rialto_path::publisher::{Publisher, PublisherConfig, Released, Stage};
 use rialto_path::retransmitter::{Retransmitter, RetransmitterConfig};
 use rialto_path::sequencer::inbound::Commands;
 use rialto_path::timer::{Schedule, Timer};
 use std::sync::Arc;
-
-/// Spare counter of the control page that holds how far the feed has left.
-const RELEASED_COUNTER: usize = 0;
 
 /// What the agents of a front are told.
 pub struct FrontOptions {
@@ -140,7 +138,7 @@ impl<P: Port, C: Clock + Clone, K: Commands> Front<P, C, K> {
 
     /// Reports wait until their public messages have reached `stage`.
     pub fn public_first(mut self, stage: Stage) -> Self {
-        self.egress.stay_behind(self.publisher.tell_progress(stage));
+        self.egress.stay_behind(self.publisher.tell_progress(stage), self.released.clone());
         self
     }
 }

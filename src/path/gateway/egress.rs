@@ -15,7 +15,8 @@ use super::GatewayConfig;
 use super::asks::{self, Ask};
 use super::packets;
 use crate::board::SessionBoard;
-use crate::feed_wait::{Clearance, FeedWait};
+use crate::feed_wait::{Clearance, FeedWait, Mark};
+use crate::publisher::Released;
 use rialto_base::agent::Agent;
 use rialto_base::clock::Clock;
 use rialto_base::counters::{Distribution, ReceiptBoard, counters};
@@ -76,6 +77,8 @@ pub struct Egress<P: Port, C: Clock> {
     progress: Arc<AtomicU64>,
     /// The publisher's mark: the last event that may be read.
     published: Arc<AtomicU64>,
+    /// Shows that the feed moves while `published` does not.
+    released: Released,
     feed_wait: FeedWait,
     /// A recovery has read beyond the mark. Heartbeats, K and replays would tell of those events.
     is_beyond_mark: bool,
@@ -127,6 +130,7 @@ impl<P: Port, C: Clock> Egress<P, C> {
             read: Seq(0),
             progress: Arc::default(),
             published: Arc::new(AtomicU64::new(u64::MAX)),
+            released: Released::in_memory(),
             feed_wait: FeedWait::default(),
             is_beyond_mark: false,
             asks,
@@ -139,9 +143,10 @@ impl<P: Port, C: Clock> Egress<P, C> {
     }
 
     /// From now on no event is read, and so nothing of it told, before its public messages have left: `published` is
-    /// the number of the last event of which they have.
-    pub fn stay_behind(&mut self, published: Arc<AtomicU64>) {
+    /// the number of the last event of which they have, and `released` has that of the last message.
+    pub fn stay_behind(&mut self, published: Arc<AtomicU64>, released: Released) {
         self.published = published;
+        self.released = released;
     }
 
     #[inline(always)]
@@ -259,7 +264,8 @@ impl<P: Port, C: Clock> Egress<P, C> {
     /// The next event is beyond the mark `published`. Reads on only when the wait has timed out.
     #[inline(never)]
     fn wait_for_feed(&mut self, published: Seq, now: Nanos) -> usize {
-        let clearance = self.feed_wait.clear(Seq(self.read.0 + 1), published, now);
+        let mark = Mark { event: published, message: self.released.get() };
+        let clearance = self.feed_wait.clear(Seq(self.read.0 + 1), mark, now);
         if clearance == Clearance::Wait {
             return 0;
         }
@@ -274,8 +280,8 @@ impl<P: Port, C: Clock> Egress<P, C> {
     /// After a recovery: true while the mark has not reached the last event that was read.
     #[cold]
     fn waits_for_mark(&mut self, now: Nanos) -> bool {
-        self.is_beyond_mark =
-            self.feed_wait.clear(self.read, self.published(), now) == Clearance::Wait;
+        let mark = Mark { event: self.published(), message: self.released.get() };
+        self.is_beyond_mark = self.feed_wait.clear(self.read, mark, now) == Clearance::Wait;
         self.is_beyond_mark
     }
 
