@@ -330,6 +330,8 @@ const SERVICES: &[&str] = &[
     "control::host::aside",
     // The clock's error, as `doctor` reads it.
     "control::host::kernel_clock",
+    // How its readings are stored. A backup merges them.
+    "control::host::clock_sample",
 ];
 
 #[test]

@@ -10,6 +10,7 @@ from datetime import datetime, timedelta
 
 import pytest
 from harness import REPOSITORY, Venue, config, faketime, program, rialto, run, until
+from harness.checksum import crc32c
 
 DAY_IS_OVER = 10  # exit code
 TICK = 6  # kind of a record
@@ -61,15 +62,6 @@ def script(data, keys, *names):
     (text,) = re.findall(r"```python\n(.*?)```", (REPOSITORY / "docs/audit.md").read_text(), re.DOTALL)
     words = [sys.executable, "-c", text, keys, *(data / name for name in names)]
     return subprocess.run(words, capture_output=True, text=True, timeout=120)
-
-
-def crc32c(data):
-    crc = 0xFFFFFFFF
-    for byte in data:
-        crc ^= byte
-        for _ in range(8):
-            crc = crc >> 1 ^ 0x82F63B78 * (crc & 1)
-    return crc ^ 0xFFFFFFFF
 
 
 def change_command(*directories):

@@ -9,6 +9,7 @@ import time
 
 import pytest
 from harness import Venue, Witnesses, clients, cluster_of, config, faketime, rialto, until
+from harness.checksum import crc32c
 
 DAY = 86_400
 
@@ -234,11 +235,14 @@ def test_the_readings_of_the_clock_are_restored_also_if_the_host_lost_them_first
     clock = serve / "private/clock"
     clock.mkdir(parents=True)
     (serve / "other").write_text("a file of the services")
-    readings = {"2026-03-02": b"monday  ", "2026-03-03": b"tuesday "}
-    for date, samples in readings.items():
+    one, two, three = (body + bytes([crc32c(body) & 0xFF]) for body in (bytes([us] * 6 + [1]) for us in (1, 2, 3)))
+    hole = bytes(8)
+    for date, samples in [("2026-03-02", one), ("2026-03-03", two), ("2026-03-03", hole + hole + three)]:
         (clock / date).write_bytes(samples)
         node.rialto("backup", "--to", "b")
+        node.rialto("backup", "--to", "b", "--verify")
         (clock / date).unlink()
+    readings = {"2026-03-02": one, "2026-03-03": two + hole + three}
     lose(node)
     shutil.rmtree(serve)
     node.rialto("restore", "--from", "b")

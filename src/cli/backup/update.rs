@@ -13,6 +13,7 @@ use anyhow::{Context, ensure};
 use rialto_base::clock::Clock;
 use rialto_base::types::Seq;
 use rialto_control::config::Config;
+use rialto_control::host::clock_sample;
 use rialto_node::day::{check_home, is_in_use};
 use rialto_node::say;
 use rialto_node::text::with_causes;
@@ -42,6 +43,8 @@ const LOCAL: [&str; 9] = [
 const PASSING: [&str; 4] = ["snapshot-", "sealed", "memory", "crash"];
 /// Where a configuration goes that cannot replace the backup's earlier one yet.
 pub(super) const PENDING_CONFIG: &str = "config-pending/";
+/// Where a backup has the readings of the clock.
+const CLOCK: &str = "serve/private/clock";
 /// File times advance in steps of up to 10 ms. A change within the step of a stamp would not show.
 const STAMP_STEP: Duration = Duration::from_millis(20);
 
@@ -181,15 +184,34 @@ impl Update {
         }
         let mut missing = self.missing(&part, "serve/");
         // The services never remove readings of the clock. So one that is gone was lost, and the backup keeps it.
-        missing.retain(|name| !name.starts_with("serve/private/clock/"));
+        missing.retain(|name| !name.starts_with(CLOCK));
         if !part.present.is_empty() {
             part.gone = missing;
         } else if !missing.is_empty() {
             say!("warning: {} has no files, so the backup keeps its own", serve.display());
         }
-        self.stage_dir(&mut part, "serve/private/clock", &serve.join("private/clock"), |_| true)?;
+        self.stage_dir(&mut part, CLOCK, &serve.join("private/clock"), |_| true)?;
+        for (name, draft) in part.drafts.iter_mut().filter(|(name, _)| name.starts_with(CLOCK)) {
+            self.keep_readings(name, draft)?;
+        }
         self.accept(part);
         Ok(())
+    }
+
+    /// Adds the backup's readings of the clock to the draft of the file `name`. The host may have lost that file, and begun it again.
+    fn keep_readings(&self, name: &str, draft: &mut Entry) -> anyhow::Result<()> {
+        // Each reading has its own check, so a damaged file still gives its good ones.
+        let path = self.dir.join(name);
+        let saved = match std::fs::read(&path) {
+            Ok(saved) => saved,
+            Err(_) if !path.exists() || self.damaged.contains(name) => return Ok(()),
+            Err(error) => {
+                return Err(error).with_context(|| format!("cannot read {}", path.display()));
+            }
+        };
+        let mut readings = std::fs::read(draft_of(&path))?;
+        clock_sample::merge(&mut readings, &saved);
+        rewrite_draft(&path, draft, &readings)
     }
 
     /// Adds the `days` of the data directory `data`, and drops those that it has taken back. `archived` is what the disk had of the
@@ -362,11 +384,8 @@ impl Update {
             "{PUBLIC_KEYS_FILE} lacks a key that the backup has"
         );
         let lines = added.into_iter().map(|key| format!("{}\n", hex(key)));
-        let mut draft = File::create(draft_of(&path))?;
-        write!(draft, "{}\n{}", old.trim_end(), String::from_iter(lines))?;
-        draft.sync_all()?;
-        entry.sum = sum_on_disk(&draft_of(&path))?;
-        Ok(())
+        let text = format!("{}\n{}", old.trim_end(), String::from_iter(lines));
+        rewrite_draft(&path, entry, text.as_bytes())
     }
 
     /// Makes the accepted drafts the backup. Returns why it is not complete, as sentences.
@@ -502,6 +521,16 @@ impl Update {
         }
         Ok(())
     }
+}
+
+/// Replaces the content of the draft of `path`, which `entry` describes.
+fn rewrite_draft(path: &Path, entry: &mut Entry, content: &[u8]) -> anyhow::Result<()> {
+    let draft = draft_of(path);
+    let mut file = File::create(&draft)?;
+    file.write_all(content)?;
+    file.sync_all()?;
+    entry.sum = sum_on_disk(&draft)?;
+    Ok(())
 }
 
 /// The day to which the file `name` of a backup belongs.

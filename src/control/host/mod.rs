@@ -5,6 +5,7 @@
 //! give them a directory instead. Must not know agents or logs.
 
 pub mod aside;
+pub mod clock_sample;
 pub mod configure;
 pub mod cpus;
 pub mod doctor;
