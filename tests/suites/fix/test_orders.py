@@ -13,7 +13,7 @@ from engine import VERSIONS, Engine, fields, show, timestamp
 from harness import Node, faketime, until
 from venues import add_login, market, running
 
-SYMBOLS = [f"S{number:03}" for number in range(100)]
+SYMBOLS = [f"S{number:03}" for number in range(120)]
 PARTLY = "20=0|- 150=1|F 39=1"
 FILLED = "20=0|- 150=2|F 39=2 151=0"
 CANCELED = "20=0|- 150=4 39=4 151=0"
@@ -381,6 +381,41 @@ def test_d31_an_order_that_is_sent_again(alfa):
     alfa.send("D 97=Y 11=X 38=100 44=10.00")
     alfa.expect(f"8 11=X 37={order} {STATUS} 150=0|I 39=0 151=100")
     alfa.enter("97=Y 11=Y 38=150 44=10.00")
+
+
+@pytest.mark.parametrize(
+    ("kind", "other"),
+    [
+        ("59=3", "59=4"),
+        ("59=4", "59=3"),
+        ("59=3 110=100", "59=3"),
+        ("59=3 111=0", "59=3"),
+        ("59=1", "59=6 432={date}"),
+        ("59=6 432={date}", "59=1"),
+        ("59=6 432={date} 111=10", "59=6 432={later} 111=10"),
+        ("59=6 126={time}", "59=0"),
+        ("111=10", "111=20"),
+        ("111=100", ""),
+        ("111=0", ""),
+        ("18=6", ""),
+        ("40=4 99=11", "40=4 99=12"),
+        ("40=B", ""),
+        ("2964=0", ""),
+        ("2964=3", "2964=4"),
+        ("{capacity}=A", ""),
+    ],
+)
+def test_only_an_order_of_the_same_kind_is_a_repeat(alfa, kind, other):
+    times = {"time": timestamp(3600), "date": timestamp(5 * 86_400)[:8], "later": timestamp(6 * 86_400)[:8]}
+    capacity = 47 if alfa.version == "FIX.4.2" else 528
+    kind, other = kind.format(capacity=capacity, **times), other.format(**times)
+    order = alfa.enter(f"11=X 38=100 44=10.00 {kind}")[37]
+    if fields(kind).get(59) in ("3", "4"):
+        alfa.expect(f"8 11=X {CANCELED}")
+    alfa.send(f"D 97=Y 11=X 38=100 44=10.00 {kind}")
+    alfa.expect(f"8 11=X 37={order} {STATUS}")
+    alfa.send(f"D 97=Y 11=X 38=100 44=10.00 {other}")
+    alfa.expect("8 11=X 150=8 103=6")
 
 
 def test_d32_fill_or_kill(venue, alfa):

@@ -91,7 +91,8 @@ pub fn recall(
 
 /// Tells requests with one ClOrdID apart that the gateway has refused itself, and so have no report.
 pub fn checksum(message: &Message<'_>) -> u32 {
-    let terms = [41, 1, 55, 54, 38, 40, 44, 99, 59].map(|tag| message.get(tag).unwrap_or_default());
+    let tags = [41, 1, 55, 54, 38, 40, 44, 99, 59, 126, 432, 110, 111, 18, 2964, 47, 528, 114];
+    let terms = tags.map(|tag| message.get(tag).unwrap_or_default());
     crc32c::crc32c(format!("{}{terms:?}", message.kind()).as_bytes())
 }
 

@@ -80,13 +80,22 @@ pub fn named_account(message: &Message<'_>, scope: Scope<'_>) -> Option<AccountN
     scope.account(message.get(1)?).filter(|name| *name != scope.firm)
 }
 
-/// True if a D asks for the shares, the type, the prices and the time in force of `order`.
+/// True if a D asks for all that `order` was accepted with, apart from its names and the ExpireTime. The exchange counts that
+/// time from the order's arrival, so no report repeats it exactly.
 pub fn asks_for(message: &Message<'_>, order: &Order) -> bool {
-    let kind = |order: &Order| {
-        (order.quantity, order.price, order.terms.stop, order.tif, order.terms.cross)
-    };
-    overlay(message, Order { tif: DAY, ..Order::default() })
-        .is_ok_and(|asked| kind(&asked) == kind(order))
+    let Ok(asked) = overlay(message, default_order()) else { return false };
+    let Terms { account, symbol, side, expires, .. } = order.terms;
+    let mut terms = Terms { account, symbol, side, expires, ..asked.terms };
+    if terms.last_date == 0 && !order.is_dated {
+        terms.last_date = order.terms.last_date; // the venue has chosen it
+    }
+    terms == order.terms
+        && (asked.quantity, asked.price, asked.tif) == (order.quantity, order.price, order.tif)
+}
+
+/// What a D means where it has no tag.
+fn default_order() -> Order {
+    Order { tif: DAY, terms: Terms { capacity: b'P', ..Terms::default() }, ..Order::default() }
 }
 
 /// Puts the symbol, the side and the account that a message has into `terms`.
@@ -233,8 +242,7 @@ pub fn new_order(
     scope: Scope<'_>,
     wall: Nanos,
 ) -> Result<(client::Order, Terms), Refusal> {
-    let mut order = Order { tif: DAY, ..Order::default() };
-    order.terms.capacity = b'P';
+    let mut order = default_order();
     put_names(message, &mut order.terms, scope)?;
     check_symbol(order.terms.symbol, scope)?;
     let Order { terms, tif, price, quantity, .. } = overlay(message, order)?;
