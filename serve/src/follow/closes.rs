@@ -1,20 +1,19 @@
 //! The previous close of each symbol: the one part of the records that the day's log does not have.
 //!
-//! It is the last price of the newest earlier day on which the company traded, after the splits and dividends since then.
+//! It is the closing price of the newest earlier day on which the company had one, after the splits and dividends since then.
 //! It comes from files alone, so it does not depend on when the services ran.
 //! A symbol with a price band needs none: its reference price is in Genesis.
 
 use super::companies::days_before;
-use crate::history::{actions, index};
+pub(super) use crate::history::closes::Closes;
+use crate::history::{actions, closes};
 use crate::records::companies::Companies;
 use crate::values::Day;
 use rialto_base::types::*;
 use rialto_exchange::closing::CorporateAction;
 use rialto_exchange::genesis::Genesis;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::path::Path;
-
-pub(super) type Closes = BTreeMap<Symbol, Price>;
 
 /// For the day named `day`. `data`: the exchange's directory; `own`: that of the services. Reads one small file of each
 /// earlier day, the newest first, until every symbol has its close.
@@ -58,15 +57,12 @@ pub(super) fn before(
 }
 
 fn of_files(own: &Path, day: &str) -> Option<(Closes, Vec<CorporateAction>)> {
-    let candles = index::candles(&own.join("public/days").join(day)).ok()?;
-    let closes = candles.into_iter().map(|(symbol, candle)| (symbol, candle.close));
-    Some((closes.collect(), actions::read(own, day).ok()?))
+    Some((closes::read(own, day).ok()?, actions::read(own, day).ok()?))
 }
 
 fn of_closing(dir: &Path) -> Option<(Closes, Vec<CorporateAction>)> {
     let closing = actions::closing(dir)?.closing;
-    let closes = closing.symbols.into_iter().filter_map(|(symbol, price)| Some((symbol, price?)));
-    Some((closes.collect(), closing.actions))
+    Some((closes::of(&closing), closing.actions))
 }
 
 #[cfg(test)]

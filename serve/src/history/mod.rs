@@ -8,6 +8,7 @@
 pub mod accounts;
 pub mod actions;
 mod candles;
+pub mod closes;
 pub mod costs;
 mod database;
 mod files;

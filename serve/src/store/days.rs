@@ -11,7 +11,7 @@ use super::{ids, summary};
 use crate::database::{Health, check_room, private_directory, public_directory};
 use crate::events::{self, Entry, Item};
 use crate::history::costs::{self, CostsOfDay};
-use crate::history::{Parquet, actions, index};
+use crate::history::{Parquet, actions, closes, index};
 use crate::progress::Work;
 use crate::records::market::Trade;
 use crate::{digests, finished};
@@ -47,7 +47,7 @@ const PARTS: [(&str, &[&str], &[&str]); 2] = [
         &["trades.parquet", "candles.parquet", MBO, index::SUMMARY],
         &[index::INDEX, ids::COMPANIES],
     ),
-    ("private", &[orders::FILE, costs::FILE], &[actions::FILE, ids::ACCOUNTS]),
+    ("private", &[orders::FILE, costs::FILE], &[actions::FILE, closes::FILE, ids::ACCOUNTS]),
 ];
 
 /// What the thread works on.
@@ -238,6 +238,7 @@ impl Days {
         costs.write(&private.path)?;
         if let Some(closing) = actions::closing(&self.exchange.join(day)) {
             actions::write(&private.path, &closing.actions)?;
+            closes::write(&private.path, &closes::of(&closing.closing))?;
         }
         summary::write(&public.path, &figures)?;
         index::write(&public.path)?;

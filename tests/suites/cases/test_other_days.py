@@ -3,7 +3,7 @@
 import time
 
 import pytest
-from harness import until
+from harness import config, until
 from users import ALFA, BRVO, Broker, add_traders, start_with_traders, trade
 
 
@@ -18,6 +18,10 @@ def first_day(node):
 def pass_the_night(node):
     node.next_day()
     ALFA.wait_for_day(node.days()[-1].name)
+
+
+def previous_close():
+    return ALFA.get("/v1/symbols/ALPH/statistics")["statistics"]["previous_close"]
 
 
 def test_an_order_of_yesterday_has_its_last_state(node, first_day):
@@ -53,10 +57,6 @@ def test_a_quiet_symbol_keeps_its_close_over_a_restart(node, first_day):
 
     Right: the symbol's previous close is still its last price, and its shares keep their value.
     """
-
-    def previous_close():
-        return ALFA.get("/v1/symbols/ALPH/statistics")["statistics"]["previous_close"]
-
     trade(5, "7.00")
     pass_the_night(node)
     assert previous_close() == "7.00"
@@ -68,6 +68,23 @@ def test_a_quiet_symbol_keeps_its_close_over_a_restart(node, first_day):
     ALFA.wait_for_day(node.days()[-1].name)
     assert previous_close() == "7.00"
     assert ALFA.get("/v2/account")["equity"] == equity
+
+
+def test_the_previous_close_is_the_price_that_an_operator_has_set(node):
+    """The last trade of a day is far from the market, and an operator corrects the price. The symbol does not trade on the next day.
+
+    Right: the previous close is the operator's price, also when the services read it from their own files of that day.
+    """
+    node.config["venue"] |= {"trial_day_seconds": 3600, "linger_seconds": 2}
+    config.operated(node.config)
+    start_with_traders(node)
+    trade(5, "7.00")
+    node.rialto("admin", "price", "ALPH", "9.00", "--operator", "OP-1")
+    pass_the_night(node)
+    until("the day's files", (node.directory / "serve/public/days" / node.days()[0].name).exists)
+    assert previous_close() == "9.00"
+    pass_the_night(node)
+    assert previous_close() == "9.00"
 
 
 def test_orders_beyond_the_memory_of_the_services_are_there_on_the_next_day(node, first_day):

@@ -56,7 +56,7 @@ pub struct Window {
     sort: Option<String>,
     page_token: Option<String>,
     currency: Option<String>,
-    // These change nothing: there is one feed, and the exchange knows no corporate actions and no renamed symbols.
+    // These change nothing: there is one feed, prices are as they were traded, and a ticker means the company that had it last.
     #[serde(rename = "feed")]
     _feed: Option<String>,
     #[serde(rename = "adjustment")]
