@@ -340,6 +340,7 @@ impl Broker {
 
     fn await_login(&self) -> Result<(), Error> {
         let ready = self.0.wait_while_it_moves(
+            self.0.options.timeout,
             |desk| desk.session.broker().next_report(),
             |desk| match desk.records.refusal {
                 Some(why @ (RefusedCode::NotAuthorised | RefusedCode::Time)) => {
@@ -424,6 +425,7 @@ impl Broker {
             _ => None,
         };
         self.0.wait_while_it_moves(
+            self.0.options.timeout,
             |desk| desk.records.events,
             |desk| find(desk).or_else(|| locked_out(desk)),
         )

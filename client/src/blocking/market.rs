@@ -55,6 +55,7 @@ impl Market {
         let market = Market(Kept::new(follower, fds, options)?);
         let mut why = String::new();
         let joined = market.0.wait_while_it_moves(
+            market.0.options.timeout,
             |follower| follower.feed.progress(),
             |follower| {
                 let books = follower.feed.books(follower.clock.now());

@@ -97,30 +97,27 @@ impl<T: Polled> Kept<T> {
         self.owner.check().map(|()| lock(&self.shared))
     }
 
-    /// [`Kept::wait`] for the timeout of the options, and for as many more as `progress` changes in.
-    fn wait_while_it_moves<R>(
-        &self,
-        progress: impl Fn(&T) -> u64,
-        mut find: impl FnMut(&mut T) -> Option<Result<R, Error>>,
-    ) -> Result<Option<R>, Error> {
-        loop {
-            let before = progress(&*self.lock()?);
-            let found = self.wait(self.options.timeout, &mut find)?;
-            if found.is_some() || progress(&*self.lock()?) == before {
-                return Ok(found);
-            }
-        }
-    }
-
     /// Polls until `find` has a result. `None` when `timeout` has passed.
     fn wait<R>(
         &self,
         timeout: Duration,
+        find: impl FnMut(&mut T) -> Option<Result<R, Error>>,
+    ) -> Result<Option<R>, Error> {
+        self.wait_while_it_moves(timeout, |_| 0, find)
+    }
+
+    /// As [`Kept::wait`], but `timeout` begins again whenever `progress` changes.
+    fn wait_while_it_moves<R>(
+        &self,
+        timeout: Duration,
+        progress: impl Fn(&T) -> u64,
         mut find: impl FnMut(&mut T) -> Option<Result<R, Error>>,
     ) -> Result<Option<R>, Error> {
         let (clock, mut parking) = (SystemClock::new(), None);
         let (begun, timeout_ns) =
             (clock.now(), u64::try_from(timeout.as_nanos()).unwrap_or(u64::MAX));
+        let mut last_progress = None;
+        let mut moved = begun;
         let mut asked: Nanos = begun;
         loop {
             let mut client = self.lock()?;
@@ -129,9 +126,13 @@ impl<T: Polled> Kept<T> {
             if let Some(result) = found.or_else(|| find(&mut client)) {
                 return result.map(Some);
             }
+            let reached = progress(&client);
             drop(client);
             let now = clock.now();
-            if now.since(begun) >= timeout_ns {
+            if last_progress.replace(reached).is_some_and(|last| last != reached) {
+                moved = now;
+            }
+            if now.since(moved) >= timeout_ns {
                 return Ok(None);
             } else if now.since(asked) >= INTERRUPT_NS {
                 asked = now;
