@@ -10,6 +10,7 @@ use std::process::ExitCode;
 fn main() -> ExitCode {
     let arguments = cli::Arguments::parse();
     match cli::run(arguments) {
+        Ok(code) if code == ExitCode::SUCCESS && voice::has_lost_output() => ExitCode::from(1),
         Ok(code) => code,
         Err(error) => {
             voice::complain(&format!("rialto: {}", with_causes(&error)));

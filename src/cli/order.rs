@@ -60,8 +60,8 @@ login, and the exchange no longer cancels that program's orders on disconnect. `
 it: on the exchange's host it reads the day's logs; elsewhere it logs in only if no program is
 logged in, or with --take-over.
 
-Exit code 0: accepted by the exchange. 1: no answer. 2: wrong arguments or configuration.
-3: order or login refused, or the order is not open.")]
+Exit code 0: accepted by the exchange. 1: no answer, or the answer could not be printed.
+2: wrong arguments or configuration. 3: order or login refused, or the order is not open.")]
 pub struct Arguments {
     #[command(subcommand)]
     verb: Verb,

@@ -10,10 +10,11 @@ use std::mem::MaybeUninit;
 use std::os::fd::{FromRawFd, RawFd};
 use std::os::unix::fs::OpenOptionsExt;
 use std::sync::OnceLock;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 /// Where lines go.
 static VOICE: OnceLock<[Stream; 2]> = OnceLock::new();
+static HAS_LOST_OUTPUT: AtomicBool = AtomicBool::new(false);
 
 /// One of the two.
 struct Stream {
@@ -70,17 +71,26 @@ macro_rules! say {
 
 /// Writes a line to standard output. If the reader has gone (`rialto demo | head`), it writes nothing. After [`begin`] it never waits.
 ///
-/// # Panics
-///
-/// Before [`begin`], on any other error of standard output.
+/// Before [`begin`], any other error is reported once, and no further line is written. The command goes on, because it may be half
+/// done. See [`has_lost_output`].
 pub fn print_line(line: std::fmt::Arguments<'_>) {
     if VOICE.get().is_some() {
         return Said(0).line(&line.to_string());
     }
-    match writeln!(io::stdout(), "{line}") {
-        Err(e) if e.kind() != io::ErrorKind::BrokenPipe => panic!("standard output: {e}"),
-        _ => {}
+    if !has_lost_output()
+        && let Err(error) = writeln!(io::stdout(), "{line}")
+        && error.kind() != io::ErrorKind::BrokenPipe
+    {
+        HAS_LOST_OUTPUT.store(true, Ordering::Relaxed);
+        complain(&format!(
+            "rialto: cannot write to standard output: {error}. The command continues without output"
+        ));
     }
+}
+
+/// True if [`print_line`] has failed, so that the command must not end with exit code 0. Never true after [`begin`].
+pub fn has_lost_output() -> bool {
+    VOICE.get().is_none() && HAS_LOST_OUTPUT.load(Ordering::Relaxed)
 }
 
 /// A line for standard error, which may fail.

@@ -66,3 +66,14 @@ def test_orders_are_answered_and_the_day_changes(output):
         place_order(node)
         node.stop()
         assert node.status()["state"] == "stopped"
+
+
+def test_a_command_whose_output_is_full_does_its_work_and_says_so():
+    with Venue(config.example()) as venue:
+        (node,) = venue.nodes
+        node.start()
+        order = node.program, "order", "--config", node.file(), "buy", "ALPH", 17, "10.05"
+        process = venue.spawn("order", ["bash", "-c", 'exec "$@" >/dev/full', "bash", *order])
+        process.wait(NO_ANSWER)
+        assert process.output().count("cannot write to standard output: No space left") == 1
+        assert "10.05" in node.rialto("order", "list")
