@@ -18,8 +18,8 @@ use std::process::ExitCode;
 ///
 /// Changes nothing. If the venue is not running, measures for some seconds how long other work
 /// interrupts the CPUs that the [[thread]] tables name. Exit code 1 if a check fails: the venue
-/// would not start, or would lose acknowledged orders that its configuration promises to keep. A
-/// warning means higher or less constant latency.
+/// would not start, or the host does not give what the configuration asks for, such as its
+/// durability. A warning means higher or less constant latency.
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:
   rialto doctor --config /etc/rialto/rialto.toml

@@ -318,7 +318,7 @@ pub struct MemberLimits {
     /// Firm or account: open orders
     #[arg(long, value_name = "ORDERS")]
     open_orders_max: Option<String>,
-    /// Firm or account: distance of a limit price from the last price
+    /// Firm or account: distance of a limit price from the price of record
     #[arg(long, value_name = "PERCENT")]
     collar_percent: Option<String>,
 }

@@ -73,7 +73,7 @@ enum Command {
     /// Makes this machine's node the only voter, when no majority of the voters is left
     ///
     /// Run it on the machine that must continue, with its configuration. A node that runs starts
-    /// again by itself; one that is stopped continues at its next start. If the node is one of two
+    /// again by itself; start one that is stopped within 10 minutes. If the node is one of two
     /// voters, nothing is lost and the day continues. Otherwise the command needs --accept-loss.
     Force {
         /// Give the day up after this node's last command, and begin its next incarnation. First make

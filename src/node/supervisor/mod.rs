@@ -340,9 +340,9 @@ fn serve(
     if memory_gone {
         tracing::error!(
             "the files of the hot tier were deleted from shared memory. The venue archives their \
-             records and starts again. The usual cause: systemd deletes a user's files in \
-             /dev/shm when the user logs out. Run the venue as a system user (the package's unit \
-             does), or set RemoveIPC=no in logind.conf"
+             records, and the next start continues the day. The usual cause: systemd deletes a \
+             user's files in /dev/shm when the user logs out. Run the venue as a system user (the \
+             package's unit does), or set RemoveIPC=no in logind.conf"
         );
     }
     let untold = if ended && node.is_none() { venue.ending.untold() } else { Vec::new() };
