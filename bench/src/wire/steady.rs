@@ -175,10 +175,16 @@ pub fn run(args: &SteadyArgs) -> Result<(), String> {
     }
     let mut verdicts = Vec::from(AIMS.map(|(orders, quantile, limit)| {
         let what = format!("{} of {}, rialto / echo:", quantile.name(), orders.title());
-        at_most(&what, ratio(orders, quantile), limit, "")
+        match ratio(orders, quantile) {
+            unknown if unknown.is_nan() => {
+                Verdict { held: None, text: format!("{what} not known") }
+            }
+            ratio => at_most(&what, ratio, limit, ""),
+        }
     }));
     verdicts.extend(background(&venue));
     let missed = aim::missed(&verdicts);
+    let all_held = verdicts.iter().all(|verdict| verdict.held == Some(true));
     for verdict in verdicts {
         println!("{}", if args.quick { verdict.unjudged() } else { verdict });
     }
@@ -198,7 +204,7 @@ pub fn run(args: &SteadyArgs) -> Result<(), String> {
         .field("ratios", ratios(Orders::All))
         .field("ratios_undisturbed", ratios(Orders::Undisturbed))
         .field("ratios_with_background", ratios(Orders::WithBackground))
-        .field("within_targets", (!args.quick).then_some(missed.is_empty()))
+        .field("within_targets", (!args.quick).then_some(all_held))
         .field("missed_targets", missed)
         .field("conditions", conditions);
     args.common.json.write(results)?;
