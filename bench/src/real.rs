@@ -4,6 +4,7 @@
 //! knows, so that `--against` can run that release. Must not know who sends orders, or how.
 
 use std::fmt::Write;
+use std::ops::RangeInclusive;
 
 use rialto_base::random::SplitMix64;
 use rialto_base::types::Quantity;
@@ -16,6 +17,8 @@ const FIRMS: u32 = 20;
 pub const ACCOUNTS: u32 = 2_000;
 /// Shares that an iceberg shows.
 pub const PEAK: Quantity = Quantity(25);
+/// The sizes of an iceberg: more than one peak, and at most the 50 that the exchange allows.
+pub const ICEBERG_SHARES: RangeInclusive<u32> = PEAK.0 + 1..=50 * PEAK.0;
 /// One new order in so many is unusual.
 const UNUSUAL_ONE_IN: u64 = 20;
 

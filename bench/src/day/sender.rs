@@ -84,7 +84,7 @@ impl Observer for Members {
         let fits = |kind| {
             row.op == FlowOp::New
                 && self.call.is_none()
-                && (kind != Unusual::Iceberg || row.quantity > real::PEAK)
+                && (kind != Unusual::Iceberg || real::ICEBERG_SHARES.contains(&row.quantity.0))
         };
         match self.mix.next(fits) {
             Some(Unusual::Iceberg) => with.peak = Some(real::PEAK),
