@@ -138,7 +138,8 @@ impl<P: Port, C: Clock + Clone, K: Commands> Front<P, C, K> {
 
     /// Reports wait until their public messages have reached `stage`.
     pub fn public_first(mut self, stage: Stage) -> Self {
-        self.egress.stay_behind(self.publisher.tell_progress(stage), self.released.clone());
+        self.egress.stay_behind(self.publisher.tell_progress(stage));
+        self.egress.watch_feed(self.released.clone());
         self
     }
 }

@@ -143,9 +143,14 @@ impl<P: Port, C: Clock> Egress<P, C> {
     }
 
     /// From now on no event is read, and so nothing of it told, before its public messages have left: `published` is
-    /// the number of the last event of which they have, and `released` has that of the last message.
-    pub fn stay_behind(&mut self, published: Arc<AtomicU64>, released: Released) {
+    /// the number of the last event of which they have.
+    pub fn stay_behind(&mut self, published: Arc<AtomicU64>) {
         self.published = published;
+    }
+
+    /// `released` has the number of the last public message that has left. While it grows, the feed does not stand still, so
+    /// the reports of a long command keep waiting.
+    pub fn watch_feed(&mut self, released: Released) {
         self.released = released;
     }
 
