@@ -97,8 +97,8 @@ impl BehindFeed {
         if self.warned.is_none_or(|at| self.now.since(at) >= WARNING_NS) {
             self.warned = Some(self.now);
             tracing::warn!(
-                "{}: events have waited 100 ms for the feed, and go to clients before their public messages. The exchange \
-                 has stopped, its publisher stands still, or this node does not hear the leader",
+                "{}: events have waited 100 ms for the feed or longer, and go to clients before their public messages. The \
+                 exchange has stopped, its publisher stands still, or this node does not hear the leader",
                 self.service
             );
         }

@@ -241,9 +241,9 @@ impl Alarms {
             self.unfair(counted("gateway_egress", "ahead_of_feed"), venue.clock().now())
         {
             tracing::error!(
-                "{} reports have left before their public messages, because the feed stood still for 100 ms. Either the \
-                 publisher's thread stands still, or no line takes its packets. `rialto doctor` shows which settings of \
-                 this host are wrong",
+                "{} reports have left before their public messages, because the feed stood still for 100 ms, or needed \
+                 5 s for one command. Either the publisher's thread stands still, or no line takes its packets. \
+                 `rialto doctor` shows which settings of this host are wrong",
                 grouped(reports)
             );
         }
