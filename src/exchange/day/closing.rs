@@ -59,7 +59,7 @@ pub struct Closing {
     pub command: Seq,
     /// State hash of the exchange after it.
     pub state_hash: u64,
-    /// Every symbol with the price of its last match, `None` = it did not trade. By locate.
+    /// Every symbol with its last price of record, `None` = it did not trade. By locate.
     pub symbols: Vec<(Symbol, Option<Price>)>,
     /// Every account as it is at the close, by slot.
     pub accounts: Vec<ClosingAccount>,
