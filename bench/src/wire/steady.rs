@@ -184,7 +184,7 @@ pub fn run(args: &SteadyArgs) -> Result<(), String> {
     }));
     verdicts.extend(background(&venue));
     let missed = aim::missed(&verdicts);
-    let all_held = verdicts.iter().all(|verdict| verdict.held == Some(true));
+    let is_judged = !missed.is_empty() || verdicts.iter().all(|verdict| verdict.held.is_some());
     for verdict in verdicts {
         println!("{}", if args.quick { verdict.unjudged() } else { verdict });
     }
@@ -204,7 +204,7 @@ pub fn run(args: &SteadyArgs) -> Result<(), String> {
         .field("ratios", ratios(Orders::All))
         .field("ratios_undisturbed", ratios(Orders::Undisturbed))
         .field("ratios_with_background", ratios(Orders::WithBackground))
-        .field("within_targets", (!args.quick).then_some(all_held))
+        .field("within_targets", (!args.quick && is_judged).then_some(missed.is_empty()))
         .field("missed_targets", missed)
         .field("conditions", conditions);
     args.common.json.write(results)?;
