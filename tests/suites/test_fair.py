@@ -28,6 +28,8 @@ RATE = 20_000 if LONG else 4_000
 HTTP_PORT = 8081
 API = Api(f"http://127.0.0.1:{HTTP_PORT}", "alfa")
 LOADERS = ["LOAD01", "LOAD02"]
+PONG = b"\x8a\x80" + bytes(4)
+"""An empty WebSocket pong. The services close a stream whose client says nothing for 30 s."""
 
 
 def settings(layout, path):
@@ -109,6 +111,8 @@ def trade_over_tcp(node, streamer, clients, goes_on):
             broker.poll(0.0001)
         for stream in streams:
             stream.settimeout(0.0001)
+            if shares % 10 == 0:
+                stream.send(PONG)
             with suppress(TimeoutError):
                 assert stream.recv(1 << 16), "the stream was closed"
     return 2 * shares, streams[1].getsockname()[1]
