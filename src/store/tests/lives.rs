@@ -140,13 +140,16 @@ fn a_killed_process_loses_nothing_committed() {
             if pid == child.id()));
         child.kill().unwrap();
         child.wait().unwrap();
-        let committed = view.control().unwrap().committed(LOG).seq.0;
+        let committed = view.control().unwrap().committed(LOG);
+        // Readers go by the position. A kill between the mark's two stores leaves its number behind.
+        assert!(committed.position >= reader.position(), "{committed:?}, seen {seen}");
         assert!(!view.is_running());
         let store = Fixture::open(&spec).unwrap();
         let found = store.recovered.next_seq.0 - 1;
-        assert!(found >= committed && committed >= seen);
+        assert!(found >= committed.seq.0.max(seen), "found {found}, {committed:?}, seen {seen}");
         let mut reader = store.day.log(LOG).reader_unbounded().unwrap();
         assert_eq!(check_read(&mut reader, 1), found);
+        assert!(reader.position() >= committed.position, "found {found}, {committed:?}");
         store.commit();
         seen = found;
     }
