@@ -60,6 +60,8 @@ pub struct FeedWatch {
     left: [Vec<bool>; 2],
     /// The last message of which the venue knows that it left on A, on B.
     noted: [u64; 2],
+    /// A note that has survived a power cut may be ahead of `noted`, up to this message.
+    noted_at_most: u64,
     /// Messages up to this one may come by repair alone: after a power cut the publisher repeats only the last ones.
     unrepeated: u64,
     /// When each message left last.
@@ -93,6 +95,7 @@ impl FeedWatch {
             commands: Vec::new(),
             left: Default::default(),
             noted: [0; 2],
+            noted_at_most: 0,
             unrepeated: 0,
             left_at: Vec::new(),
             rhythm: [Rhythm::of("publisher"), Rhythm::of("publisher")],
@@ -388,14 +391,17 @@ impl FeedWatch {
     pub fn excuse(&mut self, now: Nanos, note: Note) {
         let told = self.messages.told();
         let resent = (told + 1).saturating_sub(RESENT).max(1);
-        let next = resent.min(self.repairable() + 1);
-        let earliest = match note {
-            Note::Kept => next,
-            Note::Lost => resent,
-            Note::Older => 1,
+        let at_most = self.noted_at_most.max(self.repairable());
+        let (earliest, latest) = match note {
+            Note::Kept => (resent.min(self.repairable() + 1), resent.min(at_most + 1)),
+            Note::Lost => (resent, resent),
+            Note::Older => {
+                self.noted_at_most = at_most;
+                (1, resent)
+            }
         };
         // Ranges of earlier starts stay while nothing was sent: a start notes where it begins.
-        self.resumes.push(earliest..=if note == Note::Kept { next } else { resent });
+        self.resumes.push(earliest..=latest);
         if note != Note::Kept {
             self.unrepeated = resent - 1;
             self.noted = self.noted.map(|noted| noted.min(earliest - 1));
@@ -433,16 +439,38 @@ mod tests {
         faults.found.iter().map(|fault| fault.rule).collect()
     }
 
+    /// Sends messages on both lines, and returns the last one that can be repaired.
+    fn send(feed: &mut FeedWatch, first: u64, count: u64) -> u64 {
+        let sent =
+            Sent { at: Nanos(0), local: REPAIR, peer: GROUP_A, bytes: Vec::new(), archived: 0 };
+        (0..2).for_each(|line| feed.on_line(line, first, count, &sent, &mut Faults::default()));
+        feed.repairable()
+    }
+
+    #[test]
+    fn a_note_that_survives_a_power_cut_is_uncertain_until_the_feed_has_passed_it() {
+        let mut feed = FeedWatch::new(Alpha(*b"RIALTOA002"));
+        let tell = |feed: &mut FeedWatch, count| {
+            (0..count).for_each(|_| feed.messages.tell(vec![b'S']).unwrap());
+        };
+        tell(&mut feed, RESENT + 5);
+        send(&mut feed, 1, RESENT + 5);
+        feed.excuse(Nanos(0), Note::Older);
+        send(&mut feed, 6, 10);
+        tell(&mut feed, 100);
+        feed.excuse(Nanos(0), Note::Kept);
+        assert_eq!(feed.resumes, [16..=106]);
+
+        let last = send(&mut feed, 106, RESENT);
+        tell(&mut feed, 2 * RESENT);
+        feed.excuse(Nanos(0), Note::Kept);
+        assert_eq!(feed.resumes, [last + 1..=last + 1]);
+    }
+
     #[test]
     fn after_a_power_cut_the_last_messages_are_repairable_when_they_have_left_again() {
         let mut feed = FeedWatch::new(Alpha(*b"RIALTOA002"));
         (0..RESENT + 5).for_each(|_| feed.messages.tell(vec![b'S']).unwrap());
-        let send = |feed: &mut FeedWatch, first, count| {
-            let sent =
-                Sent { at: Nanos(0), local: REPAIR, peer: GROUP_A, bytes: Vec::new(), archived: 0 };
-            (0..2).for_each(|line| feed.on_line(line, first, count, &sent, &mut Faults::default()));
-            feed.repairable()
-        };
         assert_eq!(send(&mut feed, 1, RESENT + 5), RESENT + 5);
         feed.excuse(Nanos(0), Note::Kept);
         assert_eq!(feed.repairable(), RESENT + 5, "a crash keeps the note");
