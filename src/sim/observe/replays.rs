@@ -29,7 +29,7 @@ const RECENT_NS: u64 = 100_000_000;
 const REPORTS_PER_PACKET: u64 = 16;
 /// An answer ends within so long.
 const ALIVE_NS: u64 = 500_000_000;
-/// Requests remembered; none is answered later than the next few hundred.
+/// Requests remembered. A venue that runs answers none later than the next few hundred.
 const REQUESTS_MAX: usize = 512;
 
 struct Request {
@@ -116,9 +116,6 @@ impl Replays {
                 from_memory,
             });
         }
-        if self.requests.len() == REQUESTS_MAX {
-            self.requests.remove(0);
-        }
         let end = head.sequence.saturating_add(head.count as u64);
         self.requests.push(Request { at, from, first: head.sequence, end, packets: 0 });
     }
@@ -127,7 +124,8 @@ impl Replays {
     /// reports are.
     pub fn may_answer(&self, first: u64, count: u16, at: Nanos) -> bool {
         let end = first + u64::from(count);
-        let mut recent = self.requests.iter().rev().take_while(|r| at.since(r.at) <= ALIVE_NS);
+        let newest = self.requests.iter().rev().take(REQUESTS_MAX);
+        let mut recent = newest.take_while(|r| at.since(r.at) <= ALIVE_NS);
         recent.any(|r| r.first <= first && end <= r.end)
     }
 
@@ -199,6 +197,10 @@ impl Replays {
     /// Judges up to `now` what was never answered; there are reports through `last`. What falls out of
     /// memory while it waits for its turn is silence: who asks again has it from the log.
     pub fn until(&mut self, now: Nanos, last: u64, who: u16, faults: &mut Faults) {
+        // A thread that has stood still answers the oldest requests, however many came after them.
+        if !faults.excused(Nanos(now.0.saturating_sub(ALIVE_NS)), now) {
+            self.requests.drain(..self.requests.len().saturating_sub(REQUESTS_MAX));
+        }
         while let Some(&Owed { to, first, end, next, since, from_memory, .. }) = self.owed.front()
             && now > since.plus(SLACK_NS)
         {
@@ -247,6 +249,21 @@ mod tests {
         assert_eq!(answer(1_000_000_000, &[(5, 30), (35, 25)]), [in_part]);
         assert_eq!(answer(2_000_000_000, &[(5, 30)]), [in_part]);
         assert_eq!(answer(3_000_000_000, &[]), ["a request for reports was not answered"]);
+    }
+
+    #[test]
+    fn an_old_request_is_remembered_only_if_the_venue_stood_still() {
+        let peer = SocketAddrV4::new(Ipv4Addr::new(10, 1, 0, 1), 7);
+        let head = |sequence| Head { session: [b' '; 10], sequence, count: 1 };
+        for (excuses, faults_expected) in [(vec![(Nanos(0), Nanos(1))], 0), (vec![], 1)] {
+            let mut replays = Replays::new(512);
+            let mut faults = Faults { excuses, ..Faults::default() };
+            replays.asked(peer, &head(1), Nanos(0), None);
+            (0..REQUESTS_MAX).for_each(|_| replays.asked(peer, &head(2), Nanos(0), None));
+            replays.until(Nanos(1), 2, 0, &mut faults);
+            replays.sent(peer, &head(1), Nanos(2), 0, &mut faults);
+            assert_eq!(faults.found.len(), faults_expected);
+        }
     }
 
     #[test]
