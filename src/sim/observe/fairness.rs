@@ -7,6 +7,7 @@ use super::bytes::packet;
 use rialto_base::types::*;
 use rialto_exchange::event::EventHead;
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 /// The rule that an early report breaks.
 pub const UNCOUNTED: &str = "a report leaves before its public message, and is not counted";
@@ -40,12 +41,7 @@ impl Fairness {
     /// The venue sent `datagram`, to a group or to one client. Returns how many of its reports are early. Those of other days
     /// are none.
     pub fn on_sent(&mut self, datagram: &[u8], is_to_group: bool) -> u64 {
-        let Some((head, _)) = datagram.get(..20).and_then(packet) else { return 0 };
-        if head.sequence == 0 || matches!(head.count, 0 | 0xFFFF) {
-            return 0;
-        }
-        let (name, numbers) =
-            (Alpha(head.session), head.sequence..head.sequence + u64::from(head.count));
+        let Some((name, numbers)) = numbered(datagram) else { return 0 };
         if is_to_group && self.feed == Some(name) {
             self.public = self.public.max(numbers.end - 1);
         }
@@ -54,9 +50,17 @@ impl Fairness {
         commands.filter(|command| self.needs[command] > self.public).count() as u64
     }
 
-    /// Whether all public messages up to `event` were sent: what the mark that the services read promises.
-    pub fn is_published(&self, event: Seq) -> bool {
-        let command = event.0.checked_sub(1).and_then(|index| self.commands.get(index as usize));
-        command.is_none_or(|command| self.needs[command] <= self.public)
+    /// The feed and the number of the last public message up to `event`, unless that message was sent.
+    pub fn unsent(&self, event: Seq) -> Option<(SessionName, u64)> {
+        let command = self.commands.get(event.0.checked_sub(1)? as usize)?;
+        Some((self.feed?, self.needs[command])).filter(|&(_, number)| number > self.public)
     }
+}
+
+/// The session of a packet, and the numbers of its messages. `None` if it has no numbered message.
+pub fn numbered(datagram: &[u8]) -> Option<(SessionName, Range<u64>)> {
+    let (head, _) = packet(datagram.get(..20)?)?;
+    let has_messages = head.sequence > 0 && !matches!(head.count, 0 | 0xFFFF);
+    has_messages
+        .then(|| (Alpha(head.session), head.sequence..head.sequence + u64::from(head.count)))
 }

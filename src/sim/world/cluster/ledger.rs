@@ -8,7 +8,7 @@ use super::{Checked, SECOND, ensure};
 use crate::actors::{FORGED, outcome_of};
 use crate::observe::acts::unbegun;
 use crate::observe::bytes;
-use crate::observe::fairness::Fairness;
+use crate::observe::fairness::{Fairness, numbered};
 use crate::observe::grants::derived_key;
 use crate::observe::public::Public;
 use crate::{Traded, key, user};
@@ -85,6 +85,8 @@ pub(super) struct Ledger {
     days: BTreeMap<String, DayRecords>,
     /// Reports and feed messages from number 1, by the name of their session.
     streams: BTreeMap<SessionName, Vec<Vec<u8>>>,
+    /// The highest number that was sent behind a fence, by the name of the feed.
+    fenced_feeds: BTreeMap<SessionName, u64>,
     /// Client sequence applied through, by downstream name.
     applied: BTreeMap<SessionName, u64>,
     /// Orders that were accepted or rejected, and orders that their broker may send again under a new id.
@@ -306,10 +308,20 @@ impl Ledger {
         self.days.values_mut().map(|day| day.fairness.on_sent(datagram, is_to_group)).sum()
     }
 
+    /// A node behind a fence sent this datagram to subscribers. It reaches none, but the marks of all nodes may follow it.
+    pub(super) fn on_fenced_feed(&mut self, datagram: &[u8]) {
+        if let Some((feed, numbers)) = numbered(datagram) {
+            let highest = self.fenced_feeds.entry(feed).or_default();
+            *highest = (*highest).max(numbers.end - 1);
+        }
+    }
+
     /// A node lets its services tell the events up to `published`.
     pub(super) fn check_mark(&self, cursor: &Cursor, published: Seq) -> Checked {
-        let is_true =
-            self.days.get(&cursor.day).is_none_or(|day| day.fairness.is_published(published));
+        let unsent = self.days.get(&cursor.day).and_then(|day| day.fairness.unsent(published));
+        let is_true = unsent.is_none_or(|(feed, number)| {
+            self.fenced_feeds.get(&feed).is_some_and(|&highest| number <= highest)
+        });
         ensure!(
             is_true,
             "the services may tell what the feed has not sent",

@@ -19,8 +19,6 @@ pub(super) struct Watch {
     turn: Option<u32>,
     /// Reports that egress has counted as ahead of the feed, less those that were seen to be.
     counted_ahead: u64,
-    /// It has served behind a fence. The ledger has not seen the feed that it sent there, so it cannot judge its mark.
-    served_fenced: bool,
 }
 
 impl World<'_, Cluster> {
@@ -30,17 +28,18 @@ impl World<'_, Cluster> {
         let end = machine.as_node().end.take();
         if let (None, Some(exchange)) = (&member.watch, &machine.exchange) {
             let cursor = machine.cursor(&exchange.facts.day)?;
-            member.watch =
-                Some(Watch { cursor, turn: None, counted_ahead: 0, served_fenced: false });
+            member.watch = Some(Watch { cursor, turn: None, counted_ahead: 0 });
         }
         // A process that has left its day in good order has sent nothing since the last look, and its hot tier may be gone.
         member.watch.take_if(|_| matches!(end, Some(End::Left | End::Refuses(_))));
         self.network.swap_taps(&mut self.cast.taps);
         let has_news = has_worked || end.is_some() || !self.cast.taps.is_empty();
         if self.is_fenced(index) {
-            let exchange = self.machines[index].exchange.as_ref();
-            let serves = exchange.and_then(|it| it.shared.as_ref()?.serving_turn()).is_some();
-            self.cast.members[index].watch.iter_mut().for_each(|it| it.served_fenced |= serves);
+            self.cast.taps.each(|sent, _, to, datagram| {
+                if sent && to.ip().is_multicast() {
+                    self.cast.ledger.on_fenced_feed(datagram);
+                }
+            });
         } else if has_news {
             self.compare_logs(index)?;
             self.compare_datagrams(index)?;
@@ -124,7 +123,7 @@ impl World<'_, Cluster> {
             ensure!(early <= counted, UNCOUNTED, "{early} reports, {counted} counted");
             watch.counted_ahead = counted - early;
         }
-        let published = exchange.control().published().filter(|_| !watch.served_fenced);
+        let published = exchange.control().published();
         published.map_or(Ok(()), |mark| cast.ledger.check_mark(&watch.cursor, mark))
     }
 }
