@@ -20,7 +20,8 @@ impl World<'_, Cluster> {
             return Ok(false);
         }
         self.healing_since.get_or_insert(self.now);
-        if !self.cast.agenda.is_empty() {
+        let is_crash_due = self.cast.members.iter().any(|member| member.doom.is_some());
+        if is_crash_due || !self.cast.agenda.is_empty() {
             return Ok(false);
         }
         if let super::trust::Lasting::Since(since) = self.cast.lasting {
