@@ -146,6 +146,14 @@ impl<'a> Entry<'a> {
         }
     }
 
+    /// True if the entry is of use only with the records of Genesis before it.
+    pub fn continues_genesis(&self) -> bool {
+        match self {
+            Entry::Genesis(batch) => batch.head.after.seq > Seq(0),
+            entry => matches!(entry, Entry::Open(_)),
+        }
+    }
+
     /// The end of the log after this entry; `None` if the entry does not move it.
     pub fn place(&self) -> Option<Place> {
         match self {

@@ -194,6 +194,8 @@ pub struct Survivor {
     pub(super) bytes: Vec<u8>,
     /// The point after each entry.
     points: Vec<Point>,
+    /// The file lacks the beginning of the next day's Genesis.
+    begins_within_genesis: bool,
     /// It is not the file that the process wrote, but a copy of it.
     pub(super) is_copy: bool,
 }
@@ -216,7 +218,7 @@ impl Survivor {
 
     /// A file with this state and these entries, without their bytes: enough for the decisions of `force`.
     pub fn without_bytes(state: State, points: Vec<Point>) -> Survivor {
-        Survivor { state, bytes: Vec::new(), points, is_copy: false }
+        Survivor { state, bytes: Vec::new(), points, begins_within_genesis: false, is_copy: false }
     }
 
     fn of(bytes: Vec<u8>) -> Option<Survivor> {
@@ -227,6 +229,7 @@ impl Survivor {
             return None;
         }
         let (mut points, mut point) = (Vec::new(), state.base);
+        let mut begins_within_genesis = false;
         while point.index < state.last {
             let slot = &bytes[slot_offset(state.slots, point.index + 1)..][..SLOT_BYTES];
             let head = SlotHead::get(&slot[CHECKSUM_BYTES..])?;
@@ -234,6 +237,12 @@ impl Survivor {
             let entry = body.and_then(|body| Entry::decode(&body[SlotHead::SIZE..]));
             let follows = head.index == point.index + 1 && head.previous == point.term;
             let Some(entry) = entry.filter(|_| follows) else { break };
+            if entry.continues_genesis() {
+                begins_within_genesis |= points.is_empty();
+            } else if matches!(entry, Entry::Genesis(_)) && point.place == state.base.place {
+                // A later leader has begun the day again.
+                begins_within_genesis = false;
+            }
             point = point.after(head.term, &entry, state.group.origin);
             points.push(point);
         }
@@ -245,7 +254,7 @@ impl Survivor {
         if point.term > state.term {
             (state.term, state.vote) = (point.term, 0);
         }
-        Some(Survivor { state, bytes, points, is_copy: false })
+        Some(Survivor { state, bytes, points, begins_within_genesis, is_copy: false })
     }
 
     /// The newest group that the node knew.
@@ -287,9 +296,11 @@ impl Survivor {
         let is_needed = |point: &Point| point.voters.has(own) && point.voters.count() <= 2;
         let mut since_commit =
             [&base].into_iter().chain(&self.points).filter(|p| p.index >= commit);
+        let needs_next_day = self.begins_within_genesis && last.place.day > base.place.day;
         joined != 0
             && (last.term, last.index) >= (floor_term, floor_index)
-            && place.reaches(&base.place)
+            && place.has_commands_of(&base.place)
+            && (!needs_next_day || place.day > base.place.day)
             && since_commit.all(is_needed)
     }
 }
@@ -437,15 +448,47 @@ impl RaftFile {
         voters.is_missing_after(point.voters)
     }
 
+    /// True if the ring begins between two days, and a log that ends at `written` does not have the second.
+    fn awaits_day(&self, written: &Place) -> bool {
+        let base = self.state.base.place;
+        !base.is_open() && written.day <= base.day
+    }
+
+    /// True if an entry of the ring opens a day, and is committed. O(entries not applied).
+    fn opens_day(&self) -> bool {
+        let (mut point, day) = (self.applied, self.state.base.place.day);
+        while point.place.day == day && point.index < self.state.commit {
+            point = self.entry_after(&point).1;
+        }
+        point.place.day != day
+    }
+
+    /// How many of a leader's `entries` the node may confirm, if its days' files end at `written`. Commands are of no use
+    /// without their day's Genesis and the day before, so they wait until files and ring have both. O(1) within a day.
+    pub fn confirmable(&self, entries: &[eraftpb::Entry], written: &Place) -> usize {
+        let State { base, commit, .. } = &self.state;
+        // A first entry that is not committed may yet be replaced by the rest of a Genesis.
+        let has_genesis = || base.index < *commit && !self.entry_after(base).0.continues_genesis();
+        if !self.awaits_day(written) || written.has_commands_of(&base.place) && has_genesis() {
+            return entries.len();
+        }
+        let decoded = entries.iter().map(|entry| Entry::decode(bytes_of(entry)));
+        decoded.take_while(|entry| !matches!(entry, Some(Entry::Commands(_)))).count()
+    }
+
     /// Drops applied entries until a quarter of the ring is free; true if it dropped any. At level `disk` an entry stays
-    /// until `archived` reaches it. Save the file before the next append.
+    /// until `archived` reaches it. At both levels the Genesis of a day that has begun stays until `archived` has that day.
+    /// Save the file before the next append.
     pub fn compact(&mut self, archived: &Place) -> bool {
-        let before = self.state.base.index;
+        let (before, mut opens_day) = (self.state.base.index, None);
         while self.room_after(self.state.last) < u64::from(self.state.slots / 4)
             && self.state.base.index < self.applied.index
         {
-            let (_, next) = self.entry_after(&self.state.base);
-            if self.syncs && !archived.reaches(&next.place) {
+            let (entry, next) = self.entry_after(&self.state.base);
+            let is_unwritten_genesis = matches!(entry, Entry::Genesis(_) | Entry::Open(_))
+                && self.awaits_day(archived)
+                && *opens_day.get_or_insert_with(|| self.opens_day());
+            if is_unwritten_genesis || self.syncs && !archived.reaches(&next.place) {
                 break;
             }
             self.state.base = next;

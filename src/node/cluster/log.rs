@@ -48,6 +48,11 @@ impl DayLog {
         }
     }
 
+    /// How much of the log survives the end of this process.
+    pub fn written(&self) -> Place {
+        if self.new_day.is_some() { self.first } else { self.place }
+    }
+
     /// How much of the log survives a power cut.
     pub fn archived(&self) -> Place {
         let Some((_, control)) = &self.open else { return self.first };
@@ -56,7 +61,7 @@ impl DayLog {
 
     /// True if the log has the commands up to `place`; with `on_disk`, so that they survive a power cut.
     pub fn keeps(&self, place: &Place, on_disk: bool) -> bool {
-        self.place.keeps(place, on_disk.then(|| self.archived()))
+        self.written().keeps(place, on_disk.then(|| self.archived()))
     }
 
     /// True if this process can take the next day. A process has one day at most.

@@ -337,7 +337,7 @@ impl Member {
                     // What a voter confirmed before it lost its file must not count any more. And its report comes
                     // first: it may remember more of this node than this node does.
                     if head.origin == origin && files.contains(&(head.from, file)) {
-                        voter.step(message);
+                        voter.step(message, log);
                     }
                 }
                 Kind::Answer => match Answer::decode(body).ok_or(Refusal::Malformed)? {

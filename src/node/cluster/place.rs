@@ -48,11 +48,15 @@ impl Place {
         self.key() >= other.key()
     }
 
+    /// True if a log that ends here has each command up to `other`. Its day need not be closed yet.
+    pub(super) fn has_commands_of(&self, other: &Place) -> bool {
+        self.reaches(&Place { state: DayState::Open, ..*other })
+    }
+
     /// True if a voter whose log ends here may confirm a snapshot at `snapshot`. `archived`: at level `disk`, how much of the log
     /// survives a power cut.
     pub fn keeps(&self, snapshot: &Place, archived: Option<Place>) -> bool {
-        let commands = Place { state: DayState::Open, ..*snapshot };
-        self.reaches(snapshot) && archived.is_none_or(|archived| archived.reaches(&commands))
+        self.reaches(snapshot) && archived.is_none_or(|archived| archived.has_commands_of(snapshot))
             || planted::is(Bug::SnapshotAtOnce)
     }
 

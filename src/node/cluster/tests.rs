@@ -167,6 +167,80 @@ fn the_ring_keeps_what_is_not_applied() {
     );
 }
 
+/// The day of [`place`] as the first one, with a Genesis of three records.
+fn first_day() -> DayHead {
+    let Place { day, log, .. } = place(0);
+    DayHead { day, command_log: log.into(), genesis: Seq(3), ..DayHead::default() }
+}
+
+/// The full file of one of two voters: Genesis in the entries 2 to 4, the opening in 5, then commands. It has applied all
+/// that is committed, which is up to `commit`.
+fn file_of_first_day(storage: &MemoryStorage, commit: u64) -> RaftFile {
+    let mut file = file(storage, &[1, 2], 1);
+    file.restart_at(Point { place: Place::default(), ..file.state.base });
+    let opening = entry::opening(first_day(), &[b"a", b"b", b"c"], Nanos(0));
+    for (index, entry) in (2..=65).zip(opening.into_iter().chain((3..).map(commands))) {
+        file.append(&message::to_raft(index, 1, &entry));
+    }
+    file.state.commit = commit;
+    (1..commit).for_each(|_| file.applied = file.entry_after(&file.applied).1);
+    file
+}
+
+#[test]
+fn the_ring_keeps_the_genesis_of_a_day_that_is_not_written() {
+    // The process of the day before applies the Genesis, but not the opening.
+    for (applied, syncs) in [(4, false), (4, true), (5, false), (5, true)] {
+        let storage = MemoryStorage::new(1, Path::new("/memory"));
+        let mut file = file_of_first_day(&storage, applied);
+        (file.state.commit, file.syncs) = (65, syncs);
+        assert!(!file.compact(&Place::default()));
+        file.save().unwrap();
+        assert!(survivor(&storage).unwrap().has_everything(2, &Place::default()));
+        assert!(file.compact(&place(3)));
+        assert_eq!(file.state.base.index, applied);
+    }
+}
+
+#[test]
+fn a_voter_with_a_part_of_genesis_vouches_for_no_command_until_the_day_is_written() {
+    let entries = [message::to_raft(66, 1, &[]), message::to_raft(67, 1, &commands(63))];
+    for dropped in 2..=4 {
+        let storage = MemoryStorage::new(1, Path::new("/memory"));
+        let mut file = file_of_first_day(&storage, dropped);
+        assert_eq!(file.confirmable(&entries, &Place::default()), 2);
+        assert!(file.compact(&Place::default()), "a Genesis can be longer than the ring");
+        assert_eq!(
+            [Place::default(), place(3)].map(|end| file.confirmable(&entries, &end)),
+            [1, 2]
+        );
+        file.save().unwrap();
+        let found = survivor(&storage).unwrap();
+        assert!(!found.has_everything(2, &Place::default()) && found.has_everything(2, &place(3)));
+    }
+}
+
+#[test]
+fn the_next_day_needs_each_command_of_the_day_before_but_not_its_closing() {
+    let storage = MemoryStorage::new(1, Path::new("/memory"));
+    let mut file = file_of_first_day(&storage, 4);
+    let before = |seq| Place { day: day_number("2026-12-22"), ..place(seq) };
+    file.state.base.place = Place { state: DayState::Ended, ..before(9) };
+    file.save().unwrap();
+    let (found, entries) = (survivor(&storage).unwrap(), [message::to_raft(66, 1, &commands(63))]);
+    assert_eq!([8, 9].map(|seq| file.confirmable(&entries, &before(seq))), [0, 1]);
+    assert_eq!([8, 9].map(|seq| found.has_everything(2, &before(seq))), [false, true]);
+}
+
+#[test]
+fn a_snapshot_waits_until_its_day_is_written() {
+    let mut log = log::DayLog::new(Place::default());
+    log.begin(NewDay { head: first_day(), records: Vec::new() });
+    assert!(!log.keeps(&place(3), false));
+    log.new_day = None;
+    assert!(log.keeps(&place(3), false));
+}
+
 #[test]
 fn only_one_of_two_voters_has_everything() {
     let has_everything = |voters: &[u8], change: Option<(u8, [u8; 3])>| {

@@ -146,7 +146,9 @@ impl Voter {
     }
 
     /// Takes a message of another voter.
-    pub fn step(&mut self, message: Message) {
+    pub fn step(&mut self, mut message: Message, log: &DayLog) {
+        let sent = message.entries.len();
+        message.entries.truncate(self.file().confirmable(&message.entries, &log.written()));
         let (last, floor) = (self.last(), self.state().floor());
         let end = message.index + message.entries.len() as u64;
         self.outlives_leader |= message.msg_type == MessageType::MsgRequestPreVote
@@ -166,6 +168,11 @@ impl Voter {
             MessageType::MsgAppend if self.contradicts(&message) => {
                 self.is_contradicted = true;
                 true
+            }
+            // The commands must wait for their day. If the node knows that all before them is committed, an answer
+            // would only make the leader send them again at once.
+            MessageType::MsgAppend if sent > 0 && message.entries.is_empty() => {
+                message.index == self.raft().raft_log.committed
             }
             // The ring is full. An append that does not follow the last entry is rejected, and needs no room.
             MessageType::MsgAppend => message.index <= last.1 && self.file().room_after(end) == 0,
@@ -367,6 +374,10 @@ impl Voter {
 
     /// Frees slots of a ring that is nearly full, also while no entry arrives.
     pub fn make_room(&mut self, log: &DayLog) -> io::Result<()> {
+        // Entries that wait for `flush` may need a Genesis to stay.
+        if !self.raft().raft_log.unstable_entries().is_empty() {
+            return Ok(());
+        }
         let file = self.file_mut();
         let is_tight = file.room_after(file.state.last) < u64::from(file.state.slots / 8);
         if is_tight && file.compact(&log.archived()) { file.save() } else { Ok(()) }

@@ -11,7 +11,7 @@ use rialto_control::config::Failover;
 use rialto_net::memory::Line;
 use rialto_path::sequencer::inbound::OWN_BATCH;
 use rialto_replay::guard::{Place, Void, crash};
-use rialto_store::{Storage, all_days};
+use rialto_store::{Faults, Storage, Tier, all_days};
 
 fn address(id: u8, port: u16) -> SocketAddrV4 {
     SocketAddrV4::new(host(id), port)
@@ -177,6 +177,63 @@ fn an_old_voter_whose_lost_day_was_moved_away_returns_as_a_copy() {
     let place = cluster.machines[1].report().place;
     cluster.until(|cluster| cluster.machines[0].report().place.reaches(&place));
     assert_eq!(cluster.machines[0].report().role, Role::Copy);
+}
+
+/// Two voters with rings of 64 entries, and so many more accounts. The second has not written the day, as its disk is full.
+/// Returns after the first has taken more orders than a ring holds.
+fn trading_beside_a_full_disk(accounts: usize) -> World {
+    let settings = (0..accounts).fold(settings(), |all, n| all.account(&format!("{n:04}"), "ALFA"));
+    let mut cluster = new_cluster(MemoryNetwork::new(), settings);
+    cluster.machines.truncate(2);
+    for machine in &mut cluster.machines {
+        machine.config.cluster.as_mut().unwrap().voters = vec![1, 2];
+        machine.node.tuning.ring_slots = 64;
+    }
+    cluster.until(|cluster| cluster.machines[1].report().role == Role::Follower);
+    cluster.machines[1].node.day_may_fail = true;
+    cluster.machines[1]
+        .storage()
+        .set_faults(Tier::Disk, Faults { limit_bytes: 0, ..Faults::default() });
+    cluster.until(|cluster| cluster.machines[0].report().serves());
+    cluster.run(S);
+    for _ in 0..100 {
+        // Without a commit there is no login.
+        _ = cluster.firms[0].broker.enter(&order(Side::Sell, 11_0000));
+        cluster.run(2 * MS);
+    }
+    assert_ne!(cluster.machines[1].report().day_failed, 0);
+    cluster
+}
+
+#[test]
+fn a_voter_that_could_not_write_the_day_has_all_that_it_confirmed_after_a_restart() {
+    let mut cluster = trading_beside_a_full_disk(0);
+    let lost = cluster.machines.remove(0).report();
+    assert!(cluster.firms[0].reports.len() > 10);
+    let (group, time) = (lost.group, cluster.clock.wall());
+    cluster.kill();
+    cluster.storage().set_faults(Tier::Disk, Faults::default());
+    let force = Force { after: group.generation, cluster: group.cluster, with_loss: 0, time };
+    force.write(&*cluster.files(), &cluster.config.data).unwrap();
+    cluster.until(|cluster| cluster.report().serves());
+    let place = cluster.report().place;
+    assert!(place.log == lost.place.log && place.reaches(&lost.place), "{place:?}");
+}
+
+#[test]
+fn commands_wait_for_a_voter_whose_ring_cannot_hold_the_genesis() {
+    for restarts in [false, true] {
+        let mut cluster = trading_beside_a_full_disk(2_000);
+        let [leader, follower] = [0, 1].map(|at| cluster.machines[at].report().place);
+        assert!(follower.seq > Seq(64), "the Genesis is too short for this test: {follower:?}");
+        assert_eq!(leader, follower, "only the Genesis is committed");
+        if restarts {
+            cluster.machines[1].kill();
+        }
+        cluster.machines[1].storage().set_faults(Tier::Disk, Faults::default());
+        cluster.until(|cluster| cluster.firms.iter().all(|firm| firm.broker.is_caught_up()));
+        cluster.trade();
+    }
 }
 
 #[test]

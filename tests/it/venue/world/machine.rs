@@ -80,6 +80,8 @@ pub struct NodeControls {
     pub is_supervised: bool,
     /// Why it has stopped. It does not start again while this is set.
     pub stopped: Option<Stop>,
+    /// The test goes on if the node cannot write the next day. The node then tries again.
+    pub day_may_fail: bool,
     /// Its engine notes wrong state hashes.
     pub miscounts: bool,
     /// The thread of its snapshotter does not run.
@@ -284,7 +286,11 @@ impl Machine {
 
     fn cycle_joining(&mut self, clock: &ManualClock) -> usize {
         let Some(joining) = &mut self.joining else { return 0 };
-        match joining.step(&self.config, clock).unwrap() {
+        let joined = joining.step(&self.config, clock);
+        if joined.is_err() && self.node.day_may_fail {
+            return 0;
+        }
+        match joined.unwrap() {
             Joined::NotYet(done) => done,
             Joined::Waits { .. } => 0,
             Joined::Ready => {
