@@ -326,7 +326,7 @@ impl Day {
         !self.sealed && commands.next_seq.0 > 1 && (from_archive || self.hot_doubtful)
     }
 
-    /// Ends a run in good order, after writers and archiver are gone: archives what is left and notes
+    /// Ends a run in good order, after writers and archiver are gone: archives and commits what is left, and notes
     /// that the archive has all. False when it has not (it failed, there is none).
     pub fn seal(&self) -> Result<bool, StoreError> {
         let both = [&self.logs[0], &self.logs[1]];
@@ -335,6 +335,9 @@ impl Day {
         if !self.is_archived() {
             return Ok(false);
         }
+        // At level `disk` the sequencer has ended before its last commands were archived. A backup or a copy of the day has
+        // them, so readers with the hot tier must see them too.
+        self.control.set_committed(LogIndex::Command, self.control.written(LogIndex::Command));
         let path = sealed_mark(&self.dir);
         self.storage
             .open(&path, OpenMode::Create)

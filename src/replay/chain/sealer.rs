@@ -201,15 +201,11 @@ impl Sealer {
         Ok(most)
     }
 
-    /// Hashes the whole log. At level `disk` its last commands may be archived and not committed.
+    /// Hashes the whole log.
     fn hash_rest(&mut self) -> Result<(), Unreadable> {
         self.hash(u64::MAX)?;
-        let mut rest = self.log.reader_unbounded()?;
-        let (hasher, reader) = self.hashing.as_mut().ok_or("it is shorter than its seal")?;
-        rest.seek_record(reader.position(), Seq(hasher.commands() + 1));
-        *reader = rest;
-        self.hash(u64::MAX)?;
-        let is_whole = self.progress().commands == self.control.written(LogIndex::Command).seq.0;
+        let (hasher, _) = self.hashing.as_ref().ok_or("it is shorter than its seal")?;
+        let is_whole = hasher.commands() == self.control.written(LogIndex::Command).seq.0;
         if is_whole { Ok(()) } else { Err("it ends before its last command".into()) }
     }
 
@@ -234,9 +230,9 @@ impl Sealer {
         }
     }
 
-    /// Writes a seal when the day's agents are gone and its archive is complete; with `SealState::Open` the next start
-    /// continues. Err: the last seal cannot be written. A log that cannot be read is reported and gets none, because
-    /// the next day must begin all the same. Cost: hashes what is left.
+    /// Writes a seal when the day's agents are gone, and all commands are archived and committed, as after [`Day::seal`].
+    /// With `SealState::Open` the next start continues. Err: the last seal cannot be written. A log that cannot be read is
+    /// reported and gets none, because the next day must begin all the same. Cost: hashes what is left.
     pub fn finish(&mut self, state: SealState) -> Result<(), StoreError> {
         let hashed = if state == SealState::Open {
             self.hash(AT_STOP_MAX).map(drop)

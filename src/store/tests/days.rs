@@ -118,6 +118,25 @@ fn an_ended_day_gives_its_hot_tier_back_when_the_next_begins() {
     assert!(retire_ended_days(&tomorrow, Nanos(3)).is_empty(), "once");
 }
 
+/// At level `disk` a stop can come between the append of a command and its commit.
+#[test]
+fn a_run_that_ended_well_reads_the_same_with_and_without_its_hot_tier() {
+    let dir = scratch();
+    let (spec, mut store) = with_five_records(dir.path());
+    store.append(6).unwrap();
+    let Fixture { day, writer, archiver, .. } = store;
+    drop((writer, archiver));
+    assert!(day.seal().unwrap());
+    drop(day);
+    let read = || {
+        let view = DayView::open(&spec.data.join(&spec.date)).unwrap();
+        (view.last(LOG).unwrap(), check_read(&mut view.log(LOG).reader().unwrap(), 1))
+    };
+    assert_eq!(read(), (Seq(6), 6));
+    std::fs::remove_dir_all(&spec.hot).unwrap();
+    assert_eq!(read(), (Seq(6), 6));
+}
+
 #[test]
 fn a_run_that_ended_well_lacks_nothing_without_its_hot_tier() {
     let dir = scratch();
