@@ -1,6 +1,6 @@
 //! `rialto shadow`: follows a day and writes snapshots.
 
-use anyhow::Context;
+use anyhow::{Context, ensure};
 use clap::Args;
 use rialto_base::agent::Agent;
 use rialto_base::clock::{Clock, SystemClock};
@@ -72,7 +72,9 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
         tracing::warn!("skipped snapshot {}: {}", refusal.path.display(), refusal.why);
     }
     tracing::info!("shadow of {} from command {} on", a.dir.display(), shadow.applied().0);
-    let (mut wanted, mut nice) = (false, false);
+    let mut nice = false;
+    // With --once: the command that the snapshot must have, when the shadow has reached the end of the log.
+    let mut wanted = None;
     while !stop.load(Ordering::Acquire) && !orphaned(a.parent) && !shadow.is_done() {
         // On a host that is busy a shadow that gives way may never be level, and the next start would have a lot to do.
         if !nice && !shadow.is_far_behind() {
@@ -86,33 +88,48 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
             );
             return Ok(ExitCode::from(STARVED));
         }
-        let before = shadow.applied();
         let done = shadow.duty_cycle(clock.now());
         if let Some(fault) = shadow.fault() {
             tracing::error!("{fault}");
             let diverged = matches!(fault, ShadowError::Diverged { .. });
             return Ok(ExitCode::from(if diverged { DIVERGED } else { 1 }));
         }
-        if a.once {
-            if wanted && shadow.written() > rialto_base::types::Seq(0) && done == 0 {
-                break;
-            }
-            if !wanted && done == 0 && shadow.applied() == before {
-                wanted = true;
+        match wanted {
+            None if a.once && done == 0 => {
+                wanted = Some(shadow.applied());
                 shadow.want_snapshot();
                 continue;
             }
+            Some(command) if shadow.written() >= command => break,
+            Some(_) if done == 0 => check_snapshot_can_come(&shadow, &a.dir)?,
+            _ => {}
         }
         if done == 0 {
             std::thread::sleep(IDLE);
         }
     }
-    if a.once || shadow.is_done() {
+    if shadow.is_done() || wanted.is_some_and(|command| shadow.written() >= command) {
         say!("snapshot after command {}", grouped(shadow.written().0));
         return Ok(ExitCode::SUCCESS);
     }
     // Told to stop in the middle of a day: whoever keeps it starts another one.
     Ok(ExitCode::from(STOPPED))
+}
+
+/// Err if an idle shadow waits in vain. A snapshot needs the events of its commands, and both logs on the disk. Only a running
+/// venue adds what is missing.
+fn check_snapshot_can_come(shadow: &Shadow, dir: &Path) -> anyhow::Result<()> {
+    ensure!(
+        shadow.counters().failed.get() == 0,
+        "no snapshot was written: check {}",
+        dir.display()
+    );
+    ensure!(
+        DayView::open(dir)?.is_running(),
+        "no snapshot was written: the venue stopped before it had executed or archived command {}. Start the venue once",
+        grouped(shadow.applied().0)
+    );
+    Ok(())
 }
 
 /// Gives away whatever takes more than the day's files, as far as the kernel can.

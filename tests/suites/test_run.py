@@ -3,11 +3,12 @@
 import json
 import os
 import re
+import shutil
 import signal
 from pathlib import Path
 
 import pytest
-from harness import LONG, Venue, config, until
+from harness import LONG, Venue, config, refusal, rialto, until
 
 
 def trial(seconds):
@@ -130,3 +131,24 @@ def test_a_restart_does_not_read_or_make_whole_segments():
         read = re.search(r"rchar: (\d+)", Path(f"/proc/{node.process.pid}/io").read_text())
         assert int(read[1]) < 64 << 20, "the two archived segments have 128 MiB"
         assert "ALPH" in node.rialto("order", "list")
+
+
+def test_one_snapshot_of_a_stopped_day_has_its_last_command_or_fails():
+    with Venue(config.example()) as venue:
+        (node,) = venue.nodes
+
+        def trade_and_stop():
+            node.start()
+            node.rialto("order", "buy", "ALPH", 1, "1.00")
+            node.stop()
+            (day,) = node.days()
+            last = re.match(r"after command ([\d,]+)", rialto("replay", day))[1]
+            assert rialto("shadow", day, "--once") == f"snapshot after command {last}\n"
+            return day
+
+        behind = venue.directory / "behind"
+        shutil.copytree(trade_and_stop(), behind)
+        # The commands of the second run without their events, as after a stop before the engine had them.
+        for file in trade_and_stop().glob("command*"):
+            shutil.copy(file, behind)
+        assert "Start the venue once" in refusal("shadow", behind, "--once")

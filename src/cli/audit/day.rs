@@ -125,7 +125,7 @@ pub fn audit(
     }
     if replayed.verified != replayed.events {
         let missing = replayed.events - replayed.verified;
-        faults.add(|| format!("{missing} events are missing in the event log"));
+        faults.add(|| format!("{missing} events are missing in the event log. If the venue stopped before it had executed its last commands, start it once"));
     }
     let covered = auditor.end(brokers, &mut told, faults);
     conclusions(brokers, &mut told, faults);
