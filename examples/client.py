@@ -79,6 +79,10 @@ OTHER_CAUSES = {
     0x0022: "the symbol is restricted for the account or its firm",
     0x0025: "those of its firm",
     0x0026: "outside the collar of the account or its firm",
+    0x0013: "the peak is not a multiple of the lot, or is below 1/50 of the order",
+    0x001D: "the last price has reached the stop price already",
+    0x000F: "the order's time or last date is in the past or too far ahead",
+    0x0014: "the symbol is not in an opening or re-opening call",
 }
 REJECTED |= {reason: f"{REJECTED[reason]}; or {cause}" for reason, cause in OTHER_CAUSES.items()}
 UNKNOWN = "for a reason this program does not know"

@@ -306,8 +306,8 @@ fn conclude(
         [opening, closing] => Ok(format!("{opening} and {closing}")),
     });
     step("rejected orders", &mut || {
-        let found =
-            format!("{}, most often: {}", tally.rejects, figures.rejection.unwrap_or("none"));
+        let why = figures.rejection.map_or("none".into(), |why| why.to_string());
+        let found = format!("{}, most often: {why}", tally.rejects);
         if tally.rejects + tally.not_applied > tally.sent / 100 { Err(found) } else { Ok(found) }
     });
     let day = nodes.day();

@@ -4,7 +4,7 @@ use super::driver::{Books, Tally};
 use super::{Timing, Wrong};
 use hdrhistogram::Histogram;
 use rialto_base::types::{RejectCode, RejectReason};
-use rialto_client::broker::reject_text;
+use rialto_client::broker::RejectWords;
 use rialto_client::subscriber::FeedCounters;
 use serde_json::{Value, json};
 
@@ -20,8 +20,8 @@ pub struct Figures {
     pub lost: u64,
     /// Reports that said something a second time.
     pub doubled: u64,
-    /// The most frequent reason of a rejection, in words.
-    pub rejection: Option<&'static str>,
+    /// The most frequent reason of a rejection.
+    pub rejection: Option<RejectWords>,
     /// Orders that were rejected because their session sent more than it may, or the venue was overloaded.
     pub throttled: u64,
     /// What was lost or doubled, or differs between reports and feed. Empty if nothing.
@@ -95,7 +95,7 @@ impl Figures {
             rejection: reasons
                 .iter()
                 .max_by_key(|(_, count)| **count)
-                .map(|(reason, _)| reject_text(*reason)),
+                .map(|(reason, _)| RejectWords(*reason)),
             throttled: [RejectReason::PortRate as u16, RejectCode::OVERLOADED.0]
                 .iter()
                 .filter_map(|reason| reasons.get(reason))

@@ -191,7 +191,11 @@ fn kinds_of_orders_by_hand() {
             3,
             "0x001D, the last price has reached the stop price already\n",
         ),
-        ("sell ALPH 100 11.00 --peak 1 REMOTE", 3, "at least 1/50 of the order; or quantity"),
+        (
+            "sell ALPH 100 11.00 --peak 1 REMOTE",
+            3,
+            "at least 1/50 of the order; or quantity must be 1 to 999,999 and a multiple of the lot\n",
+        ),
         ("buy ALPH 1 9.00 --good-till 2001-01-01", 3, "last date is in the past"),
         ("buy ALPH 1 9.00 --hidden", 3, "hidden orders are not offered"),
         ("buy ALPH 1 9.00 --hidden --tif ioc", 3, "hidden orders are not offered"),

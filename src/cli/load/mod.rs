@@ -7,7 +7,6 @@ use anyhow::{Context, ensure};
 use clap::{Args, ValueEnum};
 use rialto_base::clock::SystemClock;
 use rialto_base::types::*;
-use rialto_client::broker::reject_text;
 use rialto_control::practice;
 use rialto_load::flow::{CommandReader, FlowCommand, Synthetic, SyntheticOptions};
 use rialto_load::{DAY_PEAK, Driver, Figures, Pace, chart, day_shape};
@@ -322,7 +321,7 @@ fn missed(figures: &Figures, unsent: u64, due: u64) -> Option<(Limit, String)> {
     }
     if refused > due / 100 {
         let refused = counted(refused, "message");
-        let cause = match figures.rejection == Some(reject_text(RejectCode::OVERLOADED.0)) {
+        let cause = match figures.rejection.is_some_and(|why| why.0 == RejectCode::OVERLOADED.0) {
             true => "it was overloaded: gateway.wait_max_ms",
             false => "raise `rate` and `burst` of the sessions",
         };
@@ -333,9 +332,10 @@ fn missed(figures: &Figures, unsent: u64, due: u64) -> Option<(Limit, String)> {
         reasons.push(format!("{skipped} fell between two days, or were cancels of unknown orders"));
     }
     // Rejections cost the venue less than orders do. Throttled orders count as refused.
-    if tally.rejects.saturating_sub(figures.throttled) > due / 10 {
-        let (rejected, why) =
-            (counted(tally.rejects, "order"), figures.rejection.unwrap_or_default());
+    if let Some(why) = figures.rejection
+        && tally.rejects.saturating_sub(figures.throttled) > due / 10
+    {
+        let rejected = counted(tally.rejects, "order");
         reasons.push(format!("{rejected} were rejected, most often: {why}"));
     }
     (!reasons.is_empty()).then(|| (limit, format!("the rate was not held: {}", reasons.join("; "))))

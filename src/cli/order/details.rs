@@ -108,6 +108,8 @@ impl Details {
                 "{}. A market buy for an auction needs the cash for the highest price of the symbol's band, or without a band for a fifth above the last price; with a limit it needs less",
                 reject_text(reason)
             ),
+            // Their other causes need a kind of order, and are added below.
+            OTHER | QUANTITY | PRICE | CROSS => reject_text(reason).into(),
             _ => RejectWords(reason).to_string(),
         };
         let barred = match reason {

@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 use std::fmt::{self, Debug, Write};
 
+use rialto::broker::{RejectWords, reject_text};
 use rialto::exchange::act::open::{Act, Deed, MatchRange, Party, Standing};
 use rialto::exchange::command::{COMMAND_BYTES_MAX, Command, MessageBody, Phase};
 use rialto::exchange::event::{Barred, CanceledBy, Event, EventBody, Executed};
@@ -342,7 +343,11 @@ fn says(body: &EventBody, command: &Command<'_>) -> impl Iterator<Item = String>
             Some((_, MessageBody::MassCancel(_) | MessageBody::SwitchEntry(_))) => {
                 Some(format!("request {kind}"))
             }
-            _ => Barred::from_byte(e.barred).map(|cause| format!("{cause:?} {:04x}", e.reason)),
+            _ => Barred::from_byte(e.barred).map(|cause| {
+                // OUCH has only the number, so its words must name more than the usual cause.
+                assert_ne!(RejectWords(e.reason).to_string(), reject_text(e.reason), "{cause:?}");
+                format!("{cause:?} {:04x}", e.reason)
+            }),
         },
         EventBody::Canceled(e) if e.reason == b'Q' && e.leaves.0 > 0 => {
             Some(format!("{kind}, in part"))

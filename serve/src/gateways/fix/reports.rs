@@ -7,7 +7,7 @@ use super::requests::Refusal;
 use crate::gateways::Io;
 use crate::gateways::report::{Ended, Fill, Kind, Order, REASON_NOT_CARRIED, Report, Why};
 use rialto_base::types::*;
-use rialto_client::broker::{Decimal, RejectWords, cancel_text};
+use rialto_client::broker::{Decimal, RejectWords, cancel_text, reject_text};
 use rialto_exchange::event::Barred;
 use rialto_replay::tracker::NOT_CARRIED;
 use std::fmt::Display;
@@ -69,14 +69,16 @@ impl Cause {
     }
 }
 
-fn refusal_of(why: Why) -> Refusal {
+fn refusal_of(why: Why, is_new_order: bool) -> Refusal {
     let text = match (why.reason, Barred::from_byte(why.barred)) {
         (0, _) => "the order has ended".into(),
         (_, Some(barred @ Barred::Expiry)) => {
             format!("{}: an order lasts {} days at most", barred.text(), why.days_max)
         }
         (_, Some(barred)) => barred.text().into(),
-        (reason, None) => RejectWords(reason).to_string(),
+        // Refused cancels and replaces have no closer cause in their events.
+        (reason, None) if !is_new_order => RejectWords(reason).to_string(),
+        (reason, None) => reject_text(reason).into(),
     };
     Refusal::of(Cause::of(why.reason), text)
 }
@@ -217,7 +219,7 @@ pub fn report(
         Kind::Accepted => plain('0'),
         Kind::Carried => plain('D').with(378, 1),
         Kind::Rejected(why) => {
-            let Refusal { cause, why } = refusal_of(*why);
+            let Refusal { cause, why } = refusal_of(*why, true);
             plain('8').with(103, cause.of_order(version)).with(58, why)
         }
         Kind::Executed(fill) => with_fill(
@@ -247,7 +249,7 @@ pub fn report(
         }
         Kind::Refused { request, is_replace, why } => {
             let body = begin('9').with(11, request).with(41, &order.client_id);
-            with_cancel_reject(body, Some(order), *is_replace, &refusal_of(*why), version)
+            with_cancel_reject(body, Some(order), *is_replace, &refusal_of(*why, false), version)
         }
         Kind::MassCanceled { request, symbol, side, count } => {
             let scope = if symbol.is_blank() { 7 } else { 1 };

@@ -209,7 +209,7 @@ impl fmt::Display for ResponseWords<'_> {
 impl fmt::Display for RejectWords {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(reject_text(self.0))?;
-        let other = OTHER_CAUSES.iter().find(|(reason, _)| *reason as u16 == self.0);
+        let other = OTHER_CAUSES.iter().find(|(reason, _)| *reason == self.0);
         other.map_or(Ok(()), |(_, cause)| write!(f, "; or {cause}"))
     }
 }
@@ -272,17 +272,27 @@ const REASONS: [(RejectReason, &str); 19] = [
 ];
 
 /// Causes for which the standard has no number of their own.
-const OTHER_CAUSES: [(RejectReason, &str); 10] = [
-    (RejectReason::Halted, "the symbol's auction is making its matches"),
-    (RejectReason::ReplaceNotAllowed, "its auction is making its matches"),
-    (RejectReason::OrderType, "not during a call, or not with these instructions together"),
-    (RejectReason::FirmNotAuthorised, "order entry is disabled, or the account is not verified"),
-    (RejectReason::SharesThreshold, "more than its firm may"),
-    (RejectReason::MaxNotional, "more than its firm may"),
-    (RejectReason::AggregateExposure, "the limit of open orders is reached"),
-    (RejectReason::CancelsOnly, "the symbol is restricted for the account or its firm"),
-    (RejectReason::VolumeLimit, "those of its firm"),
-    (RejectReason::FatFinger, "outside the collar of the account or its firm"),
+const OTHER_CAUSES: [(u16, &str); 14] = [
+    (RejectReason::Halted as u16, "the symbol's auction is making its matches"),
+    (RejectReason::ReplaceNotAllowed as u16, "its auction is making its matches"),
+    (RejectReason::OrderType as u16, "not during a call, or not with these instructions together"),
+    (
+        RejectReason::FirmNotAuthorised as u16,
+        "order entry is disabled, or the account is not verified",
+    ),
+    (RejectReason::SharesThreshold as u16, "more than its firm may"),
+    (RejectReason::MaxNotional as u16, "more than its firm may"),
+    (RejectReason::AggregateExposure as u16, "the limit of open orders is reached"),
+    (RejectReason::CancelsOnly as u16, "the symbol is restricted for the account or its firm"),
+    (RejectReason::VolumeLimit as u16, "those of its firm"),
+    (RejectReason::FatFinger as u16, "outside the collar of the account or its firm"),
+    (
+        RejectReason::Quantity as u16,
+        "the peak is not a multiple of the lot, or is below 1/50 of the order",
+    ),
+    (RejectReason::Price as u16, "the last price has reached the stop price already"),
+    (RejectReason::Other as u16, "the order's time or last date is in the past or too far ahead"),
+    (RejectCode::CROSS.0, "the symbol is not in an opening or re-opening call"),
 ];
 
 /// All reasons with their words.
@@ -327,8 +337,7 @@ mod tests {
     #[test]
     fn the_client_without_the_library_has_the_same_words() {
         let client = include_str!("../../../../examples/client.py");
-        let others = OTHER_CAUSES.map(|(reason, words)| (reason as u16, words));
-        for (reason, words) in reasons().chain(others) {
+        for (reason, words) in reasons().chain(OTHER_CAUSES) {
             let line = format!("    0x{reason:04X}: {words:?},\n");
             assert!(client.contains(&line), "{line}");
         }
