@@ -186,7 +186,9 @@ fn operate(
             Relaxed,
         );
         let (sent, statuses) = (progress.sent.load(Relaxed), nodes.statuses()?);
-        progress.must_wait.store(unpacked_bytes(&statuses) > WAITING_BYTES_MAX, Relaxed);
+        let unpacked = unpacked_bytes(&statuses);
+        progress.unpacked_bytes.store(unpacked, Relaxed);
+        progress.must_wait.store(unpacked > WAITING_BYTES_MAX, Relaxed);
         // The wait for the opening auction is not counted: it takes as long for any number of messages.
         if progress.is_open.load(Relaxed) {
             watched.cpu.look(&nodes.roots(&statuses));

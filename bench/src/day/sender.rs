@@ -42,6 +42,8 @@ pub struct Progress {
     pub allowed: AtomicU64,
     /// It also waits while the packers are too far behind.
     pub must_wait: AtomicBool,
+    /// The most that a node has still to pack. While it grows, the rate is higher than the host can sustain.
+    pub unpacked_bytes: AtomicU64,
     pub is_open: AtomicBool,
     /// The orders for the closing auction are in the book.
     pub wants_close: AtomicBool,
@@ -182,10 +184,11 @@ pub fn run(args: &DayArgs, addresses: &Addresses, progress: &Progress) -> Result
         if sent >= args.messages * tenths.len() as u64 / 10 {
             let ns = driver.now().since(tenths[tenths.len() - 1]).max(1);
             println!(
-                "{:>4}0% after {} s, at {} a second",
+                "{:>4}0% after {} s, at {} a second; {} MB are not packed",
                 tenths.len(),
                 driver.now().since(tenths[0]) / SECOND,
-                args.messages * (SECOND / 10) / ns
+                args.messages * (SECOND / 10) / ns,
+                progress.unpacked_bytes.load(Relaxed) / 1_000_000
             );
             tenths.push(driver.now());
         }
