@@ -242,10 +242,13 @@ def test_the_readings_of_the_clock_are_restored_also_if_the_host_lost_them_first
         node.rialto("backup", "--to", "b")
         node.rialto("backup", "--to", "b", "--verify")
         (clock / date).unlink()
-    readings = {"2026-03-02": one, "2026-03-03": two + hole + three}
     lose(node)
     shutil.rmtree(serve)
+    # On the new disk, the services have run before the restore.
+    clock.mkdir(parents=True)
+    (clock / "2026-03-03").write_bytes(hole + one)
     node.rialto("restore", "--from", "b")
+    readings = {"2026-03-02": one, "2026-03-03": two + one + three}
     assert {file.name: file.read_bytes() for file in clock.iterdir()} == readings
 
 

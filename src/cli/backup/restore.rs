@@ -1,12 +1,14 @@
 //! `rialto restore`: puts a backup into an empty data directory, and declares that all after it is lost.
 
-use super::manifest::{self, Manifest, draft_of, transfer};
+use super::manifest::{self, Entry, Manifest, draft_of, transfer};
+use super::update::CLOCK;
 use super::{Progress, beside_config, comparison, end_of, services_dir};
-use crate::cli::days::{refuse_running, sync};
+use crate::cli::days::{refuse_running, sum, sync};
 use crate::cli::today;
 use anyhow::{Context, bail, ensure};
 use clap::Args;
 use rialto_control::config::Config;
+use rialto_control::host::clock_sample;
 use rialto_control::practice;
 use rialto_node::cluster::day_number;
 use rialto_node::day::Loss;
@@ -15,7 +17,7 @@ use rialto_node::say;
 use rialto_node::topology::hot_place;
 use rialto_store::{FileStorage, all_days, day_names, is_day};
 use std::fs::{DirBuilder, File};
-use std::os::unix::fs::{DirBuilderExt, MetadataExt};
+use std::os::unix::fs::{DirBuilderExt, FileExt, MetadataExt};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
@@ -106,9 +108,13 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
         std::fs::remove_dir_all(&stage)?;
     }
     let has_services = serve.join("public").exists();
-    for name in manifest.files.keys() {
+    for (name, entry) in &manifest.files {
         match name.split_once('/') {
             Some(("data", rest)) => put(name, &stage.join(rest))?,
+            Some(("serve", rest)) if name.starts_with(CLOCK) && serve.join(rest).exists() => {
+                add_readings(&manifest.locate(&a.from, name), entry, &serve.join(rest))?;
+                false
+            }
             Some(("serve", rest)) => put(name, &serve.join(rest))?,
             _ => false,
         };
@@ -149,6 +155,25 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
         );
     }
     Ok(ExitCode::SUCCESS)
+}
+
+/// Adds the clock's readings in the backup's file `saved` to the host's file of the same date, which the services may have begun
+/// again. Each reading has its own place and check. So the file is written in place, and keeps its owner.
+fn add_readings(saved: &Path, entry: &Entry, own: &Path) -> anyhow::Result<()> {
+    let read = |path: &Path| {
+        std::fs::read(path).with_context(|| format!("cannot read {}", path.display()))
+    };
+    if sum(saved).ok() != Some(entry.sum) {
+        say!("warning: {} is damaged. {} stays as it is", saved.display(), own.display());
+        return Ok(());
+    }
+    let mut readings = read(own)?;
+    clock_sample::merge(&mut readings, &read(saved)?);
+    let written = File::options().write(true).open(own).and_then(|file| {
+        file.write_all_at(&readings, 0)?;
+        file.sync_all()
+    });
+    written.with_context(|| format!("cannot write {}", own.display()))
 }
 
 fn check(config: &Config, keeps_orders: bool) -> anyhow::Result<()> {

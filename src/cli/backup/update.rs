@@ -44,7 +44,7 @@ const PASSING: [&str; 4] = ["snapshot-", "sealed", "memory", "crash"];
 /// Where a configuration goes that cannot replace the backup's earlier one yet.
 pub(super) const PENDING_CONFIG: &str = "config-pending/";
 /// Where a backup has the readings of the clock.
-const CLOCK: &str = "serve/private/clock";
+pub(super) const CLOCK: &str = "serve/private/clock";
 /// File times advance in steps of up to 10 ms. A change within the step of a stamp would not show.
 const STAMP_STEP: Duration = Duration::from_millis(20);
 
