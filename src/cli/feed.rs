@@ -20,6 +20,7 @@ use outcome::Outcome;
 use rialto_base::agent::{Runner, RunnerOptions};
 use rialto_base::clock::SystemClock;
 use rialto_base::types::{SessionName, Symbol};
+use rialto_client::Sheet;
 use rialto_client::subscriber::{FeedAddresses, FeedHandler, FeedOptions};
 use rialto_control::config::{Config, FeedConfig, LevelConfig, parse_address};
 use rialto_control::practice;
@@ -45,6 +46,7 @@ use view::View;
   rialto feed                              every message from now on, one per line
   rialto feed --from 1                     the whole day; earlier messages come by repair
   rialto feed --book ALPH                  the book of ALPH, live, with the last trades
+  rialto feed --book ALPH --sheet ALFA.toml    the same with a member's sheet
   rialto feed --level 2                    changed price levels; 1: best prices; candles
   rialto feed --level 2 --book ALPH        the price levels of ALPH
   rialto feed --book ALPH --group-a 239.192.0.1:9101 --group-b 239.192.0.2:9102 \\
@@ -57,6 +59,9 @@ pub struct Arguments {
     /// Configuration file of the exchange, with groups, repair address and interface
     #[arg(long, default_value = "rialto.toml", value_name = "FILE")]
     config: PathBuf,
+    /// A member's sheet from `rialto init`, instead of the configuration. It has the feed of level 3
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["config", "group_a", "group_b"])]
+    sheet: Option<PathBuf>,
     /// Depth: 1 best bid and offer, 2 price levels, 3 every order; or candles. `rialto serve` sends all but 3
     #[arg(long, value_enum, default_value = "3", hide_possible_values = true)]
     level: Level,
@@ -83,7 +88,7 @@ pub struct Arguments {
     from: Option<u64>,
     /// Begin with the current books from this snapshot server (rialto serve), not with the day's
     /// first message. RIALTO_SNAPSHOT_LOGIN=NAME:PASSWORD logs in [default with --book: the server of
-    /// the configuration, if it answers]
+    /// the configuration or the sheet, if it answers]
     #[arg(long, value_name = "ADDRESS:PORT", value_parser = parse_address, conflicts_with_all = ["from", "record"])]
     snapshot: Option<SocketAddrV4>,
     /// Request all earlier messages instead of a snapshot
@@ -139,13 +144,17 @@ impl LineInterfaces {
 /// Runs the command. Exit code 1 when messages were lost or contradict each other, no session was heard, it does not
 /// have the wanted symbol, or two venues send to the groups.
 pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
-    let (addresses, config) = addresses(&a)?;
+    let sheet = a.sheet.as_ref().map(Sheet::read).transpose()?;
+    let (addresses, config) = match &sheet {
+        Some(sheet) => (addresses_of_sheet(&a, sheet)?, None),
+        None => addresses(&a)?,
+    };
     let snapshot = match a.level {
         Level::Candles if a.snapshot.is_some() => {
             bail!("--snapshot: candles have no books; use --level 1, 2 or 3")
         }
         Level::Candles => None,
-        _ => late::server(&a, config.as_ref().map(|config| &config.exchange))?,
+        _ => late::server(&a, config.as_ref().map(|config| &config.exchange), sheet.as_ref())?,
     };
     let options = options(&a)?;
     let drop_per_million = per_million(a.loss)?;
@@ -245,6 +254,20 @@ struct Configured {
     repair_rate: u64,
 }
 
+/// Where the feed is: options first, then the sheet.
+fn addresses_of_sheet(a: &Arguments, sheet: &Sheet) -> anyhow::Result<FeedAddresses> {
+    if a.level != Level::Three {
+        bail!(
+            "a sheet has only the feed of level 3. For another level, give its --group-a and --group-b instead"
+        );
+    }
+    let mut addresses = sheet.feed(a.interface.map(|own| own.to_string()).as_deref())?;
+    if !a.request.is_empty() {
+        addresses.repair = a.request.clone();
+    }
+    Ok(addresses)
+}
+
 /// Where the feed is: options first, then the configuration, which comes with it where it is used.
 fn addresses(a: &Arguments) -> anyhow::Result<(FeedAddresses, Option<Configured>)> {
     if let (Some(group_a), Some(group_b)) = (a.group_a, a.group_b) {
@@ -259,9 +282,9 @@ fn addresses(a: &Arguments) -> anyhow::Result<(FeedAddresses, Option<Configured>
     }
     let (exchange, feed, servers) = configured(a).map_err(|error| match a.config.exists() {
         true => error,
-        false => {
-            error.context("give --group-a and --group-b to follow a feed without a configuration")
-        }
+        false => error.context(
+            "give --sheet, or --group-a and --group-b, to follow a feed without a configuration",
+        ),
     })?;
     let repair = if a.request.is_empty() { servers } else { a.request.clone() };
     let addresses = FeedAddresses {

@@ -2,13 +2,14 @@
 
 import csv
 import json
+import re
 import subprocess
 import time
 import tomllib
 from datetime import UTC, datetime
 
 import pytest
-from harness import Api, Venue, config, faketime, program, rialto, run, until
+from harness import Api, Venue, config, faketime, program, refusal, rialto, run, until
 from harness.gateways import Fix, order
 
 NOON = datetime(2027, 3, 1, 12, tzinfo=UTC).timestamp()
@@ -230,6 +231,29 @@ def test_a_venue_changes_from_day_to_day():
             for path in (venue.directory / "backup").rglob("*")
             if path.is_file() and path.read_bytes() == right.encode()
         ]
+
+
+def test_a_member_follows_the_feed_with_its_sheet_alone():
+    settings = config.example()
+    settings["feed"] |= {"a": "239.192.7.1:9701", "b": "239.192.7.2:9702", "repair": "127.0.0.1:9703"}
+    with Venue(settings) as venue:
+        (node,) = venue.nodes
+        node.start()
+        node.rialto("order", "buy", "ALPH", 123, "9.87")
+        sheet = venue.directory / "ALFA.toml"
+        sheet.write_text(node.rialto("config", "sheet", "ALFA"))
+
+        def summary_with_book():
+            """Nothing if the order has not arrived within two seconds."""
+            options = "--sheet", sheet, "--book", "ALPH", "--json", "--seconds", 2
+            feed = venue.spawn("feed", [program("rialto"), "feed", *options])
+            feed.wait(0, 1)
+            return json.loads(re.findall(r"(?m)^\{.*", feed.output())[-1]) if "9.87" in feed.output() else {}
+
+        assert not until("the book comes by repair", summary_with_book)["snapshot"]
+        node.services.start()
+        until("the book comes as a snapshot", lambda: summary_with_book().get("snapshot"))
+        assert "only the feed of level 3" in refusal("feed", "--sheet", sheet, "--level", 2)
 
 
 def test_a_sheet_has_the_ticks():

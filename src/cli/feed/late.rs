@@ -4,6 +4,7 @@ use super::Arguments;
 use super::levels::Level;
 use anyhow::Context;
 use rialto_base::types::{Alpha, User};
+use rialto_client::Sheet;
 use rialto_client::subscriber::{SnapshotError, SnapshotServer, SnapshotState};
 use rialto_control::config::{Config, SnapshotsConfig};
 use rialto_control::practice;
@@ -13,11 +14,12 @@ use std::net::SocketAddr;
 /// Name and password for a snapshot server, for hosts without the exchange's configuration.
 const LOGIN: &str = "RIALTO_SNAPSHOT_LOGIN";
 
-/// The server to begin with; `None`: all messages that are wanted come from the feed and by repair. `config`: the
-/// exchange's, where one is used.
+/// The server to begin with; `None`: all messages that are wanted come from the feed and by repair. `config` and
+/// `sheet`: the exchange's configuration and the member's sheet, where one is used.
 pub(super) fn server(
     a: &Arguments,
     config: Option<&Config>,
+    sheet: Option<&Sheet>,
 ) -> anyhow::Result<Option<SnapshotServer>> {
     // A recording has the whole day, and who names a first message wants that one.
     let by_itself = a.book.is_some() && a.from.is_none() && a.record.is_none() && !a.no_snapshot;
@@ -32,14 +34,16 @@ pub(super) fn server(
         Some(config) if a.snapshot.is_some() || by_itself => read(a, config),
         _ => None,
     };
-    let address = match (a.snapshot, config, &snapshots) {
-        (Some(address), ..) => address,
-        (None, Some(config), Some(found)) if found.joiners_max > 0 => {
-            found.server_address(&config.feed)
+    let at = |address| Some(SnapshotServer::new(SocketAddr::V4(address)));
+    let server = match (a.snapshot, config.zip(snapshots.as_ref()), sheet) {
+        (Some(address), ..) => at(address),
+        (None, Some((config, found)), _) if found.joiners_max > 0 => {
+            at(found.server_address(&config.feed))
         }
-        _ => return Ok(None),
+        (None, _, Some(sheet)) if by_itself => sheet.snapshots()?,
+        _ => None,
     };
-    let server = SnapshotServer::new(SocketAddr::V4(address));
+    let Some(server) = server else { return Ok(None) };
     if let Ok(login) = std::env::var(LOGIN) {
         let parts = login.split_once(':');
         let parts = parts.and_then(|(user, word)| Some((User::new(user)?, Alpha::new(word)?)));
