@@ -480,7 +480,8 @@ impl RaftFile {
     /// until `archived` reaches it. At both levels the Genesis of a day that has begun stays until `archived` has that day.
     /// Save the file before the next append.
     pub fn compact(&mut self, archived: &Place) -> bool {
-        let (before, mut opens_day) = (self.state.base.index, None);
+        let before = self.state.base.index;
+        let mut opens_day = None;
         while self.room_after(self.state.last) < u64::from(self.state.slots / 4)
             && self.state.base.index < self.applied.index
         {

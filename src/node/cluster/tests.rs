@@ -4,6 +4,7 @@ use super::entry::{self, Draft, Entry, VoterChange};
 use super::file::{Point, RaftFile, State, Survivor};
 use super::group::{Change, review};
 use super::link::{Kind, Link, RaftCounters};
+use super::voter::Voter;
 use super::*;
 use raft::eraftpb::{Message, MessageType};
 use rialto_base::types::{Nanos, Seq};
@@ -218,6 +219,70 @@ fn a_voter_with_a_part_of_genesis_vouches_for_no_command_until_the_day_is_writte
         let found = survivor(&storage).unwrap();
         assert!(!found.has_everything(2, &Place::default()) && found.has_everything(2, &place(3)));
     }
+}
+
+#[test]
+fn a_part_of_genesis_is_made_whole_by_a_later_leader_but_not_by_a_later_day() {
+    let opening = |head| entry::opening(head, &[b"a", b"b", b"c"], Nanos(0));
+    let has_everything = |first: u64, entries: Vec<Vec<u8>>| {
+        let storage = MemoryStorage::new(1, Path::new("/memory"));
+        let mut file = file_of_first_day(&storage, 2);
+        assert!(file.compact(&Place::default()));
+        for (index, entry) in (first..).zip(entries) {
+            file.append(&message::to_raft(index, 2, &entry));
+        }
+        file.save().unwrap();
+        survivor(&storage).unwrap().has_everything(2, &Place::default())
+    };
+    assert!(has_everything(4, [opening(first_day()), vec![commands(3)]].concat()));
+    let end = entry::closing(Place { state: DayState::Ended, ..place(4) });
+    let next_day = DayHead { day: day_number("2026-12-24"), ..first_day() };
+    assert!(!has_everything(7, [vec![end], opening(next_day)].concat()));
+}
+
+/// What leader 1 sends to voter 2 when it has committed the entry `index` of [`file_of_first_day`]: the next command.
+fn append_after(index: u64) -> Message {
+    Message {
+        msg_type: MessageType::MsgAppend,
+        from: 1,
+        to: 2,
+        term: 1,
+        log_term: 1,
+        index,
+        commit: index,
+        entries: vec![message::to_raft(index + 1, 1, &commands(index - 2))].into(),
+        ..Message::default()
+    }
+}
+
+/// The leader answers each answer with the same commands again.
+#[test]
+fn commands_that_wait_for_their_day_are_answered_once() {
+    let mut file = file_of_first_day(&MemoryStorage::new(1, Path::new("/memory")), 4);
+    assert!(file.compact(&Place::default()));
+    let mut voter = Voter::new(2, file);
+    let confirmed = [Place::default(), Place::default(), place(3)].map(|written| {
+        let before = voter.raft().msgs.len();
+        voter.step(append_after(65), &log::DayLog::new(written));
+        voter.raft().msgs.get(before).map(|answer| answer.index)
+    });
+    assert_eq!(confirmed, [Some(65), None, Some(66)]);
+}
+
+/// The file does not know yet that the day has begun, but the voter is about to confirm a command of it.
+#[test]
+fn genesis_stays_for_a_command_that_is_not_stored_yet() {
+    let first_kept = |has_command: bool| {
+        let mut file = file_of_first_day(&MemoryStorage::new(1, Path::new("/memory")), 4);
+        file.append(&message::to_raft(60, 1, &commands(57))); // leaves five slots free
+        let (mut voter, log) = (Voter::new(2, file), log::DayLog::new(Place::default()));
+        if has_command {
+            voter.step(append_after(60), &log);
+        }
+        voter.make_room(&log).unwrap();
+        voter.state().base.index + 1
+    };
+    assert_eq!([false, true].map(first_kept), [5, 2]);
 }
 
 #[test]
