@@ -67,7 +67,8 @@ impl Session {
         let mut options = Options::default();
         options.timeout = timeout;
         options.waits_while_served = true;
-        // The reports of a mass cancel come faster than they are printed, and none may be left out.
+        // The reports of a mass cancel come faster than they are printed, and none may be left out. While the output blocks,
+        // nothing is sent. So the queue gets at most the reports that the session's open orders can still have.
         options.unread_max = usize::MAX;
         Ok(Session {
             broker: Broker::start(session, options)?,
