@@ -20,11 +20,25 @@ pub struct Sheet {
     values: BTreeMap<String, String>,
 }
 
-/// The key and the text of a line.
+/// The text of a file in UTF-8, or in UTF-16 with a byte-order mark, as Windows saves it. Other bytes become U+FFFD, so a
+/// comment may be in any code page.
+fn decode(bytes: &[u8]) -> String {
+    let utf16 = |rest: &[u8], unit: fn([u8; 2]) -> u16| {
+        String::from_utf16_lossy(&Vec::from_iter(rest.as_chunks().0.iter().copied().map(unit)))
+    };
+    match bytes {
+        [0xFF, 0xFE, rest @ ..] => utf16(rest, u16::from_le_bytes),
+        [0xFE, 0xFF, rest @ ..] => utf16(rest, u16::from_be_bytes),
+        [0xEF, 0xBB, 0xBF, rest @ ..] | rest => String::from_utf8_lossy(rest).into_owned(),
+    }
+}
+
+/// The key and the text of a line. `None` also if one of them could not be decoded.
 fn pair(line: &str) -> Option<(&str, &str)> {
     let (key, rest) = line.split_once('=')?;
     let (text, rest) = rest.trim().strip_prefix('"')?.split_once('"')?;
-    (rest.is_empty() || rest.trim().starts_with('#'))
+    let is_decoded = [key, text].iter().all(|part| !part.contains(char::REPLACEMENT_CHARACTER));
+    (is_decoded && (rest.is_empty() || rest.trim().starts_with('#')))
         .then_some((key.trim().trim_matches('"'), text))
 }
 
@@ -33,10 +47,9 @@ impl Sheet {
     pub fn read(path: impl AsRef<Path>) -> Result<Sheet, Error> {
         let path = path.as_ref();
         let wrong = |why: String| Error::Invalid(format!("{}: {why}", path.display()));
-        let text = std::fs::read_to_string(path).map_err(|error| wrong(error.to_string()))?;
+        let text = decode(&std::fs::read(path).map_err(|error| wrong(error.to_string()))?);
         let (mut values, mut accounts, mut in_accounts) = (BTreeMap::new(), Vec::new(), false);
-        for (number, line) in (1..).zip(text.trim_start_matches('\u{feff}').lines().map(str::trim))
-        {
+        for (number, line) in (1..).zip(text.lines().map(str::trim)) {
             let unreadable = || wrong(format!("line {number} is no line of a member's sheet"));
             match line {
                 _ if line.is_empty() || line.starts_with('#') => {}
@@ -64,7 +77,8 @@ impl Sheet {
     /// The member's session over UDP, with the packet MAC if the venue requires it. Errors as those of [`settings::session`].
     pub fn session(&self) -> Result<BrokerConfig, Error> {
         let session =
-            settings::session(self.value("gateways")?, self.value("user")?, self.value("key")?)?;
+            settings::session(self.value("gateways")?, self.value("user")?, self.value("key")?)
+                .map_err(|error| self.with_path(error))?;
         Ok(BrokerConfig { packet_mac: self.requires_mac(), ..session })
     }
 
@@ -75,17 +89,28 @@ impl Sheet {
 
     /// The venue's feed. `interface` and errors as in [`settings::feed`].
     pub fn feed(&self, interface: Option<&str>) -> Result<FeedAddresses, Error> {
+        settings::own_address("interface", interface)?; // that is no fault of the file
         settings::feed(
             self.value("feed_a")?,
             self.value("feed_b")?,
             self.value("repair")?,
             interface,
         )
+        .map_err(|error| self.with_path(error))
     }
 
     /// The venue's snapshot server, if the sheet names one. Errors as those of [`settings::snapshots`].
     pub fn snapshots(&self) -> Result<Option<SnapshotServer>, Error> {
-        self.value("snapshots").ok().map(settings::snapshots).transpose()
+        let server = self.value("snapshots").ok().map(settings::snapshots).transpose();
+        server.map_err(|error| self.with_path(error))
+    }
+
+    /// Names the file in an error about one of its values.
+    fn with_path(&self, error: Error) -> Error {
+        match error {
+            Error::Invalid(why) => Error::Invalid(format!("{}: {why}", self.path.display())),
+            other => other,
+        }
     }
 }
 
@@ -93,7 +118,7 @@ impl Sheet {
 mod tests {
     use super::*;
 
-    fn read(text: &str) -> Result<Sheet, Error> {
+    fn read(text: impl AsRef<[u8]>) -> Result<Sheet, Error> {
         let file = tempfile::NamedTempFile::new().unwrap();
         std::fs::write(&file, text).unwrap();
         Sheet::read(&file)
@@ -113,9 +138,30 @@ mod tests {
         assert!(read(&required).unwrap().session().unwrap().packet_mac);
         assert_eq!(sheet.accounts.find("0012345"), AccountName::new("QXRT"));
         assert!(sheet.feed(None).unwrap_err().to_string().ends_with("feed_a is missing"));
-        let told = read(&format!("user = \"A\"\nkey = {key}")).err().unwrap().to_string();
+        let told = read(format!("user = \"A\"\nkey = {key}")).err().unwrap().to_string();
         assert!(told.contains("line 2") && !told.contains("7e7e"), "{told}");
         let told = read("[accounts]\n\"00 12345\" = \"QXRT\"").err().unwrap().to_string();
         assert!(told.contains("line 2"), "{told}");
+    }
+
+    #[test]
+    fn a_sheet_is_read_as_windows_saves_it() {
+        let text = "\u{feff}# Zürich\r\nuser = \"ALFA01\"\r\n";
+        let utf16 = |bytes: fn(u16) -> [u8; 2]| Vec::from_iter(text.encode_utf16().flat_map(bytes));
+        let code_page = b"user = \"ALFA01\" # Z\xFCrich\r\n".to_vec();
+        for file in [utf16(u16::to_le_bytes), utf16(u16::to_be_bytes), code_page] {
+            assert_eq!(read(file).unwrap().value("user").unwrap(), "ALFA01");
+        }
+        let told = read(b"fix_password = \"Z\xFCrich\"").err().unwrap().to_string();
+        assert!(told.contains("line 1"), "{told}");
+    }
+
+    #[test]
+    fn a_wrong_address_names_its_sheet() {
+        let text = "feed_a = \"239.1.1.1\"\nfeed_b = \"239.1.1.2:2\"\nrepair = \"127.0.0.1:3\"";
+        let sheet = read(text).unwrap();
+        let told = |interface| sheet.feed(Some(interface)).unwrap_err().to_string();
+        assert!(told("127.0.0.1").starts_with(&format!("{}: line A: ", sheet.path.display())));
+        assert!(told("eth0").starts_with("interface: "));
     }
 }
