@@ -17,7 +17,7 @@ const TO_AGAINST: f64 = 0.5;
 /// Most that the venue may take of the floor's p50 with packed orders, at the highest rate.
 const PACKED_TO_FLOOR: f64 = 1.4;
 
-/// All of them. A figure that is missing is a target that was missed.
+/// All of them. A figure that is missing is a target that was missed, but a run need not have the rows d and g.
 pub fn verdicts(results: &Results) -> Vec<Verdict> {
     let ratio = |row, to, quantile| results.ratio(row, to, 0, quantile);
     let mut all = Vec::new();
@@ -25,8 +25,10 @@ pub fn verdicts(results: &Results) -> Vec<Verdict> {
         let value = ratio(Row::VenueXdp, Row::Floor, quantile);
         all.push(at_most(&format!("{} of f / c:", quantile.name()), value, limit, ""));
     }
-    let value = ratio(Row::VenueKernel, Row::VenueXdp, P50);
-    all.push(at_least("p50 of d / f:", value, KERNEL_TO_XDP));
+    if results.cell(Row::VenueKernel, 0).is_some() {
+        let value = ratio(Row::VenueKernel, Row::VenueXdp, P50);
+        all.push(at_least("p50 of d / f:", value, KERNEL_TO_XDP));
+    }
     let inside = [
         ("p50", results.stage(BEFORE_KICK, |t| t.p50)),
         ("p99", results.stage(BEFORE_KICK, |t| t.p99)),
@@ -65,5 +67,6 @@ mod tests {
     fn a_figure_that_is_missing_holds_no_target() {
         let results = Results::new(&[super::super::rows::Part { rate: 0, packed: 1, ms: 1 }]);
         assert!(verdicts(&results).iter().all(|verdict| verdict.held == Some(false)));
+        assert!(!verdicts(&results).iter().any(|verdict| verdict.text.contains("d / f")));
     }
 }
