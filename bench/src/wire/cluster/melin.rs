@@ -28,6 +28,9 @@ const HEALTH: &str = "127.0.0.1:9878";
 /// Looks at its health, 100 ms apart, until both replicas are level.
 const LOOKS_MAX: u32 = 600;
 
+/// Its benchmark panics with this word when an answer takes longer than its histogram reaches, as in a long overload.
+const TOO_LATE: &str = "ValueOutOfRange";
+
 /// Where its programs are.
 pub struct Melin(PathBuf);
 
@@ -88,7 +91,10 @@ impl Melin {
             "--addr 127.0.0.1:9876 {CLIENTS} --target-rate {rate} --warmup-duration 1s --duration {ms}ms \
              --cooldown-duration 100ms --json result.json"
         );
-        self.run("melin-bench", &words, dir)?;
+        match self.run("melin-bench", &words, dir) {
+            Err(said) if said.contains(TOO_LATE) => return Ok(Answered::UNKNOWN),
+            ended => ended?,
+        };
         let text = std::fs::read_to_string(dir.join("result.json"))
             .map_err(|e| format!("result.json: {e}"))?;
         answered(&text)

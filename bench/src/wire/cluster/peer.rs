@@ -77,6 +77,10 @@ pub fn run(args: &ClusterArgs, dir: &Path, plan: Plan) -> Result<(), String> {
 }
 
 impl Answered {
+    /// Of a measurement that was given up. It holds no rate.
+    pub const UNKNOWN: Answered =
+        Answered { rate: f64::NAN, lost: 0, p50: f64::NAN, p99: f64::NAN };
+
     fn print(&self, name: &str) {
         let record = Record::new(name)
             .column("answered/s", Whole, self.rate)
