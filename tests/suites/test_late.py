@@ -1,7 +1,7 @@
 """Subscribers who join a trading venue late have the books of one who has followed the feed from message 1.
 
 RATE (orders a second), AFTER (messages before they join) and JOINERS in the environment replace the values here.
-`RATE=43000 AFTER=20000000 tests/run late` is the measurement of bench/README.md, and takes 8 minutes.
+bench/README.md has the values of its measurement.
 """
 
 import asyncio
