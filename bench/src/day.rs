@@ -308,7 +308,7 @@ fn conclude(
         [opening, closing] => Ok(format!("{opening} and {closing}")),
     });
     step("rejected orders", &mut || {
-        let why = figures.rejection.map_or("none".into(), |why| why.to_string());
+        let why = figures.reject_reason.map_or("none".into(), |why| why.to_string());
         let found = format!("{}, most often: {why}", tally.rejects);
         if tally.rejects + tally.not_applied > tally.sent / 100 { Err(found) } else { Ok(found) }
     });

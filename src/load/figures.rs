@@ -4,7 +4,7 @@ use super::driver::{Books, Tally};
 use super::{Timing, Wrong};
 use hdrhistogram::Histogram;
 use rialto_base::types::{RejectCode, RejectReason};
-use rialto_client::broker::RejectWords;
+use rialto_client::broker::{RejectWords, reject_text};
 use rialto_client::subscriber::FeedCounters;
 use serde_json::{Value, json};
 
@@ -20,8 +20,10 @@ pub struct Figures {
     pub lost: u64,
     /// Reports that said something a second time.
     pub doubled: u64,
-    /// The most frequent reason of a rejection.
-    pub rejection: Option<RejectWords>,
+    /// The most frequent reason of a rejection, with the words for its usual cause.
+    pub rejection: Option<&'static str>,
+    /// That reason's number. It prints all the causes that share the number.
+    pub reject_reason: Option<RejectWords>,
     /// Orders that were rejected because their session sent more than it may, or the venue was overloaded.
     pub throttled: u64,
     /// What was lost or doubled, or differs between reports and feed. Empty if nothing.
@@ -86,16 +88,15 @@ impl Figures {
                 differences: seen.differences.count + gaps.count,
             }
         });
+        let reason = reasons.iter().max_by_key(|(_, count)| **count).map(|(reason, _)| *reason);
         Figures {
             tally: *tally,
             timing: timing.clone(),
             length_ns: length_ns.max(timing.last_answer.since(timing.begun)).max(1),
             lost: unanswered + lost.count,
             doubled: orders.doubled.count,
-            rejection: reasons
-                .iter()
-                .max_by_key(|(_, count)| **count)
-                .map(|(reason, _)| RejectWords(*reason)),
+            rejection: reason.map(reject_text),
+            reject_reason: reason.map(RejectWords),
             throttled: [RejectReason::PortRate as u16, RejectCode::OVERLOADED.0]
                 .iter()
                 .filter_map(|reason| reasons.get(reason))

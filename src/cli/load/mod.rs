@@ -321,7 +321,8 @@ fn missed(figures: &Figures, unsent: u64, due: u64) -> Option<(Limit, String)> {
     }
     if refused > due / 100 {
         let refused = counted(refused, "message");
-        let cause = match figures.rejection.is_some_and(|why| why.0 == RejectCode::OVERLOADED.0) {
+        let cause = match figures.reject_reason.is_some_and(|why| why.0 == RejectCode::OVERLOADED.0)
+        {
             true => "it was overloaded: gateway.wait_max_ms",
             false => "raise `rate` and `burst` of the sessions",
         };
@@ -332,7 +333,7 @@ fn missed(figures: &Figures, unsent: u64, due: u64) -> Option<(Limit, String)> {
         reasons.push(format!("{skipped} fell between two days, or were cancels of unknown orders"));
     }
     // Rejections cost the venue less than orders do. Throttled orders count as refused.
-    if let Some(why) = figures.rejection
+    if let Some(why) = figures.reject_reason
         && tally.rejects.saturating_sub(figures.throttled) > due / 10
     {
         let rejected = counted(tally.rejects, "order");
@@ -350,7 +351,7 @@ fn print(figures: &Figures, limit: Option<Limit>, open: u64) {
     let [rejected, not_applied, skipped] =
         [tally.rejects, tally.not_applied, tally.skipped].map(grouped);
     let reason =
-        figures.rejection.map_or(String::new(), |reason| format!(" (most often: {reason})"));
+        figures.reject_reason.map_or(String::new(), |reason| format!(" (most often: {reason})"));
     say!("rejected {rejected}{reason}, not applied {not_applied}, skipped {skipped}");
     let verdict = match limit {
         None => "held",
