@@ -1,6 +1,6 @@
 //! `rialto shadow`: follows a day and writes snapshots.
 
-use anyhow::{Context, ensure};
+use anyhow::{Context, bail, ensure};
 use clap::Args;
 use rialto_base::agent::Agent;
 use rialto_base::clock::{Clock, SystemClock};
@@ -117,15 +117,21 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
 }
 
 /// Err if an idle shadow waits in vain. A snapshot needs the events of its commands, and both logs on the disk. Only a running
-/// venue adds what is missing.
+/// venue whose archive works adds what is missing.
 fn check_snapshot_can_come(shadow: &Shadow, dir: &Path) -> anyhow::Result<()> {
+    let view = DayView::open(dir)?;
+    let fault = view.control().and_then(|page| page.archive_failed().or(page.archive_waits()));
+    if let Some(code) = fault.filter(|_| view.is_running()) {
+        let error = std::io::Error::from_raw_os_error(code);
+        bail!("no snapshot was written: the venue cannot archive in {}: {error}", dir.display());
+    }
     ensure!(
         shadow.counters().failed.get() == 0,
         "no snapshot was written: check {}",
         dir.display()
     );
     ensure!(
-        DayView::open(dir)?.is_running(),
+        view.is_running(),
         "no snapshot was written: the venue stopped before it had executed or archived command {}. Start the venue once",
         grouped(shadow.applied().0)
     );

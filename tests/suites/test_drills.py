@@ -10,7 +10,7 @@ import time
 from contextlib import contextmanager
 
 import pytest
-from harness import Venue, Witnesses, config, disks, refusal, run, setting, until
+from harness import Venue, Witnesses, config, disks, refusal, rialto, run, setting, until
 from harness.process import has_ended, is_stopped
 
 RATE = setting("RATE", 10_000)
@@ -127,6 +127,16 @@ def test_two_crashes_on_a_full_disk_lose_nothing_at_level_memory():
         node.start()
         trade(node, seconds=1.5)
         until("the archiver goes on", lambda: node.status()["archive_waits"] is None)
+        assert_nothing_is_lost(node, witnesses)
+
+
+def test_one_snapshot_does_not_wait_for_a_full_disk():
+    with full_disk("memory") as (node, witnesses, disk):
+        (day,) = node.days()
+        assert "No space left on device" in refusal("shadow", day, "--once")
+        disk.free()
+        until("the archiver goes on", lambda: node.status()["archive_waits"] is None)
+        assert "snapshot after command" in rialto("shadow", day, "--once")
         assert_nothing_is_lost(node, witnesses)
 
 
