@@ -182,6 +182,8 @@ pub(super) struct Depth {
     level: FeedLevel,
     symbol: Symbol,
     state: Option<u8>,
+    /// Code of the last system event, 0 before the first.
+    system: u8,
     /// Symbols of the session, as far as its directory was received.
     directory: Vec<Symbol>,
     /// Shares by price, bids and offers.
@@ -193,7 +195,7 @@ pub(super) struct Depth {
 impl Depth {
     pub(super) fn new(level: FeedLevel, symbol: Symbol) -> Depth {
         let (directory, sides) = Default::default();
-        Depth { level, symbol, state: None, directory, sides, is_partial: false }
+        Depth { level, symbol, state: None, system: 0, directory, sides, is_partial: false }
     }
 
     /// A session begins.
@@ -210,6 +212,7 @@ impl Depth {
     /// Takes the next message.
     pub(super) fn apply(&mut self, payload: &[u8]) {
         match decode(self.level, payload) {
+            Ok(Message::System(m)) => self.system = m.code,
             Ok(Message::Directory(m)) => {
                 if m.symbol == self.symbol {
                     self.state.get_or_insert(b'T');
@@ -245,7 +248,7 @@ impl Depth {
         if self.lacks_symbol() {
             return unknown_symbol(self.symbol, self.directory.iter().copied());
         }
-        let state = state_text(self.state.unwrap_or(0));
+        let state = state_text(self.state.unwrap_or(0), self.system);
         let mut text = format!("{}  {state}\n", self.symbol.text());
         if self.is_partial {
             text += "NOT COMPLETE: messages are missing. Prices that did not change since then are not shown\n";
@@ -315,6 +318,26 @@ mod tests {
         assert!(picture.contains("10.04") && !picture.contains("10.03"), "{picture}");
         depth.clear();
         assert_eq!(depth.picture(10).lines().count(), 2);
+    }
+
+    #[test]
+    fn a_book_is_trading_only_while_the_market_is_open() {
+        let symbol = Alpha(*b"ALPH    ");
+        let mut depth = Depth::new(FeedLevel::Two, symbol);
+        let mut heading_after = |message: aggregated::Message| {
+            let mut bytes = vec![0; message.size()];
+            message.encode(&mut bytes);
+            depth.apply(&bytes);
+            depth.picture(10).lines().next().unwrap().to_owned()
+        };
+        let system = |code| aggregated::Message::System(itch::System { prefix: PREFIX, code });
+        let directory = itch::Directory::common_stock(PREFIX, symbol, 1);
+        heading_after(aggregated::Message::Directory(directory));
+        assert_eq!(heading_after(system(b'S')), "ALPH  not open yet");
+        assert_eq!(heading_after(system(b'Q')), "ALPH  trading");
+        for code in *b"MEC" {
+            assert_eq!(heading_after(system(code)), "ALPH  closed");
+        }
     }
 
     #[test]

@@ -108,7 +108,8 @@ pub(super) fn book(
     let Some(locate) = mirror.locate(symbol) else {
         return unknown_symbol(symbol, mirror.symbols().map(|s| s.1.symbol));
     };
-    let state = state_text(mirror.symbols().find(|s| s.0 == locate).map_or(0, |s| s.1.state));
+    let state = mirror.symbols().find(|s| s.0 == locate).map_or(0, |s| s.1.state);
+    let state = state_text(state, mirror.system());
     let _ = writeln!(
         text,
         "{}  {state}   {} messages, gaps {}, repaired {}, lost {}",
@@ -148,9 +149,11 @@ pub(super) fn book(
     text
 }
 
-/// A trading state in words.
-pub(super) fn state_text(state: u8) -> &'static str {
+/// A symbol's trading state in words. `system` is the code of the last system event: the open and the close change no symbol's state.
+pub(super) fn state_text(state: u8, system: u8) -> &'static str {
     match state {
+        b'T' if matches!(system, b'O' | b'S') => "not open yet",
+        b'T' if matches!(system, b'M' | b'E' | b'C') => "closed",
         b'T' => "trading",
         b'H' => "halted",
         b'P' => "paused",

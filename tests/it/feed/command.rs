@@ -79,7 +79,7 @@ fn the_command_records_a_day_and_shows_a_book() {
     assert_eq!(summary["digest"], digest);
     assert!(summary["repaired"].as_u64().unwrap() > 0);
 
-    assert!(book.contains("SYM1  trading"), "{book}");
+    assert!(book.contains("SYM1  closed"), "{book}");
     assert!(book.contains(&digest), "{book}");
     let best = books.bbo(Locate(1)).unwrap().bid.unwrap();
     let price = format!("{}.{:02}", best.price.0 / 10_000, best.price.0 / 100 % 100);
