@@ -34,14 +34,12 @@ pub(super) fn server(
         Some(config) if a.snapshot.is_some() || by_itself => read(a, config),
         _ => None,
     };
-    let at = |address| Some(SnapshotServer::new(SocketAddr::V4(address)));
-    let server = match (a.snapshot, config.zip(snapshots.as_ref()), sheet) {
-        (Some(address), ..) => at(address),
-        (None, Some((config, found)), _) if found.joiners_max > 0 => {
-            at(found.server_address(&config.feed))
-        }
-        (None, _, Some(sheet)) if by_itself => sheet.snapshots()?,
-        _ => None,
+    let serving = snapshots.as_ref().filter(|found| found.joiners_max > 0);
+    let configured = config.zip(serving).map(|(config, found)| found.server_address(&config.feed));
+    let server = match (a.snapshot.or(configured), sheet) {
+        (Some(address), _) => Some(SnapshotServer::new(SocketAddr::V4(address))),
+        (None, Some(sheet)) if by_itself => sheet.snapshots()?,
+        (None, _) => None,
     };
     let Some(server) = server else { return Ok(None) };
     if let Ok(login) = std::env::var(LOGIN) {
