@@ -69,16 +69,15 @@ impl Cause {
     }
 }
 
-fn refusal_of(why: Why, is_new_order: bool) -> Refusal {
+/// `words` explain the reason if the event names no closer cause.
+fn refusal_of(why: Why, words: impl Display) -> Refusal {
     let text = match (why.reason, Barred::from_byte(why.barred)) {
         (0, _) => "the order has ended".into(),
         (_, Some(barred @ Barred::Expiry)) => {
             format!("{}: an order lasts {} days at most", barred.text(), why.days_max)
         }
         (_, Some(barred)) => barred.text().into(),
-        // Refused cancels and replaces have no closer cause in their events.
-        (reason, None) if !is_new_order => RejectWords(reason).to_string(),
-        (reason, None) => reject_text(reason).into(),
+        (_, None) => words.to_string(),
     };
     Refusal::of(Cause::of(why.reason), text)
 }
@@ -219,7 +218,7 @@ pub fn report(
         Kind::Accepted => plain('0'),
         Kind::Carried => plain('D').with(378, 1),
         Kind::Rejected(why) => {
-            let Refusal { cause, why } = refusal_of(*why, true);
+            let Refusal { cause, why } = refusal_of(*why, reject_text(why.reason));
             plain('8').with(103, cause.of_order(version)).with(58, why)
         }
         Kind::Executed(fill) => with_fill(
@@ -249,7 +248,9 @@ pub fn report(
         }
         Kind::Refused { request, is_replace, why } => {
             let body = begin('9').with(11, request).with(41, &order.client_id);
-            with_cancel_reject(body, Some(order), *is_replace, &refusal_of(*why, false), version)
+            // These events do not tell the causes of one reason apart, so the text names all.
+            let refusal = refusal_of(*why, RejectWords(why.reason));
+            with_cancel_reject(body, Some(order), *is_replace, &refusal, version)
         }
         Kind::MassCanceled { request, symbol, side, count } => {
             let scope = if symbol.is_blank() { 7 } else { 1 };
