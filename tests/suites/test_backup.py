@@ -237,7 +237,7 @@ def test_the_readings_of_the_clock_are_restored_also_if_the_host_lost_them_first
     (serve / "other").write_text("a file of the services")
     one, two, three = (body + bytes([crc32c(body) & 0xFF]) for body in (bytes([us] * 6 + [1]) for us in (1, 2, 3)))
     hole = bytes(8)
-    for date, samples in [("2026-03-02", one), ("2026-03-03", two), ("2026-03-03", hole + hole + three)]:
+    for date, samples in [("2026-03-02", one), ("2026-03-03", two), ("2026-03-03", hole * 3 + three)]:
         (clock / date).write_bytes(samples)
         node.rialto("backup", "--to", "b")
         node.rialto("backup", "--to", "b", "--verify")
@@ -248,8 +248,15 @@ def test_the_readings_of_the_clock_are_restored_also_if_the_host_lost_them_first
     clock.mkdir(parents=True)
     (clock / "2026-03-03").write_bytes(hole + one)
     node.rialto("restore", "--from", "b")
-    readings = {"2026-03-02": one, "2026-03-03": two + one + three}
+    readings = {"2026-03-02": one, "2026-03-03": two + one + hole + three}
     assert {file.name: file.read_bytes() for file in clock.iterdir()} == readings
+
+    (saved,) = (node.directory / "b").rglob("clock/2026-03-02")
+    saved.write_bytes(three)
+    (clock / "2026-03-02").write_bytes(hole + two)
+    shutil.rmtree(node.directory / "data")
+    assert "2026-03-02 is damaged" in node.rialto("restore", "--from", "b")
+    assert (clock / "2026-03-02").read_bytes() == hole + two
 
 
 def test_a_restore_compares_the_configurations(node):
