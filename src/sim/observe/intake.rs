@@ -9,9 +9,6 @@ use rialto_base::types::*;
 use rialto_exchange::command::{Logoff, MessageHead};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-/// Numbers of a login that are remembered: more than can be under way.
-const HIGHEST_KEPT: usize = 4_096;
-
 /// What came is in the log within so long.
 const SLACK_NS: u64 = 200_000_000;
 
@@ -50,9 +47,6 @@ impl Intake {
         if let Some((before, _)) = highest.back().filter(|last| last.0 >= head.client_seq) {
             faults
                 .add("a repeat reached the log", format!("command {seq}: {head:?} after {before}"));
-        }
-        if highest.len() == HIGHEST_KEPT {
-            highest.pop_front();
         }
         highest.push_back((head.client_seq, head.received));
     }
@@ -101,6 +95,12 @@ impl Intake {
         }
         let first = self.owed.front().map_or(last, |owed| owed.at);
         self.sequenced = self.sequenced.split_off(&(first, 0, 0));
+        // Of the numbers that came before all that is still to be judged, the highest is enough to know a repeat.
+        for highest in self.highest.values_mut() {
+            while highest.get(1).is_some_and(|(_, received)| *received <= first) {
+                highest.pop_front();
+            }
+        }
     }
 }
 
@@ -141,6 +141,21 @@ mod tests {
         assert!(faults.found.is_empty());
         intake.sequenced(3, &message(8, 10), &mut faults);
         assert_eq!(faults.found[0].rule, "a repeat reached the log");
+    }
+
+    #[test]
+    fn a_repeat_is_known_however_many_messages_follow_it() {
+        let (mut intake, mut faults) = (Intake::default(), Faults::default());
+        intake.sequenced(1, &message(1, 1), &mut faults);
+        let head = Head { session: [b'0'; 10], sequence: 1, count: 1 };
+        intake.owe(&Taken { at: Nanos(2), slot: SessionSlot(3), generation: 1, head });
+        for number in 2..10_000 {
+            intake.sequenced(number, &message(number + 1, number), &mut faults);
+            intake.until(Nanos(number + 1), &mut faults);
+        }
+        intake.until(Nanos(2 * SLACK_NS), &mut faults);
+        assert!(faults.found.is_empty());
+        assert_eq!(intake.highest[&(3, 1)].len(), 1);
     }
 
     #[test]
