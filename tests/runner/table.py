@@ -167,7 +167,7 @@ GROUPS = {
     ],
     "Faults": [
         Suite("crash", "kill -9 under load, 15 times over sockets and 4 over AF_XDP (--long: 70, 20): nothing is lost or doubled",
-              "pytest tests/suites/test_crash.py", seconds=50, root=True),
+              "pytest tests/suites/test_crash.py", seconds=50, debian="e2fsprogs", root=True),
         Suite("demo_cluster", "the demo's cluster: the leader is killed five times under load; one state on all nodes",
               "pytest tests/suites/test_demo.py -k test_cluster", ALONE, 50),
         Suite("cluster", "three nodes are cut off, frozen, killed, erased and promoted: nothing is lost or doubled",

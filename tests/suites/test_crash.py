@@ -14,7 +14,7 @@ import subprocess
 import time
 
 import pytest
-from harness import LONG, LOOPBACK, Venue, Witnesses, config, rialto, veth_pair
+from harness import LONG, LOOPBACK, Venue, Witnesses, config, disks, rialto, veth_pair
 
 
 def setting(name, default):
@@ -33,8 +33,10 @@ def trading(kills, seed, rate, sessions, symbols, level="memory", hosts=(LOOPBAC
     # So often that starts find no snapshot, a whole one, or one that was being written.
     settings["snapshot"]["every_seconds"] = 2
     random.seed(seed)
-    with Venue() as venue:
+    with Venue() as venue, contextlib.ExitStack() as mounts:
         node, verdict = venue.add(settings, hosts[0]), {}
+        if level == "disk":
+            mounts.enter_context(disks.ext4(node.data_directory(), size_mib=1024 + 32 * kills))
         node.start()
         witnesses = Witnesses(venue, hosts[1])
         witnesses.subscriber("SUB1")
@@ -48,6 +50,16 @@ def trading(kills, seed, rate, sessions, symbols, level="memory", hosts=(LOOPBAC
         assert verdict["kills"] == kills
         assert verdict["acknowledged"] >= kills * 100
         rialto("replay", node.days()[-1], "--verify")
+
+
+def kill_on_a_frozen_disk(node):
+    """The archive then lacks the last orders. After other kills it often has all, also if answers did not wait for it."""
+    with disks.frozen(node.data_directory()):
+        time.sleep(0.3)
+        before = time.time_ns()
+        node.process.signal(signal.SIGKILL)  # it cannot end before the disk is thawed
+    node.process.wait(-signal.SIGKILL)
+    node.venue.note("kill", before, time.time_ns())
 
 
 def kill_shadow(node):
@@ -69,7 +81,10 @@ def test_over_sockets(level, kills, seed):
     kills = setting("KILLS", kills)
     with trading(kills, setting("SEED", seed), rate=20_000, sessions=16, symbols=20, level=level) as (node, verdict):
         for life in range(1, kills + 1):
-            node.kill()
+            if level == "disk" and life == 1:  # only in the first life do brokers trade for certain
+                kill_on_a_frozen_disk(node)
+            else:
+                node.kill()
             if level == "disk":
                 shutil.rmtree(node.hot, ignore_errors=True)
             node.start(wait=False)
