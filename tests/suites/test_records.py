@@ -78,6 +78,11 @@ class Broker:
             client.log_in()
         self.day = day
 
+    def listen(self):
+        """Lets both FIX clients answer a TestRequest. The gateway ends a session that is silent for 72 s."""
+        for client in (self.fix, self.copy):
+            client.poll(0.001)
+
     def name(self):
         self.sent += 1
         return f"an-id-that-is-longer-than-ouch-has-{self.sent}"
@@ -88,6 +93,7 @@ class Broker:
         return {"symbol": "ALPH", "side": side, "shares": 10 * self.random.randint(1, 9), "price": f"{cents / 100:.2f}"}
 
     def step(self):
+        self.listen()
         wish, name, what = self.wish(), self.name(), self.random.random()
         live = [id for id, report in self.fix_orders().items() if report[151] != "0" and report[17] not in self.old]
         own = [order for order in self.alfa.get("/v1/orders?limit=1000")["orders"] if order["first_id"] in self.placed]
@@ -211,6 +217,7 @@ def check_api(broker, orders):
         rows, "order_id", lambda row: [row["match"], row["shares"], Decimal(row["price"]), row["busted"]]
     )
     for order in orders:
+        broker.listen()
         assert fills[order.ids[0]] == [fill[1:] for fill in order.fills], order
         last_of_day = dict(zip((id[:13] for id in order.ids), order.ids, strict=True)).values()
         for id in last_of_day:
