@@ -203,9 +203,10 @@ impl Depth {
         *self = Depth::new(self.level, self.symbol);
     }
 
-    /// Messages are lost: any price may have changed, so none is shown until it changes again.
+    /// Messages are lost: any price may have changed, and so may the state. Neither is shown until it changes again.
     pub(super) fn lose(&mut self) {
         self.sides = Default::default();
+        (self.state, self.system) = (None, 0);
         self.is_partial = true;
     }
 
@@ -239,8 +240,8 @@ impl Depth {
 
     /// True when there is a directory, and it does not have the symbol.
     pub(super) fn lacks_symbol(&self) -> bool {
-        // The directory comes first, so a symbol that is not in it has no state.
-        self.state.is_none() && !self.directory.is_empty() && !self.is_partial
+        let is_known = self.state.is_some() || self.directory.contains(&self.symbol);
+        !is_known && !self.directory.is_empty() && !self.is_partial
     }
 
     /// The ladder: bids left, offers right, best in the first line.
@@ -338,6 +339,28 @@ mod tests {
         for code in *b"MEC" {
             assert_eq!(heading_after(system(code)), "ALPH  closed");
         }
+    }
+
+    #[test]
+    fn best_prices_that_may_have_lost_the_open_do_not_say_not_open_yet() {
+        let symbol = Alpha(*b"ALPH    ");
+        let mut depth = Depth::new(FeedLevel::One, symbol);
+        let heading_after = |depth: &mut Depth, message: bbo::Message| {
+            let mut bytes = vec![0; message.size()];
+            message.encode(&mut bytes);
+            depth.apply(&bytes);
+            depth.picture(1).lines().next().unwrap().to_owned()
+        };
+        let directory = itch::Directory::common_stock(PREFIX, symbol, 1);
+        heading_after(&mut depth, bbo::Message::Directory(directory));
+        let start = bbo::Message::System(itch::System { prefix: PREFIX, code: b'S' });
+        assert_eq!(heading_after(&mut depth, start), "ALPH  not open yet");
+        depth.lose();
+        let best = (Price(100_100), Quantity(5));
+        let none = (Price(0), Quantity(0));
+        let quotation = bbo::Quotation { prefix: PREFIX, symbol, bid: best, offer: none };
+        let heading = heading_after(&mut depth, bbo::Message::Quotation(quotation));
+        assert_eq!(heading, "ALPH  state unknown");
     }
 
     #[test]
