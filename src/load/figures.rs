@@ -20,9 +20,9 @@ pub struct Figures {
     pub lost: u64,
     /// Reports that said something a second time.
     pub doubled: u64,
-    /// The most frequent reason of a rejection, with the words for its usual cause.
+    /// The words for the usual cause of `reject_reason`. Programs written against 0.4.0 read this field.
     pub rejection: Option<&'static str>,
-    /// That reason's number. It prints all the causes that share the number.
+    /// The most frequent reason of a rejection. It prints all the causes that share its number.
     pub reject_reason: Option<RejectWords>,
     /// Orders that were rejected because their session sent more than it may, or the venue was overloaded.
     pub throttled: u64,
