@@ -1,6 +1,6 @@
 //! The feeds with less depth than every order, as people read them: best prices, price levels, candles.
 
-use super::picture::{state_text, unknown_symbol};
+use super::picture::{SYSTEM_LOST, state_text, unknown_symbol};
 use crate::cli::text::{money, time_of_day};
 use clap::ValueEnum;
 use rialto_base::types::*;
@@ -182,7 +182,7 @@ pub(super) struct Depth {
     level: FeedLevel,
     symbol: Symbol,
     state: Option<u8>,
-    /// Code of the last system event, 0 before the first.
+    /// Code of the last system event: 0 before the first, and `SYSTEM_LOST` after a loss.
     system: u8,
     /// Symbols of the session, as far as its directory was received.
     directory: Vec<Symbol>,
@@ -206,7 +206,7 @@ impl Depth {
     /// Messages are lost: any price may have changed, and so may the state. Neither is shown until it changes again.
     pub(super) fn lose(&mut self) {
         self.sides = Default::default();
-        (self.state, self.system) = (None, 0);
+        (self.state, self.system) = (None, SYSTEM_LOST);
         self.is_partial = true;
     }
 
@@ -342,7 +342,7 @@ mod tests {
     }
 
     #[test]
-    fn best_prices_that_may_have_lost_the_open_do_not_say_not_open_yet() {
+    fn after_a_loss_the_heading_says_only_what_has_arrived_since() {
         let symbol = Alpha(*b"ALPH    ");
         let mut depth = Depth::new(FeedLevel::One, symbol);
         let heading_after = |depth: &mut Depth, message: bbo::Message| {
@@ -361,6 +361,11 @@ mod tests {
         let quotation = bbo::Quotation { prefix: PREFIX, symbol, bid: best, offer: none };
         let heading = heading_after(&mut depth, bbo::Message::Quotation(quotation));
         assert_eq!(heading, "ALPH  state unknown");
+        let resume = TradingState { prefix: PREFIX, symbol, state: b'T', reason: Alpha::BLANK };
+        let heading = heading_after(&mut depth, bbo::Message::TradingState(resume));
+        assert_eq!(heading, "ALPH  not halted");
+        let open = bbo::Message::System(itch::System { prefix: PREFIX, code: b'Q' });
+        assert_eq!(heading_after(&mut depth, open), "ALPH  trading");
     }
 
     #[test]

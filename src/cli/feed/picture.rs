@@ -149,11 +149,15 @@ pub(super) fn book(
     text
 }
 
+/// Stands for the code of the last system event, if that event may have been lost.
+pub(super) const SYSTEM_LOST: u8 = b'?';
+
 /// A symbol's trading state in words. `system` is the code of the last system event: the open and the close change no symbol's state.
 pub(super) fn state_text(state: u8, system: u8) -> &'static str {
     match state {
         b'T' if matches!(system, b'O' | b'S') => "not open yet",
         b'T' if matches!(system, b'M' | b'E' | b'C') => "closed",
+        b'T' if system == SYSTEM_LOST => "not halted",
         b'T' => "trading",
         b'H' => "halted",
         b'P' => "paused",
