@@ -53,7 +53,7 @@ def trading(kills, seed, rate, sessions, symbols, level="memory", hosts=(LOOPBAC
 
 
 def kill_on_a_frozen_disk(node):
-    """The archive then lacks the last orders. After other kills it often has all, also if answers did not wait for it."""
+    """Keeps the last orders out of the archive. A plain kill often loses none, even if answers do not wait for the disk."""
     with disks.frozen(node.data_directory()):
         time.sleep(0.3)
         before = time.time_ns()
