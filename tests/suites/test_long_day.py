@@ -7,9 +7,10 @@ LENGTH, TAIL, KILLS, LEVEL, RATE and SEED in the environment replace the values 
 import os
 import random
 import shutil
+import signal
 import time
 
-from harness import Venue, Witnesses, config, run, setting
+from harness import Venue, Witnesses, config, run, setting, until
 
 LENGTH = setting("LENGTH", 2_000_000)
 """Commands of the day before the first start."""
@@ -51,3 +52,22 @@ def test_repeated_crashes_lose_nothing_and_do_not_prevent_snapshots():
         print(
             f"after {LENGTH:,} commands at level {LEVEL}: restart_ms p50 {restart_ms['p50']}, max {restart_ms['max']}"
         )
+
+
+def test_a_starved_shadow_says_why_it_starts_again():
+    with Venue(config.for_witnesses(sessions=16, symbols=20)) as venue:
+        (node,) = venue.nodes
+        node.start()
+        starved = until("a shadow", node.shadow)
+        until("it gives way", lambda: os.getpriority(os.PRIO_PROCESS, starved) > os.getpriority(os.PRIO_PROCESS, 0))
+        os.kill(starved, signal.SIGSTOP)
+        sender = node.spawn("load", "load", "--rate", 100_000, "--seconds", 3600)
+        for _ in range(11):
+            node.applies(100_000)
+        sender.kill()
+        os.kill(starved, signal.SIGCONT)
+
+        node.process.expect(r"the shadow is [\d,]+ commands behind, because other work takes its CPU")
+        until("another shadow", lambda: node.shadow() not in (starved, None))
+        until("its snapshot", lambda: (node.status()["snapshot"]["command"] or 0) > 1_000_000)
+        assert "the shadow process died" not in node.process.output()
