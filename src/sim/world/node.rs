@@ -23,6 +23,8 @@ pub(super) enum End {
     Left,
     /// The node refuses to continue.
     Refuses(Stop),
+    /// Its start has refused a request of `force` with this text, and has removed the request.
+    RefusesForce(String),
 }
 
 /// The node's part of a [`Machine`].

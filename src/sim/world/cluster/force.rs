@@ -63,6 +63,17 @@ impl World<'_, Cluster> {
         Ok(())
     }
 
+    /// A start has refused the last `force` with `text`. That is right only if the node has lost its Raft file since the request,
+    /// because the operator has then not accepted the loss. The operator may force again.
+    pub(super) fn withdraw_force(&mut self, index: usize, text: String) -> Checked {
+        let cast = &mut self.cast;
+        if cast.members[index].report.is_some() || cast.forced == cast.forced_with_loss {
+            return Err(("a start was refused", text));
+        }
+        cast.forced = cast.group.forces();
+        Ok(())
+    }
+
     /// True for a node of a generation that was given up. What it commits does not count, and it must reach no client.
     pub(super) fn is_fenced(&self, index: usize) -> bool {
         self.cast.members[index].group.forces() < self.cast.forced_with_loss

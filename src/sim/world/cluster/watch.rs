@@ -54,6 +54,7 @@ impl World<'_, Cluster> {
             // A service manager starts it again.
             End::Refuses(Stop::Disk(_)) if self.machines[index].host.is_troubled() => {}
             End::Refuses(why) => return Err(("a node stops", why.to_string())),
+            End::RefusesForce(text) => self.withdraw_force(index, text)?,
             End::Left => {
                 let down_ns = self.cast.dice.magnitude(MS, 50 * MS);
                 self.take_down(index, "ends", Loss::Nothing, down_ns);
