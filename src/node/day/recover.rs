@@ -58,7 +58,7 @@ impl RecoveredDay {
         now: Nanos,
     ) -> Result<RecoveredDay, StartError> {
         let (mut snapshot, mut covered, [mut commands, mut events]) = recover(&day)?;
-        let guard = guard(operators, &day).map_err(StartError::Guard)?;
+        let guard = guard(operators, &day)?;
         if let (Some(crash), Some(loaded)) = (guard.crash(), &snapshot)
             && loaded.commands().seq >= crash.command
         {
@@ -148,7 +148,7 @@ impl RecoveredDay {
 }
 
 /// What runs before have left, as the log and the operators' keys bear it out.
-fn guard(operators: &[Operator], day: &Day) -> std::io::Result<Guard> {
+fn guard(operators: &[Operator], day: &Day) -> Result<Guard, StartError> {
     let commands = day.log(LogIndex::Command);
     let options = commands.options();
     let place = Place {
@@ -156,15 +156,21 @@ fn guard(operators: &[Operator], day: &Day) -> std::io::Result<Guard> {
         dir: day.dir().to_path_buf(),
         log_id: options.log_id,
     };
-    Guard::look(place, operators, |seq| {
-        let mut reader = commands.reader_unbounded().map_err(std::io::Error::other)?;
-        if !reader.seek_seq(seq).map_err(std::io::Error::other)? {
-            return Ok(None);
-        }
-        let record = reader.next().map_err(std::io::Error::other)?;
-        let record = record.filter(|record| record.seq == seq);
-        Ok(record.map(|r| command_checksum(r.seq, r.kind, r.payload)))
-    })
+    let looked = Guard::look(place, operators, |seq| {
+        checksum_of(commands, seq).map_err(std::io::Error::other)
+    });
+    // If the log is at fault, the operator must not be sent to the guard's files.
+    looked.map_err(|error| error.downcast().map_or_else(StartError::Guard, StartError::Read))
+}
+
+/// The checksum of command `seq`; `None` if the log does not have it.
+fn checksum_of(commands: &Log, seq: Seq) -> Result<Option<u32>, ReadError> {
+    let mut reader = commands.reader_unbounded().map_err(Box::new)?;
+    if !reader.seek_seq(seq)? {
+        return Ok(None);
+    }
+    let record = reader.next()?.filter(|record| record.seq == seq);
+    Ok(record.map(|r| command_checksum(r.seq, r.kind, r.payload)))
 }
 
 /// Recovers both logs: from the newest snapshot that fits, from an older one, from Genesis. What is wrong

@@ -5,8 +5,10 @@ use rialto_base::testing::MustReplace;
 use rialto_exchange::Naive;
 use rialto_exchange::command::Command;
 use rialto_exchange::fixture;
-use rialto_replay::guard::{Guard, Operator, Place, Void, crash};
+use rialto_replay::guard::{Guard, Operator, Place, Void, command_checksum, crash};
 use rialto_replay::replay::{Until, replay, voids};
+use rialto_replay::shadow::Shadow;
+use rialto_store::ReadError;
 
 fn poison() -> NewOrder {
     NewOrder { cl_ord_id: fixture::poison(), ..order(Side::Sell, 10_0000) }
@@ -250,4 +252,44 @@ fn a_void_of_what_never_killed_is_ignored_and_a_damaged_file_is_named() {
         .unwrap();
     let refused = world.start().expect_err("a file that does not check");
     assert!(refused.to_string().contains("crash: wrong checksum"), "{refused}");
+}
+
+/// A start reads the command that the crash file names, also if a snapshot covers it.
+#[test]
+fn a_damaged_command_is_not_blamed_on_its_crash_file() {
+    let mut world = World::started(&settings());
+    world.rest_orders(3);
+    let command = world.venue().status.applied();
+    let shadow = Shadow::open(Arc::new(world.storage().process()), Path::new(DAY), S);
+    let (mut shadow, _) = shadow.unwrap();
+    for _ in 0..30 {
+        world.run(100 * MS);
+        shadow.duty_cycle(world.clock.now());
+    }
+    assert!(shadow.counters().snapshots.get() > 0);
+    drop(shadow);
+    world.kill();
+    let view = world.view();
+    let log = view.log(LogIndex::Command);
+    let mut reader = log.reader_unbounded().unwrap();
+    assert!(reader.seek_seq(command).unwrap());
+    let record = reader.next().unwrap().unwrap();
+    let (position, payload) = (record.position, record.payload.to_vec());
+    let checksum = command_checksum(command, record.kind, &payload);
+    drop(reader);
+
+    let place = world.place();
+    let noted =
+        crash::Crash { log_id: place.log_id, command, checksum, deaths: 1, why: String::new() };
+    crash::write(&*place.storage, &place.dir, &noted).unwrap();
+    for dir in log.options().hot.iter().chain(&log.options().archive) {
+        let path = dir.join("command-0000000000.seg");
+        let bytes = world.storage().look(&path).unwrap();
+        let at = bytes.windows(payload.len()).position(|found| found == payload).unwrap();
+        assert!(world.storage().damage(&path, at as u64, 1));
+    }
+    match world.start().expect_err("the command is damaged") {
+        StartError::Read(ReadError::Damaged { position: named, .. }) => assert_eq!(named, position),
+        other => panic!("{other}"),
+    }
 }
