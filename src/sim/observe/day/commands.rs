@@ -72,10 +72,11 @@ impl DayWatch {
                 if let Err(what) = self.upstream.check_logoff(m) {
                     faults.add(UNSENT, format!("command {seq}: {what}"));
                 }
-                // One that is not the next is answered with K and fills no log.
+                // One that is not the next is answered with K and fills no log. While the day ends, the sessions are
+                // still bound, but even a right one has no effect.
                 let effective = made.iter().any(|e| matches!(e.body, EventBody::SessionEnded(_)));
                 let bound = self.bound.get(m.session.0 as usize).copied().flatten();
-                if bound == Some(m.generation) && !effective {
+                if bound == Some(m.generation) && !effective && self.hours.over().is_none() {
                     faults.add("a logoff with a wrong number", format!("command {seq}: {m:?}"));
                 }
                 self.judge_logoff(seq, m, faults);
