@@ -23,6 +23,7 @@ mod packet;
 mod progress;
 mod released;
 mod standby;
+mod tail;
 
 pub use heartbeat::Heartbeat;
 pub use packet::FeedPacket;
@@ -43,6 +44,7 @@ use standby::Recent;
 use std::net::SocketAddrV4;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
+use tail::{Tail, first_resent};
 
 /// Messages sent again after a restart or a take-over: more than can be under way between the last number that
 /// was noted and the wire. About 40 kB.
@@ -217,7 +219,8 @@ impl<P: Port> Publisher<P> {
 
     /// After a restart, once the event log is recovered and its committed mark stands where it did:
     /// goes on with the first message that may not have left, but at least [`RESENT_MESSAGES`]
-    /// before the last. The event log says the same bytes under the same number again, and readers
+    /// before the last. A new day begins with message 1, however many its Genesis makes.
+    /// The event log says the same bytes under the same number again, and readers
     /// drop what they have. Returns that number. Cold: reads the log's tail, further back only when
     /// the last messages are far apart or the publisher was far behind. Checks what it reads: behind a
     /// snapshot nobody has. Err: a record of it is damaged.
@@ -225,27 +228,27 @@ impl<P: Port> Publisher<P> {
         let noted = self.released.get();
         // A number above all there are is of another day, or damaged.
         let known = |highest| if noted <= highest { noted } else { 0 };
-        let (wanted, highest) = self.seek_message(|highest| {
-            let resent = (highest + 1).saturating_sub(RESENT_MESSAGES).max(1);
-            if known(highest) > 0 { resent.min(noted + 1) } else { resent }
+        let (wanted, highest) = self.seek_message(|tail| match known(tail.highest) {
+            0 => tail.first_without_note(),
+            noted => first_resent(tail.highest).min(noted + 1),
         })?;
         self.config.midnight.0 += planted::is(Bug::FeedChangesAtRestart) as u64;
         self.released.set(known(highest).max(self.left));
         Ok(wanted)
     }
 
-    /// Makes a message the next one: the one that `choose` names when it is given the log's last. Returns both numbers.
-    fn seek_message(&mut self, choose: impl Fn(u64) -> u64) -> Result<(u64, u64), ReadError> {
+    /// Makes a message the next one: the one that `choose` names. Returns its number, and that of the log's last message.
+    fn seek_message(&mut self, choose: impl Fn(&Tail) -> u64) -> Result<(u64, u64), ReadError> {
         let control = self.log.control();
         let last = control.map_or(Seq(0), |c| c.committed(LogIndex::Event).seq);
         let mut back = 4 * RESENT_MESSAGES;
         let (wanted, highest) = loop {
             let start = Seq(last.0.saturating_sub(back).max(1));
-            let (lowest, highest) = self.feed_numbers(start, last)?;
-            let wanted = choose(highest);
-            if start.0 == 1 || (highest > 0 && lowest <= wanted) {
+            let tail = Tail::read(&mut self.reader, start, last)?;
+            let wanted = choose(&tail);
+            if start.0 == 1 || tail.reaches_back_to(wanted) {
                 self.reader.seek_seq(start)?;
-                break (wanted, highest);
+                break (wanted, tail.highest);
             }
             back = back.saturating_mul(4);
         };
@@ -254,24 +257,6 @@ impl<P: Port> Publisher<P> {
         self.packet.restart(wanted);
         self.left = wanted - 1;
         Ok((wanted, highest))
-    }
-
-    /// First and last feed number among the records `from ..= to`, 0 and 0 when there is none.
-    fn feed_numbers(&mut self, from: Seq, to: Seq) -> Result<(u64, u64), ReadError> {
-        let (mut lowest, mut highest) = (0, 0);
-        self.reader.seek_seq(from)?;
-        while let Some(record) = self.reader.next()? {
-            if let Some(head) = EventHead::get(record.payload)
-                && head.feed > 0
-            {
-                lowest = if lowest == 0 { head.feed } else { lowest };
-                highest = head.feed;
-            }
-            if record.seq >= to {
-                break;
-            }
-        }
-        Ok((lowest, highest))
     }
 
     /// Its counters.

@@ -3,6 +3,7 @@
 //! Consumes the event log as far as the leader's feed has left; keeps the last [`RESENT_MESSAGES`] messages in
 //! memory. They may lie hours apart in the log, so a take-over does not read them again. Must not know who leads.
 
+use super::tail::first_resent;
 use super::{
     Heartbeat, Publisher, RECORDS_PER_CYCLE, RESENT_MESSAGES, before_command, last_read,
     with_message,
@@ -39,9 +40,9 @@ impl<P: Port> Publisher<P> {
     pub fn start_silent(&mut self) -> Result<(), ReadError> {
         let released = self.released.get();
         self.recent = Some(Recent::new());
-        self.seek_message(|highest| {
-            let last = if released > 0 { released.min(highest) } else { highest };
-            (last + 1).saturating_sub(RESENT_MESSAGES).max(1)
+        self.seek_message(|tail| match released {
+            0 => tail.first_without_note(),
+            released => first_resent(released.min(tail.highest)),
         })?;
         Ok(())
     }

@@ -447,6 +447,28 @@ fn a_restart_goes_on_where_it_was_with_the_same_bytes() {
     );
 }
 
+/// Genesis is applied before the publisher starts, and may make more messages than a restart repeats.
+#[test]
+fn a_new_day_begins_with_message_1_however_long_its_genesis() {
+    let mut rig = Rig::new(12);
+    rig.open(3_000);
+    rig.trade();
+    for is_silent in [false, true] {
+        let (mut publisher, tap, _) = tapped(&rig, false);
+        if is_silent {
+            publisher.start_silent().unwrap();
+            while publisher.follow_silently().unwrap() > 0 {}
+            publisher.take_over(rig.now);
+        } else {
+            publisher.resume().unwrap();
+        }
+        while publisher.duty_cycle(rig.now) > 0 {}
+        let sent = by_number(&both_lines(tap.take(), false));
+        assert_eq!(sent.keys().next(), Some(&1), "silent: {is_silent}");
+        assert!(sent.into_values().eq(rig.said.iter().cloned()), "silent: {is_silent}");
+    }
+}
+
 /// A request sent by hand, and what came back.
 fn ask(venue: &mut Venue, client: &mut MemoryPort, bytes: &[u8]) -> Vec<Vec<u8>> {
     client.send(repair_address(), |out| {

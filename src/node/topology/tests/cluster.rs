@@ -27,7 +27,7 @@ fn for_cluster(mut settings: Settings) -> Settings {
 }
 
 /// Three nodes and the brokers, before any of them has run.
-fn new_cluster(network: MemoryNetwork, settings: Settings) -> World {
+pub(super) fn new_cluster(network: MemoryNetwork, settings: Settings) -> World {
     let settings = for_cluster(settings);
     let mut cluster = World::on(network, Disk::simulated(7), &settings);
     cluster.form_cluster(&settings);

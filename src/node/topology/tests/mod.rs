@@ -8,6 +8,7 @@ mod disks;
 mod ending;
 mod joined;
 mod loan;
+mod opening;
 #[cfg(debug_assertions)] // it needs the poisoned order
 mod void;
 #[allow(dead_code)] // other tests use the rest
