@@ -391,10 +391,12 @@ impl FeedWatch {
     pub fn excuse(&mut self, now: Nanos, note: Note) {
         let told = self.messages.told();
         let resent = (told + 1).saturating_sub(RESENT).max(1);
+        let of_genesis = self.commands.partition_point(|command| *command == self.commands[0]);
+        let without_note = if resent <= of_genesis as u64 { 1 } else { resent };
         let at_most = self.noted_at_most.max(self.repairable());
         let (earliest, latest) = match note {
             Note::Kept => (resent.min(self.repairable() + 1), resent.min(at_most + 1)),
-            Note::Lost => (resent, resent),
+            Note::Lost => (without_note, without_note),
             Note::Older => {
                 self.noted_at_most = at_most;
                 (1, resent)
@@ -403,8 +405,12 @@ impl FeedWatch {
         // Ranges of earlier starts stay while nothing was sent: a start notes where it begins.
         self.resumes.push(earliest..=latest);
         if note != Note::Kept {
-            self.unrepeated = resent - 1;
+            self.unrepeated = latest - 1;
             self.noted = self.noted.map(|noted| noted.min(earliest - 1));
+        } else if self.repairable() == 0 {
+            // The venue cannot tell a note of 0 from a lost one.
+            self.resumes.push(without_note..=without_note);
+            self.unrepeated = self.unrepeated.max(without_note - 1);
         }
         (self.half, self.first_on) = (None, None);
         self.beats.iter_mut().for_each(Beats::restart);
@@ -480,6 +486,22 @@ mod tests {
         (0..100).for_each(|_| feed.messages.tell(vec![b'S']).unwrap());
         feed.excuse(Nanos(0), Note::Kept);
         assert_eq!(feed.resumes, [16..=16], "a crash in the repetition: it goes on from the note");
+    }
+
+    #[test]
+    fn a_start_without_a_note_sends_the_messages_of_genesis_whole_or_not_at_all() {
+        let mut feed = FeedWatch::new(Alpha(*b"RIALTOA002"));
+        let tell = |feed: &mut FeedWatch, command, count| {
+            (0..count).for_each(|_| feed.messages.tell(vec![b'S']).unwrap());
+            feed.commands.extend((0..count).map(|_| command));
+        };
+        tell(&mut feed, 1, 10);
+        tell(&mut feed, 2, RESENT - 1);
+        feed.excuse(Nanos(0), Note::Lost);
+        assert_eq!(feed.resumes, [1..=1]);
+        tell(&mut feed, 3, 1);
+        feed.excuse(Nanos(0), Note::Kept);
+        assert_eq!(feed.resumes, [1..=1, 1..=1, 11..=11], "no packet has left since the power cut");
     }
 
     #[test]
