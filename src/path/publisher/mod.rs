@@ -14,6 +14,7 @@
 //! | `progress` | the event through which everything public has left |
 //! | `released` | how far the feed has left |
 //! | `standby` | a silent publisher, and how it takes over |
+//! | `tail` | the message with which a start begins |
 
 #![forbid(unsafe_code)]
 
@@ -219,9 +220,9 @@ impl<P: Port> Publisher<P> {
 
     /// After a restart, once the event log is recovered and its committed mark stands where it did:
     /// goes on with the first message that may not have left, but at least [`RESENT_MESSAGES`]
-    /// before the last. A new day begins with message 1, however many its Genesis makes.
-    /// The event log says the same bytes under the same number again, and readers
-    /// drop what they have. Returns that number. Cold: reads the log's tail, further back only when
+    /// before the last. In a new day that is message 1. Returns the number of that message. The event log
+    /// says the same bytes under the same number again, and readers drop what they have.
+    /// Cold: reads the log's tail, further back only when
     /// the last messages are far apart or the publisher was far behind. Checks what it reads: behind a
     /// snapshot nobody has. Err: a record of it is damaged.
     pub fn resume(&mut self) -> Result<u64, ReadError> {

@@ -36,7 +36,8 @@ impl Recent {
 
 impl<P: Port> Publisher<P> {
     /// Instead of [`Publisher::resume`] for a front that starts silent: goes to [`RESENT_MESSAGES`] before the released
-    /// number, or before the end of the log if that is nearer or no number is known. Cost and errors are the same.
+    /// number, or before the end of the log if that is nearer. If no number is known, it goes where `resume` would.
+    /// Cost and errors are the same.
     pub fn start_silent(&mut self) -> Result<(), ReadError> {
         let released = self.released.get();
         self.recent = Some(Recent::new());

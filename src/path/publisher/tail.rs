@@ -46,7 +46,8 @@ impl Tail {
     }
 
     /// The first message to send if nobody has noted how far the feed has left. That is so after a power cut, and in a new
-    /// day: Genesis is applied before the publisher starts. So the messages of Genesis are sent whole, or not at all.
+    /// day: Genesis is applied before the publisher starts. If the last [`RESENT_MESSAGES`] include one of Genesis, it is
+    /// message 1. Otherwise it is the first of them.
     pub(super) fn first_without_note(&self) -> u64 {
         let first = first_resent(self.highest);
         if first <= self.last_of_genesis { 1 } else { first }
