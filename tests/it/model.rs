@@ -28,9 +28,9 @@ use source::{Bytes, Source, Xorshift};
 use trading::MARKET;
 
 /// Core versions of days: a third of them have the newest. A list of another length gives each seed another day.
-const ANY: &[u16] = &[CORE_VERSION, 3, 4, 2, CORE_VERSION, 1];
+const ANY: &[u16] = &[CORE_VERSION, 3, 4, 2, 5, 1];
 /// Core versions of days with the rules of `trading.md`.
-const WITH_TRADING: &[u16] = &[CORE_VERSION, CORE_VERSION, 4];
+const WITH_TRADING: &[u16] = &[CORE_VERSION, 5, 4];
 const KINDS: [Kind; 4] = [Kind::Ample, Kind::Scarce, Kind::Wide, Kind::Crowded];
 
 /// Commands of one seeded day; orders pile up over twice as many.

@@ -17,7 +17,7 @@ from harness import REPOSITORY, Api, Venue, config, faketime, rialto, run, until
 
 RELEASES = sorted((REPOSITORY / "tests/released").iterdir())
 FOUNDED = [release for release in RELEASES if (release / "founded.tar.xz").exists()]
-CORE_VERSION = 5  # of days that begin now
+CORE_VERSION = 6  # of days that begin now
 DAY_IS_OVER = 10  # exit code
 # An order with a display letter and tags, by the client that brokers' developers start from.
 ORDER = """

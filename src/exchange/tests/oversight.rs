@@ -115,7 +115,7 @@ fn finds_the_faults_of_core_version_4_and_none_in_the_present_rules() {
         let found = |core_version| {
             first_breach(Genesis { core_version, ..repairing() }, steps, Oversight::strict)
         };
-        assert_eq!([4, CORE_VERSION].map(found), [Some(breach), None], "{steps}");
+        assert_eq!([4, 5, CORE_VERSION].map(found), [Some(breach), None, None], "{steps}");
     }
 }
 

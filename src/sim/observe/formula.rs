@@ -18,6 +18,7 @@ const SAMPLES: [u64; CORE_VERSION as usize] = [
     0x3268_6d6e_dbe6_32f8,
     0x3268_6d6e_dbe6_32f8,
     0x3268_6d6e_dbe6_32f8,
+    0x3268_6d6e_dbe6_32f8,
 ];
 
 /// The first kind of event that only days with acts have.
@@ -88,6 +89,6 @@ mod tests {
 
     #[test]
     fn each_version_has_its_formula() {
-        assert_eq!([1, 2, 3, 4, 5].map(|version| sample(Rules::of(version).unwrap())), SAMPLES);
+        assert_eq!([1, 2, 3, 4, 5, 6].map(|version| sample(Rules::of(version).unwrap())), SAMPLES);
     }
 }
