@@ -18,6 +18,8 @@ pub mod lane;
 #[cfg_attr(not(clippy), doc(hidden))]
 pub mod table;
 #[cfg_attr(not(clippy), doc(hidden))]
+pub mod limits;
+#[cfg_attr(not(clippy), doc(hidden))]
 pub mod planted;
 #[cfg_attr(not(clippy), doc(hidden))]
 pub mod testing;

@@ -10,6 +10,7 @@ use crate::board::EngineStatus;
 use crate::sequencer::outbound::{Outbound, OutboundError};
 use rialto_base::agent::{Agent, HOUSEKEEPING_INTERVAL_NS};
 use rialto_base::counters::counters;
+use rialto_base::limits::{Bound, Limit};
 use rialto_base::types::*;
 use rialto_exchange::Exchange;
 use rialto_exchange::closing::Handover;
@@ -31,9 +32,8 @@ counters! {
     }
 }
 
-/// Most commands applied in one duty cycle. The budget of a cycle is 50 us; a full batch, which only a backlog gives, can
-/// take longer and then counts as an overrun.
-pub const BATCH: usize = 256;
+/// Most commands applied in one duty cycle.
+pub const BATCH: usize = Limit::EngineBatch.product();
 
 /// Time between two state hashes, for each session: every housekeeping up to 400 sessions, 0.2 s with 3,844. The hash
 /// takes up to 10 ns for each, so it holds up at most one order in 2,500. The status' count of open orders is as old.
@@ -71,6 +71,7 @@ pub enum EngineError {
 pub struct Engine {
     applier: Applier,
     commands: Coming,
+    batch: Bound,
     outbound: Outbound,
     status: Arc<EngineStatus>,
     counters: Arc<EngineCounters>,
@@ -150,8 +151,18 @@ impl Engine {
         let applier = Applier::new(exchange, guard.voids().clone(), stands_before);
         let (commands, counters) = (Coming::new(commands), Arc::default());
         let (applying, next_hash) = (0, Nanos(0));
-        let mut engine =
-            Engine { applier, commands, outbound, status, counters, guard, applying, next_hash };
+        let batch = Limit::EngineBatch.bound();
+        let mut engine = Engine {
+            applier,
+            commands,
+            batch,
+            outbound,
+            status,
+            counters,
+            guard,
+            applying,
+            next_hash,
+        };
         engine.recover_or_die(last, make_room)?;
         Ok(engine)
     }
@@ -361,7 +372,7 @@ impl Engine {
             return 0;
         }
         let mut done = 0;
-        while done < BATCH {
+        while !self.batch.is_reached(done) {
             if !self.outbound.ready() {
                 self.counters.waits.add(1);
                 break;

@@ -16,6 +16,7 @@ pub use schedule::{Schedule, end_wait_ns};
 use crate::board::{EngineStatus, SessionBoard};
 use rialto_base::agent::Agent;
 use rialto_base::counters::counters;
+use rialto_base::limits::Limit;
 use rialto_base::planted::{self, Bug};
 use rialto_base::ring::Producer;
 use rialto_base::types::*;
@@ -172,6 +173,7 @@ impl Timer {
         let (kind, len) = command.size();
         let pushed = self.commands.try_push(kind, len, |out| command.write(out)).is_ok();
         if !pushed {
+            Limit::TimerRingSlots.count();
             self.counters.ring_full.add(1);
         }
         pushed

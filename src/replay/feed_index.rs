@@ -3,15 +3,31 @@
 //! Consumes feed numbers with positions in order; produces the position from which to read on. A billion messages take
 //! 9 MB. Repair keeps one index, and each snapshot stores one. Must not know events or packets.
 
+use rialto_base::limits::Limit;
+
 /// Messages between two noted positions: at most 63 messages (and the events between them that say
 /// nothing on the feed) are read past, some 5 us.
 pub const STRIDE: u64 = 64;
 /// The same for old messages. They are read from the disk, which takes longer than reading past so many.
 const OLD_STRIDE: u64 = 1_024;
-/// Messages become old in spans of so many, when a whole further span has followed.
-const SPAN: u64 = 1 << 22;
-/// Positions that a span loses then.
-const DROPPED: u64 = SPAN / STRIDE - SPAN / OLD_STRIDE;
+
+/// Messages become old in spans, when a whole further span has followed.
+struct Span {
+    messages: u64,
+    /// Messages between two positions of an old span.
+    stride: u64,
+    /// Positions that a span loses when it becomes old.
+    dropped: u64,
+}
+
+impl Span {
+    #[inline]
+    fn get() -> Span {
+        let messages = Limit::FeedIndexSpan.get() as u64;
+        let stride = OLD_STRIDE.min(messages);
+        Span { messages, stride, dropped: messages / STRIDE - messages / stride }
+    }
+}
 
 /// The index. The length of `noted` tells how many spans are old, so the full list of 0.3.0 is valid too.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -29,15 +45,16 @@ impl FeedIndex {
         self.last
     }
 
-    fn old_spans(&self) -> u64 {
-        self.last.div_ceil(STRIDE).saturating_sub(self.noted.len() as u64) / DROPPED
+    fn old_spans(&self, span: &Span) -> u64 {
+        self.last.div_ceil(STRIDE).saturating_sub(self.noted.len() as u64) / span.dropped
     }
 
     /// True if it has as many positions as an index of its last message can have.
     pub fn is_whole(&self) -> bool {
-        let old = self.old_spans();
-        self.noted.len() as u64 + old * DROPPED == self.last.div_ceil(STRIDE)
-            && (old == 0 || old * SPAN < self.last)
+        let span = Span::get();
+        let old = self.old_spans(&span);
+        self.noted.len() as u64 + old * span.dropped == self.last.div_ceil(STRIDE)
+            && (old == 0 || old * span.messages < self.last)
     }
 
     /// Message `feed` stands at `position`. Called for every message, in order, from 1. Moves 0.5 MB once in a span.
@@ -55,11 +72,12 @@ impl FeedIndex {
             self.noted.reserve(8_192);
         }
         self.noted.push(position);
-        let old = self.old_spans();
-        if self.last > (old + 2) * SPAN {
-            let [first, kept, step] =
-                [old * SPAN / OLD_STRIDE, SPAN / OLD_STRIDE, OLD_STRIDE / STRIDE]
-                    .map(|n| n as usize);
+        let span = Span::get();
+        let old = self.old_spans(&span);
+        if self.last > (old + 2) * span.messages {
+            Limit::FeedIndexSpan.count();
+            let kept = (span.messages / span.stride) as usize;
+            let (first, step) = (old as usize * kept, (span.stride / STRIDE) as usize);
             (0..kept).for_each(|n| self.noted[first + n] = self.noted[first + n * step]);
             self.noted.drain(first + kept..first + kept * step);
         }
@@ -69,9 +87,12 @@ impl FeedIndex {
     /// was not seen yet. O(1).
     #[inline]
     pub fn at_or_below(&self, feed: u64) -> Option<(u64, u64)> {
-        let (before, old) = (feed.checked_sub(1).filter(|_| feed <= self.last)?, self.old_spans());
+        let before = feed.checked_sub(1).filter(|_| feed <= self.last)?;
+        let span = Span::get();
+        let old = self.old_spans(&span);
+        let is_old = before < old * span.messages;
         let (stride, dropped) =
-            if before < old * SPAN { (OLD_STRIDE, 0) } else { (STRIDE, old * DROPPED) };
+            if is_old { (span.stride, 0) } else { (STRIDE, old * span.dropped) };
         Some((before / stride * stride + 1, *self.noted.get((before / stride - dropped) as usize)?))
     }
 }
@@ -79,6 +100,9 @@ impl FeedIndex {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    const SPAN: u64 = Limit::FeedIndexSpan.product() as u64;
+    const DROPPED: u64 = SPAN / STRIDE - SPAN / OLD_STRIDE;
 
     /// Each message stands at 100 times its number. Those after `old` must be found within [`STRIDE`].
     fn check(index: &FeedIndex, old: u64) {
@@ -115,6 +139,6 @@ mod tests {
         check(&index, 0);
         (last + 1..last + 500).for_each(|feed| index.push(feed, feed * 100));
         check(&index, 4 * SPAN);
-        assert_eq!(index.old_spans(), 4);
+        assert_eq!(index.old_spans(&Span::get()), 4);
     }
 }

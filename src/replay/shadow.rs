@@ -15,6 +15,7 @@ use crate::snapshot::{self, Reach, Refusal, Saved, Saver, Trail};
 use rerun::Rerun;
 use rialto_base::agent::Agent;
 use rialto_base::counters::counters;
+use rialto_base::limits::Limit;
 use rialto_base::types::*;
 use rialto_exchange::Exchange;
 use rialto_store::{DayView, LogIndex, ReadError, Storage, StoreError};
@@ -35,8 +36,6 @@ counters! {
     }
 }
 
-/// Commands done per duty cycle at most.
-const BATCH: usize = 1_024;
 /// A tenth of the commands between two snapshots is worth another one at once.
 const FAR: u64 = 10;
 /// While it is catching up, no sooner than this after the one before.
@@ -184,11 +183,11 @@ impl Shadow {
     /// Far from where it began: a snapshot at once when it is level with the log for the first time,
     /// and some on the way there. A venue that dies again and again before its shadow is level would
     /// otherwise have more to do at each start.
-    fn catch_up(&mut self, done: usize, now: Nanos) {
+    fn catch_up(&mut self, now: Nanos) {
         if !self.catching_up {
             return;
         }
-        self.catching_up = done == BATCH;
+        self.catching_up = self.is_working;
         let rested = now.since(self.saver.saved_at) >= CATCHING_UP_NS;
         if self.is_far(self.applied()) && (rested || !self.catching_up) {
             self.want_snapshot();
@@ -236,13 +235,13 @@ impl Agent for Shadow {
             return 0;
         }
         let compared = self.compared();
-        let worked = self.rerun.work(BATCH, [u64::MAX; 2]);
+        let worked = self.rerun.work(Limit::ShadowBatch.get(), [u64::MAX; 2]);
         self.counters.events.add(self.compared() - compared);
         match worked {
             Ok(done) => {
                 self.counters.commands.add(done as u64);
-                self.is_working = done == BATCH;
-                self.catch_up(done, now);
+                self.is_working = Limit::ShadowBatch.is_reached(done);
+                self.catch_up(now);
                 done + self.save(now)
             }
             Err(error) => {

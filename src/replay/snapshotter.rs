@@ -6,6 +6,7 @@
 
 use crate::snapshot::{Reach, Saved, Saver, Snapshot, Trail};
 use rialto_base::counters::counters;
+use rialto_base::limits::Limit;
 use rialto_base::types::*;
 use rialto_exchange::event::Event;
 use rialto_exchange::rules::Rules;
@@ -23,9 +24,6 @@ counters! {
         read_errors: "1 = a log cannot be read: no snapshots any more",
     }
 }
-
-/// Events read in one step at most.
-const BATCH: usize = 2_048;
 
 /// Why it has stopped.
 #[derive(Debug, thiserror::Error)]
@@ -155,7 +153,8 @@ impl Snapshotter {
             .taken
             .as_ref()
             .map_or_else(|| self.control.committed(LogIndex::Event).seq, |taken| taken.event);
-        let last = known.0.min(self.reach.seq.0 + BATCH as u64);
+        let waiting = known.0.saturating_sub(self.reach.seq.0) as usize;
+        let last = self.reach.seq.0 + Limit::SnapshotterBatch.cut(waiting) as u64;
         let mut read = 0;
         while self.reach.seq.0 < last
             && let Some(record) = self.events.next()?

@@ -10,20 +10,22 @@ use super::recovery::source;
 use super::segment::{Segment, file_name};
 use super::target::{Failure, Target};
 use super::{ArchiverOptions, Control, Damage, Log, LogIndex, Mark, StorageFile, StoreError};
+use rialto_base::limits::Limit;
 use rialto_base::planted::{self, Bug};
 use rialto_base::types::{Nanos, Seq};
 use std::io;
 use std::sync::Arc;
 
-/// A group of this size is written at once, and none is longer (but always one record): fdatasync takes
-/// 213 us at 4 KiB, 244 us at 64 KiB, 605 us at 1 MiB (p50 on a virtual disk). Events get fewer turns,
-/// so longer ones.
-const GROUP_BYTES_MAX: [usize; 2] = [1 << 20, 4 << 20];
-/// So is a group that fills this share of the hot tier: its room is for slow disks, not for waiting.
+/// A group that fills this share of the hot tier is written at once: its room is for slow disks, not for waiting.
 const GROUP_SHARE: u64 = 8;
 
 /// A log that is behind is written in so many pieces at most, however much it is.
 const PIECES: u64 = 8;
+
+/// A group of `log` is so many times as long as one of commands: events get fewer turns.
+fn group_factor(log: LogIndex) -> usize {
+    if log == LogIndex::Event { 4 } else { 1 }
+}
 
 /// What makes a group durable; tests put in others.
 pub(super) type SyncCall = fn(&dyn StorageFile) -> io::Result<()>;
@@ -99,7 +101,7 @@ impl ArchivedLog {
                 LogIndex::Event => waits.event_wait_ns,
             },
             group_bytes: (hot_bytes / GROUP_SHARE)
-                .min(GROUP_BYTES_MAX[log.options.log as usize] as u64),
+                .min((Limit::ArchiveGroupBytes.get() * group_factor(log.options.log)) as u64),
             position: log.options.normal(state.position),
             seq: state.seq,
             written: None,
@@ -166,7 +168,7 @@ impl ArchivedLog {
         let goes_on = |end: usize| {
             end < segment_end
                 && index * options.segment_bytes + (end as u64) < target
-                && end - start < GROUP_BYTES_MAX[options.log as usize]
+                && !Limit::ArchiveGroupBytes.is_reached((end - start) / group_factor(options.log))
         };
         while goes_on(end) && ((end - from.end) as u64) < piece {
             let damaged = |why| Failure::Final(self.damaged(&segment, index, end, why));

@@ -19,16 +19,12 @@ use super::preparer::Preparer;
 use super::target::Failure;
 use super::{CommitPolicy, Control, Log, LogIndex, StoreError};
 use rialto_base::agent::Agent;
+use rialto_base::limits::Limit;
 use rialto_base::types::Nanos;
 use std::sync::Arc;
 
-/// Command groups in a row while something else waits.
-const COMMANDS_IN_A_ROW: u32 = 4;
 /// After a failure that may pass (disk full) tried again this much later.
 const RETRY_NS: u64 = 100_000_000;
-
-/// Steps of a cycle while groups wait: a thread that rests between cycles would fall back further at the peak rate.
-const STEPS_BEHIND: u32 = 16;
 
 /// How the archiver groups writes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -81,7 +77,7 @@ pub struct Archiver {
     explained: u64,
     /// Where it may be archived to once the commands are archived to the second.
     explained_next: Option<(u64, u64)>,
-    commands_in_a_row: u32,
+    commands_in_a_row: usize,
     /// Which of the things nobody waits for is looked at first.
     turn: usize,
     #[cfg(test)]
@@ -234,7 +230,7 @@ impl Archiver {
         // Events that have grown to a group wait for the commands that explain them.
         let wanted = event_log.is_group(events) && !event_log.is_group(self.explained);
         let waiting = command_log.due(commands, wanted || hurried, now);
-        if !waiting || self.commands_in_a_row >= COMMANDS_IN_A_ROW {
+        if !waiting || Limit::ArchiveGroupsInRow.is_reached(self.commands_in_a_row) {
             self.commands_in_a_row = 0;
             let done = self.step_aside(now);
             if done > 0 {
@@ -348,8 +344,8 @@ impl Agent for Archiver {
     fn duty_cycle(&mut self, now: Nanos) -> usize {
         let prepared = self.preparer.as_mut().map_or(0, |p| p.step(now));
         let mut done = self.step(now);
-        for _ in 1..STEPS_BEHIND {
-            if done == 0 || !self.is_behind() {
+        for steps in 1.. {
+            if done == 0 || !self.is_behind() || Limit::ArchiveSteps.is_reached(steps) {
                 break;
             }
             let more = self.step(now);

@@ -9,14 +9,11 @@
 
 use super::record::{HEADER_BYTES, Header, KIND_PAD, RECORD_ALIGN, checksum};
 use super::tile::{SIDE, Tile, transpose};
+use rialto_base::limits::Limit;
 use std::collections::BTreeMap;
 
-/// A record's group is noted in one byte.
-const GROUPS_MAX: usize = 255;
 /// The bytes of a record before this offset have no column: length, checksum and number.
 const FIRST_COLUMN: usize = Header::TIME;
-/// So many values of a column decide how it is stored.
-const SAMPLE: usize = 192;
 
 const _: () = assert!(FIRST_COLUMN.is_multiple_of(SIDE) && RECORD_ALIGN.is_multiple_of(SIDE));
 
@@ -77,7 +74,7 @@ impl Splitter {
             if groups.get(usize::from(*guess)).is_none_or(|(known, _)| *known != shape) {
                 let group =
                     groups.iter().position(|(known, _)| *known == shape).unwrap_or(groups.len());
-                if group == GROUPS_MAX {
+                if Limit::PackedShapes.is_reached(group) {
                     break;
                 } else if group == groups.len() {
                     groups.push((shape, Vec::new()));
@@ -112,8 +109,11 @@ impl Splitter {
         self.columns.resize(SIDE * tiles, [0; SIDE]);
         // A few records may be long, and their shapes are not worth the memory.
         let mut unkept = Vec::new();
-        let known =
-            if starts.len() >= SAMPLE { self.ways.entry(shape).or_default() } else { &mut unkept };
+        let known = if starts.len() >= Limit::PackedSample.get() {
+            self.ways.entry(shape).or_default()
+        } else {
+            &mut unkept
+        };
         known.resize(width, SAME);
         for left in (0..width).step_by(SIDE) {
             let differ = gather(&bytes[left..], starts, &mut self.columns);
@@ -123,7 +123,7 @@ impl Splitter {
                 }
                 let values = &values.as_flattened()[..starts.len()];
                 if known[column] == SAME {
-                    known[column] = better_way(&values[..values.len().min(SAMPLE)]);
+                    known[column] = better_way(&values[..Limit::PackedSample.cut(values.len())]);
                 }
                 out[ways_at + column] = known[column];
                 if known[column] == STEPS {

@@ -9,14 +9,10 @@
 
 use super::segment::{SEGMENT_HEADER_BYTES, Segment, file_name, header_bytes, sync_dir};
 use super::{LogOptions, OpenMode, Storage, StorageFile, StoreError};
+use rialto_base::limits::Limit;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-
-/// Prepared in one step of a new file: 20 to 60 us of page faults.
-const NEW_STEP_BYTES: u64 = 64 << 10;
-/// Cleared in one step of a file that is used again: 25 us, and 60 where the other CPU is busy with memory, too.
-const USED_STEP_BYTES: u64 = 256 << 10;
 
 /// A segment in the making, under another name until it is complete.
 pub(super) struct Draft {
@@ -81,7 +77,9 @@ impl Draft {
 
     /// Bytes that [`Draft::advance`] does in less than 100 us.
     pub(super) fn step_bytes(&self) -> u64 {
-        if self.used { USED_STEP_BYTES } else { NEW_STEP_BYTES }
+        let factor = if self.used { 4 } else { 1 };
+        let left = (self.segment.bytes - self.done as usize).div_ceil(factor);
+        (Limit::PrepareStepBytes.cut(left) * factor) as u64
     }
 
     /// Bytes that are ready.

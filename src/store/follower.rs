@@ -12,6 +12,7 @@ use super::day::is_day;
 use super::ended::{find_day, first_day, newest_days};
 use super::{Bookmark, DayView, LogIndex, ReadError, Record, Storage, StoreError};
 use day::{FollowedDay, Told, Wanted};
+use rialto_base::limits::Limit;
 use rialto_base::types::Seq;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -97,11 +98,8 @@ pub struct Follower {
     bookmark: Option<Bookmark>,
     day: Option<FollowedDay>,
     /// Looks for a next day that was not there.
-    waited: u32,
+    waited: usize,
 }
-
-/// Looks for the next day between two looks whether the last one is still there.
-const LOOK_BACK: u32 = 1_024;
 
 /// What became of the attempt to enter the next day.
 enum Entry {
@@ -289,8 +287,7 @@ impl Follower {
                 return Ok(Entry::Gone);
             }
             None => {
-                self.waited = self.waited.wrapping_add(1);
-                if self.waited.is_multiple_of(LOOK_BACK) && self.is_replaced()? {
+                if is_look_due(&mut self.waited) && self.is_replaced()? {
                     // The one that has its name is the next.
                     (self.bookmark, self.with) = (None, true);
                     return Ok(Entry::Gone);
@@ -352,4 +349,10 @@ impl Follower {
         (self.day, self.bookmark, self.with) = (None, Some(mark), true);
         Ok(())
     }
+}
+
+/// Counts an idle look in `looks`. True after each [`Limit::FollowerLooks`] of them.
+fn is_look_due(looks: &mut usize) -> bool {
+    *looks = if Limit::FollowerLooks.is_reached(*looks + 1) { 0 } else { *looks + 1 };
+    *looks == 0
 }

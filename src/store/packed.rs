@@ -7,6 +7,7 @@ use super::columns::{self, Splitter};
 use super::record::{RECORD_ALIGN, checksum};
 use super::segment::{SEGMENT_HEADER_BYTES, sync_dir};
 use super::{OpenMode, Storage, StorageFile, StoreError};
+use rialto_base::limits::Limit;
 use std::io;
 use std::path::{Path, PathBuf};
 use zstd::bulk::{Compressor, Decompressor};
@@ -15,8 +16,8 @@ use zstd::bulk::{Compressor, Decompressor};
 const SIGNATURE: [u8; 12] = *b"RIALTOSG\x02\0\0\0";
 const HEAD_BYTES: usize = 24;
 const ENTRY_BYTES: usize = 12;
-/// Plain bytes of a block at most. A reader that jumps unpacks a whole block. With 1 MiB the files are only 4% smaller.
-const BLOCK_BYTES: usize = 256 << 10;
+/// Plain bytes of the longest block that a reader takes.
+const BLOCK_BYTES: usize = Limit::PackedBlockBytes.product();
 /// A block before compression is shorter than this: a record that is alone in its group takes twice its bytes.
 const CONTENT_BYTES_MAX: usize = 3 * BLOCK_BYTES;
 /// Level 3 saves 2% more, and takes half as long again.
@@ -302,8 +303,8 @@ impl Conversion {
     }
 
     fn write_block(&mut self, hot: &[u8]) -> io::Result<bool> {
-        let (at, len) =
-            (self.converted, (self.from.size() - self.converted).min(BLOCK_BYTES as u64));
+        let at = self.converted;
+        let len = Limit::PackedBlockBytes.cut((self.from.size() - at) as usize) as u64;
         if len == 0 {
             if let Some(Packing { index, .. }) = &self.packing {
                 let head =

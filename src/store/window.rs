@@ -7,15 +7,13 @@
 use super::record::{HEADER_BYTES, Header, KIND_PAD, RECORD_ALIGN, checksum};
 use super::segment::{SEGMENT_HEADER_BYTES, check_header, file_name};
 use super::{Damage, LogOptions, PlainFile, StoreError};
+use rialto_base::limits::Limit;
 use rialto_base::planted::{self, Bug};
 use std::io;
 use std::path::{Path, PathBuf};
 
 /// What is read for a record that does not follow the one before. The disk's own unit.
 const PIECE_BYTES_MIN: usize = 4 << 10;
-/// What is read at most for records in a row; a longer record is read whole. Larger pieces push out of the
-/// processor's cache what the records' reader needs there: a replay takes 5% longer with 256 KiB.
-const PIECE_BYTES_MAX: usize = 32 << 10;
 
 /// A segment's file and the piece of it that was read last.
 pub(super) struct Window {
@@ -124,8 +122,8 @@ impl Window {
 
     /// True when nothing but zeros stands from `offset` on.
     pub(super) fn is_blank_from(&mut self, offset: usize) -> Result<bool, StoreError> {
-        for start in (offset..self.bytes).step_by(PIECE_BYTES_MAX) {
-            let len = PIECE_BYTES_MAX.min(self.bytes - start);
+        for start in (offset..self.bytes).step_by(Limit::ReadPieceBytes.get()) {
+            let len = Limit::ReadPieceBytes.cut(self.bytes - start);
             self.load(start, len)?;
             if self.slice(start, len).iter().any(|&byte| byte != 0) {
                 return Ok(false);
@@ -157,7 +155,7 @@ impl Window {
         let end = self.start + self.filled;
         let in_a_row = self.filled > 0 && (self.start..=end).contains(&offset);
         let (start, wanted) = match in_a_row {
-            true => (offset, (self.filled * 2).min(PIECE_BYTES_MAX)),
+            true => (offset, Limit::ReadPieceBytes.cut(self.filled * 2)),
             // Links lead backwards: the record before is often near.
             false => (offset / PIECE_BYTES_MIN * PIECE_BYTES_MIN, PIECE_BYTES_MIN),
         };

@@ -14,6 +14,7 @@ use super::wire::*;
 use crate::config::{AdminConfig, Config, key_mark};
 use crate::status;
 use rialto_base::agent::Agent;
+use rialto_base::limits;
 use rialto_base::ring::Producer;
 use rialto_base::types::*;
 use rialto_exchange::act::OldKeys;
@@ -32,14 +33,10 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 /// Slots of the ring to the sequencer: more than one operator's burst.
 pub const RING_SLOTS: usize = 256;
-/// Events that one cycle reads at most: some milliseconds of the peak.
-const EVENTS_MAX: usize = 4_096;
 /// A repeated act whose record has not come for so long goes to the sequencer again: a change of leader may have lost it.
 const RESEND_NS: u64 = 150_000_000;
 /// An act is waited for so long after its last datagram.
 const PENDING_NS: u64 = 2_000_000_000;
-/// Answers without a place in the journal that are kept for each operator, for repeats and further pages.
-const UNRECORDED_KEPT: usize = 32;
 /// A session's new key is told for so long after its act: time to repeat an act whose answer was lost.
 const KEY_TOLD_NS: u64 = 300_000_000_000;
 
@@ -205,7 +202,7 @@ impl Service {
 
     /// Reads on in the event log; false if more is waiting.
     fn follow(&mut self, now: Nanos) -> Result<bool, ReadError> {
-        for _ in 0..EVENTS_MAX {
+        for _ in 0..limits::Limit::AdminBatch.get() {
             let Some(record) = self.links.events.next()? else {
                 return Ok(!self.links.events.is_held_up());
             };
@@ -230,6 +227,7 @@ impl Service {
                 self.on_answered(answered, now);
             }
         }
+        limits::Limit::AdminBatch.count();
         Ok(false)
     }
 
@@ -250,7 +248,9 @@ impl Service {
         let Some(Pending { request, from, .. }) = self.pending.remove(&(index, id)) else { return };
         if self.state.journal.by_id(by, id).is_none() {
             let kept = &mut self.unrecorded[index];
-            kept.drain(..kept.len().saturating_sub(UNRECORDED_KEPT - 1));
+            if limits::Limit::AdminAnswersKept.is_reached(kept.len()) {
+                kept.pop_front();
+            }
             kept.push_back((id, answered));
         }
         if let Some(page) = self.outcome(index, id, request.cursor, now) {

@@ -7,6 +7,7 @@ use super::bust::{Match, NoMatch, near};
 use super::server::Links;
 use super::standing::StandingPrice;
 use super::state::State;
+use rialto_base::limits::Limit;
 use rialto_base::types::*;
 use rialto_exchange::act::{Act, Deed, MatchRange, Party, Standing, Why};
 use rialto_exchange::command::Command;
@@ -15,10 +16,6 @@ use rialto_path::sequencer::inbound::submit;
 use rialto_store::{LogIndex, Reader};
 use std::collections::VecDeque;
 
-/// Parts that wait for their answer at most: orders come between them, and acts have room in the ring.
-const AHEAD_MAX: usize = 32;
-/// Events that one cycle reads at most.
-const EVENTS_MAX: usize = 4_096;
 /// Parts are sent again when none was answered for so long: a change of leader may have lost them.
 const RESEND_NS: u64 = 150_000_000;
 
@@ -116,8 +113,8 @@ impl Walk {
 
     /// Reads on until enough parts wait. Returns the events read. Err: the log does not give the range's last match.
     fn read(&mut self, state: &State, range: &MatchRange, links: &Links) -> Result<usize, NoMatch> {
-        for read in 0..EVENTS_MAX {
-            if self.found == range.last || self.parts.len() == AHEAD_MAX {
+        for read in 0..Limit::AdminBatch.get() {
+            if self.found == range.last || Limit::BustParts.is_reached(self.parts.len()) {
                 return Ok(read);
             }
             let events = match &mut self.events {
@@ -143,7 +140,7 @@ impl Walk {
                 self.standing.follow(&event, state.journal.records());
             }
         }
-        Ok(EVENTS_MAX)
+        Ok(Limit::AdminBatch.get())
     }
 
     /// Takes one side of a match of the range. The second one makes its part, unless the exchange has that already.

@@ -2,6 +2,7 @@
 
 use super::group::Voters;
 use super::place::{DayState, Place, day_name};
+use rialto_base::limits::Limit;
 use rialto_base::types::{Nanos, Seq};
 use rialto_exchange::command::PLAIN_COMMAND_BYTES_MAX;
 use rialto_exchange::layout;
@@ -9,7 +10,7 @@ use rialto_exchange::layout::Field;
 use rialto_store::{KIND_PAD, is_day};
 
 /// Longest entry: it fits into one datagram.
-pub(super) const ENTRY_BYTES_MAX: usize = 1_216;
+pub(super) const ENTRY_BYTES_MAX: usize = Limit::RaftEntryBytes.product();
 /// Bytes before each command of a batch: its kind and its length.
 const COMMAND_HEAD_BYTES: usize = 4;
 const BATCH_HEAD_BYTES: usize = 1 + BatchHead::SIZE;

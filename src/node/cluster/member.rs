@@ -20,6 +20,7 @@ use super::shared::{Shared, Stop};
 use super::voter::{Voter, WINDOW_MAX};
 use rialto_base::agent::Agent;
 use rialto_base::counters::{CounterSet, ReceiptBoard};
+use rialto_base::limits::{Bound, Limit};
 use rialto_base::planted::{self, Bug};
 use rialto_base::ring::Consumer;
 use rialto_base::types::{Nanos, Seq};
@@ -27,7 +28,7 @@ use rialto_control::config::ClusterConfig;
 use rialto_exchange::command::{Command, MessageHead, kind};
 use rialto_net::{AnyPort, BURST, Port};
 use rialto_path::board::EngineStatus;
-use rialto_path::sequencer::inbound::{BATCH, Commands, Inbound, OWN_BATCH};
+use rialto_path::sequencer::inbound::{Commands, Inbound};
 use rialto_replay::guard::Voids;
 use rialto_store::Control;
 use std::collections::VecDeque;
@@ -68,6 +69,8 @@ pub struct Member {
     draft: Option<Draft>,
     /// Commands of a gateway of this thread since the last cycle.
     own: usize,
+    own_batch: Bound,
+    ring_batch: Bound,
     /// Since when each cycle has brought commands that wait for one sync.
     gathering: Option<Nanos>,
     /// The entries that begin the next day, until the ring has room for them.
@@ -109,6 +112,8 @@ impl Member {
             rings: Vec::new(),
             draft: None,
             own: 0,
+            own_batch: Limit::OwnBatch.bound(),
+            ring_batch: Limit::RingBatch.bound(),
             gathering: None,
             opening: VecDeque::new(),
             told: (0, now),
@@ -274,6 +279,7 @@ impl Member {
             day.receipts.note(seq, received);
         }
         if !draft.has_room() {
+            Limit::RaftEntryBytes.count();
             self.propose_draft();
         }
         true
@@ -289,7 +295,7 @@ impl Member {
     fn take_commands(&mut self, now: Nanos) -> usize {
         let (mut rings, mut done) = (std::mem::take(&mut self.rings), 0);
         // A silent node empties the rings, so that no command of an earlier turn is left for the next one.
-        let batch = if self.draft.is_some() { BATCH } else { usize::MAX };
+        let batch = if self.draft.is_some() { self.ring_batch.get() } else { usize::MAX };
         // The gateway's ring is the first. It comes last, so that a gateway cannot take all the room.
         for ring in rings.iter_mut().rev() {
             let mut take = |kind, payload: &[u8]| {
@@ -299,7 +305,11 @@ impl Member {
                     .then_some(())
                     .ok_or(())
             };
-            done += (0..batch).take_while(|_| ring.try_pop(&mut take) == Some(Ok(()))).count();
+            let taken = (0..batch).take_while(|_| ring.try_pop(&mut take) == Some(Ok(()))).count();
+            if taken == batch {
+                Limit::RingBatch.count();
+            }
+            done += taken;
         }
         self.rings = rings;
         done
@@ -447,7 +457,7 @@ impl Commands for Member {
 
     #[inline]
     fn has_room(&self) -> bool {
-        self.own < OWN_BATCH && (self.draft.is_none() || self.voter.has_room())
+        !self.own_batch.is_reached(self.own) && (self.draft.is_none() || self.voter.has_room())
     }
 
     #[inline]

@@ -11,6 +11,7 @@ use super::report::Report;
 use super::settings::Settings;
 use super::shared::{Board, Shared};
 use crate::timekeeper::Timekeeper;
+use rialto_base::limits::Limit;
 use rialto_control::config::{ClusterConfig, Config, Durability, RAFT_FILE_BYTES};
 use rialto_exchange::rules::CORE_VERSION;
 use rialto_net::AnyPort;
@@ -36,13 +37,12 @@ pub struct Tuning {
     pub same_timeouts: bool,
 }
 
-/// Three quarters of them hold 80,000 orders under load: a third of a second at the peak.
-const RING_SLOTS: u32 = 8_184;
-const _: () = assert!(file::file_bytes(RING_SLOTS) as u64 <= RAFT_FILE_BYTES);
+const _: () =
+    assert!(file::file_bytes(Limit::RaftSlots.product() as u32) as u64 <= RAFT_FILE_BYTES);
 
 impl Default for Tuning {
     fn default() -> Tuning {
-        Tuning { ring_slots: RING_SLOTS, same_timeouts: false }
+        Tuning { ring_slots: Limit::RaftSlots.get() as u32, same_timeouts: false }
     }
 }
 

@@ -16,6 +16,7 @@ use super::shared::{Shared, Stop};
 use crate::timekeeper::{Timekeeper, lead};
 use rialto_base::agent::Agent;
 use rialto_base::counters::CounterSet;
+use rialto_base::limits::Limit;
 use rialto_base::planted::{self, Bug};
 use rialto_base::types::Nanos;
 use rialto_control::config::MEMBERS_MAX;
@@ -37,8 +38,6 @@ const REPORTS: u64 = 5;
 const REPORT_NS_MAX: u64 = 20 * MS;
 /// A report counts for so many election timeouts.
 const FRESH_TIMEOUTS: u64 = 5;
-/// Numbers of queries that are remembered, to drop their repeats.
-const QUERIES_KEPT: usize = 1_024;
 
 /// Reads the time of the day's agents; and by how much the start has moved that time, to continue the log, ns.
 type DayClock = (Box<dyn Fn() -> Nanos + Send>, u64);
@@ -352,7 +351,9 @@ impl Peer {
                 if self.queries.contains(&head.number) {
                     return Err(Refusal::OldNumber);
                 }
-                self.queries.truncate(QUERIES_KEPT - 1);
+                if Limit::QueriesKept.is_reached(self.queries.len()) {
+                    self.queries.pop_back();
+                }
                 self.queries.push_front(head.number);
                 let report = Report { echo: head.number, ticket: self.ticket, ..own };
                 self.link.send((CONSOLE, source), Kind::Report, |out| {

@@ -11,6 +11,7 @@ use super::message;
 use super::place::Place;
 use raft::eraftpb::{ConfChange, ConfChangeType, Message, MessageType};
 use raft::{ProgressState, RawNode, SnapshotStatus, StateRole};
+use rialto_base::limits::Limit;
 use rialto_base::planted::{self, Bug};
 use rialto_control::config::ClusterConfig;
 use rialto_net::Port;
@@ -22,14 +23,10 @@ pub(super) const ELECTION_TICKS: usize = 10;
 const SNAPSHOT_TICKS: u64 = 3;
 /// Bytes of entries in one message, unless a single entry is longer.
 const MESSAGE_BYTES: u64 = 1_100;
-/// Messages to one follower without an answer, for each 4 ms of the round trip. They fit into a receive buffer of the kernel's default size.
-const IN_FLIGHT_MAX: usize = 128;
-/// The same for the longest round trip and the largest buffer: as many as a leader has entries under way.
+/// Messages to one follower without an answer, for the longest round trip and the largest buffer: as many as a leader has entries under way.
 pub(super) const WINDOW_MAX: usize = 2_048;
 /// The longest timeout: several round trips of 2 s, in ticks of 2 ms.
 const TIMEOUT_TICKS_MAX: usize = 1 << 14;
-/// Entries applied in one cycle.
-const APPLY_MAX: usize = 32;
 
 /// A node's Raft. It does nothing while the file's state is not `joined`.
 pub(super) struct Voter {
@@ -61,7 +58,7 @@ impl Voter {
             outlives_leader: false,
             beyond_log: 0,
             is_contradicted: false,
-            in_flight_max: IN_FLIGHT_MAX,
+            in_flight_max: Limit::RaftInFlight.get(),
             take_padding: Voters::default(),
         }
     }
@@ -125,9 +122,12 @@ impl Voter {
     /// True if a leader may propose: a few entries fit, and no change of voters is under way.
     pub fn has_room(&self) -> bool {
         let (file, last) = (self.file(), self.raft().raft_log.last_index());
-        last - file.applied.index < u64::from(file.state.slots / 4)
-            && file.room_after(last) > 4
-            && (!self.raft().has_pending_conf() || planted::is(Bug::ServeEarly))
+        let has_slots = last - file.applied.index < u64::from(file.state.slots / 4)
+            && file.room_after(last) > 4;
+        if !has_slots {
+            Limit::RaftSlots.count();
+        }
+        has_slots && (!self.raft().has_pending_conf() || planted::is(Bug::ServeEarly))
     }
 
     /// Of a leader: true if voter `id` receives entries as they are made.
@@ -216,15 +216,19 @@ impl Voter {
     /// Of a leader, before each tick: its window, and its wait for answers, grow with the longest round trip. The window is
     /// at least `room`, the datagrams that each voter's port holds: followers that pause then find all that they have missed.
     pub fn allow_for(&mut self, room: usize, round_trip_ms: usize, round_trip_ticks: usize) {
+        let least = Limit::RaftInFlight.get();
         let window =
-            (IN_FLIGHT_MAX * (1 + round_trip_ms / 4).next_power_of_two()).max(room).min(WINDOW_MAX);
+            (least * (1 + round_trip_ms / 4).next_power_of_two()).max(room).min(WINDOW_MAX);
         let is_new = std::mem::replace(&mut self.in_flight_max, window) != window;
         // Of so many ticks, those of one election timeout count. They are spread evenly.
         let span = ELECTION_TICKS + 2 * round_trip_ticks;
         let waits = self.ticks as usize * ELECTION_TICKS % span >= ELECTION_TICKS;
         let (voters, raft) = (self.file().applied.voters, &mut self.node_mut().raft);
-        if is_new || window > IN_FLIGHT_MAX {
+        if is_new || window > least {
             voters.iter().for_each(|id| raft.adjust_max_inflight_msgs(id.into(), window));
+        }
+        if raft.prs().iter().any(|(_, progress)| progress.ins.full()) {
+            Limit::RaftInFlight.count();
         }
         raft.election_elapsed = raft.election_elapsed.saturating_sub(waits.into());
     }
@@ -391,7 +395,7 @@ impl Voter {
             committed = node.store().state.last;
         }
         let mut done = 0;
-        while node.store().applied.index < committed && done < APPLY_MAX {
+        while node.store().applied.index < committed && !Limit::RaftApplyBatch.is_reached(done) {
             let before = node.store().applied;
             let (entry, after) = node.store().entry_after(&before);
             if !log.apply(&entry, after.term) {
@@ -434,7 +438,7 @@ fn raw_node(own: u8, file: RaftFile) -> RawNode<RaftFile> {
         min_election_tick: ELECTION_TICKS,
         max_election_tick: TIMEOUT_TICKS_MAX + 1,
         max_size_per_msg: MESSAGE_BYTES,
-        max_inflight_msgs: IN_FLIGHT_MAX,
+        max_inflight_msgs: Limit::RaftInFlight.get(),
         check_quorum: true,
         pre_vote: true,
         // The next entry or heartbeat tells the followers what is committed. That halves the datagrams.

@@ -4,6 +4,7 @@
 //! saves time: without it, whoever begins the next day reads the whole log. Must not know configurations.
 
 use rialto_base::agent::Agent;
+use rialto_base::limits::Limit;
 use rialto_base::types::Nanos;
 use rialto_exchange::event::{Event, EventBody};
 use rialto_exchange::genesis::StoredGenesis;
@@ -14,9 +15,6 @@ use rialto_replay::tracker::Carryover;
 use rialto_store::{Day, DayView, FoundDay, Log, LogIndex, Reader, Storage};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-
-/// Events in one duty cycle at most.
-const BATCH: usize = 4_096;
 
 /// Name of the file.
 pub const IDENTITIES_FILE: &str = "identities";
@@ -68,21 +66,22 @@ impl Follower {
         Follower { events, carryover: Carryover::new(&name, genesis), is_over: false }
     }
 
-    /// Takes up to [`BATCH`] events, and returns how many.
+    /// Takes up to [`Limit::IdentitiesBatch`] events, and returns how many.
     fn read(&mut self) -> Result<usize, ReplayError> {
-        for done in 0..BATCH {
+        for done in 0..Limit::IdentitiesBatch.get() {
             let Some(record) = self.events.next()? else { return Ok(done) };
             if let Some(event) = Event::decode(record.kind, record.payload) {
                 self.carryover.take(&event);
                 self.is_over |= matches!(event.body, EventBody::System(m) if m.code == b'C');
             }
         }
-        Ok(BATCH)
+        Limit::IdentitiesBatch.count();
+        Ok(Limit::IdentitiesBatch.get())
     }
 }
 
 /// The agent that writes the file. After a restart it begins at the day's first event; nobody waits for it.
-pub(crate) struct Carrier {
+pub struct Carrier {
     logs: [Log; 2],
     dir: PathBuf,
     /// Called in the first duty cycle, to lower the thread's priority.

@@ -43,7 +43,7 @@ pub use calendar::{Next, next_day, taken_back};
 pub use close::{close_day, close_sealed_day, finish_sealed};
 pub use ending::Ending;
 pub use genesis::{Preview, act_notes, preview, rehearse, rehearse_after};
-pub use identities::{IDENTITIES_FILE, identities_bytes};
+pub use identities::{Carrier, IDENTITIES_FILE, identities_bytes};
 pub use ignored::ignored_values;
 pub use loss::Loss;
 pub use plan::DayPlan;

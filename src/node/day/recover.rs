@@ -21,8 +21,6 @@ use rialto_replay::snapshot::{self, Loaded, Reach, Trail};
 use rialto_store::{CommitPolicy, Control, Day, Log, LogIndex, ReadError, Recovered};
 use std::sync::Arc;
 
-const _: () = assert!(rialto_path::gateway::resend::STRIDE == snapshot::REPORT_STRIDE);
-
 /// A day whose logs are recovered, before anybody writes to them.
 pub struct RecoveredDay {
     /// The day.

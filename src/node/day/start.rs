@@ -11,6 +11,7 @@ use crate::StartError;
 use rialto_base::agent::Agent;
 use rialto_base::clock::Clock;
 use rialto_base::counters::ReceiptBoard;
+use rialto_base::limits::Limit;
 use rialto_base::ring::{Producer, ring};
 use rialto_base::types::*;
 use rialto_exchange::genesis::{Genesis, StoredGenesis};
@@ -24,10 +25,8 @@ use rialto_store::{
 };
 use std::sync::Arc;
 
-/// Slots of the ring from a gateway to the sequencer: 64 datagrams of 64 blocks.
-pub const GATEWAY_RING_SLOTS: usize = 4_096;
-/// Slots of the timer's ring: a SessionDown for each of many sessions at once.
-const TIMER_RING_SLOTS: usize = 1_024;
+/// Slots of the ring from a gateway to the sequencer.
+pub const GATEWAY_RING_SLOTS: usize = Limit::GatewayRingSlots.product();
 /// Commands whose receipt is remembered for the latency inside: a third of a second at peak.
 const RECEIPT_SLOTS: usize = 65_536;
 /// Term of a venue of one node.
@@ -111,7 +110,7 @@ impl Node {
         let status = EngineStatus::new();
         let receipts = ReceiptBoard::new(RECEIPT_SLOTS);
         let (gateway_sequencer, from_gateway) = gateway_slots.map(ring).unzip();
-        let (timer_sequencer, from_timer) = ring(TIMER_RING_SLOTS);
+        let (timer_sequencer, from_timer) = ring(Limit::TimerRingSlots.get());
         let mut inbound = Inbound::new(InboundOptions {
             writer: command_writer,
             control: control.clone(),

@@ -11,7 +11,7 @@ use super::{Joining, Switch};
 use crate::StartError;
 use crate::cluster::{DayLinks, Peer, Shared};
 use crate::day::recover::Resumed;
-use crate::day::start::{GATEWAY_RING_SLOTS, Node, NodeLinks, StartTimes, TERM};
+use crate::day::start::{Node, NodeLinks, StartTimes, TERM};
 use crate::day::supervision::Supervised;
 use crate::day::{Ending, Supervisor, keys};
 use crate::day::{OpenDay, changes, ignored, open_day};
@@ -19,6 +19,7 @@ use crate::timekeeper::Timekeeper;
 use rialto_base::agent::Agent;
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::counters::{CounterSet, Distribution};
+use rialto_base::limits::Limit;
 use rialto_base::types::*;
 use rialto_control::admin;
 use rialto_control::config::{AgentName, Config, DayTimes};
@@ -320,7 +321,7 @@ pub(super) fn assemble_late<C: Clock + Clone + Send + 'static>(
     let both = [AgentName::Ingress, AgentName::Sequencer];
     let shares_thread =
         config.threads.iter().any(|t| both.iter().all(|name| t.agents.contains(name)));
-    let gateway_slots = (!shares_thread).then_some(GATEWAY_RING_SLOTS);
+    let gateway_slots = (!shares_thread).then_some(Limit::GatewayRingSlots.get());
     // The start commits events too, and the services must not tell those before the publisher does.
     recovered.day.control().begin_publishing();
     let (node, links) = Node::start(recovered, gateway_slots, &mut times)?;

@@ -11,13 +11,14 @@ use crate::StartError;
 use crate::day::{NodeLinks, StartTimes};
 use rialto_base::clock::Clock;
 use rialto_base::counters::{CounterSet, Distribution};
+use rialto_base::limits::Limit;
 use rialto_base::ring::{Producer, ring};
 use rialto_base::types::*;
 use rialto_control::config::AgentName;
 use rialto_net::Port;
 use rialto_path::board::SessionBoard;
 use rialto_path::feed_wait::RELEASED_COUNTER;
-use rialto_path::gateway::{self, Egress, EgressLinks, GatewayConfig, Ingress, Refusals, Resender};
+use rialto_path::gateway::{Egress, EgressLinks, GatewayConfig, Ingress, Refusals, Resender};
 use rialto_path::publisher::{Publisher, PublisherConfig, Released, Stage};
 use rialto_path::retransmitter::{Retransmitter, RetransmitterConfig};
 use rialto_path::sequencer::inbound::Commands;
@@ -90,8 +91,8 @@ impl<P: Port, C: Clock + Clone, K: Commands> Front<P, C, K> {
         if status.halted_before().is_some() {
             board.halt();
         }
-        let (ingress_egress, asks) = ring(gateway::ASK_SLOTS);
-        let (egress_resender, replays) = ring(gateway::ASK_SLOTS);
+        let (ingress_egress, asks) = ring(Limit::AskRingSlots.get());
+        let (egress_resender, replays) = ring(Limit::AskRingSlots.get());
 
         let mut ingress =
             Ingress::new(&gateway, ports.ingress, commands, ingress_egress, board.clone());

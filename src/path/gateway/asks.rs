@@ -2,6 +2,7 @@
 //!
 //! Small fixed messages. Losing one (ring full) costs a repeat by the client, never state.
 
+use rialto_base::limits::Limit;
 use rialto_base::ring::{Consumer, Producer};
 use rialto_base::types::*;
 
@@ -44,7 +45,7 @@ pub(super) fn push(ring: &mut Producer, ask: Ask) -> bool {
         Ask::Accepted(session) => (ACCEPTED, session, None),
         Ask::Replay(replay) => (REPLAY, replay.session, Some(replay)),
     };
-    ring.try_push(kind, BYTES, |out: &mut [u8]| {
+    let pushed = ring.try_push(kind, BYTES, |out: &mut [u8]| {
         out[..2].copy_from_slice(&session.0.to_le_bytes());
         if let Some(replay) = rest {
             out[2..4].copy_from_slice(&replay.count.to_le_bytes());
@@ -52,8 +53,8 @@ pub(super) fn push(ring: &mut Producer, ask: Ask) -> bool {
             out[8..16].copy_from_slice(&replay.from.to_le_bytes());
             out[16..20].copy_from_slice(&replay.bytes_max.to_le_bytes());
         }
-    })
-    .is_ok()
+    });
+    pushed.inspect_err(|_| Limit::AskRingSlots.count()).is_ok()
 }
 
 /// Takes the next ask; `None` when there is none.

@@ -5,6 +5,7 @@
 
 use super::throttle::Bucket;
 use super::{GatewayConfig, SessionConfig};
+use rialto_base::limits::Limit;
 use rialto_base::types::*;
 use rialto_base::wire::session::{ACCEPTED_BYTES, Accepted, FLAG_PACKET_MAC, Nonce, packet_keys};
 use rialto_exchange::event::{EndedBy, LoggedIn, SessionEnded};
@@ -19,9 +20,6 @@ const HEARTBEAT_STEPS: [u64; 3] = [MS, 9 * MS, 90 * MS];
 const HEARTBEAT_NS_MAX: u64 = 1_000 * MS;
 /// K at most once, and when applied-through moved at least once, in this time (session.md 11).
 const APPLIED_NS: u64 = MS;
-/// Replay requests of one session that wait at a time: a client that misses several stretches asks
-/// for all of them at once.
-pub(super) const REPLAYS_MAX: usize = 16;
 /// The three 0xFFFF of an answered logoff: at once, 1 ms, 10 ms.
 const LOGOFF_STEPS: [u64; 2] = [MS, 9 * MS];
 /// Those of a day's end: at once, 1, 10, 100 ms, then every second while the ended day is served.
@@ -126,7 +124,7 @@ impl Client {
             end_step: 0,
             end_number: 0,
             replay_bytes: Bucket::new(per_second, (per_second / 100).max(answer)),
-            replays: VecDeque::with_capacity(REPLAYS_MAX),
+            replays: VecDeque::with_capacity(Limit::ReplayRequests.get()),
             replaying: false,
         }
     }

@@ -20,6 +20,7 @@ use crate::publisher::Released;
 use rialto_base::agent::Agent;
 use rialto_base::clock::Clock;
 use rialto_base::counters::{Distribution, ReceiptBoard, counters};
+use rialto_base::limits::{Bound, Limit};
 use rialto_base::planted::{self, Bug};
 use rialto_base::ring::{Consumer, Producer};
 use rialto_base::types::*;
@@ -54,15 +55,6 @@ counters! {
     }
 }
 
-/// Events taken per duty cycle at most.
-const BATCH: usize = 256;
-/// Asks taken per duty cycle at most: one receive burst.
-const ASKS: usize = 64;
-/// Of the sessions that are due, so many are served in one cycle, and one in 32 sessions: sessions that once
-/// came due together do so again every millisecond, and their frames in one hand-over to the NIC would
-/// hold up an order for 20 us (16 sessions).
-const TIMED_PER_CYCLE: usize = 2;
-
 /// The ends of a session that its client cannot foresee.
 const BY_ACTS: [u8; 3] = [EndedBy::Operator as u8, EndedBy::Block as u8, EndedBy::NewKey as u8];
 
@@ -71,6 +63,7 @@ pub struct Egress<P: Port, C: Clock> {
     port: P,
     clock: C,
     events: Reader,
+    batch: Bound,
     /// Last event read.
     read: Seq,
     /// The same at the end of the last duty cycle, for the timer.
@@ -127,6 +120,7 @@ impl<P: Port, C: Clock> Egress<P, C> {
             port,
             clock,
             events,
+            batch: Limit::EgressBatch.bound(),
             read: Seq(0),
             progress: Arc::default(),
             published: Arc::new(AtomicU64::new(u64::MAX)),
@@ -238,7 +232,7 @@ impl<P: Port, C: Clock> Egress<P, C> {
     /// Takes some events into the tables and sends nothing: a cycle of an egress that does not serve.
     pub fn follow_silently(&mut self) -> Result<usize, ReadError> {
         let mut done = 0;
-        while done < BATCH
+        while !self.batch.is_reached(done)
             && let Some(record) = self.events.next()?
         {
             done += 1;
@@ -294,7 +288,7 @@ impl<P: Port, C: Clock> Egress<P, C> {
     #[inline(never)]
     fn follow_events(&mut self, last: Seq, now: Nanos) -> usize {
         let mut done = 0;
-        while done < BATCH && self.read < last {
+        while self.read < last && !self.batch.is_reached(done) {
             let record = match self.events.next() {
                 Ok(Some(record)) => record,
                 Ok(None) => break,
@@ -370,7 +364,7 @@ impl<P: Port, C: Clock> Egress<P, C> {
     #[inline(never)]
     fn take_asks(&mut self, now: Nanos) -> usize {
         let mut done = 0;
-        while done < ASKS {
+        while !Limit::EgressAsks.is_reached(done) {
             let Some(ask) = asks::pop(&mut self.asks) else { break };
             done += 1;
             match ask {
@@ -441,11 +435,12 @@ impl<P: Port, C: Clock> Egress<P, C> {
     #[inline]
     fn scan(&mut self, now: Nanos) -> usize {
         let (mut sent, mut served) = (0, 0);
-        let most = TIMED_PER_CYCLE + self.table.clients.len() / 32;
+        let most = Limit::EgressTimed.get() + self.table.clients.len() / 32;
         loop {
             let Table { clients, deadlines, .. } = &mut self.table;
             let Some(index) = deadlines.next_due(now, |at| clients[at].deadline()) else { break };
             if served == most {
+                Limit::EgressTimed.count();
                 deadlines.postpone(index);
                 break;
             }
@@ -498,8 +493,8 @@ impl<P: Port, C: Clock> Agent for Egress<P, C> {
         if self.is_beyond_mark && self.waits_for_mark(now) {
             return 0;
         }
-        let mut done = if self.events.is_caught_up() { 0 } else { self.follow_published(now) };
-        let drained = done < BATCH;
+        let read = if self.events.is_caught_up() { 0 } else { self.follow_published(now) };
+        let mut done = read;
         if !self.asks.is_empty() {
             done += self.take_asks(now);
         }
@@ -516,7 +511,7 @@ impl<P: Port, C: Clock> Agent for Egress<P, C> {
             self.measure();
         }
         // The commit mark moves by whole commands: all that the end is was read.
-        if self.table.ending && drained {
+        if self.table.ending && read < self.batch.get() {
             self.table.end_told(now);
         }
         done

@@ -39,6 +39,7 @@ pub use translate::{encode_report, report_of, response_of, write_report};
 #[doc(hidden)]
 pub use resend::{self as replay, Replayer, ReplayerCounters};
 
+use rialto_base::limits::Limit;
 use rialto_base::types::*;
 use rialto_base::wire::ouch::Defaults;
 use std::net::{Ipv4Addr, SocketAddrV4};
@@ -46,12 +47,12 @@ use std::net::{Ipv4Addr, SocketAddrV4};
 /// Reports that egress keeps in memory per session, unless configured otherwise (session.md 15).
 pub const REPORTS_KEPT: usize = 4_096;
 /// Uncommitted messages of one session beyond which its datagrams are dropped (session.md 18).
-pub const UNCOMMITTED_MAX: usize = 1_024;
+pub const UNCOMMITTED_MAX: usize = Limit::Uncommitted.product();
 /// A client sequence more than this above the next one is dropped and counted (session.md 9).
-pub const JUMP_MAX: u64 = 65_536;
+pub const JUMP_MAX: u64 = Limit::Jump.product() as u64;
 /// Slots of the rings between ingress, egress and resender that `topology` should make: one burst
 /// of 64 datagrams asks at most 64 times.
-pub const ASK_SLOTS: usize = 1_024;
+pub const ASK_SLOTS: usize = Limit::AskRingSlots.product();
 
 /// Everything that the agents of one gateway are told at construction.
 #[derive(Clone, Debug)]

@@ -14,6 +14,7 @@ use super::translate::write_report;
 use crate::board::SessionBoard;
 use rialto_base::agent::Agent;
 use rialto_base::counters::counters;
+use rialto_base::limits::Limit;
 use rialto_base::ring::Consumer;
 use rialto_base::types::*;
 use rialto_base::wire::mold::PacketBuilder;
@@ -41,9 +42,7 @@ counters! {
 pub use self::{Resender as Replayer, ResenderCounters as ReplayerCounters};
 
 /// Every so many reports of a session have their position noted.
-pub const STRIDE: u64 = 256;
-/// Records followed per duty cycle.
-const BATCH: usize = 4_096;
+pub const STRIDE: u64 = Limit::ReportStride.product() as u64;
 
 /// The resender of one gateway. See the module's head.
 pub struct Resender<P: Port> {
@@ -99,7 +98,7 @@ impl<P: Port> Resender<P> {
     /// the positions of reports 256, 512 and so on.
     pub fn resume(&mut self, slot: SessionSlot, last: (u64, u64), noted: &[u64]) {
         if let Some(session) = self.sessions.get_mut(slot.0 as usize)
-            && noted.len() as u64 == last.0 / STRIDE
+            && noted.len() as u64 == last.0 / Limit::ReportStride.get() as u64
         {
             session.noted = noted.to_vec();
             session.last = last;
@@ -118,8 +117,8 @@ impl<P: Port> Resender<P> {
     }
 
     fn follow(&mut self) -> Result<usize, ReadError> {
-        let mut done = 0;
-        while done < BATCH {
+        let (mut done, stride) = (0, Limit::ReportStride.get() as u64);
+        while !Limit::ResenderBatch.is_reached(done) {
             let Some(record) = self.follower.next()? else { break };
             done += 1;
             let Some(head) = EventHead::get(record.payload) else { continue };
@@ -128,7 +127,7 @@ impl<P: Port> Resender<P> {
             }
             let Some(session) = self.sessions.get_mut(head.session.0 as usize) else { continue };
             session.last = (head.report, record.position);
-            if head.report % STRIDE == 0 {
+            if head.report.is_multiple_of(stride) {
                 session.noted.push(record.position);
             }
             self.counters.indexed.add(1);
@@ -151,9 +150,11 @@ impl<P: Port> Resender<P> {
             self.counters.stale.add(1);
             return Ok(());
         }
-        let noted = (end.div_ceil(STRIDE) as usize).checked_sub(1);
+        let stride = Limit::ReportStride.get() as u64;
+        let noted = (end.div_ceil(stride) as usize).checked_sub(1);
         let start = noted
-            .and_then(|i| session.noted.get(i).map(|&p| ((i as u64 + 1) * STRIDE, p)))
+            .and_then(|i| session.noted.get(i).map(|&p| ((i as u64 + 1) * stride, p)))
+            .inspect(|_| Limit::ReportStride.count())
             .unwrap_or(session.last);
         if !self.collect(ask.session, start, ask.from, end)? {
             self.counters.broken_links.add(1);

@@ -7,6 +7,7 @@
 use super::credentials::Credentials;
 use super::{GatewayConfig, Why};
 use crate::board::{Binding, Grant};
+use rialto_base::limits::Limit;
 use rialto_base::random::SplitMix64;
 use rialto_base::types::*;
 use rialto_base::wire::session::{
@@ -18,7 +19,7 @@ use std::net::SocketAddrV4;
 /// L's time may differ from ours by this much (session.md, Login 2).
 const TIME_WINDOW_NS: u64 = 5_000_000_000;
 /// 'A' failures in a second from one address that silence it (session.md, Login 2).
-const FAILURES_MAX: usize = 10;
+const FAILURES_MAX: usize = Limit::LoginFailures.product();
 const SECOND_NS: u64 = 1_000_000_000;
 const MINUTE_NS: u64 = 60_000_000_000;
 
@@ -248,6 +249,7 @@ impl Failures {
         // The place that the next one takes holds the tenth last.
         let tenth_last = failure.times[failure.count % FAILURES_MAX];
         if failure.count >= FAILURES_MAX && now.since(tenth_last) < SECOND_NS {
+            Limit::LoginFailures.count();
             failure.silent_until = now.plus(SECOND_NS);
         }
     }

@@ -34,6 +34,7 @@ pub use released::Released;
 use progress::{Place, Progress};
 use rialto_base::agent::Agent;
 use rialto_base::counters::counters;
+use rialto_base::limits::{Bound, Limit};
 use rialto_base::planted::{self, Bug};
 use rialto_base::types::{Nanos, Seq, SessionName};
 use rialto_base::wire::itch::AnyMessage;
@@ -50,9 +51,6 @@ use tail::{Tail, first_resent};
 /// Messages sent again after a restart or a take-over: more than can be under way between the last number that
 /// was noted and the wire. About 40 kB.
 pub const RESENT_MESSAGES: u64 = 1_024;
-
-/// Records read in one duty cycle: bounds a cycle at some tens of microseconds.
-const RECORDS_PER_CYCLE: usize = 256;
 
 /// The end of session is repeated every second for this long. Source: MoldUDP64 1.00, End of
 /// Session; 30 s is what Nasdaq's sample configuration repeats.
@@ -163,6 +161,7 @@ pub struct Publisher<P: Port> {
     lines: Lines<P>,
     log: Log,
     reader: Reader,
+    batch: Bound,
     packet: FeedPacket,
     released: Released,
     /// Last message that this process sent.
@@ -199,6 +198,7 @@ impl<P: Port> Publisher<P> {
             lines: Lines { port_a, port_b, group_a, group_b, b_first: false },
             log: log.clone(),
             reader: log.reader()?,
+            batch: Limit::PublisherBatch.bound(),
             packet: FeedPacket::new(config.session, 1),
             released,
             left: 0,
@@ -283,6 +283,7 @@ impl<P: Port> Publisher<P> {
             config,
             lines,
             reader,
+            batch,
             packet,
             ended,
             packets,
@@ -296,7 +297,7 @@ impl<P: Port> Publisher<P> {
             counters.bytes.add(bytes.len() as u64);
             lines.send(bytes);
         };
-        for read in 0..RECORDS_PER_CYCLE {
+        for read in 0..batch.get() {
             let record = match reader.next() {
                 Ok(Some(record)) => record,
                 Ok(None) => {
@@ -341,7 +342,8 @@ impl<P: Port> Publisher<P> {
                 },
             );
         }
-        (RECORDS_PER_CYCLE, false)
+        Limit::PublisherBatch.count();
+        (batch.get(), false)
     }
 
     /// Counts what was given to the ports since `before` packets were. It is released when the host has taken it.

@@ -4,10 +4,7 @@
 //! memory. They may lie hours apart in the log, so a take-over does not read them again. Must not know who leads.
 
 use super::tail::first_resent;
-use super::{
-    Heartbeat, Publisher, RECORDS_PER_CYCLE, RESENT_MESSAGES, before_command, last_read,
-    with_message,
-};
+use super::{Heartbeat, Publisher, RESENT_MESSAGES, before_command, last_read, with_message};
 use rialto_base::planted::{self, Bug};
 use rialto_base::types::{Nanos, Seq};
 use rialto_base::wire::itch::AnyMessage;
@@ -66,7 +63,7 @@ impl<P: Port> Publisher<P> {
     fn read_released(&mut self, released: u64) -> Result<(usize, Option<Seq>), ReadError> {
         let recent = self.recent.get_or_insert_with(Recent::new);
         let mut whole = None;
-        for read in 0..RECORDS_PER_CYCLE {
+        for read in 0..self.batch.get() {
             let Some(record) = self.reader.next()? else {
                 return Ok((
                     read,
@@ -93,7 +90,7 @@ impl<P: Port> Publisher<P> {
                 self.packet.restart(head.feed + 1);
             }
         }
-        Ok((RECORDS_PER_CYCLE, whole))
+        Ok((self.batch.get(), whole))
     }
 
     /// A turn begins: sends the messages in memory again, about 30 packets a line. The next cycles send what follows

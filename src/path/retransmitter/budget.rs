@@ -5,6 +5,7 @@
 //! bucket is full again says no more than no entry, and is what gives way. Must not know requests.
 
 use super::shares::Shares;
+use rialto_base::limits::Limit;
 use rialto_base::types::Nanos;
 use std::net::{Ipv4Addr, SocketAddrV4};
 
@@ -88,6 +89,7 @@ impl Budget {
                 clients.len() - 1
             }
             None => {
+                Limit::RepairClients.count();
                 let idle = clients.iter_mut().position(|c| {
                     c.bucket.refill(per_client, now);
                     c.bucket.bytes >= per_client.burst_bytes

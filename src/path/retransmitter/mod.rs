@@ -20,6 +20,7 @@ pub use budget::{Admission, Budget, Rate};
 use crate::publisher::{Released, feed};
 use rialto_base::agent::Agent;
 use rialto_base::counters::counters;
+use rialto_base::limits::Limit;
 use rialto_base::planted::{self, Bug};
 use rialto_base::types::{Nanos, Seq, SessionName};
 use rialto_base::wire::mold::{self, Header, PAYLOAD_BYTES_MAX, PacketBuilder};
@@ -29,9 +30,6 @@ use rialto_replay::feed_index::FeedIndex;
 use rialto_store::{Log, ReadError, Reader, StoreError};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::sync::Arc;
-
-/// Records followed in one duty cycle, so that requests are also served while the index is built.
-const RECORDS_PER_CYCLE: usize = 1_024;
 
 /// Sources that may ask: a network and the bits of it that count.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -77,7 +75,7 @@ impl RetransmitterConfig {
             midnight,
             per_client: Rate { bytes_per_second: 5_000_000, burst_bytes: 625_000 },
             all: Rate { bytes_per_second: 40_000_000, burst_bytes: 4 * 1024 * 1024 },
-            clients_max: 256,
+            clients_max: Limit::RepairClients.get(),
             allowed: Vec::new(),
         }
     }
@@ -172,7 +170,7 @@ impl<P: Port> Retransmitter<P> {
 
     /// Notes where the next messages stand.
     fn follow(&mut self) -> usize {
-        for read in 0..RECORDS_PER_CYCLE {
+        for read in 0..Limit::RepairBatch.get() {
             match self.follower.next() {
                 Ok(Some(record)) => {
                     if let Some(head) = EventHead::get(record.payload)
@@ -189,7 +187,8 @@ impl<P: Port> Retransmitter<P> {
                 }
             }
         }
-        RECORDS_PER_CYCLE
+        Limit::RepairBatch.count();
+        Limit::RepairBatch.get()
     }
 
     /// Takes a burst of requests; answers follow once the port is free again.

@@ -3,14 +3,12 @@
 //! Consumes ports, bytes and the time; says whether a port had its part. Only for a budget that runs low: whoever is
 //! alone, or asks while there is plenty, has no part to keep to. Must not know requests.
 
+use rialto_base::limits::Limit;
 use rialto_base::types::Nanos;
 
 /// Bytes are counted for so long, then again from 0. Longer than any pause of a subscriber that repeats its request
 /// (64 ms), so that each one that waits has asked meanwhile.
 const TURN_NS: u64 = 100_000_000;
-
-/// Ports that are counted one by one; those beyond share one part.
-const PORTS_MAX: usize = 256;
 
 /// The ports of one client.
 #[derive(Clone, Debug, Default)]
@@ -36,7 +34,7 @@ impl Shares {
         }
         let known = self.ports.iter().position(|(other, _)| *other == port);
         self.asked = known.unwrap_or_else(|| {
-            if self.ports.len() < PORTS_MAX {
+            if !Limit::RepairPorts.is_reached(self.ports.len()) {
                 self.ports.push((port, 0));
             }
             self.ports.len() - 1

@@ -10,6 +10,7 @@
 
 use rialto_base::agent::Agent;
 use rialto_base::counters::{ReceiptBoard, counters};
+use rialto_base::limits::{Bound, Limit};
 use rialto_base::ring::{Consumer, Full, Producer};
 use rialto_base::types::*;
 use rialto_exchange::command::{COMMAND_BYTES_MAX, Command, MessageHead, kind};
@@ -26,18 +27,13 @@ counters! {
     }
 }
 
-/// Commands taken from one ring before the next ring's turn: a burst of datagrams of one message.
-pub const BATCH: usize = 64;
+/// Commands taken from one ring before the next ring's turn.
+pub const BATCH: usize = Limit::RingBatch.product();
 
-/// Commands that a gateway of the same thread appends in one cycle. Half of what the engine applies and
-/// egress reads in one: if more events came of them than egress takes, the sessions would have too
-/// much under way after some cycles, and their datagrams would be dropped.
-pub const OWN_BATCH: usize = 128;
+/// Commands that a gateway of the same thread appends in one cycle.
+pub const OWN_BATCH: usize = Limit::OwnBatch.product();
 
 const _: () = assert!(COMMAND_BYTES_MAX <= rialto_base::ring::PAYLOAD_BYTES_MAX);
-
-/// Bytes of Genesis in one record at most: a reader checks a record as a whole.
-const GENESIS_BYTES: usize = 1 << 20;
 
 /// Where a gateway puts its commands: a ring that leads to the sequencer, or the sequencer itself.
 pub trait Commands {
@@ -61,7 +57,11 @@ impl Commands for Producer {
 
     #[inline]
     fn has_room(&self) -> bool {
-        Producer::has_room(self)
+        let has_room = Producer::has_room(self);
+        if !has_room {
+            Limit::GatewayRingSlots.count();
+        }
+        has_room
     }
 
     #[inline]
@@ -106,6 +106,8 @@ pub struct Inbound {
     turn: usize,
     /// Commands of a gateway of this thread since [`Commands::proceed`].
     own: usize,
+    own_batch: Bound,
+    ring_batch: Bound,
 }
 
 /// The log's end, where number and time are given.
@@ -162,7 +164,8 @@ impl Inbound {
             counters: Arc::default(),
         };
         let InboundOptions { control, policy, rings, .. } = options;
-        Inbound { log, control, policy, rings, turn: 0, own: 0 }
+        let (own_batch, ring_batch) = (Limit::OwnBatch.bound(), Limit::RingBatch.bound());
+        Inbound { log, control, policy, rings, turn: 0, own: 0, own_batch, ring_batch }
     }
 
     /// Its counters.
@@ -192,9 +195,12 @@ impl Inbound {
         now: Nanos,
         mut make_room: impl FnMut() -> bool,
     ) -> Result<Seq, AppendError> {
-        let max = self.log.writer.payload_bytes_max().min(GENESIS_BYTES);
+        let max = self.log.writer.payload_bytes_max().min(Limit::GenesisRecordBytes.get());
         let mut last = Seq(0);
         for payload in genesis.payloads(max) {
+            if last > Seq(0) {
+                Limit::GenesisRecordBytes.count();
+            }
             last = loop {
                 match self.append_now(kind::GENESIS, payload, now) {
                     Err(AppendError::Full) if make_room() => {}
@@ -273,10 +279,10 @@ impl Inbound {
     /// Takes up to `BATCH` commands from ring `index`, out of the ring straight into the log; false =
     /// the log is full, and the command that found it so stays in its ring.
     fn drain(&mut self, index: usize, now: Nanos, done: &mut usize) -> bool {
-        for _ in 0..BATCH {
+        for _ in 0..self.ring_batch.get() {
             let log = &mut self.log;
             match self.rings[index].try_pop(|kind, payload| log.copy(kind, payload, now)) {
-                None => break,
+                None => return true,
                 Some(Ok(_)) => *done += 1,
                 Some(Err(AppendError::Full)) => {
                     self.log.counters.log_full.add(1);
@@ -286,6 +292,7 @@ impl Inbound {
                 Some(Err(AppendError::TooLong)) => panic!("command longer than a segment"),
             }
         }
+        Limit::RingBatch.count();
         true
     }
 }
@@ -295,7 +302,8 @@ impl Commands for Inbound {
 
     #[inline(always)]
     fn has_room(&self) -> bool {
-        self.own < OWN_BATCH && self.log.writer.has_room(record_bytes(COMMAND_BYTES_MAX))
+        !self.own_batch.is_reached(self.own)
+            && self.log.writer.has_room(record_bytes(COMMAND_BYTES_MAX))
     }
 
     #[inline(always)]

@@ -6,6 +6,7 @@
 //! for byte, and appends what is missing. Must not know what an event says.
 
 use rialto_base::counters::counters;
+use rialto_base::limits::Limit;
 use rialto_base::planted::{self, Bug};
 use rialto_base::types::*;
 use rialto_exchange::event::{Event, EventSink};
@@ -22,9 +23,6 @@ counters! {
         spilled: "events kept in memory because the event log had no room (archiver behind)",
     }
 }
-
-/// Events that are kept in memory without allocating while the log has no room.
-const SPILL_EVENTS: usize = 4_096;
 
 /// Why the event log is not what the commands give. Start is refused.
 #[derive(Debug, thiserror::Error)]
@@ -98,7 +96,7 @@ impl Outbound {
             previous: vec![0; sessions],
             existing: Some(existing),
             fault: None,
-            spill: VecDeque::with_capacity(SPILL_EVENTS),
+            spill: VecDeque::with_capacity(Limit::SpilledEvents.get()),
             counters: Arc::default(),
         }
     }
@@ -255,6 +253,9 @@ impl Outbound {
         if !self.spill.is_empty() || !self.append_any(time, event) {
             // A command cannot be taken back half-way, so its events wait in memory and the engine
             // applies nothing more until they are in the log.
+            if self.spill.len() == Limit::SpilledEvents.get() {
+                Limit::SpilledEvents.count();
+            }
             self.spill.push_back(Spilled { time, event: *event });
             self.counters.spilled.add(1);
         }

@@ -4,13 +4,14 @@
 //! exchange's look-ahead first gets them where they lie in the log. That changes no result. Must not know who applies the
 //! records.
 
+use rialto_base::limits::Limit;
 use rialto_base::types::*;
 use rialto_exchange::Exchange;
 use rialto_exchange::ahead::{BURST_RESTING_MIN, warm};
 use rialto_store::{ReadError, Reader, Record};
 
-/// Builds for tests look ahead however few orders rest, so that all of them go this way.
-const AHEAD_FROM: u32 = if cfg!(debug_assertions) { 0 } else { BURST_RESTING_MIN };
+const _: () = assert!(Limit::LookAheadOrders.product() == BURST_RESTING_MIN as usize);
+
 /// A shorter burst has too few misses that could overlap: this is about four commands.
 const BURST_BYTES_MIN: u64 = 384;
 
@@ -19,19 +20,22 @@ pub struct Coming {
     reader: Reader,
     /// The log position up to which the look-ahead has seen the records.
     warmed: u64,
+    /// Resting orders from which it looks ahead.
+    orders_min: u32,
 }
 
 impl Coming {
     /// Reads on where `reader` stands.
     pub fn new(reader: Reader) -> Coming {
-        Coming { reader, warmed: 0 }
+        // Builds for tests look ahead however few orders rest, so that all of them go this way.
+        let orders_min = if cfg!(debug_assertions) { 0 } else { Limit::LookAheadOrders.get() };
+        Coming { reader, warmed: 0, orders_min: orders_min as u32 }
     }
 
     /// The next record to apply to `exchange`, `None` when there is none now. O(1), and never allocates.
     #[inline(always)]
-    #[allow(clippy::absurd_extreme_comparisons)] // in builds for tests
     pub fn next(&mut self, exchange: &Exchange) -> Result<Option<Record<'_>>, ReadError> {
-        if exchange.open_orders() >= AHEAD_FROM
+        if exchange.open_orders() >= self.orders_min
             && self.reader.position() >= self.warmed
             && self.reader.waiting_bytes() >= BURST_BYTES_MIN
         {
@@ -48,6 +52,7 @@ impl Coming {
 
     #[inline(never)]
     fn look_ahead(&mut self, exchange: &Exchange) {
+        Limit::LookAheadOrders.count();
         let mut waiting = self.reader.waiting();
         warm(exchange, &mut waiting);
         self.warmed = waiting.position();

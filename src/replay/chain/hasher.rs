@@ -3,12 +3,13 @@
 //! Commands are hashed in pieces, and each piece begins with the hash of the one before. A piece of seal 1 is one command, and
 //! costs two or three blocks of SHA-256. One of seal 2 has [`PIECE_COMMANDS`], and a command costs half as many.
 
+use rialto_base::limits::Limit;
 use rialto_exchange::genesis::SealFormat;
 use rialto_store::{HEADER_BYTES, Record};
 use ring::digest::{Context, SHA256};
 
 /// Commands in a piece of seal 2.
-const PIECE_COMMANDS: u64 = 1_024;
+const PIECE_COMMANDS: u64 = Limit::SealPiece.product() as u64;
 /// Bytes that are gathered for one call of the hash function.
 const GATHERED_BYTES: usize = 16 << 10;
 
@@ -74,6 +75,9 @@ impl Hasher {
         bytes.extend_from_slice(record.payload);
         self.commands += 1;
         if self.commands - self.pieces.commands == self.pieces.piece_commands() {
+            if self.pieces.format != SealFormat::One {
+                Limit::SealPiece.count();
+            }
             let hash = finish(std::mem::replace(&mut self.context, Context::new(&SHA256)), bytes);
             self.pieces = Progress { commands: self.commands, hash, whole: hash, ..self.pieces };
             bytes.clear();

@@ -7,19 +7,13 @@
 use super::{Hasher, Key, PUBLIC_KEYS_FILE, Progress, SEAL_FILE, Seal, SealState, Statement, hex};
 use crate::guard::Voids;
 use rialto_base::agent::Agent;
+use rialto_base::limits::Limit;
 use rialto_base::types::{Nanos, Seq};
 use rialto_exchange::command::kind;
 use rialto_exchange::genesis::{Link, SealFormat};
 use rialto_store::{Control, Day, Log, LogIndex, Reader, StoreError};
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError};
-
-/// Commands in one duty cycle at most.
-const BATCH: u64 = 1_024;
-/// Time between two open seals, as between two snapshots: each costs two syncs of the archive's disk.
-const EVERY_NS: u64 = 15_000_000_000;
-/// Commands that a stop still hashes: less than a second.
-const AT_STOP_MAX: u64 = 1_000_000;
 
 type Unreadable = Box<dyn std::error::Error>;
 
@@ -201,6 +195,11 @@ impl Sealer {
         Ok(most)
     }
 
+    /// Hashes as many commands as `limit` allows, and returns how many.
+    fn hash_up_to(&mut self, limit: Limit) -> Result<usize, Unreadable> {
+        Ok(limit.cut(self.hash(limit.get() as u64)? as usize))
+    }
+
     /// Hashes the whole log.
     fn hash_rest(&mut self) -> Result<(), Unreadable> {
         self.hash(u64::MAX)?;
@@ -235,7 +234,7 @@ impl Sealer {
     /// reported and gets none, because the next day must begin all the same. Cost: hashes what is left.
     pub fn finish(&mut self, state: SealState) -> Result<(), StoreError> {
         let hashed = if state == SealState::Open {
-            self.hash(AT_STOP_MAX).map(drop)
+            self.hash_up_to(Limit::SealAtStop).map(drop)
         } else {
             self.hash_rest()
         };
@@ -258,15 +257,18 @@ impl Sealer {
         if self.is_unreadable {
             return 0;
         }
-        let done = self.hash(BATCH).inspect_err(|error| self.report(error)).unwrap_or(0);
-        if self.waiting.is_none() && now >= *self.due.get_or_insert(now.plus(EVERY_NS)) {
+        let done =
+            self.hash_up_to(Limit::SealBatch).inspect_err(|error| self.report(error)).unwrap_or(0);
+        let interval_ns = Limit::SealIntervalMs.get() as u64 * 1_000_000;
+        if self.waiting.is_none() && now >= *self.due.get_or_insert(now.plus(interval_ns)) {
+            Limit::SealIntervalMs.count();
             (self.waiting, self.due) = (Some(self.progress()), None);
         }
         let archived = self.control.archived(LogIndex::Command).seq.0;
         if let Some(progress) = self.waiting.take_if(|progress| progress.commands <= archived) {
             self.write_open(progress);
         }
-        done as usize
+        done
     }
 }
 

@@ -3,6 +3,7 @@
 use super::{Reach, SessionTrail, Trail};
 use crate::feed_index::FeedIndex;
 use bytes::{Buf, BufMut, TryGetError};
+use rialto_base::limits::Limit;
 use rialto_base::types::*;
 use rialto_store::{LogIndex, OpenMode, Storage};
 use std::io;
@@ -15,8 +16,6 @@ const VERSION: u32 = 1;
 pub const KEPT: usize = 3;
 /// Bytes of the header.
 pub(super) const HEADER_BYTES: usize = 160;
-/// Written and synced in pieces: the archiver's own fdatasync must not wait for a large one.
-const PIECE_BYTES: usize = 1 << 20;
 const PREFIX: &str = "snapshot-";
 
 /// What a snapshot file says.
@@ -153,9 +152,12 @@ pub(super) fn write_encoded(
 
 fn write_draft(storage: &dyn Storage, draft: &Path, bytes: &[u8]) -> io::Result<()> {
     let file = storage.open(draft, OpenMode::Create)?;
-    for (at, piece) in (0u64..).step_by(PIECE_BYTES).zip(bytes.chunks(PIECE_BYTES)) {
-        file.write_all_at(piece, at)?;
+    let mut at = 0;
+    while at < bytes.len() {
+        let end = at + Limit::SnapshotPieceBytes.cut(bytes.len() - at);
+        file.write_all_at(&bytes[at..end], at as u64)?;
         file.sync_data()?;
+        at = end;
     }
     file.sync_all()
 }

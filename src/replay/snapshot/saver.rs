@@ -5,13 +5,12 @@
 
 use super::file::write_encoded;
 use super::{Reach, prune};
+use rialto_base::limits::Limit;
 use rialto_base::types::*;
 use rialto_store::{Control, LogIndex, Storage};
 use std::path::PathBuf;
 use std::sync::Arc;
 
-/// Commands after which a snapshot is written before its time: what a start does again is bounded at peak rates, too.
-const EVERY_COMMANDS: u64 = 1_000_000;
 /// While an exchange may write, so many segments find room behind a snapshot: the next two of each log.
 const ARCHIVE_SEGMENTS: u64 = 4;
 
@@ -65,7 +64,7 @@ impl Saver {
             control,
             segment_bytes,
             every_ns,
-            every_commands: EVERY_COMMANDS,
+            every_commands: Limit::SnapshotCommands.get() as u64,
             due: None,
             saved_at: Nanos(0),
             written,
@@ -89,6 +88,9 @@ impl Saver {
 
     /// Takes the bytes of a snapshot's file. [`Saver::save`] writes them.
     pub fn offer(&mut self, reach: [Reach; 2], bytes: Vec<u8>) {
+        if reach[0].seq.0.saturating_sub(self.tried.0) >= self.every_commands {
+            Limit::SnapshotCommands.count();
+        }
         (self.tried, self.waiting) = (reach[0].seq, Some((reach, bytes)));
     }
 

@@ -5,10 +5,11 @@
 //! reader of the whole log would know. Must not know files.
 
 use crate::feed_index::FeedIndex;
+use rialto_base::limits::Limit;
 use rialto_exchange::event::{Event, EventBody, NO_SESSION};
 
 /// Every so many reports of a session have their position noted; the resender goes back from there.
-pub const REPORT_STRIDE: u64 = 256;
+pub const REPORT_STRIDE: u64 = Limit::ReportStride.product() as u64;
 
 /// One session.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -57,7 +58,7 @@ impl Trail {
         session.applied = session.applied.max(head.applied);
         if head.report > 0 {
             (session.report, session.position) = (head.report, position);
-            if head.report.is_multiple_of(REPORT_STRIDE) {
+            if head.report.is_multiple_of(Limit::ReportStride.get() as u64) {
                 session.noted.push(position);
             }
         }
@@ -76,7 +77,7 @@ impl Trail {
             |noted: &[u64]| noted.windows(2).all(|w| w[0] < w[1]) && noted.iter().all(|&p| p < end);
         let sessions = self.sessions.iter().all(|s| {
             let last = s.noted.last().copied().unwrap_or(0);
-            s.noted.len() as u64 == s.report / REPORT_STRIDE
+            s.noted.len() as u64 == s.report / Limit::ReportStride.get() as u64
                 && ascending(&s.noted)
                 && (s.report > 0) == (s.position > 0)
                 && s.position < end

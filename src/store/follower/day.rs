@@ -15,10 +15,6 @@ use rialto_base::types::Seq;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-/// Idle looks after which a day is opened again though its writer seems to live: another process may have got
-/// its number.
-const LOOK_AGAIN: u32 = 1_024;
-
 /// What is to be opened, and what of it was told.
 #[derive(Clone)]
 pub struct Wanted {
@@ -58,7 +54,7 @@ pub struct FollowedDay {
     reader: Reader,
     end: End,
     storage: Arc<dyn Storage>,
-    idle: u32,
+    idle: usize,
 }
 
 impl FollowedDay {
@@ -174,11 +170,9 @@ impl FollowedDay {
 
     /// True while somebody writes it: then its files are those that are open.
     pub fn is_served(&mut self) -> bool {
-        self.idle += 1;
+        let is_due = super::is_look_due(&mut self.idle);
         let pid = self.view.control().map_or(0, |page| page.writer_pid());
-        self.end == End::Marked
-            && self.storage.is_alive(pid)
-            && !self.idle.is_multiple_of(LOOK_AGAIN)
+        self.end == End::Marked && self.storage.is_alive(pid) && !is_due
     }
 
     /// See [`Follower::is_caught_up`](super::Follower::is_caught_up).

@@ -2,12 +2,13 @@
 //!
 //! It works in rounds. Each round asks for the gaps that lost datagrams have left, and for what follows the newest chunk.
 
-use super::{Answer, Ask, CHUNKS, CHUNKS_MAX, Chunk, Cursor, RecordHead};
+use super::{Answer, Ask, CHUNKS_MAX, Chunk, Cursor, RecordHead};
 use crate::cluster::entry::NewDay;
 use crate::cluster::link::{Kind, Link, put};
 use crate::cluster::log::DayLog;
 use crate::cluster::place::Place;
 use crate::cluster::report::{Report, Role};
+use rialto_base::limits::Limit;
 use rialto_base::types::{Nanos, Seq};
 use rialto_control::config::ClusterConfig;
 use rialto_store::{KIND_PAD, RECORD_BYTES_MAX};
@@ -21,12 +22,6 @@ const WINDOW_MIN: u16 = 16;
 const PAUSE_NS: u64 = 5_000_000;
 /// A node that has not answered so many rounds is asked only if no other one can be.
 const SILENT_ROUNDS: u32 = 6;
-/// Gaps that one round asks for.
-const GAPS_MAX: usize = 32;
-/// Chunks that wait behind a gap, or for room in the log: 1.3 MB.
-const WAITING_MAX: usize = 1_024;
-/// Records appended in one cycle: what the engine applies in one.
-const APPEND_MAX: usize = 256;
 
 /// See the module's head.
 #[derive(Default)]
@@ -85,7 +80,10 @@ impl Fetcher {
         match answer {
             Answer::Records(chunk, bytes) if chunk.day == self.day => {
                 let is_new = chunk.from.key() >= self.end.key() && !bytes.is_empty();
-                if is_new && (self.waiting.len() < 2 * WAITING_MAX || chunk.from == self.end) {
+                if is_new
+                    && (self.waiting.len() < 2 * Limit::FetchWaiting.get()
+                        || chunk.from == self.end)
+                {
                     self.waiting.insert(chunk.from.key(), (chunk, bytes.to_vec()));
                 }
                 if let Some(arrived) = &mut self.arrived {
@@ -129,7 +127,7 @@ impl Fetcher {
         }
         let has = self.place(log).seq;
         let mut done = 0;
-        while done < APPEND_MAX {
+        while !Limit::FetchAppendBatch.is_reached(done) {
             let rest = &self.bytes[self.read..];
             let head = RecordHead::get(rest);
             if head.is_some_and(|h| h.len as usize > RECORD_BYTES_MAX || h.stamp.kind == KIND_PAD) {
@@ -202,7 +200,8 @@ impl Fetcher {
         if let Some(arrived @ 1..) = self.arrived.replace(0) {
             self.window = (arrived / 4 * 3).clamp(self.window / 2, self.window);
         }
-        let chunks = self.window.clamp(WINDOW_MIN, CHUNKS_MAX.min(CHUNKS + 4 * round_trip_ms));
+        let most = CHUNKS_MAX.min(Limit::FetchChunks.get() as u16 + 4 * round_trip_ms);
+        let chunks = self.window.clamp(WINDOW_MIN, most);
         self.window = chunks;
         self.round = self.round.wrapping_add(1).max(1);
         // Void commands cannot be stored before the day has a directory.
@@ -216,7 +215,7 @@ impl Fetcher {
         };
         let (mut from, mut gaps) = (self.end, 0);
         for (chunk, _) in self.waiting.values() {
-            if chunk.from.key() > from.key() && gaps < GAPS_MAX {
+            if chunk.from.key() > from.key() && !Limit::FetchGaps.is_reached(gaps) {
                 send(0, from, chunk.from);
                 gaps += 1;
             }
@@ -225,7 +224,8 @@ impl Fetcher {
             }
         }
         // Without room for more, the request only ends the round.
-        send(self.round, from, if self.waiting.len() < WAITING_MAX { until } else { from });
+        let is_full = Limit::FetchWaiting.is_reached(self.waiting.len());
+        send(self.round, from, if is_full { from } else { until });
         self.timer.1 = ROUND_NS + 2_000_000 * u64::from(round_trip_ms);
     }
 

@@ -12,6 +12,7 @@ pub(super) use server::Server;
 use super::entry::{DayHead, Stamp};
 use super::link::{BODY_BYTES_MAX, put};
 use super::place::Place;
+use rialto_base::limits::Limit;
 use rialto_base::types::Seq;
 use rialto_exchange::layout;
 
@@ -76,8 +77,8 @@ layout! {
 }
 field!(Chunk);
 
-/// The longest answer on a short path, and on any path, in datagrams. In 20 ms the former are 100,000 orders a second.
-const CHUNKS: u16 = 256;
+/// The longest answer on a short path, and on any path, in datagrams.
+const CHUNKS: u16 = Limit::FetchChunks.product() as u16;
 const CHUNKS_MAX: u16 = 1_024;
 /// Bytes of the stream in one datagram.
 const CHUNK_BYTES: usize = BODY_BYTES_MAX - 1 - Chunk::SIZE;

@@ -4,6 +4,7 @@ use super::{Answer, Ask, CHUNK_BYTES, CHUNKS, CHUNKS_MAX, Chunk, Cursor, RecordH
 use crate::cluster::entry::{DayHead, Stamp};
 use crate::cluster::home::{place_of, read_previous};
 use crate::cluster::place::{Place, day_number};
+use rialto_base::limits::Limit;
 use rialto_base::types::{Nanos, Seq};
 use rialto_exchange::command::kind;
 use rialto_replay::guard::Voids;
@@ -186,6 +187,7 @@ fn stream(
         while at < end {
             if bytes.len() == CHUNK_BYTES {
                 if sent == most {
+                    Limit::FetchChunks.count();
                     chunk.more = 1;
                     break 'records;
                 }

@@ -4,13 +4,12 @@
 //! the earliest deadline of each group of sessions, so that a scan reads only the groups in which one is due. Must not
 //! know what is sent.
 
+use rialto_base::limits::Limit;
 use rialto_base::types::Nanos;
 
 /// Sessions are looked at no more often than this; a heartbeat may be so much late, and a few cycles more where many
 /// are due.
 const SCAN_NS: u64 = 50_000;
-/// Sessions in a group: with 3,844 sessions, reading all groups costs about as much as reading the sessions of one.
-const GROUP: usize = 32;
 const NEVER: Nanos = Nanos(u64::MAX);
 
 /// See the module's head.
@@ -20,6 +19,8 @@ pub(super) struct Deadlines {
     /// The earliest of those, or earlier; during a scan only of the groups that it has passed.
     earliest: Nanos,
     sessions: usize,
+    /// A group has two to this power sessions.
+    group_bits: u32,
     /// No scan begins before this.
     not_before: Nanos,
     /// The session at which the scan under way goes on.
@@ -29,14 +30,22 @@ pub(super) struct Deadlines {
 impl Deadlines {
     /// Of `sessions` without a deadline.
     pub(super) fn new(sessions: usize) -> Deadlines {
-        let groups = vec![NEVER; sessions.div_ceil(GROUP)].into();
-        Deadlines { groups, earliest: NEVER, sessions, not_before: Nanos(0), scan: None }
+        let group = Limit::DeadlineGroup.get();
+        let (groups, group_bits) = (vec![NEVER; sessions.div_ceil(group)].into(), group.ilog2());
+        Deadlines {
+            groups,
+            earliest: NEVER,
+            sessions,
+            group_bits,
+            not_before: Nanos(0),
+            scan: None,
+        }
     }
 
     /// Session `index`, which exists, has this deadline, perhaps a nearer one than before. O(1).
     #[inline]
     pub(super) fn note(&mut self, index: usize, deadline: Nanos) {
-        let group = &mut self.groups[index / GROUP];
+        let group = &mut self.groups[index.wrapping_shr(self.group_bits)];
         if deadline < *group {
             *group = deadline;
             self.earliest = self.earliest.min(deadline);
@@ -68,12 +77,16 @@ impl Deadlines {
     ) -> Option<usize> {
         // A scan that stopped behind a group's last session has not finished that group.
         let from = self.scan.take()?;
-        let skipped = from.saturating_sub(1) / GROUP;
+        let skipped = from.saturating_sub(1) >> self.group_bits;
         for group in skipped..self.groups.len() {
             let deadline = &mut self.groups[group];
             if *deadline <= now {
-                let (first, end) = (group * GROUP, self.sessions.min((group + 1) * GROUP));
+                let first = group << self.group_bits;
+                let end = self.sessions.min((group + 1) << self.group_bits);
                 if let Some(due) = (first.max(from)..end).find(|at| deadline_of(*at) <= now) {
+                    if group > 0 {
+                        Limit::DeadlineGroup.count();
+                    }
                     self.scan = Some(due + 1);
                     return Some(due);
                 }
@@ -94,6 +107,8 @@ impl Deadlines {
 mod tests {
     use super::*;
     use std::cell::Cell;
+
+    const GROUP: usize = Limit::DeadlineGroup.product();
 
     #[test]
     fn a_scan_reads_only_the_groups_that_are_due() {

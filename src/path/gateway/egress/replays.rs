@@ -6,15 +6,13 @@
 use super::Egress;
 use super::table::Table;
 use crate::gateway::asks::{self, Ask, ReplayAsk};
-use crate::gateway::client::{REPLAYS_MAX, Replay};
+use crate::gateway::client::Replay;
 use crate::gateway::packets::{self, DATAGRAM_BYTES, REPORTS_PER_DATAGRAM};
 use rialto_base::clock::Clock;
+use rialto_base::limits::Limit;
 use rialto_base::planted::{self, Bug};
 use rialto_base::types::*;
 use rialto_net::Port;
-
-/// Replay packets per duty cycle: a replay may not hold up live reports (8 x about 1 us).
-const REPLAY_PACKETS: usize = 8;
 
 impl<P: Port, C: Clock> Egress<P, C> {
     /// Takes one request: what memory has is sent from there, older reports are the resender's.
@@ -37,7 +35,7 @@ impl<P: Port, C: Clock> Egress<P, C> {
             self.counters.ahead_of_feed.add(end - ask.from);
         }
         if client.next_report - ask.from <= kept && ask.from >= client.remembered_from {
-            if client.replays.len() == REPLAYS_MAX {
+            if Limit::ReplayRequests.is_reached(client.replays.len()) {
                 self.counters.replay_refused.add(1);
                 return;
             }
@@ -63,11 +61,11 @@ impl<P: Port, C: Clock> Egress<P, C> {
         }
     }
 
-    /// Sends up to `REPLAY_PACKETS` packets, the sessions in turn.
+    /// Sends up to [`Limit::ReplayPackets`] packets, the sessions in turn.
     #[inline(never)]
     pub(super) fn replay(&mut self) -> usize {
         let mut sent = 0;
-        while sent < REPLAY_PACKETS {
+        while !Limit::ReplayPackets.is_reached(sent) {
             let Some(slot) = self.table.replaying.pop_front() else { break };
             let Table { clients, memory, replaying, .. } = &mut self.table;
             let client = &mut clients[slot.0 as usize];

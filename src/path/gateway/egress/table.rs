@@ -3,7 +3,6 @@
 //! Consumes committed events; produces reports in memory, the [`SessionBoard`], and lists of the sessions that are to
 //! be served. Sends nothing.
 
-use super::BATCH;
 use super::deadlines::Deadlines;
 use crate::board::{Binding, Grant, SessionBoard};
 use crate::gateway::GatewayConfig;
@@ -11,6 +10,7 @@ use crate::gateway::client::{Client, address_of};
 use crate::gateway::credentials::Credentials;
 use crate::gateway::reports::ReportMemory;
 use crate::gateway::translate::{encode_report, report_of, write_report};
+use rialto_base::limits::Limit;
 use rialto_base::planted::{self, Bug};
 use rialto_base::types::*;
 use rialto_base::wire::ouch::REPORT_BYTES_MAX;
@@ -49,7 +49,7 @@ impl Table {
     /// Nothing read yet.
     pub(super) fn new(config: &GatewayConfig, board: Arc<SessionBoard>) -> Table {
         let sessions = config.sessions.len();
-        let kept = config.reports_kept.max(2 * BATCH);
+        let kept = config.reports_kept.max(2 * Limit::EgressBatch.product());
         let clients = config.sessions.iter().map(|s| Client::new(s, config));
         let users = config.sessions.iter().map(|s| s.user).take_while(|user| !user.is_blank());
         for (slot, user) in (0..).map(SessionSlot).zip(users) {
@@ -65,7 +65,7 @@ impl Table {
             dirty: VecDeque::with_capacity(sessions),
             urgent: VecDeque::with_capacity(sessions),
             replaying: VecDeque::with_capacity(sessions),
-            measured: Vec::with_capacity(BATCH),
+            measured: Vec::with_capacity(Limit::EgressBatch.product()),
             midnight: config.midnight,
             epoch: config.epoch,
             replay_packets_max: config.replay_packets_max.min(u16::MAX as usize) as u16,
@@ -175,7 +175,7 @@ impl Table {
         if head.report != 0
             && client.bound
             && self.measured.last() != Some(&head.command)
-            && self.measured.len() < BATCH
+            && self.measured.len() < Limit::EgressBatch.product()
         {
             self.measured.push(head.command);
         }

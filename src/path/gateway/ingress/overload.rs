@@ -4,13 +4,13 @@
 //! not yet applied has waited that long. The second part sees every queue behind ingress: ring, Raft, disk and engine. Must not
 //! know what a message says.
 
+use rialto_base::limits::{Bound, Limit};
 use rialto_base::types::*;
 use std::collections::VecDeque;
 
 /// A group spans this part of the limit at most. An age is too high by no more than that.
 const GROUP_PARTS: u64 = 16;
-/// Groups that are remembered. With so many the oldest one is late anyway, and the newest one grows instead.
-const GROUPS_MAX: usize = 4 * GROUP_PARTS as usize;
+const _: () = assert!(Limit::OverloadGroups.product() as u64 > GROUP_PARTS);
 
 /// Names a message of a session.
 #[derive(Clone, Copy)]
@@ -33,12 +33,15 @@ pub(super) struct Overload {
     wait_max_ns: u64,
     /// The oldest first.
     groups: VecDeque<Group>,
+    /// When it is reached, the newest group grows.
+    groups_max: Bound,
 }
 
 impl Overload {
     /// Allocates.
     pub(super) fn new(wait_max_ns: u64) -> Overload {
-        Overload { wait_max_ns, groups: VecDeque::with_capacity(GROUPS_MAX) }
+        let groups_max = Limit::OverloadGroups.bound();
+        Overload { wait_max_ns, groups: VecDeque::with_capacity(groups_max.get()), groups_max }
     }
 
     /// Notes that the messages of a datagram are sequenced `now`, up to `last`. Returns true if its new orders are late.
@@ -53,7 +56,7 @@ impl Overload {
             self.groups.pop_front();
         }
         let oldest = self.groups.front().map_or(received, |group| group.received.min(received));
-        let is_full = self.groups.len() == GROUPS_MAX;
+        let is_full = self.groups_max.is_reached(self.groups.len());
         match self.groups.back_mut() {
             Some(group) if is_full || now.since(group.began) < self.wait_max_ns / GROUP_PARTS => {
                 group.received = group.received.min(received);
@@ -99,7 +102,7 @@ mod tests {
             let verdicts =
                 Vec::from_iter((1_000..3_000).map(|ms| admit(overload, ms, 0, ms - lag)));
             assert!(verdicts[30..].iter().all(|verdict| *verdict == is_late), "{lag}");
-            assert!(overload.groups.len() <= GROUPS_MAX);
+            assert!(overload.groups.len() <= Limit::OverloadGroups.product());
             assert!(!admit(overload, 3_000, 0, 2_999), "it ends with the lag");
         }
     }

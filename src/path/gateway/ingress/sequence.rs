@@ -9,6 +9,7 @@ use crate::gateway::asks::Ask;
 use crate::gateway::translate::{body_and_origin_of, body_of, with_body};
 use crate::gateway::{JUMP_MAX, UNCOMMITTED_MAX};
 use crate::sequencer::Commands;
+use rialto_base::limits::Limit;
 use rialto_base::types::*;
 use rialto_base::wire::mold::{self, Blocks, Header};
 use rialto_exchange::command::{Command, Logoff, MessageBody, MessageHead, Verdict};
@@ -239,10 +240,16 @@ impl<C: Commands> IngressState<C> {
             self.ask(Ask::Applied(slot));
         }
         if fresh == 0 || jump {
+            if jump && gap_max > 0 {
+                Limit::Jump.count();
+            }
             return None;
         }
         let session = &mut self.sessions[slot.0 as usize];
         if !session.pending.admits(fresh) || !session.throttle.admit_datagram(polled, fresh) {
+            if !session.pending.admits(fresh) {
+                Limit::Uncommitted.count();
+            }
             self.counters.floods.add(1);
             return None;
         }
