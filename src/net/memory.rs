@@ -11,7 +11,7 @@ mod flight;
 pub use flight::Line;
 pub use flight::{LinkFaults, NetworkCounts, Taps, Way};
 
-use flight::Flight;
+use flight::{Flight, Queue};
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::io::{Error, ErrorKind, Result};
@@ -170,8 +170,29 @@ impl MemoryNetwork {
     pub fn set_line(&self, from: Ipv4Addr, to: Ipv4Addr, line: Option<Line>) {
         if let Some(flight) = self.lock().flight.as_deref_mut() {
             flight.lines.remove(&(from, to));
-            flight.lines.extend(line.map(|line| ((from, to), (line, 0))));
+            flight.lines.extend(line.map(|line| ((from, to), Queue::new(line))));
         }
+    }
+
+    /// All that `host` of a simulated network sends first takes `link`; `None` = one without a limit.
+    #[doc(hidden)]
+    pub fn set_uplink(&self, host: Ipv4Addr, link: Option<Line>) {
+        if let Some(flight) = self.lock().flight.as_deref_mut() {
+            flight.uplinks.remove(&host);
+            flight.uplinks.extend(link.map(|link| (host, Queue::new(link))));
+        }
+    }
+
+    /// The datagrams that the link of `host` has dropped since the last call, by the address that sent them.
+    #[doc(hidden)]
+    pub fn take_uplink_drops(&self, host: Ipv4Addr) -> Vec<(SocketAddrV4, u64)> {
+        let mut taken = Vec::new();
+        if let Some(flight) = self.lock().flight.as_deref_mut() {
+            taken.extend(flight.uplink_drops.iter().map(|(from, count)| (*from, *count)));
+            taken.retain(|(from, _)| *from.ip() == host);
+            flight.uplink_drops.retain(|from, _| *from.ip() != host);
+        }
+        taken
     }
 
     /// The process that sends the `n`th datagram from `address` (1 = the next) dies right after it: the flush unwinds
@@ -351,13 +372,15 @@ impl State {
         if !injected {
             flight.leaves(datagram);
         }
+        let passed = if injected { Some(0) } else { flight.pass_uplink(datagram) };
+        let Some(uplink_ns) = passed else { return };
         if datagram.to.ip().is_multicast() {
             for (number, endpoint) in endpoints.iter().filter(|(_, e)| e.address == datagram.to) {
-                flight.send(datagram, Some(*number), endpoint.host, pool);
+                flight.send(datagram, Some(*number), endpoint.host, uplink_ns, pool);
             }
         } else {
             // Who has the address is decided when it arrives: a process may come up meanwhile.
-            flight.send(datagram, None, *datagram.to.ip(), pool);
+            flight.send(datagram, None, *datagram.to.ip(), uplink_ns, pool);
         }
     }
 
@@ -512,6 +535,22 @@ mod tests {
             text.len()
         });
         port.flush();
+    }
+
+    #[test]
+    fn a_hosts_link_carries_a_datagram_to_a_group_once_and_drops_what_its_queue_cannot_hold() {
+        let network = MemoryNetwork::simulated(1);
+        let (from, group) = (address(1, 7), SocketAddrV4::new(Ipv4Addr::new(239, 0, 0, 1), 9));
+        let mut sender = network.bind(from).unwrap();
+        let mut members = [2, 3].map(|last| network.join(group, *address(last, 0).ip()).unwrap());
+        network.set_uplink(*from.ip(), Some(Line { byte_ns: 100, queue_ns: 250, ..Line::GOOD }));
+        ["a", "b", "c", "d"].into_iter().for_each(|text| send(&mut sender, group, text));
+        for (now, count) in [(99, 0), (100, 1), (300, 2), (9_000, 0)] {
+            network.advance(now);
+            assert_eq!(members.each_mut().map(|port| received(port).len()), [count; 2], "{now}");
+        }
+        assert_eq!(network.take_uplink_drops(*from.ip()), [(from, 1)]);
+        assert_eq!(network.take_uplink_drops(*from.ip()), []);
     }
 
     fn received(port: &mut MemoryPort) -> Vec<(String, SocketAddrV4)> {

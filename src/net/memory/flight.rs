@@ -36,18 +36,42 @@ pub struct LinkFaults {
     pub checked: bool,
 }
 
-/// The way from one host to another, where it is long, narrow, or drops long datagrams.
+/// The way from one host to another, or a host's own link, where it is long, narrow, or drops long datagrams.
 #[derive(Clone, Copy, Debug)]
 #[doc(hidden)]
 pub struct Line {
     pub bytes_max: usize,
     pub delay_ns: u64,
-    /// What each byte takes. A datagram that would wait for more than 100 ms is dropped.
+    /// What each byte takes.
     pub byte_ns: u64,
+    /// A datagram that would wait for longer is dropped.
+    pub queue_ns: u64,
 }
 
 impl Line {
-    pub const GOOD: Line = Line { bytes_max: usize::MAX, delay_ns: 0, byte_ns: 0 };
+    pub const GOOD: Line =
+        Line { bytes_max: usize::MAX, delay_ns: 0, byte_ns: 0, queue_ns: 100_000_000 };
+}
+
+/// A line with what waits for it.
+pub(super) struct Queue {
+    line: Line,
+    busy_until: u64,
+}
+
+impl Queue {
+    pub(super) fn new(line: Line) -> Queue {
+        Queue { line, busy_until: 0 }
+    }
+
+    /// Takes a datagram of `bytes` at `now`, and returns how long it needs to the other end, ns. `None`: it is dropped.
+    fn pass(&mut self, bytes: usize, now: u64) -> Option<u64> {
+        if bytes > self.line.bytes_max || self.busy_until > now + self.line.queue_ns {
+            return None;
+        }
+        self.busy_until = now.max(self.busy_until) + self.line.byte_ns * bytes as u64;
+        Some(self.busy_until - now + self.line.delay_ns)
+    }
 }
 
 /// A direction of traffic.
@@ -176,8 +200,12 @@ pub(super) struct Flight {
     cut_to: BTreeSet<Ipv4Addr>,
     /// Senders and receivers between which nothing passes in that direction.
     cut_pairs: BTreeSet<(Ipv4Addr, Ipv4Addr)>,
-    /// By sender and receiver, each with the time until which it is busy.
-    pub lines: BTreeMap<(Ipv4Addr, Ipv4Addr), (Line, u64)>,
+    /// By sender and receiver.
+    pub lines: BTreeMap<(Ipv4Addr, Ipv4Addr), Queue>,
+    /// By sender. A datagram passes it once, however many receive it.
+    pub uplinks: BTreeMap<Ipv4Addr, Queue>,
+    /// Datagrams that those have dropped, by the address that sent them.
+    pub uplink_drops: BTreeMap<SocketAddrV4, u64>,
     random: SplitMix64,
     trace: u64,
     pub counts: NetworkCounts,
@@ -201,6 +229,8 @@ impl Flight {
             cut_to: BTreeSet::new(),
             cut_pairs: BTreeSet::new(),
             lines: BTreeMap::new(),
+            uplinks: BTreeMap::new(),
+            uplink_drops: BTreeMap::new(),
             random: SplitMix64::new(seed),
             trace: 0,
             counts: NetworkCounts::default(),
@@ -255,6 +285,16 @@ impl Flight {
         self.tap_into(true, datagram.from, datagram.to, bytes);
     }
 
+    /// How long a datagram that has left needs for its host's link, ns. `None`: the link drops it.
+    pub(super) fn pass_uplink(&mut self, datagram: &Datagram) -> Option<u64> {
+        let Some(uplink) = self.uplinks.get_mut(datagram.from.ip()) else { return Some(0) };
+        let passed = uplink.pass(datagram.length, self.now);
+        if passed.is_none() {
+            *self.uplink_drops.entry(datagram.from).or_default() += 1;
+        }
+        passed
+    }
+
     /// A process takes a datagram from its port.
     pub(super) fn taken(&mut self, local: SocketAddrV4, datagram: &Datagram) {
         self.tap_into(false, local, datagram.from, &datagram.bytes[..datagram.length]);
@@ -281,12 +321,13 @@ impl Flight {
     }
 
     /// One copy sets out for a member of a group, or for whoever will have the address. `host` is
-    /// the receiver's.
+    /// the receiver's. It has waited for `uplink_ns` at the sender's link.
     pub(super) fn send(
         &mut self,
         datagram: &Datagram,
         endpoint: Option<u64>,
         host: Ipv4Addr,
+        uplink_ns: u64,
         pool: &mut Vec<Datagram>,
     ) {
         self.counts.sent += 1;
@@ -296,7 +337,7 @@ impl Flight {
         for _ in 0..copies {
             // Decided for what is cut, too: a cut changes nothing elsewhere.
             let lost = self.chance(faults.lose);
-            let mut delay = faults.delay_ns / 2 + self.below(faults.delay_ns / 2 + 1);
+            let mut delay = uplink_ns + faults.delay_ns / 2 + self.below(faults.delay_ns / 2 + 1);
             if self.chance(faults.late) {
                 self.counts.late += 1;
                 delay += self.below(faults.late_ns + 1);
@@ -315,13 +356,12 @@ impl Flight {
                 self.counts.lost += 1;
                 continue;
             }
-            if let Some((line, busy)) = self.lines.get_mut(&(sender, host)) {
-                if datagram.length > line.bytes_max || *busy > self.now + 100_000_000 {
+            if let Some(line) = self.lines.get_mut(&(sender, host)) {
+                let Some(line_ns) = line.pass(datagram.length, self.now) else {
                     self.counts.lost += 1;
                     continue;
-                }
-                *busy = self.now.max(*busy) + line.byte_ns * datagram.length as u64;
-                delay += *busy - self.now + line.delay_ns;
+                };
+                delay += line_ns;
             }
             let mut copy = datagram.copy(pool);
             if corrupt {
