@@ -12,15 +12,18 @@ from concurrent.futures import ThreadPoolExecutor
 from harness import LONG, REPOSITORY, program
 
 FIRST_SEEDS = {"machine": 1000 if LONG else 60, "cluster": 3000 if LONG else 150}
-"""How many seeds from 1 on each kind runs, beside those of tests/seeds.txt."""
+"""How many seeds from 1 on each kind runs, beside those of tests/seeds.txt. They must reach every limit, key and act."""
 JOBS = len(os.sched_getaffinity(0))
 BATCH = 50 * JOBS
 """Fresh seeds between two looks at the time: a minute or less."""
 
 
-def simulate(world: str, first: int, count: int, jobs: int = JOBS) -> subprocess.CompletedProcess[str]:
+def simulate(
+    world: str, first: int, count: int, jobs: int = JOBS, *, coverage: bool = False
+) -> subprocess.CompletedProcess[str]:
     """Runs a range of seeds. The output is printed if one fails, and has the command that repeats it."""
     options = f"--first {first} --seeds {count} --jobs {jobs} {'--cluster' * (world == 'cluster')}"
+    options += " --coverage" * coverage
     done = subprocess.run([program("rialto"), "sim", *options.split()], stdout=subprocess.PIPE, text=True)
     if done.returncode:
         print(f"rialto sim {options}: exit code {done.returncode}\n{done.stdout}")
@@ -32,7 +35,7 @@ def fixed(world: str) -> None:
     listed: dict[str, list[int]] = {name: [] for name in FIRST_SEEDS}
     for name, *seeds in filter(None, lines):
         listed[name] += (seed for seed in map(int, seeds) if seed > FIRST_SEEDS[name])
-    first = simulate(world, 1, FIRST_SEEDS[world])
+    first = simulate(world, 1, FIRST_SEEDS[world], coverage=True)
     with ThreadPoolExecutor(JOBS) as pool:
         others = list(pool.map(lambda seed: simulate(world, seed, 1), listed[world]))
     if any(done.returncode for done in (first, *others)):

@@ -5,7 +5,7 @@ use anyhow::Context;
 use clap::Args;
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_sim as sim;
-use rialto_sim::{CRASHES_MIN, ORDERS_MIN, Outcome, Plan, Reduction, Summary};
+use rialto_sim::{CRASHES_MIN, Coverage, ORDERS_MIN, Outcome, Plan, Reduction, Summary};
 use std::process::ExitCode;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
@@ -51,6 +51,9 @@ pub struct Arguments {
     /// Stop all faults after this number of milliseconds.
     #[arg(long)]
     run_ms: Option<u64>,
+    /// Prints how often the seeds reached each limit, key and kind of act; exit code 1 if one was never reached.
+    #[arg(long)]
+    coverage: bool,
     /// Do not search for smaller plans that also fail.
     #[arg(long)]
     no_shrink: bool,
@@ -87,12 +90,12 @@ pub fn run(arguments: Arguments) -> anyhow::Result<ExitCode> {
     }
     let draw = if arguments.cluster { Plan::draw_cluster } else { Plan::draw };
     match arguments.seed {
-        Some(seed) => one(&draw(seed, Reduction::default()), reduction),
+        Some(seed) => one(&draw(seed, Reduction::default()), reduction, arguments.coverage),
         None => many(&arguments, draw, &reduction),
     }
 }
 
-fn one(whole: &Plan, reduction: Reduction) -> anyhow::Result<ExitCode> {
+fn one(whole: &Plan, reduction: Reduction, coverage: bool) -> anyhow::Result<ExitCode> {
     let (seed, all) = (whole.seed, Vec::from_iter(whole.incidents.iter().map(|i| i.number)));
     if let Some(unknown) = reduction.incidents.iter().flatten().find(|n| !all.contains(n)) {
         anyhow::bail!("--incidents {unknown}: seed {seed} has only the incidents {all:?}");
@@ -107,7 +110,8 @@ fn one(whole: &Plan, reduction: Reduction) -> anyhow::Result<ExitCode> {
     let mut summary = Summary::default();
     summary.add(&outcome);
     println!("{summary}");
-    Ok(ExitCode::from(u8::from(!outcome.violations.is_empty())))
+    let has_gaps = coverage && !print_coverage(&summary.coverage);
+    Ok(ExitCode::from(u8::from(has_gaps || !outcome.violations.is_empty())))
 }
 
 fn many(
@@ -117,6 +121,10 @@ fn many(
 ) -> anyhow::Result<ExitCode> {
     let clock = SystemClock::new();
     let begun = clock.now();
+    anyhow::ensure!(
+        arguments.seeds > 0 || !arguments.coverage,
+        "--coverage needs at least one seed"
+    );
     let (next, failures) = (AtomicU64::new(0), AtomicU64::new(0));
     let (whole, poor) =
         (*reduction == Reduction::default() && !arguments.cluster, AtomicBool::new(false));
@@ -166,7 +174,18 @@ fn many(
             arguments.jobs.max(1)
         );
     }
-    Ok(ExitCode::from(u8::from(poor.into_inner() || summary.violations > 0)))
+    let has_gaps = arguments.coverage && !print_coverage(&summary.coverage);
+    Ok(ExitCode::from(u8::from(has_gaps || poor.into_inner() || summary.violations > 0)))
+}
+
+/// Returns true if everything was reached.
+fn print_coverage(coverage: &Coverage) -> bool {
+    print!("\n{coverage}");
+    let missed = coverage.missed();
+    if !missed.is_empty() {
+        eprintln!("these seeds have never reached: {}", missed.join(", "));
+    }
+    missed.is_empty()
 }
 
 fn tell_failure(plan: &Plan, outcome: &Outcome, smaller: bool) {

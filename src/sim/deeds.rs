@@ -202,6 +202,20 @@ impl Names {
         }
     }
 
+    /// A deed that [`Names::deed`] has seldom or never. The first symbol keeps its name, so that brokers can go on trading.
+    pub(crate) fn rare_deed(&self, dice: &mut Dice) -> Deed {
+        let others = self.symbols.iter().skip(1).map(|spec| spec.symbol);
+        let names = Vec::from_iter(others.chain([new_name(dice)]));
+        let symbol = dice.pick(&names);
+        match dice.below(16) {
+            0 => Deed::Rename { symbol, to: symbol },
+            1..5 => Deed::Rename { symbol, to: new_name(dice) },
+            5..9 => Deed::Delist { symbol, per_share: Price(dice.pick(&[0, 1, CENTRE, u32::MAX])) },
+            9..14 => Deed::Breaker { level: dice.pick(&[1, 2]) },
+            _ => Deed::Close {},
+        }
+    }
+
     fn bounds(&self, dice: &mut Dice) -> Bounds {
         let value = |limit| if dice.percent(30) { value(dice, limit, &self.symbols[0]) } else { 0 };
         Bounds(Limit::OF_MEMBERS.map(value))

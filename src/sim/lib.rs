@@ -9,6 +9,7 @@
 //! | `dice` | choices from a seed |
 //! | `deeds` | random acts, and requests of sessions |
 //! | `traded` | counts of auctions, stops and the like |
+//! | `coverage` | counts of the limits, keys and acts that seeds have reached |
 //! | `plan` | what a seed draws: features, faults, incidents, configuration |
 //! | `world` | machines, processes, time, crashes: runs a plan, of one machine or of a cluster |
 //! | `shrink` | a failing plan -> a smaller one |
@@ -20,6 +21,7 @@
 pub mod actors;
 pub mod cluster;
 mod ahead;
+mod coverage;
 pub mod deeds;
 mod dice;
 pub mod observe;
@@ -31,6 +33,7 @@ pub use rialto_exchange::oversight;
 mod traded;
 mod world;
 
+pub use coverage::Coverage;
 pub use dice::Dice;
 pub use outcome::{Counts, Outcome, Summary};
 pub use panics::capture_panics;
@@ -82,9 +85,15 @@ pub fn hostile_host(index: usize) -> Ipv4Addr {
 /// Key of the nonces that the gateway hands out.
 pub const GATEWAY_KEY: [u8; 32] = [0x5A; 32];
 
-/// Login key of session `slot`.
+/// Key from which the services derive those of their sessions.
+const SERVICES_KEY: [u8; 32] = [0x5E; 32];
+
+/// Login key of session `slot`. That of the first one is also its key as a session of the services.
 pub fn key(slot: usize) -> [u8; 32] {
-    [slot as u8 + 1; 32]
+    match slot {
+        0 => rialto_base::wire::session::services_key(&SERVICES_KEY, &user(slot)),
+        _ => [slot as u8 + 1; 32],
+    }
 }
 
 /// User of session `slot`, as in the configuration.
@@ -146,8 +155,8 @@ pub struct Tally {
     pub hostile: u64,
     /// Acts whose answer reached an operator.
     pub acts: u64,
-    /// One bit for each kind of deed that was not refused, by its number.
-    pub deeds: u64,
+    /// Cancels of which a broker was told that they were not applied.
+    pub cancels_lost: u64,
     /// What the logs have of auctions, stops and the like. The observer counts it.
     pub traded: Traded,
 }
@@ -205,6 +214,11 @@ pub enum Happening {
         ns: u64,
         /// Names of its agents.
         agents: Vec<&'static str>,
+    },
+    /// The machine is slow or paused, and has work or a full link for so much longer.
+    Behind {
+        /// ns.
+        ns: u64,
     },
     /// Until now datagrams waited at the gateway, and nobody took one.
     Unread {

@@ -1,6 +1,6 @@
 //! Outcome: what a run, or many, came to.
 
-use super::{CRASHES_MIN, ORDERS_MIN, Tally, Violation, cluster};
+use super::{CRASHES_MIN, Coverage, ORDERS_MIN, Tally, Violation, cluster};
 use rialto_net::NetworkCounts;
 use std::fmt;
 
@@ -61,6 +61,14 @@ pub struct Counts {
     pub halted: u64,
     /// Records that were told to followers of the logs, and lost with the memory.
     pub records_taken_back: u64,
+    /// Times that a host paused.
+    pub pauses: u64,
+    /// Packets of the feed's lines that the venue's own link dropped.
+    pub feed_dropped: u64,
+    /// The same of the gateway's datagrams.
+    pub reports_dropped: u64,
+    /// The same of the answers of repair.
+    pub repairs_dropped: u64,
 }
 
 macro_rules! add_fields {
@@ -75,7 +83,8 @@ impl Counts {
             power_losses_memory power_losses_disk incarnations starts_put_off poisoned
             stood_before damages
             damages_refused tails_cut snapshots_used days_rolled actor_crashes freezes cuts
-            clock_steps disk_faults commands cancel_only halted records_taken_back);
+            clock_steps disk_faults commands cancel_only halted records_taken_back
+            pauses feed_dropped reports_dropped repairs_dropped);
     }
 
     /// Deaths of the exchange without warning.
@@ -93,8 +102,8 @@ impl Tally {
     /// Adds another's.
     pub fn add(&mut self, other: &Tally) {
         add_fields!(self, other,
-            orders changes reports executions rejects logins feed_messages repaired hostile acts);
-        self.deeds |= other.deeds;
+            orders changes reports executions rejects logins feed_messages repaired hostile acts
+            cancels_lost);
         self.traded.merge(&other.traded);
     }
 }
@@ -112,6 +121,8 @@ pub struct Outcome {
     pub tally: Tally,
     /// What happened in a cluster; empty for a machine alone.
     pub cluster: cluster::Counts,
+    /// What it has reached.
+    pub coverage: Coverage,
     /// What did not hold; the run ends with the first.
     pub violations: Vec<Violation>,
     /// What happened, line by line, when asked for.
@@ -144,6 +155,8 @@ pub struct Summary {
     pub tally: Tally,
     /// Sums.
     pub cluster: cluster::Counts,
+    /// Sums.
+    pub coverage: Coverage,
     /// Sum of the trace hashes: the same for the same seeds in any order.
     pub trace: u64,
 }
@@ -161,6 +174,7 @@ impl Summary {
         self.network.add(&outcome.network);
         self.tally.add(&outcome.tally);
         self.cluster.merge(&outcome.cluster);
+        self.coverage.merge(&outcome.coverage);
         self.trace = self.trace.wrapping_add(outcome.trace);
     }
 
@@ -178,6 +192,7 @@ impl Summary {
         self.network.add(&other.network);
         self.tally.add(&other.tally);
         self.cluster.merge(&other.cluster);
+        self.coverage.merge(&other.coverage);
         self.trace = self.trace.wrapping_add(other.trace);
     }
 }
@@ -192,14 +207,14 @@ impl fmt::Display for Summary {
         writeln!(f, "seeds                {:>12}", self.seeds)?;
         writeln!(f, "simulated hours      {hours:>12.2}")?;
         writeln!(f, "orders               {:>12}   at least {} a seed", t.orders, self.orders_min)?;
-        writeln!(f, "  replaces, cancels  {:>12}", t.changes)?;
+        writeln!(f, "  replaces, cancels  {:>12}   cancels lost {}", t.changes, t.cancels_lost)?;
         writeln!(
             f,
             "  reports            {:>12}   executions {}, refusals {}",
             t.reports, t.executions, t.rejects
         )?;
         writeln!(f, "  logins             {:>12}", t.logins)?;
-        writeln!(f, "acts                 {:>12}   {} kinds", t.acts, t.deeds.count_ones())?;
+        writeln!(f, "acts                 {:>12}", t.acts)?;
         t.traded.list().try_for_each(|(name, count)| writeln!(f, "{name:<20} {count:>12}"))?;
         writeln!(f, "feed messages        {:>12}   repaired {}", t.feed_messages, t.repaired)?;
         writeln!(
@@ -250,6 +265,15 @@ impl fmt::Display for Summary {
             f,
             "freezes              {:>12}   clock steps {}, disk faults {}, cut links {}",
             c.freezes, c.clock_steps, c.disk_faults, c.cuts
+        )?;
+        writeln!(f, "host pauses          {:>12}", c.pauses)?;
+        writeln!(
+            f,
+            "own link dropped     {:>12}   feed {}, reports {}, repairs {}",
+            c.feed_dropped + c.reports_dropped + c.repairs_dropped,
+            c.feed_dropped,
+            c.reports_dropped,
+            c.repairs_dropped
         )?;
         writeln!(f, "datagrams            {:>12}   hostile {}", n.sent, t.hostile)?;
         writeln!(

@@ -8,16 +8,23 @@
 pub(crate) mod cluster;
 mod features;
 mod incidents;
+pub(crate) mod keys;
+pub(crate) mod limits;
+mod night;
 mod settings;
+mod speed;
 mod trading;
 
 pub use cluster::ClusterPlan;
 pub use features::{Feature, Features};
 pub use incidents::{Incident, What};
+pub use night::Night;
 pub use settings::config_text;
+pub use speed::Speed;
 use trading::{REFERENCE, firm_keys, market_keys, trading_text};
 
 use super::{ADMIN, Dice, GATEWAY, GROUP_A, GROUP_B, REPAIR};
+use rialto_base::limits::Limits;
 use rialto_control::config::Durability;
 use rialto_net::{LinkFaults, Way};
 use rialto_store::Tier;
@@ -45,6 +52,12 @@ pub struct Plan {
     pub cluster: Option<ClusterPlan>,
     /// What is on.
     pub features: Features,
+    /// The limits outside the core.
+    pub limits: Limits,
+    /// How fast its machines are.
+    pub speed: Speed,
+    /// Its night, if its days follow the calendar.
+    pub night: Option<Night>,
     /// When a command counts as committed.
     pub durability: Durability,
     /// Brokers, one session each.
@@ -148,7 +161,8 @@ impl Plan {
             durability: nodes.durability,
             segment_bytes: nodes.segment_bytes,
             hot_segments_max: nodes.config(1).hot_segments_max,
-            start: cluster::START,
+            start: nodes.night.map_or(cluster::START, |night| night.start),
+            night: nodes.night,
             run_ns,
             idle_ns: MS,
             busy_ns_min: 10_000,
@@ -181,6 +195,11 @@ impl Plan {
         self.features.has(feature)
     }
 
+    /// True if the member of session `slot` does not use the library.
+    pub(crate) fn lacks_library(&self, slot: usize) -> bool {
+        self.has(Feature::NoLibrary) && slot > 1 && slot + 1 == self.brokers
+    }
+
     /// Where the hot tier lies.
     pub fn hot_tier(&self) -> Tier {
         if self.has(Feature::HotOnDisk) { Tier::Disk } else { Tier::Memory }
@@ -192,6 +211,11 @@ impl Plan {
             Tier::Memory => "/memory/hot",
             Tier::Disk => "/hot",
         }
+    }
+
+    /// The configuration of its first machine at the first start.
+    pub(crate) fn config_text(&self) -> String {
+        self.cluster.as_ref().map_or_else(|| config_text(self, b'A'), |nodes| nodes.config_text(1))
     }
 
     /// The command that runs exactly this again.
@@ -322,10 +346,10 @@ mod tests {
     #[test]
     fn every_feature_is_on_in_some_seeds_and_off_in_others() {
         for feature in Feature::ALL {
-            let of_clusters = feature > Feature::Pack;
+            let of_clusters = feature >= Feature::Force;
             let draw = if of_clusters { Plan::draw_cluster } else { Plan::draw };
             let on = (0..300).filter(|s| draw(*s, Reduction::default()).has(feature)).count();
-            assert!((20..=280).contains(&on), "{}: on in {on} of 300", feature.text());
+            assert!((15..=280).contains(&on), "{}: on in {on} of 300", feature.text());
         }
     }
 

@@ -1,13 +1,24 @@
-//! How often the rules of `exchange/trading.md` were met, in one run or in many. Both worlds print it.
+//! How often the rules of `exchange/trading.md` were met and acts were done, in one run or in many. Both worlds print it.
 
-use rialto_exchange::act::{Deed, ShortTest};
+use rialto_exchange::act::{Act, Deed, Packed, ShortTest};
+use rialto_exchange::command::{Command, Verdict};
 use rialto_exchange::event::EventBody;
 
 /// Counts by name.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub struct Traded([u64; NAMES.len()]);
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Traded {
+    named: [u64; NAMES.len()],
+    /// By the first byte of the deed.
+    acts: [u64; Packed::KINDS.len() + 1],
+}
 
-const NAMES: [&str; 21] = [
+impl Default for Traded {
+    fn default() -> Traded {
+        Traded { named: [0; NAMES.len()], acts: [0; Packed::KINDS.len() + 1] }
+    }
+}
+
+const NAMES: [&str; 22] = [
     "executions with fees",
     "opening auctions",
     "closing auctions",
@@ -29,6 +40,7 @@ const NAMES: [&str; 21] = [
     "price tests",
     "short sales canceled",
     "self-matches",
+    "orders too late",
 ];
 
 impl Traded {
@@ -37,11 +49,31 @@ impl Traded {
 
     /// Adds to the count of this name. Panics if there is none.
     pub(super) fn add(&mut self, name: &str, count: u64) {
-        self.0[NAMES.iter().position(|known| *known == name).expect("a name of the list")] += count;
+        self.named[NAMES.iter().position(|known| *known == name).expect("a name of the list")] +=
+            count;
+    }
+
+    /// Counts a command of the log.
+    pub(super) fn count_command(&mut self, command: &Command<'_>) {
+        if command.message().is_some_and(|(head, _)| head.verdict == Verdict::LATE) {
+            self.add("orders too late", 1);
+        }
+        let Command::Act(bytes) = command else { return };
+        let Some(Act { deed, .. }) = Act::get(*bytes) else { return };
+        // No event says that one of these was done: it has another deed, or none.
+        if let Some(
+            Deed::Approve { .. } | Deed::Decline { .. } | Deed::Show { .. } | Deed::BustPart { .. },
+        ) = deed.open()
+        {
+            self.acts[usize::from(deed.0[0])] += 1;
+        }
     }
 
     /// Counts an event of the log.
     pub(super) fn count(&mut self, body: &EventBody) {
+        if let EventBody::Enacted(m) = body {
+            self.acts[usize::from(m.deed.0[0])] += 1;
+        }
         if let EventBody::Executed(m) = body {
             self.add("executions with fees", u64::from(m.fee != 0));
             self.add("self-matches", u64::from(m.is_self_match() && m.is_first()));
@@ -77,12 +109,18 @@ impl Traded {
 
     /// Adds the counts of another run.
     pub fn merge(&mut self, other: &Traded) {
-        self.0.iter_mut().zip(other.0).for_each(|(sum, count)| *sum += count);
+        self.named.iter_mut().zip(other.named).for_each(|(sum, count)| *sum += count);
+        self.acts.iter_mut().zip(other.acts).for_each(|(sum, count)| *sum += count);
+    }
+
+    /// How many acts were done whose deed begins with the byte `kind`, one of [`Packed::KINDS`].
+    pub fn acts(&self, kind: u8) -> u64 {
+        self.acts[usize::from(kind)]
     }
 
     /// Each name with its count.
     pub fn list(&self) -> impl Iterator<Item = (&'static str, u64)> {
-        NAMES.into_iter().zip(self.0)
+        NAMES.into_iter().zip(self.named)
     }
 }
 

@@ -5,8 +5,8 @@
 //!
 //! | module | job |
 //! |---|---|
-//! | `machine` | a machine and its processes. `start`, `node`, `exchange`, `shadow`, `incidents` and `operator` make them live and die |
-//! | `disk`, `snapshots`, `waits` | what is checked on each machine |
+//! | `machine` | a machine and its processes. `start`, `node`, `exchange`, `shadow`, `incidents` and `operator` make them live and die, and `speed` makes them slow |
+//! | `disk`, `seals`, `snapshots`, `waits` | what is checked on each machine |
 //! | `alone` | the clients and observers of a machine alone, with `followers`, `ladder` and `poison` |
 //! | `cluster` | those of a cluster, its operator, and the faults that aim at roles |
 
@@ -24,17 +24,20 @@ mod machine;
 mod node;
 mod operator;
 mod poison;
+mod seals;
 mod shadow;
 mod snapshots;
+mod speed;
 mod start;
 mod waits;
 
-use super::Dice;
 use super::outcome::Outcome;
 use super::panics::panic_text;
-use super::plan::{Incident, MS, Plan};
+use super::plan::{Incident, MS, Plan, limits};
+use super::{Coverage, Dice};
 use chronicle::Chronicle;
 use machine::{Ending, Machine, OPERATOR};
+use rialto_base::limits::{Limit, Limits};
 use rialto_net::MemoryNetwork;
 use std::collections::VecDeque;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -100,7 +103,9 @@ pub fn run(plan: &Plan, history: bool) -> Outcome {
     // As a socket of the default size: 208 KiB.
     network.set_waiting_max(256);
     let chronicle = Chronicle::new(plan.start, history);
-    match &plan.cluster {
+    plan.limits.install();
+    Limit::ALL.into_iter().for_each(|limit| _ = limit.take_count());
+    let outcome = match &plan.cluster {
         None => {
             let parts = alone::Alone::set_up(plan, &network, &chronicle);
             World::new(plan, network, chronicle, parts).run()
@@ -109,7 +114,9 @@ pub fn run(plan: &Plan, history: bool) -> Outcome {
             let parts = cluster::Cluster::set_up((plan, nodes), &network, &chronicle);
             World::new(plan, network, chronicle, parts).run()
         }
-    }
+    };
+    Limits::PRODUCT.install();
+    Outcome { coverage: Coverage::of_run(plan, &outcome.tally.traded), ..outcome }
 }
 
 impl<'p, C> World<'p, C>
@@ -149,7 +156,10 @@ where
     fn play(&mut self) {
         let names = Vec::from_iter(self.plan.features.list().map(|feature| feature.text()));
         self.note(format!("features: {}", names.join(", ")));
+        self.note(format!("limits: {}", limits::describe(&self.plan.limits)));
+        self.note(format!("{:?}", self.plan.speed));
         self.plan.cluster.iter().for_each(|cluster| self.note(format!("{cluster:?}")));
+        self.machines.iter_mut().for_each(|machine| machine.set_speed(self.plan.speed));
         while self.chronicle.holds() && !self.is_over() {
             self.happen();
             self.network.advance(self.now);
@@ -162,6 +172,9 @@ where
         }
         if self.chronicle.holds() {
             self.finish();
+        }
+        if self.chronicle.holds() {
+            self.machines.iter().for_each(Machine::check_seals);
         }
     }
 

@@ -201,3 +201,32 @@ fn key() -> anyhow::Result<String> {
         .map_err(|error| anyhow::anyhow!("the host gives no random numbers: {error}"))?;
     Ok(super::sheet::hex(&bytes))
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_simulator_sets_every_key_of_a_new_venue() {
+        let market = include_str!("../../../rialto.toml");
+        let market = Config::parse("rialto.toml".as_ref(), market).unwrap();
+        for hours in [None, Some(("09:30".into(), "16:00".into()))] {
+            let arguments = Arguments {
+                dir: "venue".into(),
+                symbols: None,
+                accounts: None,
+                holdings: None,
+                firms: None,
+                nodes: (1..=3).map(|last| [10, 0, 0, last].into()).collect(),
+                name: "RIALTO".into(),
+                zone: "UTC".into(),
+                hours,
+                operators: vec!["ANNA".into()],
+            };
+            let secrets = Keys::draw(&arguments, &market, &BTreeMap::new()).unwrap().secrets;
+            for text in [configuration(&arguments, 0, 3, &BTreeSet::new()), secrets] {
+                assert_eq!(rialto_sim::Coverage::unknown_keys(&text), [""; 0]);
+            }
+        }
+    }
+}

@@ -103,6 +103,13 @@ impl Asker {
         self.request_from(from, 1);
     }
 
+    /// Further programs on its host ask once each, and share its budget.
+    fn ask_from_other_ports(&mut self) {
+        for port in 0..self.dice.below(10) as u16 {
+            self.request_from(SocketAddrV4::new(ASKER, 5_000 + port), 1);
+        }
+    }
+
     fn request_from(&mut self, from: SocketAddrV4, count: u16) {
         let sequence = self.dice.between(1, self.next.max(2) - 1);
         let mut out = [0; HEADER_BYTES];
@@ -154,6 +161,7 @@ impl Actor for Asker {
         }
         if now >= self.again {
             self.spoof();
+            self.ask_from_other_ports();
             self.ahead = self.dice.percent(60);
             let ms = if self.ahead { self.dice.between(20, 200) } else { self.dice.between(1, 4) };
             self.until = now.plus(ms * MS);

@@ -4,9 +4,9 @@
 //! gave it. At times a second process of the same user takes the session over, it logs off, falls
 //! silent for longer than its dead time, or hoards resting orders.
 
-use super::SharedOffice;
 use super::flow::{Flow, Wish, instructions};
-use super::kinds::{RUSH_BURST, Rush, vary};
+use super::kinds::{CARRIED, RUSH_BURST, Rush, lasting, vary};
+use super::{Cancels, SharedOffice};
 use crate::observe::Shared;
 use crate::observe::seen::{Believed, Concluded, Delivered};
 use crate::plan::{Feature, Plan};
@@ -26,6 +26,8 @@ const REPLACED_SIDE: usize = 17;
 const MS: u64 = 1_000_000;
 /// Resting orders that a hoarder wants: more than one command may cancel.
 const HOARD: usize = 320;
+/// Lasting orders that are sent together: the lowest rate of a session lets so many pass.
+const LASTING_BURST: usize = 12;
 
 /// What survives a crash: written with every report.
 #[derive(Clone, Default)]
@@ -63,6 +65,11 @@ pub struct BrokerActor {
     cancel_on_disconnect: bool,
     packet_mac: bool,
     hoards: bool,
+    /// It leaves many orders to the next day.
+    carries: bool,
+    /// Such orders that it still enters.
+    lasting_left: usize,
+    cancels: Cancels,
     rush: Rush,
     journal: Journal,
     desk: Option<Box<Desk>>,
@@ -83,7 +90,9 @@ impl BrokerActor {
     pub fn new(stage: &Stage<'_>, slot: usize, seen: Shared, office: SharedOffice) -> BrokerActor {
         let Stage { plan, config, network } = *stage;
         let mut dice = Dice::new(plan.seed, &format!("broker {slot}"));
-        let cancel_on_disconnect = dice.percent(60) && plan.has(Feature::CancelOnDisconnect);
+        let carries = plan.features.carries() && slot == 1 && !plan.has(Feature::SmallTables);
+        let cancel_on_disconnect =
+            dice.percent(60) && plan.has(Feature::CancelOnDisconnect) && !carries;
         BrokerActor {
             slot,
             user: user(slot),
@@ -97,6 +106,9 @@ impl BrokerActor {
             // All or none: without it damaged datagrams must not get through to brokers.
             packet_mac: plan.has(Feature::PacketMac),
             hoards: dice.percent(50) && cancel_on_disconnect && !plan.has(Feature::SmallTables),
+            carries,
+            lasting_left: if carries { CARRIED } else { 0 },
+            cancels: Cancels::default(),
             rush: if slot == 0 && plan.has(Feature::Trading) {
                 Rush::waiting()
             } else {
@@ -204,6 +216,7 @@ impl BrokerActor {
                 self.seen.borrow_mut().fault("a report cannot be read", what, now);
             }
             BrokerEvent::Settled(m) => {
+                self.cancels.settle(m.sequence, m.by);
                 let Some(name) = desk.journal.name else { return };
                 let concluded = Concluded { slot, name, sequence: m.sequence, by: m.by };
                 self.seen.borrow_mut().concluded.push(concluded);
@@ -270,6 +283,12 @@ impl BrokerActor {
             self.next_trade = now.plus(MS);
             return;
         }
+        for _ in 0..self.lasting_left.min(LASTING_BURST) {
+            if desk.broker.enter_with(&self.flow.passive(&mut self.dice), lasting(), None).is_ok() {
+                self.lasting_left -= 1;
+                self.tally.orders += 1;
+            }
+        }
         let own: Vec<OwnOrder> = desk.journal.own.live().copied().collect();
         let hoarding = self.hoards && own.len() < HOARD;
         let burst = self.plan.has(Feature::Burst) && self.dice.percent(3);
@@ -314,7 +333,7 @@ impl BrokerActor {
                 Wish::Switch(account, false) => desk.broker.disable_entry(account).map(|_| (0, 0)),
                 Wish::Replace(replace) => match &origin {
                     // Else its letters are those of a plain order.
-                    _ if trading && self.dice.percent(90) => {
+                    _ if (trading || self.carries) && self.dice.percent(90) => {
                         let how = desk.journal.own.instructions(replace.old);
                         desk.broker.replace_with(&replace, how, origin.as_ref())
                     }
@@ -322,7 +341,11 @@ impl BrokerActor {
                     None => desk.broker.replace(&replace),
                 }
                 .map(|_| (0, 1)),
-                Wish::Cancel(urn, total) => desk.broker.cancel(urn, total).map(|_| (0, 1)),
+                Wish::Cancel(urn, total) => {
+                    let sent = desk.broker.cancel(urn, total);
+                    self.cancels.sent(sent.ok());
+                    sent.map(|_| (0, 1))
+                }
                 Wish::Query => desk.broker.query().map(|_| (0, 0)),
             };
             let Ok((orders, changes)) = sent else { break };
@@ -458,6 +481,7 @@ impl Actor for BrokerActor {
         tally.executions += self.tally.executions;
         tally.rejects += self.tally.rejects;
         tally.logins += self.tally.logins;
+        tally.cancels_lost += self.cancels.lost;
     }
 }
 

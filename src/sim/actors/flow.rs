@@ -6,6 +6,7 @@
 
 use crate::Dice;
 use crate::deeds::CENTRE;
+use crate::plan::keys::traded_symbols;
 use crate::plan::{Feature, Plan};
 use rialto_base::types::*;
 use rialto_base::wire::ouch::{Instructions, SelfMatch};
@@ -54,7 +55,7 @@ impl Flow {
         let firm = config.sessions[slot % config.sessions.len()].spec.firm;
         let (own, foreign): (Vec<_>, Vec<_>) = config.accounts.iter().partition(|a| a.firm == firm);
         Flow {
-            symbols: config.symbols.clone(),
+            symbols: traded_symbols(config),
             own_accounts: own.iter().map(|account| account.name).collect(),
             foreign_account: foreign.first().map_or(Alpha(*b"ZZZZ"), |account| account.name),
             plan: plan.clone(),
@@ -114,6 +115,13 @@ impl Flow {
         let centre = CENTRE / spec.tick * spec.tick;
         let price = if side == Side::Buy { centre - away } else { centre + away };
         NewOrder::limit(side, spec.symbol, Quantity(spec.lot), Price(price))
+    }
+
+    /// A small buy just below the prices that most orders have. It is within every band, and is seldom met.
+    pub fn passive(&self, dice: &mut Dice) -> NewOrder {
+        let spec = dice.pick(&self.symbols);
+        let price = (CENTRE / spec.tick - dice.between(5, 9) as u32) * spec.tick;
+        NewOrder::limit(Side::Buy, spec.symbol, Quantity(spec.lot), Price(price))
     }
 
     fn price(&self, dice: &mut Dice, spec: &SymbolSpec) -> Price {

@@ -12,9 +12,18 @@ use rialto_exchange::genesis::SymbolSpec;
 
 /// Orders of a rush that are sent together.
 pub(crate) const RUSH_BURST: u64 = 32;
+/// Lasting orders that a broker enters with the feature `carry`: more than one command can cancel.
+pub(crate) const CARRIED: usize = 400;
 /// Reason of Rejected: the symbol is in no call.
 const NO_CALL: u16 = 0x0014;
 const DAY_NS: u64 = 86_400_000_000_000;
+
+/// The instructions of an order that is good till canceled.
+pub(crate) fn lasting() -> Instructions {
+    let mut how = Instructions::default();
+    how.good_till = Some(GoodTill::Canceled);
+    how
+}
 
 /// Makes a third of the orders of another kind, and a few of two kinds. A third of the sells are short sales.
 pub(crate) fn vary(

@@ -5,6 +5,7 @@
 
 mod asker;
 mod broker;
+mod cancels;
 mod flow;
 mod hostile;
 pub(super) mod kinds;
@@ -18,6 +19,7 @@ use super::{Actor, Cast, Stage};
 use crate::{Feature, OPERATORS};
 use asker::Asker;
 use broker::BrokerActor;
+pub(super) use cancels::Cancels;
 pub(super) use flow::instructions;
 use hostile::HostilePeer;
 pub(super) use operators::{FORGED, Operators, SharedOffice, outcome_of};
@@ -31,8 +33,7 @@ pub fn cast(stage: &Stage<'_>) -> Cast {
     let broker = |slot| BrokerActor::new(stage, slot, seen.clone(), office.clone());
     let mut actors: Vec<Box<dyn Actor>> = Vec::new();
     for slot in 0..plan.brokers {
-        let raw = plan.has(Feature::NoLibrary) && slot > 1 && slot + 1 == plan.brokers;
-        actors.push(match raw {
+        actors.push(match plan.lacks_library(slot) {
             true => Box::new(RawClient::new(plan, config, network, slot, office.clone())),
             false => Box::new(broker(slot)),
         });

@@ -6,6 +6,7 @@
 
 use crate::deeds::{self, Names};
 use crate::plan::MS;
+use crate::plan::keys::traded_symbols;
 use crate::{Actor, Dice, Tally, user};
 use rialto_base::types::*;
 use rialto_base::wire::session::RefusedCode;
@@ -131,7 +132,7 @@ impl Operators {
             port,
             office,
             names: Names {
-                symbols: config.symbols.clone(),
+                symbols: traded_symbols(config),
                 firms: config.firms.clone(),
                 accounts: config.accounts.iter().map(|a| (a.name, firm(a.firm))).collect(),
                 users: sessions.clone().map(|spec| spec.user).collect(),
@@ -182,6 +183,7 @@ impl Operators {
         self.drawn += 1;
         let mut deed = match self.has_trading && self.dice.percent(25) {
             true => self.names.trading_deed(&mut self.dice, &self.office.borrow().busts),
+            false if self.dice.percent(12) => self.names.rare_deed(&mut self.dice),
             false => self.names.deed(&mut self.dice),
         };
         let mut operator = self.dice.pick(&[0, 0, 0, 1, 1, 1, OFFICER]);
@@ -285,12 +287,7 @@ impl Operators {
 
     fn on_outcome(&mut self, errand: Errand, answer: &Datagram, key: &[u8; 32]) -> Option<()> {
         self.tally.acts += 1;
-        let outcome = outcome_of(answer);
-        if outcome.is_none_or(|(_, record)| !matches!(record.acted.outcome(), Outcome::Refused(_)))
-        {
-            self.tally.deeds |= 1 << errand.wish.deed.0[0];
-        }
-        let (settled, Record { acted, deed, .. }) = outcome?;
+        let (settled, Record { acted, deed, .. }) = outcome_of(answer)?;
         let later = self.dice.magnitude(5 * MS, 800 * MS);
         if !self.quiet && self.dice.percent(10) {
             // The same again: under its id, as after a lost answer, or under a new one, as by somebody who did not look.

@@ -49,9 +49,10 @@ impl Acts {
     }
 }
 
+/// With `admin.two_people_keys` the port makes two acts of a NewKey. One has the complement of its id.
 fn without_marks(act: Act) -> Act {
     let Some(Deed::NewKey { user, .. }) = act.deed.open() else { return act };
-    Act { deed: Deed::NewKey { user, key: 0 }.pack(), ..act }
+    Act { id: act.id.min(!act.id), deed: Deed::NewKey { user, key: 0 }.pack(), ..act }
 }
 
 /// The port sent this. A record in it is one of the log, and at level disk of its archive.

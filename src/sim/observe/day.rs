@@ -86,6 +86,8 @@ pub struct DayWatch {
     passed_over: Vec<(Nanos, std::ops::Range<u64>)>,
     repairs: Repairs,
     reports_kept: u64,
+    /// `gateway.wait_max_ms`.
+    wait_max_ns: Option<u64>,
     intake: Intake,
     /// Requests for reports or repair that were taken from a port and not looked at yet.
     requests: VecDeque<Request>,
@@ -163,6 +165,7 @@ impl DayWatch {
             passed_over: vec![(Nanos(0), 0..0); slots],
             repairs: Repairs::new(scene.repair_rate),
             reports_kept: scene.reports_kept,
+            wait_max_ns: scene.wait_max_ns,
             intake: Intake::default(),
             requests: VecDeque::new(),
             taken: VecDeque::new(),
@@ -335,6 +338,9 @@ impl DayWatch {
     fn read_commands(&mut self, view: &DayView, challenges: &Challenges, faults: &mut Faults) {
         let mut ledger = std::mem::take(&mut self.ledger);
         ledger.read_commands(view, faults, |seq, kept, command, (made, naive), faults| {
+            if let Some(naive) = naive.filter(|_| seq == 1) {
+                self.begin(naive.genesis());
+            }
             let wanted = naive.is_some_and(Naive::continue_wanted);
             self.hours.judge_wanted(seq, command, wanted, faults);
             self.on_command(seq, kept.time, command, made, challenges, faults);

@@ -1,10 +1,10 @@
-//! Estates: what one day leaves to the next one. Cash and shares after splits and dividends, what acts have set, and orders.
+//! Estates: what one day leaves to the next one. Cash and shares after splits, dividends and delistings, what acts have set, and orders.
 
 use rialto_base::types::*;
 use rialto_exchange::Naive;
 use rialto_exchange::act::{Deed, Limit, Target};
 use rialto_exchange::genesis::{Carried, Genesis, TOTAL_MAX};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// One line for each thing.
 pub type Estate = Vec<String>;
@@ -16,6 +16,31 @@ type Holdings = Vec<Vec<u128>>;
 fn deeds(naive: &Naive) -> impl DoubleEndedIterator<Item = Deed> {
     let all = naive.genesis().admin.standing_records().chain(naive.acts().iter().copied());
     all.filter(|record| record.is_done()).map(|record| record.deed)
+}
+
+/// What a symbol is on the next date.
+enum Listing {
+    Named(Symbol),
+    Delisted { per_share: Price },
+}
+
+impl Listing {
+    fn name(&self) -> Option<Symbol> {
+        match self {
+            Listing::Named(name) => Some(*name),
+            Listing::Delisted { .. } => None,
+        }
+    }
+}
+
+/// The last rename or delisting of `of` counts.
+fn next_listing(naive: &Naive, of: Symbol) -> Listing {
+    let last = deeds(naive).rev().find_map(|deed| match deed {
+        Deed::Rename { symbol, to } if symbol == of => Some(Listing::Named(to)),
+        Deed::Delist { symbol, per_share } if symbol == of => Some(Listing::Delisted { per_share }),
+        _ => None,
+    });
+    last.unwrap_or(Listing::Named(of))
 }
 
 /// What a day leaves to `next` whose exchange stands so: what orders hold is free then. Only a day that had its
@@ -30,16 +55,33 @@ pub fn closing((naive, has_ended): (&Naive, bool), next: &Genesis) -> Estate {
         account.positions.iter().for_each(|p| row[p.locate.0 as usize] = (p.free + p.held).into());
         holdings.push(row);
     }
-    // A day that begins again on the same date takes them over.
-    if next.day_of_year != today.day_of_year {
+    // A day that begins again on the same date takes splits, dividends and new names over.
+    let is_next_date = next.day_of_year != today.day_of_year;
+    if is_next_date {
         (1..=today.symbols.len()).for_each(|locate| split_and_pay(naive, locate, &mut holdings));
     }
-    let mut lines: Estate = today.symbols.iter().map(|spec| spec.symbol.text()).collect();
+    let renamed =
+        |symbol| if is_next_date { next_listing(naive, symbol).name() } else { Some(symbol) };
+    let names = Vec::from_iter(today.symbols.iter().map(|spec| renamed(spec.symbol)));
+    for row in &mut holdings {
+        let mut stays = [true].into_iter().chain(names.iter().map(Option::is_some));
+        row.retain(|_| stays.next() == Some(true));
+    }
+    let mut lines: Estate = names.iter().flatten().map(Symbol::text).collect();
     lines.extend(today.sessions.iter().map(|spec| format!("{spec:?}")));
     let accounts = today.accounts.iter();
     lines
         .extend(accounts.clone().zip(holdings).map(|(spec, row)| format!("{} {row:?}", spec.name)));
-    lines.extend(naive.lifting_deeds().iter().map(|deed| format!("waits for {deed:?}")));
+    let lifting = naive.lifting_deeds().into_iter().filter_map(|deed| match deed {
+        Deed::Resume { target: Target::Symbol(symbol) } => {
+            Some(Deed::Resume { target: Target::Symbol(renamed(symbol)?) })
+        }
+        Deed::Restrict { target, symbol, on, own } => {
+            Some(Deed::Restrict { target, symbol: renamed(symbol)?, on, own })
+        }
+        _ => Some(deed),
+    });
+    lines.extend(BTreeSet::from_iter(lifting.map(|deed| format!("waits for {deed:?}"))));
     let firms = today.firms.iter().map(|&firm| Target::Firm(firm));
     for target in firms.chain(accounts.map(|spec| Target::Account(spec.name))) {
         lines.push(format!("{target} {:?}", Limit::OF_MEMBERS.map(|l| naive.limit(target, l))));
@@ -68,7 +110,7 @@ fn order_line(order: &Carried) -> String {
     format!("{:?}", Carried { void: false, ..*order })
 }
 
-/// The split and the dividend of one symbol (docs/days.md).
+/// The split, the dividend and the delisting of one symbol (docs/days.md).
 fn split_and_pay(naive: &Naive, locate: usize, holdings: &mut Holdings) {
     let spec = naive.today().symbols[locate - 1];
     let target = Target::Symbol(spec.symbol);
@@ -82,6 +124,9 @@ fn split_and_pay(naive: &Naive, locate: usize, holdings: &mut Holdings) {
             }
             _ => {}
         }
+    }
+    if let Listing::Delisted { per_share } = next_listing(naive, spec.symbol) {
+        (split, dividend) = ((1, 1), dividend + per_share.0);
     }
     reference_is_set |= locate > naive.genesis().symbols.len();
     let has_band = naive.limit(target, Limit::Band).is_some();

@@ -5,10 +5,11 @@
 
 use super::Faults;
 use super::estate::{self, Estate};
+use super::ledger::stored_genesis;
 use rialto_base::types::*;
 use rialto_exchange::Naive;
 use rialto_exchange::command::Command;
-use rialto_exchange::genesis::{Genesis, GenesisReader};
+use rialto_exchange::genesis::Genesis;
 use rialto_store::{DayView, LogIndex, StoreError};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -47,22 +48,14 @@ impl GivenUp {
         let view = open(&self.dir).map_err(|error| error.to_string())?;
         let reader = view.log(LogIndex::Command).reader();
         let mut reader = reader.map_err(|error| error.to_string())?;
-        let (mut naive, mut has_ended): (Option<Naive>, _) = (None, false);
+        let genesis = stored_genesis(&view).map_err(|error| error.to_string())?;
+        let mut naive = Naive::of_day(&genesis).map_err(|error| error.to_string())?;
+        let mut has_ended = false;
         while let Some(record) = reader.next().map_err(|error| error.to_string())? {
             if self.before.is_some_and(|before| record.seq >= before) {
                 break;
             }
             let command = Command::decode(record.kind, record.payload).ok_or("no command")?;
-            if let (None, Command::Genesis(bytes)) = (&naive, &command) {
-                let stored =
-                    GenesisReader::default().push(bytes).map_err(|error| error.to_string())?;
-                naive = stored
-                    .as_ref()
-                    .map(Naive::of_day)
-                    .transpose()
-                    .map_err(|error| error.to_string())?;
-            }
-            let naive = naive.as_mut().ok_or("no Genesis")?;
             has_ended |= matches!(command, Command::EndOfDay);
             let events = &mut Vec::new();
             if self.voids.contains(&record.seq.0) {
@@ -71,6 +64,6 @@ impl GivenUp {
                 naive.apply(record.seq, record.time, &command, events);
             }
         }
-        Ok((naive.ok_or("it is empty")?, has_ended))
+        Ok((naive, has_ended))
     }
 }

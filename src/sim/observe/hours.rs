@@ -35,6 +35,8 @@ pub struct Hours {
     close_at: Nanos,
     /// How long the day lasts by configuration, ns.
     length_ns: Option<u64>,
+    /// When it ends by the calendar; 0 = it does not.
+    end_at: Nanos,
     calls: Option<Calls>,
     /// A symbol is in a call, or was at the last Tick, which is when the timer hears of it.
     had_calls: bool,
@@ -71,6 +73,7 @@ impl Hours {
             open_at: scene.open_at,
             close_at: scene.close_at,
             length_ns: scene.length_ns,
+            end_at: scene.end_at,
             calls: scene.calls,
             had_calls: false,
             is_in_call: false,
@@ -136,6 +139,9 @@ impl Hours {
     ) {
         if seq == 1 {
             self.begun = time;
+            if self.end_at.0 > 0 {
+                self.length_ns = Some(self.end_at.since(time));
+            }
             // A market that opens at once has its opening call first.
             let opening_ns = self.calls.map_or(0, |calls| calls.opening_ns);
             if self.open_at.0 == 0 && opening_ns > 0 {
@@ -227,7 +233,8 @@ impl Hours {
     /// A timed call begins no earlier than it should, and the market does not open or close without it.
     fn judge_call(&self, seq: u64, time: Nanos, phase: Phase, faults: &mut Faults) {
         let calls = self.calls.unwrap_or_default();
-        let ends = self.length_ns.map_or(self.close_at, |length_ns| self.begun.plus(length_ns));
+        let length_ns = self.length_ns.filter(|_| self.close_at.0 == 0);
+        let ends = length_ns.map_or(self.close_at, |length_ns| self.begun.plus(length_ns));
         let (call, length_ns, until) = match phase {
             Phase::PreOpen => return,
             Phase::OpeningCall | Phase::Open => {
@@ -364,6 +371,8 @@ mod tests {
             calls: None,
             repair_rate: 1,
             reports_kept: 1,
+            end_at: Nanos(0),
+            wait_max_ns: None,
         };
         Hours::new(&scene)
     }

@@ -11,10 +11,12 @@ use rialto_base::types::*;
 use rialto_client::subscriber::BookDigest;
 use rialto_exchange::command::{Command, MessageBody};
 use rialto_exchange::event::{Event, EventHead};
-use rialto_exchange::genesis::{Genesis, GenesisError, GenesisReader};
+use rialto_exchange::genesis::{Genesis, StoredGenesis};
 use rialto_exchange::{Exchange, Naive};
+use rialto_replay::applier::read_genesis;
 use rialto_store::{DayView, LogIndex};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::error::Error;
 
 /// A record as it was read first.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -39,7 +41,7 @@ pub struct Ledger {
     pub commands: Vec<Kept>,
     /// Events from number 1.
     pub events: Vec<Kept>,
-    /// The day's first record.
+    /// What the day's first records say.
     pub genesis: Option<Genesis>,
     /// The feed against the reports.
     pub public: Public,
@@ -60,6 +62,11 @@ pub struct Ledger {
     voids: BTreeSet<u64>,
     /// The model cannot go on after a difference.
     broken: bool,
+}
+
+/// The Genesis of a day, from however many records it has.
+pub(super) fn stored_genesis(view: &DayView) -> Result<StoredGenesis, Box<dyn Error>> {
+    Ok(read_genesis(&mut view.log(LogIndex::Command).reader()?)?.0)
 }
 
 /// The naive exchange and a fast one of our own.
@@ -91,6 +98,9 @@ impl Ledger {
         mut on_command: impl FnMut(u64, &Kept, &Command<'_>, (&[Event], Option<&Naive>), &mut Faults),
     ) {
         let fresh = self.read(view, LogIndex::Command, faults);
+        if self.models.is_none() && !fresh.is_empty() {
+            self.begin(view, faults);
+        }
         for seq in fresh {
             if self.broken {
                 return;
@@ -269,9 +279,6 @@ impl Ledger {
         command: &Command<'_>,
         faults: &mut Faults,
     ) -> Vec<Event> {
-        if self.models.is_none() {
-            self.begin(seq, command, faults);
-        }
         let Some(models) = &mut self.models else { return Vec::new() };
         let (mut made, mut fast) = (Vec::new(), Vec::new());
         if self.voids.contains(&seq) {
@@ -343,12 +350,8 @@ impl Ledger {
         made
     }
 
-    fn begin(&mut self, seq: u64, command: &Command<'_>, faults: &mut Faults) {
-        let Command::Genesis(bytes) = command else {
-            return faults.add("the first command is no Genesis", format!("{seq}: {command:?}"));
-        };
-        let made = GenesisReader::default().push(bytes).and_then(|stored| {
-            let stored = stored.ok_or(GenesisError::Length)?;
+    fn begin(&mut self, view: &DayView, faults: &mut Faults) {
+        let made = stored_genesis(view).and_then(|stored| {
             let models =
                 Models { naive: Naive::of_day(&stored)?, fast: Exchange::of_day(&stored)? };
             Ok((stored.genesis().clone(), models))

@@ -149,6 +149,20 @@ impl Faults {
         self.deaf.iter().rev().filter(away)
     }
 
+    /// The whole machine is late from `from` to `until`. It is told in each cycle, so one span takes up the next.
+    fn is_behind(&mut self, from: Nanos, until: Nanos) {
+        for spans in [&mut self.excuses, &mut self.stalls] {
+            match spans.last_mut() {
+                Some((_, end)) if from <= *end => *end = until.max(*end),
+                _ => spans.push((from, until)),
+            }
+        }
+        match self.still.last_mut() {
+            Some((_, end, None)) if from <= *end => *end = until.max(*end),
+            _ => self.still.push((from, until, None)),
+        }
+    }
+
     /// Whoever stands still goes on.
     fn thaw(&mut self, now: Nanos) {
         self.asleep.iter_mut().for_each(|(_, until, _)| *until = now.min(*until));
@@ -174,6 +188,8 @@ impl Faults {
 /// All observers of one simulation.
 pub struct Observers {
     scene: Scene,
+    /// The venue's last midnight before the run.
+    midnight: Nanos,
     days: Vec<DayWatch>,
     current: Option<usize>,
     /// A day that was given up, until the next one begins.
@@ -226,6 +242,11 @@ impl Observers {
                 DayEnd::After(seconds) => Some(seconds * 1_000_000_000),
                 _ => None,
             },
+            end_at: match config.day.end {
+                DayEnd::At(seconds) => Nanos(seconds.into()),
+                _ => Nanos(0),
+            },
+            wait_max_ns: config.wait_max_ms.map(|ms| ms * 1_000_000),
             calls: config.trading.rules.auctions.map(|auctions| Calls {
                 opening_ns: u64::from(config.trading.opening_seconds) * 1_000_000_000,
                 closing_ns: u64::from(config.trading.closing_seconds) * 1_000_000_000,
@@ -237,6 +258,7 @@ impl Observers {
         };
         Observers {
             scene,
+            midnight: config.trading_day(Nanos(plan.start)).1,
             days: Vec::new(),
             current: None,
             given_up: None,
@@ -257,13 +279,14 @@ impl Observers {
     fn begin(&mut self, dir: &std::path::Path, now: Nanos) {
         let known = self.days.iter().position(|d| d.dir == dir);
         let at = known.unwrap_or_else(|| {
-            let midnight = now.0 / 86_400_000_000_000 * 86_400_000_000_000;
+            let midnight = now.0 - now.since(self.midnight) % 86_400_000_000_000;
             let at = |time: Nanos| match time.0 {
                 0 => Nanos(0),
                 seconds => Nanos(midnight + seconds * 1_000_000_000),
             };
             let (open_at, close_at) = (at(self.scene.open_at), at(self.scene.close_at));
-            let scene = Scene { open_at, close_at, ..self.scene.clone() };
+            let scene =
+                Scene { open_at, close_at, end_at: at(self.scene.end_at), ..self.scene.clone() };
             let mut day = DayWatch::new(dir.to_path_buf(), &scene);
             day.after = self.given_up.take();
             self.days.push(day);
@@ -330,6 +353,9 @@ impl Observer for Observers {
                 if agents.iter().any(|agent| INGRESS.contains(agent)) {
                     self.faults.deaf.push(Deaf { from: now, until: now.plus(*ns), others: true });
                 }
+            }
+            Happening::Behind { ns } => {
+                self.faults.is_behind(now, now.plus(*ns).plus(AFTER_FREEZE_NS))
             }
             Happening::Unread { since } => {
                 if now.since(*since) >= AWAY_NS {

@@ -77,6 +77,7 @@ pub struct Public {
 impl Public {
     /// Command `seq`, before its events.
     pub fn on_command(&mut self, seq: u64, command: &Command<'_>) {
+        self.traded.count_command(command);
         if matches!(command, Command::Phase(phase) if *phase != Phase::Closed) {
             self.openings.push_back(seq);
         }

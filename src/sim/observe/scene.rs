@@ -35,10 +35,14 @@ pub struct Scene {
     pub close_at: Nanos,
     /// A day ends by itself so long after its first command, ns.
     pub length_ns: Option<u64>,
+    /// Or it ends at this time; 0 = it does not.
+    pub end_at: Nanos,
     /// The times of its calls, if it has auctions.
     pub calls: Option<Calls>,
     /// Bytes per second that a client may have repaired.
     pub repair_rate: u64,
     /// Reports of a session that the gateway has in memory.
     pub reports_kept: u64,
+    /// A new order that would wait for longer is refused, ns.
+    pub wait_max_ns: Option<u64>,
 }

@@ -1,21 +1,20 @@
 //! The cluster that a seed draws: its nodes, the configuration of each, and its incidents.
 
 use super::settings::{ROOM_FOR_ACTS, admin_text, hex, threads};
-use super::trading::{REFERENCE, firm_keys, market_keys, trading_text};
-use super::{Feature, Features, Incident, MS, SECOND, What};
-use crate::{Dice, GATEWAY_KEY, GROUP_A, GROUP_B, key, user};
+use super::trading::{REFERENCE, firm_keys, market_keys, plain_text, trading_text};
+use super::{Feature, Features, Incident, MS, Night, SECOND, What, keys};
+use crate::{Dice, GROUP_A, GROUP_B, user};
 use rialto_control::config::{AgentName, Config, Durability, Failover};
 use rialto_net::{LinkFaults, Way};
-use rialto_node::cluster::Tuning;
 use std::fmt::Write;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::path::Path;
 
-/// When every run begins: 2025-01-02 09:30 UTC.
+/// When a run without a night begins: 2025-01-02 09:30 UTC.
 pub(crate) const START: u64 = 1_735_810_200 * SECOND;
 /// Brokers of every run.
 pub(crate) const BROKERS: usize = 3;
-/// The only symbol.
+/// The symbol that brokers trade.
 pub(crate) const SYMBOL: &str = "SYM";
 
 /// Host of the operator's console.
@@ -30,6 +29,7 @@ pub(crate) fn host(id: u8) -> Ipv4Addr {
 #[derive(Clone, Debug)]
 pub struct ClusterPlan {
     pub(crate) seed: u64,
+    pub(crate) features: Features,
     /// Nodes 1 to `voters` vote at the first start.
     pub(crate) voters: u8,
     /// Voters and copies.
@@ -37,10 +37,14 @@ pub struct ClusterPlan {
     pub(crate) election_ms: u64,
     pub(crate) failover: Failover,
     pub(crate) durability: Durability,
-    pub(crate) tuning: Tuning,
+    /// All voters have the same first timeout, so that votes split.
+    pub(crate) same_timeouts: bool,
     pub(crate) segment_bytes: u64,
-    /// 0 = one day for the whole run.
+    /// 0 = days follow the calendar.
     pub(crate) trial_day_seconds: u64,
+    pub(crate) night: Option<Night>,
+    /// Every broker needs a packet MAC.
+    pub(crate) requires_mac: bool,
     /// A node's clock is wrong by up to so much.
     pub(crate) skew_ns: u64,
     /// The operator adds and removes voters.
@@ -62,7 +66,7 @@ pub struct ClusterPlan {
 }
 
 /// The features that a cluster can have, and the share of the seeds that has each.
-const FEATURES: [(Feature, u64); 13] = [
+const FEATURES: [(Feature, u64); 22] = [
     (Feature::Force, 25),
     (Feature::Voters, 20),
     (Feature::Deceit, 40),
@@ -76,6 +80,15 @@ const FEATURES: [(Feature, u64); 13] = [
     (Feature::DiskFull, 25),
     (Feature::SlowDisk, 20),
     (Feature::Pack, 15),
+    (Feature::SmallLimits, 70),
+    (Feature::Night, 20),
+    (Feature::Schedule, 50),
+    (Feature::Carry, 30),
+    (Feature::ManySymbols, 10),
+    (Feature::WaitMax, 50),
+    (Feature::SlowThreads, 15),
+    (Feature::SlowLink, 15),
+    (Feature::Pauses, 15),
 ];
 
 /// The features of the cluster of `seed`.
@@ -127,19 +140,20 @@ impl ClusterPlan {
     pub(super) fn draw(seed: u64, features: Features) -> ClusterPlan {
         let (mut dice, has) = (Dice::new(seed, "cluster"), |feature| features.has(feature));
         let voters = dice.pick(&[1, 2, 2, 3, 3, 3, 3, 3, 3, 3]);
+        let night = (has(Feature::Roll) && has(Feature::Night)).then(|| Night::draw(seed, START));
         ClusterPlan {
             seed,
+            features,
             voters,
             nodes: voters + u8::from(dice.percent(30) || voters == 1),
             election_ms: dice.pick(&[50, 100, 100]),
             failover: dice.pick(&[Failover::Manual, Failover::Auto]),
             durability: if has(Feature::Disk) { Durability::Disk } else { Durability::Memory },
-            tuning: Tuning {
-                ring_slots: dice.pick(&[64, 64, 256, 1_024]),
-                same_timeouts: dice.percent(30),
-            },
+            same_timeouts: dice.percent(30),
             segment_bytes: dice.pick(&[32, 64, 256]) << 10,
-            trial_day_seconds: dice.between(1, 3) * u64::from(has(Feature::Roll)),
+            trial_day_seconds: dice.between(1, 3)
+                * u64::from(has(Feature::Roll) && night.is_none()),
+            night,
             skew_ns: dice.pick(&[0, 0, MS, 100 * MS]),
             changes_voters: has(Feature::Voters) || has(Feature::Force),
             reckless: has(Feature::Force),
@@ -149,6 +163,7 @@ impl ClusterPlan {
             ambushes: has(Feature::Ambush),
             is_lossy: has(Feature::Loss),
             shadow_on_leader_only: dice.percent(40) && has(Feature::Snapshots),
+            requires_mac: dice.percent(15),
         }
     }
 
@@ -164,19 +179,28 @@ impl ClusterPlan {
         let mut config = Config::parse(Path::new("/sim/rialto.toml"), &self.config_text(id))
             .unwrap_or_else(|error| panic!("the world's configuration: {error}"));
         config.segment_bytes = self.segment_bytes;
-        config.durability = self.durability;
-        config.cluster.iter_mut().for_each(|cluster| cluster.failover = self.failover);
+        config.audit.seals = true;
         config.reports_kept = Some(512);
-        (config.shadow_on_leader_only, config.snapshot_every_seconds) =
-            (self.shadow_on_leader_only, 1);
         config.day.linger_ns = 300 * MS;
         config
     }
 
-    fn config_text(&self, id: u8) -> String {
+    pub(super) fn config_text(&self, id: u8) -> String {
         let ClusterPlan { trial_day_seconds, election_ms, .. } = self;
         let (ip, voters) = (host(id), Vec::from_iter(1..=self.voters));
-        let (gateway_key, cluster_key) = (hex(&GATEWAY_KEY), hex(&[0xC1; 32]));
+        let (features, cluster_key) = (self.features, hex(&[0xC1; 32]));
+        let tables =
+            keys::tables(self.seed, features, SocketAddrV4::new(ip, 9_001), self.requires_mac);
+        let has_hours = features.has(Feature::Schedule) && !features.has(Feature::Roll);
+        let hours = match self.night {
+            Some(night) => night.keys(),
+            None if has_hours => "open = \"09:30:02\"\nclose = \"22:00:00\"".into(),
+            None => format!("trial_day_seconds = {trial_day_seconds}"),
+        };
+        let durability = if self.durability == Durability::Disk { "disk" } else { "memory" };
+        let failover = if self.failover == Failover::Auto { "auto" } else { "manual" };
+        let shadow = if self.shadow_on_leader_only { "shadow = \"leader\"" } else { "" };
+        let idle_symbols = keys::idle_symbols(features);
         let room = if self.acts { ROOM_FOR_ACTS } else { "" };
         let reference = if self.trading { REFERENCE } else { "" };
         let market = if self.trading { market_keys(self.seed) } else { String::new() };
@@ -187,8 +211,8 @@ impl ClusterPlan {
             name = "RIALTO"
             data = "/data"
             hot = "/memory/hot"
-            open = "immediate"
-            trial_day_seconds = {trial_day_seconds}
+            durability = "{durability}"
+            {hours}
             test_keys = true
             {market}
             [capacity]
@@ -197,14 +221,16 @@ impl ClusterPlan {
             segment_mib = 1
             hot_segments_max = 16
             {room}
-            [gateway]
-            listen = "{ip}:9001"
-            key = "{gateway_key}"
+            {tables}
+            [snapshot]
+            every_seconds = 1
+            {shadow}
             [feed]
             interface = "{ip}"
             a = "{GROUP_A}"
             b = "{GROUP_B}"
             repair = "{ip}:9002"
+            {idle_symbols}
             [[symbol]]
             name = "{SYMBOL}"
             tick = "0.01"
@@ -214,6 +240,7 @@ impl ClusterPlan {
             node = {id}
             key = "{cluster_key}"
             voters = {voters:?}
+            failover = "{failover}"
             election_ms = {election_ms}
             "#
         );
@@ -227,8 +254,12 @@ impl ClusterPlan {
             text.extend(admin(member).map(|address| format!("admin = \"{address}\"\n")));
         }
         text += &admin_text(self.seed, admin(id), "F1");
+        if self.acts {
+            // Acts rename and delist this one, so that the brokers' symbol stays.
+            text += "[[symbol]]\nname = \"OTHER\"\ntick = \"0.01\"\nprice_max = \"200.00\"\n";
+        }
         for slot in 0..BROKERS {
-            let (user, key) = (user(slot), hex(&key(slot)));
+            let (user, key) = (user(slot), keys::session_key(self.seed, slot));
             let keys = if self.trading && slot == 1 { firm_keys(self.seed) } else { "" };
             let _ = writeln!(
                 text,
@@ -236,12 +267,20 @@ impl ClusterPlan {
                  [[account]]\nname = \"A{slot}\"\nfirm = \"F{slot}\"\ncash = \"100000000.00\"\n\
                  shares = 1000000\n\
                  [[session]]\nuser = \"{}\"\nfirm = \"F{slot}\"\naccount = \"A{slot}\"\n\
-                 allow = [\"10.1.0.0/16\"]\nkey = \"{key}\"\nrate = 20000\nburst = 20000",
+                 allow = [\"10.1.0.0/16\"]\n{key}\nrate = 20000\nburst = 20000",
                 user.text()
             );
         }
         if self.trading {
-            text += &trading_text(self.seed, *trial_day_seconds > 2, SYMBOL, "F1");
+            text += &trading_text(
+                self.seed,
+                features,
+                *trial_day_seconds > 2 || has_hours,
+                SYMBOL,
+                "F1",
+            );
+        } else {
+            text += &plain_text(features);
         }
         for thread in self.threads(id) {
             let names = Vec::from_iter(thread.iter().map(|&agent| AgentName::ALL[agent].text()));

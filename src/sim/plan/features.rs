@@ -136,6 +136,22 @@ features! {
     Trading "trading" 25,
     /// The venue packs its logs.
     Pack "pack" 30,
+    /// The limits outside the core are low.
+    SmallLimits "small-limits" 70,
+    /// The day ends by the calendar, in another zone, and not after some seconds. It needs `roll`.
+    Night "night" 30,
+    /// A broker leaves hundreds of orders that last over the night. It needs `roll`.
+    Carry "carry" 75,
+    /// There are more symbols than one group of the exchange has.
+    ManySymbols "many-symbols" 10,
+    /// The gateway refuses orders that come too late.
+    WaitMax "wait-max" 50,
+    /// The agents of the order path need time for each message.
+    SlowThreads "slow-threads" 20,
+    /// A machine's link has a rate and a queue.
+    SlowLink "slow-link" 20,
+    /// The host stops all threads for some milliseconds, again and again.
+    Pauses "pauses" 15,
     // Of clusters only. `cluster.rs` has their shares.
     /// More is lost than the cluster can replace, and the operator uses `force`.
     Force "force" 0,
@@ -149,15 +165,15 @@ features! {
 
 /// A set of features.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub struct Features(u64);
+pub struct Features(u128);
 
-const _: () = assert!(Feature::ALL.len() <= 64);
+const _: () = assert!(Feature::ALL.len() <= 128);
 
 impl Features {
     pub(super) fn draw(dice: &mut Dice) -> Features {
         let mut set = Features(0);
         let draw = |dice: &mut Dice, feature: Feature| {
-            u64::from(dice.percent(feature.percent())) << feature as u64
+            u128::from(dice.percent(feature.percent())) << feature as u64
         };
         for &feature in &Feature::ALL[..=Feature::Trading as usize] {
             set.0 |= draw(dice, feature);
@@ -166,13 +182,20 @@ impl Features {
         if set.has(Feature::Trading) && dice.percent(40) {
             set.0 |= 1 << Feature::Acts as u64;
         }
-        set.0 |= draw(dice, Feature::Pack);
+        for &feature in &Feature::ALL[Feature::Pack as usize..Feature::Force as usize] {
+            set.0 |= draw(dice, feature);
+        }
         set
     }
 
     /// True when `feature` is on.
     pub fn has(self, feature: Feature) -> bool {
         self.0 & (1 << feature as u64) != 0
+    }
+
+    /// True if days end, and brokers leave many orders to the next one.
+    pub(crate) fn carries(self) -> bool {
+        self.has(Feature::Roll) && self.has(Feature::Carry)
     }
 
     pub(super) fn without(self, off: &[Feature]) -> Features {

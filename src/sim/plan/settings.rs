@@ -1,10 +1,11 @@
 //! Settings: sizes of a seed's venue, and its configuration as text.
 
+use super::trading::plain_text;
 use super::{
-    Feature, Features, MS, NetworkFaults, ORDERS_MIN, Plan, REFERENCE, Reduction, firm_keys,
-    market_keys, trading_text,
+    Feature, Features, MS, NetworkFaults, Night, ORDERS_MIN, Plan, REFERENCE, Reduction, Speed,
+    firm_keys, keys, limits, market_keys, trading_text,
 };
-use crate::{ADMIN, Dice, GATEWAY, GATEWAY_KEY, GROUP_A, GROUP_B, REPAIR, key, user};
+use crate::{ADMIN, Dice, GATEWAY, GROUP_A, GROUP_B, REPAIR, user};
 use rialto_base::types::parse_price;
 use rialto_client::broker::Decimal;
 use rialto_control::config::{AgentName, Durability};
@@ -39,16 +40,18 @@ pub(super) fn draw(seed: u64, features: Features) -> Plan {
     let small = |small, usual, feature| if on(feature) { small } else { usual };
     let burst = on(Feature::Burst);
     let rate = if burst { (slow, slow / 4) } else { (fast, fast) };
-    // The observers read a Genesis of one record, and what acts and orders leave makes it longer.
-    let small_kib = if on(Feature::Acts) || on(Feature::Trading) { 32 } else { small_kib };
     // A minute ends while everybody logs in and trades.
     let late = Dice::new(seed, "start").percent(50);
     let day = FIRST_DAY + Dice::new(seed, "calendar").between(0, DAYS) * DAY_NS;
+    let night = (on(Feature::Roll) && on(Feature::Night)).then(|| Night::draw(seed, day));
     Plan {
         seed,
         reduction: Reduction::default(),
         cluster: None,
         features,
+        limits: limits::draw(seed, features),
+        speed: Speed::draw(seed, features),
+        night,
         durability: if on(Feature::Disk) { Durability::Disk } else { Durability::Memory },
         brokers: dice.between(2, 5) as usize,
         subscribers: dice.between(1, 3) as usize,
@@ -62,7 +65,7 @@ pub(super) fn draw(seed: u64, features: Features) -> Plan {
         reports_kept: Dice::new(seed, "reports").pick(&[512, 4_096]),
         rate: (rate.0 as u32, rate.1 as u32),
         orders: dice.between(ORDERS_MIN, 1_500),
-        start: day + START - if late { 3_000 * MS } else { 0 },
+        start: night.map_or(day + START - if late { 3_000 * MS } else { 0 }, |night| night.start),
         run_ns: dice.between(6_000, 15_000) * MS,
         idle_ns: dice.between(MS / 4, MS),
         busy_ns_min: 1_000,
@@ -105,7 +108,9 @@ pub fn config_text(plan: &Plan, incarnation: u8) -> String {
             // Long enough to be told the end every second; in a few, until the feed has said its own for 30 s.
             let linger = Dice::new(plan.seed, "linger")
                 .pick(&[1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 5, 5, 5, 5, 35]);
-            format!("open = \"immediate\"\ntrial_day_seconds = {trial}\nlinger_seconds = {linger}")
+            let ends =
+                plan.night.map_or(format!("trial_day_seconds = {trial}"), |night| night.keys());
+            format!("open = \"immediate\"\n{ends}\nlinger_seconds = {linger}")
         }
         // Two seconds after the start.
         (false, true) => {
@@ -126,12 +131,13 @@ pub fn config_text(plan: &Plan, incarnation: u8) -> String {
     } else {
         String::new()
     };
+    let requires_mac = plan.has(Feature::PacketMac) && Dice::new(plan.seed, "macs").percent(50);
     let _ = write!(
         text,
         "[venue]\nname = \"RIALTO\"\ndata = \"/data\"\nhot = \"{}\"\ndegraded = {}\n\
          durability = \"{durability}\"\nincarnation = \"{}\"\n{open}\ntest_keys = true\n{market}\
          [capacity]\norders_max = {}\nprice_pages_max = {}\nsegment_mib = 1\n\
-         hot_segments_max = {}\n{}[gateway]\nlisten = \"{GATEWAY}\"\nkey = \"{}\"\n\
+         hot_segments_max = {}\n{}{}\
          [feed]\ninterface = \"{}\"\na = \"{GROUP_A}\"\nb = \"{GROUP_B}\"\nrepair = \"{REPAIR}\"\n\
          repair_bytes_per_second = {}\n",
         plan.hot_dir(),
@@ -141,7 +147,7 @@ pub fn config_text(plan: &Plan, incarnation: u8) -> String {
         plan.price_pages_max,
         plan.hot_segments_max,
         if plan.has(Feature::Acts) { ROOM_FOR_ACTS } else { "" },
-        hex(&GATEWAY_KEY),
+        keys::tables(plan.seed, plan.features, GATEWAY, requires_mac),
         GATEWAY.ip(),
         // An eighth of it at once is more than the least that the venue grants.
         Dice::new(plan.seed, "repair").magnitude(200_000, 10_000_000),
@@ -180,6 +186,9 @@ pub fn config_text(plan: &Plan, incarnation: u8) -> String {
             "[[symbol]]\nname = \"SYM{symbol}\"\nlot = {lot}\n{ticks}\n\
              price_max = \"{price_max}\"\nprotection = \"{protection}\"\n{band}"
         );
+        if symbol == 0 {
+            text += &keys::idle_symbols(plan.features);
+        }
     }
     let houses = Houses::draw(plan);
     let mut accounts = Vec::new();
@@ -225,18 +234,24 @@ pub fn config_text(plan: &Plan, incarnation: u8) -> String {
         let _ = write!(
             text,
             "[[session]]\nuser = \"{}\"\nfirm = \"F{:02}\"\naccount = \"A{:02}\"\n\
-             allow = [\"10.1.0.0/16\"]\nkey = \"{}\"\nrate = {}\nburst = {}\n",
+             allow = [\"10.1.0.0/16\"]\n{}\nrate = {}\nburst = {}\n",
             user(slot).text(),
             houses.firms[slot],
             houses.accounts[slot],
-            hex(&key(slot)),
+            keys::session_key(plan.seed, slot),
             plan.rate.0,
             plan.rate.1.max(1),
         );
+        if requires_mac && plan.lacks_library(slot) {
+            text += "require_mac = false\n";
+        }
     }
     if plan.has(Feature::Trading) {
-        let timed = plan.has(Feature::Roll) || plan.has(Feature::Schedule);
-        text += &trading_text(plan.seed, timed, "SYM0", "F00");
+        let timed =
+            (plan.has(Feature::Roll) || plan.has(Feature::Schedule)) && plan.night.is_none();
+        text += &trading_text(plan.seed, plan.features, timed, "SYM0", "F00");
+    } else {
+        text += &plain_text(plan.features);
     }
     text
 }
@@ -248,13 +263,16 @@ pub(crate) fn admin_text(seed: u64, listen: Option<SocketAddrV4>, firm: &str) ->
     let mut text = OPERATORS.map(operator).concat();
     if let Some(listen) = listen {
         let mut dice = Dice::new(seed, "admin");
+        let two_people = dice.percent(70);
         let _ = write!(
             text,
-            "{}firm = \"{firm}\"\n[admin]\nlisten = \"{listen}\"\ntwo_people = {}\nrequest_seconds = {}\n",
+            "{}firm = \"{firm}\"\n[admin]\nlisten = \"{listen}\"\ntwo_people = {two_people}\nrequest_seconds = {}\n",
             operator(("RISK", 0xC0)),
-            dice.percent(70),
             dice.pick(&[1, 900]),
         );
+        if two_people && dice.percent(50) {
+            text += "two_people_keys = true\n";
+        }
     }
     text
 }

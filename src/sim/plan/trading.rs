@@ -1,5 +1,6 @@
 //! The tables of the configuration that a seed with the feature `trading` has, in both worlds.
 
+use super::Features;
 use crate::Dice;
 use std::fmt::Write;
 
@@ -30,17 +31,34 @@ pub(crate) fn firm_keys(seed: u64) -> &'static str {
     ])
 }
 
+/// Orders that may last over the night with the feature `carry`: more than one broker leaves.
+const LASTING_MAX: u32 = 1_000;
+
+/// The tables of a venue without the feature `trading`: only what it needs to carry orders.
+pub(crate) fn plain_text(features: Features) -> String {
+    match features.carries() {
+        true => format!("[orders]\ngood_till = true\nlasting_max = {LASTING_MAX}\n"),
+        false => String::new(),
+    }
+}
+
 /// All order types and calls; mostly fees, moving bands and breakers. `timed`: the day has hours, so it can have an opening
 /// and a closing call. `symbol` is the index. `firm` has a schedule of its own.
-pub(crate) fn trading_text(seed: u64, timed: bool, symbol: &str, firm: &str) -> String {
+pub(crate) fn trading_text(
+    seed: u64,
+    features: Features,
+    timed: bool,
+    symbol: &str,
+    firm: &str,
+) -> String {
     let mut dice = Dice::new(seed, "trading rules");
     let [opening, closing] = [0; 2].map(|_| u8::from(dice.percent(70) && timed));
+    let few = dice.pick(&[3, 40]);
     let mut text = format!(
         "[orders]\nicebergs = true\nhidden = true\nstops = true\ngood_till = true\n\
          lasting_max = {}\nlasting_days = 2\n\
          [auctions]\nopening_seconds = {opening}\nclosing_seconds = {closing}\nrandom_ms = {}\n",
-        // The observers read a Genesis of one record.
-        dice.pick(&[3, 40]),
+        if features.carries() { LASTING_MAX } else { few },
         dice.pick(&[0, 50, 400]),
     );
     if dice.percent(80) {

@@ -244,7 +244,13 @@ impl Venue for World<'_, Cluster> {
         let mut counts = cast.counts.clone();
         cast.acting.iter().for_each(|acting| acting.tally(&mut outcome.tally));
         outcome.tally.orders = cast.traders.iter().map(|trader| trader.entered).sum();
+        outcome.tally.traded = cast.ledger.traded();
         let others = [
+            ("cancels lost", cast.traders.iter().map(|trader| trader.cancels.lost).sum()),
+            ("host pauses", machines.pauses),
+            ("own link dropped: feed", machines.feed_dropped),
+            ("own link dropped: reports", machines.reports_dropped),
+            ("own link dropped: repairs", machines.repairs_dropped),
             ("seeds", 1),
             ("violations", outcome.violations.len() as u64),
             ("rounds", machines.rounds),
@@ -261,7 +267,7 @@ impl Venue for World<'_, Cluster> {
         ];
         others
             .into_iter()
-            .chain(cast.ledger.traded().list())
+            .chain(outcome.tally.traded.list())
             .for_each(|(name, count)| counts.add(name, count));
         counts.trace = outcome.trace;
         outcome.cluster = counts;

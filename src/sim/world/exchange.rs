@@ -12,9 +12,10 @@ use rialto_base::clock::Clock;
 use rialto_base::types::*;
 use rialto_control::config::{AgentName, Durability};
 use rialto_node::cluster::Shared;
-use rialto_node::day::Supervisor;
+use rialto_node::day::{Carrier, Supervisor};
 use rialto_node::topology::{Assembly, Facts};
 use rialto_path::board::EngineStatus;
+use rialto_replay::chain::SharedSealer;
 use rialto_store::{Control, Day, LogIndex};
 use std::any::Any;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -23,11 +24,28 @@ use std::sync::Arc;
 /// Turns that the archiver has before a process dies behind what it wrote.
 const ARCHIVER_TURNS: u64 = 8;
 
+/// A thread with a low priority waits for so long between two cycles at most.
+const STARVED_NS_MAX: u64 = 300 * MS;
+
 /// One configured thread.
 struct Thread {
     agents: Vec<Box<dyn Agent + Send>>,
     frozen_until: u64,
     housekeeping_at: u64,
+    /// Since when each of its cycles has had work that takes time.
+    busy_since: Option<u64>,
+    /// Of a thread with a low priority: when it gets its next turn.
+    turn_at: Option<u64>,
+}
+
+impl Thread {
+    fn new(agents: Vec<Box<dyn Agent + Send>>) -> Thread {
+        Thread { agents, frozen_until: 0, housekeeping_at: 0, busy_since: None, turn_at: None }
+    }
+
+    fn of_low_priority(agent: Box<dyn Agent + Send>) -> Thread {
+        Thread { turn_at: Some(0), ..Thread::new(vec![agent]) }
+    }
 }
 
 /// One life of the process.
@@ -42,6 +60,7 @@ pub(super) struct Exchange {
     pub shared: Option<Arc<Shared>>,
     pub facts: Facts,
     pub ahead_of_feed: AheadOfFeed,
+    sealer: Option<SharedSealer>,
     /// Last: agents hold mappings of its files.
     pub day: Day,
 }
@@ -53,7 +72,7 @@ impl Exchange {
         clock: ProcessClock,
         offset_ns: i64,
     ) -> Exchange {
-        let thread = |agents| Thread { agents, frozen_until: 0, housekeeping_at: 0 };
+        let thread = Thread::new;
         let mut threads: Vec<Thread> = plan_threads
             .iter()
             .map(|names| {
@@ -64,6 +83,11 @@ impl Exchange {
         threads.extend(assembly.preparer.take().map(|agent| thread(vec![Box::new(agent)])));
         threads.extend(assembly.marker.take().map(|agent| thread(vec![Box::new(agent)])));
         threads.extend(assembly.snapshotter.take().map(|agent| thread(vec![Box::new(agent)])));
+        let sealer = assembly.sealer.take().map(|sealer| SharedSealer::new(sealer, || {}));
+        threads.extend(sealer.clone().map(|agent| Thread::of_low_priority(Box::new(agent))));
+        if assembly.genesis.trading.lasting.orders_max > 0 {
+            threads.push(Thread::of_low_priority(Box::new(Carrier::new(&assembly.day, || {}))));
+        }
         let shared = assembly.cluster.take().map(|cluster| {
             threads.push(thread(vec![Box::new(cluster.peer)]));
             cluster.shared
@@ -79,13 +103,14 @@ impl Exchange {
             shared,
             facts,
             ahead_of_feed,
+            sealer,
             day,
         }
     }
 
     /// A thread for this agent alone.
     pub(super) fn add_thread(&mut self, agent: Box<dyn Agent + Send>) {
-        self.threads.push(Thread { agents: vec![agent], frozen_until: 0, housekeeping_at: 0 });
+        self.threads.push(Thread::new(vec![agent]));
     }
 
     pub(super) fn threads(&self) -> usize {
@@ -110,10 +135,27 @@ impl Exchange {
         agents
     }
 
+    /// The cycle of `thread` at `now` takes `ns`; 0 if it had no work. Returns for how long the thread will then have been busy, ns.
+    pub(super) fn occupy(&mut self, thread: usize, now: u64, ns: u64) -> u64 {
+        let thread = &mut self.threads[thread];
+        thread.busy_since = (ns > 0).then(|| thread.busy_since.unwrap_or(now));
+        thread.frozen_until = thread.frozen_until.max(now + ns);
+        thread.busy_since.map_or(0, |since| now + ns - since)
+    }
+
+    /// When the first of the threads that are busy at `now` has done its work.
+    pub(super) fn busy_until(&self, now: u64) -> Option<u64> {
+        let busy = self.threads.iter().filter(|thread| thread.busy_since.is_some());
+        busy.map(|thread| thread.frozen_until).filter(|until| *until > now).min()
+    }
+
     /// True while a thread stands still, those apart that nobody on the way of an order waits for.
     pub(super) fn is_frozen(&self, now: u64) -> bool {
         let aside = |agent: &dyn Agent| {
-            matches!(agent.name(), "archiver" | "preparer" | "packer" | "marker")
+            matches!(
+                agent.name(),
+                "archiver" | "preparer" | "packer" | "marker" | "sealer" | "carrier"
+            )
         };
         let mut frozen = self.threads.iter().filter(|thread| thread.frozen_until > now);
         frozen.any(|thread| !thread.agents.iter().all(|agent| aside(&**agent)))
@@ -178,9 +220,10 @@ impl Machine<'_> {
         let own_now = self.set_clocks();
         let Some(exchange) = &mut self.exchange else { return 0 };
         let Some(thread) = exchange.threads.get_mut(index) else { return 0 };
-        if thread.frozen_until > now {
+        if thread.frozen_until > now || thread.turn_at > Some(now) {
             return 0;
         }
+        thread.turn_at = thread.turn_at.map(|_| now + self.chance.magnitude(MS, STARVED_NS_MAX));
         let (doom, poison, host) = (&mut self.doom, &self.poison, &self.host);
         let (status, day, shown) = (&exchange.status, &exchange.day, self.shown);
         let mut killer = None;
@@ -242,6 +285,7 @@ impl Machine<'_> {
         match result {
             Ok(Some(work)) => {
                 self.marked_at = if name == "marker" { now } else { self.marked_at };
+                self.spend_time(index, work);
                 return work;
             }
             Ok(None) => {
@@ -407,12 +451,13 @@ impl Machine<'_> {
             self.put_off.extend(self.doomed_by.take());
         }
         self.power_fails = false;
-        let Exchange { threads, day, status, supervisor, shared, .. } = exchange;
+        let Exchange { threads, day, status, supervisor, shared, sealer, .. } = exchange;
         let control = day.control().clone();
         let saves = shared.clone().filter(|_| !end);
         let result = catch_unwind(AssertUnwindSafe(move || {
             drop(threads);
-            let closed = supervisor.close(day, end.then_some(&*status), None);
+            let closed =
+                supervisor.close(day, end.then_some(&*status), sealer.and_then(SharedSealer::take));
             // If the disk refuses it, a reboot counts as a loss of memory.
             saves.iter().for_each(|shared| _ = shared.save());
             closed

@@ -12,9 +12,10 @@ use super::ladder::Ladder;
 use super::node::Node;
 use super::poison::{Drill, Poison};
 use super::snapshots::{Follows, SnapshotsSeen};
+use super::speed::Slowness;
 use super::waits::Waits;
 use crate::outcome::Counts;
-use crate::plan::{Incident, MS, Plan};
+use crate::plan::{Incident, MS, Plan, Speed};
 use crate::{Dice, Evidence, GATEWAY, Happening, Observer, Tap, Violation, When};
 use rialto_base::types::*;
 use rialto_control::config::Config;
@@ -64,6 +65,7 @@ pub(super) struct Machine<'p> {
     pub shadow: Option<Shadow>,
     /// Choices that have nothing to do with the order of steps.
     pub chance: Dice,
+    pub slowness: Slowness,
     /// When the exchange comes up again, while it is down.
     pub start_at: u64,
     /// Lives of the exchange so far: seeds its random numbers.
@@ -160,6 +162,7 @@ impl<'p> Machine<'p> {
             exchange: None,
             shadow: None,
             chance: dice("chance"),
+            slowness: Slowness::new(Speed::default(), dice("pauses")),
             start_at: plan.start,
             lives_begun: 0,
             doom: None,
@@ -221,6 +224,7 @@ impl<'p> Machine<'p> {
             // A start takes its time.
             self.end_what_is_due();
         }
+        self.pause();
         if self.now >= self.supervisor_at {
             self.supervisor_at = self.now + SUPERVISOR;
             self.supervise();
@@ -245,6 +249,7 @@ impl<'p> Machine<'p> {
 
     /// The checks that follow each round.
     pub(super) fn after_round(&mut self) {
+        self.count_link_drops();
         // Only a leader changes the mode, and what followers read of a node may come back from another one.
         if self.node.is_none() {
             self.fail_halfway();
@@ -262,7 +267,8 @@ impl<'p> Machine<'p> {
     /// The next time at which something is due, beside the looks.
     pub(super) fn wake(&self) -> u64 {
         let start = if self.is_down() { self.start_at } else { u64::MAX };
-        self.endings.iter().map(|(time, _)| *time).fold(start, u64::min)
+        let busy = self.exchange.as_ref().and_then(|exchange| exchange.busy_until(self.now));
+        self.endings.iter().map(|(time, _)| *time).chain(busy).fold(start, u64::min)
     }
 
     pub(super) fn is_down(&self) -> bool {
@@ -278,6 +284,7 @@ impl<'p> Machine<'p> {
     /// No more faults; if it is down, it comes up.
     pub(super) fn heal(&mut self) {
         self.is_healing = true;
+        self.set_speed(Speed::default());
         for (_, ending) in std::mem::take(&mut self.endings) {
             self.end(ending);
         }
@@ -360,7 +367,10 @@ impl<'p> Machine<'p> {
     pub(super) fn tell(&mut self, happening: Happening) {
         let Some(observer) = &mut self.observer else { return };
         observer.on(&happening, Nanos(self.now));
-        self.note(|_| format!("{happening:?}"));
+        // A slow machine would fill the history with these.
+        if !matches!(happening, Happening::Behind { .. }) {
+            self.note(|_| format!("{happening:?}"));
+        }
     }
 
     /// Shows the observer what passed the exchange's ports.

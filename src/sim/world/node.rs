@@ -52,7 +52,7 @@ impl Node {
         Node {
             id: cluster.node,
             addresses: *cluster.own(),
-            tuning: plan.tuning,
+            tuning: Tuning { same_timeouts: plan.same_timeouts, ..Tuning::default() },
             skew_ns: dice.below(plan.skew_ns),
             dice,
             clock_error_ns: 0,

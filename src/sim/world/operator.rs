@@ -22,6 +22,7 @@ pub(super) fn config(plan: &Plan, incarnation: u8) -> Config {
         .unwrap_or_else(|error| panic!("the world's configuration: {error}"));
     config.segment_bytes = plan.segment_bytes;
     config.reports_kept = Some(plan.reports_kept);
+    config.audit.seals = true;
     config
 }
 

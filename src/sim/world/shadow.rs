@@ -5,6 +5,7 @@ use super::snapshots::Follows;
 use crate::Dice;
 use crate::plan::{Feature, MS};
 use rialto_base::agent::Agent;
+use rialto_base::limits::Limit;
 use rialto_base::types::Nanos;
 use rialto_replay::applier::NoExchange;
 use rialto_replay::shadow::{Shadow, ShadowError};
@@ -27,8 +28,7 @@ impl Machine<'_> {
         let every_ns = self.chance.magnitude(100 * MS, 3_000 * MS);
         let (every_ns, every_commands) = self.cadence(every_ns);
         match Shadow::open(self.host.shadow_storage(), &exchange.facts.day, every_ns) {
-            Ok((mut shadow, _)) => {
-                every_commands.into_iter().for_each(|every| shadow.set_every_commands(every));
+            Ok((shadow, _)) => {
                 self.follows = Follows::new(every_commands, shadow.written());
                 self.shadow = Some(shadow);
             }
@@ -39,13 +39,13 @@ impl Machine<'_> {
         }
     }
 
-    /// After how long a snapshot is due, of what was drawn for it, and after how many commands where not
-    /// after a million. In half of the seeds few are enough, in half of those nothing else is.
+    /// After how long a snapshot is due, of what was drawn for it, and after how many commands if the seed
+    /// has lowered that limit. In half of those seeds nothing else makes one due.
     fn cadence(&self, every_ns: u64) -> (u64, Option<u64>) {
-        let mut dice = Dice::new(self.plan.seed, "cadence");
-        let commands = dice.magnitude(200, 2_000);
-        let (few, alone) = (dice.percent(50), dice.percent(50));
-        (if few && alone { NEVER_NS } else { every_ns }, few.then_some(commands))
+        let commands = Limit::SnapshotCommands.get();
+        let few = commands < Limit::SnapshotCommands.product();
+        let alone = Dice::new(self.plan.seed, "cadence").percent(50);
+        (if few && alone { NEVER_NS } else { every_ns }, few.then_some(commands as u64))
     }
 
     /// It is dead.

@@ -7,7 +7,6 @@ use super::clock::ProcessClock;
 use super::exchange::{Death, Exchange};
 use super::node::End;
 use super::{MS, Machine};
-use crate::plan::Feature;
 use crate::{Happening, When};
 use rialto_base::clock::Clock;
 use rialto_base::types::*;
@@ -79,7 +78,7 @@ impl Machine<'_> {
                 let admin = admin.map(|(service, admin)| service.at(port(admin.listen)));
                 let mut exchange = Exchange::new(assembly, &self.placement, clock, self.wall_ns);
                 admin.into_iter().for_each(|admin| exchange.add_thread(Box::new(admin)));
-                if self.plan.has(Feature::Pack) {
+                if self.config.pack {
                     exchange.add_thread(Box::new(Packer::new(&exchange.day, || {})));
                 }
                 self.serve(exchange, took);

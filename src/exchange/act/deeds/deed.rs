@@ -46,6 +46,10 @@ macro_rules! deeds {
             /// Bytes of every deed.
             pub const BYTES: usize = 80;
 
+            /// The first byte of each kind of deed, and its name.
+            #[doc(hidden)]
+            pub const KINDS: &'static [(u8, &'static str)] = &[$(($number, stringify!($name))),*];
+
             /// The deed; `None` for bytes that [`Deed::pack`] does not make.
             #[inline(never)]
             pub fn open(&self) -> Option<Deed> {

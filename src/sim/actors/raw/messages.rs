@@ -135,7 +135,9 @@ impl RawClient {
     fn flood(&mut self, token: SessionName) {
         let query = [b'Q'];
         let many = [&query[..]; 100];
-        for blocks in std::iter::repeat_n(100, 10).chain(std::iter::repeat_n(1, 40)) {
+        // Just beyond the limit, or so far that it is reached although the venue applies some meanwhile.
+        let full = self.dice.pick(&[10, 10, 25]);
+        for blocks in std::iter::repeat_n(100, full).chain(std::iter::repeat_n(1, 40)) {
             self.put(token, self.next, &many[..blocks]);
             self.next += blocks as u64;
         }

@@ -10,9 +10,10 @@ use crate::observe::upstream::{Challenges, PassedOver};
 use crate::observe::{Deaf, Faults};
 use rialto_base::types::*;
 use rialto_exchange::act::Deed;
-use rialto_exchange::command::{Command, Login, Logoff, MessageHead, SessionDown, Verdict};
+use rialto_exchange::command::{
+    Command, Login, Logoff, MessageBody, MessageHead, SessionDown, Verdict,
+};
 use rialto_exchange::event::{Event, EventBody};
-use rialto_exchange::genesis::Genesis;
 
 /// The rule of everything that stands in the log for a client.
 const UNSENT: &str = "a command that no client sent";
@@ -59,6 +60,7 @@ impl DayWatch {
                 self.intake.sequenced(seq, head, faults);
                 self.judge_window((seq, time), head, faults);
                 self.judge_order(seq, head, made, faults);
+                self.judge_late((seq, time), head, body, faults);
                 self.judge_passed_over(seq, head, made, faults);
                 match self.upstream.check_message(head, body, origin) {
                     Err(what) => faults.add(UNSENT, format!("command {seq}: {what}")),
@@ -90,9 +92,6 @@ impl DayWatch {
                 self.judge_down_again(seq, time, m, faults);
             }
             Command::Act(bytes) => self.acts.sequenced(seq, *bytes, faults),
-            Command::Genesis(bytes) => {
-                Genesis::decode(bytes).iter().for_each(|day| self.begin(day))
-            }
             _ => {}
         }
         for event in made {
@@ -301,6 +300,33 @@ impl DayWatch {
         }
     }
 
+    /// Only new orders and replaces are refused as late, and only by a venue that was behind.
+    fn judge_late(
+        &self,
+        (seq, time): (u64, Nanos),
+        head: &MessageHead,
+        body: &MessageBody,
+        faults: &mut Faults,
+    ) {
+        if head.verdict != Verdict::LATE {
+            return;
+        }
+        let adds_risk = matches!(
+            body,
+            MessageBody::Enter(_) | MessageBody::EnterWith(..) | MessageBody::Replace(_)
+        );
+        let was_behind = |wait_ns| {
+            !self.clocks_agree
+                || faults.excused(Nanos(head.received.0.saturating_sub(wait_ns)), time)
+        };
+        if !adds_risk || !self.wait_max_ns.is_some_and(was_behind) {
+            faults.add(
+                "a message was called late without cause",
+                format!("command {seq}: {head:?} {body:?}"),
+            );
+        }
+    }
+
     /// One token per block that was sequenced; the verdict says whether there was one.
     fn judge_verdict(
         &mut self,
@@ -320,7 +346,8 @@ impl DayWatch {
             faults.add("a flood reached the log", format!("command {seq}: {head:?}"));
         }
         let expected = if taken.there { expected } else { Verdict::Throttled };
-        if head.verdict != expected as u8 {
+        let is_late = head.verdict == Verdict::LATE && expected == Verdict::Ok;
+        if head.verdict != expected as u8 && !is_late {
             let what = format!("command {seq}: expected {expected:?}, got {head:?}");
             faults.add("a block has the wrong verdict", what);
         }

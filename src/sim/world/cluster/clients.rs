@@ -4,10 +4,11 @@
 
 use super::ledger::Ledger;
 use super::{Checked, MS, SECOND, ensure};
-use crate::actors::kinds::{RUSH_BURST, Rush, vary};
-use crate::actors::{SharedOffice, instructions};
+use crate::actors::kinds::{CARRIED, RUSH_BURST, Rush, lasting, vary};
+use crate::actors::{Cancels, SharedOffice, instructions};
 use crate::observe::public::Public;
 use crate::plan::cluster::{BROKERS, ClusterPlan, SYMBOL};
+use crate::plan::keys::traded_symbols;
 use crate::{Dice, GROUP_A, GROUP_B, broker_host, key, subscriber_host, user};
 use rialto_base::types::*;
 use rialto_base::wire::ouch::{Instructions, Notice, Outbound, Response};
@@ -35,6 +36,9 @@ pub(super) struct Trader {
     /// The symbol, if it uses the further kinds of orders.
     varies: Option<SymbolSpec>,
     rush: Rush,
+    /// It leaves many orders to the next day.
+    carries: bool,
+    pub cancels: Cancels,
     name: SessionName,
     next_report: u64,
     own: OwnOrders,
@@ -62,9 +66,10 @@ impl Trader {
         let mut dice = Dice::new(plan.seed, &format!("broker {slot}"));
         let mut config = BrokerConfig::new(user(slot), key(slot), venue.gateways());
         dice.shuffle(&mut config.gateways);
-        config.cancel_on_disconnect = slot == 0 || dice.percent(50);
+        let carries = plan.features.carries() && slot == 2;
+        config.cancel_on_disconnect = slot == 0 || dice.percent(50) && !carries;
         config.dead_time_ms = if slot == 0 { 1_000 } else { dice.pick(&[0, 1_000, 2_000]) };
-        config.packet_mac = dice.percent(30);
+        config.packet_mac = dice.percent(30) || plan.requires_mac;
         config.keep_unsettled = dice.percent(70);
         config.seed = Some(dice.draw());
         let address =
@@ -77,7 +82,9 @@ impl Trader {
             office,
             key: key(slot),
             has_controls: plan.acts,
-            varies: (plan.trading && slot > 0).then_some(venue.symbols[0]),
+            varies: (plan.trading && slot > 0).then(|| traded_symbols(venue)[0]),
+            carries,
+            cancels: Cancels::default(),
             rush: if plan.trading && slot == 1 { Rush::waiting() } else { Rush::default() },
             name: SessionName::BLANK,
             next_report: 1,
@@ -168,6 +175,7 @@ impl Trader {
                 }
             }
             BrokerEvent::Settled(Settled { sequence, by, .. }) => {
+                self.cancels.settle(sequence, by);
                 match (by, self.unsettled.remove(&sequence)) {
                     (SettledBy::Report | SettledBy::Applied, _) => {
                         ledger.check_applied(self.name, sequence)?;
@@ -221,13 +229,19 @@ impl Trader {
                 }
             }
             self.act_at = now.plus(MS);
+        } else if self.carries && resting < CARRIED && self.broker.unsettled() < 100 {
+            let symbol = Symbol::new(SYMBOL).expect("a short name");
+            for _ in 0..self.dice.between(1, 16) {
+                let price = Price(self.dice.between(800, 890) as u32 * 100);
+                self.send(NewOrder::limit(Side::Buy, symbol, Quantity(1), price), lasting(), "L");
+            }
         } else if self.broker.unsettled() < 100 {
             (0..self.dice.between(1, if self.slot == 0 { 12 } else { 3 }))
                 .for_each(|_| self.enter(now));
             let oldest = self.own.live().map(|order| order.urn).min();
             if let Some(urn) = oldest.filter(|_| self.slot > 0 && resting > 20) {
                 // Not taken when the window is full: the order rests longer.
-                let _ = self.broker.cancel(urn, Quantity(0));
+                self.cancels.sent(self.broker.cancel(urn, Quantity(0)).ok());
             }
         }
     }

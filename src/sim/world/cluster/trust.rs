@@ -39,6 +39,15 @@ impl World<'_, Cluster> {
         ensure!(ahead <= TOLERANCE_NS, "the log has the time of a wrong clock", "{ahead} ns ahead");
         // Not the time of EndOfDay: hours follow the trusted time, and a leader's stamps may lag it by the tolerance.
         let Some(began) = self.cast.ledger.ended_day_began else { return Ok(()) };
+        if let Some(night) = self.plan.night {
+            let early = night.ends.saturating_sub(self.now + self.cast.plan.skew_ns);
+            ensure!(
+                early == 0 && began.0 < night.ends + TOLERANCE_NS,
+                "a day ends early",
+                "by {early} ns"
+            );
+            return Ok(());
+        }
         let length = self.now.saturating_sub(began.0);
         let is_due = (1..=(length + self.cast.plan.skew_ns) / SECOND)
             .contains(&self.cast.plan.trial_day_seconds);

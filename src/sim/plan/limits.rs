@@ -1,0 +1,74 @@
+//! The limits that a seed lowers, so that its small venue reaches them.
+
+use super::{Feature, Features};
+use crate::Dice;
+use rialto_base::limits::{Limit, Limits};
+
+/// With the feature `small-limits`, this share of the limits is lowered. A low one can keep the venue from reaching another.
+const LOWERED_PERCENT: u64 = 60;
+
+/// The values that a seed may give a limit.
+enum Values {
+    /// Only the product's: a protocol or a stored format has it, or the manual promises it.
+    Fixed,
+    Between(u64, u64),
+    PowersOfTwo(u64, u64),
+}
+
+/// A round takes 60 us on average, and the observers allow 60 ms. So the batches of the order path must carry the longest burst,
+/// 4,000 messages, in some 500 rounds.
+fn values(limit: Limit) -> Values {
+    use Limit::*;
+    use Values::*;
+    match limit {
+        SealPiece | LoginFailures | Uncommitted | Jump | ReplayRequests | RaftEntryBytes => Fixed,
+        RepairClients => Fixed,
+        ArchiveGroupsInRow | EgressTimed | ReplayPackets | BustParts | FetchGaps => Between(1, 2),
+        ArchiveSteps | OverloadGroups | QueriesKept => Between(2, 4),
+        AdminAnswersKept => Between(1, 2),
+        EgressAsks | RepairPorts | RaftApplyBatch | RaftInFlight | FetchWaiting => Between(1, 8),
+        ArchiveGroupBytes => Between(1_024, 8_192),
+        PrepareStepBytes | PackedBlockBytes | ReadPieceBytes => PowersOfTwo(4_096, 16_384),
+        PackedShapes | PackedSample | FollowerLooks | LookAheadOrders => Between(2, 16),
+        FeedIndexSpan => PowersOfTwo(128, 512),
+        ReportStride | SpilledEvents | SealAtStop => Between(2, 64),
+        ShadowBatch | SnapshotterBatch | SealBatch | IdentitiesBatch => Between(4, 64),
+        SnapshotCommands => Between(200, 2_000),
+        SnapshotPieceBytes | GenesisRecordBytes => Between(64, 4_096),
+        SealIntervalMs => Between(300, 3_000),
+        GatewayRingSlots | AskRingSlots => PowersOfTwo(16, 64),
+        TimerRingSlots => PowersOfTwo(4, 16),
+        RingBatch | OwnBatch | FetchAppendBatch => Between(8, 32),
+        EngineBatch | EgressBatch | PublisherBatch => Between(16, 64),
+        ResenderBatch | RepairBatch | AdminBatch => Between(16, 128),
+        DeadlineGroup => PowersOfTwo(1, 2),
+        RaftSlots => PowersOfTwo(64, 1_024),
+        FetchChunks => Between(16, 32),
+    }
+}
+
+/// The limits of `seed`.
+pub(super) fn draw(seed: u64, features: Features) -> Limits {
+    Limit::ALL.into_iter().fold(Limits::PRODUCT, |limits, limit| {
+        // Each has its own stream, so a further limit changes no other.
+        let mut dice = Dice::new(seed, limit.name());
+        let is_lowered = features.has(Feature::SmallLimits) && dice.percent(LOWERED_PERCENT);
+        // A Raft file of the product's size would take most of a seed's time.
+        if !is_lowered && limit != Limit::RaftSlots {
+            return limits;
+        }
+        let value = match values(limit) {
+            Values::Fixed => return limits,
+            Values::Between(low, high) => dice.magnitude(low, high),
+            Values::PowersOfTwo(low, high) => low << dice.between(0, (high / low).ilog2().into()),
+        };
+        limits.with(limit, value as usize)
+    })
+}
+
+/// Those of `limits` that are not the product's, for the history.
+pub(crate) fn describe(limits: &Limits) -> String {
+    let lowered = Limit::ALL.into_iter().filter(|limit| limits.get(*limit) != limit.product());
+    Vec::from_iter(lowered.map(|limit| format!("{} {}", limit.name(), limits.get(limit))))
+        .join(", ")
+}

@@ -1,0 +1,77 @@
+//! A machine that is slow: its threads need time for each message, its link has a rate and a queue, and its host pauses.
+//!
+//! The observers are told while the machine is behind, because no promise of a time holds then.
+
+use super::{MS, Machine};
+use crate::plan::Speed;
+use crate::{Dice, Happening};
+
+/// A thread that has not been idle for so long is behind.
+const BEHIND_NS: u64 = 2 * MS;
+
+/// The speed that a machine has now, and its next pause.
+pub(super) struct Slowness {
+    pub speed: Speed,
+    dice: Dice,
+    pause_at: u64,
+}
+
+impl Slowness {
+    pub(super) fn new(speed: Speed, dice: Dice) -> Slowness {
+        Slowness { speed, dice, pause_at: 0 }
+    }
+}
+
+impl Machine<'_> {
+    /// From now on.
+    pub(super) fn set_speed(&mut self, speed: Speed) {
+        self.slowness.speed = speed;
+        self.network.set_uplink(self.config.feed.interface, speed.link);
+    }
+
+    /// The thread `index` has handled `messages` in one cycle, and begins the next one when that time has passed.
+    pub(super) fn spend_time(&mut self, index: usize, messages: u64) {
+        let (now, message_ns) = (self.now, self.slowness.speed.message_ns);
+        let is_slow = message_ns > 0 && index < self.archiver_thread();
+        let Some(exchange) = self.exchange.as_mut().filter(|_| is_slow) else { return };
+        let ns = messages * message_ns;
+        if exchange.occupy(index, now, ns) >= BEHIND_NS {
+            self.tell(Happening::Behind { ns });
+        }
+    }
+
+    /// Stops all threads, if a pause is due.
+    pub(super) fn pause(&mut self) {
+        let Slowness { speed, dice, pause_at } = &mut self.slowness;
+        if speed.pause_ns_max == 0 || self.now < *pause_at {
+            return;
+        }
+        let ns = dice.magnitude(MS, speed.pause_ns_max);
+        let until = self.now + ns;
+        *pause_at = until + dice.below(4 * speed.pause_ns_max);
+        self.exchange.iter_mut().for_each(|exchange| drop(exchange.freeze(None, until)));
+        self.node.iter_mut().for_each(|node| node.frozen_until = node.frozen_until.max(until));
+        self.counts.pauses += 1;
+        self.tell(Happening::Behind { ns });
+    }
+
+    /// Counts what the machine's own link has dropped. The venue does not notice that.
+    pub(super) fn count_link_drops(&mut self) {
+        let Some(link) = self.slowness.speed.link else { return };
+        let config = &self.config;
+        let members = config.cluster.iter().map(|cluster| cluster.own());
+        let others = members.flat_map(|own| [own.raft, own.peer]);
+        let others = Vec::from_iter(others.chain(config.admin.as_ref().map(|admin| admin.listen)));
+        let drops = self.network.take_uplink_drops(config.feed.interface);
+        for &(from, count) in drops.iter().filter(|(from, _)| !others.contains(from)) {
+            match from {
+                _ if from == config.gateway.listen => self.counts.reports_dropped += count,
+                _ if from == config.feed.repair => self.counts.repairs_dropped += count,
+                _ => self.counts.feed_dropped += count,
+            }
+        }
+        if !drops.is_empty() {
+            self.tell(Happening::Behind { ns: link.queue_ns });
+        }
+    }
+}
