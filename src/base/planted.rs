@@ -74,6 +74,10 @@ bugs! {
         CarriedShowsAll: "closing: an iceberg goes to the next day without its peak",
         SessionDownEarly: "timer: a session is dead after half its dead time",
         ReportBeforeFeed: "egress: a report does not wait for its public message",
+        OldIndexShifted: "repair: the index keeps the wrong positions when a span of messages becomes old",
+        OneDeadlineGroup: "egress: only the first group of sessions is served when its deadlines come",
+        LateCancel: "gateway: an overloaded venue refuses cancels too",
+        SealPieceCutShort: "sealer: after a start, seal 2 continues from the hash of a piece that is not complete",
         TestWithoutReference: "rules: the last close becomes no reference price where only the price test needs one",
     }
     /// Those that the world of a cluster must find.

@@ -4,6 +4,7 @@
 //! 9 MB. Repair keeps one index, and each snapshot stores one. Must not know events or packets.
 
 use rialto_base::limits::Limit;
+use rialto_base::planted::{self, Bug};
 
 /// Messages between two noted positions: at most 63 messages (and the events between them that say
 /// nothing on the feed) are read past, some 5 us.
@@ -78,7 +79,8 @@ impl FeedIndex {
             Limit::FeedIndexSpan.count();
             let kept = (span.messages / span.stride) as usize;
             let (first, step) = (old as usize * kept, (span.stride / STRIDE) as usize);
-            (0..kept).for_each(|n| self.noted[first + n] = self.noted[first + n * step]);
+            let from = first + usize::from(planted::is(Bug::OldIndexShifted));
+            (0..kept).for_each(|n| self.noted[first + n] = self.noted[from + n * step]);
             self.noted.drain(first + kept..first + kept * step);
         }
     }

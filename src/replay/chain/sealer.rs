@@ -8,6 +8,7 @@ use super::{Hasher, Key, PUBLIC_KEYS_FILE, Progress, SEAL_FILE, Seal, SealState,
 use crate::guard::Voids;
 use rialto_base::agent::Agent;
 use rialto_base::limits::Limit;
+use rialto_base::planted::{self, Bug};
 use rialto_base::types::{Nanos, Seq};
 use rialto_exchange::command::kind;
 use rialto_exchange::genesis::{Link, SealFormat};
@@ -175,6 +176,10 @@ impl Sealer {
         }
         if hasher.progress() != stored {
             return Err("a command was changed after it was sealed".into());
+        }
+        if planted::is(Bug::SealPieceCutShort) {
+            hasher = Hasher::behind(Progress { whole: stored.hash, ..stored });
+            reader.seek_seq(Seq(hasher.commands() + 1))?;
         }
         Ok(Some((hasher, reader)))
     }

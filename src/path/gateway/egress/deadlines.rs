@@ -5,6 +5,7 @@
 //! know what is sent.
 
 use rialto_base::limits::Limit;
+use rialto_base::planted::{self, Bug};
 use rialto_base::types::Nanos;
 
 /// Sessions are looked at no more often than this; a heartbeat may be so much late, and a few cycles more where many
@@ -79,6 +80,9 @@ impl Deadlines {
         let from = self.scan.take()?;
         let skipped = from.saturating_sub(1) >> self.group_bits;
         for group in skipped..self.groups.len() {
+            if group > 0 && planted::is(Bug::OneDeadlineGroup) {
+                break;
+            }
             let deadline = &mut self.groups[group];
             if *deadline <= now {
                 let first = group << self.group_bits;

@@ -10,6 +10,7 @@ use crate::gateway::translate::{body_and_origin_of, body_of, with_body};
 use crate::gateway::{JUMP_MAX, UNCOMMITTED_MAX};
 use crate::sequencer::Commands;
 use rialto_base::limits::Limit;
+use rialto_base::planted::{self, Bug};
 use rialto_base::types::*;
 use rialto_base::wire::mold::{self, Blocks, Header};
 use rialto_exchange::command::{Command, Logoff, MessageBody, MessageHead, Verdict};
@@ -197,6 +198,7 @@ impl<C: Commands> IngressState<C> {
             body,
             MessageBody::Enter(_) | MessageBody::EnterWith(..) | MessageBody::Replace(_)
         );
+        let adds_risk = adds_risk || planted::is(Bug::LateCancel);
         let is_late = is_late && adds_risk && verdict == Verdict::Ok;
         match verdict {
             Verdict::Ok => self.counters.late_messages.add(is_late.into()),
