@@ -40,6 +40,13 @@ def describe(clone: Path, command: list[str]) -> dict[str, object]:
     }
 
 
+def name_commit(run: dict[str, object]) -> str:
+    """The source of a run of `describe`, for people."""
+    if not run["commit"]:
+        return "a tree without git"
+    return f"commit {str(run['commit'])[:8]}{' with uncommitted changes' if run['uncommitted_changes'] else ''}"
+
+
 def append(file: Path, run: dict[str, object]) -> None:
     """Keeps the newest `RUNS_MAX` runs."""
     lines = file.read_bytes().splitlines() if file.is_file() else []

@@ -112,7 +112,12 @@ def run_in_mirror(clone: Path, command: list[str]) -> int:
 
     began = time.monotonic()
     with tempfile.NamedTemporaryFile("r", prefix="rialto-steps-") as steps:
-        code = execute(command, cache, environment(clone, clone_target) | {"RIALTO_STEPS": steps.name})
+        for_records = {
+            "RIALTO_STEPS": steps.name,
+            "RIALTO_VERDICTS": str(cache.directory / "rialto-verdicts"),
+            "RIALTO_COMMIT": history.name_commit(run),
+        }
+        code = execute(command, cache, environment(clone, clone_target) | for_records)
         run |= {"exit_code": code, "seconds": round(time.monotonic() - began, 1), "steps": history.read_steps(steps)}
     try:
         written = mirror.differing(cache.mirror, source)

@@ -5,12 +5,13 @@ import os
 import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import asdict, replace
+from dataclasses import replace
 
 from cache import history
 from cache.run import is_in_mirror, run_in_mirror
 
 from . import prepare, programs, schedule
+from .memory import Memory
 from .suite import LOGS, REPOSITORY
 from .table import CI, GROUPS, QUICK
 
@@ -41,6 +42,9 @@ def main() -> int:
     parser.add_argument("--ci", action="store_true", help=f"one suite of each subject: {' '.join(CI)}, and each NAME")
     parser.add_argument("--release", action="store_true", help="build with the release profile, not incrementally")
     parser.add_argument("--prepare", action="store_true", help="install and build, and run nothing")
+    parser.add_argument(
+        "--skip-passed", action="store_true", help="skip what has passed with the same programs, files and options"
+    )
     parser.add_argument("--jobs", type=int, default=3, help="suites that run side by side (default: 3)")
     end = sys.argv.index("--") if "--" in sys.argv else len(sys.argv)
     given, arguments = parser.parse_args(sys.argv[1:end]), sys.argv[end + 1 :]
@@ -52,6 +56,8 @@ def main() -> int:
         parser.error(f"no suite is named {', '.join(unknown)}. The suites: {' '.join(SUITES)}")
     if arguments and len(given.names) != 1:
         parser.error("arguments after -- need exactly one NAME")
+    if arguments and given.skip_passed:
+        parser.error("arguments after -- have no verdict: leave out --skip-passed")
     if given.jobs < 1:
         parser.error("--jobs must be at least 1")
     suites = [s for s in SUITES.values() if (s.name in given.names if given.names else given.long or not s.long)]
@@ -78,7 +84,9 @@ def main() -> int:
                     "This host allows no namespaces: suites run one by one, and the ports of rialto.toml must be free."
                 )
             jobs = given.jobs if namespaces else 1
-            results = schedule.run(suites, schedule.Options(built, given.long, jobs, arguments, namespaces))
+            options = schedule.Options(built, given.long, jobs, arguments, namespaces, given.skip_passed)
+            memory = Memory(SUITES.values(), long=given.long, has_namespaces=bool(namespaces))
+            results = schedule.run(suites, options, memory)
             built.result()
     except prepare.Lacking as lacking:
         print(f"tests/run: {lacking}", file=sys.stderr)
@@ -88,11 +96,19 @@ def main() -> int:
 
     print(f"{'seconds':<13} {'build':>7} {'run':>7} {'CPU':>7}")
     for result in results:
-        verdict = f"FAILED: {result.fault}" if result.fault else "passed"
         times = (f"{seconds:7.0f}" for seconds in (result.build_seconds, result.seconds, result.cpu_seconds))
-        print(f"{result.name:<13} {' '.join(times)}  {verdict}")
-        history.note_step(**asdict(result))
+        print(f"{result.name:<13} {' '.join(times)}  {result.verdict()}")
+        if not result.earlier_pass:
+            history.note_step(
+                result.name,
+                result.fault,
+                build_seconds=result.build_seconds,
+                seconds=result.seconds,
+                cpu_seconds=result.cpu_seconds,
+            )
     print(f"{'(all)':<13} {time.monotonic() - began:15.0f}\nThe output of each suite is in {LOGS}.")
     failed = sum(result.fault is not None for result in results)
-    print(f"suites: {len(results) - failed} passed, {failed} failed")
+    skipped = sum(result.earlier_pass is not None for result in results)
+    earlier = f", {skipped} skipped because they passed earlier" if skipped else ""
+    print(f"suites: {len(results) - failed - skipped} passed, {failed} failed{earlier}")
     return 1 if failed else 0

@@ -15,6 +15,7 @@ from concurrent.futures import Future
 from dataclasses import dataclass
 from pathlib import Path
 
+from .memory import Memory
 from .suite import LOGS, REPOSITORY, SHARED, UNPRIVILEGED, VENV, Lane, Suite
 
 # After SIGINT a suite has this long to restore what it changed, such as a frozen disk.
@@ -31,6 +32,8 @@ class Options:
     arguments: list[str]
     namespaces: list[str]
     """The command that isolates a suite; empty if this host allows none."""
+    skips_passed: bool = False
+    """A suite that has passed with the same key does not run."""
 
 
 @dataclass(frozen=True)
@@ -42,6 +45,14 @@ class Result:
     """Without the build."""
     cpu_seconds: float
     """With the build."""
+    earlier_pass: str | None = None
+    """If the suite was skipped: when and on which commit it passed."""
+
+    def verdict(self) -> str:
+        """For people."""
+        if self.fault:
+            return f"FAILED: {self.fault}"
+        return f"skipped, {self.earlier_pass}" if self.earlier_pass else "passed"
 
 
 def namespaces() -> list[str]:
@@ -150,8 +161,12 @@ class Job:
         return Result(self.suite.name, fault, self.built - self.began, time.monotonic() - self.built, cpu_seconds)
 
 
+def has_programs(suite: Suite, options: Options) -> bool:
+    return not suite.programs or (options.built.done() and not options.built.exception())
+
+
 def may_start(suite: Suite, running: list[Job], waiting: list[Suite], options: Options) -> bool:
-    if suite.programs and (not options.built.done() or options.built.exception()):
+    if not has_programs(suite, options):
         return False
     if options.jobs == 1:
         return not running
@@ -165,10 +180,11 @@ def may_start(suite: Suite, running: list[Job], waiting: list[Suite], options: O
     return not lanes[suite.lane] and left <= {Lane.ALONE, Lane.IDLE}
 
 
-def run(suites: list[Suite], options: Options) -> list[Result]:
+def run(suites: list[Suite], options: Options, memory: Memory) -> list[Result]:
     """Runs all suites, also after a failure. A signal or a failed build ends those that run, and starts no more."""
     LOGS.mkdir(parents=True, exist_ok=True)
     waiting = sorted(suites, key=lambda suite: -suite.seconds)
+    to_look_up = list(waiting) if options.skips_passed else []
     running: list[Job] = []
     results: list[Result] = []
     signals: list[int] = []
@@ -179,9 +195,16 @@ def run(suites: list[Suite], options: Options) -> list[Result]:
             is_ending = bool(signals or (options.built.done() and options.built.exception()))
             if not running and (is_ending or not waiting):
                 break
-            for suite in list(waiting):
-                if not is_ending and may_start(suite, running, waiting, options):
+            for suite in [suite for suite in to_look_up if not is_ending and has_programs(suite, options)]:
+                to_look_up.remove(suite)
+                if earlier := memory.earlier_pass(suite):
                     waiting.remove(suite)
+                    results.append(Result(suite.name, None, 0, 0, 0, earlier))
+                    print(f"=== {suite.name}: {results[-1].verdict()}", flush=True)
+            for suite in list(waiting):
+                if not is_ending and suite not in to_look_up and may_start(suite, running, waiting, options):
+                    waiting.remove(suite)
+                    memory.begin(suite, is_whole=not options.arguments)
                     running.append(Job(suite, options))
                     print(f"--- {suite.name} starts", flush=True)
             time.sleep(0.1)
@@ -193,6 +216,7 @@ def run(suites: list[Suite], options: Options) -> list[Result]:
                 if result:
                     running.remove(job)
                     results.append(result)
+                    memory.end(job.suite, passed=not result.fault, is_whole=not options.arguments)
                 if result or job.suite.live or len(suites) == 1:
                     job.show()
                 if result:

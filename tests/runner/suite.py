@@ -53,6 +53,8 @@ class Suite:
     """It needs the recorded hour in ../shared/data."""
     long: bool = False
     """It runs only when it is named, or with --long."""
+    random: bool = False
+    """It draws new input in each run, so its pass is never remembered."""
     isolated: bool = True
     """It gets its own network, /dev/shm and process ids."""
     live: bool = False

@@ -65,7 +65,7 @@ GROUPS = {
         Suite("build", "adding the services does not compile rialto again; few dependencies; no warnings of rustdoc",
               "nice -n 19 pytest tests/suites/test_build.py", BACKGROUND, 60, release=True, isolated=False),
         Suite("cache", "a new clone compiles nothing; a stale, damaged, full or shared cache changes no result",
-              "pytest tests/suites/test_cache.py", BACKGROUND, 60, programs="", debian="git"),
+              "pytest tests/suites/test_cache*.py", BACKGROUND, 180, programs="", debian="git"),
         Suite("rust", "`cargo test`, without the tests of rust-root",
               f"cargo test -- {' '.join(f'--skip {name}' for name in NEED_ROOT.split())}", BACKGROUND, 150, programs="",
               build="cargo test --no-run", unprivileged=True, long=True),
@@ -97,7 +97,7 @@ GROUPS = {
         Suite("sim_cluster", "the same for clusters, with 150 seeds (--long: 3,000); the same trace for the same seed",
               "python3 tests/sim.py cluster", IDLE, 40),
         Suite("fresh", "2,000 new seeds of one machine and of a cluster; prints those that fail for tests/seeds.txt",
-              "nice -n 19 python3 tests/sim.py fresh", BACKGROUND, 1000, long=True),
+              "nice -n 19 python3 tests/sim.py fresh", BACKGROUND, 1000, long=True, random=True),
         Suite("sim_planted", "the simulator finds ten planted bugs of the cluster, and six of one machine; a venue shows that of keys",
               f"for bugs in '--cluster --bugs {SOME_CLUSTER_BUGS}' '--bugs {SOME_BUGS}'; do "
               "nice -n 19 target/planted/debug/rialto sim --jobs 2 $bugs; done; "

@@ -13,6 +13,14 @@ from harness import REPOSITORY, run, until
 from runner import schedule
 from runner.suite import Suite
 
+# One by one: a suite that names their directory depends on the files of all suites.
+RUNNER = [
+    REPOSITORY / "tests/cache",
+    REPOSITORY / "tests/cached",
+    REPOSITORY / "tests/run",
+    REPOSITORY / "tests/runner",
+    REPOSITORY / "tests/step",
+]
 MAIN = "fn main() {}\n"
 FILES = {
     ".gitignore": "/target\n",
@@ -99,7 +107,8 @@ def cache(tmp_path, monkeypatch):
 def clone(tmp_path, cache):
     path = tmp_path / "clone"
     (path / "tests").mkdir(parents=True)
-    run("cp", "-r", "cache", "cached", "runner", "run", path / "tests", cwd=REPOSITORY / "tests")
+    run("cp", "-r", *RUNNER, path / "tests")
+    run("cp", "-r", REPOSITORY / ".ci", path)
     for name, text in FILES.items():
         (path / name).parent.mkdir(parents=True, exist_ok=True)
         (path / name).write_text(text)
