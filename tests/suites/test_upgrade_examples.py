@@ -27,7 +27,7 @@ def node():
         yield venue.nodes[0]
 
 
-@pytest.mark.parametrize("commit", ["e519da3", "93ff9f6", "4e56e5f5", "493a9786"])
+@pytest.mark.parametrize("commit", ["e519da3", "93ff9f6", "4e56e5f5", "493a9786", "db94b3fb"])
 def test_the_rust_examples_of_every_release_compile_and_trade(commit, node, tmp_path):
     dependencies = {"rialto": {"default-features": False}, "rialto-client": {}, "af_xdp": {}}
     project = Project(tmp_path, TARGET / "suites/upgrade", dependencies)
