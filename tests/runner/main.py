@@ -13,7 +13,7 @@ from cache.run import is_in_mirror, run_in_mirror
 from . import prepare, programs, schedule
 from .memory import Memory
 from .suite import LOGS, REPOSITORY
-from .table import CI, GROUPS, QUICK
+from .table import CI, GROUPS, QUICK, RENAMED
 
 SUITES = {suite.name: suite for group in GROUPS.values() for suite in group}
 EPILOG = """Arguments after -- go to the suite: tests/run crash -- -k af_xdp.
@@ -51,6 +51,8 @@ def main() -> int:
     if given.list:
         print_list()
         return 0
+    former = [name for name in given.names if name in RENAMED]
+    given.names = [RENAMED.get(name, name) for name in given.names]
     given.names += QUICK * given.quick + list(CI) * given.ci
     if unknown := [name for name in given.names if name not in SUITES]:
         parser.error(f"no suite is named {', '.join(unknown)}. The suites: {' '.join(SUITES)}")
@@ -65,6 +67,8 @@ def main() -> int:
         suites = [replace(suite, release=False) for suite in suites]
     if not is_in_mirror():
         return run_in_mirror(REPOSITORY, [sys.executable, "tests/run", *sys.argv[1:]])
+    for name in former:
+        print(f"note: the suite {name} is now named {RENAMED[name]}: {SUITES[RENAMED[name]].shows}", file=sys.stderr)
 
     began = time.monotonic()
     try:

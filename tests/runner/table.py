@@ -29,6 +29,8 @@ CI = {
     "docs": "the manual",
 }
 """What `.ci/run` runs, with the subject of each. Of a subject's suites, take the one that fails most often."""
+RENAMED = {"rate": "volume"}
+"""Former names of suites, which scripts may still use."""
 # Programs from the cache come without the source of their dependencies. This downloads it.
 FETCH = "cargo tree --locked -p rialto >/dev/null"
 # From Rust 1.91 on, this shares its dependencies with the other builds.
@@ -113,8 +115,8 @@ GROUPS = {
     "Trading": [
         Suite("hour", "a recorded hour, then with 5% loss; over sockets and AF_XDP",
               "pytest tests/suites/test_demo.py::test_hour", seconds=120, root=True, recording=True),
-        Suite("rate", "43,000 orders/s in 100 symbols; over sockets and AF_XDP",
-              "pytest tests/suites/test_demo.py::test_rate", ALONE, 50, root=True),
+        Suite("volume", "offered 43,000 orders/s in 100 symbols, a venue answers all, and reports, feed and log agree; over sockets and AF_XDP; speed is not judged",
+              "pytest tests/suites/test_demo.py::test_volume", ALONE, 50, root=True),
         Suite("load", "rialto load finds losses and outages, also from another host; all readers take packed logs",
               "pytest tests/suites/test_load.py", seconds=60, debian="nftables", root=True),
         Suite("day", "a day with auctions, acts, packing, services and kills, on one machine and on three (--long: 20 times as many orders)",

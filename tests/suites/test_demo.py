@@ -59,7 +59,8 @@ def test_hour(loss):
 
 
 @pytest.mark.parametrize("path", PATHS)
-def test_rate(path):
+def test_volume(path):
+    """A slower venue passes too: it answers later. The demo fails only if an order has waited for 5 s."""
     seconds = 20 if LONG else 4
     figures = demo(f"{RATE} --seconds {seconds} --path {path}")
     assert figures["path"] == path
