@@ -59,6 +59,7 @@ bugs! {
         LoseTailHeartbeat: "publisher: no heartbeats at 1, 10 and 100 ms",
         DropFullPacket: "publisher: a packet that leaves because the next command does not fit is dropped",
         FeedChangesAtRestart: "publisher: messages sent again after a restart carry another time",
+        LongGenesisUnsent: "publisher: a start takes a feed that has sent nothing for one whose note was lost",
         NeighbourRepaired: "retransmitter: a request is answered with the message behind the one asked for",
         RepairCostsHalf: "retransmitter: an answer costs half its bytes",
         TransferTwice: "acts: a deposit with an id that was used is booked again",

@@ -95,6 +95,7 @@ struct PublishingCell {
     published: AtomicU64,
     /// `started` of the writing process that moves `published`. A process of an earlier release leaves both as they are.
     started: AtomicU64,
+    first_message: AtomicU64,
 }
 
 const _: () = {
@@ -347,6 +348,18 @@ impl Control {
         if event.0 > published.load(Ordering::Relaxed) {
             published.store(event.0, Ordering::Release);
         }
+    }
+
+    /// The message with which the feed begins, as long as this page counts none that has left. `None`: no start has set it.
+    #[doc(hidden)]
+    pub fn first_message(&self) -> Option<u64> {
+        Some(self.page().publishing.first_message.load(Ordering::Relaxed)).filter(|&n| n > 0)
+    }
+
+    /// Sets the [first message](Control::first_message), during a start. Panics when opened read-only.
+    #[doc(hidden)]
+    pub fn set_first_message(&self, message: u64) {
+        self.page_mut().publishing.first_message.store(message, Ordering::Relaxed);
     }
 
     /// Groups archived, segments prepared, hot segments unlinked, in this run and earlier ones.

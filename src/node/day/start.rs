@@ -127,6 +127,10 @@ impl Node {
             }
             written => written,
         };
+        if control.written(LogIndex::Command).seq == last {
+            // The day is new: it has only Genesis.
+            control.set_first_message(1);
+        }
         // The disk has all of it: whatever memory loses from here on, the day is not begun under the same
         // names again.
         if control.archived(LogIndex::Command).seq < last {

@@ -32,6 +32,7 @@ pub use progress::Stage;
 pub use released::Released;
 
 use progress::{Place, Progress};
+use released::Note;
 use rialto_base::agent::Agent;
 use rialto_base::counters::counters;
 use rialto_base::limits::{Bound, Limit};
@@ -46,7 +47,7 @@ use standby::Recent;
 use std::net::SocketAddrV4;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
-use tail::{Tail, first_resent};
+use tail::{Tail, first_to_send};
 
 /// Messages sent again after a restart or a take-over: more than can be under way between the last number that
 /// was noted and the wire. About 40 kB.
@@ -220,33 +221,32 @@ impl<P: Port> Publisher<P> {
 
     /// After a restart, once the event log is recovered and its committed mark stands where it did:
     /// goes on with the first message that may not have left, but at least [`RESENT_MESSAGES`]
-    /// before the last. In a new day that is message 1. Returns the number of that message. The event log
+    /// before the last. In a new day that is message 1. If it is not known what has left, only those last
+    /// messages are sent. Returns the number of the first one. The event log
     /// says the same bytes under the same number again, and readers drop what they have.
     /// Cold: reads the log's tail, further back only when
     /// the last messages are far apart or the publisher was far behind. Checks what it reads: behind a
     /// snapshot nobody has. Err: a record of it is damaged.
     pub fn resume(&mut self) -> Result<u64, ReadError> {
-        let noted = self.released.get();
+        let note = self.released.note();
+        let (first, highest) = self.seek_message(|highest| first_to_send(note, highest))?;
         // A number above all there are is of another day, or damaged.
-        let known = |highest| if noted <= highest { noted } else { 0 };
-        let (wanted, highest) = self.seek_message(|tail| match known(tail.highest) {
-            0 => tail.first_without_note(),
-            noted => first_resent(tail.highest).min(noted + 1),
-        })?;
+        if note == Note::Lost || self.released.get() > highest {
+            self.released.begin_with(first);
+        }
         self.config.midnight.0 += planted::is(Bug::FeedChangesAtRestart) as u64;
-        self.released.set(known(highest).max(self.left));
-        Ok(wanted)
+        Ok(first)
     }
 
-    /// Makes a message the next one: the one that `choose` names. Returns its number, and that of the log's last message.
-    fn seek_message(&mut self, choose: impl Fn(&Tail) -> u64) -> Result<(u64, u64), ReadError> {
+    /// Makes a message the next one: the one that `choose` names when it is given the log's last. Returns both numbers.
+    fn seek_message(&mut self, choose: impl Fn(u64) -> u64) -> Result<(u64, u64), ReadError> {
         let control = self.log.control();
         let last = control.map_or(Seq(0), |c| c.committed(LogIndex::Event).seq);
         let mut back = 4 * RESENT_MESSAGES;
         let (wanted, highest) = loop {
             let start = Seq(last.0.saturating_sub(back).max(1));
             let tail = Tail::read(&mut self.reader, start, last)?;
-            let wanted = choose(&tail);
+            let wanted = choose(tail.highest);
             if start.0 == 1 || tail.reaches_back_to(wanted) {
                 self.reader.seek_seq(start)?;
                 break (wanted, tail.highest);

@@ -6,6 +6,7 @@
 //! had all of it, is for whoever ends the day. Must not know messages.
 
 use super::progress::Place;
+use rialto_base::planted::{self, Bug};
 use rialto_base::types::{Nanos, Seq};
 use rialto_store::Control;
 use std::sync::Arc;
@@ -17,6 +18,17 @@ use std::sync::atomic::{AtomicU64, Ordering};
 pub struct Released {
     left: Inner,
     end: Arc<End>,
+}
+
+/// What a start knows of how far the feed has left.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Note {
+    /// The message with this number has left.
+    Sent(u64),
+    /// No packet has left since the day began, or since a start found the note lost. The lines must begin with `first`.
+    NothingSent { first: u64 },
+    /// The note was lost with the machine's memory.
+    Lost,
 }
 
 /// Times of this run and turn, 0 = not yet.
@@ -58,6 +70,28 @@ impl Released {
         self.cell().load(Ordering::Acquire)
     }
 
+    /// What earlier runs, or the leader, have noted.
+    pub(super) fn note(&self) -> Note {
+        let first = self.page().and_then(Control::first_message);
+        match (self.get(), first) {
+            (0, Some(first)) if !planted::is(Bug::LongGenesisUnsent) => Note::NothingSent { first },
+            (0, _) => Note::Lost,
+            (last, _) => Note::Sent(last),
+        }
+    }
+
+    /// Replaces a lost note: nothing is sent, and the lines must begin with `first`. Only during a start.
+    pub(super) fn begin_with(&self, first: u64) {
+        if let Some(control) = self.page() {
+            control.set_first_message(first);
+        }
+        self.set(0);
+    }
+
+    fn page(&self) -> Option<&Control> {
+        if let Inner::Page(control, _) = &self.left { Some(control) } else { None }
+    }
+
     /// When this run said the end of session first: every message of the day had left by then.
     #[inline]
     pub fn end_said(&self) -> Option<Nanos> {
@@ -72,7 +106,7 @@ impl Released {
 
     /// The end of session left. Only the publisher calls it.
     pub(super) fn say_end(&self, now: Nanos) {
-        note(&self.end.said, now);
+        set_once(&self.end.said, now);
     }
 
     /// A new turn has to say the end again. Only the publisher calls it.
@@ -83,7 +117,7 @@ impl Released {
 
     /// Repair knows every message of the day. Only the retransmitter calls it.
     pub fn can_repair_end(&self, now: Nanos) {
-        note(&self.end.repairable, now);
+        set_once(&self.end.repairable, now);
     }
 
     /// The leader's feed has left up to `feed_number`. For a node whose front is silent, from any thread. The number
@@ -112,7 +146,7 @@ impl Released {
 
     /// Messages up to `feed`, and no more, have left.
     #[inline]
-    pub(super) fn set(&self, feed: u64) {
+    fn set(&self, feed: u64) {
         // Release: repair that sees the number also sees the event log as far.
         self.cell().store(feed, Ordering::Release);
     }
@@ -123,7 +157,7 @@ fn time(cell: &AtomicU64) -> Option<Nanos> {
 }
 
 /// Only the first time counts.
-fn note(cell: &AtomicU64, now: Nanos) {
+fn set_once(cell: &AtomicU64, now: Nanos) {
     if cell.load(Ordering::Relaxed) == 0 {
         cell.store(now.0.max(1), Ordering::Release);
     }

@@ -3,7 +3,8 @@
 //! Consumes the event log as far as the leader's feed has left; keeps the last [`RESENT_MESSAGES`] messages in
 //! memory. They may lie hours apart in the log, so a take-over does not read them again. Must not know who leads.
 
-use super::tail::first_resent;
+use super::released::Note;
+use super::tail::{first_resent, first_to_send};
 use super::{Heartbeat, Publisher, RESENT_MESSAGES, before_command, last_read, with_message};
 use rialto_base::planted::{self, Bug};
 use rialto_base::types::{Nanos, Seq};
@@ -33,15 +34,18 @@ impl Recent {
 
 impl<P: Port> Publisher<P> {
     /// Instead of [`Publisher::resume`] for a front that starts silent: goes to [`RESENT_MESSAGES`] before the released
-    /// number, or before the end of the log if that is nearer. If no number is known, it goes where `resume` would.
+    /// number, or before the end of the log if that is nearer. Without such a number, it goes where `resume` would.
     /// Cost and errors are the same.
     pub fn start_silent(&mut self) -> Result<(), ReadError> {
-        let released = self.released.get();
+        let note = self.released.note();
         self.recent = Some(Recent::new());
-        self.seek_message(|tail| match released {
-            0 => tail.first_without_note(),
-            released => first_resent(released.min(tail.highest)),
+        let (first, _) = self.seek_message(|highest| match note {
+            Note::Sent(last) => first_resent(last.min(highest)),
+            _ => first_to_send(note, highest),
         })?;
+        if note == Note::Lost {
+            self.released.begin_with(first);
+        }
         Ok(())
     }
 

@@ -2,7 +2,8 @@
 //!
 //! Consumes a range of records; produces their feed numbers. Must not know packets or lines.
 
-use super::{RESENT_MESSAGES, before_command};
+use super::RESENT_MESSAGES;
+use super::released::Note;
 use rialto_base::types::Seq;
 use rialto_exchange::event::EventHead;
 use rialto_store::{ReadError, Reader};
@@ -12,8 +13,6 @@ use rialto_store::{ReadError, Reader};
 pub(super) struct Tail {
     lowest: u64,
     pub(super) highest: u64,
-    /// The last message that Genesis has made: it announces the symbols, and the orders from the day before.
-    last_of_genesis: u64,
 }
 
 impl Tail {
@@ -29,9 +28,6 @@ impl Tail {
                     tail.lowest = head.feed;
                 }
                 tail.highest = head.feed;
-                if before_command(record.seq, &head) == Seq(0) {
-                    tail.last_of_genesis = head.feed;
-                }
             }
             if record.seq >= to {
                 break;
@@ -44,13 +40,15 @@ impl Tail {
     pub(super) fn reaches_back_to(&self, message: u64) -> bool {
         self.highest > 0 && self.lowest <= message
     }
+}
 
-    /// The first message to send if nobody has noted how far the feed has left. That is so after a power cut, and in a new
-    /// day: Genesis is applied before the publisher starts. If the last [`RESENT_MESSAGES`] include one of Genesis, it is
-    /// message 1. Otherwise it is the first of them.
-    pub(super) fn first_without_note(&self) -> u64 {
-        let first = first_resent(self.highest);
-        if first <= self.last_of_genesis { 1 } else { first }
+/// The first message to send from a log whose last one is `highest`: the first that may not have left, or an earlier one.
+pub(super) fn first_to_send(note: Note, highest: u64) -> u64 {
+    let repeated = first_resent(highest);
+    match note {
+        Note::Sent(last) => repeated.min(last.saturating_add(1)),
+        Note::NothingSent { first } => repeated.min(first),
+        Note::Lost => repeated,
     }
 }
 

@@ -8,7 +8,7 @@ mod commands;
 use super::acts::{self, Acts};
 use super::estate::{self, Estate};
 use super::fairness::{self, Fairness};
-use super::feed::{FeedPath, FeedWatch, Note};
+use super::feed::{FeedPath, FeedWatch};
 use super::given_up::GivenUp;
 use super::grants::Grants;
 use super::hours::Hours;
@@ -46,7 +46,6 @@ pub struct DayWatch {
     /// The day that was given up for it.
     pub after: Option<GivenUp>,
     disk: bool,
-    hot_on_disk: bool,
     grants: Grants,
     /// What came to the admin port.
     pub acts: Acts,
@@ -139,7 +138,6 @@ impl DayWatch {
             dir,
             after: None,
             disk: scene.disk,
-            hot_on_disk: scene.hot_on_disk,
             grants,
             acts: Acts::default(),
             clocks_agree: scene.clocks_agree,
@@ -222,12 +220,7 @@ impl DayWatch {
         self.windows.iter_mut().for_each(Window::restart);
         self.sessions.iter_mut().for_each(|s| s.up(now));
         if let Some(feed) = &mut self.feed {
-            let note = match (self.power_lost, self.hot_on_disk) {
-                (false, _) => Note::Kept,
-                (true, false) => Note::Lost,
-                (true, true) => Note::Older,
-            };
-            feed.excuse(now, note);
+            feed.excuse(now, self.power_lost);
         }
         self.power_lost = false;
     }

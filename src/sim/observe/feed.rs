@@ -1,7 +1,12 @@
 //! The feed, seen from outside: what left on the lines and as repair under which number.
 //!
 //! Consumes the events of the log that say something on the feed, and the datagrams of publisher and
-//! retransmitter; produces what contradicts.
+//! retransmitter; produces what contradicts the promises of feed.md:
+//!
+//! - Each line carries every message, and skips none. Only a power cut may keep messages off the lines, and not the last ones.
+//! - A start repeats the last messages. Unless the power was cut, it repeats no more of those that had left.
+//! - A packet ends with a whole command, unless that command does not fit into one packet.
+//! - Repair sends a message only when both lines have sent it, or a later one.
 
 use super::bytes::{self, packet};
 use super::live::Live;
@@ -10,12 +15,13 @@ use super::stream::{Stream, hex};
 use super::{Faults, Sent};
 use rialto_base::types::*;
 use rialto_exchange::event::{Event, EventBody};
-use std::ops::RangeInclusive;
+use rialto_path::publisher::RESENT_MESSAGES;
 
 /// Longest packet.
 const PACKET_BYTES: usize = 1_400;
-/// Messages that are sent again after a start, at least.
-const RESENT: u64 = 1_024;
+/// Bytes of a packet before its messages, and of a message's length.
+const HEAD_BYTES: usize = 20;
+const LENGTH_BYTES: usize = 2;
 /// Count of an end of session.
 const END: u16 = 0xFFFF;
 /// A message was heard of within so long: the world runs so much longer when all is healed.
@@ -38,17 +44,6 @@ pub enum FeedPath {
     Repair,
 }
 
-/// What a start finds of the venue's note of how far the feed has left.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Note {
-    /// As it was: only the process ended.
-    Kept,
-    /// It went with the machine's memory.
-    Lost,
-    /// Any earlier state that had reached the disk before a power cut. The venue then repeats from there.
-    Older,
-}
-
 /// The feed of a day.
 pub struct FeedWatch {
     name: [u8; 10],
@@ -56,14 +51,12 @@ pub struct FeedWatch {
     pub messages: Stream,
     /// Command of each message.
     commands: Vec<u64>,
-    /// Which messages left on A, on B.
-    left: [Vec<bool>; 2],
-    /// The last message of which the venue knows that it left on A, on B.
-    noted: [u64; 2],
-    /// A note that has survived a power cut may be ahead of `noted`, up to this message.
-    noted_at_most: u64,
-    /// Messages up to this one may come by repair alone: after a power cut the publisher repeats only the last ones.
-    unrepeated: u64,
+    /// The highest message that has left on A, on B.
+    left: [u64; 2],
+    /// The same since the last power cut: the venue must know that it has left.
+    known_left: [u64; 2],
+    /// The lines may skip messages up to this one, because of a power cut.
+    skippable: u64,
     /// When each message left last.
     left_at: Vec<Nanos>,
     rhythm: [Rhythm; 2],
@@ -72,8 +65,8 @@ pub struct FeedWatch {
     half: Option<(usize, Vec<u8>)>,
     /// The line that had the last datagram first.
     first_on: Option<usize>,
-    /// First messages that may leave next, after a start.
-    resumes: Vec<RangeInclusive<u64>>,
+    /// From a start until its first messages leave: the last message that it need not repeat.
+    unrepeated: Option<u64>,
     quiet: bool,
     ended: bool,
     /// Since when each line owes the end of session.
@@ -93,16 +86,15 @@ impl FeedWatch {
             name: name.0,
             messages: Stream::default(),
             commands: Vec::new(),
-            left: Default::default(),
-            noted: [0; 2],
-            noted_at_most: 0,
-            unrepeated: 0,
+            left: [0; 2],
+            known_left: [0; 2],
+            skippable: 0,
             left_at: Vec::new(),
             rhythm: [Rhythm::of("publisher"), Rhythm::of("publisher")],
             beats: Default::default(),
             half: None,
             first_on: None,
-            resumes: Vec::new(),
+            unrepeated: None,
             quiet: false,
             ended: false,
             end_owed: [None; 2],
@@ -167,27 +159,17 @@ impl FeedWatch {
                     sent.at,
                 );
             }
-            let command = self.commands.get((number as usize).wrapping_sub(1)).copied();
+            let command = self.command_of(number);
             if disk && command.is_some_and(|c| c > sent.archived) {
                 let (command, archived) = (command.unwrap_or(0), sent.archived);
                 let what =
                     format!("{path:?}: message {number} of command {command}, archived {archived}");
                 faults.at("something left before its commit", what, sent.at);
             }
-            let line = match path {
-                FeedPath::A => &mut self.left[0],
-                FeedPath::B => &mut self.left[1],
-                FeedPath::Repair => {
-                    self.repaired_before_all(number, sent, faults);
-                    continue;
-                }
-            };
             let at = (number as usize).wrapping_sub(1);
-            if at < 1 << 28 {
-                if line.len() <= at {
-                    line.resize(at + 1, false);
-                }
-                line[at] = true;
+            if path == FeedPath::Repair {
+                self.repaired_before_all(number, sent, faults);
+            } else if at < 1 << 28 {
                 if self.left_at.len() <= at {
                     self.left_at.resize(at + 1, sent.at);
                 }
@@ -244,36 +226,52 @@ impl FeedWatch {
         }
     }
 
-    /// A packet of a line: a heartbeat is not behind what left, no command is split over two packets
-    /// unless it fills one, and after a start the last messages come again (feed.md).
+    /// A packet of a line with `count` messages. Without messages, `first` is the number of the next one.
     fn on_line(&mut self, line: usize, first: u64, count: u64, sent: &Sent, faults: &mut Faults) {
-        let name = ["A", "B"][line];
+        let (name, left) = (["A", "B"][line], self.left[line]);
         self.on_pair(line, sent, faults);
+        if first > left.max(self.skippable) + 1 {
+            let what = format!("line {name}: {first} follows {left}");
+            faults.at("a feed message never left", what, sent.at);
+        }
         if count == 0 {
-            let left = self.left[line].len() as u64;
             if first <= left {
                 let what = format!("line {name} says next {first}, message {left} had left");
                 faults.at("a heartbeat is behind what left", what, sent.at);
             }
             return;
         }
-        let may = std::mem::take(&mut self.resumes);
-        if !may.is_empty() && !may.iter().any(|range| range.contains(&first)) {
-            let what = format!("line {name}: {first} is the first, {may:?} may be");
-            faults.at("the feed goes on elsewhere after a start", what, sent.at);
+        if let Some(unrepeated) = self.unrepeated.take() {
+            let promised = before_repeated(self.repairable()) + 1..=unrepeated + 1;
+            if !promised.contains(&first) {
+                let what = format!("line {name}: {first} is the first, {promised:?} may be");
+                faults.at("the feed goes on elsewhere after a start", what, sent.at);
+            }
         }
-        self.live[line].left(first, first + count - 1);
-        self.noted[line] = self.noted[line].max(first + count - 1);
-        let command = |number: u64| self.commands.get((number as usize).wrapping_sub(1)).copied();
-        let (last, next) = (command(first + count - 1), command(first + count));
-        let room = self
-            .messages
-            .get(first + count)
-            .is_some_and(|message| sent.bytes.len() + 2 + message.len() <= PACKET_BYTES);
-        if last.is_some() && last == next && (command(first) != last || room) {
-            let what = format!("line {name}: {count} messages from {first}, command {last:?}");
+        let last = first + count - 1;
+        self.live[line].left(first, last);
+        self.left[line] = left.max(last);
+        self.known_left[line] = self.known_left[line].max(last);
+        if let Some(command) = self.command_of(last)
+            && self.command_of(last + 1) == Some(command)
+            && self.fits_a_packet(command)
+        {
+            let what = format!("line {name}: {count} messages from {first}, command {command}");
             faults.at("a command is split over two packets", what, sent.at);
         }
+    }
+
+    fn command_of(&self, message: u64) -> Option<u64> {
+        self.commands.get((message as usize).wrapping_sub(1)).copied()
+    }
+
+    /// True if one packet has room for all messages of `command`.
+    fn fits_a_packet(&self, command: u64) -> bool {
+        let first = self.commands.partition_point(|&other| other < command) as u64 + 1;
+        let numbers = (first..).take_while(|&number| self.command_of(number) == Some(command));
+        let messages = numbers.filter_map(|number| self.messages.get(number));
+        let bytes: usize = messages.map(|message| LENGTH_BYTES + message.len()).sum();
+        HEAD_BYTES + bytes <= PACKET_BYTES
     }
 
     /// True for this feed's name.
@@ -281,10 +279,9 @@ impl FeedWatch {
         *session == self.name
     }
 
-    /// Last message that can be repaired: the venue knows that it left on both lines. After a power cut it does not know
-    /// that of its last messages until it has sent them again (feed.md).
+    /// Last message that repair must have: it has left on both lines since the last power cut.
     pub fn repairable(&self) -> u64 {
-        self.noted[0].min(self.noted[1])
+        self.known_left[0].min(self.known_left[1])
     }
 
     /// The message that a subscriber who is at `last` of `session` should have heard long ago.
@@ -305,21 +302,18 @@ impl FeedWatch {
 
     /// Nobody hears a message privately before it left for all, or all have seen that it is missing.
     fn repaired_before_all(&self, number: u64, sent: &Sent, faults: &mut Faults) {
-        let at = (number as usize).wrapping_sub(1);
-        let is_missed = number <= self.unrepeated.min(self.repairable());
-        if !is_missed && !self.left.iter().all(|line| line.get(at) == Some(&true)) {
+        if self.left.iter().any(|&left| left < number) {
             let what = format!("message {number} had not left on both lines");
             faults.at("repaired before it left", what, sent.at);
         }
     }
 
-    /// Everything is over: each message left on both lines.
+    /// Everything is over: both lines have sent the last message.
     pub fn finish(&self, faults: &mut Faults) {
-        for (line, name) in self.left.iter().zip(["A", "B"]) {
-            let told = self.messages.told() as usize;
-            let missing = (self.unrepeated as usize..told).find(|&at| line.get(at) != Some(&true));
-            if let Some(at) = missing {
-                let what = format!("line {name}: message {} of {told} never left", at + 1);
+        let told = self.messages.told();
+        for (left, name) in self.left.into_iter().zip(["A", "B"]) {
+            if left < told {
+                let what = format!("line {name}: message {} of {told} never left", left + 1);
                 faults.add("a feed message never left", what);
             }
         }
@@ -388,29 +382,11 @@ impl FeedWatch {
     }
 
     /// The exchange was away: silence until now is nobody's fault.
-    pub fn excuse(&mut self, now: Nanos, note: Note) {
-        let told = self.messages.told();
-        let resent = (told + 1).saturating_sub(RESENT).max(1);
-        let of_genesis = self.commands.partition_point(|command| *command == self.commands[0]);
-        let without_note = if resent <= of_genesis as u64 { 1 } else { resent };
-        let at_most = self.noted_at_most.max(self.repairable());
-        let (earliest, latest) = match note {
-            Note::Kept => (resent.min(self.repairable() + 1), resent.min(at_most + 1)),
-            Note::Lost => (without_note, without_note),
-            Note::Older => {
-                self.noted_at_most = at_most;
-                (1, resent)
-            }
-        };
-        // Ranges of earlier starts stay while nothing was sent: a start notes where it begins.
-        self.resumes.push(earliest..=latest);
-        if note != Note::Kept {
-            self.unrepeated = latest - 1;
-            self.noted = self.noted.map(|noted| noted.min(earliest - 1));
-        } else if self.repairable() == 0 {
-            // The venue cannot tell a note of 0 from a lost one.
-            self.resumes.push(without_note..=without_note);
-            self.unrepeated = self.unrepeated.max(without_note - 1);
+    pub fn excuse(&mut self, now: Nanos, power_lost: bool) {
+        let unrepeated = before_repeated(self.messages.told());
+        self.unrepeated = Some(unrepeated);
+        if power_lost {
+            (self.skippable, self.known_left) = (unrepeated, [0; 2]);
         }
         (self.half, self.first_on) = (None, None);
         self.beats.iter_mut().for_each(Beats::restart);
@@ -423,6 +399,11 @@ impl FeedWatch {
             rhythm.excuse(now);
         }
     }
+}
+
+/// The last message before those that a start repeats, if the log ends with message `last`. 0 = none.
+fn before_repeated(last: u64) -> u64 {
+    last.saturating_sub(RESENT_MESSAGES)
 }
 
 #[cfg(test)]
@@ -445,63 +426,57 @@ mod tests {
         faults.found.iter().map(|fault| fault.rule).collect()
     }
 
-    /// Sends messages on both lines, and returns the last one that can be repaired.
-    fn send(feed: &mut FeedWatch, first: u64, count: u64) -> u64 {
-        let sent =
-            Sent { at: Nanos(0), local: REPAIR, peer: GROUP_A, bytes: Vec::new(), archived: 0 };
-        (0..2).for_each(|line| feed.on_line(line, first, count, &sent, &mut Faults::default()));
-        feed.repairable()
-    }
-
-    #[test]
-    fn a_note_that_survives_a_power_cut_is_uncertain_until_the_feed_has_passed_it() {
+    /// A feed with messages of one byte, so many for each command.
+    fn feed_of(commands: impl IntoIterator<Item = u64>) -> FeedWatch {
         let mut feed = FeedWatch::new(Alpha(*b"RIALTOA002"));
-        let tell = |feed: &mut FeedWatch, count| {
-            (0..count).for_each(|_| feed.messages.tell(vec![b'S']).unwrap());
-        };
-        tell(&mut feed, RESENT + 5);
-        send(&mut feed, 1, RESENT + 5);
-        feed.excuse(Nanos(0), Note::Older);
-        send(&mut feed, 6, 10);
-        tell(&mut feed, 100);
-        feed.excuse(Nanos(0), Note::Kept);
-        assert_eq!(feed.resumes, [16..=106]);
-
-        let last = send(&mut feed, 106, RESENT);
-        tell(&mut feed, 2 * RESENT);
-        feed.excuse(Nanos(0), Note::Kept);
-        assert_eq!(feed.resumes, [last + 1..=last + 1]);
-    }
-
-    #[test]
-    fn after_a_power_cut_the_last_messages_are_repairable_when_they_have_left_again() {
-        let mut feed = FeedWatch::new(Alpha(*b"RIALTOA002"));
-        (0..RESENT + 5).for_each(|_| feed.messages.tell(vec![b'S']).unwrap());
-        assert_eq!(send(&mut feed, 1, RESENT + 5), RESENT + 5);
-        feed.excuse(Nanos(0), Note::Kept);
-        assert_eq!(feed.repairable(), RESENT + 5, "a crash keeps the note");
-        feed.excuse(Nanos(0), Note::Lost);
-        assert_eq!(feed.repairable(), 5);
-        assert_eq!(send(&mut feed, 6, 10), 15);
-        (0..100).for_each(|_| feed.messages.tell(vec![b'S']).unwrap());
-        feed.excuse(Nanos(0), Note::Kept);
-        assert_eq!(feed.resumes, [16..=16], "a crash in the repetition: it goes on from the note");
-    }
-
-    #[test]
-    fn a_start_without_a_note_sends_the_messages_of_genesis_whole_or_not_at_all() {
-        let mut feed = FeedWatch::new(Alpha(*b"RIALTOA002"));
-        let tell = |feed: &mut FeedWatch, command, count| {
+        for (count, command) in commands.into_iter().zip(1..) {
             (0..count).for_each(|_| feed.messages.tell(vec![b'S']).unwrap());
             feed.commands.extend((0..count).map(|_| command));
-        };
-        tell(&mut feed, 1, 10);
-        tell(&mut feed, 2, RESENT - 1);
-        feed.excuse(Nanos(0), Note::Lost);
-        assert_eq!(feed.resumes, [1..=1]);
-        tell(&mut feed, 3, 1);
-        feed.excuse(Nanos(0), Note::Kept);
-        assert_eq!(feed.resumes, [1..=1, 1..=1, 11..=11], "no packet has left since the power cut");
+        }
+        feed
+    }
+
+    /// Sends a packet on both lines; the rules that it breaks.
+    fn send(feed: &mut FeedWatch, first: u64, count: u64) -> Vec<&'static str> {
+        let sent =
+            Sent { at: Nanos(0), local: REPAIR, peer: GROUP_A, bytes: Vec::new(), archived: 0 };
+        let mut faults = Faults::default();
+        let lines = if feed.first_on == Some(0) { [1, 0] } else { [0, 1] };
+        lines.into_iter().for_each(|line| feed.on_line(line, first, count, &sent, &mut faults));
+        let mut rules: Vec<_> = faults.found.iter().map(|fault| fault.rule).collect();
+        rules.dedup();
+        rules
+    }
+
+    #[test]
+    fn a_start_repeats_the_last_messages_and_skips_older_ones_only_after_a_power_cut() {
+        let (skips, elsewhere) =
+            ("a feed message never left", "the feed goes on elsewhere after a start");
+        let (all, repeated) = (3 * RESENT_MESSAGES, 2 * RESENT_MESSAGES + 1);
+        for (left, power_lost, first, broken) in [
+            (0, false, 1, None),
+            (0, false, repeated, Some(skips)),
+            (5, false, 6, None),
+            (5, false, 7, Some(skips)),
+            (all, false, repeated, None),
+            (all, false, repeated + 1, Some(elsewhere)),
+            (all, false, repeated - 1, Some(elsewhere)),
+            (5, true, repeated, None),
+            (all, true, 1, None),
+            (all, true, repeated + 1, Some(elsewhere)),
+        ] {
+            let mut feed = feed_of((0..all).map(|_| 1));
+            send(&mut feed, 1, left);
+            feed.excuse(Nanos(0), power_lost);
+            let case = format!("{left} had left, power lost: {power_lost}, from {first}");
+            assert_eq!(send(&mut feed, first, 1), Vec::from_iter(broken), "{case}");
+        }
+    }
+
+    #[test]
+    fn only_a_command_that_is_longer_than_a_packet_may_be_split() {
+        assert_eq!(send(&mut feed_of([1, 460]), 1, 2), ["a command is split over two packets"]);
+        assert_eq!(send(&mut feed_of([1, 461]), 1, 2), [""; 0]);
     }
 
     #[test]

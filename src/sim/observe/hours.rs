@@ -360,7 +360,6 @@ mod tests {
     fn hours(length_s: Option<u64>) -> Hours {
         let scene = Scene {
             disk: false,
-            hot_on_disk: false,
             keys: Vec::new(),
             admin: None,
             rate: (1, 1),

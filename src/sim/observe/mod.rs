@@ -253,7 +253,6 @@ impl Observers {
                 wait_ns: rialto_path::timer::end_wait_ns(auctions),
             }),
             repair_rate: config.feed.repair_bytes_per_second,
-            hot_on_disk: plan.has(Feature::HotOnDisk),
             reports_kept: plan.reports_in_memory(),
         };
         Observers {

@@ -19,8 +19,6 @@ pub struct Calls {
 pub struct Scene {
     /// Level disk.
     pub disk: bool,
-    /// The hot tier is on a disk, so a power cut may leave an older state of it.
-    pub hot_on_disk: bool,
     /// Login keys by slot.
     pub keys: Vec<[u8; 32]>,
     /// The admin port, if there is one.

@@ -447,25 +447,45 @@ fn a_restart_goes_on_where_it_was_with_the_same_bytes() {
     );
 }
 
-/// Genesis is applied before the publisher starts, and may make more messages than a restart repeats.
+/// Starts a publisher on the note in the rig's control page, alone or as a node of a cluster.
+fn started(rig: &Rig, is_silent: bool) -> (Publisher<Tap>, Tap, Released) {
+    let page = rig.log().control().unwrap().clone();
+    let (tap, released) = (Tap::default(), Released::in_page(page, 0));
+    let mut publisher =
+        Publisher::new(publisher_config(), tap.clone(), None, rig.log(), released.clone()).unwrap();
+    if is_silent {
+        publisher.start_silent().unwrap();
+        while publisher.follow_silently().unwrap() > 0 {}
+    } else {
+        publisher.resume().unwrap();
+    }
+    (publisher, tap, released)
+}
+
+/// A page without a first message is new after a power cut, or is one of 0.5.0.
 #[test]
-fn a_new_day_begins_with_message_1_however_long_its_genesis() {
-    let mut rig = Rig::new(12);
-    rig.open(3_000);
-    rig.trade();
-    for is_silent in [false, true] {
-        let (mut publisher, tap, _) = tapped(&rig, false);
+fn a_crash_before_the_first_packet_keeps_no_message_off_the_lines() {
+    for (is_new_day, is_silent) in [(true, false), (true, true), (false, false), (false, true)] {
+        let mut rig = Rig::new(12);
+        rig.open(3_000);
+        let mut skipped = rig.said.len() - RESENT_MESSAGES as usize;
+        if is_new_day {
+            rig.log().control().unwrap().set_first_message(1);
+            skipped = 0;
+        }
+        drop(started(&rig, is_silent));
+        rig.adds(2 * RESENT_MESSAGES as usize);
+
+        let (mut publisher, tap, released) = started(&rig, is_silent);
+        assert_eq!(released.get(), 0, "repair must wait for the lines");
         if is_silent {
-            publisher.start_silent().unwrap();
-            while publisher.follow_silently().unwrap() > 0 {}
             publisher.take_over(rig.now);
-        } else {
-            publisher.resume().unwrap();
         }
         while publisher.duty_cycle(rig.now) > 0 {}
         let sent = by_number(&both_lines(tap.take(), false));
-        assert_eq!(sent.keys().next(), Some(&1), "silent: {is_silent}");
-        assert!(sent.into_values().eq(rig.said.iter().cloned()), "silent: {is_silent}");
+        let case = format!("new day: {is_new_day}, silent: {is_silent}");
+        assert_eq!(sent.keys().next(), Some(&(skipped as u64 + 1)), "{case}");
+        assert!(sent.into_values().eq(rig.said[skipped..].iter().cloned()), "{case}");
     }
 }
 
