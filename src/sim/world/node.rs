@@ -11,8 +11,11 @@ use rialto_base::clock::Clock;
 use rialto_base::types::Nanos;
 use rialto_control::config::{Config, MemberConfig};
 use rialto_net::AnyPort;
+use rialto_node::StartError;
+use rialto_node::cluster::home::Force;
 use rialto_node::cluster::{self, Report, Shared, Stop, Tuning};
 use rialto_node::topology::{Joined, Joining};
+use rialto_store::StoreError;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 
@@ -137,6 +140,8 @@ impl Machine<'_> {
         let ports =
             cluster::Ports { raft: port(node.addresses.raft), peer: port(node.addresses.peer) };
         let (clock, tuning) = (node.clock.clone(), node.tuning);
+        let has_force = |machine: &Self| Force::waits(machine.host.outside(), &machine.config.data);
+        let had_force = has_force(self);
         let opened = self.guarded(|machine| {
             let files = (machine.host.storage(), &*machine.host.hot());
             Joining::open(&machine.config, clock, files, ports, tuning)
@@ -144,6 +149,15 @@ impl Machine<'_> {
         self.stall_joining();
         match opened {
             Some(Ok(joining)) => self.as_node().joining = Some(Box::new(joining)),
+            // Only the cast knows whether the node had a reason.
+            Some(Err(error @ StartError::Store(StoreError::NotALog { .. })))
+                if had_force && !has_force(self) =>
+            {
+                self.host.kill();
+                self.note(|_| format!("start refused: {error}"));
+                self.start_at = now + 100 * MS;
+                self.as_node().end = Some(End::RefusesForce(error.to_string()));
+            }
             Some(Err(error)) => {
                 self.host.kill();
                 self.refused(error);

@@ -5,7 +5,6 @@
 
 use super::clock::ProcessClock;
 use super::exchange::{Death, Exchange};
-use super::node::End;
 use super::{MS, Machine};
 use crate::{Happening, When};
 use rialto_base::clock::Clock;
@@ -180,10 +179,6 @@ impl Machine<'_> {
                 self.tell(Happening::MemoryLost { day: day.clone(), stands_before });
             }
             StartError::BetweenDays { .. } => {}
-            // Only the cast knows whether the node had a reason.
-            _ if error.to_string().contains("since `rialto cluster force`") => {
-                self.as_node().end = Some(End::RefusesForce(error.to_string()));
-            }
             _ if self.host.is_troubled() && is_of_storage(&error) => {
                 self.counts.starts_put_off += 1;
             }
