@@ -287,6 +287,11 @@ pub trait Observer {
     /// A datagram passed a port of the exchange, in order.
     fn on_datagram(&mut self, _tap: &Tap<'_>, _now: Nanos) {}
 
+    /// An agent has run one cycle. `is_idle`: it had nothing to do, so it has read all that is committed. The datagrams of its
+    /// thread's cycle are shown afterwards.
+    #[doc(hidden)]
+    fn on_cycle(&mut self, _agent: &'static str, _is_idle: bool, _now: Nanos) {}
+
     /// Something happened at `now`.
     fn on(&mut self, happening: &Happening, now: Nanos);
 

@@ -18,7 +18,8 @@ use super::notes::Notes;
 use super::polls::Polls;
 use super::rate::Buckets;
 use super::refusals::Refusals;
-use super::repairs::Repairs;
+use super::repairs::{self, Repairs};
+use super::replays;
 use super::scene::Scene;
 use super::session::SessionWatch;
 use super::upstream::{Challenges, Taken, Upstream};
@@ -79,8 +80,10 @@ pub struct DayWatch {
     arrived: Vec<(u64, MessageHead)>,
     /// The last SessionDown of each session: generation and time.
     downs: Vec<Option<(u32, Nanos)>>,
-    /// Datagrams that the gateway received at the last times.
+    /// How many bursts of datagrams the gateway received at each of the last times. A burst is what one cycle receives.
     bursts: VecDeque<(Nanos, usize)>,
+    /// The gateway's next datagram begins a burst.
+    is_new_burst: bool,
     /// By session: the last numbers that were passed over, and when their successor was received.
     passed_over: Vec<(Nanos, std::ops::Range<u64>)>,
     repairs: Repairs,
@@ -88,8 +91,8 @@ pub struct DayWatch {
     /// `gateway.wait_max_ms`.
     wait_max_ns: Option<u64>,
     intake: Intake,
-    /// Requests for reports or repair that were taken from a port and not looked at yet.
-    requests: VecDeque<Request>,
+    /// What the agents that send again did, and was not looked at yet.
+    requests: VecDeque<(Nanos, Recovery)>,
     /// Messages of bound clients, the same.
     taken: VecDeque<Taken>,
     /// The exchange stopped then, and was not up again.
@@ -106,12 +109,16 @@ pub struct DayWatch {
     starts: Vec<u64>,
 }
 
-/// A datagram of 20 bytes that asks for something again, perhaps with a MAC.
-struct Request {
-    at: Nanos,
-    from: SocketAddrV4,
-    bytes: Box<[u8]>,
-    repair: bool,
+/// What an agent that sends reports or feed messages again has done.
+enum Recovery {
+    /// The gateway took a request for reports: 20 bytes, perhaps with a MAC.
+    ReplayAsked(SocketAddrV4, Box<[u8]>),
+    /// The repair service took a request.
+    RepairAsked(SocketAddrV4, Box<[u8]>),
+    /// The resender had nothing to do: it can find every report that has left.
+    ReplayCaughtUp,
+    /// The same of the repair service.
+    RepairCaughtUp,
 }
 
 /// So many messages in two seconds are within every rate that a session has had today.
@@ -160,6 +167,7 @@ impl DayWatch {
             arrived: Vec::new(),
             downs: vec![None; slots],
             bursts: VecDeque::new(),
+            is_new_burst: true,
             passed_over: vec![(Nanos(0), 0..0); slots],
             repairs: Repairs::new(scene.repair_rate),
             reports_kept: scene.reports_kept,
@@ -215,7 +223,7 @@ impl DayWatch {
         self.hours.up(now);
         self.tokens = vec![Buckets::default(); self.grants.slots()];
         self.refusals.up();
-        self.repairs.up(now);
+        self.repairs.up();
         self.intake.up();
         self.windows.iter_mut().for_each(Window::restart);
         self.sessions.iter_mut().for_each(|s| s.up(now));
@@ -225,23 +233,34 @@ impl DayWatch {
         self.power_lost = false;
     }
 
+    /// An agent has run one cycle.
+    pub fn cycled(&mut self, agent: &str, is_idle: bool, at: Nanos) {
+        self.is_new_burst = true;
+        match (is_idle, agent) {
+            (true, replays::AGENT) => self.requests.push_back((at, Recovery::ReplayCaughtUp)),
+            (true, repairs::AGENT) => self.requests.push_back((at, Recovery::RepairCaughtUp)),
+            _ => {}
+        }
+    }
+
     /// The gateway received a datagram.
     pub fn received(&mut self, from: SocketAddrV4, bytes: &[u8], at: Nanos) {
+        let is_new = std::mem::take(&mut self.is_new_burst);
         match self.bursts.back_mut() {
-            Some((last, count)) if *last == at => *count += 1,
+            Some((last, count)) if *last == at => *count += usize::from(is_new),
             _ => self.bursts.push_back((at, 1)),
         }
         self.upstream.received(from, bytes, at);
         self.refusals.received(from, bytes, at);
         if matches!(bytes.len(), 20 | 28) {
-            self.requests.push_back(Request { at, from, bytes: bytes.into(), repair: false });
+            self.requests.push_back((at, Recovery::ReplayAsked(from, bytes.into())));
         }
     }
 
     /// The repair service received a datagram.
     pub fn asked(&mut self, from: SocketAddrV4, bytes: &[u8], at: Nanos) {
         if bytes.len() == 20 {
-            self.requests.push_back(Request { at, from, bytes: bytes.into(), repair: true });
+            self.requests.push_back((at, Recovery::RepairAsked(from, bytes.into())));
         }
     }
 
@@ -250,17 +269,24 @@ impl DayWatch {
         if self.sessions.is_empty() {
             return;
         }
-        while let Some(request) = self.requests.front()
-            && request.at <= until
-            && let Some(Request { at, from, bytes, repair }) = self.requests.pop_front()
+        while self.requests.front().is_some_and(|(at, _)| *at <= until)
+            && let Some((at, done)) = self.requests.pop_front()
         {
-            match (&self.feed, super::bytes::packet(&bytes[..20])) {
-                (Some(feed), Some((head, _))) if repair => {
-                    if feed.is_named(&head.session) {
-                        self.repairs.asked(from, &head, feed.repairable(), at);
+            match (done, &self.feed) {
+                (Recovery::ReplayAsked(from, bytes), _) => {
+                    self.sessions.iter_mut().for_each(|s| s.asked(from, &bytes, at));
+                }
+                (Recovery::ReplayCaughtUp, _) => {
+                    self.sessions.iter_mut().for_each(SessionWatch::resender_caught_up);
+                }
+                (Recovery::RepairAsked(from, bytes), Some(feed)) => {
+                    let head = super::bytes::packet(&bytes).map(|(head, _)| head);
+                    if let Some(head) = head.filter(|head| feed.is_named(&head.session)) {
+                        self.repairs.asked(from, &head, at);
                     }
                 }
-                _ => self.sessions.iter_mut().for_each(|s| s.asked(from, &bytes, at)),
+                (Recovery::RepairCaughtUp, Some(feed)) => self.repairs.caught_up(feed.repairable()),
+                (_, None) => {}
             }
         }
         while let Some(taken) = self.taken.front()

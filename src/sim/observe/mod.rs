@@ -379,6 +379,12 @@ impl Observer for Observers {
         }
     }
 
+    fn on_cycle(&mut self, agent: &'static str, is_idle: bool, now: Nanos) {
+        if let Some(day) = self.day() {
+            day.cycled(agent, is_idle, now);
+        }
+    }
+
     fn on_datagram(&mut self, tap: &Tap<'_>, now: Nanos) {
         debug_assert_eq!(*tap.local.ip(), EXCHANGE);
         if !tap.sent {

@@ -1,15 +1,12 @@
 //! Polls of egress: what of the log left in which, and whose time had come in it.
 //!
 //! Consumes the reports that left live and who was sent something that the clock, not an event, brings
-//! (heartbeat, K, an end); answers when something of a later command left, unless that poll had served as
-//! many sessions as one poll serves: whoever else was due waits for the next. One instant of the
-//! simulation is one poll.
+//! (heartbeat, K, an end); answers when something of a later command left, unless that poll served another
+//! session: a poll need not serve all that are due (session.md 11). One instant of the simulation is one poll.
 
 use rialto_base::types::Nanos;
 use std::collections::VecDeque;
 
-/// Sessions that one poll serves, where they are few (egress.rs).
-const SERVED_MAX: u32 = 2;
 /// Polls remembered: K is judged a few milliseconds after it was due.
 const POLLS_MAX: usize = 256;
 /// Commands remembered whose reports left.
@@ -49,19 +46,17 @@ impl Polls {
         }
     }
 
-    /// When the first report of a command behind this one left; `None` also when that poll had no turn
-    /// left for `slot`.
+    /// When the first report of a command behind this one left; `None` also when that poll served another
+    /// session than `slot`.
     pub fn left_after(&self, command: u64, slot: usize) -> Option<Nanos> {
         let first = self.left.partition_point(|left| left.0 <= command);
         let at = self.left.get(first)?.1;
-        (!self.were_taken(slot, at)).then_some(at)
+        (!self.served_another(slot, at)).then_some(at)
     }
 
-    /// True when the turns of the poll at `at` were others'.
-    fn were_taken(&self, slot: usize, at: Nanos) -> bool {
+    fn served_another(&self, slot: usize, at: Nanos) -> bool {
         let poll = self.served.binary_search_by_key(&at, |poll| poll.0);
-        let others = poll.map_or(0, |found| self.served[found].1 & !(1 << (slot % 64)));
-        others.count_ones() >= SERVED_MAX
+        poll.is_ok_and(|found| self.served[found].1 & !(1 << (slot % 64)) != 0)
     }
 }
 
@@ -70,18 +65,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_poll_serves_two_others() {
+    fn a_poll_that_serves_another_session_owes_nothing() {
         let mut polls = Polls::default();
         polls.left(7, Nanos(5));
         polls.left(6, Nanos(6));
         polls.left(9, Nanos(9));
-        polls.served(0, Nanos(5));
-        polls.served(0, Nanos(5));
         polls.served(3, Nanos(5));
         assert_eq!([3, 1].map(|slot| polls.left_after(6, slot)), [Some(Nanos(5)), None]);
-        polls.served(2, Nanos(5));
-        polls.served(1, Nanos(9));
-        assert_eq!([3, 1].map(|slot| polls.left_after(6, slot)), [None; 2]);
         assert_eq!([3, 1].map(|slot| polls.left_after(7, slot)), [Some(Nanos(9)); 2]);
         assert_eq!(polls.left_after(9, 1), None);
     }

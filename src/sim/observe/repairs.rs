@@ -1,6 +1,7 @@
 //! Repairs: what the repair service answers (feed.md, Rules for a subscriber 4 to 7): one packet for a
 //! request, with as many messages as were asked for, exist and fit, within the bytes per second of each
-//! client and of all; and an answer to each request that these rules allow.
+//! client and of all; and an answer to each request that these rules allow. The service must have a message
+//! once it has been idle after that message left.
 //!
 //! Consumes requests as they were taken from the port and answers as they left, in order of time;
 //! produces what contradicts.
@@ -13,15 +14,13 @@ use std::collections::{BTreeMap, VecDeque};
 use std::net::{Ipv4Addr, SocketAddrV4};
 
 /// Who answers, and waits for nobody.
-const AGENT: &str = "retransmitter";
+pub const AGENT: &str = "retransmitter";
 /// Longest packet.
 const PACKET_BYTES: u64 = 1_400;
 /// All clients together, bytes per second and at once.
 const ALL: (u64, u64) = (40_000_000, 4 << 20);
 /// A request is answered within so long.
 const SLACK_NS: u64 = 60_000_000;
-/// So long after a start it may not have found all messages yet (`Retransmitter::new`).
-const START_NS: u64 = 20_000_000;
 /// A port has a part of its host's budget for at most so long after its last request.
 const SHARED_NS: u64 = 300_000_000;
 /// Requests for one number whose counts are remembered.
@@ -78,7 +77,8 @@ pub struct Repairs {
     /// When each port asked last.
     ports: BTreeMap<SocketAddrV4, Nanos>,
     owed: VecDeque<Owed>,
-    up_since: Nanos,
+    /// The last message that the service must have.
+    exists: u64,
 }
 
 impl Repairs {
@@ -91,13 +91,13 @@ impl Repairs {
             asked: BTreeMap::new(),
             ports: BTreeMap::new(),
             owed: VecDeque::new(),
-            up_since: Nanos(0),
+            exists: 0,
         }
     }
 
     /// The exchange comes up again with full buckets.
-    pub fn up(&mut self, now: Nanos) {
-        self.up_since = now;
+    pub fn up(&mut self) {
+        self.exists = 0;
         self.clients.clear();
         self.owed.clear();
         self.all = Bucket::new(ALL, Nanos(0));
@@ -108,9 +108,14 @@ impl Repairs {
         self.clients.entry(ip).or_insert_with(|| Bucket::new(rate, at))
     }
 
-    /// A request of this feed was taken from the port. `exists`: last message that can be repaired.
-    pub fn asked(&mut self, from: SocketAddrV4, head: &Head, exists: u64, at: Nanos) {
-        let (first, count) = (head.sequence, head.count);
+    /// The service has nothing to do, and the messages up to `left` have left.
+    pub fn caught_up(&mut self, left: u64) {
+        self.exists = left;
+    }
+
+    /// A request of this feed was taken from the port.
+    pub fn asked(&mut self, from: SocketAddrV4, head: &Head, at: Nanos) {
+        let (first, count, exists) = (head.sequence, head.count, self.exists);
         let (counts, most) = self.asked.entry((from, first)).or_default();
         if counts.len() == COUNTS_MAX {
             counts.pop_front();
@@ -134,8 +139,7 @@ impl Repairs {
         let shared = host.any(|(port, last)| *port != from && at.since(*last) <= SHARED_NS);
         let kept = if shared { self.per_second / 8 / 2 } else { 0 };
         let enough = self.client(*ip, at).bytes(at) >= kept + granted * PACKET_BYTES;
-        let asks = count > 0 && at >= self.up_since.plus(START_NS);
-        if asks && (1..=exists).contains(&first) && enough && self.all.bytes(at) >= ALL.1 / 2 {
+        if count > 0 && (1..=exists).contains(&first) && enough && self.all.bytes(at) >= ALL.1 / 2 {
             self.owed.push_back(Owed { from, first, count, exists, since: at });
         }
     }
@@ -207,9 +211,8 @@ mod tests {
         let peer = SocketAddrV4::new(Ipv4Addr::new(10, 2, 0, 1), 7);
         let local = peer;
         let mut answer = |first: u64, at: u64, faults: &mut Faults| {
-            let (at, head) =
-                (at + START_NS, Head { session: [b' '; 10], sequence: first, count: 1 });
-            repairs.asked(peer, &head, 100, Nanos(at));
+            let head = Head { session: [b' '; 10], sequence: first, count: 1 };
+            repairs.asked(peer, &head, Nanos(at));
             let sent = Sent { at: Nanos(at), local, peer, bytes: vec![0; 1_400], archived: 0 };
             repairs.answered(&sent, &head, 1, None, faults);
             faults.found.len()
@@ -229,10 +232,11 @@ mod tests {
         // The other port's request is for a message that does not exist, so it is owed nothing.
         let owed = |other_asked_ms: u64, used: u64| {
             let (mut repairs, now) = (Repairs::new(112_000), Nanos(1_000_000_000));
-            repairs.asked(port(1), &head(10), 9, Nanos(other_asked_ms * 1_000_000));
+            repairs.caught_up(9);
+            repairs.asked(port(1), &head(10), Nanos(other_asked_ms * 1_000_000));
             repairs.client(*port(2).ip(), now).bytes(now);
             repairs.client(*port(2).ip(), now).take(used);
-            repairs.asked(port(2), &head(1), 9, now);
+            repairs.asked(port(2), &head(1), now);
             repairs.owed.len()
         };
         assert_eq!([owed(1_000, 0), owed(1_000, 8_000)], [1, 0]);
@@ -245,11 +249,11 @@ mod tests {
         let peer = SocketAddrV4::new(Ipv4Addr::new(10, 2, 0, 1), 7);
         let head = |sequence, count| Head { session: [b' '; 10], sequence, count };
         let ms = |ms: u64| Nanos(ms * 1_000_000);
-        // While it starts nothing is owed yet.
-        repairs.up(Nanos(0));
-        repairs.asked(peer, &head(5, 2), 9, ms(19));
-        repairs.asked(peer, &head(3, 2), 9, ms(20));
-        repairs.asked(peer, &head(10, 2), 9, ms(20));
+        // While it reads the log after a start, nothing is owed yet.
+        repairs.asked(peer, &head(5, 2), ms(19));
+        repairs.caught_up(9);
+        repairs.asked(peer, &head(3, 2), ms(20));
+        repairs.asked(peer, &head(10, 2), ms(20));
         let sent = |len| Sent {
             at: Nanos(20_000_001),
             local: peer,
@@ -259,10 +263,10 @@ mod tests {
         };
         repairs.answered(&sent(1_380), &head(3, 1), 1, Some(36), &mut faults);
         assert!(faults.found.is_empty(), "the second would not fit");
-        repairs.asked(peer, &head(3, 2), 9, ms(21));
+        repairs.asked(peer, &head(3, 2), ms(21));
         repairs.answered(&sent(56), &head(3, 1), 1, Some(36), &mut faults);
         assert_eq!(faults.found[0].rule, "less was repaired than fits");
-        repairs.asked(peer, &head(4, 1), 9, ms(22));
+        repairs.asked(peer, &head(4, 1), ms(22));
         repairs.until(ms(23).plus(SLACK_NS), &mut faults);
         assert_eq!(faults.found[1].rule, "a request for repair was not answered");
         assert_eq!(faults.found.len(), 2, "10 does not exist");

@@ -3,7 +3,8 @@
 //!
 //! Consumes the requests that reached the gateway under a session's name and the datagrams with
 //! reports that left before; produces those beyond the requests, 64 packets a request, or 10 MB/s, and
-//! requests well within these limits that got no answer, or not all of it.
+//! requests well within these limits that got no answer, or not all of it. A report that is not in memory is owed
+//! once the resender has been idle after that report left.
 
 use super::Faults;
 use super::bytes::Head;
@@ -11,6 +12,8 @@ use rialto_base::types::Nanos;
 use std::collections::VecDeque;
 use std::net::SocketAddrV4;
 
+/// Who answers from the log.
+pub const AGENT: &str = "gateway_replayer";
 /// Packets that answer one request at most.
 const PACKETS_MAX: u32 = 64;
 /// Bytes per second; each packet counts as the longest.
@@ -51,6 +54,10 @@ pub struct Replays {
     owed: VecDeque<Owed>,
     /// Reports that the gateway has in memory.
     kept: u64,
+    /// The last report before this start. It need not be in memory.
+    before_start: u64,
+    /// The last report that the resender must find in the log.
+    in_log: u64,
 }
 
 /// A request that must be answered.
@@ -73,7 +80,21 @@ impl Replays {
     /// Nothing asked; the gateway keeps the last `kept` reports in memory.
     pub fn new(kept: u64) -> Replays {
         let (requests, recent, owed) = Default::default();
-        Replays { requests, level: FULL, at: Nanos(0), recent, owed, kept }
+        Replays {
+            requests,
+            level: FULL,
+            at: Nanos(0),
+            recent,
+            owed,
+            kept,
+            before_start: 0,
+            in_log: 0,
+        }
+    }
+
+    /// The resender has nothing to do, and the reports up to `left` have left.
+    pub fn caught_up(&mut self, left: u64) {
+        self.in_log = left;
     }
 
     /// The gateway received a request. `last`: it is the bound client's, and
@@ -95,7 +116,10 @@ impl Replays {
             // is sent: so this request can take the bytes of an earlier one that still waits.
             self.owed.retain(|owed| !owed.from_memory || at > owed.since.plus(SLACK_NS));
         }
-        let there = last.is_some_and(|last| (1..=last).contains(&head.sequence));
+        let from_memory = reports <= self.kept;
+        let is_recent = from_memory && head.sequence > self.before_start;
+        let last_owed = last.map_or(0, |last| if is_recent { last } else { self.in_log });
+        let there = (1..=last_owed).contains(&head.sequence);
         if there && few && (1..0xFFFF).contains(&head.count) {
             // All of it comes when it can be paid at once, else the first packet.
             let all = spent + cost <= AT_ONCE_BYTES;
@@ -104,8 +128,7 @@ impl Replays {
             // Nothing else comes between: as many packets as may be, or all that was asked for.
             let count = if all && alone { asked } else { asked.min(packets * REPORTS_PER_PACKET) };
             let first = head.sequence;
-            let end = first + count;
-            let from_memory = reports <= self.kept;
+            let end = (first + count).min(last_owed + 1);
             self.owed.push_back(Owed {
                 to: from,
                 first,
@@ -219,9 +242,9 @@ impl Replays {
         }
     }
 
-    /// The exchange comes up again with full buckets; requests of before were lost.
-    pub fn up(&mut self) {
-        *self = Replays::new(self.kept);
+    /// The exchange comes up again with full buckets, and with reports up to `last`. Requests of before were lost.
+    pub fn up(&mut self, last: u64) {
+        *self = Replays { before_start: last, ..Replays::new(self.kept) };
     }
 }
 
@@ -249,6 +272,19 @@ mod tests {
         assert_eq!(answer(1_000_000_000, &[(5, 30), (35, 25)]), [in_part]);
         assert_eq!(answer(2_000_000_000, &[(5, 30)]), [in_part]);
         assert_eq!(answer(3_000_000_000, &[]), ["a request for reports was not answered"]);
+    }
+
+    #[test]
+    fn reports_from_the_log_are_owed_when_the_resender_has_caught_up() {
+        let peer = SocketAddrV4::new(Ipv4Addr::new(10, 1, 0, 1), 7);
+        let head = Head { session: [b' '; 10], sequence: 5, count: 1 };
+        for (in_log, faults_expected) in [(4, 0), (5, 1)] {
+            let (mut replays, mut faults) = (Replays::new(512), Faults::default());
+            replays.caught_up(in_log);
+            replays.asked(peer, &head, Nanos(0), Some(1_000));
+            replays.until(Nanos(2 * SLACK_NS), 1_000, 0, &mut faults);
+            assert_eq!(faults.found.len(), faults_expected);
+        }
     }
 
     #[test]

@@ -396,7 +396,7 @@ impl SessionWatch {
     pub fn up(&mut self, now: Nanos) {
         self.left = self.left.max(self.reports.told());
         self.rhythm.excuse(now);
-        self.replays.up();
+        self.replays.up(self.reports.told());
         self.expelled.clear();
         self.hasty_answers = 0;
         self.pace.up();
@@ -432,6 +432,11 @@ impl SessionWatch {
             let last = login.filter(|_| self.on_time).map(|_| self.highest);
             self.replays.asked(from, &head, at, last);
         }
+    }
+
+    /// The resender has nothing to do.
+    pub fn resender_caught_up(&mut self) {
+        self.replays.caught_up(self.highest);
     }
 
     /// The day was closed: whom its end unbound was told so behind the last report, however late.

@@ -245,7 +245,11 @@ impl Machine<'_> {
                     return None;
                 }
                 let committed = day.control().committed(LogIndex::Event);
-                work += agent.duty_cycle(own_now);
+                let done = agent.duty_cycle(own_now);
+                work += done;
+                if let Some(observer) = &mut self.observer {
+                    observer.on_cycle(name, done == 0, Nanos(now));
+                }
                 // The events of the whole cycle pass for those of one command. No message makes a segment of them.
                 killer = killer.filter(|_| {
                     let bytes =

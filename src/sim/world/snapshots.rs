@@ -13,9 +13,6 @@ use std::path::{Path, PathBuf};
 /// So many are kept.
 const KEPT: usize = 3;
 
-/// When a shadow that was away has caught up, so small a part of its cadence is enough.
-const FAR: u64 = 10;
-
 /// A snapshot that is due is taken within so long: the events of what was done are there.
 const TAKEN_NS: u64 = 60 * MS;
 
@@ -41,8 +38,6 @@ pub(super) struct Follows {
     every: u64,
     /// The last command that a snapshot covers, or with which trouble was over.
     base: Seq,
-    /// It had its first turn, in which it did what was there.
-    began: bool,
     /// One is due: since when, and then what the archive must have before it is late.
     due: Option<(u64, Option<[Seq; 2]>)>,
 }
@@ -111,8 +106,7 @@ impl Machine<'_> {
         }
     }
 
-    /// The shadow had its turn: so many commands behind the newest snapshot another one is due, behind its
-    /// first turn a tenth of them (snapshot.md).
+    /// The shadow had its turn: so many commands behind the newest snapshot another one is due.
     pub(super) fn check_snapshot_due(&mut self) {
         let (Some(shadow), Some(exchange)) = (&self.shadow, &self.exchange) else { return };
         let (applied, written) = (shadow.applied(), shadow.written());
@@ -123,13 +117,11 @@ impl Machine<'_> {
         if written > follows.base {
             follows.begin_again(written);
         }
-        let first = !std::mem::replace(&mut follows.began, true);
-        let most = if first { follows.every / FAR } else { follows.every };
         if self.host.is_troubled() {
             // A disk that takes none is asked by time only.
             return follows.begin_again(applied);
         }
-        if follows.due.is_none() && applied.0.saturating_sub(follows.base.0) >= most {
+        if follows.due.is_none() && applied.0.saturating_sub(follows.base.0) >= follows.every {
             follows.due = Some((self.now, None));
         }
         let Some((since, covered)) = &mut follows.due else { return };

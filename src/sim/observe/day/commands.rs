@@ -17,8 +17,6 @@ use rialto_exchange::event::{Event, EventBody};
 
 /// The rule of everything that stands in the log for a client.
 const UNSENT: &str = "a command that no client sent";
-/// Datagrams of one receive burst at most.
-const BURST: usize = 64;
 /// Numbers behind the first that was passed over in which one that had come is looked for.
 const NEAR: u64 = 1_000;
 /// The end of a silent session is said again so much later at the earliest.
@@ -207,7 +205,7 @@ impl DayWatch {
         if self.clocks_agree && *at == head.received && numbers.contains(&head.client_seq) {
             let burst = self.bursts.iter().find(|(at, _)| *at == head.received);
             // More than one burst may bear the same time.
-            if burst.is_some_and(|(_, count)| *count <= BURST) {
+            if burst.is_some_and(|(_, count)| *count == 1) {
                 let what = format!("command {seq}: {head:?}, passed over {numbers:?}");
                 faults.add("a burst was not taken in order", what);
             }
@@ -267,7 +265,7 @@ impl DayWatch {
         };
         let burst = self.bursts.iter().rev().find(|(at, _)| *at == came.at);
         // More than one burst may bear the same time.
-        if burst.is_some_and(|(_, count)| *count > BURST) {
+        if burst.is_some_and(|(_, count)| *count > 1) {
             return false;
         }
         let rate = self.grants.newest(slot).rate;

@@ -287,7 +287,7 @@ impl SessionWatch {
 
     /// A block that makes no report is answered with K in the same poll, once a millisecond: before
     /// anything leaves that a later command made. `left_after`: when the first such thing left, unless
-    /// that poll had served as many as it may.
+    /// that poll served another session.
     pub fn judge_answers(
         &mut self,
         left_after: impl Fn(u64) -> Option<Nanos>,
