@@ -126,6 +126,9 @@ limits! {
     ResenderBatch "resender-batch" = 4_096,
     /// Events that the publisher reads in one cycle: some tens of microseconds.
     PublisherBatch "publisher-batch" = 256,
+    /// Feed messages that are sent again after a restart or a take-over: more than can be under way between the last number that
+    /// was noted and the wire. About 40 kB.
+    FeedResent "feed-resent" = 1_024,
     /// Events that repair follows in one cycle, so that it also answers while its index is built.
     RepairBatch "repair-batch" = 1_024,
     /// Addresses that have a budget for repair at a time.

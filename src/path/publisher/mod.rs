@@ -49,9 +49,8 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 use tail::{Tail, first_to_send};
 
-/// Messages sent again after a restart or a take-over: more than can be under way between the last number that
-/// was noted and the wire. About 40 kB.
-pub const RESENT_MESSAGES: u64 = 1_024;
+/// Messages sent again after a restart or a take-over.
+pub const RESENT_MESSAGES: u64 = Limit::FeedResent.product() as u64;
 
 /// The end of session is repeated every second for this long. Source: MoldUDP64 1.00, End of
 /// Session; 30 s is what Nasdaq's sample configuration repeats.
@@ -242,7 +241,7 @@ impl<P: Port> Publisher<P> {
     fn seek_message(&mut self, choose: impl Fn(u64) -> u64) -> Result<(u64, u64), ReadError> {
         let control = self.log.control();
         let last = control.map_or(Seq(0), |c| c.committed(LogIndex::Event).seq);
-        let mut back = 4 * RESENT_MESSAGES;
+        let mut back = 4 * Limit::FeedResent.get() as u64;
         let (wanted, highest) = loop {
             let start = Seq(last.0.saturating_sub(back).max(1));
             let tail = Tail::read(&mut self.reader, start, last)?;

@@ -1,11 +1,12 @@
 //! A publisher whose front is switched on and off: where it stands while silent, and how it takes over.
 //!
-//! Consumes the event log as far as the leader's feed has left; keeps the last [`RESENT_MESSAGES`] messages in
+//! Consumes the event log as far as the leader's feed has left; keeps the last [`RESENT_MESSAGES`](super::RESENT_MESSAGES) messages in
 //! memory. They may lie hours apart in the log, so a take-over does not read them again. Must not know who leads.
 
 use super::released::Note;
 use super::tail::{first_resent, first_to_send};
-use super::{Heartbeat, Publisher, RESENT_MESSAGES, before_command, last_read, with_message};
+use super::{Heartbeat, Publisher, before_command, last_read, with_message};
+use rialto_base::limits::Limit;
 use rialto_base::planted::{self, Bug};
 use rialto_base::types::{Nanos, Seq};
 use rialto_base::wire::itch::AnyMessage;
@@ -19,13 +20,13 @@ pub(super) struct Recent(VecDeque<(Seq, AnyMessage)>);
 
 impl Recent {
     fn new() -> Recent {
-        Recent(VecDeque::with_capacity(RESENT_MESSAGES as usize))
+        Recent(VecDeque::with_capacity(Limit::FeedResent.get()))
     }
 
     /// Keeps the next message and forgets the oldest. Does not allocate.
     #[inline]
     pub(super) fn push(&mut self, command: Seq, message: AnyMessage) {
-        if self.0.len() == RESENT_MESSAGES as usize {
+        if self.0.len() == Limit::FeedResent.get() {
             self.0.pop_front();
         }
         self.0.push_back((command, message));
@@ -33,7 +34,7 @@ impl Recent {
 }
 
 impl<P: Port> Publisher<P> {
-    /// Instead of [`Publisher::resume`] for a front that starts silent: goes to [`RESENT_MESSAGES`] before the released
+    /// Instead of [`Publisher::resume`] for a front that starts silent: goes to [`RESENT_MESSAGES`](super::RESENT_MESSAGES) before the released
     /// number, or before the end of the log if that is nearer. Without such a number, it goes where `resume` would.
     /// Cost and errors are the same.
     pub fn start_silent(&mut self) -> Result<(), ReadError> {

@@ -2,8 +2,8 @@
 //!
 //! Consumes a range of records; produces their feed numbers. Must not know packets or lines.
 
-use super::RESENT_MESSAGES;
 use super::released::Note;
+use rialto_base::limits::Limit;
 use rialto_base::types::Seq;
 use rialto_exchange::event::EventHead;
 use rialto_store::{ReadError, Reader};
@@ -52,7 +52,7 @@ pub(super) fn first_to_send(note: Note, highest: u64) -> u64 {
     }
 }
 
-/// The first of the [`RESENT_MESSAGES`] that end with message `last`.
+/// The first of the [`Limit::FeedResent`] messages that end with message `last`.
 pub(super) fn first_resent(last: u64) -> u64 {
-    (last + 1).saturating_sub(RESENT_MESSAGES).max(1)
+    last + 1 - Limit::FeedResent.cut(last as usize) as u64
 }

@@ -13,9 +13,9 @@ use super::live::Live;
 use super::rhythm::{Beats, Ends, Rhythm};
 use super::stream::{Stream, hex};
 use super::{Faults, Sent};
+use rialto_base::limits::Limit;
 use rialto_base::types::*;
 use rialto_exchange::event::{Event, EventBody};
-use rialto_path::publisher::RESENT_MESSAGES;
 
 /// Longest packet.
 const PACKET_BYTES: usize = 1_400;
@@ -403,13 +403,14 @@ impl FeedWatch {
 
 /// The last message before those that a start repeats, if the log ends with message `last`. 0 = none.
 fn before_repeated(last: u64) -> u64 {
-    last.saturating_sub(RESENT_MESSAGES)
+    last.saturating_sub(Limit::FeedResent.get() as u64)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::{GROUP_A, GROUP_B, REPAIR};
+    use rialto_path::publisher::RESENT_MESSAGES;
 
     /// Heartbeats on these lines, a second apart; the rules that they break.
     fn broken(lines: &[FeedPath], next: impl Fn(usize) -> u64) -> Vec<&'static str> {

@@ -31,6 +31,7 @@ fn values(limit: Limit) -> Values {
         PrepareStepBytes | PackedBlockBytes | ReadPieceBytes => PowersOfTwo(4_096, 16_384),
         PackedShapes | PackedSample | FollowerLooks | LookAheadOrders => Between(2, 16),
         FeedIndexSpan => PowersOfTwo(128, 512),
+        FeedResent => Between(4, 256),
         ReportStride | SpilledEvents | SealAtStop => Between(2, 64),
         ShadowBatch | SnapshotterBatch | SealBatch | IdentitiesBatch => Between(4, 64),
         SnapshotCommands => Between(200, 2_000),
