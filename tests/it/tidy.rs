@@ -25,6 +25,7 @@ const LAYERS: &[(&str, Rows)] = &[
             ("lane", &["sync"]),
             ("table", &[]),
             ("random", &[]),
+            ("limits", &[]),
             ("planted", &[]),
             ("testing", &[]),
         ],

@@ -94,7 +94,7 @@ GROUPS = {
               "nice -n 19 cargo test -p rialto-loom", BACKGROUND, 40, programs="", build="cargo test -p rialto-loom --no-run"),
         Suite("model", "the rules that rialto adds to Raft, in every order of steps; without each rule there is a counterexample",
               f'nice -n 19 {MODEL.replace("build", "run")} --quiet --', BACKGROUND, 400, programs="", build=MODEL),
-        Suite("sim", "whole venues simulated under faults: 60 fixed seeds (--long: 1,000), and all that have ever failed",
+        Suite("sim", "whole venues simulated under faults: 60 fixed seeds (--long: 1,000) that reach every limit, key and act, and all that have ever failed",
               "python3 tests/sim.py machine", IDLE, 90),
         Suite("sim_cluster", "the same for clusters, with 150 seeds (--long: 3,000); the same trace for the same seed",
               "python3 tests/sim.py cluster", IDLE, 40),
