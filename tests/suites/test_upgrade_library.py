@@ -19,11 +19,12 @@ DEPENDENCIES = {
     "client with af_xdp": {"rialto-client": {"features": ["af_xdp"]}, "af_xdp": {}},
     "client with serde": {"rialto-client": {"features": ["serde"]}},
     "client with zerocopy": {"rialto-client": {"features": ["zerocopy"]}},
+    "exchange": {"rialto-exchange": {}},
 }
 
 
 def substitutes(crate):
-    """Checks of the methods whose signature has a type without a public path: `MirrorOrder` or `Holes`."""
+    """Checks of the items whose signature has a type without a public path: `MirrorOrder`, `Holes`, or the open `Config`."""
     imports = f"use {crate}::{{subscriber::{{mirror::BookMirror, repair::{{Ask, Requests}}}}, types::*}};"
     checks = {
         "BookMirror::order": """
@@ -40,6 +41,14 @@ def substitutes(crate):
             fn check(requests: &mut Requests, now: Nanos, limit: u64, send: impl FnMut(Ask)) -> u64 {
                 requests.plan(now, &mut Default::default(), limit, send)
             }""",
+        "Deref for rialto::config::Config": """
+            fn check(config: &rialto::config::Config) -> &impl Sized {
+                std::ops::Deref::deref(config)
+            }""",
+        "LevelConfig::repair_servers": """
+            fn check(level: &rialto::config::LevelConfig, config: &rialto::config::Config) -> Vec<std::net::SocketAddrV4> {
+                level.repair_servers(config)
+            }""",
     }
     return {name: imports + check for name, check in checks.items()}
 
@@ -51,7 +60,8 @@ def test_every_documented_item_can_be_used_as_before(name, tmp_path):
     program = Program(project.read(RELEASE), substitutes(crate))
     program.add_hidden_paths()
     print(f"{len(program.checks)} checks")
-    assert any(subject.endswith("::broker::BrokerConfig") for subject in program.checks.values())
+    known = "::Exchange" if name == "exchange" else "::broker::BrokerConfig"
+    assert any(subject.endswith(known) for subject in program.checks.values())
     if breaks := project.breaks(program, REPOSITORY):
         if faults := project.breaks(program, RELEASE):
             pytest.fail("the program does not compile with the release either:\n" + "".join(faults[:20]))
