@@ -2,11 +2,16 @@
 
 import csv
 import json
+import os
 import re
+import shutil
+import signal
 import subprocess
 import time
 import tomllib
+from contextlib import ExitStack, suppress
 from datetime import UTC, datetime
+from pathlib import Path
 
 import pytest
 from harness import Api, Venue, config, faketime, program, refusal, rialto, run, until
@@ -159,6 +164,52 @@ def test_a_block_at_night_holds_in_a_cluster_that_loses_a_node():
         v.order("F00", "buy", "S01", 1, "10.00")
         with pytest.raises(AssertionError, match="block"):
             v.order("F01", "buy", "S01", 1, "10.00")
+
+
+def has_open(pid, path):
+    with suppress(FileNotFoundError):  # it has just closed a file
+        return path in [link.readlink() for link in Path(f"/proc/{pid}/fd").iterdir()]
+
+
+def test_nodes_elect_a_leader_while_they_read_their_tables_and_then_take_an_edit():
+    with Venue() as venue:
+        options = "--hours", "09:30-16:00", "--zone", "Europe/London", "--nodes", "127.0.0.1,127.0.0.2,127.0.0.3"
+        v = Founded(venue, *write_tables(venue.directory, 200), *options)
+        for file in v.files:
+            file.write_text(file.read_text().replace("[venue]\n", '[venue]\nbegin = "08:00"\n'))
+        desk = shutil.copytree(v.files[0].parent, venue.directory / "desk") / "rialto.toml"
+        tables = [file.with_name("holdings.csv") for file in v.files]
+        right = tables[0].read_text()
+
+        def leader():
+            asked = v.spawn("status", "cluster", "status", "--json", file=desk)
+            return asked.wait(0, 1) == 0 and json.loads(asked.output())["leader"]
+
+        v.start(NOON - 9 * HOUR, says="^joining: (follows|leads)")
+        with ExitStack() as pipes:
+            # The reading of a pipe lasts until the test closes it.
+            for table, process in zip(tables, v.running, strict=True):
+                os.mkfifo(pipe := table.with_name("pipe"))
+                pipes.enter_context(open(pipe, "rb+", buffering=0))
+                pipe.replace(table)
+                until("the node reads", lambda t=table, p=process: has_open(p.family()[1], t))
+            lost = until("a leader", leader)
+            v.running.pop(lost - 1).signal_family(signal.SIGKILL)
+            until("another leader", lambda: leader() not in (False, lost))
+            for table in tables:
+                table.unlink()
+                table.write_text(right + "10000000,S50,1o0\n")
+        for process in v.running:
+            process.expect("could not begin with the present configuration.*holdings.csv line 1602")
+
+        # The nodes take the corrected table, and an earlier hour with which the day begins at once.
+        for table, file in zip(tables, v.files, strict=True):
+            table.write_text(right + "10000000,S50,100\n")
+            text = re.sub(r"(?m)^(begin|open|close|end|opening_seconds|closing_seconds) = .*", "", file.read_text())
+            file.write_text(text)
+        for process in v.running:
+            process.expect("^ready")
+        assert "accepted" in v.order("F00", "sell", "S50", 100, "10.00")
 
 
 def test_a_venue_changes_from_day_to_day():

@@ -8,18 +8,18 @@
 
 use crate::cluster::Edit;
 use crate::supervisor::child::{die_with, orphaned};
+use crate::supervisor::watched::Watched;
 use crate::voice;
 use anyhow::Context;
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::Nanos;
-use rialto_control::config::{Config, files_named_by};
+use rialto_control::config::Config;
 use rialto_control::host::sandbox;
 use rialto_control::status;
 use rialto_replay::snapshot;
 use rialto_store::files;
 use std::io::{ErrorKind, Read, Write};
 use std::os::fd::AsRawFd;
-use std::os::unix::fs::MetadataExt;
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, ChildStdin, ChildStdout, Command, ExitCode, Stdio};
@@ -61,7 +61,7 @@ pub fn run(parent: u32, config: Option<PathBuf>) -> anyhow::Result<ExitCode> {
     let mut told = String::new();
     let mut watched = config.map(Watched::new);
     while !orphaned(Some(parent)) {
-        if let Some(edit) = watched.as_mut().and_then(Watched::edited) {
+        if let Some(edit) = watched.as_mut().and_then(edited) {
             let _ = writeln!(std::io::stdout(), "edit {}", serde_json::to_string(&edit)?);
         }
         match lines.recv_timeout(LOOK) {
@@ -96,40 +96,11 @@ pub fn run(parent: u32, config: Option<PathBuf>) -> anyhow::Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
-/// A node's configuration, with the files that it names.
-struct Watched {
-    /// The configuration comes first.
-    files: Vec<PathBuf>,
-    /// Inode and time of each file, at the last look and when they were read.
-    seen: Vec<Option<(u64, i64)>>,
-    read: Vec<Option<(u64, i64)>>,
-}
-
-impl Watched {
-    fn new(config: PathBuf) -> Watched {
-        let named = files_named_by(&config).into_iter().map(|(_, file)| file);
-        Watched {
-            files: [config].into_iter().chain(named).collect(),
-            seen: Vec::new(),
-            read: Vec::new(),
-        }
-    }
-
-    /// What the files say, if one has changed and has then stood for one look: an editor may be writing it.
-    fn edited(&mut self) -> Option<Edit> {
-        let stamp = |path: &PathBuf| {
-            path.metadata().ok().map(|meta| (meta.ino(), meta.ctime() ^ meta.ctime_nsec() << 32))
-        };
-        let stamps = Vec::from_iter(self.files.iter().map(stamp));
-        if std::mem::replace(&mut self.seen, stamps) != self.seen || self.read == self.seen {
-            return None;
-        }
-        self.read.clone_from(&self.seen);
-        self.files = Watched::new(self.files[0].clone()).files;
-        let warn =
-            |error: &_| tracing::warn!("the running node cannot take its changed file: {error}");
-        Edit::of(&Config::load(&self.files[0]).inspect_err(warn).ok()?)
-    }
+/// What a node's configuration says, if it has changed.
+fn edited(watched: &mut Watched) -> Option<Edit> {
+    let warn = |error: &_| tracing::warn!("the running node cannot take its changed file: {error}");
+    let read = watched.is_edited().then(|| Config::load(watched.config()))?;
+    Edit::of(&read.inspect_err(warn).ok()?)
 }
 
 /// The venue's end of it.

@@ -20,6 +20,7 @@ mod services;
 mod status;
 mod telling;
 mod waiting;
+mod watched;
 
 use super::text::grouped;
 use super::voice;

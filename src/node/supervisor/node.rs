@@ -1,7 +1,7 @@
 //! The supervisor's part of a cluster's node: joins the cluster, reports what changes, and ends the day with the others.
 
-use super::waiting::{RETRY, not_as_it_is, not_now, publish_hours, serve_night, time_left};
-use super::{Options, STATUS_INTERVAL, load};
+use super::waiting::{LOOK, Reader, not_as_it_is, not_now, open_night, publish_hours, time_left};
+use super::{Options, STATUS_INTERVAL};
 use crate::cluster::view::View;
 use crate::cluster::{Edit, Report, Role, Shared};
 use crate::day::rehearse;
@@ -18,6 +18,7 @@ use rialto_store::files;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::mpsc::{TryRecvError, channel};
 use std::time::Duration;
 
 /// The sleep of a node without a day that has no work.
@@ -65,7 +66,7 @@ impl OpenedWith {
 }
 
 /// Runs the node until it has an open day. `None`: the process must stop, or the node must be opened again. Reads the
-/// configuration again every 2 s, and gives faults to `tell`.
+/// configuration again when it changes, and gives faults to `tell`.
 pub(super) fn join(
     options: &Options,
     config: &mut Config,
@@ -75,15 +76,14 @@ pub(super) fn join(
     let clock = SystemClock::new();
     let (opened, mut joining) = (OpenedWith::of(config), Joining::open_here(config, clock)?);
     let mut node = Node::new(joining.shared().clone());
-    let (mut looked, mut loaded, mut announced) = (Nanos(0), clock.now(), String::new());
-    let (mut night, mut begins, mut is_read) = (None, None, true);
+    let (mut looked, mut watched, mut announced) = (Nanos(0), Nanos(0), String::new());
+    let (mut reader, mut is_outdated) = (Reader::new(options), false);
+    let (mut night, mut begins) = (None, None);
     loop {
-        let is_due = |last: &mut Nanos, interval: Duration| {
-            let is_due = clock.now().0.abs_diff(last.0) >= interval.as_nanos() as u64;
-            *last = if is_due { clock.now() } else { *last };
-            is_due
+        let has_passed = |interval: Duration, since: Nanos| {
+            clock.now().0.abs_diff(since.0) >= interval.as_nanos() as u64
         };
-        match joining.step(config, &clock) {
+        match joining.step_with(config, &clock, |joining, make| beside_raft(joining, clock, make)) {
             Ok(Joined::Ready) => return Ok(Some(joining)),
             Ok(Joined::NotYet(0)) => std::thread::sleep(PAUSE),
             Ok(Joined::NotYet(_)) => {}
@@ -91,42 +91,63 @@ pub(super) fn join(
                 begins = Some(until);
                 let next = format!("day {day}, which begins {}", hours::at(config, until));
                 if std::mem::replace(&mut announced, next) != announced {
-                    let clock = SystemClock::near(joining.keeper.read().time);
-                    say!("waiting for {announced}, in {}", time_left(until, &clock));
-                    if let Err(error) = rehearse(config, &files(), clock.now()) {
+                    let trusted = SystemClock::near(joining.keeper.read().time);
+                    say!("waiting for {announced}, in {}", time_left(until, &trusted));
+                    let rehearsal = || rehearse(config, &files(), trusted.now());
+                    if let Err(error) = beside_raft(&mut joining, clock, rehearsal) {
                         tell(not_as_it_is(&error.into()));
                     }
                 }
             }
             Err(error) => tell(not_now(&error.into())),
         }
-        if is_due(&mut loaded, RETRY) {
-            match load(options) {
-                Ok(read) => *config = read,
-                Err(error) => tell(not_as_it_is(&error.into())),
-            }
-            publish_hours(config, tell);
-            is_read = true;
-            // For the market's digest. Any other change opens the node again.
-            let _ = Edit::of(config).map(|edit| node.shared.reload(config, &edit));
+        if has_passed(LOOK, watched) {
+            beside_raft(&mut joining, clock, || {
+                if reader.is_due(config) {
+                    reader.read(config, tell);
+                    is_outdated = OpenedWith::of(config) != opened;
+                    // For the market's digest. Any other change opens the node again.
+                    let _ = Edit::of(config).map(|edit| node.shared.reload(config, &edit));
+                }
+                publish_hours(config, tell);
+                open_night(&mut night, config);
+            });
+            watched = clock.now();
         }
-        if is_due(&mut looked, STATUS_INTERVAL) {
+        if is_outdated || has_passed(STATUS_INTERVAL, looked) {
+            looked = clock.now();
             node.tell("joining: ");
-            serve_night(
-                &mut night,
-                config,
-                (joining.keeper.read().time, begins),
-                std::mem::take(&mut is_read),
-            );
-            if stop.load(Ordering::Acquire)
-                || node.shared.must_leave()
-                || OpenedWith::of(config) != opened
-            {
+            night.iter_mut().for_each(|night| night.serve(joining.keeper.read().time, begins));
+            if stop.load(Ordering::Acquire) || node.shared.must_leave() || is_outdated {
                 drop(joining);
                 return node.leave(true).map(|()| None);
             }
         }
     }
+}
+
+/// Does `work`, which may take long, while another thread runs Raft and answers the other nodes.
+///
+/// That thread has ended on return. It must not live on into the day, because the sandbox restricts only later threads.
+fn beside_raft<T>(joining: &mut Joining, clock: SystemClock, work: impl FnOnce() -> T) -> T {
+    std::thread::scope(|scope| {
+        // The sender is also dropped if `work` panics.
+        let (working, is_working) = channel::<()>();
+        let raft = std::thread::Builder::new().name("raft".into()).spawn_scoped(scope, move || {
+            while is_working.try_recv() == Err(TryRecvError::Empty) {
+                if joining.cycle(clock.now()) == 0 {
+                    std::thread::sleep(PAUSE);
+                }
+            }
+        });
+        let result = work();
+        drop(working);
+        // If the host has refused the thread, Raft has paused.
+        if let Ok(Err(panic)) = raft.map(|thread| thread.join()) {
+            std::panic::resume_unwind(panic);
+        }
+        result
+    })
 }
 
 /// The node's own row for `status.json`.

@@ -1,7 +1,9 @@
 //! Opening a day: waits for its hour and for the host's addresses, and reads the configuration anew for each day.
 
 use super::link::KeptLink;
-use super::waiting::{RETRY, not_as_it_is, not_now, publish_hours, serve_night, time_left};
+use super::waiting::{
+    LOOK, RETRY, Reader, not_as_it_is, not_now, open_night, publish_hours, time_left,
+};
 use super::{Options, STATUS_INTERVAL, load, node};
 use crate::StartError;
 use crate::day::{Next, next_day, rehearse, timekeeper};
@@ -38,15 +40,16 @@ pub(super) fn open(
     };
     let (mut waiting, mut announced, mut looked) = (!first, String::new(), Nanos(0));
     let (mut keeper, mut night) = (None, None);
+    // `is_unwatched`: the files may have changed while `reader` did not look.
+    let (mut reader, mut is_unwatched) = (Reader::new(options), !first);
     while !stop.load(Ordering::Acquire) {
         let mut clock = SystemClock::new();
         let now = clock.now();
         // Hours and calendar may change while nobody trades, and the host's clock may be set back.
-        if waiting && (now < looked || now.since(looked) >= RETRY.as_nanos() as u64) {
+        if waiting && (now < looked || now.since(looked) >= LOOK.as_nanos() as u64) {
             looked = now;
-            match load(options) {
-                Ok(read) => *config = read,
-                Err(error) => tell(not_as_it_is(&error.into())),
+            if std::mem::take(&mut is_unwatched) || reader.is_due(config) {
+                reader.read(config, &mut tell);
             }
         }
         refuse_partial(config)?;
@@ -84,7 +87,10 @@ pub(super) fn open(
                 }
             }
             publish_hours(config, &mut tell);
-            serve_night(&mut night, config, (clock.now(), Some(until)), looked == now);
+            if looked == now {
+                open_night(&mut night, config);
+            }
+            night.iter_mut().for_each(|night| night.serve(clock.now(), Some(until)));
             std::thread::sleep(STATUS_INTERVAL);
             continue;
         }
@@ -103,6 +109,7 @@ pub(super) fn open(
             }
         }
         leave_order_path(config);
+        is_unwatched = joins;
         let joined = match joins.then(|| node::join(options, config, stop, &mut tell)).transpose() {
             Ok(Some(None)) => continue,
             Ok(joined) => joined.flatten(),

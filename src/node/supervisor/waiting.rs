@@ -1,28 +1,66 @@
 //! What a venue does while it has no open day, on one machine and in a cluster alike.
 
+use super::watched::Watched;
+use super::{Options, load};
 use crate::text::with_causes;
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::Nanos;
 use rialto_control::admin::night::Night;
-use rialto_control::config::{Config, HOURS_FILE};
+use rialto_control::config::{Config, HOURS_FILE, Zone};
 use rialto_store::{FileStorage, Storage};
 use std::time::Duration;
 
-/// How often the configuration is looked at again while the next day cannot begin.
+/// The time between two attempts to begin a day.
 pub(super) const RETRY: Duration = Duration::from_secs(2);
+/// The time between two looks at the configuration's files: the longest tick of a file system that has modes. An edit is read at
+/// the second look, so within 2 s.
+pub(super) const LOOK: Duration = Duration::from_secs(1);
+/// A reading that has failed is repeated after so many looks. Its cause may lie outside the files, such as an error of the disk.
+const LOOKS_AFTER_FAULT: u32 = 60;
 
-/// Answers at the admin port. `times`: as in [`Night::serve`]. `is_new`: `config` was just read, and may have other operators.
-pub(super) fn serve_night(
-    night: &mut Option<Night>,
-    config: &Config,
-    (now, begins): (Nanos, Option<Nanos>),
-    is_new: bool,
-) {
-    if is_new && night.as_ref().is_none_or(|night| !night.is_of(config)) {
+/// Keeps a configuration equal to its files.
+pub(super) struct Reader<'a> {
+    options: &'a Options,
+    files: Watched,
+    /// Looks since the last reading, if that has failed.
+    failed: Option<u32>,
+}
+
+impl<'a> Reader<'a> {
+    pub(super) fn new(options: &'a Options) -> Reader<'a> {
+        Reader { options, files: Watched::new(options.config.clone()), failed: None }
+    }
+
+    /// Reads the files, which can take seconds. A fault goes to `tell`, and leaves `config` as it is.
+    pub(super) fn read(&mut self, config: &mut Config, tell: &mut dyn FnMut(String)) {
+        match load(self.options) {
+            Ok(read) => (*config, self.failed) = (read, None),
+            Err(error) => {
+                self.failed = Some(0);
+                tell(not_as_it_is(&error.into()));
+            }
+        }
+    }
+
+    /// To be called every [`LOOK`]. True if the files must be read: at the second call, and then if the result may differ.
+    pub(super) fn is_due(&mut self, config: &Config) -> bool {
+        // An update of the host's zone data can move the next day's hours.
+        let has_new_rules = |zone: &Zone| Zone::named(zone.name()).is_ok_and(|now| now != *zone);
+        self.failed = self.failed.map(|looks| looks + 1);
+        self.files.is_edited()
+            || match self.failed {
+                Some(looks) => looks >= LOOKS_AFTER_FAULT,
+                None => config.zone.as_ref().is_some_and(has_new_rules),
+            }
+    }
+}
+
+/// Opens the admin port of the night, unless it is open with the operators of `config`. That reads the last day's closing file.
+pub(super) fn open_night(night: &mut Option<Night>, config: &Config) {
+    if night.as_ref().is_none_or(|night| !night.is_of(config)) {
         *night = None;
         *night = Night::open(config);
     }
-    night.iter_mut().for_each(|night| night.serve(now, begins));
 }
 
 /// Leaves the hours and the calendar for the services, if they have changed. A fault goes to `tell`, and stops nothing.

@@ -16,6 +16,7 @@ use rialto_base::clock::Clock;
 use rialto_base::planted::{self, Bug};
 use rialto_base::types::{Nanos, Seq};
 use rialto_control::config::Config;
+use rialto_exchange::genesis::StoredGenesis;
 use rialto_store::{Storage, StoreError, day_names, newest_days};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -24,6 +25,10 @@ use std::sync::Arc;
 const CALENDAR_NS: u64 = 100_000_000;
 /// A step that has failed is tried again after so long. Somebody may correct the configuration, or make room.
 const RETRY_NS: u64 = 2_000_000_000;
+
+/// Makes the next day's Genesis. In a large venue that takes seconds.
+type Make<'a> = &'a dyn Fn() -> Made;
+type Made = Result<StoredGenesis, StartError>;
 
 /// What a step has reached.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -124,19 +129,35 @@ impl Joining {
     /// One cycle of both agents. Err: the next day cannot be made or written. The node goes on, and a later step tries
     /// again. `config` may be newer than the one that the node was opened with.
     pub fn step(&mut self, config: &Config, clock: &impl Clock) -> Result<Joined, StartError> {
+        self.step_with(config, clock, |_, make| make())
+    }
+
+    /// One cycle of both agents, and nothing else. Returns how much work they did.
+    pub(crate) fn cycle(&mut self, now: Nanos) -> usize {
+        self.member.duty_cycle(now) + self.peer.duty_cycle(now)
+    }
+
+    /// As [`Joining::step`]. If the step needs a Genesis, `run` gets the function that makes it, and may call
+    /// [`Joining::cycle`] while that function runs.
+    pub(crate) fn step_with(
+        &mut self,
+        config: &Config,
+        clock: &impl Clock,
+        run: impl FnOnce(&mut Joining, Make<'_>) -> Made,
+    ) -> Result<Joined, StartError> {
         if self.member.place().is_open() && self.member.new_day().is_none() {
             return Ok(Joined::Ready);
         }
         let now = clock.now();
-        let done = self.member.duty_cycle(now) + self.peer.duty_cycle(now);
+        let done = self.cycle(now);
         let is_due = now < self.pause.0 || now.since(self.pause.0) >= self.pause.1;
         if !is_due || self.shared().stop().is_some() {
             return Ok(Joined::NotYet(done));
         }
-        let joined = self.next_day(config, clock, done);
+        let joined = self.next_day(config, clock, done, run);
         self.member.set_day_failed(joined.is_err());
         if joined.is_err() {
-            self.pause = (now, RETRY_NS);
+            self.pause = (clock.now(), RETRY_NS);
         }
         joined
     }
@@ -147,6 +168,7 @@ impl Joining {
         config: &Config,
         clock: &impl Clock,
         done: usize,
+        run: impl FnOnce(&mut Joining, Make<'_>) -> Made,
     ) -> Result<Joined, StartError> {
         if let Some(new) = self.member.new_day() {
             day::write_first_records(config, &self.storage, &self.hot, new, clock)?;
@@ -169,9 +191,15 @@ impl Joining {
         if !self.member.is_core_known() {
             return Err(StartError::OlderVoters);
         }
+        let storage = self.storage.clone();
         let random =
-            || self.storage.random().map_err(|e| StoreError::io("make an id for", &config.data, e));
-        let stored = genesis::make(config, &self.storage, &plan, time, random()?)?;
+            || storage.random().map_err(|e| StoreError::io("make an id for", &config.data, e));
+        let stored = run(self, &|| genesis::make(config, &storage, &plan, time, random()?))?;
+        // Raft may have run meanwhile. Another node may lead now, and may have begun the day.
+        let is_same = (self.member.place(), self.member.group()) == (previous, group);
+        if !(is_same && self.member.wants_day() && self.member.is_core_known()) {
+            return Ok(Joined::NotYet(1));
+        }
         let payloads: Vec<&[u8]> = stored.payloads(GENESIS_BYTES_MAX).collect();
         let head = DayHead {
             previous,

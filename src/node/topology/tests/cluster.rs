@@ -6,7 +6,7 @@ use super::*;
 use crate::cluster::home::Force;
 use crate::cluster::view::{NoVoid, View};
 use crate::cluster::{self, Console, Instruction, Role, Stop, Verb};
-use crate::topology::Joining;
+use crate::topology::{Joined, Joining};
 use rialto_control::config::Failover;
 use rialto_net::memory::Line;
 use rialto_path::sequencer::inbound::OWN_BATCH;
@@ -81,6 +81,36 @@ fn at_level_disk_one_sync_serves_all_commands_that_wait() {
     cluster.run(50 * MS);
     // The timer's Tick may take one more.
     assert!((1..=2).contains(&(cluster.machines[0].report().saves - saves)));
+}
+
+#[test]
+fn a_node_drops_its_genesis_if_another_one_has_begun_the_day_while_it_was_made() {
+    let mut cluster = new_cluster(MemoryNetwork::new(), settings());
+    for machine in &mut cluster.machines {
+        machine.config.cluster.as_mut().unwrap().failover = Failover::Auto;
+    }
+    cluster.run(MS);
+    // The test runs the first node itself.
+    let (mut first, config) = (cluster.joining.take().unwrap(), cluster.config.clone());
+    cluster.node.is_supervised = false;
+    let (clock, mut has_made) = (cluster.clock.clone(), false);
+    cluster.until(|cluster| {
+        let step = first.step_with(&config, &clock, |first, make| {
+            let made = make();
+            cluster.until(|cluster| cluster.machines.iter().any(|other| other.report().serves()));
+            cluster.until(|_| {
+                first.cycle(clock.now());
+                first.member.new_day().is_some()
+            });
+            has_made = true;
+            made
+        });
+        assert!(matches!(step.unwrap(), Joined::NotYet(_)));
+        has_made
+    });
+    (cluster.joining, cluster.node.is_supervised) = (Some(first), true);
+    cluster.until(|cluster| cluster.machines.iter().all(|machine| machine.venue.is_some()));
+    cluster.promote(1);
 }
 
 #[cfg(debug_assertions)] // it needs the poisoned order

@@ -63,7 +63,8 @@ pub struct Machine {
     /// The message of the last panic that a poisoned order has caused.
     pub died: Option<String>,
     pub node: NodeControls,
-    joining: Option<Joining>,
+    /// `None` unless it is a node without an open day.
+    pub joining: Option<Joining>,
     network: MemoryNetwork,
     /// The archiver's thread waits in a sync until then.
     archiver_back: Nanos,
