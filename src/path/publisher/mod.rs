@@ -352,11 +352,15 @@ impl<P: Port> Publisher<P> {
         let left = self.packet.first() - 1;
         self.counters.packets.add(self.packets - before);
         self.counters.messages.add(left - self.left);
-        if self.packets > before {
+        // After a start, cycles read past older messages. The lines have not passed those before they have a packet.
+        let message = if self.packets > before {
             self.counters.last_message.set(left);
-        }
+            left
+        } else {
+            self.progress.queued_message()
+        };
         self.left = left;
-        self.progress.queue(Place { event: self.whole, message: left });
+        self.progress.queue(Place { event: self.whole, message });
     }
 
     /// Releases what the host has taken.

@@ -61,6 +61,12 @@ impl Progress {
         }
     }
 
+    /// The last message that is in the ports, or has left; 0 before the first.
+    #[inline(always)]
+    pub(super) fn queued_message(&self) -> u64 {
+        self.queued.message
+    }
+
     /// True while [`Progress::confirm`] has something to confirm.
     #[inline(always)]
     pub(super) fn is_pending(&self) -> bool {

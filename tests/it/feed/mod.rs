@@ -462,6 +462,21 @@ fn started(rig: &Rig, is_silent: bool) -> (Publisher<Tap>, Tap, Released) {
     (publisher, tap, released)
 }
 
+/// The publisher needs several cycles to read past the messages that it does not repeat.
+#[test]
+fn after_a_power_cut_repair_gets_no_message_before_the_lines_have_a_packet() {
+    let mut rig = Rig::new(12);
+    rig.open(3_000);
+    let (mut publisher, tap, released) = started(&rig, false);
+    let mut cycles = 0;
+    while tap.take().is_empty() {
+        assert_eq!(released.get(), 0, "after {cycles} cycles");
+        publisher.duty_cycle(rig.now);
+        cycles += 1;
+    }
+    assert!(cycles > 1 && released.get() > rig.said.len() as u64 - RESENT_MESSAGES);
+}
+
 /// A page without a first message is new after a power cut, or is one of 0.5.0.
 #[test]
 fn a_crash_before_the_first_packet_keeps_no_message_off_the_lines() {
