@@ -327,7 +327,9 @@ impl Ledger {
             self.recent.push_front(*body);
         }
         let was_step_of_auction = self.public.auction_runs() && made.len() > 64;
-        if seq.is_multiple_of(128) || was_step_of_auction {
+        // No snapshot is taken in the middle of Genesis.
+        let is_due = seq.is_multiple_of(128) && !matches!(command, Command::Genesis(_));
+        if is_due || was_step_of_auction {
             match models.go_through_a_snapshot() {
                 Ok(copy) if self.recent.len() == RECENT => {
                     let recent = self.recent.make_contiguous();
