@@ -129,6 +129,8 @@ GROUPS = {
               "pytest tests/suites/test_run.py", seconds=70),
         Suite("size", "60,000 accounts with shares in 100 symbols: checked, started, traded, carried over",
               "pytest tests/suites/test_size.py"),
+        Suite("real_size", "three voters from `rialto init` carry 50,000 orders of 20,000 accounts in 1,000 symbols over two nights; the feed needs no repair",
+              "pytest tests/suites/test_real_size.py", ALONE, 150, programs=SERVICES, debian="faketime", root=True),
         Suite("released", "days, answers, reports, a cluster, a founded venue and its backup, as released versions stored them: read, continued, followed",
               "pytest tests/suites/test_released.py", seconds=65, programs=SERVICES, debian="faketime xz-utils"),
         Suite("upgrade", "a cluster of the last release is upgraded under load; programs that use its library still compile; its examples trade",
