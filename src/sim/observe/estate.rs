@@ -93,7 +93,17 @@ pub fn closing((naive, has_ended): (&Naive, bool), next: &Genesis) -> Estate {
     });
     lines.push(format!("keys {:?}", BTreeMap::from_iter(keys)));
     if has_ended && !naive.continue_wanted() {
-        lines.extend(naive.lasting().iter().map(order_line));
+        for mut left in naive.lasting() {
+            let symbol = left.order.symbol;
+            left.order.symbol = renamed(symbol).unwrap_or(symbol);
+            lines.push(order_line(&left));
+            let mut found = next.trading.lasting.carried.iter();
+            if renamed(symbol) != Some(symbol)
+                && found.any(|it| it.earlier == left.earlier && !it.void)
+            {
+                lines.push(format!("it is void, because {symbol} is renamed or delisted"));
+            }
+        }
     }
     lines
 }
