@@ -457,7 +457,11 @@ impl Commands for Member {
 
     #[inline]
     fn has_room(&self) -> bool {
-        !self.own_batch.is_reached(self.own) && (self.draft.is_none() || self.voter.has_room())
+        self.own < self.own_batch.get() && (self.draft.is_none() || self.voter.has_room())
+    }
+
+    fn count_no_room(&self) {
+        self.own_batch.is_reached(self.own);
     }
 
     #[inline]

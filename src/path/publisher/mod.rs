@@ -35,7 +35,7 @@ use progress::{Place, Progress};
 use released::Note;
 use rialto_base::agent::Agent;
 use rialto_base::counters::counters;
-use rialto_base::limits::{Bound, Limit};
+use rialto_base::limits::Limit;
 use rialto_base::planted::{self, Bug};
 use rialto_base::types::{Nanos, Seq, SessionName};
 use rialto_base::wire::itch::AnyMessage;
@@ -51,6 +51,9 @@ use tail::{Tail, first_to_send};
 
 /// Messages sent again after a restart or a take-over.
 pub const RESENT_MESSAGES: u64 = Limit::FeedResent.product() as u64;
+
+/// Records read in one duty cycle. No seed lowers it: as a variable it would cost each order five instructions.
+const RECORDS_PER_CYCLE: usize = Limit::PublisherBatch.product();
 
 /// The end of session is repeated every second for this long. Source: MoldUDP64 1.00, End of
 /// Session; 30 s is what Nasdaq's sample configuration repeats.
@@ -161,7 +164,6 @@ pub struct Publisher<P: Port> {
     lines: Lines<P>,
     log: Log,
     reader: Reader,
-    batch: Bound,
     packet: FeedPacket,
     released: Released,
     /// Last message that this process sent.
@@ -198,7 +200,6 @@ impl<P: Port> Publisher<P> {
             lines: Lines { port_a, port_b, group_a, group_b, b_first: false },
             log: log.clone(),
             reader: log.reader()?,
-            batch: Limit::PublisherBatch.bound(),
             packet: FeedPacket::new(config.session, 1),
             released,
             left: 0,
@@ -282,7 +283,6 @@ impl<P: Port> Publisher<P> {
             config,
             lines,
             reader,
-            batch,
             packet,
             ended,
             packets,
@@ -296,7 +296,7 @@ impl<P: Port> Publisher<P> {
             counters.bytes.add(bytes.len() as u64);
             lines.send(bytes);
         };
-        for read in 0..batch.get() {
+        for read in 0..RECORDS_PER_CYCLE {
             let record = match reader.next() {
                 Ok(Some(record)) => record,
                 Ok(None) => {
@@ -341,8 +341,7 @@ impl<P: Port> Publisher<P> {
                 },
             );
         }
-        Limit::PublisherBatch.count();
-        (batch.get(), false)
+        (RECORDS_PER_CYCLE, false)
     }
 
     /// Counts what was given to the ports since `before` packets were. It is released when the host has taken it.
@@ -443,6 +442,8 @@ impl<P: Port> Agent for Publisher<P> {
         }
         if drained && (self.ended || now >= self.heartbeat.due()) {
             self.speak_when_silent(now);
+        } else if !drained && read == RECORDS_PER_CYCLE {
+            Limit::PublisherBatch.count();
         }
         self.lines.flush();
         if !is_idle {

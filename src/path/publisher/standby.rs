@@ -5,7 +5,7 @@
 
 use super::released::Note;
 use super::tail::{first_resent, first_to_send};
-use super::{Heartbeat, Publisher, before_command, last_read, with_message};
+use super::{Heartbeat, Publisher, RECORDS_PER_CYCLE, before_command, last_read, with_message};
 use rialto_base::limits::Limit;
 use rialto_base::planted::{self, Bug};
 use rialto_base::types::{Nanos, Seq};
@@ -68,7 +68,7 @@ impl<P: Port> Publisher<P> {
     fn read_released(&mut self, released: u64) -> Result<(usize, Option<Seq>), ReadError> {
         let recent = self.recent.get_or_insert_with(Recent::new);
         let mut whole = None;
-        for read in 0..self.batch.get() {
+        for read in 0..RECORDS_PER_CYCLE {
             let Some(record) = self.reader.next()? else {
                 return Ok((
                     read,
@@ -95,7 +95,7 @@ impl<P: Port> Publisher<P> {
                 self.packet.restart(head.feed + 1);
             }
         }
-        Ok((self.batch.get(), whole))
+        Ok((RECORDS_PER_CYCLE, whole))
     }
 
     /// A turn begins: sends the messages in memory again, about 30 packets a line. The next cycles send what follows

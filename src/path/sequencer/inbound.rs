@@ -43,6 +43,9 @@ pub trait Commands {
     /// True when the next [`Commands::put`] will not fail.
     fn has_room(&self) -> bool;
 
+    /// Counts the [`Limit`] that leaves no room, if one does. [`Commands::has_room`] is too hot for that.
+    fn count_no_room(&self) {}
+
     /// Takes one command; false = no room, nothing was taken. O(1).
     fn put(&mut self, command: &Command<'_>, now: Nanos) -> bool;
 
@@ -57,11 +60,11 @@ impl Commands for Producer {
 
     #[inline]
     fn has_room(&self) -> bool {
-        let has_room = Producer::has_room(self);
-        if !has_room {
-            Limit::GatewayRingSlots.count();
-        }
-        has_room
+        Producer::has_room(self)
+    }
+
+    fn count_no_room(&self) {
+        Limit::GatewayRingSlots.count();
     }
 
     #[inline]
@@ -302,8 +305,11 @@ impl Commands for Inbound {
 
     #[inline(always)]
     fn has_room(&self) -> bool {
-        !self.own_batch.is_reached(self.own)
-            && self.log.writer.has_room(record_bytes(COMMAND_BYTES_MAX))
+        self.own < self.own_batch.get() && self.log.writer.has_room(record_bytes(COMMAND_BYTES_MAX))
+    }
+
+    fn count_no_room(&self) {
+        self.own_batch.is_reached(self.own);
     }
 
     #[inline(always)]

@@ -9,7 +9,7 @@ const LOWERED_PERCENT: u64 = 60;
 
 /// The values that a seed may give a limit.
 enum Values {
-    /// Only the product's: a protocol or a stored format has it, or the manual promises it.
+    /// Only the product's: a protocol, a stored format or the manual has it, or the order path needs a constant.
     Fixed,
     Between(u64, u64),
     PowersOfTwo(u64, u64),
@@ -22,7 +22,7 @@ fn values(limit: Limit) -> Values {
     use Values::*;
     match limit {
         SealPiece | LoginFailures | Uncommitted | Jump | ReplayRequests | RaftEntryBytes => Fixed,
-        RepairClients => Fixed,
+        RepairClients | PublisherBatch => Fixed,
         ArchiveGroupsInRow | EgressTimed | ReplayPackets | BustParts | FetchGaps => Between(1, 2),
         ArchiveSteps | OverloadGroups | QueriesKept => Between(2, 4),
         AdminAnswersKept => Between(1, 2),
@@ -40,7 +40,7 @@ fn values(limit: Limit) -> Values {
         GatewayRingSlots | AskRingSlots => PowersOfTwo(16, 64),
         TimerRingSlots => PowersOfTwo(4, 16),
         RingBatch | OwnBatch | FetchAppendBatch => Between(8, 32),
-        EngineBatch | EgressBatch | PublisherBatch => Between(16, 64),
+        EngineBatch | EgressBatch => Between(16, 64),
         ResenderBatch | RepairBatch | AdminBatch => Between(16, 128),
         DeadlineGroup => PowersOfTwo(1, 2),
         RaftSlots => PowersOfTwo(64, 1_024),
