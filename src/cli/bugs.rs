@@ -61,7 +61,8 @@ pub fn run(world: &World, chosen: &[Bug], first: u64, jobs: usize) -> anyhow::Re
 fn hunt(world: &World, bug: Bug, first: u64) -> Option<(u64, Failure)> {
     // A seed that finds it today. It only saves time: if that seed no longer finds the bug, the others follow.
     let likely = match bug {
-        Bug::AppendBeforeCommit | Bug::OlderGeneration => Some(3),
+        Bug::OlderGeneration => Some(3),
+        Bug::AppendBeforeCommit => Some(9),
         Bug::VoteAfterLoss | Bug::SameIncarnation => Some(5),
         Bug::TimerKeepsCounts => Some(7),
         Bug::TrustsHeartbeats => Some(16),

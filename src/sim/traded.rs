@@ -60,9 +60,13 @@ impl Traded {
         }
         let Command::Act(bytes) = command else { return };
         let Some(Act { deed, .. }) = Act::get(*bytes) else { return };
-        // No event says that one of these was done: it has another deed, or none.
+        // Events do not say that one of these was done. They have another deed or none, or the exchange makes the same by itself.
         if let Some(
-            Deed::Approve { .. } | Deed::Decline { .. } | Deed::Show { .. } | Deed::BustPart { .. },
+            Deed::Approve { .. }
+            | Deed::Decline { .. }
+            | Deed::Show { .. }
+            | Deed::BustPart { .. }
+            | Deed::ShortTest { .. },
         ) = deed.open()
         {
             self.acts[usize::from(deed.0[0])] += 1;
@@ -71,7 +75,9 @@ impl Traded {
 
     /// Counts an event of the log.
     pub(super) fn count(&mut self, body: &EventBody) {
-        if let EventBody::Enacted(m) = body {
+        if let EventBody::Enacted(m) = body
+            && !matches!(m.deed.open(), Some(Deed::ShortTest { .. }))
+        {
             self.acts[usize::from(m.deed.0[0])] += 1;
         }
         if let EventBody::Executed(m) = body {

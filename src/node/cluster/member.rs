@@ -461,7 +461,9 @@ impl Commands for Member {
     }
 
     fn count_no_room(&self) {
-        self.own_batch.is_reached(self.own);
+        if self.own >= self.own_batch.get() {
+            Limit::OwnBatch.count();
+        }
     }
 
     #[inline]

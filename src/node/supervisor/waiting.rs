@@ -13,7 +13,7 @@ use std::time::Duration;
 /// The time between two attempts to begin a day.
 pub(super) const RETRY: Duration = Duration::from_secs(2);
 /// The time between two looks at the configuration's files: the longest tick of a file system that has modes. An edit is read at
-/// the second look, so within 2 s.
+/// the second look, so after about 2 s.
 pub(super) const LOOK: Duration = Duration::from_secs(1);
 /// A reading that has failed is repeated after so many looks. Its cause may lie outside the files, such as an error of the disk.
 const LOOKS_AFTER_FAULT: u32 = 60;

@@ -32,7 +32,7 @@ impl Watched {
     /// One look. True once after each change, when the files are as they were at the look before: the caller must read them now.
     ///
     /// An editor may still be writing a file that has just changed. And two writes within one tick of the file system's clock
-    /// leave the same stamp. So the looks must be at least one such tick apart.
+    /// leave the same stamp. So an edit is certain to be seen only if the looks are one such tick apart.
     pub(super) fn is_edited(&mut self) -> bool {
         if self.files.is_empty() {
             self.list_files();

@@ -52,7 +52,7 @@ use tail::{Tail, first_to_send};
 /// Messages sent again after a restart or a take-over.
 pub const RESENT_MESSAGES: u64 = Limit::FeedResent.product() as u64;
 
-/// Records read in one duty cycle. No seed lowers it: as a variable it would cost each order five instructions.
+/// Records read in one duty cycle. No seed lowers it: a variable would cost an order three more instructions.
 const RECORDS_PER_CYCLE: usize = Limit::PublisherBatch.product();
 
 /// The end of session is repeated every second for this long. Source: MoldUDP64 1.00, End of

@@ -16,20 +16,24 @@ use rialto_store::ReadError;
 use std::collections::VecDeque;
 
 /// The last messages that the publisher has read, each with its command, oldest first.
-pub(super) struct Recent(VecDeque<(Seq, AnyMessage)>);
+pub(super) struct Recent {
+    messages: VecDeque<(Seq, AnyMessage)>,
+    messages_max: usize,
+}
 
 impl Recent {
     fn new() -> Recent {
-        Recent(VecDeque::with_capacity(Limit::FeedResent.get()))
+        let messages_max = Limit::FeedResent.get();
+        Recent { messages: VecDeque::with_capacity(messages_max), messages_max }
     }
 
     /// Keeps the next message and forgets the oldest. Does not allocate.
-    #[inline]
+    #[inline(always)]
     pub(super) fn push(&mut self, command: Seq, message: AnyMessage) {
-        if self.0.len() == Limit::FeedResent.get() {
-            self.0.pop_front();
+        if self.messages.len() == self.messages_max {
+            self.messages.pop_front();
         }
-        self.0.push_back((command, message));
+        self.messages.push_back((command, message));
     }
 }
 
@@ -102,7 +106,7 @@ impl<P: Port> Publisher<P> {
     /// them, and a heartbeat or the end of session.
     pub fn take_over(&mut self, now: Nanos) {
         let Publisher { lines, packet, packets, counters, recent, .. } = self;
-        let Recent(recent) = recent.get_or_insert_with(Recent::new);
+        let recent = &recent.get_or_insert_with(Recent::new).messages;
         // A packet that an earlier turn left open is dropped here. Its messages are among the recent ones.
         let first = packet.next() - recent.len() as u64;
         let before = *packets;

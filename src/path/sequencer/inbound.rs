@@ -279,7 +279,7 @@ impl Inbound {
         done
     }
 
-    /// Takes up to `BATCH` commands from ring `index`, out of the ring straight into the log; false =
+    /// Takes up to [`Limit::RingBatch`] commands from ring `index`, out of the ring straight into the log; false =
     /// the log is full, and the command that found it so stays in its ring.
     fn drain(&mut self, index: usize, now: Nanos, done: &mut usize) -> bool {
         for _ in 0..self.ring_batch.get() {
@@ -309,7 +309,9 @@ impl Commands for Inbound {
     }
 
     fn count_no_room(&self) {
-        self.own_batch.is_reached(self.own);
+        if self.own >= self.own_batch.get() {
+            Limit::OwnBatch.count();
+        }
     }
 
     #[inline(always)]

@@ -16,8 +16,9 @@ mod messages;
 use super::SharedOffice;
 use super::flow::Flow;
 use super::questions::{self, Question};
-use crate::plan::Plan;
+use crate::plan::{Feature, Plan, What};
 use crate::{Actor, Dice, GATEWAY, Tally, broker_host};
+use messages::flood;
 use rialto_base::types::*;
 use rialto_base::wire::mold::{Header, PacketBuilder};
 use rialto_base::wire::session::{Accepted, Applied, Challenge, LOGIN_BYTES, Login};
@@ -67,6 +68,11 @@ pub struct RawClient {
     downstream: SessionName,
     /// Next client sequence, as far as he cares.
     next: u64,
+    /// When the venue begins to apply nothing for a while, the last first. Then he sends a flood.
+    stalls: Vec<Nanos>,
+    /// The sizes of the datagrams that the flood under way has left, and when the next one is sent.
+    flood: VecDeque<usize>,
+    flood_at: Nanos,
     /// What was said to be applied.
     applied: u64,
     urn: u32,
@@ -151,6 +157,9 @@ impl RawClient {
             old_token: Token::BLANK,
             downstream: SessionName::BLANK,
             next: 1,
+            stalls: stalls(plan),
+            flood: VecDeque::new(),
+            flood_at: Nanos(0),
             applied: 0,
             urn: 1,
             last_block: Vec::new(),
@@ -385,6 +394,18 @@ impl RawClient {
     }
 }
 
+/// The times at which `plan` keeps the venue from committing for longer than a flood takes, the last first.
+fn stalls(plan: &Plan) -> Vec<Nanos> {
+    let stops_commits = |what| match what {
+        What::FreezeArchiver { ns } | What::SlowDisk { stall_ns: ns, .. } => {
+            plan.has(Feature::Disk) && ns >= 60 * MS
+        }
+        _ => false,
+    };
+    let incidents = plan.incidents.iter().rev().filter(|incident| stops_commits(incident.what));
+    incidents.map(|incident| Nanos(plan.start + incident.at_ns)).collect()
+}
+
 fn send(port: &mut MemoryPort, session: SessionName, sequence: u64, blocks: &[&[u8]]) {
     port.send(GATEWAY, |out| {
         let mut packet = PacketBuilder::new(out, session, sequence);
@@ -408,6 +429,17 @@ impl Actor for RawClient {
         if !self.quiet {
             if self.displaced.is_some() {
                 self.ask_displaced(now);
+                done += 1;
+            }
+            if self.stalls.pop_if(|at| *at <= now).is_some() {
+                self.flood = flood().collect();
+            }
+            // A millisecond apart, so that the network keeps their order.
+            if now >= self.flood_at
+                && let Some(blocks) = self.flood.pop_front()
+            {
+                self.flood_at = now.plus(MS);
+                self.send_queries(blocks);
                 done += 1;
             }
             let may_chat = self.chat > 0 && self.token.is_some() && now >= self.sulks_until;

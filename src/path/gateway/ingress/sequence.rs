@@ -242,34 +242,22 @@ impl<C: Commands> IngressState<C> {
             self.ask(Ask::Applied(slot));
         }
         if fresh == 0 || jump {
-            if jump {
-                self.count_jump(slot);
-            }
             return None;
         }
         let session = &mut self.sessions[slot.0 as usize];
         if !session.pending.admits(fresh) || !session.throttle.admit_datagram(polled, fresh) {
-            self.count_flood(slot, fresh);
+            self.count_flood(slot);
             return None;
         }
         Some(duplicates as u16)
     }
 
-    /// A session that catches up may leave no gap at all, so its jump has not reached the limit.
+    /// A datagram is beyond the rate, or beyond what may be under way.
     #[cold]
     #[inline(never)]
-    fn count_jump(&self, slot: SessionSlot) {
-        if self.sessions[slot.0 as usize].catches_up_until.is_none() {
-            Limit::Jump.count();
-        }
-    }
-
-    /// A datagram with so many `fresh` messages is beyond the rate, or beyond what may be under way.
-    #[cold]
-    #[inline(never)]
-    fn count_flood(&self, slot: SessionSlot, fresh: u64) {
+    fn count_flood(&self, slot: SessionSlot) {
         self.counters.floods.add(1);
-        if !self.sessions[slot.0 as usize].pending.admits(fresh) {
+        if !self.sessions[slot.0 as usize].pending.admits(1) {
             Limit::Uncommitted.count();
         }
     }

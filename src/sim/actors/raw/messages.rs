@@ -9,6 +9,11 @@ use rialto_base::types::*;
 use rialto_base::wire::ouch::{Appendage, Cancel, Enter, INBOUND_BYTES_MAX, Inbound, Replace};
 use rialto_client::broker::{NewOrder, TimeInForce};
 
+/// The messages in each datagram of a flood. They are more than may be under way, so the last ones must be dropped.
+pub(super) fn flood() -> impl Iterator<Item = usize> {
+    std::iter::repeat_n(100, 10).chain(std::iter::repeat_n(1, 40))
+}
+
 impl RawClient {
     /// A block that a library would send, or nearly.
     pub(super) fn block(&mut self) -> Vec<u8> {
@@ -112,7 +117,9 @@ impl RawClient {
                 }
                 return;
             }
-            12 if self.dice.percent(8) => return self.flood(token),
+            12 if self.dice.percent(8) => {
+                return flood().for_each(|blocks| self.send_queries(blocks));
+            }
             10 => sequence = 0,
             11 => {
                 let all: Vec<Vec<u8>> =
@@ -131,16 +138,11 @@ impl RawClient {
         self.last_block = block;
     }
 
-    /// More at once than may be under way: what is beyond that is dropped, from some message on.
-    fn flood(&mut self, token: SessionName) {
-        let query = [b'Q'];
-        let many = [&query[..]; 100];
-        // Just beyond the limit, or so far that it is reached although the venue applies some meanwhile.
-        let full = self.dice.pick(&[10, 10, 25]);
-        for blocks in std::iter::repeat_n(100, full).chain(std::iter::repeat_n(1, 40)) {
-            self.put(token, self.next, &many[..blocks]);
-            self.next += blocks as u64;
-        }
+    /// One datagram of a flood.
+    pub(super) fn send_queries(&mut self, blocks: usize) {
+        let Some(token) = self.token else { return };
+        self.put(token, self.next, &vec![&b"Q"[..]; blocks]);
+        self.next += blocks as u64;
     }
 
     /// One more message: an immediate order that finds nobody, which is two reports; or one that rests, and

@@ -8,6 +8,7 @@ use super::{DayWatch, MS, few};
 use crate::GATEWAY;
 use crate::observe::upstream::{Challenges, PassedOver};
 use crate::observe::{Deaf, Faults};
+use rialto_base::limits::Limit;
 use rialto_base::types::*;
 use rialto_exchange::act::Deed;
 use rialto_exchange::command::{
@@ -215,6 +216,10 @@ impl DayWatch {
                 && m.from < head.client_seq
             {
                 (*at, *numbers) = (head.received, m.from..head.client_seq);
+                // The gateway does not count this limit: that would cost each order some instructions.
+                if head.client_seq - m.from == Limit::Jump.product() as u64 {
+                    Limit::Jump.count();
+                }
             }
         }
     }
