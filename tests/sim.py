@@ -11,7 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from harness import LONG, REPOSITORY, program
 
-FIRST_SEEDS = {"machine": 1000 if LONG else 60, "cluster": 3000 if LONG else 150}
+FIRST_SEEDS = {"machine": 1000 if LONG else 60, "cluster": 3000 if LONG else 300}
 """How many seeds from 1 on each kind runs, beside those of tests/seeds.txt. They must reach every limit, key and act."""
 JOBS = len(os.sched_getaffinity(0))
 BATCH = 50 * JOBS
