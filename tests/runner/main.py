@@ -13,9 +13,11 @@ from cache.run import is_in_mirror, run_in_mirror
 from . import prepare, programs, schedule
 from .memory import Memory
 from .suite import LOGS, REPOSITORY
-from .table import CI, GROUPS, QUICK, RENAMED
+from .table import CI, GROUPS, QUICK
 
 SUITES = {suite.name: suite for group in GROUPS.values() for suite in group}
+RENAMED = {"rate": "volume"}
+"""Former names of suites, which scripts may still use."""
 EPILOG = """Arguments after -- go to the suite: tests/run crash -- -k af_xdp.
 RIALTO_PROGRAMS=DIRECTORY uses the programs there, and builds none. KEEP=1 keeps the suites' temporary files.
 RIALTO_CACHE=DIRECTORY keeps the builds there (default: ~/.cache/rialto), at most RIALTO_CACHE_GB gigabytes of them."""

@@ -29,8 +29,6 @@ CI = {
     "docs": "the manual",
 }
 """What `.ci/run` runs, with the subject of each. Of a subject's suites, take the one that fails most often."""
-RENAMED = {"rate": "volume"}
-"""Former names of suites, which scripts may still use."""
 # Programs from the cache come without the source of their dependencies. This downloads it.
 FETCH = "cargo tree --locked -p rialto >/dev/null"
 # From Rust 1.91 on, this shares its dependencies with the other builds.
