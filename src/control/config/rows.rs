@@ -6,7 +6,7 @@ mod numbers;
 
 use super::table::Fault;
 use crate::csv_table::{FlowFileError, Table};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 /// Further lines that a fault lists at most.
@@ -33,6 +33,8 @@ pub struct RowFaults {
     found: BTreeMap<(Level, [String; 3]), Occurrences>,
     /// In the order in which they were read. A fault of an earlier one can be the cause of those in later ones.
     files: Vec<String>,
+    /// The cells that could not be read, by file, line and column. They have a stand-in value.
+    unread: BTreeSet<(String, u64, String)>,
 }
 
 /// All of [`RowFaults`], each list by file and first line.
@@ -49,8 +51,18 @@ pub struct Findings {
 
 impl RowFaults {
     /// Notes an error at a file, a line and a column. Line 0 is the whole file, and an empty column the whole row.
+    /// A cell that could not be read keeps its first error: a later one would be about its stand-in value.
     pub fn add(&mut self, place: Place<'_>, value: Option<String>, allowed: &str) {
-        self.push(Level::Error, place, value, allowed);
+        let (file, line, column) = place;
+        if !self.unread.contains(&(file.into(), line, column.into())) {
+            self.push(Level::Error, place, value, allowed);
+        }
+    }
+
+    /// Notes the error of a cell that gets a stand-in value.
+    fn add_unread(&mut self, place: Place<'_>, value: Option<String>, allowed: &str) {
+        self.add(place, value, allowed);
+        self.unread.insert((place.0.into(), place.1, place.2.into()));
     }
 
     /// The same for one of [`Findings::doubts`].

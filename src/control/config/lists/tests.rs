@@ -281,3 +281,12 @@ fn an_included_file_adds_keys_and_replaces_none() {
         "an open day needs that key"
     );
 }
+
+#[test]
+fn a_cell_that_is_no_number_has_one_error() {
+    let symbols = b"symbol,reference,lot\nALPH,abc,x\nBRK.B,0,1\n";
+    let error = load(&[("s.csv", symbols)]).0.err().unwrap();
+    assert_eq!(error.matches("s.csv line 2, column reference").count(), 1, "{error}");
+    assert_eq!(error.matches("s.csv line 2, column lot").count(), 1, "{error}");
+    assert!(error.contains("s.csv line 3, column reference = \"0\""), "{error}");
+}

@@ -187,7 +187,7 @@ impl Rows {
                 faults.doubt(place, written(), &doubt);
             }
             let value =
-                all.value(cell).inspect_err(|allowed| faults.add(place, written(), allowed));
+                all.value(cell).inspect_err(|allowed| faults.add_unread(place, written(), allowed));
             (cell.row, value.unwrap_or_else(|_| "0".into()))
         };
         for (row, number) in Vec::from_iter(cells.iter().map(number)) {
