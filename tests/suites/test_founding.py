@@ -212,6 +212,28 @@ def test_nodes_elect_a_leader_while_they_read_their_tables_and_then_take_an_edit
         assert "accepted" in v.order("F00", "sell", "S50", 100, "10.00")
 
 
+def test_a_waiting_cluster_begins_no_day_while_a_table_has_an_error():
+    with Venue() as venue:
+        options = "--hours", "09:30-16:00", "--zone", "Europe/London", "--nodes", "127.0.0.1,127.0.0.2,127.0.0.3"
+        v = Founded(venue, *write_tables(venue.directory, 200), *options)
+        for file in v.files:
+            file.write_text(file.read_text().replace("[venue]\n", '[venue]\nbegin = "08:00"\n'))
+        tables = [file.with_name("holdings.csv") for file in v.files]
+        right = tables[0].read_text()
+        v.start(NOON - 4 * HOUR - 20, says="^joining: (follows|leads)")
+        for table in tables:
+            table.write_text(right + "10000000,S50,1o0\n")
+        refusal = "the day cannot begin: the configuration has errors"
+        until("the day is due", lambda: any(refusal in process.output() for process in v.running), 60)
+        assert not any(re.search("(?m)^ready", process.output()) for process in v.running)
+
+        for table in tables:
+            table.write_text(right + "10000000,S50,100\n")
+        for process in v.running:
+            process.expect("^ready")
+        assert "accepted" in v.order("F00", "sell", "S50", 100, "10.00")
+
+
 def test_a_venue_changes_from_day_to_day():
     with Venue() as venue:
         v = open_at_noon(venue)

@@ -5,8 +5,8 @@ use super::{Options, STATUS_INTERVAL};
 use crate::cluster::view::View;
 use crate::cluster::{Edit, Report, Role, Shared};
 use crate::day::rehearse;
-use crate::say;
 use crate::topology::{Joined, Joining};
+use crate::{StartError, say};
 use anyhow::Context;
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::Nanos;
@@ -83,7 +83,11 @@ pub(super) fn join(
         let has_passed = |interval: Duration, since: Nanos| {
             clock.now().0.abs_diff(since.0) >= interval.as_nanos() as u64
         };
-        match joining.step_with(config, &clock, |joining, make| beside_raft(joining, clock, make)) {
+        let step = joining.step_with(config, &clock, |joining, make| match reader.has_failed() {
+            true => Err(StartError::Partial),
+            false => beside_raft(joining, clock, make),
+        });
+        match step {
             Ok(Joined::Ready) => return Ok(Some(joining)),
             Ok(Joined::NotYet(0)) => std::thread::sleep(PAUSE),
             Ok(Joined::NotYet(_)) => {}

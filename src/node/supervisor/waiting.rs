@@ -2,6 +2,7 @@
 
 use super::watched::Watched;
 use super::{Options, load};
+use crate::say;
 use crate::text::with_causes;
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::Nanos;
@@ -34,12 +35,22 @@ impl<'a> Reader<'a> {
     /// Reads the files, which can take seconds. A fault goes to `tell`, and leaves `config` as it is.
     pub(super) fn read(&mut self, config: &mut Config, tell: &mut dyn FnMut(String)) {
         match load(self.options) {
-            Ok(read) => (*config, self.failed) = (read, None),
+            Ok(read) => {
+                *config = read;
+                if self.failed.take().is_some() {
+                    say!("reloaded: the configuration has no errors now");
+                }
+            }
             Err(error) => {
                 self.failed = Some(0);
                 tell(not_as_it_is(&error.into()));
             }
         }
+    }
+
+    /// True if the files had an error at the last reading. No day may begin with what an earlier reading gave.
+    pub(super) fn has_failed(&self) -> bool {
+        self.failed.is_some()
     }
 
     /// To be called every [`LOOK`]. True if the files must be read: at the second call, and then if the result may differ.
