@@ -31,12 +31,13 @@ pub(crate) fn note(storage: &dyn Storage, mut recovered: RecoveredDay) -> Result
     Ok(closing::write(storage, day.dir(), &Handover::of(applier.exchange(), last))?)
 }
 
-/// Completes the event log of the day, of which [`note`] was written, seals it, and gives its hot tier back. Cost: does the
-/// day's commands again behind its last snapshot.
+/// Completes the event log of the day, of which [`note`] was written, seals it with `state`, and gives its hot tier back.
+/// Cost: does the day's commands again behind its last snapshot.
 pub(crate) fn complete(
     spec: &DaySpec,
     config: &rialto_control::config::Config,
     clock: impl Clock,
+    state: SealState,
 ) -> Result<(), StartError> {
     let now = clock.now();
     let day = Day::open(spec, now)?;
@@ -61,7 +62,7 @@ pub(crate) fn complete(
         if let Some(mut sealer) =
             Sealer::open(&day, key, sealing.unwrap_or_default(), &voids, false)?
         {
-            sealer.finish(SealState::GivenUp)?;
+            sealer.finish(state)?;
         }
     }
     if !day.retire_hot()? {

@@ -11,6 +11,8 @@ use crate::day::start::Patience;
 use rialto_base::agent::Agent;
 use rialto_base::clock::Clock;
 use rialto_control::config::Config;
+use rialto_exchange::closing::Close;
+use rialto_replay::chain::{Seal, SealState};
 use rialto_store::{
     AppendError, ArchiverOptions, CommitPolicy, Day, DaySpec, LogIndex, Storage, StoreError,
 };
@@ -76,6 +78,9 @@ pub(crate) fn write_first_records(
 
 /// Closes the day `name` after its last command, unless that was done. Cost: applies its commands again, from its last
 /// snapshot on.
+///
+/// If these commands end the day, it has ended and is not given up. Another node may have sealed the same commands so, and a
+/// day must have one last seal on all nodes.
 pub(crate) fn give_up_day(
     config: &Config,
     storage: &Arc<dyn Storage>,
@@ -84,11 +89,22 @@ pub(crate) fn give_up_day(
     clock: impl Clock,
 ) -> Result<(), StartError> {
     let spec = spec(config, storage, hot, &DayPlan::of_name(name));
-    if !closing::is_written(&**storage, &config.data.join(name)) {
+    let dir = config.data.join(name);
+    if !closing::is_written(&**storage, &dir) {
         let day = Day::open(&spec, clock.now())?;
         let recovered =
             RecoveredDay::open(day, CommitPolicy::Memory, &config.operators, clock.now())?;
         give_up::note(&**storage, recovered)?;
     }
-    give_up::complete(&spec, config, clock)
+    // Releases before 0.6.0 gave such a day up, and a last seal is final.
+    let seal = Seal::read(&**storage, &dir).ok().flatten();
+    let is_given_up = seal.is_some_and(|seal| seal.statement.state == SealState::GivenUp);
+    match closing::read(&**storage, &dir)? {
+        Some(left) if left.close == Close::Over && !is_given_up => {
+            give_up::complete(&spec, config, clock, SealState::Ended)?;
+            Day::note_ended_in(&**storage, &dir, left.state_hash)?;
+            Ok(Mark::Begun.write(&**storage, &dir)?)
+        }
+        _ => give_up::complete(&spec, config, clock, SealState::GivenUp),
+    }
 }

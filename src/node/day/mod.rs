@@ -60,6 +60,7 @@ use rialto_base::clock::Clock;
 use rialto_control::config::{Config, Durability, HotTier};
 use rialto_control::host::needs::hot_bytes_min;
 use rialto_replay::applier::NoExchange;
+use rialto_replay::chain::SealState;
 use rialto_store::{
     CommitPolicy, Cut, Day, DaySpec, FoundDay, Medium, Storage, files, newest_days, original,
     retire_ended_days,
@@ -158,7 +159,7 @@ pub fn open_day(
             anew.skip_taken_back(config, &*storage);
             // The last seal is final. A configuration that cannot continue the day may be another venue's, and so may its key.
             genesis::accept(config, &*storage, &anew, now)?;
-            give_up::complete(&given_up, config, clock.clone())?;
+            give_up::complete(&given_up, config, clock.clone(), SealState::GivenUp)?;
             tracing::warn!(
                 "{} is closed, as its newest records are lost; {} begins with the balances after \
                  its last archived command",

@@ -439,7 +439,14 @@ impl Ledger {
         let day = &cursor.day;
         let all = self.days.get(day).map(|records| records.logs.each_ref().map(|l| l.len() as u64));
         let rule = "an ended day is incomplete";
-        ensure!(Some(cursor.counts) == all, rule, "{day}: {:?} of {all:?}", cursor.counts);
+        // `force` may have cut off commands behind the day's end.
+        let is_cut = self.days.get(day).is_some_and(|records| records.is_given_up);
+        ensure!(
+            is_cut || Some(cursor.counts) == all,
+            rule,
+            "{day}: {:?} of {all:?}",
+            cursor.counts
+        );
         self.on_hash(&cursor, (Seq(cursor.counts[0]), hash))
     }
 }
