@@ -237,7 +237,10 @@ impl Config {
         let feeds = LevelConfig::of_values(path, values.clone(), &exchange.feed);
         let feeds = feeds.map_err(|error| faults.extend(error.faults)).ok();
         let snapshots = SnapshotsConfig::of_values(path, values.clone(), &exchange.feed);
-        let snapshots = snapshots.map_err(|error| faults.extend(error.faults)).ok();
+        let mut snapshots = snapshots.map_err(|error| faults.extend(error.faults)).ok();
+        if let Some(snapshots) = snapshots.as_mut().filter(|snapshots| snapshots.allow.is_empty()) {
+            snapshots.allow.clone_from(&exchange.link.allow);
+        }
         let beside = feeds.zip(snapshots);
         match read(path, exchange, serve::table(values), beside, &mut faults) {
             Some(config) if faults.is_empty() => Ok(config),

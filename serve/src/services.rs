@@ -318,8 +318,14 @@ impl Running {
     ) -> io::Result<()> {
         let data = (config.exchange.data.clone(), config.data.clone());
         let (desks, stop) = (snapshots::LevelDesk::of(&config.feeds), &self.stop_follow);
-        let (counts, thread) =
-            feeds::start(&config.feeds, data.clone(), node, desks.clone(), stop.clone())?;
+        let (counts, thread) = feeds::start(
+            &config.feeds,
+            config.exchange.link.clone(),
+            data.clone(),
+            node,
+            desks.clone(),
+            stop.clone(),
+        )?;
         self.parts.push(Part::feeds(counts));
         self.threads.push(thread);
         if let Some(listener) = listener {

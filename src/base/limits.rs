@@ -1,4 +1,4 @@
-//! Limits: the bounds, group sizes and thresholds of the crates from `store` to `node`, in one table.
+//! Limits: the bounds, group sizes and thresholds of the crates from `net` to `node`, in one table.
 //!
 //! A venue has the values of this table. A simulated one is too small to reach them, so its seed lowers them, and the code counts
 //! each time that it reaches one. Values and counts belong to the thread, because the simulator runs one whole venue on each
@@ -33,6 +33,10 @@ macro_rules! limits {
 }
 
 limits! {
+    // net
+    /// Datagrams that wait in a socket's port for a host without room. Only a simulated port has a lower value.
+    PortDatagrams "port-datagrams" = 256,
+
     // store
     /// Groups of commands that the archiver writes in a row while something else waits.
     ArchiveGroupsInRow "archive-groups-in-row" = 4,
@@ -129,12 +133,16 @@ limits! {
     /// Feed messages that are sent again after a restart or a take-over: more than can be under way between the last number that
     /// was noted and the wire. About 40 kB.
     FeedResent "feed-resent" = 1_024,
+    /// Milliseconds of the feed's lag from which the venue accepts only cancels.
+    FeedLagMs "feed-lag-ms" = 5_000,
     /// Events that repair follows in one cycle, so that it also answers while its index is built.
     RepairBatch "repair-batch" = 1_024,
     /// Addresses that have a budget for repair at a time.
-    RepairClients "repair-clients" = 256,
-    /// Ports of one address whose repairs are counted one by one. Further ones share a part.
+    RepairClients "repair-clients" = 1_024,
+    /// Ports of one address whose requests for repair wait at a time.
     RepairPorts "repair-ports" = 256,
+    /// Requests for repair of one address that wait, beside the first of each port: more than its default budget has at once.
+    RepairRequests "repair-requests" = 512,
 
     // control
     /// Events that the admin port reads in one cycle: some milliseconds of the peak.

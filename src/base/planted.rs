@@ -60,6 +60,7 @@ bugs! {
         DropFullPacket: "publisher: a packet that leaves because the next command does not fit is dropped",
         FeedChangesAtRestart: "publisher: messages sent again after a restart carry another time",
         LongGenesisUnsent: "publisher: a start takes a feed that has sent nothing for one whose note was lost",
+        LinkIgnored: "publisher: it sends on although its link has no room",
         NeighbourRepaired: "retransmitter: a request is answered with the message behind the one asked for",
         RepairCostsHalf: "retransmitter: an answer costs half its bytes",
         TransferTwice: "acts: a deposit with an id that was used is booked again",

@@ -5,7 +5,7 @@ mod example;
 use super::init::sheet;
 use clap::{Args, Subcommand};
 use rialto_base::clock::{Clock, SystemClock};
-use rialto_base::types::{Nanos, SessionName};
+use rialto_base::types::Nanos;
 use rialto_control::config::spoken as hours;
 use rialto_control::config::{ClusterConfig, Config, Durability, VOTERS_MAX};
 use rialto_control::host::doctor::size;
@@ -18,7 +18,6 @@ use rialto_node::say;
 use rialto_node::service_dirs::has_services;
 use rialto_node::text::{grouped, with_causes};
 use rialto_node::topology::host_notes;
-use rialto_path::retransmitter::RetransmitterConfig;
 use rialto_store::{DayView, files, newest_days};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
@@ -169,6 +168,7 @@ fn check(path: PathBuf) -> anyhow::Result<ExitCode> {
         .chain(config.doubts().iter().cloned())
         .chain(config.calendar_warnings(now))
         .chain(config.pages_warning())
+        .chain(config.open_repair_note().map(Into::into))
     {
         say!("  warning: {note}");
     }
@@ -270,12 +270,12 @@ fn cluster_text(cluster: &ClusterConfig) -> String {
 
 /// A rate of repair that no client can have: the limit of all clients together is lower.
 fn repair_note(config: &Config) -> Option<String> {
-    let all = RetransmitterConfig::new(SessionName::BLANK, Nanos(0)).all.bytes_per_second;
+    let all = config.link.repair_total_bytes_per_second;
     let rate = config.feed.repair_bytes_per_second;
     (rate > all).then(|| {
         format!(
             "feed.repair_bytes_per_second = {rate}: no client gets more than {all}, the limit of \
-             all clients together"
+             all clients together (feed.repair_total_bytes_per_second)"
         )
     })
 }

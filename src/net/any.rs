@@ -134,6 +134,16 @@ impl Port for AnyPort {
             other => apart(move || each!(other, port => port.backlog())),
         }
     }
+    #[inline(always)]
+    fn room(&self) -> usize {
+        xdp_first!(self, port => port.room())
+    }
+    fn unsent(&mut self) -> usize {
+        each!(self, port => port.unsent())
+    }
+    fn await_departures(&mut self) {
+        each!(self, port => port.await_departures())
+    }
     fn is_refused(&self) -> bool {
         each!(self, port => port.is_refused())
     }

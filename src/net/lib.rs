@@ -6,6 +6,8 @@ mod any;
 pub mod capture;
 pub mod lossy;
 pub mod memory;
+#[doc(hidden)]
+pub mod pacing;
 pub mod port;
 pub mod udp;
 #[cfg(feature = "af_xdp")]

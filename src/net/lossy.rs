@@ -114,6 +114,18 @@ impl<P: Port> Port for LossyPort<P> {
         self.inner.dropped()
     }
 
+    fn room(&self) -> usize {
+        self.inner.room()
+    }
+
+    fn unsent(&mut self) -> usize {
+        self.inner.unsent()
+    }
+
+    fn await_departures(&mut self) {
+        self.inner.await_departures();
+    }
+
     fn backlog(&self) -> crate::Backlog {
         self.inner.backlog()
     }

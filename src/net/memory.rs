@@ -22,6 +22,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use super::lossy::Random;
 use super::port::{BURST, DATAGRAM_BYTES_MAX, Port};
+use rialto_base::limits::Limit;
 
 /// Datagrams that wait at one port at most; the rest is lost, as at a socket.
 pub const WAITING_MAX: usize = 65_536;
@@ -91,6 +92,8 @@ pub struct MemoryNetwork {
     state: Arc<Mutex<State>>,
     /// Something passed the watched ports since [`MemoryNetwork::swap_taps`].
     passed: Arc<AtomicBool>,
+    /// Some host has a link with a rate.
+    has_uplinks: Arc<AtomicBool>,
 }
 
 impl Default for MemoryNetwork {
@@ -122,6 +125,7 @@ impl MemoryNetwork {
                 crash_in: BTreeMap::new(),
             })),
             passed: Arc::default(),
+            has_uplinks: Arc::default(),
         }
     }
 
@@ -174,16 +178,24 @@ impl MemoryNetwork {
         }
     }
 
-    /// All that `host` of a simulated network sends first takes `link`; `None` = one without a limit.
+    /// All that `host` of a simulated network sends first takes `link`; `None` = one without a limit. As with a card,
+    /// the link loses nothing, but each handle of a port has room for only [`Limit::PortDatagrams`] that wait for it.
     #[doc(hidden)]
     pub fn set_uplink(&self, host: Ipv4Addr, link: Option<Line>) {
         if let Some(flight) = self.lock().flight.as_deref_mut() {
             flight.uplinks.remove(&host);
             flight.uplinks.extend(link.map(|link| (host, Queue::new(link))));
+            self.has_uplinks.store(!flight.uplinks.is_empty(), Ordering::Relaxed);
         }
     }
 
-    /// The datagrams that the link of `host` has dropped since the last call, by the address that sent them.
+    /// How long the link of `host` needs for what waits for it, ns.
+    #[doc(hidden)]
+    pub fn uplink_wait_ns(&self, host: Ipv4Addr) -> u64 {
+        self.lock().uplink_wait(host).map_or(0, |(ns, _)| ns)
+    }
+
+    /// The datagrams for which the ports of `host` had no room since the last call, by the address that sent them.
     #[doc(hidden)]
     pub fn take_uplink_drops(&self, host: Ipv4Addr) -> Vec<(SocketAddrV4, u64)> {
         let mut taken = Vec::new();
@@ -343,6 +355,10 @@ fn in_use(address: SocketAddrV4) -> Error {
 }
 
 impl State {
+    fn uplink_wait(&self, host: Ipv4Addr) -> Option<(u64, u64)> {
+        self.flight.as_deref()?.uplink_wait(host)
+    }
+
     fn deliver(&mut self, datagram: &Datagram, injected: bool) {
         if self.flight.is_some() {
             return self.set_out(datagram, injected);
@@ -372,8 +388,7 @@ impl State {
         if !injected {
             flight.leaves(datagram);
         }
-        let passed = if injected { Some(0) } else { flight.pass_uplink(datagram) };
-        let Some(uplink_ns) = passed else { return };
+        let uplink_ns = if injected { 0 } else { flight.pass_uplink(datagram) };
         if datagram.to.ip().is_multicast() {
             for (number, endpoint) in endpoints.iter().filter(|(_, e)| e.address == datagram.to) {
                 flight.send(datagram, Some(*number), endpoint.host, uplink_ns, pool);
@@ -431,12 +446,16 @@ pub struct MemoryPort {
     outgoing: Vec<Datagram>,
     queued: usize,
     incoming: Vec<Datagram>,
+    /// When each of its datagrams that wait for the host's link will have left.
+    leaving: VecDeque<u64>,
+    dropped: u64,
 }
 
 impl MemoryPort {
     fn new(place: Arc<Place>) -> MemoryPort {
         let outgoing = (0..BURST).map(|_| Datagram::blank()).collect();
-        MemoryPort { place, outgoing, queued: 0, incoming: Vec::with_capacity(BURST) }
+        let incoming = Vec::with_capacity(BURST);
+        MemoryPort { place, outgoing, queued: 0, incoming, leaving: VecDeque::new(), dropped: 0 }
     }
 
     /// A second handle on the same endpoint: either may receive what waits there. Always Ok; a
@@ -489,12 +508,23 @@ impl Port for MemoryPort {
     }
 
     fn flush(&mut self) {
-        if self.queued == 0 {
+        if self.queued == 0 && self.leaving.is_empty() {
             return;
         }
-        let mut state = self.place.network.lock();
+        let (mut state, host) = (self.place.network.lock(), *self.place.address.ip());
+        let now = state.uplink_wait(host).map_or(u64::MAX, |(_, now)| now);
+        self.leaving.retain(|at| *at > now);
         for datagram in &self.outgoing[..std::mem::take(&mut self.queued)] {
+            if self.leaving.len() >= Limit::PortDatagrams.get()
+                && let Some(flight) = state.flight.as_deref_mut()
+            {
+                *flight.uplink_drops.entry(datagram.from).or_default() += 1;
+                self.dropped += 1;
+                continue;
+            }
             state.deliver(datagram, false);
+            self.leaving.extend(state.uplink_wait(host).map(|(ns, now)| now + ns));
+            Limit::PortDatagrams.is_reached(self.leaving.len());
             match state.crash_in.get_mut(&datagram.from) {
                 Some(1) => {
                     state.crash_in.remove(&datagram.from);
@@ -515,9 +545,20 @@ impl Port for MemoryPort {
         None
     }
 
-    /// Always 0: the network takes everything and may lose it later, see [`MemoryNetwork::lost`].
+    /// 0 unless the host's link has a rate: the network takes everything and may lose it later, see [`MemoryNetwork::lost`].
     fn dropped(&self) -> u64 {
-        0
+        self.dropped
+    }
+
+    fn room(&self) -> usize {
+        match self.place.network.has_uplinks.load(Ordering::Relaxed) {
+            true => Limit::PortDatagrams.get().saturating_sub(self.queued + self.leaving.len()),
+            false => usize::MAX,
+        }
+    }
+
+    fn unsent(&mut self) -> usize {
+        self.queued + self.leaving.len()
     }
 }
 
@@ -538,13 +579,15 @@ mod tests {
     }
 
     #[test]
-    fn a_hosts_link_carries_a_datagram_to_a_group_once_and_drops_what_its_queue_cannot_hold() {
+    fn a_hosts_link_carries_a_datagram_to_a_group_once_and_a_full_port_drops() {
+        rialto_base::limits::Limits::PRODUCT.with(Limit::PortDatagrams, 3).install();
         let network = MemoryNetwork::simulated(1);
         let (from, group) = (address(1, 7), SocketAddrV4::new(Ipv4Addr::new(239, 0, 0, 1), 9));
         let mut sender = network.bind(from).unwrap();
         let mut members = [2, 3].map(|last| network.join(group, *address(last, 0).ip()).unwrap());
-        network.set_uplink(*from.ip(), Some(Line { byte_ns: 100, queue_ns: 250, ..Line::GOOD }));
+        network.set_uplink(*from.ip(), Some(Line { byte_ns: 100, ..Line::GOOD }));
         ["a", "b", "c", "d"].into_iter().for_each(|text| send(&mut sender, group, text));
+        assert_eq!((sender.unsent(), sender.room(), sender.dropped()), (3, 0, 1));
         for (now, count) in [(99, 0), (100, 1), (300, 2), (9_000, 0)] {
             network.advance(now);
             assert_eq!(members.each_mut().map(|port| received(port).len()), [count; 2], "{now}");

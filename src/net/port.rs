@@ -85,6 +85,25 @@ pub trait Port {
         Backlog::default()
     }
 
+    /// Datagrams that [`Port::send`] can queue now without dropping one, as of the last [`Port::flush`]. No system call.
+    #[doc(hidden)]
+    #[inline]
+    fn room(&self) -> usize {
+        usize::MAX
+    }
+
+    /// About so many datagrams of this handle have not left the host: they wait in the port, in the kernel's queue, or in the
+    /// card. It errs on the high side. A socket makes a system call.
+    #[doc(hidden)]
+    fn unsent(&mut self) -> usize {
+        0
+    }
+
+    /// A burst begins. From now until [`Port::unsent`] finds none, datagrams count as taken in [`Port::backlog`] only when it has
+    /// found that they have left the host. For a sender to groups, whose burst must not be overtaken in a queue or on another card.
+    #[doc(hidden)]
+    fn await_departures(&mut self) {}
+
     /// True while the host refuses what the port sends, or its card has no link. Such datagrams may count as taken in
     /// [`Port::backlog`], or stay in it for good. No system call.
     #[doc(hidden)]

@@ -10,8 +10,8 @@ use rialto_base::types::{Nanos, Seq};
 /// Longest wait for a mark that does not move. Longer than a thread on a shared CPU stays without it (some 10 ms), and shorter
 /// than what a broker would call an outage.
 pub const FEED_TIMEOUT_NS: u64 = 100_000_000;
-/// Longest wait for one command while messages still leave. A million matches need less than a second. Without this limit the
-/// services of a follower whose publisher stands still would wait for ever, because the leader's messages go on leaving.
+/// Longest wait for one command while messages leave, but the publisher shows no pulse. Without this limit the services of a
+/// follower whose publisher stands still would wait for ever, because the leader's messages go on leaving.
 const COMMAND_TIMEOUT_NS: u64 = 5_000_000_000;
 /// The time between two looks counts for so much at most. When the whole host has stood still, the publisher gets its turn
 /// before anybody gives up on it.
@@ -19,6 +19,8 @@ const STEP_NS_MAX: u64 = 20_000_000;
 
 /// The counter of the control page that has [`Mark::message`].
 pub const RELEASED_COUNTER: usize = 0;
+/// The one that has [`Mark::pulse`]. Before 0.6.0 it stays 0.
+pub const PULSE_COUNTER: usize = 1;
 
 /// How far the feed has left.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -27,6 +29,8 @@ pub struct Mark {
     pub event: Seq,
     /// Number of the last message that has left. It also moves within a command, which can have a million matches.
     pub message: u64,
+    /// Changes while the publisher sends on a slow link or at a low rate, or follows the leader. Then the wait has no limit.
+    pub pulse: u64,
 }
 
 /// Whether an event may be told.
@@ -49,8 +53,10 @@ enum State {
     #[default]
     Idle,
     Waiting(Waiting),
-    /// Nothing waits until the mark has reached the last event that was told.
-    TimedOut,
+    /// Nothing waits until the mark has reached the last event that was told, or the pulse is no longer this one.
+    TimedOut {
+        pulse: u64,
+    },
 }
 
 /// What the last look has found.
@@ -58,10 +64,12 @@ enum State {
 struct Waiting {
     published: Mark,
     looked: Nanos,
-    /// For so long the mark's event has not moved.
+    /// For so long the mark's event and its pulse have not moved.
     waited_ns: u64,
     /// For so long its message has not moved either.
     silent_ns: u64,
+    /// For so long its event has not moved.
+    total_ns: u64,
 }
 
 impl FeedWait {
@@ -71,20 +79,28 @@ impl FeedWait {
             self.reset();
             return Clearance::Published;
         }
-        let mut waiting = Waiting { published, looked: now, waited_ns: 0, silent_ns: 0 };
+        let mut waiting =
+            Waiting { published, looked: now, waited_ns: 0, silent_ns: 0, total_ns: 0 };
         match self.0 {
-            State::TimedOut if published.event.0 + 1 < event.0 => return Clearance::AheadOfFeed,
+            State::TimedOut { pulse }
+                if pulse == published.pulse && published.event.0 + 1 < event.0 =>
+            {
+                return Clearance::AheadOfFeed;
+            }
             State::Waiting(before) if before.published.event == published.event => {
                 let step_ns = now.since(before.looked).min(STEP_NS_MAX);
-                waiting.waited_ns = before.waited_ns + step_ns;
-                if before.published.message == published.message {
+                waiting.total_ns = before.total_ns + step_ns;
+                if before.published.pulse == published.pulse {
+                    waiting.waited_ns = before.waited_ns + step_ns;
+                }
+                if before.published == published {
                     waiting.silent_ns = before.silent_ns + step_ns;
                 }
             }
             _ => {}
         }
         if waiting.silent_ns >= FEED_TIMEOUT_NS || waiting.waited_ns >= COMMAND_TIMEOUT_NS {
-            self.0 = State::TimedOut;
+            self.0 = State::TimedOut { pulse: published.pulse };
             return Clearance::AheadOfFeed;
         }
         self.0 = State::Waiting(waiting);
@@ -99,7 +115,7 @@ impl FeedWait {
 
     /// How long the reader has waited so far, ns; `None` when it does not wait.
     pub fn waited_ns(&self) -> Option<u64> {
-        if let State::Waiting(waiting) = self.0 { Some(waiting.waited_ns) } else { None }
+        if let State::Waiting(waiting) = self.0 { Some(waiting.total_ns) } else { None }
     }
 }
 
@@ -112,7 +128,7 @@ mod tests {
     fn check(rows: impl IntoIterator<Item = (u64, u64, u64, Clearance)>) {
         let mut wait = FeedWait::default();
         for (ms, event, published, expected) in rows {
-            let mark = Mark { event: Seq(published), message: published };
+            let mark = Mark { event: Seq(published), message: published, pulse: 0 };
             assert_eq!(wait.clear(Seq(event), mark, Nanos(ms * 1_000_000)), expected, "at {ms} ms");
         }
     }
@@ -131,13 +147,16 @@ mod tests {
     }
 
     #[test]
-    fn messages_that_leave_hold_one_command_for_five_seconds() {
-        let mut wait = FeedWait::default();
-        let told_at = (0..10_000).find(|&ms| {
-            let mark = Mark { event: Seq(4), message: ms / 90 };
-            wait.clear(Seq(5), mark, Nanos(ms * 1_000_000)) == AheadOfFeed
-        });
-        assert_eq!(told_at, Some(5_000));
+    fn a_pulse_holds_one_command_without_a_limit_and_messages_alone_for_five_seconds() {
+        let told_at = |messages: u64, pulses: u64| {
+            let mut wait = FeedWait::default();
+            (0..60_000).find(|&ms| {
+                let (message, pulse) = (ms / 90 * messages, ms / 90 * pulses);
+                let mark = Mark { event: Seq(4), message, pulse };
+                wait.clear(Seq(5), mark, Nanos(ms * 1_000_000)) == AheadOfFeed
+            })
+        };
+        assert_eq!([told_at(1, 0), told_at(0, 1)], [Some(5_000), None]);
     }
 
     #[test]

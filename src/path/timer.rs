@@ -3,7 +3,7 @@
 //! Consumes the clock (as `now`), the session board, the engine's status and the logs' marks; produces
 //! Tick every 100 ms, the Phase changes of the day's schedule, SessionDown for sessions that were
 //! silent for their dead time or whose key was withdrawn, Continue while the exchange wants it and egress keeps
-//! up, and Mode as the archiver falls behind or catches up (`backpressure`). Time comes first: at a start, a take-over and
+//! up, and Mode as the archiver or the feed falls behind or catches up (`backpressure`). Time comes first: at a start, a take-over and
 //! each change of the phase, ingress waits until the timer's commands are sequenced. Must not know orders.
 
 pub mod backpressure;
@@ -13,7 +13,7 @@ mod schedule;
 pub use self::backpressure as ladder;
 pub use schedule::{Schedule, end_wait_ns};
 
-use crate::board::{EngineStatus, SessionBoard};
+use crate::board::{EngineStatus, FeedStatus, SessionBoard};
 use rialto_base::agent::Agent;
 use rialto_base::counters::counters;
 use rialto_base::limits::Limit;
@@ -79,6 +79,8 @@ pub struct Timer {
     phase_pushed: Option<(Phase, Nanos)>,
     /// Marks of the logs: how far the archiver is behind. `None` = nobody looks.
     marks: Option<Arc<Control>>,
+    /// `None` = the mode does not follow the feed.
+    feed: Option<Arc<FeedStatus>>,
     /// Last event that egress has read. `None` = a Continue does not wait for it.
     reported: Option<Arc<AtomicU64>>,
     /// The event that egress must have read before the next Continue: the log's last one when that became due.
@@ -115,6 +117,7 @@ impl Timer {
             reachable_since: Nanos(0),
             phase_pushed: None,
             marks: None,
+            feed: None,
             reported: None,
             continue_after: None,
             modes_pushed: 0,
@@ -128,6 +131,12 @@ impl Timer {
     /// From now on the venue's mode follows how far the archiver is behind (`backpressure`).
     pub fn with_backpressure(mut self, marks: Arc<Control>) -> Timer {
         self.marks = Some(marks);
+        self
+    }
+
+    /// From now on the venue accepts only cancels while `feed` lags. Needs the marks of [`Timer::with_backpressure`].
+    pub fn watching(mut self, feed: Arc<FeedStatus>) -> Timer {
+        self.feed = Some(feed);
         self
     }
 
@@ -320,7 +329,9 @@ impl Timer {
         }
         let [commands, events] = LogIndex::ALL.map(|log| marks.backlog(log).percent());
         let mode = self.status.mode();
-        let due = backpressure::mode_after(mode, commands.max(events));
+        let is_lagging = self.feed.as_ref().map_or(Some(false), |feed| feed.is_lagging());
+        let due = backpressure::mode_after(mode, commands.max(events))
+            .max(backpressure::mode_for_feed(mode, is_lagging));
         // What waited for the end of a halt comes before any trade.
         let cancels_first = due == Mode::Normal && self.status.continue_wanted();
         if due == mode || cancels_first || self.status.day_ended() {

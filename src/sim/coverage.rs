@@ -12,7 +12,7 @@ use std::fmt;
 const KEYS: &str = "venue.name venue.durability venue.zone venue.open venue.close venue.end venue.matches_max \
     capacity.orders_max capacity.acts_max capacity.segment_mib capacity.hot_segments_max storage.pack audit.key audit.seal \
     gateway.listen gateway.key gateway.services_key gateway.wait_max_ms gateway.require_mac \
-    feed.interface feed.a feed.b feed.repair admin.listen admin.two_people admin.two_people_keys \
+    feed.interface feed.a feed.b feed.repair feed.allow admin.listen admin.two_people admin.two_people_keys \
     orders.icebergs orders.hidden orders.stops orders.good_till orders.lasting_max \
     auctions.opening_seconds auctions.closing_seconds auctions.reopening_seconds operator.name operator.key \
     session.user session.firm session.account session.allow session.key session.services";
@@ -34,7 +34,9 @@ fn must_reach(limit: Limit, is_cluster: bool) -> bool {
         GenesisRecordBytes => !is_cluster,
         // A cluster has no programs that follow the logs, and no clients without the library.
         FollowerLooks | LoginFailures | Uncommitted | Jump | ReplayRequests => !is_cluster,
-        RepairClients | RepairPorts => !is_cluster,
+        RepairClients | RepairPorts | RepairRequests => !is_cluster,
+        // No seed of a cluster lowers it.
+        FeedLagMs => !is_cluster,
         _ => true,
     }
 }

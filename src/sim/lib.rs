@@ -76,6 +76,8 @@ pub fn subscriber_host(index: usize) -> Ipv4Addr {
 
 /// Host of who asks for repair alone.
 pub const ASKER: Ipv4Addr = Ipv4Addr::new(10, 3, 0, 1);
+/// An address that `feed.allow` does not have. It has all the others.
+const OUTSIDER: Ipv4Addr = Ipv4Addr::new(11, 0, 0, 1);
 
 /// Host of hostile peer `index`: may not log in.
 pub fn hostile_host(index: usize) -> Ipv4Addr {

@@ -63,12 +63,8 @@ pub struct Counts {
     pub records_taken_back: u64,
     /// Times that a host paused.
     pub pauses: u64,
-    /// Packets of the feed's lines that the venue's own link dropped.
-    pub feed_dropped: u64,
-    /// The same of the gateway's datagrams.
+    /// Datagrams of the gateway for which its port had no room: answers to logins, and reports on a link that stood still.
     pub reports_dropped: u64,
-    /// The same of the answers of repair.
-    pub repairs_dropped: u64,
 }
 
 macro_rules! add_fields {
@@ -84,7 +80,7 @@ impl Counts {
             stood_before damages
             damages_refused tails_cut snapshots_used days_rolled actor_crashes freezes cuts
             clock_steps disk_faults commands cancel_only halted records_taken_back
-            pauses feed_dropped reports_dropped repairs_dropped);
+            pauses reports_dropped);
     }
 
     /// Deaths of the exchange without warning.
@@ -267,14 +263,7 @@ impl fmt::Display for Summary {
             c.freezes, c.clock_steps, c.disk_faults, c.cuts
         )?;
         writeln!(f, "host pauses          {:>12}", c.pauses)?;
-        writeln!(
-            f,
-            "own link dropped     {:>12}   feed {}, reports {}, repairs {}",
-            c.feed_dropped + c.reports_dropped + c.repairs_dropped,
-            c.feed_dropped,
-            c.reports_dropped,
-            c.repairs_dropped
-        )?;
+        writeln!(f, "gateway dropped      {:>12}", c.reports_dropped)?;
         writeln!(f, "datagrams            {:>12}   hostile {}", n.sent, t.hostile)?;
         writeln!(
             f,

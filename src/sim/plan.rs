@@ -24,7 +24,7 @@ pub use speed::Speed;
 use trading::{REFERENCE, firm_keys, market_keys, trading_text};
 
 use super::{ADMIN, Dice, GATEWAY, GROUP_A, GROUP_B, REPAIR};
-use rialto_base::limits::Limits;
+use rialto_base::limits::{Limit, Limits};
 use rialto_control::config::Durability;
 use rialto_net::{LinkFaults, Way};
 use rialto_store::Tier;
@@ -168,6 +168,8 @@ impl Plan {
             busy_ns_min: 10_000,
             incidents: cluster::incidents(seed, features, run_ns),
             cluster: Some(nodes),
+            // A cluster's checks expect that a leader accepts orders.
+            limits: limits::draw(seed, features).with(Limit::FeedLagMs, Limit::FeedLagMs.product()),
             ..settings::draw(seed, features)
         };
         plan.reduce(reduction)

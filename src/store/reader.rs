@@ -463,6 +463,12 @@ impl Reader {
         self.opened
     }
 
+    /// True if its last record came from the disk. Otherwise it may keep a segment of the hot tier from being used again.
+    #[doc(hidden)]
+    pub fn is_in_archive(&self) -> bool {
+        matches!(self.source, Some(Source::Archived(_)))
+    }
+
     /// Why the last `None` of an unbounded reader: `None` = no further segment.
     pub(super) fn stopped(&self) -> Option<Damage> {
         self.stopped

@@ -38,10 +38,10 @@ groups:
         expr: rialto_mode{mode="normal"} == 0
         labels: { severity: critical }
         annotations:
-          summary: The exchange takes cancels only, or nothing, because its logs wait for the disk
+          summary: The exchange takes cancels only, or nothing, because its logs wait for the disk or its feed is 5 s behind
           description: >-
-            Find out why the disk is slow or full. The exchange takes orders again by itself once less than 35% waits:
-            docs/incidents.md, "The archiver is behind".
+            `journalctl -u rialto | grep "the venue"` names the cause. The exchange takes orders again by itself once it has
+            caught up: docs/incidents.md, "A limit is reached".
       - alert: RialtoBacklog
         expr: max by (instance) (rialto_log_backlog_ratio) > 0.25
         labels: { severity: warning }
@@ -115,6 +115,14 @@ groups:
           summary: A line of the feed has no link, or loses packets
           description: >-
             Subscribers depend on the other line. `journalctl -u rialto | grep "of the feed"` names the line and its address.
+      - alert: RialtoFeedBehind
+        expr: min by (instance) (rialto_line_lag_seconds) > 1
+        labels: { severity: warning }
+        annotations:
+          summary: Both lines of the feed are more than a second behind, and reports wait for them
+          description: >-
+            At 5 s the exchange takes cancels only. Check the speed of the link and feed.line_bytes_per_second.
+            `rialto bandwidth` shows what a day needs.
       - alert: RialtoOverloaded
         expr: increase(rialto_agent_events_total{agent="gateway_ingress",what="late_messages"}[1m]) > 0
         labels: { severity: critical }

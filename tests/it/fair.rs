@@ -155,3 +155,27 @@ fn reports_wait_for_a_long_command_while_its_public_messages_leave() {
     assert_eq!(scene.ahead_of_feed(), 0);
     assert!(turns > 3, "the command is too short for this test");
 }
+
+#[test]
+fn after_a_restart_sessions_stay_alive_while_their_reports_wait_for_a_slow_feed() {
+    const MATCHES: u32 = 300;
+    let mut world = open_market(&settings().set("feed.line_bytes_per_second", 10_000));
+    for _ in 0..MATCHES {
+        world.firms[0].broker.enter(&order(Side::Sell, "AAPL", 1, 50_0000)).unwrap();
+        world.run(15 * MS);
+    }
+    let before = world.firms[0].reports.len();
+    world.firms[1].broker.enter(&order(Side::Buy, "AAPL", MATCHES, 50_0000)).unwrap();
+    world.run(10 * MS);
+    world.kill();
+    world.start().unwrap();
+    // The lines need more than 2 s for 600 messages.
+    world.run(1_500 * MS);
+    assert!(world.counter("gateway_egress", "heartbeats") >= 4);
+    assert_eq!(world.firms[0].reports.len(), before);
+    world.until(|world| world.firms[0].reports.len() == before + MATCHES as usize);
+    assert_eq!(
+        ["ahead_of_feed", "accepted_sent"].map(|name| world.counter("gateway_egress", name)),
+        [0, 0]
+    );
+}

@@ -139,7 +139,7 @@ fn a_silent_front_sequences_nothing_and_serves_once_it_is_switched_on() {
     assert_eq!(executions(&world), [1, 1]);
     let heard = world.heard.sessions[0].1;
     assert!(heard > 5, "{heard} feed messages");
-    assert_eq!(asker.receive(|_, _| {}), 0, "what came too early is not answered later");
+    assert_eq!(asker.receive(|_, _| {}), 1, "the request has waited until its message left");
     ask_repair(&world, &mut asker, 1);
     world.run(MS);
     assert_eq!(asker.receive(|_, _| {}), 1);

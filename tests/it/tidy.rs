@@ -63,7 +63,7 @@ const LAYERS: &[(&str, Rows)] = &[
         &[
             ("board", &[]),
             ("feed_wait", &[]),
-            ("publisher", &[]),
+            ("publisher", &["board", "feed_wait"]),
             ("sequencer", &[]),
             // Where both share a thread, ingress drives the inbound sequencer: its commands' fields
             // are written into the log's record and nowhere before.
@@ -325,9 +325,7 @@ const SERVICES: &[&str] = &[
     "path::gateway::write_report",
     "path::publisher::Heartbeat",
     "path::publisher::feed",
-    "path::retransmitter::Admission",
-    "path::retransmitter::Budget",
-    "path::retransmitter::Rate",
+    "path::retransmitter",
     "control::host::aside",
     // The clock's error, as `doctor` reads it.
     "control::host::kernel_clock",

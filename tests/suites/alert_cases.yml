@@ -78,13 +78,20 @@ tests:
       - expr: count by (instance) (ALERTS{alertstate="firing",alertname="RialtoAheadOfFeed"})
         eval_time: 115s
         exp_samples: [{ labels: '{instance="c"}', value: 1 }, { labels: '{instance="d"}', value: 1 }]
-  - name: a line of host a has no link, one of host b is slow, host c has mended its line
+  - name: a line of host a has no link, one of host b is slow, host c has mended its line, both of host d lag
     interval: 5s
     input_series:
       - { series: 'rialto_line_up{job="rialto",instance="a",line="b"}', values: "1x9 0x14" }
       - { series: 'rialto_agent_events_total{job="rialto",instance="b",agent="publisher",what="dropped_a"}', values: "0+5x24" }
       - { series: 'rialto_agent_events_total{job="rialto",instance="c",agent="publisher",what="dropped_a"}', values: "0 9x23" }
+      - { series: 'rialto_line_lag_seconds{job="rialto",instance="b",line="a"}', values: "2x24" }
+      - { series: 'rialto_line_lag_seconds{job="rialto",instance="b",line="b"}', values: "0x24" }
+      - { series: 'rialto_line_lag_seconds{job="rialto",instance="d",line="a"}', values: "2x24" }
+      - { series: 'rialto_line_lag_seconds{job="rialto",instance="d",line="b"}', values: "2x24" }
     promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertstate="firing",alertname="RialtoFeedBehind"})
+        eval_time: 115s
+        exp_samples: [{ labels: '{instance="d"}', value: 1 }]
       - expr: count by (instance) (ALERTS{alertstate="firing",alertname="RialtoLineDown"})
         eval_time: 115s
         exp_samples: [{ labels: '{instance="a"}', value: 1 }, { labels: '{instance="b"}', value: 1 }]

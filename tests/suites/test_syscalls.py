@@ -33,7 +33,7 @@ def messages(status):
 
 
 def repair_requests(status):
-    outcomes = "answered", "malformed", "beyond", "not_allowed", "over_rate", "over_total", "table_full"
+    outcomes = "answered", "repeated", "malformed", "beyond", "not_allowed", "over_rate", "over_total", "table_full"
     return sum(status["agents"]["retransmitter"][outcome] for outcome in outcomes)
 
 

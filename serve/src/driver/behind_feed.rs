@@ -4,7 +4,7 @@
 //! [`FeedWait`] has the rule. Must not know what the service does with an event.
 
 use rialto_base::types::{Nanos, Seq};
-use rialto_path::feed_wait::{Clearance, FeedWait, Mark, RELEASED_COUNTER};
+use rialto_path::feed_wait::{Clearance, FeedWait, Mark, PULSE_COUNTER, RELEASED_COUNTER};
 use rialto_store::{DayView, Follower, LogIndex};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -79,8 +79,9 @@ impl BehindFeed {
         }
         self.cleared = self.cleared.max(Some(published));
         let page = follower.day().and_then(DayView::control);
-        let message = page.map_or(0, |page| page.counter(RELEASED_COUNTER).load(Ordering::Relaxed));
-        let clearance = self.wait.clear(event, Mark { event: published, message }, self.now);
+        let [message, pulse] = [RELEASED_COUNTER, PULSE_COUNTER]
+            .map(|counter| page.map_or(0, |page| page.counter(counter).load(Ordering::Relaxed)));
+        let clearance = self.wait.clear(event, Mark { event: published, message, pulse }, self.now);
         if clearance == Clearance::AheadOfFeed {
             self.count_ahead();
         }

@@ -1,17 +1,19 @@
 //! One feed on the wire: numbers, packets on both lines, heartbeats, the end of its session, repair.
 //!
 //! Consumes messages in order and the time; produces datagrams. The lines have a highest rate, so that a feed that
-//! catches up does not overrun the receive buffers of its subscribers. What an earlier run has sent is not sent again,
+//! catches up does not overrun the receive buffers of its subscribers. They also wait for their link. What an earlier run has sent is not sent again,
 //! except for the last messages, by which subscribers know that it is the same feed. Of a day that was over before,
 //! only the end is sent. A host that stands by takes its messages as sent by another one.
 
 use super::history::History;
-use super::repair::{Repair, Use};
+use super::repair::{self, Repairable, Use};
 use rialto_base::types::{Nanos, SessionName};
 use rialto_base::wire::mold::{END_OF_SESSION, HEADER_BYTES, HEARTBEAT, Header, PAYLOAD_BYTES_MAX};
-use rialto_control::config::{FeedLevel, LevelConfig};
+use rialto_control::config::{FeedLevel, LevelConfig, LinkConfig};
 use rialto_net::Port;
+use rialto_net::pacing::{Pace, Window};
 use rialto_path::publisher::Heartbeat;
+use rialto_path::retransmitter::RepairServer;
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddrV4};
 
@@ -20,10 +22,9 @@ pub const RESENT_MESSAGES: u64 = 1_024;
 /// Candles that are kept at least. The log is read while half of them wait, and one read can make the other half: when
 /// an hour and the day end in it, 11 for each of 10,000 symbols.
 const CANDLES_MIN: usize = 1 << 18;
-/// Highest rate of each line: twice the stated peak of the price levels.
+/// Highest rate of each line: twice the stated peak of the price levels. A receive buffer of Linux' default size holds what
+/// leaves at once.
 const BYTES_PER_SECOND: u64 = 25_000_000;
-/// At once: what a receive buffer of Linux' default size holds.
-const BURST_BYTES: u64 = 64 << 10;
 /// A log that has less than an earlier run has sent may be another one: a day that was removed and began again. It is
 /// short, and read to its end within this time. Subscribers take up to 3 s of silence.
 const DOUBT_NS: u64 = 1_000_000_000;
@@ -98,26 +99,35 @@ pub struct Channel<P: Port> {
     config: LevelConfig,
     lines: P,
     b_first: bool,
-    repair: Repair<P>,
+    repair: RepairServer<P>,
     heartbeat: Heartbeat,
-    /// Bytes that may be sent now, and when that was computed.
-    allowance: (u64, Nanos),
+    pace: Pace,
+    window: Window,
+    packet_bytes: usize,
+    /// Of both lines, in this run.
+    bytes_sent: u64,
+    /// Messages wait for the link.
+    is_link_full: bool,
     day: Option<Day>,
 }
 
 impl<P: Port> Channel<P> {
     /// Sends both lines on `lines`, and answers requests on `repair`. Silent until a day begins.
-    pub fn new(mut config: LevelConfig, lines: P, repair: P) -> Channel<P> {
+    pub fn new(mut config: LevelConfig, link: &LinkConfig, lines: P, repair: P) -> Channel<P> {
         if config.level == FeedLevel::Candles {
             config.repair_messages = config.repair_messages.max(CANDLES_MIN);
         }
         Channel {
-            repair: Repair::new(&config, repair),
+            repair: repair::server(&config, link, repair),
             config,
             lines,
             b_first: false,
             heartbeat: Heartbeat::new(),
-            allowance: (BURST_BYTES, Nanos(0)),
+            pace: Pace::new(link.line_bytes_per_second.unwrap_or(u64::MAX).min(BYTES_PER_SECOND)),
+            window: Window::new(128, 256),
+            packet_bytes: link.packet_bytes,
+            bytes_sent: 0,
+            is_link_full: false,
             day: None,
         }
     }
@@ -140,6 +150,7 @@ impl<P: Port> Channel<P> {
             standby: None,
         });
         self.heartbeat = Heartbeat::new();
+        self.repair.forget_requests();
     }
 
     /// The same for a day that is over: nothing of it is sent but its end.
@@ -241,20 +252,23 @@ impl<P: Port> Channel<P> {
 
     /// What was repaired since the last call, by source.
     pub fn take_uses(&mut self) -> BTreeMap<Ipv4Addr, Use> {
-        self.repair.take_uses()
+        self.repair.uses().take()
     }
 
     /// Sends what is due and answers requests. True when there was something to do.
     pub fn work(&mut self, now: Nanos) -> bool {
         self.day.iter_mut().for_each(Day::take_over);
-        let mut sent = false;
-        while self.send_packet(now) {
-            sent = true;
+        let (mut room, mut sent) = (self.room(now), false);
+        while room > 0 && self.send_packet(now) {
+            (room, sent) = (room - 1, true);
         }
+        self.is_link_full = room == 0 && self.waiting() > 0;
         if sent {
             self.heartbeat.on_message(now);
         }
-        self.speak_when_silent(now);
+        if !self.is_link_full {
+            self.speak_when_silent(now);
+        }
         self.lines.flush();
         self.answer(now) || sent
     }
@@ -267,13 +281,26 @@ impl<P: Port> Channel<P> {
             (*marks, *since) = ([marks[1], day.sent], now);
         }
         day.sent = day.history.last();
+        self.is_link_full = false;
         self.answer(now)
     }
 
     /// True when there were requests.
     fn answer(&mut self, now: Nanos) -> bool {
         let (Some((session, last)), Some(day)) = (self.sent(), &self.day) else { return false };
-        self.repair.answer(session, &day.history, last, now) > 0
+        let bytes_on_full_link = self.is_link_full.then_some(self.bytes_sent);
+        let mut feed =
+            Repairable { session, history: &day.history, last_sent: last, bytes_on_full_link };
+        self.repair.serve(&mut feed, now) > 0
+    }
+
+    /// Packets for which the link has room on both lines; 0 if no message waits. One system call otherwise.
+    fn room(&mut self, now: Nanos) -> usize {
+        if self.waiting() == 0 {
+            return 0;
+        }
+        let unsent = self.lines.unsent();
+        self.window.room(unsent, self.lines.room() / 2 * 2, now).div_ceil(2)
     }
 
     /// Sends the next packet of messages, if there is one and the rate allows it.
@@ -282,24 +309,23 @@ impl<P: Port> Channel<P> {
         if day.sent == day.history.last() || day.past == Past::Unknown {
             return false;
         }
-        let (left, at) = self.allowance;
-        let gained = now.since(at).min(1_000_000_000) * BYTES_PER_SECOND / 1_000_000_000;
-        if gained > 0 {
-            self.allowance = ((left + gained).min(BURST_BYTES), now);
-        }
-        if self.allowance.0 < PAYLOAD_BYTES_MAX as u64 {
+        if !self.pace.allows(now) {
             return false;
         }
         let mut packet = [0; PAYLOAD_BYTES_MAX];
-        let Some((length, count)) =
-            day.history.packet(day.session, day.sent + 1, u64::MAX, &mut packet)
-        else {
+        let Some((length, count)) = day.history.packet(
+            day.session,
+            day.sent + 1,
+            u64::MAX,
+            &mut packet[..self.packet_bytes],
+        ) else {
             // One command made more messages than are kept.
             day.sent = day.history.first() - 1;
             return true;
         };
         day.sent += u64::from(count);
-        self.allowance.0 -= length as u64;
+        self.pace.spend(length, now);
+        self.bytes_sent += 2 * length as u64;
         self.send(&packet[..length]);
         true
     }

@@ -75,7 +75,7 @@ impl History {
         self.slots.get(number.checked_sub(self.first())? as usize)
     }
 
-    /// Makes a packet of messages from number `first` on, up to `last` and as many as fit; returns its length and how
+    /// Makes a packet of messages from number `first` on, up to `last` and as many as fit `out`; returns its length and how
     /// many. Leaves out a command that does not fit whole, unless the packet begins with it. `None` when message
     /// `first` is not there.
     pub fn packet(
@@ -83,13 +83,13 @@ impl History {
         session: SessionName,
         first: u64,
         last: u64,
-        out: &mut [u8; PAYLOAD_BYTES_MAX],
+        out: &mut [u8],
     ) -> Option<(usize, u16)> {
         let (mut count, mut whole, mut length) = (0, 0, HEADER_BYTES);
         for number in first..=last.min(self.last) {
             let slot = self.slot(number)?;
             length += LENGTH_BYTES + slot.message().len();
-            if length > PAYLOAD_BYTES_MAX {
+            if length > out.len().min(PAYLOAD_BYTES_MAX) {
                 count = if whole > 0 { whole } else { count };
                 break;
             }
@@ -99,7 +99,7 @@ impl History {
         if count == 0 {
             return None;
         }
-        let mut packet = PacketBuilder::new(&mut out[..], session, first);
+        let mut packet = PacketBuilder::new(out, session, first);
         for number in first..first + count {
             packet.push_bytes(self.slot(number)?.message());
         }

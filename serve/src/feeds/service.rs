@@ -19,7 +19,7 @@ use crate::node::Node;
 use crate::snapshots::LevelDesk;
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::{Nanos, Seq, SessionName};
-use rialto_control::config::{FeedLevel, LevelConfig};
+use rialto_control::config::{FeedLevel, LevelConfig, LinkConfig};
 use rialto_exchange::genesis::{Genesis, StoredGenesis};
 use rialto_net::Port;
 use rialto_store::Bookmark;
@@ -38,6 +38,7 @@ const SAVE_NS: u64 = 60 * SECOND;
 /// `desks`: where subscribers who join late ask for snapshots.
 pub fn start(
     levels: &[LevelConfig],
+    link: LinkConfig,
     (data, own): (PathBuf, PathBuf),
     node: Arc<Node>,
     desks: Vec<LevelDesk>,
@@ -47,7 +48,8 @@ pub fn start(
     let counts = Arc::new(Counts::default());
     let written = counts.clone();
     let thread = driver::spawn("feeds", data.clone(), own.clone(), stop.clone(), move || {
-        let channels = ports::open(&levels, &stop).filter(|channels| !channels.is_empty())?;
+        let channels =
+            ports::open(&levels, &link, &stop).filter(|channels| !channels.is_empty())?;
         let (node, counts) = (node.clone(), written.clone());
         Some(Feeds { node, counts, ..Feeds::new(channels, &data, &own, &desks) })
     });

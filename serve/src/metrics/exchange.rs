@@ -39,9 +39,21 @@ fn single(status: &Status) -> Vec<Family> {
     for (name, line) in &status.lines {
         lines.put(&[("line", name)], flag(line.is_up));
     }
+    let mut lags = Family::gauge(
+        "rialto_line_lag_seconds",
+        "For how long the oldest message has waited for this line of the feed",
+    );
+    for line in ["a", "b"] {
+        let lag_ms = status
+            .agents
+            .get("publisher")
+            .and_then(|counters| counters.get(&format!("lag_{line}_ms")));
+        lags.put(&[("line", line)], lag_ms.and_then(|ms| seconds(ms * 1_000_000)));
+    }
     vec![
         mode,
         lines,
+        lags,
         sandbox,
         facts,
         counter("rialto_commands", "Commands applied today", number(status.commands_applied)),
@@ -197,7 +209,8 @@ fn threads_and_agents(status: &Status) -> [Family; 4] {
     let mut events =
         Family::counter("rialto_agent_events", "Counters of each agent, since the start");
     for (agent, counters) in &status.agents {
-        for (name, &value) in counters {
+        // A lag also falls, so it has a gauge of its own.
+        for (name, &value) in counters.iter().filter(|(name, _)| !name.starts_with("lag_")) {
             let family = if name.ends_with("_max") { &mut highest } else { &mut events };
             family.put(&[("agent", agent), ("what", name)], number(value));
         }

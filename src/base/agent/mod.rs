@@ -30,4 +30,10 @@ pub trait Agent {
 
     /// Rare work: heartbeats' bookkeeping, metrics. Called about every 10 ms, off the hot path.
     fn housekeeping(&mut self, _now: Nanos) {}
+
+    /// True while the agent has work that waits for something that wakes no thread, such as a rate or a link. Its thread then
+    /// sleeps for half a millisecond at most. Asked only before a sleep.
+    fn is_held_up(&self) -> bool {
+        false
+    }
 }

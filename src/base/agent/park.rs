@@ -8,6 +8,9 @@ use std::os::fd::RawFd;
 /// sleeps through.
 pub const PARK_NS_MAX: u64 = 1_000_000;
 
+/// Longest park while an agent is [held up](super::Agent::is_held_up): a quarter of what a sender keeps in the host's queue.
+pub(super) const HELD_UP_PARK_NS: u64 = 500_000;
+
 /// Descriptors to wait for, in the kernel's shape; built once.
 pub struct Parking {
     polled: Box<[libc::pollfd]>,

@@ -13,7 +13,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::mpsc;
 use std::thread::JoinHandle;
 
-use super::park::{PARK_NS_MAX, Parking, set_timer_slack};
+use super::park::{HELD_UP_PARK_NS, PARK_NS_MAX, Parking, set_timer_slack};
 use super::{Agent, Duty, Gate, IdleStrategy, Scheduling, Stages, schedule, scheduled};
 use crate::clock::{Clock, Stopwatch, SystemClock};
 use crate::types::Nanos;
@@ -153,6 +153,8 @@ pub struct Runner {
     /// Start of the last cycle when it was busy; its end is the next reading of the clock.
     busy_since: Option<Nanos>,
     idle_since: Option<Nanos>,
+    /// An agent was held up at the last park.
+    was_held_up: bool,
     next_housekeeping: Nanos,
 }
 
@@ -177,6 +179,7 @@ impl Runner {
             current: 0,
             busy_since: None,
             idle_since: None,
+            was_held_up: false,
             next_housekeeping: Nanos(0),
         }
     }
@@ -370,11 +373,24 @@ impl Runner {
                     std::hint::spin_loop();
                 } else {
                     add(&self.counters.parks, 1);
-                    let until_housekeeping = self.next_housekeeping.since(now);
-                    self.parking.wait(self.options.park_ns_max.min(until_housekeeping));
+                    self.park(now);
                 }
             }
         }
+    }
+
+    #[inline(never)]
+    fn park(&mut self, now: Nanos) {
+        let usual_ns = self.options.park_ns_max;
+        let is_held_up = self.agents.iter().any(|agent| agent.is_held_up());
+        let park_ns = if is_held_up { usual_ns.min(HELD_UP_PARK_NS) } else { usual_ns };
+        // The slack of a patient thread would make a short park long.
+        if std::mem::replace(&mut self.was_held_up, is_held_up) != is_held_up
+            && usual_ns > PARK_NS_MAX
+        {
+            set_timer_slack(park_ns);
+        }
+        self.parking.wait(park_ns.min(self.next_housekeeping.since(now)));
     }
 }
 

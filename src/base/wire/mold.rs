@@ -17,6 +17,8 @@ pub const END_OF_SESSION: u16 = 0xFFFF;
 /// Longest UDP payload that the venue sends or takes, the packet MAC not counted: room for the
 /// headers of IP, UDP and a tunnel in an Ethernet frame of 1,500. Nassau uses the same.
 pub const PAYLOAD_BYTES_MAX: usize = 1400;
+/// The lowest limit of payloads that a venue can have (`network.packet_bytes`). Such a datagram fits an MTU of 576 bytes.
+pub const PAYLOAD_BYTES_MIN: usize = 500;
 /// Longest block that fits a packet alone.
 pub const BLOCK_BYTES_MAX: usize = PAYLOAD_BYTES_MAX - HEADER_BYTES - LENGTH_BYTES;
 
@@ -210,6 +212,13 @@ impl<B: AsRef<[u8]> + AsMut<[u8]>> PacketBuilder<B> {
     pub fn fits(&self, len: usize) -> bool {
         let limit = self.buffer.as_ref().len().min(PAYLOAD_BYTES_MAX);
         self.count < END_OF_SESSION - 1 && self.len + LENGTH_BYTES + len <= limit
+    }
+
+    /// True when the packet has at most `bytes` with a further block of `len` bytes.
+    #[inline]
+    #[doc(hidden)]
+    pub fn fits_within(&self, len: usize, bytes: usize) -> bool {
+        self.len + LENGTH_BYTES + len <= bytes
     }
 
     /// Appends a block of exactly `len` bytes that `fill` writes (it sees just these). False, and

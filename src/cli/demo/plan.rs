@@ -226,7 +226,7 @@ impl Plan {
             true => format!("key = \"{}\"\n", "9a".repeat(32)),
             false => String::new(),
         };
-        let mut t = String::new();
+        let (mut t, clients) = (String::new(), self.own);
         let _ = write!(
             t,
             "# Written by `rialto demo`.\n[venue]\nname = \"RIALTO\"\ndata = {:?}\nhot = {:?}\ndegraded = true\n\
@@ -234,7 +234,7 @@ impl Plan {
              zone_offset_minutes = {noon}\ntrial_day_seconds = {}\nlinger_seconds = 1\n\n[capacity]\norders_max = 400000\n\
              price_pages_max = 256\nsegment_mib = {}\nhot_segments_max = {}\n\n[audit]\nseal = 2\n\n[gateway]\n\
              listen = \"{}\"\n{key}\n[feed]\na = \"{}\"\nb = \"{}\"\nrepair = \"{}\"\n\
-             interface = \"{}\"\nrepair_bytes_per_second = 50000000\n\n[network]\npath = \"{}\"\n",
+             interface = \"{}\"\nrepair_bytes_per_second = 50000000\nallow = [\"{clients}\"]\n\n[network]\npath = \"{}\"\n",
             node.data,
             node.hot,
             self.day_seconds,

@@ -7,6 +7,9 @@ use rialto_node::text::grouped;
 use std::fmt::Write as _;
 use std::io;
 
+const NO_ANSWER: &str =
+    "no repair server has answered: ask the operator whether this host is in feed.allow";
+
 /// How it went.
 #[derive(Default)]
 pub(super) struct Outcome {
@@ -111,9 +114,7 @@ impl Outcome {
             Some(_) if c.lost > 0 && c.requests == 0 => {
                 "messages were lost, and no repair server is known: name one with --request".into()
             }
-            Some(_) if self.missing > 0 && c.packets_repair == 0 => {
-                "no repair server has answered".into()
-            }
+            Some(_) if self.missing + c.lost > 0 && c.packets_repair == 0 => NO_ANSWER.into(),
             Some(_) if self.missing == 0 && self.next <= self.from => {
                 format!("the feed has not reached message {} yet", grouped(self.from))
             }
@@ -152,6 +153,10 @@ impl Outcome {
         }
         if let Some(why) = self.why_none() {
             let _ = write!(text, "\n{why}");
+        }
+        let c = &self.counters;
+        if c.messages > 0 && c.lost > 0 && c.requests > 0 && c.packets_repair == 0 {
+            let _ = write!(text, "\n{NO_ANSWER}");
         }
         if self.session.is_some() && !self.standing.is_current() {
             let _ = write!(text, "\n{}", self.standing);

@@ -149,7 +149,13 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
         made.write(&home.join("secrets.toml"), &keys.secrets)?;
         made.write(
             &home.join("rialto.toml"),
-            texts::configuration(&a, index, market.accounts.len(), &tables.ignored),
+            texts::configuration(
+                &a,
+                index,
+                market.accounts.len(),
+                &tables.ignored,
+                &tables.networks,
+            ),
         )?;
     }
     let path = homes[0].join("rialto.toml");
@@ -230,6 +236,10 @@ fn print_next_steps(
         note(
             "set `allow` in secrets.toml, as these firms may log in from any address",
             open.map(|firm| firm.1).collect(),
+        );
+        say!(
+            "note: only the nodes and the networks in the firms' column `allow` get repair and snapshots of the feed. Add the \
+             networks of all other subscribers to feed.allow in rialto.toml"
         );
         say!(
             "note: FIX has no TLS until you set serve.tls_certificate and serve.tls_key, and remove serve.gateways_tls. \

@@ -4,6 +4,7 @@ use super::Arguments;
 use rialto_control::config::{Config, VOTERS_MAX};
 use rialto_exchange::act::FirmName;
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::Ipv4Addr;
 
 pub const SYMBOLS: &str =
     "symbol,name,reference\nALPH,Alpha Industries,10.00\nBETA,Beta Shipping,25.00\n";
@@ -16,6 +17,7 @@ pub fn configuration(
     index: usize,
     accounts: usize,
     ignored: &BTreeSet<String>,
+    networks: &BTreeMap<String, String>,
 ) -> String {
     let (ip, name, zone) = (a.nodes[index], &a.name, &a.zone);
     let local = if ip.is_loopback() { ip } else { [127, 0, 0, 1].into() };
@@ -31,6 +33,7 @@ pub fn configuration(
     let (acts_max, lasting_max) =
         ((5 * accounts).clamp(10_000, 50_000), (orders_max / 10).min(100_000));
     let (ignored, cluster) = (Vec::from_iter(ignored), cluster(a, index));
+    let subscribers = subscribers(a, networks);
     let plain = if ip.is_loopback() {
         ""
     } else {
@@ -85,6 +88,7 @@ interface = "{ip}"
 a = "239.192.0.1:9101"
 b = "239.192.0.2:9102"
 repair = "{ip}:9103"
+allow = {subscribers:?}  # only these networks get repair and snapshots: add those of your subscribers
 
 [admin]
 listen = "{ip}:9152"
@@ -125,6 +129,18 @@ fn cluster(a: &Arguments, index: usize) -> String {
         "\n[snapshot]\nshadow = \"leader\"\n\n[cluster]\nnode = {}\nvoters = {voters:?}\nfailover = \"auto\"\nmember = [\n{members}]\n",
         index + 1
     )
+}
+
+/// The networks of `feed.allow`: the nodes, and those that firms are known to log in from.
+fn subscribers(a: &Arguments, networks: &BTreeMap<String, String>) -> Vec<String> {
+    let own = |ip: &Ipv4Addr| if ip.is_loopback() { "127.0.0.0/8".into() } else { ip.to_string() };
+    let firms = networks.values().flat_map(|cell| networks_of(cell)).map(String::from);
+    Vec::from_iter(BTreeSet::from_iter(a.nodes.iter().map(own).chain(firms)))
+}
+
+/// The networks in a cell of the column `allow`.
+fn networks_of(cell: &str) -> impl Iterator<Item = &str> {
+    cell.split([' ', ',', ';']).filter(|network| !network.is_empty())
 }
 
 /// All secrets of a new venue.
@@ -168,9 +184,8 @@ impl Keys {
         for (index, account) in first_accounts {
             let firm = market.firms[usize::from(index)];
             let account = market.register().numbers.shown(account);
-            let allow =
-                networks.get(&firm.text()).map_or(anywhere, String::as_str).split([' ', ',', ';']);
-            let allow = Vec::from_iter(allow.filter(|network| !network.is_empty()));
+            let allow = networks.get(&firm.text()).map_or(anywhere, String::as_str);
+            let allow = Vec::from_iter(networks_of(allow));
             // 64 hex digits are also base64, of 48 bytes.
             let (key, password, secret) = (key()?, key()?[..32].to_string(), key()?);
             let session = |user| {
@@ -224,7 +239,9 @@ mod tests {
                 operators: vec!["ANNA".into()],
             };
             let secrets = Keys::draw(&arguments, &market, &BTreeMap::new()).unwrap().secrets;
-            for text in [configuration(&arguments, 0, 3, &BTreeSet::new()), secrets] {
+            for text in
+                [configuration(&arguments, 0, 3, &BTreeSet::new(), &BTreeMap::new()), secrets]
+            {
                 assert_eq!(rialto_sim::Coverage::unknown_keys(&text), [""; 0]);
             }
         }

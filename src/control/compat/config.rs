@@ -179,6 +179,7 @@ pub(super) struct Rest {
     pub later: Later,
     pub required_macs: RequiredMacs,
     pub locality: Locality,
+    pub link: LinkConfig,
     pub binding_prevention: Vec<Alpha<4>>,
     pub names: Names,
     pub doubts: Vec<String>,
@@ -225,6 +226,7 @@ macro_rules! conversions {
                     later: Later::of(&config),
                     required_macs: config.required_macs,
                     locality: config.locality,
+                    link: config.link,
                     binding_prevention: config.binding_prevention,
                     names: config.names,
                     doubts: config.doubts,
@@ -244,7 +246,7 @@ macro_rules! conversions {
         impl From<Config> for open::Config {
             fn from(view: Config) -> open::Config {
                 let TradingConfig { rules, opening_seconds, closing_seconds, breakers_until, tiers } = view.trading;
-                let Tiers { tiers, rest: Rest { later, required_macs, locality, binding_prevention, names, doubts, is_partial }, .. } =
+                let Tiers { tiers, rest: Rest { later, required_macs, locality, link, binding_prevention, names, doubts, is_partial }, .. } =
                     tiers;
                 let Later {
                     two_people_keys, second_key, pack, line_interfaces, line_paths, raft_path, wait_max_ms, shadow_on_leader_only,
@@ -263,6 +265,7 @@ macro_rules! conversions {
                     reads_all_queues,
                     required_macs,
                     locality,
+                    link,
                     binding_prevention,
                     routes: Routes { line_interfaces, line_paths, raft_path },
                     names,
@@ -276,7 +279,7 @@ macro_rules! conversions {
             /// True when converting this view gives `config`. Allocates nothing.
             fn shows(&self, config: &open::Config) -> bool {
                 let (own, other) = (&self.trading, &config.trading);
-                let Rest { later, required_macs, locality, binding_prevention, names, doubts, is_partial } = &own.tiers.rest;
+                let Rest { later, required_macs, locality, link, binding_prevention, names, doubts, is_partial } = &own.tiers.rest;
                 $(self.$field == config.$field &&)*
                     own.rules == other.rules
                     && own.opening_seconds == other.opening_seconds
@@ -286,7 +289,7 @@ macro_rules! conversions {
                     && self.standing.iter().map(Deed::pack).eq(config.standing.iter().map(|deed| deed.pack()))
                     && *later == Later::of(config)
                     && *binding_prevention == config.binding_prevention
-                    && (required_macs, locality) == (&config.required_macs, &config.locality)
+                    && (required_macs, locality, link) == (&config.required_macs, &config.locality, &config.link)
                     && (names, doubts, is_partial) == (&config.names, &config.doubts, &config.is_partial)
             }
         }

@@ -23,6 +23,7 @@ mod hours;
 mod keys;
 mod levels;
 mod lines;
+mod link;
 #[cfg(feature = "cli")]
 #[doc(hidden)]
 pub mod lists;
@@ -68,6 +69,7 @@ pub use hours::DayTimes;
 pub use keys::key_mark;
 pub use levels::{FeedLevel, LevelConfig};
 pub use lines::{LineConfig, Routes};
+pub use link::LinkConfig;
 pub use macs::RequiredMacs;
 pub(crate) use names::Names;
 pub use placement::{AgentName, Idle, Locality, ThreadConfig};
@@ -234,6 +236,16 @@ pub struct FeedConfig {
     pub ttl: u8,
 }
 
+impl Config {
+    /// A warning, if hosts on a network can get repair although no key lists them.
+    pub fn open_repair_note(&self) -> Option<&'static str> {
+        (self.link.allow.is_empty() && !self.feed.repair.ip().is_loopback()).then_some(
+            "feed.allow is missing: any host gets the whole day by repair, and a forged request sends a third host 70 times its \
+             size. With AF_XDP a firewall does not prevent that. List the subscribers' networks in feed.allow",
+        )
+    }
+}
+
 impl FeedConfig {
     /// Where subscribers of this host's configuration ask for repair: a service that listens on all addresses is asked at
     /// that of the feed's interface.
@@ -389,6 +401,8 @@ pub struct Config {
     pub required_macs: RequiredMacs,
     /// Feed.
     pub feed: FeedConfig,
+    /// Rates and sizes on the links, and who gets repair.
+    pub link: LinkConfig,
     /// The cluster of this node; `None` = one machine.
     pub cluster: Option<ClusterConfig>,
     /// `cluster.second_key`: datagrams that are signed with it are accepted too. Never printed, never logged.

@@ -159,7 +159,12 @@ fn read_root(path: &Path, table: Table, purpose: Purpose, faults: &mut Faults) -
         faults.push(Fault { key: "gateway.services_key".into(), value: None, allowed });
     }
     let (mut routes, mut cluster_second_key) = (Routes::default(), None);
-    let feed = if reads_feed { read_feed(feed, &mut routes, faults) } else { Some(EXAMPLE_FEED) };
+    let mut link = LinkConfig::default();
+    let feed = if reads_feed {
+        read_feed(feed, &mut routes, &mut link, faults)
+    } else {
+        Some(EXAMPLE_FEED)
+    };
     if let (Some(gateway), Some(feed)) = (&gateway, &feed)
         && overlap(gateway.listen, feed.repair)
     {
@@ -180,7 +185,8 @@ fn read_root(path: &Path, table: Table, purpose: Purpose, faults: &mut Faults) -
         read_cluster(cluster, &node, &mut cluster_second_key, faults)
     });
     let reads_all_queues = network.get("queues").and_then(Value::as_str) == Some(ALL_QUEUES);
-    let network = read_network(network, gateway.as_ref().zip(feed.as_ref()), &mut routes, faults);
+    let network =
+        read_network(network, gateway.as_ref().zip(feed.as_ref()), &mut routes, &mut link, faults);
     if let Some(path) = routes.raft_path.filter(|_| !has_cluster) {
         let (key, value) = ("network.path_raft".into(), Some(path.text().into()));
         faults.push(Fault { key, value, allowed: "needs [cluster]".into() });
@@ -308,6 +314,7 @@ fn read_root(path: &Path, table: Table, purpose: Purpose, faults: &mut Faults) -
         wait_max_ms,
         required_macs,
         feed: feed?,
+        link,
         cluster,
         cluster_second_key,
         network: network?,
@@ -456,7 +463,12 @@ fn read_gateway(table: Table, faults: &mut Faults) -> (Option<GatewayConfig>, Ga
     (gateway, GatewayRules { wait_max_ms, required_macs })
 }
 
-fn read_feed(table: Table, routes: &mut Routes, faults: &mut Faults) -> Option<FeedConfig> {
+fn read_feed(
+    table: Table,
+    routes: &mut Routes,
+    link: &mut LinkConfig,
+    faults: &mut Faults,
+) -> Option<FeedConfig> {
     let mut s = Section::new("feed", table);
     let interface = s.parse(
         "interface",
@@ -480,6 +492,7 @@ fn read_feed(table: Table, routes: &mut Routes, faults: &mut Faults) -> Option<F
         1_400..=10_000_000_000,
         "bytes per second and client",
     );
+    link.read_feed(&mut s);
     let ttl = s.number("ttl", Some(1), 0..=255, "hops");
     if a.is_some() && a == b {
         s.fault("b", a.map(|a| a.to_string()), "must differ from feed.a");
@@ -544,6 +557,7 @@ fn read_network(
     table: Table,
     addresses: Option<(&GatewayConfig, &FeedConfig)>,
     routes: &mut Routes,
+    link: &mut LinkConfig,
     faults: &mut Faults,
 ) -> Option<NetworkConfig> {
     let mut s = Section::new("network", table);
@@ -564,6 +578,7 @@ fn read_network(
             .then(|| queues.into_iter().map(|q| q as u32).collect())
     });
     let busy_poll = s.flag("busy_poll", false);
+    link.read_network(&mut s);
     if let Some((gateway, feed)) = addresses
         && !wish.allows_udp()
     {

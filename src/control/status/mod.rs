@@ -10,6 +10,7 @@ pub mod cluster;
 
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
+use std::net::Ipv4Addr;
 use std::path::Path;
 
 /// The whole file. Counters and distributions begin with the process; errors are `errno` values.
@@ -33,6 +34,9 @@ pub struct Status {
     /// The feed's lines `a` and `b`. Empty unless one of them has an interface or a path of its own. Since 0.4.0.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub lines: BTreeMap<String, Line>,
+    /// Repair of the feed since the start, by the address that asked. 0.0.0.0 has the sums of those without a row. Since 0.6.0.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub repair_hosts: BTreeMap<Ipv4Addr, RepairUse>,
     /// `None` with sockets. Since 0.2.0.
     pub packets_on_huge_pages: Option<bool>,
     pub scheduling: String,
@@ -85,6 +89,19 @@ pub struct Status {
     /// Only with an admin port. Since 0.3.0.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub admin: Option<Admin>,
+}
+
+/// What one address has had repaired.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub struct RepairUse {
+    /// Requests answered.
+    pub requests: u64,
+    /// Messages in the answers.
+    pub messages: u64,
+    /// Bytes of the answers.
+    pub bytes: u64,
+    /// Requests without an answer, because the address is not allowed, or because they could not wait any longer.
+    pub refused: u64,
 }
 
 /// A line of the feed.

@@ -107,6 +107,19 @@ impl<P: Port> Port for CapturedPort<P> {
         self.port.backlog()
     }
 
+    #[inline]
+    fn room(&self) -> usize {
+        self.port.room()
+    }
+
+    fn unsent(&mut self) -> usize {
+        self.port.unsent()
+    }
+
+    fn await_departures(&mut self) {
+        self.port.await_departures();
+    }
+
     fn is_refused(&self) -> bool {
         self.port.is_refused()
     }

@@ -15,6 +15,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 /// Datagrams remembered for [`super::MemoryNetwork::overheard`].
 const OVERHEARD_MAX: usize = 128;
 
+/// A datagram that would wait for longer on the way between two hosts is dropped.
+const QUEUE_NS: u64 = 100_000_000;
+
 /// Faults of one direction; shares in 1/1,000,000.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct LinkFaults {
@@ -44,13 +47,10 @@ pub struct Line {
     pub delay_ns: u64,
     /// What each byte takes.
     pub byte_ns: u64,
-    /// A datagram that would wait for longer is dropped.
-    pub queue_ns: u64,
 }
 
 impl Line {
-    pub const GOOD: Line =
-        Line { bytes_max: usize::MAX, delay_ns: 0, byte_ns: 0, queue_ns: 100_000_000 };
+    pub const GOOD: Line = Line { bytes_max: usize::MAX, delay_ns: 0, byte_ns: 0 };
 }
 
 /// A line with what waits for it.
@@ -66,11 +66,19 @@ impl Queue {
 
     /// Takes a datagram of `bytes` at `now`, and returns how long it needs to the other end, ns. `None`: it is dropped.
     fn pass(&mut self, bytes: usize, now: u64) -> Option<u64> {
-        if bytes > self.line.bytes_max || self.busy_until > now + self.line.queue_ns {
-            return None;
-        }
+        let fits = bytes <= self.line.bytes_max && self.wait_ns(now) <= QUEUE_NS;
+        fits.then(|| self.push(bytes, now))
+    }
+
+    /// The same, however long the queue is.
+    fn push(&mut self, bytes: usize, now: u64) -> u64 {
         self.busy_until = now.max(self.busy_until) + self.line.byte_ns * bytes as u64;
-        Some(self.busy_until - now + self.line.delay_ns)
+        self.wait_ns(now) + self.line.delay_ns
+    }
+
+    /// How long the line needs for what it has taken.
+    pub(super) fn wait_ns(&self, now: u64) -> u64 {
+        self.busy_until.saturating_sub(now)
     }
 }
 
@@ -204,7 +212,7 @@ pub(super) struct Flight {
     pub lines: BTreeMap<(Ipv4Addr, Ipv4Addr), Queue>,
     /// By sender. A datagram passes it once, however many receive it.
     pub uplinks: BTreeMap<Ipv4Addr, Queue>,
-    /// Datagrams that those have dropped, by the address that sent them.
+    /// Datagrams that found their port full of others that wait for the uplink, by the address that sent them.
     pub uplink_drops: BTreeMap<SocketAddrV4, u64>,
     random: SplitMix64,
     trace: u64,
@@ -285,14 +293,15 @@ impl Flight {
         self.tap_into(true, datagram.from, datagram.to, bytes);
     }
 
-    /// How long a datagram that has left needs for its host's link, ns. `None`: the link drops it.
-    pub(super) fn pass_uplink(&mut self, datagram: &Datagram) -> Option<u64> {
-        let Some(uplink) = self.uplinks.get_mut(datagram.from.ip()) else { return Some(0) };
-        let passed = uplink.pass(datagram.length, self.now);
-        if passed.is_none() {
-            *self.uplink_drops.entry(datagram.from).or_default() += 1;
-        }
-        passed
+    /// How long a datagram that has left needs for its host's link, ns.
+    pub(super) fn pass_uplink(&mut self, datagram: &Datagram) -> u64 {
+        let uplink = self.uplinks.get_mut(datagram.from.ip());
+        uplink.map_or(0, |uplink| uplink.push(datagram.length, self.now))
+    }
+
+    /// How long the link of `host` needs for what it has taken, and the present time. `None`: it has no limit.
+    pub(super) fn uplink_wait(&self, host: Ipv4Addr) -> Option<(u64, u64)> {
+        self.uplinks.get(&host).map(|uplink| (uplink.wait_ns(self.now), self.now))
     }
 
     /// A process takes a datagram from its port.

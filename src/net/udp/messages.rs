@@ -98,6 +98,14 @@ impl<const N: usize> Messages<N> {
         }
     }
 
+    /// Bytes of message `i`, as [`Messages::address_to`] has set them. Panics when `i >= N`.
+    #[inline]
+    pub(super) fn length(&self, i: usize) -> usize {
+        assert!(i < N);
+        // SAFETY: in bounds; a plain value that the kernel does not write.
+        unsafe { (*self.memory.as_ptr()).vectors[i].iov_len }
+    }
+
     /// Length, sender and truncation of received message `i`.
     #[inline]
     pub(super) fn received(&self, i: usize) -> Received {

@@ -5,6 +5,7 @@
 //! not know what datagrams mean.
 
 mod bundles;
+mod host_queue;
 mod messages;
 mod open;
 mod transmit;
@@ -17,6 +18,7 @@ use socket2::Socket;
 
 use super::port::{Arrival, BURST, Backlog, DATAGRAM_BYTES_MAX, Port};
 use bundles::Bundles;
+use host_queue::{HostQueue, forget_errors};
 use messages::Messages;
 pub use open::facing;
 use rialto_base::clock::{monotonic_ns, wall_ns};
@@ -45,7 +47,9 @@ pub struct UdpPort {
     outgoing: TransmitQueue,
     /// See [`UdpPort::bundled`].
     bundles: Option<Box<Bundles>>,
-    /// The queue or the bundle may have a datagram. An idle flush looks at nothing else.
+    /// See [`UdpPort::watched`]. Senders to groups always have it.
+    host_queue: Option<Box<HostQueue>>,
+    /// The queue or the bundle may have a datagram, or one is awaited. An idle flush looks at nothing else.
     has_unsent: bool,
     multicast: Multicast,
     /// Datagrams refused until the interface was set last.
@@ -72,7 +76,7 @@ impl UdpPort {
     }
 
     /// As [`UdpPort::multicast_sender`], for one of two redundant lines. It opens also while no interface has the address, and
-    /// sends as soon as one has it. [`Port::dropped`] includes what the interface's queue had no room for.
+    /// sends as soon as one has it.
     pub fn line(interface: Ipv4Addr, ttl: u32) -> Result<UdpPort> {
         UdpPort::over(open::multicast_sender(interface, ttl, true)?, Multicast::Sends(interface))
     }
@@ -93,7 +97,9 @@ impl UdpPort {
 
     fn over(socket: Socket, multicast: Multicast) -> Result<UdpPort> {
         let local = open::local_address(&socket)?;
+        let is_sender = matches!(multicast, Multicast::Sends(_));
         Ok(UdpPort {
+            host_queue: is_sender.then(|| HostQueue::watch(socket.as_fd(), true)),
             socket,
             local,
             incoming: Messages::new(),
@@ -113,7 +119,16 @@ impl UdpPort {
     /// thread: ingress receives on one, egress sends on the other.
     pub fn try_clone(&self) -> Result<UdpPort> {
         let port = UdpPort::over(self.socket.try_clone()?, self.multicast)?;
+        let port = if self.host_queue.is_some() { port.watched() } else { port };
         Ok(if self.bundles.is_some() { port.bundled() } else { port })
+    }
+
+    /// For a server: a datagram waits while the interface's queue is full, where it would be lost without a sign, and
+    /// [`Port::unsent`] includes that queue. Call it before [`UdpPort::try_clone`].
+    #[doc(hidden)]
+    pub fn watched(mut self) -> UdpPort {
+        self.host_queue.get_or_insert_with(|| HostQueue::watch(self.socket.as_fd(), false));
+        self
     }
 
     /// For bursts to few peers: datagrams of one size to one address, sent in a row, pass the kernel together. A receive
@@ -227,8 +242,11 @@ impl UdpPort {
 
     #[inline(never)]
     fn send_queued(&mut self) {
-        let UdpPort { socket, outgoing, .. } = self;
-        outgoing.flush(|messages, first, count| messages.send(socket.as_fd(), first, count));
+        let UdpPort { socket, outgoing, host_queue, .. } = self;
+        outgoing.flush(|messages, first, count| match host_queue {
+            Some(queue) => queue.send(socket.as_fd(), messages, (first, count)),
+            None => messages.send(socket.as_fd(), first, count),
+        });
     }
 }
 
@@ -263,7 +281,12 @@ impl Port for UdpPort {
                 }
                 Err(libc::EINTR) => {}
                 // A pending error such as ECONNREFUSED, from an ICMP message: told once.
-                Err(_) => self.receive_errors += 1,
+                Err(_) => {
+                    self.receive_errors += 1;
+                    if self.host_queue.is_some() {
+                        forget_errors(self.socket.as_fd());
+                    }
+                }
             }
         }
         // The kernel notes the wall clock. It is read first, so a pause between the readings makes no wait look longer.
@@ -321,7 +344,25 @@ impl Port for UdpPort {
     /// Without the bundles of a [bundled](UdpPort::bundled) port, which leave with each flush.
     #[inline]
     fn backlog(&self) -> Backlog {
-        self.outgoing.backlog()
+        let Backlog { queued, taken } = self.outgoing.backlog();
+        let awaited = self.host_queue.as_ref().map_or(0, |queue| queue.awaited());
+        Backlog { queued, taken: taken.saturating_sub(awaited as u64) }
+    }
+
+    #[inline]
+    fn room(&self) -> usize {
+        QUEUED_MAX.saturating_sub(self.queued())
+    }
+
+    fn unsent(&mut self) -> usize {
+        let queued = self.queued();
+        let in_host =
+            self.host_queue.as_mut().map_or(0, |queue| queue.unsent(self.socket.as_fd(), queued));
+        in_host + queued
+    }
+
+    fn await_departures(&mut self) {
+        self.host_queue.iter_mut().for_each(|queue| queue.await_departures());
     }
 
     fn is_refused(&self) -> bool {

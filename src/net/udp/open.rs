@@ -28,7 +28,6 @@ pub(super) fn multicast_sender(interface: Ipv4Addr, ttl: u32, is_line: bool) -> 
     if is_line {
         // Bound to an address that is missing, it sends nothing. Unbound, it would send by the default route.
         set_option(socket.as_fd(), (libc::IPPROTO_IP, libc::IP_FREEBIND), 1);
-        set_option(socket.as_fd(), (libc::IPPROTO_IP, libc::IP_RECVERR), 1);
     }
     socket
         .set_multicast_if_v4(&interface)
@@ -117,12 +116,24 @@ pub(super) fn set_option(
 }
 
 /// Datagrams that the kernel threw away at this socket since it was opened (receive buffer full,
-/// bad checksum); 0 when it does not say. Source: linux/sock_diag.h, SO_MEMINFO.
+/// bad checksum); 0 when it does not say.
 pub(super) fn kernel_receive_drops(socket: &Socket) -> u64 {
-    /// SK_MEMINFO_VARS of linux/sock_diag.h.
-    const VALUES: usize = 9;
     /// SK_MEMINFO_DROPS.
     const DROPS: usize = 8;
+    memory_info(socket.as_fd(), DROPS).into()
+}
+
+/// Bytes of the kernel's memory that the socket's unsent datagrams take; 0 when it does not say.
+pub(super) fn charged_send_bytes(socket: BorrowedFd<'_>) -> usize {
+    /// SK_MEMINFO_WMEM_ALLOC.
+    const CHARGED: usize = 2;
+    memory_info(socket, CHARGED) as usize
+}
+
+/// One value of SO_MEMINFO. Source: linux/sock_diag.h.
+fn memory_info(socket: BorrowedFd<'_>, index: usize) -> u32 {
+    /// SK_MEMINFO_VARS.
+    const VALUES: usize = 9;
     let mut values = [0u32; VALUES];
     let mut bytes = size_of::<[u32; VALUES]>() as libc::socklen_t;
     // SAFETY: the kernel writes at most `bytes` bytes to `values` and the written length to
@@ -136,7 +147,7 @@ pub(super) fn kernel_receive_drops(socket: &Socket) -> u64 {
             &mut bytes,
         )
     };
-    if result == 0 { u64::from(values[DROPS]) } else { 0 }
+    if result == 0 { values[index] } else { 0 }
 }
 
 fn named(error: Error, what: std::fmt::Arguments<'_>) -> Error {

@@ -7,10 +7,11 @@ use std::net::SocketAddrV4;
 
 use super::messages::Messages;
 use crate::port::{BURST, Backlog, DATAGRAM_BYTES_MAX};
+use rialto_base::limits::Limit;
 
 /// Datagrams that wait at most for a kernel without room; the next one is dropped and counted.
 /// Four bursts: more would be old news by the time they leave.
-pub const QUEUED_MAX: usize = 4 * BURST;
+pub const QUEUED_MAX: usize = Limit::PortDatagrams.product();
 
 /// Slots of the queue, and one more in which a datagram is made that is dropped: `fill` is called
 /// exactly once for each, whatever becomes of it.

@@ -49,6 +49,7 @@ counters! {
         sent_by_kernel: "datagrams sent through the kernel, because the queues cannot reach their receiver",
         sent_unresolved: "datagrams sent through the kernel while the receiver's Ethernet address was not known",
         ahead_of_feed: "datagrams sent through the kernel before the feed's frames, because the card took none for 100 ms",
+        frames_not_sent: "frames that the driver took from the TX ring and dropped",
         queues_not_polled: "queues on which busy polling has no effect",
     }
 }

@@ -23,7 +23,7 @@ const SHARE_FRAMES: u32 = RECEIVE_FRAMES / 8;
 /// Frames that all lanes together transmit with.
 pub const TRANSMIT_FRAMES: u32 = 4_096;
 /// Frames that one port may have written and not yet sent. A port writes at most this much in one
-/// duty cycle; beyond it counts what it drops, and repair makes up for it.
+/// duty cycle; beyond it counts what it drops.
 #[doc(hidden)]
 pub const PORT_FRAMES: usize = 512;
 

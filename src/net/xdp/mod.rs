@@ -210,6 +210,12 @@ pub struct XdpPort {
     held: Vec<Held>,
     /// Frames that were given to the transmitting duty.
     written: u64,
+    /// At least so many of these have left.
+    left: u64,
+    /// A value of `written`, and how many frames of all ports were in the ring by then. The ring keeps their order.
+    awaited: (u64, u64),
+    /// At most so many count as taken: in a burst those that have left, and otherwise any number.
+    taken_max: u64,
     /// The last look found frames.
     had_frames: bool,
     poll_fd: Option<Arc<OwnedFd>>,
@@ -230,7 +236,9 @@ impl XdpPort {
     ) -> Result<XdpPort, XdpError> {
         let kernel_waits = Arc::new(AtomicBool::new(false));
         let mut plan = shared.plan();
-        let (lanes, lane) = plan.lanes(receives.then_some(local), 1)?;
+        let (mut lanes, lane) = plan.lanes(receives.then_some(local), 1)?;
+        let mut empty = Vec::with_capacity(PORT_FRAMES);
+        lanes.empty.pop_all(|frame| empty.push(frame));
         let mut poll_fd = None;
         if let (Some(fd), Some(bell)) = (kernel.poll_fd(), &lanes.bell) {
             // Any frame wakes the thread of the first port alone: the receiving duty stands there. The
@@ -256,7 +264,7 @@ impl XdpPort {
             shared,
             lanes,
             lane,
-            empty: Vec::with_capacity(PORT_FRAMES),
+            empty,
             templates,
             peers: Peers::Known,
             kernel,
@@ -265,6 +273,9 @@ impl XdpPort {
             keeps_behind: false,
             held: Vec::new(),
             written: 0,
+            left: 0,
+            awaited: (0, 0),
+            taken_max: u64::MAX,
             had_frames: false,
             poll_fd,
             dropped: 0,
@@ -458,8 +469,40 @@ impl Port for XdpPort {
         let unread = u64::from(self.shared.unread.load(Ordering::Acquire));
         Backlog {
             queued: self.written,
-            taken: self.written.saturating_sub(with_duty.wrapping_add(unread)),
+            taken: self.written.saturating_sub(with_duty.wrapping_add(unread)).min(self.taken_max),
         }
+    }
+
+    #[inline(always)]
+    fn room(&self) -> usize {
+        if self.payload_max == 0 { self.kernel.room() } else { self.empty.len() }
+    }
+
+    /// Without what goes through the kernel beside the queues.
+    fn unsent(&mut self) -> usize {
+        if self.payload_max == 0 {
+            return self.kernel.unsent();
+        }
+        if !self.lanes.empty.is_empty() {
+            self.take_empty();
+        }
+        let with_duty = PORT_FRAMES.saturating_sub(self.empty.len() + self.held.len()) as u64;
+        let in_ring = self.shared.counters.frames_sent.get();
+        let in_flight = u64::from(self.shared.in_flight.load(Ordering::Relaxed));
+        if in_ring.saturating_sub(in_flight) >= self.awaited.1 {
+            self.left = self.awaited.0;
+            self.awaited = (self.written.saturating_sub(with_duty), in_ring);
+        }
+        let unsent = self.written.wrapping_sub(self.left).min(with_duty + in_flight);
+        if self.taken_max != u64::MAX {
+            self.taken_max = if unsent == 0 { u64::MAX } else { self.written - unsent };
+        }
+        unsent as usize
+    }
+
+    fn await_departures(&mut self) {
+        self.kernel.await_departures();
+        self.taken_max = self.taken_max.min(self.backlog().taken);
     }
 
     fn is_refused(&self) -> bool {

@@ -106,6 +106,8 @@ pub(super) struct NicShared {
     pub(super) bypass: Arc<BypassCounters>,
     /// Frames in the TX ring that the driver has not read, as the transmitting duty has seen it last.
     pub(super) unread: AtomicU32,
+    /// Frames that were handed to the TX ring and are not known to be sent.
+    pub(super) in_flight: AtomicU32,
     /// The driver has frames to read, and has read none for 100 ms.
     pub(super) is_stuck: AtomicBool,
     /// Frames that the program has redirected and that have not reached an RX ring. The receiving duty writes it.
@@ -290,6 +292,7 @@ impl Nic {
             counters: Arc::default(),
             bypass: Arc::default(),
             unread: AtomicU32::new(0),
+            in_flight: AtomicU32::new(0),
             is_stuck: AtomicBool::new(false),
             undelivered: AtomicU64::new(0),
         };

@@ -18,7 +18,7 @@ const STUCK_LOOKS: u64 = 10;
 /// Sends what ports have written: the feed and Raft's messages, then reports, then everything else.
 pub struct Transmit {
     pub(super) lanes: Vec<TransmitLane>,
-    /// Some lane has still to get empty frames.
+    /// Some lane has still to get empty frames, or to learn that its frames have left.
     pub(super) owes: bool,
     pub(super) tx: Tx,
     /// As in [`NicShared::unread`].
@@ -36,7 +36,7 @@ impl Transmit {
         self.lanes.iter().any(|lane| !lane.written.is_empty())
     }
 
-    /// Lets the ports see how far the driver has read, without a system call. For a card that does not get a duty cycle in
+    /// Lets the ports see how far the driver has read and sent, without a system call. For a card that does not get a duty cycle in
     /// each cycle of its thread.
     #[inline]
     #[doc(hidden)]
@@ -44,6 +44,10 @@ impl Transmit {
         if self.unread > 0 {
             let unread = self.tx.unread();
             self.note_unread(unread);
+        }
+        if self.owes {
+            self.tx.complete();
+            self.shared.in_flight.store(self.tx.in_flight(), Ordering::Relaxed);
         }
     }
 
@@ -77,7 +81,9 @@ impl Transmit {
         let Transmit { lanes, owes, tx, shared, .. } = self;
         shared.counters.frames_sent.add(sent as u64);
         tx.complete();
-        *owes = false;
+        shared.in_flight.store(tx.in_flight(), Ordering::Relaxed);
+        // A port may be waiting for its frames to leave.
+        *owes = tx.in_flight() > 0;
         for lane in lanes.iter_mut().filter(|lane| lane.owed > 0) {
             while lane.owed > 0
                 && let Some(frame) = tx.reserve()
@@ -112,6 +118,7 @@ impl Agent for Transmit {
         let told = self.tx.counters();
         self.shared.counters.kicks.set(told.kicks);
         self.shared.counters.kick_refusals.set(told.refused());
+        self.shared.bypass.frames_not_sent.set(told.dropped);
         let read = self.shared.counters.frames_sent.get().saturating_sub(self.unread.into());
         let (before, looks) = self.standstill;
         let looks = if self.unread > 0 && read == before { looks.saturating_add(1) } else { 0 };

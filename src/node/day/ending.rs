@@ -48,10 +48,13 @@ impl Ending {
     /// since this run serves (`ready`): what the one before it could not say any more is said then. In a
     /// cluster `ready` is the time of the last `Switch::serve`, as each turn tells the end again. A
     /// thread that stands still at the end does not shorten the time to ask for what it says; one that
-    /// never comes back holds the day up for a minute.
+    /// never comes back holds the day up for a minute. A feed on a slow link holds it up for as long as it is sending.
     pub fn is_served(&self, ready: Nanos, linger_ns: u64, now: Nanos) -> bool {
         let Some(ended) = self.status.day_over() else { return true };
-        let ended = ended.max(ready);
+        let mut ended = ended.max(ready);
+        if self.released.end_said().is_none() {
+            ended = ended.max(self.released.sending_at());
+        }
         let told = self.words().into_iter().try_fold(ended, |last, (_, at)| Some(last.max(at?)));
         match told {
             Some(told) => now.since(told) < linger_ns,

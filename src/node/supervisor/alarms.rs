@@ -23,7 +23,7 @@ use rialto_exchange::command::Mode;
 use rialto_net::capture::CaptureCounters;
 use rialto_net::xdp::LINK_GONE;
 use rialto_path::gateway::Refusals;
-use rialto_store::LogIndex;
+use rialto_store::{Backlog, LogIndex};
 use slow::SlowAgents;
 use std::sync::Arc;
 
@@ -48,8 +48,12 @@ pub(super) struct Alarms {
     capture_lacks: bool,
     /// Refused logins told of, and when.
     refusals: (u64, Option<Nanos>),
-    /// Reports that had gone ahead of the feed at the last line about them, and when that was.
-    ahead_of_feed: (u64, Option<Nanos>),
+    /// Reports that have gone ahead of the feed.
+    ahead_of_feed: Rise,
+    /// Datagrams of egress that the host did not take.
+    reports_dropped: Rise,
+    /// Requests for repair from hosts that are not allowed.
+    strangers: Rise,
     overload: overload::Overload,
     slow: SlowAgents,
     frames: LostFrames,
@@ -175,20 +179,6 @@ impl Alarms {
         }
     }
 
-    /// How many reports have gone ahead of the feed since the last line, if one is due: at most one in [`REFUSALS_NS`].
-    fn unfair(&mut self, ahead_of_feed: u64, now: Nanos) -> Option<u64> {
-        let (told, at) = &mut self.ahead_of_feed;
-        if ahead_of_feed < *told {
-            (*told, *at) = (0, None); // another day
-        }
-        let is_early = at.is_some_and(|at| at <= now && now.since(at) < REFUSALS_NS);
-        if ahead_of_feed == *told || is_early {
-            return None;
-        }
-        *at = Some(now);
-        Some(ahead_of_feed - std::mem::replace(told, ahead_of_feed))
-    }
-
     pub(super) fn look(&mut self, venue: &Venue) {
         if let Some(ahead_ns) = venue.follow_wall_clock() {
             tracing::warn!("{}", clock_was_set(ahead_ns));
@@ -207,11 +197,18 @@ impl Alarms {
             let percent = percent.unwrap_or(0);
             tracing::error!("the archiver is behind: {percent}% of the hot tier is not archived");
         }
+        let counted = |agent: &str, counter: &str| count(&venue.counters, agent, counter);
+        let lag_ms = feed::lag_ms(|name| counted("publisher", name));
         let mode = venue.status.mode();
         if mode != std::mem::replace(&mut self.mode, mode) {
             let percent = percent.unwrap_or(0);
             match mode {
                 Mode::Normal => tracing::warn!("the venue accepts orders again"),
+                Mode::CancelOnly if percent < Backlog::CANCEL_ONLY_PERCENT && lag_ms > 0 => {
+                    tracing::error!(
+                        "the venue accepts only cancels: the feed is too far behind. Trading resumes when it has caught up"
+                    )
+                }
                 Mode::CancelOnly => tracing::error!(
                     "the venue accepts only cancels: {percent}% of the hot tier is not archived"
                 ),
@@ -227,7 +224,6 @@ impl Alarms {
             tracing::warn!("{line}");
         }
         self.nic(&venue.counters);
-        let counted = |agent: &str, counter: &str| count(&venue.counters, agent, counter);
         for line in self.frames.look(counted, venue.clock().now()) {
             tracing::error!("{line}");
         }
@@ -238,13 +234,32 @@ impl Alarms {
         }
         self.feed.look(&venue.lines(), |name| counted("publisher", name), venue.clock().now());
         if let Some(reports) =
-            self.unfair(counted("gateway_egress", "ahead_of_feed"), venue.clock().now())
+            self.ahead_of_feed.look(counted("gateway_egress", "ahead_of_feed"), venue.clock().now())
         {
             tracing::error!(
-                "{} reports have left before their public messages, because the feed stood still for 100 ms, or needed \
-                 5 s for one command. Either the publisher's thread stands still, or no line takes its packets. \
+                "{} reports have left before their public messages, because the feed stood still for 100 ms. \
+                 Either the publisher's thread stands still, or no line takes its packets. \
                  `rialto doctor` shows which settings of this host are wrong",
                 grouped(reports)
+            );
+        }
+        let now = venue.clock().now();
+        if let Some(more) =
+            self.reports_dropped.look(counted("gateway_egress", "datagrams_dropped"), now)
+        {
+            tracing::error!(
+                "{} datagrams to brokers were lost in this host: it has no route to a broker, a firewall refuses them, or the \
+                 link has taken nothing for a second. Brokers request their reports again",
+                grouped(more)
+            );
+        }
+        if let Some(more) = self.strangers.look(counted("retransmitter", "not_allowed"), now)
+            && let Some(host) = venue.repairs.last_stranger()
+        {
+            tracing::warn!(
+                "repair refused: {host} is not in feed.allow. {} requests of such hosts came since the last such line; \
+                 repair_hosts in status.json lists them",
+                grouped(more)
             );
         }
         if let Some(line) =
@@ -268,6 +283,28 @@ impl Alarms {
                 );
             }
         }
+    }
+}
+
+/// A count at the last line about it, and when that was.
+#[derive(Default)]
+struct Rise {
+    told: u64,
+    at: Option<Nanos>,
+}
+
+impl Rise {
+    /// By how much `count` has risen since the last line, if one is due: at most one in [`REFUSALS_NS`].
+    fn look(&mut self, count: u64, now: Nanos) -> Option<u64> {
+        if count < self.told {
+            *self = Rise::default(); // another day
+        }
+        let is_early = self.at.is_some_and(|at| at <= now && now.since(at) < REFUSALS_NS);
+        if count == self.told || is_early {
+            return None;
+        }
+        self.at = Some(now);
+        Some(count - std::mem::replace(&mut self.told, count))
     }
 }
 
@@ -299,7 +336,7 @@ fn unreadable(counters: &[Arc<dyn CounterSet>]) -> Vec<&'static str> {
 
 /// Refused kicks between two looks (200 ms) that raise an alarm.
 const KICK_REFUSALS: u64 = 20;
-/// Between two lines about refused logins, and about reports ahead of the feed.
+/// Between two lines about refused logins, and about any other count that rises.
 const REFUSALS_NS: u64 = 10_000_000_000;
 /// Commands that a start executes again in a second, as `rialto-bench day` measures it from packed logs.
 const RESTART_COMMANDS: u64 = 1_000_000;

@@ -17,6 +17,7 @@ use rialto_control::status::{
     self, Capture, DutyCycles, Log, Percentiles, State, StateHash, Status, Thread,
 };
 use rialto_exchange::command::{Mode, Phase};
+use rialto_path::retransmitter::Use;
 use rialto_store::LogIndex;
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -141,6 +142,12 @@ pub(super) fn status(
         path: venue.path.to_string(),
         raft_path: venue.raft_path.map(|path| path.to_string()),
         lines: venue.lines(),
+        repair_hosts: venue
+            .repairs
+            .rows()
+            .into_iter()
+            .map(|(host, used)| (host, repair_use(used)))
+            .collect(),
         packets_on_huge_pages: venue.packets_on_huge_pages,
         scheduling: scheduling.into(),
         commands_applied: venue.status.applied().0,
@@ -169,6 +176,10 @@ pub(super) fn status(
         cluster: venue.cluster.as_deref().map(super::node::row),
         admin: venue.admin.as_ref().map(|summary| summary.get()),
     }
+}
+
+fn repair_use(Use { requests, messages, bytes, refused }: Use) -> status::RepairUse {
+    status::RepairUse { requests, messages, bytes, refused }
 }
 
 fn percentiles(d: &Distribution) -> Percentiles {

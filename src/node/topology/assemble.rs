@@ -31,7 +31,7 @@ use rialto_net::AnyPort;
 use rialto_path::board::{EngineStatus, SessionBoard};
 use rialto_path::gateway::{self, Entropy, Network, Rate};
 use rialto_path::publisher::{PublisherConfig, Released, Stage};
-use rialto_path::retransmitter::{self, RetransmitterConfig};
+use rialto_path::retransmitter::{self, AllowedNetwork, RetransmitterConfig};
 use rialto_path::sequencer::inbound::Commands;
 use rialto_path::timer;
 use rialto_replay::chain::Sealer;
@@ -43,8 +43,6 @@ use std::os::fd::RawFd;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-/// Repair answers that a client may get at once, bytes: 16 packets.
-const REPAIR_BURST_MIN: u64 = 16 * 1_400;
 /// Recovery of more commands than this takes a while and is told before it begins (about 1 s).
 const RECOVERY_TOLD: u64 = 1_000_000;
 
@@ -119,6 +117,10 @@ pub struct Assembly {
     pub supervisor: Supervisor,
     /// Logins that were refused.
     pub refusals: Arc<gateway::Refusals>,
+    /// Repair by address.
+    pub repairs: Arc<retransmitter::Uses>,
+    /// The feed's lag and links.
+    pub feed_status: Arc<rialto_path::board::FeedStatus>,
     /// On a node of a cluster. Raft runs inside the sequencer.
     pub cluster: Option<ClusterParts>,
     /// With `[admin]`. It gets its port, and a thread (or a step) of its own.
@@ -389,8 +391,17 @@ pub(super) fn assemble_late<C: Clock + Clone + Send + 'static>(
             (front, Some(ClusterParts { peer, shared, raft_fd }))
         }
     };
-    let PlacedFront { mut agents, mut counters, board, released, inside, queue_wait, refusals } =
-        front;
+    let PlacedFront {
+        mut agents,
+        mut counters,
+        board,
+        released,
+        inside,
+        queue_wait,
+        refusals,
+        repairs,
+        feed_status,
+    } = front;
     let admin = admin.map(|parts| parts.service(config, (&day, &engine), &board, switch, key));
     counters.extend(admin.iter().map(|admin| admin.counters() as Arc<dyn CounterSet>));
     let agent = |name, agent: Box<dyn Agent + Send>| PlacedAgent { name, agent, poll_fd: None };
@@ -463,6 +474,8 @@ pub(super) fn assemble_late<C: Clock + Clone + Send + 'static>(
         released,
         ending,
         refusals,
+        repairs,
+        feed_status,
         cluster,
         admin,
     })
@@ -543,11 +556,15 @@ fn front_options(
     begun: Nanos,
 ) -> FrontOptions {
     let mut repair = RetransmitterConfig::new(genesis.feed_session(), genesis.midnight);
-    repair.per_client = retransmitter::Rate {
-        bytes_per_second: config.feed.repair_bytes_per_second,
-        // At least some packets at once, however low the rate.
-        burst_bytes: (config.feed.repair_bytes_per_second / 8).max(REPAIR_BURST_MIN),
-    };
+    repair.per_client = retransmitter::Rate::of_host(config.feed.repair_bytes_per_second);
+    repair.all = retransmitter::Rate::of_all(config.link.repair_total_bytes_per_second);
+    repair.allowed = config
+        .link
+        .allow
+        .iter()
+        .map(|&(address, prefix)| AllowedNetwork { address, prefix })
+        .collect();
+    repair.packet_bytes = config.link.packet_bytes;
     FrontOptions {
         gateway: gateway_config(config, genesis, acts, key),
         feed: PublisherConfig {
@@ -556,6 +573,7 @@ fn front_options(
             session: genesis.feed_session(),
             midnight: genesis.midnight,
         },
+        line_bytes_per_second: config.link.line_bytes_per_second,
         repair,
         // The day's Genesis decides: an exchange without auctions ignores the phases of calls.
         schedule: match genesis.trading.auctions {
@@ -576,6 +594,7 @@ fn gateway_config(
     let mut out = gateway::GatewayConfig::new(config.gateway.public, key, genesis.midnight);
     out.services_key = config.services_key;
     out.epoch = TERM;
+    out.packet_bytes = config.link.packet_bytes as u16;
     out.added_need_mac = config.required_macs.by_default;
     out.tokens_in_log = genesis.core_version == 1;
     out.long_ids = genesis.rules().is_ok_and(|rules| rules.long_ids());

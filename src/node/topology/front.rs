@@ -16,11 +16,11 @@ use rialto_base::ring::{Producer, ring};
 use rialto_base::types::*;
 use rialto_control::config::AgentName;
 use rialto_net::Port;
-use rialto_path::board::SessionBoard;
+use rialto_path::board::{FeedStatus, SessionBoard};
 use rialto_path::feed_wait::RELEASED_COUNTER;
 use rialto_path::gateway::{Egress, EgressLinks, GatewayConfig, Ingress, Refusals, Resender};
 use rialto_path::publisher::{Publisher, PublisherConfig, Released, Stage};
-use rialto_path::retransmitter::{Retransmitter, RetransmitterConfig};
+use rialto_path::retransmitter::{Retransmitter, RetransmitterConfig, Uses};
 use rialto_path::sequencer::inbound::Commands;
 use rialto_path::timer::{Schedule, Timer};
 use std::sync::Arc;
@@ -31,7 +31,9 @@ pub struct FrontOptions {
     pub gateway: GatewayConfig,
     /// Feed.
     pub feed: PublisherConfig,
-    /// Repair of the feed.
+    /// Highest rate of each line, bytes a second on the wire; `None` = that of its link.
+    pub line_bytes_per_second: Option<u64>,
+    /// Repair of the feed. Its size of packets is that of the lines too.
     pub repair: RetransmitterConfig,
     /// When the market opens and closes.
     pub schedule: Schedule,
@@ -84,7 +86,8 @@ impl<P: Port, C: Clock + Clone, K: Commands> Front<P, C, K> {
         switch: &Switch,
         times: &mut StartTimes<C>,
     ) -> Result<Front<P, C, K>, StartError> {
-        let FrontOptions { mut gateway, feed, repair, schedule, ends } = options;
+        let FrontOptions { mut gateway, feed, line_bytes_per_second, repair, schedule, ends } =
+            options;
         let NodeLinks { timer_sequencer, receipts, events, control, status, resumed, .. } = links;
         gateway.add_spare_sessions(links.sessions_max, feed.session);
         let board = SessionBoard::new(gateway.sessions.len());
@@ -118,6 +121,8 @@ impl<P: Port, C: Clock + Clone, K: Commands> Front<P, C, K> {
             Resender::new(&gateway, ports.resender, follower, fetcher, replays, board.clone());
         let released = Released::in_page(control.clone(), RELEASED_COUNTER);
         let mut publisher = Publisher::new(feed, ports.feed, None, &events, released.clone())?;
+        publisher.set_packet_bytes(repair.packet_bytes);
+        line_bytes_per_second.into_iter().for_each(|rate| publisher.set_line_rate(rate));
         if switch.is_on_from_start() {
             publisher.resume()?;
         } else {
@@ -131,6 +136,7 @@ impl<P: Port, C: Clock + Clone, K: Commands> Front<P, C, K> {
         }
         let timer = Timer::new(timer_sequencer, board.clone(), status, schedule)
             .with_backpressure(control)
+            .watching(publisher.status())
             .paced_by(egress.progress())
             .ends(ends);
         times.note("feed");
@@ -158,6 +164,9 @@ pub(super) struct PlacedFront {
     pub queue_wait: Arc<Distribution>,
     /// Logins that were refused.
     pub refusals: Arc<Refusals>,
+    /// Repair by address.
+    pub repairs: Arc<Uses>,
+    pub feed_status: Arc<FeedStatus>,
 }
 
 impl<P, C, K> Front<P, C, K>
@@ -182,6 +191,7 @@ where
         let (inside, queue_wait, refusals) =
             (egress.latency(), ingress.waits(), ingress.refusals());
         let (gateway_fd, repair_fd) = (ingress.poll_fd(), retransmitter.port().poll_fd());
+        let (repairs, feed_status) = (retransmitter.uses(), publisher.status());
         let agent = |name, agent, poll_fd| PlacedAgent { name, agent, poll_fd };
         let agents = vec![
             agent(AgentName::Ingress, switch.before(ingress), gateway_fd),
@@ -191,6 +201,16 @@ where
             agent(AgentName::Resender, Box::new(resender), None),
             agent(AgentName::Retransmitter, Box::new(retransmitter), repair_fd),
         ];
-        PlacedFront { agents, counters, board, released, inside, queue_wait, refusals }
+        PlacedFront {
+            agents,
+            counters,
+            board,
+            released,
+            inside,
+            queue_wait,
+            refusals,
+            repairs,
+            feed_status,
+        }
     }
 }

@@ -97,6 +97,8 @@ pub struct Venue {
     pub ending: Ending,
     /// Logins that were refused.
     pub refusals: Arc<Refusals>,
+    /// Repair by address, since the start.
+    pub repairs: Arc<rialto_path::retransmitter::Uses>,
     /// The way that datagrams take.
     pub path: Path,
     /// The way that Raft's datagrams take, on a node of a cluster.
@@ -278,7 +280,7 @@ impl Venue {
             what: "cannot start AF_XDP",
             cause: std::io::Error::other(cause),
         })?;
-        let lines = Lines::watch(way.lines, &duties.nics)?;
+        let lines = Lines::watch(way.lines, &duties.nics, assembly.feed_status.clone())?;
         let writer = capture::writer(config, capture)?;
         let usable = usable_cores(config.threads.iter().filter_map(|thread| thread.cpu));
         let mut placement = Placement::of(config, &usable, &isolated(&Live::host()));
@@ -429,6 +431,7 @@ impl Venue {
             released: assembly.released,
             ending: assembly.ending,
             refusals: assembly.refusals,
+            repairs: assembly.repairs,
             path: way.path,
             raft_path: cluster.as_ref().map(|_| way.raft),
             path_refusals: way.why,

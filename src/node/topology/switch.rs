@@ -144,6 +144,10 @@ impl<A: Standby> Agent for Switched<A> {
     fn housekeeping(&mut self, now: Nanos) {
         self.agent.housekeeping(now);
     }
+
+    fn is_held_up(&self) -> bool {
+        self.switch.is_on() && self.agent.is_held_up()
+    }
 }
 
 impl<P: Port, K: Commands> Standby for Ingress<P, K> {

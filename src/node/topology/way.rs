@@ -239,7 +239,11 @@ impl Opening<'_> {
     /// The sockets of gateway and repair.
     fn order_sockets(&self) -> Result<[AnyPort; 2], StartError> {
         let bind = |what, address| {
-            UdpPort::bind(address).map_err(|cause| StartError::Address { what, address, cause })
+            UdpPort::bind(address).map(UdpPort::watched).map_err(|cause| StartError::Address {
+                what,
+                address,
+                cause,
+            })
         };
         let gateway = bind("gateway.listen", self.config.gateway.listen)?.timed();
         let repair = bind("feed.repair", self.config.feed.repair)?;

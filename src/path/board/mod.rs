@@ -2,12 +2,14 @@
 //!
 //! The logs carry everything that happened; these tables carry where things stand, so that an agent
 //! need not follow a whole log for one number. Egress writes [`SessionBoard`], the engine writes
-//! [`EngineStatus`]; ingress and timer read. Must not know the agents.
+//! [`EngineStatus`], the publisher [`FeedStatus`]; ingress and timer read. Must not know the agents.
 
+mod feed;
 mod grant;
 mod sessions;
 mod status;
 
+pub use feed::FeedStatus;
 pub use grant::Grant;
 pub use sessions::{Binding, SessionBoard};
 pub use status::EngineStatus;

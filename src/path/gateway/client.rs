@@ -39,6 +39,8 @@ pub(super) struct Client {
     pub(super) client_nonce: Nonce,
     /// Key of the packet MAC for what we send; `None` = not granted.
     pub(super) seal: Option<[u8; 16]>,
+    /// Longest datagram of reports, without the packet MAC.
+    pub(super) packet_bytes: u16,
     /// The A of the latest login, without epoch and HMAC.
     accepted: Option<Accepted>,
     /// Whom the latest login displaced, until told.
@@ -95,8 +97,7 @@ impl Client {
     pub(super) fn new(session: &SessionConfig, config: &GatewayConfig) -> Client {
         let per_second = config.replay_bytes_per_second;
         // 10 ms worth, and room for one whole answer.
-        let answer =
-            (config.replay_packets_max * rialto_base::wire::mold::PAYLOAD_BYTES_MAX) as u64;
+        let answer = config.replay_packets_max as u64 * u64::from(config.packet_bytes);
         Client {
             name: session.name,
             key: session.key,
@@ -107,6 +108,7 @@ impl Client {
             address: SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, 0),
             client_nonce: [0; 16],
             seal: None,
+            packet_bytes: config.packet_bytes,
             accepted: None,
             displaced: None,
             applied: 0,

@@ -7,6 +7,7 @@
 
 mod acts;
 mod deadlines;
+mod outflow;
 mod replays;
 mod standby;
 mod table;
@@ -17,6 +18,7 @@ use super::packets;
 use crate::board::SessionBoard;
 use crate::feed_wait::{Clearance, FeedWait, Mark};
 use crate::publisher::Released;
+use outflow::{Outflow, SESSION_DATAGRAMS};
 use rialto_base::agent::Agent;
 use rialto_base::clock::Clock;
 use rialto_base::counters::{Distribution, ReceiptBoard, counters};
@@ -52,11 +54,15 @@ counters! {
         replay_lost: "replay requests that found the resender's ring full",
         undecodable: "event records that are none of ours, passed over",
         ahead_of_feed: "reports that were sent while the feed stood still before their events",
+        datagrams_dropped: "datagrams that the host did not take",
     }
 }
 
 /// The ends of a session that its client cannot foresee.
 const BY_ACTS: [u8; 3] = [EndedBy::Operator as u8, EndedBy::Block as u8, EndedBy::NewKey as u8];
+
+/// After a recovery, egress is silent for at most so long while it waits for the feed: a fifth of the shortest dead time.
+const SILENCE_NS_MAX: u64 = 200_000_000;
 
 /// Egress of one gateway address. See the module's head.
 pub struct Egress<P: Port, C: Clock> {
@@ -64,6 +70,7 @@ pub struct Egress<P: Port, C: Clock> {
     clock: C,
     events: Reader,
     batch: Bound,
+    outflow: Outflow,
     /// Last event read.
     read: Seq,
     /// The same at the end of the last duty cycle, for the timer.
@@ -75,6 +82,8 @@ pub struct Egress<P: Port, C: Clock> {
     feed_wait: FeedWait,
     /// A recovery has read beyond the mark. Heartbeats, K and replays would tell of those events.
     is_beyond_mark: bool,
+    /// When that recovery was.
+    recovered: Nanos,
     asks: Consumer,
     replays: Producer,
     table: Table,
@@ -121,12 +130,14 @@ impl<P: Port, C: Clock> Egress<P, C> {
             clock,
             events,
             batch: Limit::EgressBatch.bound(),
+            outflow: Outflow::new(),
             read: Seq(0),
             progress: Arc::default(),
             published: Arc::new(AtomicU64::new(u64::MAX)),
             released: Released::in_memory(),
             feed_wait: FeedWait::default(),
             is_beyond_mark: false,
+            recovered: Nanos(0),
             asks,
             replays,
             table,
@@ -152,6 +163,10 @@ impl<P: Port, C: Clock> Egress<P, C> {
     fn published(&self) -> Seq {
         // Acquire: the public messages were queued or sent before this number was stored.
         Seq(self.published.load(Ordering::Acquire))
+    }
+
+    fn mark(&self, event: Seq) -> Mark {
+        Mark { event, message: self.released.get(), pulse: self.released.sending_at().0 }
     }
 
     /// The number of the last event that it had read at the end of its last duty cycle.
@@ -224,7 +239,7 @@ impl<P: Port, C: Clock> Egress<P, C> {
         self.table.urgent.clear();
         self.table.measured.clear();
         self.table.deadlines.note_all(now);
-        self.is_beyond_mark = true;
+        (self.is_beyond_mark, self.recovered) = (true, now);
         self.feed_wait.reset();
         Ok(count)
     }
@@ -263,7 +278,7 @@ impl<P: Port, C: Clock> Egress<P, C> {
     /// The next event is beyond the mark `published`. Reads on only when the wait has timed out.
     #[inline(never)]
     fn wait_for_feed(&mut self, published: Seq, now: Nanos) -> usize {
-        let mark = Mark { event: published, message: self.released.get() };
+        let mark = self.mark(published);
         let clearance = self.feed_wait.clear(Seq(self.read.0 + 1), mark, now);
         if clearance == Clearance::Wait {
             return 0;
@@ -279,15 +294,30 @@ impl<P: Port, C: Clock> Egress<P, C> {
     /// After a recovery: true while the mark has not reached the last event that was read.
     #[cold]
     fn waits_for_mark(&mut self, now: Nanos) -> bool {
-        let mark = Mark { event: self.published(), message: self.released.get() };
+        let mark = self.mark(self.published());
         self.is_beyond_mark = self.feed_wait.clear(self.read, mark, now) == Clearance::Wait;
         self.is_beyond_mark
     }
 
-    /// Takes some events up to `last` into the tables, and sends their reports.
+    /// While a slow feed catches up with a recovery. Clients would take a long silence for an outage, and could not log in again.
+    /// Heartbeats and K show them that they lack reports, but they get none yet.
+    #[cold]
+    fn keep_sessions_alive(&mut self, now: Nanos) -> usize {
+        if now.since(self.recovered) < SILENCE_NS_MAX {
+            return 0;
+        }
+        let done = self.take_asks(now) + self.send_due(now);
+        self.port.flush();
+        done
+    }
+
+    /// Takes some events up to `last` into the tables, and sends their reports. It takes no more than the port has room for.
     #[inline(never)]
     fn follow_events(&mut self, last: Seq, now: Nanos) -> usize {
         let mut done = 0;
+        let mut room_up_to =
+            self.read.0.saturating_add(self.outflow.room(&mut self.port, now) as u64);
+        let mut last = last.min(Seq(room_up_to));
         while self.read < last && !self.batch.is_reached(done) {
             let record = match self.events.next() {
                 Ok(Some(record)) => record,
@@ -299,8 +329,11 @@ impl<P: Port, C: Clock> Egress<P, C> {
             if !self.table.note_ordinary(&record, Some(now)) {
                 let (event, time) = (Event::decode(record.kind, record.payload), record.time);
                 self.follow_any(event.as_ref(), time, now);
+                room_up_to = room_up_to.saturating_sub(SESSION_DATAGRAMS as u64 - 1);
+                last = last.min(Seq(room_up_to));
             }
         }
+        self.outflow.note(done);
         self.counters.events.add(done as u64);
         self.send_dirty(now);
         done
@@ -361,10 +394,15 @@ impl<P: Port, C: Clock> Egress<P, C> {
         self.table.schedule(slot, now);
     }
 
+    #[inline(always)]
+    fn has_spare_room(&mut self, now: Nanos) -> bool {
+        self.outflow.has_spare_room(&mut self.port, now)
+    }
+
     #[inline(never)]
     fn take_asks(&mut self, now: Nanos) -> usize {
         let mut done = 0;
-        while !Limit::EgressAsks.is_reached(done) {
+        while !Limit::EgressAsks.is_reached(done) && self.has_spare_room(now) {
             let Some(ask) = asks::pop(&mut self.asks) else { break };
             done += 1;
             match ask {
@@ -421,7 +459,10 @@ impl<P: Port, C: Clock> Egress<P, C> {
     #[inline(never)]
     fn send_due(&mut self, now: Nanos) -> usize {
         let mut sent = 0;
-        while let Some(slot) = self.table.urgent.pop_front() {
+        while let Some(&slot) = self.table.urgent.front()
+            && self.has_spare_room(now)
+        {
+            self.table.urgent.pop_front();
             self.table.clients[slot.0 as usize].urgent = false;
             sent += self.send_timed(slot.0 as usize, now);
         }
@@ -442,6 +483,10 @@ impl<P: Port, C: Clock> Egress<P, C> {
             if served == most {
                 Limit::EgressTimed.count();
                 deadlines.postpone(index);
+                break;
+            }
+            if !self.has_spare_room(now) {
+                self.table.deadlines.postpone(index);
                 break;
             }
             served += 1;
@@ -469,6 +514,12 @@ impl<P: Port, C: Clock> Egress<P, C> {
         due.heartbeat as usize + due.applied as usize + due.end as usize
     }
 
+    /// True if no event waits for room in the port.
+    #[cold]
+    fn has_read_all(&mut self) -> bool {
+        self.read >= self.published() || self.events.is_caught_up()
+    }
+
     #[inline(never)]
     fn measure(&mut self) {
         if self.table.measured.is_empty() {
@@ -491,7 +542,7 @@ impl<P: Port, C: Clock> Agent for Egress<P, C> {
 
     fn duty_cycle(&mut self, now: Nanos) -> usize {
         if self.is_beyond_mark && self.waits_for_mark(now) {
-            return 0;
+            return self.keep_sessions_alive(now);
         }
         let read = if self.events.is_caught_up() { 0 } else { self.follow_published(now) };
         let mut done = read;
@@ -502,7 +553,7 @@ impl<P: Port, C: Clock> Agent for Egress<P, C> {
             done += self.send_due(now);
         }
         if !self.table.replaying.is_empty() {
-            done += self.replay();
+            done += self.replay(now);
         }
         // Also without work: what the host had no room for goes now.
         self.port.flush();
@@ -511,10 +562,18 @@ impl<P: Port, C: Clock> Agent for Egress<P, C> {
             self.measure();
         }
         // The commit mark moves by whole commands: all that the end is was read.
-        if self.table.ending && read < self.batch.get() {
+        if self.table.ending && read == 0 && self.has_read_all() {
             self.table.end_told(now);
         }
         done
+    }
+
+    fn housekeeping(&mut self, _now: Nanos) {
+        self.counters.datagrams_dropped.set(self.port.dropped());
+    }
+
+    fn is_held_up(&self) -> bool {
+        self.outflow.is_held_up()
     }
 }
 

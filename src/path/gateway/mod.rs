@@ -41,6 +41,7 @@ pub use resend::{self as replay, Replayer, ReplayerCounters};
 
 use rialto_base::limits::Limit;
 use rialto_base::types::*;
+use rialto_base::wire::mold::PAYLOAD_BYTES_MAX;
 use rialto_base::wire::ouch::Defaults;
 use std::net::{Ipv4Addr, SocketAddrV4};
 
@@ -89,6 +90,8 @@ pub struct GatewayConfig {
     pub replay_bytes_per_second: u64,
     /// Most datagrams that one replay request is answered with (64 in session.md 15).
     pub replay_packets_max: usize,
+    /// Longest datagram of reports, without the packet MAC: 500 to 1,400 bytes.
+    pub packet_bytes: u16,
 }
 
 impl GatewayConfig {
@@ -111,6 +114,7 @@ impl GatewayConfig {
             reports_kept: REPORTS_KEPT,
             replay_bytes_per_second: 10_000_000,
             replay_packets_max: 64,
+            packet_bytes: PAYLOAD_BYTES_MAX as u16,
         }
     }
 

@@ -17,6 +17,8 @@ use rialto_net::port::SENT_BYTES_MAX;
 use std::net::SocketAddrV4;
 
 const _: () = assert!(mold::PAYLOAD_BYTES_MAX + PACKET_TAG_BYTES <= SENT_BYTES_MAX);
+const _: () =
+    assert!(mold::HEADER_BYTES + mold::LENGTH_BYTES + REPORT_BYTES_MAX <= mold::PAYLOAD_BYTES_MIN);
 
 /// Adds the packet MAC where it was granted.
 #[inline(always)]
@@ -47,7 +49,9 @@ pub(super) fn send_reports(
             let mut number = from;
             while number < end {
                 let (len, report) = memory.get(slot, number);
-                if !packet.push_first(len, report) {
+                // Any one report fits.
+                let is_full = number > from && !packet.fits_within(len, client.packet_bytes.into());
+                if is_full || !packet.push_first(len, report) {
                     break;
                 }
                 number += 1;
@@ -109,8 +113,7 @@ pub(super) fn send_refused(
     });
 }
 
-/// Longest datagram without packet MAC: what a replay's budget counts per datagram.
-pub(super) const DATAGRAM_BYTES: u64 = mold::PAYLOAD_BYTES_MAX as u64;
-/// Reports that fit every datagram, however long they are.
-pub(super) const REPORTS_PER_DATAGRAM: u64 = ((mold::PAYLOAD_BYTES_MAX - mold::HEADER_BYTES)
-    / (mold::LENGTH_BYTES + REPORT_BYTES_MAX)) as u64;
+/// Reports that fit every datagram of `bytes` without the packet MAC, however long they are.
+pub(super) fn reports_per_datagram(bytes: u64) -> u64 {
+    (bytes - mold::HEADER_BYTES as u64) / (mold::LENGTH_BYTES + REPORT_BYTES_MAX) as u64
+}

@@ -9,7 +9,7 @@
 use super::GatewayConfig;
 use super::asks::{self, Ask, ReplayAsk};
 use super::credentials::Credentials;
-use super::packets::{DATAGRAM_BYTES, seal};
+use super::packets::seal;
 use super::translate::write_report;
 use crate::board::SessionBoard;
 use rialto_base::agent::Agent;
@@ -17,11 +17,12 @@ use rialto_base::counters::counters;
 use rialto_base::limits::Limit;
 use rialto_base::ring::Consumer;
 use rialto_base::types::*;
-use rialto_base::wire::mold::PacketBuilder;
+use rialto_base::wire::mold::{PAYLOAD_BYTES_MAX, PacketBuilder};
 use rialto_base::wire::ouch::REPORT_BYTES_MAX;
 use rialto_base::wire::session::{FLAG_PACKET_MAC, packet_keys};
 use rialto_exchange::event::{Event, EventHead, NO_SESSION};
 use rialto_net::Port;
+use rialto_net::pacing::WINDOW_MIN;
 use rialto_store::{ReadError, Reader};
 use std::sync::Arc;
 
@@ -54,6 +55,9 @@ pub struct Resender<P: Port> {
     sessions: Vec<Index>,
     credentials: Credentials,
     packets_max: usize,
+    packet_bytes: usize,
+    /// A request waits until the last answer has left the host.
+    is_held_up: bool,
     midnight: Nanos,
     /// Positions of the reports wanted, last first: reused by every request.
     found: Vec<u64>,
@@ -88,6 +92,8 @@ impl<P: Port> Resender<P> {
             sessions: sessions.collect(),
             credentials: Credentials::new(config),
             packets_max: config.replay_packets_max,
+            packet_bytes: config.packet_bytes.into(),
+            is_held_up: false,
             midnight: config.midnight,
             found: Vec::new(),
             counters: Arc::default(),
@@ -139,10 +145,11 @@ impl<P: Port> Resender<P> {
         let slot = ask.session.0 as usize;
         let (_, binding) = self.board.binding(ask.session);
         let Some(session) = self.sessions.get(slot) else { return Ok(()) };
-        let packets = self.packets_max.min((ask.bytes_max as u64 / DATAGRAM_BYTES) as usize);
+        let packets = self.packets_max.min(ask.bytes_max as usize / self.packet_bytes);
+        let packets = packets.min(self.port.room());
         // With its length field a report takes 15 bytes or more, only the day's first and last take 12: more than
         // this cannot be sent anyway.
-        let fit = packets as u64 * (DATAGRAM_BYTES / 14);
+        let fit = (packets * (self.packet_bytes / 14)) as u64;
         let last = session.last.0;
         let end = last.min(ask.from.saturating_add(fit.min(ask.count as u64)).saturating_sub(1));
         let open = binding.bound || binding.served;
@@ -166,8 +173,8 @@ impl<P: Port> Resender<P> {
             packet_keys(&session.key, &binding.client_nonce, &binding.server_nonce).server
         });
         let mut number = ask.from;
-        let mut buffer = [0; DATAGRAM_BYTES as usize];
-        let mut packet = PacketBuilder::new(&mut buffer[..], session.name, number);
+        let mut buffer = [0; PAYLOAD_BYTES_MAX];
+        let mut packet = PacketBuilder::new(&mut buffer[..self.packet_bytes], session.name, number);
         for _ in 0..packets {
             while let Some(&position) = self.found.last() {
                 self.fetcher.seek(position);
@@ -242,7 +249,10 @@ impl<P: Port> Agent for Resender<P> {
             }
         };
         // One request per cycle, after the index has caught up as far as it can in one cycle.
-        if let Some(Ask::Replay(ask)) = asks::pop(&mut self.requests) {
+        self.is_held_up = !self.requests.is_empty() && self.port.unsent() >= WINDOW_MIN;
+        if !self.is_held_up
+            && let Some(Ask::Replay(ask)) = asks::pop(&mut self.requests)
+        {
             self.counters.requests.add(1);
             if self.answer(&ask).is_err() {
                 self.counters.read_errors.add(1);
@@ -252,5 +262,9 @@ impl<P: Port> Agent for Resender<P> {
         // Also without a request: what the host had no room for goes now.
         self.port.flush();
         done
+    }
+
+    fn is_held_up(&self) -> bool {
+        self.is_held_up
     }
 }

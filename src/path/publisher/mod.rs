@@ -3,14 +3,17 @@
 //! Consumes the event log up to its commit mark; produces packets of at most 1,400 bytes to two
 //! groups, heartbeats and the end of session. A packet leaves when the log is drained or the next
 //! command would not fit; there is no timer that holds messages back. The commit mark moves only
-//! by whole commands, so a drained log means whole commands. What is said is a pure function of the
-//! log; only heartbeats look at a clock. Must not know gateways, sessions of brokers, or repair.
+//! by whole commands, so a drained log means whole commands. The log is the feed's queue: the publisher reads on only while a
+//! line has room. What is said is a pure function of the log. Must not know gateways, sessions of brokers, or repair.
 //!
 //! | module | job |
 //! |---|---|
 //! | [`feed`] | event -> ITCH message |
 //! | `packet` | messages -> packets of whole commands |
 //! | `heartbeat` | when a silent line speaks |
+//! | `lines` | packets -> datagrams, as links and rate allow |
+//! | `held` | the packets that a line has not got yet |
+//! | `lag` | for how long events wait for the lines |
 //! | `progress` | the event through which everything public has left |
 //! | `released` | how far the feed has left |
 //! | `standby` | a silent publisher, and how it takes over |
@@ -20,6 +23,9 @@
 
 pub mod feed;
 mod heartbeat;
+mod held;
+mod lag;
+mod lines;
 mod packet;
 mod progress;
 mod released;
@@ -31,7 +37,10 @@ pub use packet::FeedPacket;
 pub use progress::Stage;
 pub use released::Released;
 
-use progress::{Place, Progress};
+use crate::board::FeedStatus;
+use lag::Lag;
+use lines::Lines;
+use progress::{InStep, Place, Progress};
 use released::Note;
 use rialto_base::agent::Agent;
 use rialto_base::counters::counters;
@@ -41,7 +50,7 @@ use rialto_base::types::{Nanos, Seq, SessionName};
 use rialto_base::wire::itch::AnyMessage;
 use rialto_base::wire::mold::{END_OF_SESSION, HEARTBEAT};
 use rialto_exchange::event::{Event, EventBody, EventHead};
-use rialto_net::{Backlog, Port};
+use rialto_net::Port;
 use rialto_store::{Log, LogIndex, ReadError, Reader, Record, StoreError};
 use standby::Recent;
 use std::net::SocketAddrV4;
@@ -83,78 +92,13 @@ counters! {
         bytes: "bytes of packets with messages, counted once for both lines",
         heartbeats: "heartbeats and ends of session, counted once for both lines",
         last_message: "number of the last feed message sent",
-        datagrams_dropped: "datagrams of either line that the host did not take",
+        datagrams_dropped: "datagrams of either line that the host did not take, or that the line has skipped or got while it was down",
         dropped_a: "of these, those of line A, where the lines have ports of their own",
         dropped_b: "the same of line B",
-    }
-}
-
-/// Both lines.
-struct Lines<P> {
-    port_a: P,
-    /// `None`: both lines leave by the same port.
-    port_b: Option<P>,
-    group_a: SocketAddrV4,
-    group_b: SocketAddrV4,
-    b_first: bool,
-}
-
-impl<P: Port> Lines<P> {
-    /// Queues the same bytes on both lines; which goes first alternates, so that neither line is
-    /// systematically faster. With two ports each is flushed per packet to keep that order on the
-    /// wire; with one the kernel gets the whole cycle in one call.
-    #[inline(never)]
-    fn send(&mut self, bytes: &[u8]) {
-        let fill = |out: &mut [u8]| {
-            out[..bytes.len()].copy_from_slice(bytes);
-            bytes.len()
-        };
-        let b_first = self.b_first;
-        self.b_first = !b_first;
-        match &mut self.port_b {
-            None if b_first => {
-                self.port_a.send(self.group_b, fill);
-                self.port_a.send(self.group_a, fill);
-            }
-            None => {
-                self.port_a.send(self.group_a, fill);
-                self.port_a.send(self.group_b, fill);
-            }
-            Some(port_b) => {
-                let mut send_b = || {
-                    port_b.send(self.group_b, fill);
-                    port_b.flush();
-                };
-                if b_first {
-                    send_b();
-                }
-                self.port_a.send(self.group_a, fill);
-                self.port_a.flush();
-                if !b_first {
-                    send_b();
-                }
-            }
-        }
-    }
-
-    /// Of lines A and B.
-    #[inline(always)]
-    fn backlogs(&self) -> [Backlog; 2] {
-        let a = self.port_a.backlog();
-        [a, self.port_b.as_ref().map_or(a, P::backlog)]
-    }
-
-    fn are_refused(&self) -> [bool; 2] {
-        let a = self.port_a.is_refused();
-        [a, self.port_b.as_ref().map_or(a, P::is_refused)]
-    }
-
-    #[inline(always)]
-    fn flush(&mut self) {
-        self.port_a.flush();
-        if let Some(port_b) = &mut self.port_b {
-            port_b.flush();
-        }
+        skipped_a: "packets that line A has skipped, because it was a second behind line B",
+        skipped_b: "the same of line B",
+        lag_a_ms: "for how long the oldest message has waited that line A has not sent yet, ms",
+        lag_b_ms: "the same of line B",
     }
 }
 
@@ -180,6 +124,9 @@ pub struct Publisher<P: Port> {
     progress: Progress,
     /// For the next take-over; `None`: the front is never silent.
     recent: Option<Recent>,
+    is_silent: bool,
+    lag: Lag,
+    status: Arc<FeedStatus>,
     counters: Arc<PublisherCounters>,
 }
 
@@ -194,10 +141,11 @@ impl<P: Port> Publisher<P> {
         log: &Log,
         released: Released,
     ) -> Result<Publisher<P>, StoreError> {
-        let PublisherConfig { group_a, group_b, .. } = config;
+        let mut lines = Lines::new(port_a, [config.group_a, config.group_b]);
+        port_b.into_iter().for_each(|port| lines.set_port_b(port));
         Ok(Publisher {
             config,
-            lines: Lines { port_a, port_b, group_a, group_b, b_first: false },
+            lines,
             log: log.clone(),
             reader: log.reader()?,
             packet: FeedPacket::new(config.session, 1),
@@ -210,13 +158,31 @@ impl<P: Port> Publisher<P> {
             whole: Seq(0),
             progress: Progress::default(),
             recent: None,
+            is_silent: false,
+            lag: Lag::new(),
+            status: Arc::default(),
             counters: Arc::default(),
         })
     }
 
     /// From now on line B leaves by `port`.
     pub fn set_port_b(&mut self, port: P) {
-        self.lines.port_b = Some(port);
+        self.lines.set_port_b(port);
+    }
+
+    /// From now on each line carries at most so many bytes a second, with all that a packet takes on Ethernet. Panics for 0.
+    pub fn set_line_rate(&mut self, bytes_per_second: u64) {
+        self.lines.set_rate(bytes_per_second);
+    }
+
+    /// Packets have at most so many bytes. Call it before the first cycle. Panics as [`FeedPacket::with_size`].
+    pub fn set_packet_bytes(&mut self, bytes: usize) {
+        self.packet = FeedPacket::with_size(self.config.session, self.packet.next(), bytes);
+    }
+
+    /// Whether the feed is far behind the event log, and where the publisher learns of the lines' links.
+    pub fn status(&self) -> Arc<FeedStatus> {
+        self.status.clone()
     }
 
     /// After a restart, once the event log is recovered and its committed mark stands where it did:
@@ -268,6 +234,9 @@ impl<P: Port> Publisher<P> {
     /// The publisher's mark, for an egress that must not speak before the feed does: the number of the last event such that
     /// every public message of it, and of all events before, has reached `stage`. It begins at 0, and moves by whole commands.
     pub fn tell_progress(&mut self, stage: Stage) -> Arc<AtomicU64> {
+        if stage == Stage::Queued {
+            self.lines.trust_queue();
+        }
         self.progress.tell_at(stage)
     }
 
@@ -291,10 +260,10 @@ impl<P: Port> Publisher<P> {
             recent,
             ..
         } = self;
-        let mut send = |bytes: &[u8]| {
+        let mut send = |bytes: &[u8], whole: Seq| {
             *packets += 1;
             counters.bytes.add(bytes.len() as u64);
-            lines.send(bytes);
+            lines.send(bytes, whole);
         };
         for read in 0..RECORDS_PER_CYCLE {
             let record = match reader.next() {
@@ -303,8 +272,8 @@ impl<P: Port> Publisher<P> {
                     if reader.is_held_up() {
                         return (read.max(1), false); // the command may go on in the next segment
                     }
-                    packet.flush(&mut send);
                     *whole = last_read(reader);
+                    packet.flush(|bytes| send(bytes, *whole));
                     return (read, true);
                 }
                 // Our own memory is damaged: a wrong feed is worse than none.
@@ -332,7 +301,7 @@ impl<P: Port> Publisher<P> {
                         // A full packet leaves with all earlier commands.
                         |bytes| {
                             *whole = before_command(record.seq, &head);
-                            send(bytes);
+                            send(bytes, *whole);
                         },
                     );
                     if let Some(recent) = recent {
@@ -356,18 +325,71 @@ impl<P: Port> Publisher<P> {
             self.counters.last_message.set(left);
             left
         } else {
-            self.progress.queued_message()
+            self.progress.queued().message
         };
         self.left = left;
-        self.progress.queue(Place { event: self.whole, message });
+        self.progress.queue(Place { event: self.whole, message }, self.lines.holds_nothing());
     }
 
-    /// Releases what the host has taken.
+    /// Releases what the host has taken. Returns the held packets that it has sent.
     #[inline(never)]
-    fn release(&mut self) {
-        if let Some(place) = self.progress.confirm(self.lines.backlogs()) {
-            self.released.advance(place);
+    fn release(&mut self, now: Nanos) -> usize {
+        let Some(backlogs) = self.lines.backlogs_in_step(now) else {
+            return self.release_part(now);
+        };
+        match self.progress.confirm_in_step(backlogs) {
+            InStep::Left(place) => self.released.advance(place),
+            InStep::Waits => {}
+            InStep::No => return self.release_part(now),
         }
+        0
+    }
+
+    /// The same while a packet waits, or the links' room is not known.
+    #[cold]
+    #[inline(never)]
+    fn release_part(&mut self, now: Nanos) -> usize {
+        let turn = self.lines.send_held(now);
+        if turn.has_messages {
+            self.heartbeat.on_message(now);
+        }
+        if turn.is_sending {
+            self.released.keep_sending(now);
+        }
+        if turn.fills_link {
+            self.released.fill_link(2 * self.counters.bytes.get(), now);
+        }
+        let queued = self.progress.queued();
+        if self.lines.holds_nothing() {
+            self.progress.queue(queued, true);
+        }
+        self.released.advance(self.progress.confirm(self.lines.states(queued)));
+        if self.lines.has_work() {
+            self.progress.keep_pending();
+        }
+        turn.sent
+    }
+
+    /// Behind the flush: what the lines have not taken was not said.
+    #[cold]
+    fn release_end(&mut self, now: Nanos) {
+        if self.lines.holds_nothing() && self.released.get() >= self.left {
+            self.released.say_end(now);
+        }
+    }
+
+    /// Returns the lag of the faster line, ms.
+    fn measure_lag(&mut self, now: Nanos) -> u64 {
+        let committed = self.log.control().map(|page| page.committed(LogIndex::Event).seq);
+        let lag_ms = match committed.filter(|_| !self.is_silent) {
+            Some(committed) => self.lag.look(committed, self.progress.left(), now),
+            None => {
+                self.lag.forget();
+                0
+            }
+        };
+        self.status.set_lagging(self.lag.is_long());
+        lag_ms
     }
 
     /// Heartbeats while the day lasts, then the end of session for 30 s, then silence.
@@ -375,14 +397,15 @@ impl<P: Port> Publisher<P> {
     fn speak_when_silent(&mut self, now: Nanos) {
         let over = self.end_said.is_some_and(|said| now.since(said) > END_REPEATED_NS);
         let first_end = self.ended && self.end_said.is_none();
-        if over || !(self.heartbeat.is_due(now) || first_end) {
+        if over || !self.lines.is_free() || !(self.heartbeat.is_due(now) || first_end) {
             return;
         }
         if self.ended {
             self.end_said.get_or_insert(now);
         }
         let count = if self.ended { END_OF_SESSION } else { HEARTBEAT };
-        self.lines.send(&self.packet.head_only(count));
+        self.lines.send(&self.packet.head_only(count), self.whole);
+        self.progress.keep_pending();
         self.counters.heartbeats.add(1);
     }
 }
@@ -436,39 +459,48 @@ impl<P: Port> Agent for Publisher<P> {
     fn duty_cycle(&mut self, now: Nanos) -> usize {
         let packets = self.packets;
         let is_idle = self.reader.is_caught_up() && self.packet.is_empty();
-        let (read, drained) = if is_idle { (0, true) } else { self.follow() };
+        let reads = !is_idle && self.lines.is_open();
+        let (mut done, drained) = if reads { self.follow() } else { (0, is_idle) };
         if self.packets > packets {
             self.heartbeat.on_message(now);
         }
         if drained && (self.ended || now >= self.heartbeat.due()) {
             self.speak_when_silent(now);
-        } else if !drained && read == RECORDS_PER_CYCLE {
+        } else if !drained && done == RECORDS_PER_CYCLE {
             Limit::PublisherBatch.count();
         }
         self.lines.flush();
-        if !is_idle {
+        if reads {
             self.note_queued(packets);
         }
         if self.progress.is_pending() {
-            self.release();
+            done += self.release(now);
         }
-        // Behind the flush: what the lines have not taken was not said.
-        if let Some(said) = self.end_said {
-            self.released.say_end(said);
+        if self.end_said.is_some() {
+            self.release_end(now);
         }
-        read
+        done
     }
 
-    fn housekeeping(&mut self, _now: Nanos) {
-        self.progress.are_refused = self.lines.are_refused();
-        let Lines { port_a, port_b, .. } = &mut self.lines;
-        port_a.renew();
-        if let Some(port_b) = port_b {
-            port_b.renew();
-            self.counters.dropped_a.set(port_a.dropped());
-            self.counters.dropped_b.set(port_b.dropped());
+    fn housekeeping(&mut self, now: Nanos) {
+        let packets = self.packets + self.counters.heartbeats.get();
+        self.lines.renew(self.status.have_links(), packets, now);
+        let lag_ms = self.measure_lag(now);
+        let (counters, [a, b]) = (&self.counters, self.lines.figures());
+        counters.lag_a_ms.set(lag_ms + a.behind_ms);
+        counters.lag_b_ms.set(lag_ms + b.behind_ms);
+        counters.skipped_a.set(a.skipped);
+        counters.skipped_b.set(b.skipped);
+        let mut dropped = a.dropped + a.skipped + b.skipped;
+        if self.lines.are_apart() {
+            counters.dropped_a.set(a.dropped + a.skipped);
+            counters.dropped_b.set(b.dropped + b.skipped);
+            dropped += b.dropped;
         }
-        let dropped = port_a.dropped() + port_b.as_ref().map_or(0, |port| port.dropped());
-        self.counters.datagrams_dropped.set(dropped);
+        counters.datagrams_dropped.set(dropped);
+    }
+
+    fn is_held_up(&self) -> bool {
+        self.progress.is_pending()
     }
 }

@@ -7,19 +7,24 @@
 
 use rialto_base::planted::{self, Bug};
 use rialto_base::types::{Seq, SessionName};
-use rialto_base::wire::mold::{HEADER_BYTES, Header, LENGTH_BYTES, PAYLOAD_BYTES_MAX};
+use rialto_base::wire::mold::{
+    HEADER_BYTES, Header, LENGTH_BYTES, PAYLOAD_BYTES_MAX, PAYLOAD_BYTES_MIN,
+};
 
 /// A packet under construction.
 pub struct FeedPacket {
     buffer: [u8; PAYLOAD_BYTES_MAX],
+    /// Where the messages begin. A shorter packet lies at the buffer's end, so that each message is checked against a constant.
+    start: usize,
     session: SessionName,
     /// Number of the first message.
     first: u64,
     count: u16,
+    /// Where the messages end.
     len: usize,
     /// Command whose messages are being added.
     command: Seq,
-    /// Messages and bytes before that command's.
+    /// Messages before that command's, and where they end if there are any.
     before_count: u16,
     before_len: usize,
 }
@@ -27,15 +32,23 @@ pub struct FeedPacket {
 impl FeedPacket {
     /// Empty; the next message has number `next`.
     pub fn new(session: SessionName, next: u64) -> FeedPacket {
+        FeedPacket::with_size(session, next, PAYLOAD_BYTES_MAX)
+    }
+
+    /// The same for packets of at most `bytes`. Panics unless that is from [`PAYLOAD_BYTES_MIN`] to 1,400.
+    pub fn with_size(session: SessionName, next: u64, bytes: usize) -> FeedPacket {
+        assert!((PAYLOAD_BYTES_MIN..=PAYLOAD_BYTES_MAX).contains(&bytes), "a size of packets");
+        let start = PAYLOAD_BYTES_MAX - bytes + HEADER_BYTES;
         FeedPacket {
             buffer: [0; PAYLOAD_BYTES_MAX],
+            start,
             session,
             first: next,
             count: 0,
-            len: HEADER_BYTES,
+            len: start,
             command: Seq(0),
             before_count: 0,
-            before_len: HEADER_BYTES,
+            before_len: start,
         }
     }
 
@@ -61,13 +74,12 @@ impl FeedPacket {
     pub fn restart(&mut self, next: u64) {
         self.first = next;
         self.count = 0;
-        self.len = HEADER_BYTES;
+        self.len = self.start;
         self.before_count = 0;
-        self.before_len = HEADER_BYTES;
     }
 
-    /// Adds the next message, `len` bytes (at most 1,378) that `fill` writes. Calls `send` with
-    /// whole packets that must leave first.
+    /// Adds the next message, `len` bytes that `fill` writes. Calls `send` with whole packets that must leave first. Panics if
+    /// the message does not fit an empty packet.
     #[inline(always)]
     pub fn push(
         &mut self,
@@ -113,6 +125,7 @@ impl FeedPacket {
     /// Sends the commands before the current one, or, when it fills the packet alone, all of it.
     #[cold]
     fn make_room(&mut self, send: &mut impl FnMut(&[u8])) {
+        assert!(self.count > 0, "a message fits a packet");
         if self.before_count == 0 {
             self.send_part(self.count, self.len, send);
             self.restart(self.next());
@@ -120,20 +133,20 @@ impl FeedPacket {
         }
         // The head overwrites nothing of the tail, which stays where it is until the send is done.
         self.send_part(self.before_count, self.before_len, send);
-        self.buffer.copy_within(self.before_len..self.len, HEADER_BYTES);
+        self.buffer.copy_within(self.before_len..self.len, self.start);
         self.first += u64::from(self.before_count);
         self.count -= self.before_count;
-        self.len = HEADER_BYTES + (self.len - self.before_len);
+        self.len = self.start + (self.len - self.before_len);
         self.before_count = 0;
-        self.before_len = HEADER_BYTES;
     }
 
     fn send_part(&mut self, count: u16, len: usize, send: &mut impl FnMut(&[u8])) {
-        Header { session: self.session, sequence: self.first, count }.write(&mut self.buffer);
+        let packet = &mut self.buffer[self.start.wrapping_sub(HEADER_BYTES)..len];
+        Header { session: self.session, sequence: self.first, count }.write(packet);
         if planted::is(Bug::DropFullPacket) && self.len > len {
             return;
         }
-        send(&self.buffer[..len]);
+        send(packet);
     }
 }
 
@@ -146,12 +159,16 @@ mod tests {
     /// Packs commands of so many messages of 30 bytes each and returns the messages per packet, as
     /// command numbers.
     fn pack(commands: &[usize]) -> Vec<Vec<u8>> {
+        pack_into(PAYLOAD_BYTES_MAX, commands)
+    }
+
+    fn pack_into(size: usize, commands: &[usize]) -> Vec<Vec<u8>> {
         let mut packets = Vec::new();
         let mut next = 1;
-        let mut packet = FeedPacket::new(Alpha(*b"RIALTOA007"), 1);
+        let mut packet = FeedPacket::with_size(Alpha(*b"RIALTOA007"), 1, size);
         let mut take = |bytes: &[u8]| {
             let (header, _) = mold::parse(bytes).expect("well-formed");
-            assert!(bytes.len() <= PAYLOAD_BYTES_MAX);
+            assert!(bytes.len() <= size);
             assert_eq!(header.sequence, next);
             next += u64::from(header.count);
             packets.push(mold::blocks(bytes).unwrap().map(|b| b[29]).collect());
@@ -183,6 +200,12 @@ mod tests {
                 last = packet.last().copied();
             }
         }
+    }
+
+    #[test]
+    fn shorter_packets_keep_commands_whole_too() {
+        let packets = pack_into(500, &[10, 5, 1, 20, 11]);
+        assert_eq!(packets.iter().map(Vec::len).collect::<Vec<_>>(), [15, 1, 15, 5, 11]);
     }
 
     #[test]

@@ -1,19 +1,22 @@
 //! The publisher's mark: up to which event all public messages have left.
 //!
-//! Consumes how far the publisher has queued its packets, and how far the host has taken them; produces the place up to which
-//! they have left. A packet has left when the host has taken it on both lines. One line suffices from the next cycle on, when
-//! both were offered the packet: a line that is slow or down must not hold up the reports. A line that refuses its packets does not
-//! stand in for the other. Must not know what waits for the mark.
+//! Consumes how far each line has got its packets, and how far the host has taken them; produces the place up to which
+//! they have left. An event is public when the host has taken its packets on both lines. One line suffices from the next cycle
+//! on: a line that is slow or down must not hold up the reports. A line that refuses its packets does not stand in for the other.
+//! The message goes by the slower line, because a restart sends on from there. Must not know what waits for the mark.
 
 use rialto_base::types::Seq;
 use rialto_net::Backlog;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
+/// A card's driver may need so many cycles to read a frame, although nothing is wrong.
+const PATIENT_CYCLES: u8 = 4;
+
 /// A place in the feed.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
 pub(super) struct Place {
-    /// The last event of a command. No earlier event has a message after `message`.
+    /// The last event of a command. Its messages and all earlier ones are behind this place, on one line at least.
     pub(super) event: Seq,
     /// Number of the last message.
     pub(super) message: u64,
@@ -29,6 +32,49 @@ pub enum Stage {
     Queued,
 }
 
+/// Answer of [`Progress::confirm_in_step`].
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum InStep {
+    /// This place has left on both lines. It may be before one that was returned earlier.
+    Left(Place),
+    /// The host has not taken more yet.
+    Waits,
+    /// One line is behind the other, or both take long: call [`Progress::confirm`].
+    No,
+}
+
+/// One line after a flush.
+#[derive(Clone, Copy)]
+pub(super) struct LineState {
+    /// Its port has got the packets up to here.
+    pub(super) given: Place,
+    pub(super) backlog: Backlog,
+    /// Its port does not [refuse](rialto_net::Port::is_refused) packets.
+    pub(super) is_working: bool,
+    /// It has not skipped lately.
+    pub(super) is_whole: bool,
+}
+
+/// How far one line has left.
+#[derive(Clone, Copy, Default)]
+struct Line {
+    left: Place,
+    /// An earlier place that it was given, with the datagrams that its port had queued then. Under load a port is never empty.
+    awaited: Option<(Place, u64)>,
+}
+
+impl Line {
+    fn follow(&mut self, LineState { given, backlog, .. }: LineState) {
+        if backlog.is_empty() {
+            (self.left, self.awaited) = (given, None);
+        } else if self.awaited.is_none_or(|(_, queued)| backlog.taken >= queued)
+            && let Some((place, _)) = self.awaited.replace((given, backlog.queued))
+        {
+            self.left = place;
+        }
+    }
+}
+
 /// One publisher's places.
 #[derive(Default)]
 pub(super) struct Progress {
@@ -36,12 +82,15 @@ pub(super) struct Progress {
     told: Arc<AtomicU64>,
     stage: Stage,
     queued: Place,
-    /// `queued` has not left yet.
+    /// `queued` has not left yet, or the lines have other work.
     is_pending: bool,
-    /// An earlier value of `queued`, with the datagrams that each line had queued then. Under load the lines are never empty.
-    awaited: Option<(Place, [u64; 2])>,
-    /// Which lines [refuse](rialto_net::Port::is_refused) their packets, as of the last housekeeping.
-    pub(super) are_refused: [bool; 2],
+    /// A value of `queued` that the ports had whole, and the datagrams that each had queued then.
+    awaited: (Place, [u64; 2]),
+    /// Cycles for which that may still wait in step.
+    patience: u8,
+    lines: [Line; 2],
+    /// The event that has left on one working line, as of the last [`Progress::confirm`].
+    on_one_line: Seq,
 }
 
 impl Progress {
@@ -51,50 +100,83 @@ impl Progress {
         self.told.clone()
     }
 
-    /// The packets up to `place` are in the ports.
+    /// The lines have the packets up to `place`. `is_in_ports`: they hold none of them back.
     #[inline(always)]
-    pub(super) fn queue(&mut self, place: Place) {
+    pub(super) fn queue(&mut self, place: Place, is_in_ports: bool) {
         self.queued = place;
         self.is_pending = true;
-        if self.stage == Stage::Queued {
+        if self.stage == Stage::Queued && is_in_ports {
             self.tell(place.event);
         }
     }
 
-    /// The last message that is in the ports, or has left; 0 before the first.
+    /// The last place that the lines have; all 0 before the first.
     #[inline(always)]
-    pub(super) fn queued_message(&self) -> u64 {
-        self.queued.message
+    pub(super) fn queued(&self) -> Place {
+        self.queued
     }
 
-    /// True while [`Progress::confirm`] has something to confirm.
+    /// True while something is to be confirmed in each cycle.
     #[inline(always)]
     pub(super) fn is_pending(&self) -> bool {
         self.is_pending
     }
 
-    /// The place that has left since the last call, if any. Call it once a cycle, after the flush.
+    /// The lines need the next cycle, although nothing new may be queued.
+    pub(super) fn keep_pending(&mut self) {
+        self.is_pending = true;
+    }
+
+    /// The last event whose messages have left on one line.
+    pub(super) fn left(&self) -> Seq {
+        if self.is_pending { self.on_one_line } else { self.queued.event }
+    }
+
+    /// As [`Progress::confirm`] for lines that have every packet, at a fraction of its cost.
     #[inline(always)]
-    pub(super) fn confirm(&mut self, [a, b]: [Backlog; 2]) -> Option<Place> {
-        let sent = if a.is_empty() && b.is_empty() {
+    pub(super) fn confirm_in_step(&mut self, [a, b]: [Backlog; 2]) -> InStep {
+        let place = if a.is_empty() && b.is_empty() {
             self.is_pending = false;
-            self.awaited = None;
             self.queued
         } else {
-            let newest = (self.queued, [a.queued, b.queued]);
-            match &mut self.awaited {
-                Some((_, [on_a, on_b]))
-                    if waits([a.taken < *on_a, b.taken < *on_b], self.are_refused) =>
-                {
-                    return None;
-                }
-                awaited => awaited.replace(newest)?.0,
+            let (place, [on_a, on_b]) = self.awaited;
+            let are_waiting = [a.taken < on_a, b.taken < on_b];
+            if are_waiting != [false; 2] {
+                self.patience = self.patience.saturating_sub(1);
+                return if are_waiting == [true; 2] && self.patience > 0 {
+                    InStep::Waits
+                } else {
+                    InStep::No
+                };
             }
+            (self.awaited, self.patience) = ((self.queued, [a.queued, b.queued]), PATIENT_CYCLES);
+            self.on_one_line = place.event;
+            place
         };
         if self.stage == Stage::Sent {
-            self.tell(sent.event);
+            self.tell(place.event);
         }
-        Some(sent)
+        InStep::Left(place)
+    }
+
+    /// The place that has left. It may be before one that was returned earlier. Call it once a cycle, after the flush.
+    pub(super) fn confirm(&mut self, states: [LineState; 2]) -> Place {
+        self.lines.iter_mut().zip(states).for_each(|(line, state)| line.follow(state));
+        let left = |counts: fn(&LineState) -> bool| {
+            let lines = self.lines.iter().zip(&states);
+            lines.filter(move |(_, state)| counts(state)).map(|(line, _)| line.left)
+        };
+        let working = || left(|state| state.is_working);
+        // Without a working line, nothing waits.
+        let on_both = working().map(|place| place.event).min().unwrap_or(self.queued.event);
+        let on_one = working().map(|place| place.event).max().unwrap_or(self.queued.event);
+        let whole = left(|state| state.is_working && state.is_whole).map(|place| place.message);
+        let message = whole.min().or(working().map(|place| place.message).max());
+        let event = on_both.max(std::mem::replace(&mut self.on_one_line, on_one));
+        let place = Place { event, message: message.unwrap_or(self.queued.message) };
+        self.is_pending = place != self.queued;
+        self.tell(event);
+        place
     }
 
     /// Lets egress read up to `event`. An earlier event than before changes nothing.
@@ -107,38 +189,33 @@ impl Progress {
     }
 }
 
-/// True while a line that works has a packet queued, and no line that works has taken it.
-#[inline(always)]
-fn waits(is_queued: [bool; 2], is_refused: [bool; 2]) -> bool {
-    match is_refused {
-        [false, false] => is_queued[0] && is_queued[1],
-        [false, true] => is_queued[0],
-        [true, false] => is_queued[1],
-        [true, true] => false,
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
     /// Each row is a cycle: the event that is queued (0 = none), the datagrams that lines A and B have taken, and the mark
-    /// afterwards. Each event is one datagram.
-    fn check(rows: &[(u64, [u64; 2], u64)]) {
-        check_with([false; 2], rows);
+    /// afterwards. Each event is one datagram and one message. Returns the last message that has left.
+    fn check(rows: &[(u64, [u64; 2], u64)]) -> u64 {
+        check_with([(true, true); 2], rows)
     }
 
-    fn check_with(are_refused: [bool; 2], rows: &[(u64, [u64; 2], u64)]) {
-        let (mut progress, mut queued) = (Progress { are_refused, ..Progress::default() }, 0);
+    /// `lines`: whether each one works, and whether it is whole.
+    fn check_with(lines: [(bool, bool); 2], rows: &[(u64, [u64; 2], u64)]) -> u64 {
+        let (mut progress, mut message) = (Progress::default(), 0);
         let told = progress.tell_at(Stage::Sent);
         for &(event, taken, mark) in rows {
             if event > 0 {
-                queued = event;
-                progress.queue(Place { event: Seq(event), message: event });
+                progress.queue(Place { event: Seq(event), message: event }, true);
             }
-            progress.confirm(taken.map(|taken| Backlog { queued, taken }));
+            let given = progress.queued();
+            let states = [0, 1].map(|line| {
+                let backlog = Backlog { queued: given.message, taken: taken[line] };
+                LineState { given, backlog, is_working: lines[line].0, is_whole: lines[line].1 }
+            });
+            message = progress.confirm(states).message;
             assert_eq!(told.load(Ordering::Relaxed), mark, "{rows:?}");
         }
+        message
     }
 
     #[test]
@@ -152,13 +229,37 @@ mod tests {
     }
 
     #[test]
-    fn a_dead_line_neither_stands_in_for_the_other_nor_holds_anything_back() {
-        check_with([false, true], &[(1, [0, 1], 0), (0, [0, 1], 0), (0, [1, 1], 1)]);
-        check_with([true, true], &[(1, [0, 0], 0), (0, [0, 0], 1)]);
+    fn lines_are_in_step_until_one_is_behind_or_both_take_long() {
+        let mut progress = Progress::default();
+        let left = |event| InStep::Left(Place { event: Seq(event), message: event });
+        let (waits, no) = (InStep::Waits, InStep::No);
+        let rows = [
+            ([0, 0], left(0)),
+            ([1, 1], left(1)),
+            ([2, 1], no),
+            ([4, 4], left(4)),
+            ([4, 4], left(2)),
+        ];
+        let rows = rows.into_iter().chain([waits, waits, waits, no].map(|answer| ([4, 4], answer)));
+        for (event, (taken, answer)) in (1..).zip(rows) {
+            progress.queue(Place { event: Seq(event), message: event }, true);
+            let backlogs = taken.map(|taken| Backlog { queued: event, taken });
+            assert_eq!(progress.confirm_in_step(backlogs), answer, "cycle {event}");
+        }
     }
 
     #[test]
-    fn a_line_that_takes_nothing_costs_one_cycle() {
-        check(&[(1, [1, 0], 0), (0, [1, 0], 1), (2, [2, 0], 1), (0, [2, 0], 2)]);
+    fn a_dead_line_neither_stands_in_for_the_other_nor_holds_anything_back() {
+        let (works, dead) = ((true, true), (false, true));
+        let rows = [(1, [0, 1], 0), (0, [0, 1], 0), (0, [1, 1], 1), (2, [2, 1], 2)];
+        assert_eq!(check_with([works, dead], &rows), 2);
+        assert_eq!(check_with([dead, dead], &[(1, [0, 0], 1)]), 1);
+    }
+
+    #[test]
+    fn a_slow_line_costs_reports_one_cycle_and_a_restart_sends_what_it_lacks() {
+        let rows = [(1, [1, 0], 0), (0, [1, 0], 1), (2, [2, 1], 1), (0, [2, 1], 2)];
+        assert_eq!(check(&rows), 1);
+        assert_eq!(check_with([(true, true), (true, false)], &rows), 2, "unless it has skipped");
     }
 }

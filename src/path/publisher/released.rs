@@ -3,14 +3,19 @@
 //! Consumes the publisher's progress, or on a silent node the leader's; produces the highest number that repair may tell, so that
 //! nobody hears a message privately before all hear it. In the control page it also names the event up to which the services
 //! may tell, and it outlives the process: a restart then knows what may not have left. When this run said the end, and when repair
-//! had all of it, is for whoever ends the day. Must not know messages.
+//! had all of it, is for whoever ends the day. It also shows that a slow feed is still sending, and when it fills its link.
+//! Must not know messages.
 
 use super::progress::Place;
+use crate::feed_wait::PULSE_COUNTER;
 use rialto_base::planted::{self, Bug};
 use rialto_base::types::{Nanos, Seq};
 use rialto_store::Control;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+
+/// The feed counts as filling its link for so long after it did last: two packets at 500 kbit/s.
+const FILLS_LINK_NS: u64 = 50_000_000;
 
 /// Number of the last message handed to the host on both lines, and the times at which this run said the
 /// end of the feed and could repair all of it. Cheap to clone.
@@ -18,6 +23,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 pub struct Released {
     left: Inner,
     end: Arc<End>,
+    wait: Arc<Wait>,
 }
 
 /// What a start knows of how far the feed has left.
@@ -38,6 +44,15 @@ struct End {
     repairable: AtomicU64,
 }
 
+/// Of a feed whose packets wait. Times are 0 before the first.
+#[derive(Default)]
+struct Wait {
+    sending_at: AtomicU64,
+    link_full_at: AtomicU64,
+    /// Bytes of both lines until `link_full_at`.
+    bytes: AtomicU64,
+}
+
 #[derive(Clone)]
 enum Inner {
     Memory(Arc<AtomicU64>),
@@ -47,13 +62,13 @@ enum Inner {
 impl Released {
     /// Shared within this process only.
     pub fn in_memory() -> Released {
-        Released { left: Inner::Memory(Arc::new(AtomicU64::new(0))), end: Arc::default() }
+        Released { left: Inner::Memory(Arc::default()), end: Arc::default(), wait: Arc::default() }
     }
 
     /// Counter `index` of the control page: also seen by other processes, and kept over a restart
     /// as long as the page is.
     pub fn in_page(control: Arc<Control>, index: usize) -> Released {
-        Released { left: Inner::Page(control, index), end: Arc::default() }
+        Released { left: Inner::Page(control, index), end: Arc::default(), wait: Arc::default() }
     }
 
     #[inline]
@@ -118,6 +133,37 @@ impl Released {
     /// Repair knows every message of the day. Only the retransmitter calls it.
     pub fn can_repair_end(&self, now: Nanos) {
         set_once(&self.end.repairable, now);
+    }
+
+    /// When packets waited last for a link or a rate, and the feed was moving; 0 = never.
+    #[inline]
+    pub fn sending_at(&self) -> Nanos {
+        Nanos(self.wait.sending_at.load(Ordering::Relaxed))
+    }
+
+    /// Packets wait, and the feed moves. Only the publisher calls it.
+    pub(super) fn keep_sending(&self, now: Nanos) {
+        self.wait.sending_at.store(now.0, Ordering::Relaxed);
+        self.pulse();
+    }
+
+    /// Shows the services that the publisher moves. Only the publisher calls it.
+    pub(super) fn pulse(&self) {
+        if let Some(pulse) = self.page().map(|page| page.counter(PULSE_COUNTER)) {
+            pulse.store(pulse.load(Ordering::Relaxed).wrapping_add(1), Ordering::Relaxed);
+        }
+    }
+
+    /// While the feed fills its link: the bytes that both lines have had in this run.
+    pub fn bytes_on_full_link(&self, now: Nanos) -> Option<u64> {
+        let is_full = time(&self.wait.link_full_at).is_some_and(|at| now.since(at) < FILLS_LINK_NS);
+        is_full.then(|| self.wait.bytes.load(Ordering::Relaxed))
+    }
+
+    /// The feed fills its link, and its lines have had `bytes` in this run. Only the publisher calls it.
+    pub(super) fn fill_link(&self, bytes: u64, now: Nanos) {
+        self.wait.bytes.store(bytes, Ordering::Relaxed);
+        self.wait.link_full_at.store(now.0, Ordering::Release);
     }
 
     /// The leader's feed has left up to `feed_number`. For a node whose front is silent, from any thread. The number

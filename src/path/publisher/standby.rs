@@ -44,6 +44,7 @@ impl<P: Port> Publisher<P> {
     pub fn start_silent(&mut self) -> Result<(), ReadError> {
         let note = self.released.note();
         self.recent = Some(Recent::new());
+        self.is_silent = true;
         let (first, _) = self.seek_message(|highest| match note {
             Note::Sent(last) => first_resent(last.min(highest)),
             _ => first_to_send(note, highest),
@@ -59,6 +60,10 @@ impl<P: Port> Publisher<P> {
     pub fn follow_silently(&mut self) -> Result<usize, ReadError> {
         let released = self.released.get();
         let (read, whole) = self.read_released(released)?;
+        self.is_silent = true;
+        if read > 0 {
+            self.released.pulse();
+        }
         self.whole = whole.unwrap_or(self.whole);
         // In an earlier turn this node may have read messages that never left.
         if let Some(whole) = whole.filter(|_| self.packet.next() <= released + 1) {
@@ -113,7 +118,7 @@ impl<P: Port> Publisher<P> {
         let mut send = |bytes: &[u8]| {
             *packets += 1;
             counters.bytes.add(bytes.len() as u64);
-            lines.send(bytes);
+            lines.send(bytes, Seq(0));
         };
         packet.restart(first);
         for (command, message) in recent.iter() {
@@ -123,7 +128,8 @@ impl<P: Port> Publisher<P> {
         lines.flush();
         self.left = first - 1;
         self.note_queued(before);
-        self.release();
+        self.release(now);
+        self.is_silent = false;
         self.heartbeat = Heartbeat::new();
         if self.packets > before {
             self.heartbeat.on_message(now);

@@ -1,13 +1,17 @@
-//! Bytes per second: of each client, and of all together.
+//! Bytes per second: of each host, and of all together.
 //!
-//! Consumes who asks and the time; produces yes or no. A client is an address. If its bytes run low, each of its ports
-//! has an equal part of them (`shares`). A bounded table; an entry whose
-//! bucket is full again says no more than no entry, and is what gives way. Must not know requests.
+//! Consumes who asks, what an answer has cost, and the time; produces whether a host may have another answer. A bounded table;
+//! a host whose bucket is full again says no more than no entry, and is what gives way. Must not know requests.
 
-use super::shares::Shares;
 use rialto_base::limits::Limit;
 use rialto_base::types::Nanos;
-use std::net::{Ipv4Addr, SocketAddrV4};
+use rialto_base::wire::mold::PAYLOAD_BYTES_MAX;
+use std::collections::BTreeMap;
+use std::net::Ipv4Addr;
+
+const SECOND: u64 = 1_000_000_000;
+/// One host may use this part of the server's time. Work is charged as the bytes that its rate gives in so many times as long.
+const WORK_PART: u64 = 8;
 
 /// A rate of bytes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -18,109 +22,122 @@ pub struct Rate {
     pub burst_bytes: u64,
 }
 
-/// A token bucket, counted in bytes.
+impl Rate {
+    /// That of one host. An eighth of a second's bytes may be had at once, and at least 16 packets.
+    pub fn of_host(bytes_per_second: u64) -> Rate {
+        let burst_bytes = (bytes_per_second / 8).max(16 * PAYLOAD_BYTES_MAX as u64);
+        Rate { bytes_per_second, burst_bytes }
+    }
+
+    /// That of all hosts. It protects a switch, so only the bytes of 10 ms may be had at once, and at least 4 packets.
+    pub fn of_all(bytes_per_second: u64) -> Rate {
+        let burst_bytes = (bytes_per_second / 100).max(4 * PAYLOAD_BYTES_MAX as u64);
+        Rate { bytes_per_second, burst_bytes }
+    }
+
+    fn bytes_in(&self, ns: u64) -> u64 {
+        // Ten seconds at the highest rate that counts stay below 2^64.
+        ns.min(10 * SECOND) * self.bytes_per_second.min(1 << 30) / SECOND
+    }
+}
+
+/// A token bucket, counted in bytes. Work can take it below 0.
 #[derive(Clone, Copy, Debug)]
 struct Bucket {
-    bytes: u64,
+    bytes: i64,
     at: Nanos,
 }
 
 impl Bucket {
-    fn refill(&mut self, rate: &Rate, now: Nanos) {
-        // Ten seconds at the highest rate stay far below 2^64.
-        let gained = now.since(self.at).min(10_000_000_000) * rate.bytes_per_second.min(1 << 30)
-            / 1_000_000_000;
-        // Time that made no whole byte is not lost.
-        if gained > 0 {
-            self.bytes = (self.bytes + gained).min(rate.burst_bytes);
-            self.at = now;
-        }
+    fn full(rate: &Rate, now: Nanos) -> Bucket {
+        Bucket { bytes: rate.burst_bytes as i64, at: now }
     }
-}
 
-struct Client {
-    address: Ipv4Addr,
-    bucket: Bucket,
-    shares: Shares,
+    /// True if it has `bytes` now.
+    fn has(&mut self, bytes: u64, rate: &Rate, now: Nanos) -> bool {
+        let gained = rate.bytes_in(now.since(self.at));
+        if self.bytes + gained as i64 >= rate.burst_bytes as i64 {
+            *self = Bucket::full(rate, now);
+        } else if gained > 0 {
+            // Time that made no whole byte is not lost.
+            self.bytes += gained as i64;
+            self.at = self.at.plus((gained * SECOND).div_ceil(rate.bytes_per_second.min(1 << 30)));
+        }
+        self.bytes >= bytes as i64
+    }
 }
 
 /// Answer of [`Budget::admit`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Admission {
-    /// Go on; charge the client at this place afterwards.
-    Granted(usize),
-    /// The client is over its rate, or the port that asks is over its part of that.
+    /// Go on, and charge the host afterwards.
+    Granted,
+    /// The host is over its rate.
     Exhausted,
-    /// All clients together are over the rate.
+    /// All hosts together are over the rate.
     AllExhausted,
-    /// No room in the table: as many other clients are being repaired just now.
-    TableFull,
 }
 
-/// The buckets.
+/// The buckets. A host is known by its place in the table.
 pub struct Budget {
-    per_client: Rate,
+    per_host: Rate,
     all: Rate,
-    clients: Vec<Client>,
-    clients_max: usize,
+    hosts: Vec<(Ipv4Addr, Bucket)>,
+    hosts_max: usize,
+    places: BTreeMap<Ipv4Addr, usize>,
     total: Bucket,
 }
 
 impl Budget {
-    /// Nobody has asked yet. `clients_max` addresses at a time.
-    pub fn new(per_client: Rate, all: Rate, clients_max: usize) -> Budget {
-        let clients = Vec::with_capacity(clients_max);
-        let total = Bucket { bytes: all.burst_bytes, at: Nanos(0) };
-        Budget { per_client, all, clients, clients_max, total }
+    /// Nobody has asked yet. `hosts_max` addresses at a time.
+    pub fn new(per_host: Rate, all: Rate, hosts_max: usize) -> Budget {
+        let (hosts, total) = (Vec::with_capacity(hosts_max), Bucket::full(&all, Nanos(0)));
+        Budget { per_host, all, hosts, hosts_max, places: BTreeMap::new(), total }
     }
 
-    /// May `from` have another packet of at most `bytes` now? O(clients + ports of the client); allocates only for a
-    /// port that has not asked before.
-    pub fn admit(&mut self, from: SocketAddrV4, bytes: u64, now: Nanos) -> Admission {
-        let address = *from.ip();
-        let Budget { per_client, all, clients, clients_max, total } = self;
-        let known = clients.iter().position(|c| c.address == address);
-        let bucket = Bucket { bytes: per_client.burst_bytes, at: now };
-        let fresh = Client { address, bucket, shares: Shares::default() };
-        let index = match known {
-            Some(index) => index,
-            None if clients.len() < *clients_max => {
-                clients.push(fresh);
-                clients.len() - 1
-            }
-            None => {
-                Limit::RepairClients.count();
-                let idle = clients.iter_mut().position(|c| {
-                    c.bucket.refill(per_client, now);
-                    c.bucket.bytes >= per_client.burst_bytes
-                });
-                let Some(index) = idle else { return Admission::TableFull };
-                clients[index] = fresh;
-                index
-            }
+    /// The place of `address`, below `hosts_max`; `None` if the table is full. A new address may get the place of a host for which
+    /// `is_idle` is true. O(log hosts), and O(hosts) for a new address in a full table. Allocates only for a new address.
+    pub fn place(
+        &mut self,
+        address: Ipv4Addr,
+        is_idle: impl Fn(usize) -> bool,
+        now: Nanos,
+    ) -> Option<usize> {
+        let Budget { per_host, hosts, hosts_max, places, .. } = self;
+        if let Some(place) = places.get(&address) {
+            return Some(*place);
+        }
+        let fresh = (address, Bucket::full(per_host, now));
+        let place = if hosts.len() < *hosts_max {
+            hosts.push(fresh);
+            hosts.len() - 1
+        } else {
+            Limit::RepairClients.count();
+            let place = (0..hosts.len()).find(|&place| {
+                is_idle(place) && hosts[place].1.has(per_host.burst_bytes, per_host, now)
+            })?;
+            places.remove(&std::mem::replace(&mut hosts[place], fresh).0);
+            place
         };
-        let Client { bucket, shares, .. } = &mut clients[index];
-        bucket.refill(per_client, now);
-        let had_its_part = shares.had_its_part(from.port(), per_client.bytes_per_second, now);
-        // Half is kept for ports that have not had their part.
-        let runs_low = bucket.bytes < per_client.burst_bytes / 2;
-        if bucket.bytes < bytes || (runs_low && had_its_part) {
-            return Admission::Exhausted;
-        }
-        total.refill(all, now);
-        if total.bytes < bytes {
-            return Admission::AllExhausted;
-        }
-        Admission::Granted(index)
+        places.insert(address, place);
+        Some(place)
     }
 
-    /// A packet of `bytes` went to the client just admitted.
-    pub fn charge(&mut self, index: usize, bytes: u64) {
-        if let Some(client) = self.clients.get_mut(index) {
-            client.bucket.bytes = client.bucket.bytes.saturating_sub(bytes);
-            client.shares.charge(bytes);
+    /// May the host at `place` have another packet of at most `bytes` now? O(1).
+    pub fn admit(&mut self, place: usize, bytes: u64, now: Nanos) -> Admission {
+        if !self.hosts[place].1.has(bytes, &self.per_host, now) {
+            Admission::Exhausted
+        } else if !self.total.has(bytes, &self.all, now) {
+            Admission::AllExhausted
+        } else {
+            Admission::Granted
         }
-        self.total.bytes = self.total.bytes.saturating_sub(bytes);
+    }
+
+    /// A packet of `bytes` went to the host at `place`. Finding its messages took about `work_ns`.
+    pub fn charge(&mut self, place: usize, bytes: u64, work_ns: u64) {
+        self.hosts[place].1.bytes -= (bytes + self.per_host.bytes_in(work_ns * WORK_PART)) as i64;
+        self.total.bytes -= bytes as i64;
     }
 }
 
@@ -131,69 +148,56 @@ mod tests {
     const RATE: Rate = Rate { bytes_per_second: 100_000, burst_bytes: 5_000 };
     const PLENTY: Rate = Rate { bytes_per_second: 1 << 30, burst_bytes: 1 << 30 };
 
-    fn address(n: u8) -> SocketAddrV4 {
-        SocketAddrV4::new(Ipv4Addr::new(10, 0, 0, n), 700)
+    fn place(budget: &mut Budget, host: u8, ms: u64) -> Option<usize> {
+        budget.place(Ipv4Addr::new(10, 0, 0, host), |_| true, Nanos(ms * 1_000_000))
     }
 
-    fn had(budget: &mut Budget, client: u8, from_ms: u64, to_ms: u64) -> u64 {
-        let mut packets = 0;
-        for step in from_ms * 10..to_ms * 10 {
-            let now = Nanos(step * 100_000);
-            if let Admission::Granted(index) = budget.admit(address(client), 1_000, now) {
-                budget.charge(index, 1_000);
-                packets += 1;
-            }
-        }
-        packets
+    /// Packets of 1,000 bytes that a host gets if it asks every 100 us.
+    fn had(budget: &mut Budget, host: u8, ms: std::ops::Range<u64>, work_ns: u64) -> usize {
+        let place = place(budget, host, ms.start).unwrap();
+        let gets = |step: &u64| {
+            let is_granted =
+                budget.admit(place, 1_000, Nanos(step * 100_000)) == Admission::Granted;
+            is_granted.then(|| budget.charge(place, 1_000, work_ns)).is_some()
+        };
+        (ms.start * 10..ms.end * 10).filter(gets).count()
     }
 
     #[test]
     fn the_burst_then_the_rate() {
         let mut budget = Budget::new(RATE, PLENTY, 4);
-        assert_eq!(had(&mut budget, 1, 0, 1), 5);
-        assert_eq!(had(&mut budget, 1, 1, 1_001), 100);
-        assert_eq!(had(&mut budget, 2, 1_001, 1_002), 5, "clients do not share");
-        assert_eq!(had(&mut budget, 1, 9_000, 9_001), 5);
+        assert_eq!(had(&mut budget, 1, 0..1, 0), 5);
+        assert_eq!(had(&mut budget, 1, 1..1_001, 0), 100);
+        assert_eq!(had(&mut budget, 2, 1_001..1_002, 0), 5, "hosts do not share");
+        assert_eq!(had(&mut budget, 1, 9_000..9_001, 0), 5);
     }
 
     #[test]
-    fn one_port_that_asks_all_the_time_leaves_the_others_their_part() {
-        let rate = Rate { bytes_per_second: 800_000, burst_bytes: 100_000 };
-        let mut budget = Budget::new(rate, PLENTY, 4);
-        let greedy = address(1);
-        let modest = SocketAddrV4::new(*greedy.ip(), 701);
-        let mut had = [0; 2];
-        for step in 0..20_000 {
-            let now = Nanos(step * 100_000);
-            // 10,000 requests a second, and 200: less than half of the 800 that the host may have.
-            let asks = [(greedy, true), (modest, step % 50 == 49)];
-            for (port, (from, _)) in asks.into_iter().enumerate().filter(|(_, (_, asks))| *asks) {
-                if let Admission::Granted(index) = budget.admit(from, 1_000, now) {
-                    budget.charge(index, 1_000);
-                    had[port] += 1;
-                }
-            }
-        }
-        assert_eq!(had[1], 400, "each of its requests in 2 s");
-        assert!((1_200..=1_300).contains(&had[0]), "all that is left: {}", had[0]);
+    fn a_host_gets_an_eighth_of_the_time_at_most() {
+        let mut budget = Budget::new(Rate::of_host(5_000_000), PLENTY, 4);
+        had(&mut budget, 1, 0..1_000, 350_000);
+        let busy_ms = had(&mut budget, 1, 1_000..2_000, 350_000) * 350 / 1_000;
+        assert!((110..=125).contains(&busy_ms), "{busy_ms} ms");
     }
 
     #[test]
     fn all_together_are_bounded() {
         let mut budget = Budget::new(RATE, Rate { bytes_per_second: 1, burst_bytes: 7_000 }, 4);
-        assert_eq!(had(&mut budget, 1, 0, 1), 5);
-        assert_eq!(had(&mut budget, 2, 0, 1), 2);
-        assert_eq!(budget.admit(address(3), 1_000, Nanos(1)), Admission::AllExhausted);
+        assert_eq!(had(&mut budget, 1, 0..1, 0), 5);
+        assert_eq!(had(&mut budget, 2, 0..1, 0), 2);
+        assert_eq!(budget.admit(1, 1_000, Nanos(1)), Admission::AllExhausted);
     }
 
     #[test]
-    fn the_table_is_bounded_and_idle_clients_give_way() {
+    fn the_table_is_bounded_and_idle_hosts_give_way() {
         let mut budget = Budget::new(RATE, PLENTY, 3);
-        for client in 1..=3 {
-            assert_eq!(had(&mut budget, client, 0, 1), 5);
+        for host in 1..=3 {
+            assert_eq!(had(&mut budget, host, 0..1, 0), 5);
         }
-        assert_eq!(budget.admit(address(4), 1_000, Nanos(1_000_000)), Admission::TableFull);
-        assert_eq!(had(&mut budget, 4, 100, 101), 5);
-        assert_eq!(budget.clients.len(), 3);
+        assert_eq!(place(&mut budget, 4, 1), None);
+        let waits = |place| place == 0;
+        let fourth = budget.place(Ipv4Addr::new(10, 0, 0, 4), |at| !waits(at), Nanos(100_000_000));
+        assert_eq!((fourth, place(&mut budget, 1, 100)), (Some(1), Some(0)));
+        assert_eq!(budget.places.len(), 3);
     }
 }

@@ -3,33 +3,42 @@
 //! Consumes requests of 20 bytes on a port of its own and the event log through readers of its own;
 //! produces one unicast packet per request with as many whole messages as were asked for and fit,
 //! the same bytes under the same numbers as on the lines, from number 1 on, all day. Runs on a
-//! thread of its own, so that whoever asks cannot slow the publisher. Silent on everything else:
-//! the standard has no refusal. Must not know gateways or what messages mean.
+//! thread of its own, so that whoever asks cannot slow the publisher. Must not know gateways or what messages mean.
 //!
-//! Limits, each counted when reached: bytes per second of a client and of all; of each port of a client whose ports
-//! want more together; clients at a time;
-//! sources allowed; nothing beyond the last message that left on the lines.
+//! | module | job |
+//! |---|---|
+//! | `server` | who may ask, and whose turn it is. The services' feeds use it too |
+//! | `waiting` | the requests of one host |
+//! | `budget` | bytes per second of each host, and of all |
+//! | `uses` | who has had how much |
+//! | `stored` | messages from the event log |
 
 #![forbid(unsafe_code)]
 
 mod budget;
-mod shares;
+mod server;
+mod stored;
+mod uses;
+mod waiting;
 
 pub use budget::{Admission, Budget, Rate};
+pub use server::{Answer, Messages, RepairRules, RepairServer};
+pub use uses::{Use, Uses};
 
-use crate::publisher::{Released, feed};
+use crate::publisher::Released;
 use rialto_base::agent::Agent;
 use rialto_base::counters::counters;
 use rialto_base::limits::Limit;
-use rialto_base::planted::{self, Bug};
 use rialto_base::types::{Nanos, Seq, SessionName};
-use rialto_base::wire::mold::{self, Header, PAYLOAD_BYTES_MAX, PacketBuilder};
-use rialto_exchange::event::{Event, EventHead};
-use rialto_net::{BURST, Port};
+use rialto_base::wire::mold::PAYLOAD_BYTES_MAX;
+use rialto_exchange::event::EventHead;
+use rialto_net::Port;
 use rialto_replay::feed_index::FeedIndex;
-use rialto_store::{Log, ReadError, Reader, StoreError};
-use std::net::{Ipv4Addr, SocketAddrV4};
+use rialto_store::{Log, Reader, StoreError};
+use std::net::Ipv4Addr;
+use std::ops::RangeInclusive;
 use std::sync::Arc;
+use stored::Stored;
 
 /// Sources that may ask: a network and the bits of it that count.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -62,6 +71,8 @@ pub struct RetransmitterConfig {
     pub clients_max: usize,
     /// Sources that may ask. Empty: any.
     pub allowed: Vec<AllowedNetwork>,
+    /// Longest answer, 500 to 1,400 bytes.
+    pub packet_bytes: usize,
 }
 
 impl RetransmitterConfig {
@@ -73,10 +84,11 @@ impl RetransmitterConfig {
         RetransmitterConfig {
             session,
             midnight,
-            per_client: Rate { bytes_per_second: 5_000_000, burst_bytes: 625_000 },
-            all: Rate { bytes_per_second: 40_000_000, burst_bytes: 4 * 1024 * 1024 },
+            per_client: Rate::of_host(5_000_000),
+            all: Rate::of_all(40_000_000),
             clients_max: Limit::RepairClients.get(),
             allowed: Vec::new(),
+            packet_bytes: PAYLOAD_BYTES_MAX,
         }
     }
 }
@@ -88,10 +100,11 @@ counters! {
         messages: "messages in the answers",
         bytes: "bytes of the answers",
         malformed: "datagrams that are no request of this session, or cannot be answered",
-        beyond: "requests for messages that have not left yet, or cannot be read just now",
+        beyond: "requests for messages that do not exist yet, or cannot be read just now",
+        repeated: "requests that repeat one which still waits; both get one answer",
         not_allowed: "requests of sources that are not allowed",
-        over_rate: "requests dropped: the client is over its rate, or the port over its part of that",
-        over_total: "requests dropped: all clients together are over the rate",
+        over_rate: "requests dropped: too many of the same host were waiting",
+        over_total: "requests dropped: they have waited too long for the rates or the link",
         table_full: "requests dropped: too many clients are being repaired",
         unreadable: "times the event log could not be read: repair is down, the exchange is not",
         last_message: "number of the last feed message that could be repaired",
@@ -99,26 +112,12 @@ counters! {
     }
 }
 
-#[derive(Clone, Copy)]
-struct Request {
-    from: SocketAddrV4,
-    sequence: u64,
-    count: u16,
-}
-
 /// The agent.
 pub struct Retransmitter<P: Port> {
-    config: RetransmitterConfig,
-    port: P,
+    server: RepairServer<P>,
     follower: Reader,
-    server: Reader,
-    index: FeedIndex,
+    stored: Stored,
     released: Released,
-    budget: Budget,
-    requests: Vec<Request>,
-    /// Number and log position of the message after the last answer: a client asks on from there.
-    cursor: (u64, u64),
-    packet: [u8; PAYLOAD_BYTES_MAX],
     counters: Arc<RetransmitterCounters>,
 }
 
@@ -131,25 +130,35 @@ impl<P: Port> Retransmitter<P> {
         log: &Log,
         released: Released,
     ) -> Result<Retransmitter<P>, StoreError> {
-        let budget = Budget::new(config.per_client, config.all, config.clients_max);
+        let RetransmitterConfig {
+            session,
+            midnight,
+            per_client,
+            all,
+            clients_max,
+            allowed,
+            packet_bytes,
+        } = config;
+        let rules = RepairRules {
+            per_host: per_client,
+            all,
+            hosts_max: clients_max,
+            allowed,
+            packet_bytes,
+        };
+        let server = RepairServer::new(rules, port);
         Ok(Retransmitter {
-            config,
-            port,
+            counters: server.counters().clone(),
+            server,
             follower: log.reader()?.trusted(),
-            server: log.reader()?,
-            index: FeedIndex::default(),
+            stored: Stored::new(log, session, midnight)?,
             released,
-            budget,
-            requests: Vec::with_capacity(BURST),
-            cursor: (0, 0),
-            packet: [0; PAYLOAD_BYTES_MAX],
-            counters: Arc::default(),
         })
     }
 
     /// From a snapshot: `index` has the messages up to the event `(seq, position)`, and what comes behind it is followed.
     pub fn resume(&mut self, index: FeedIndex, (seq, position): (Seq, u64)) {
-        self.index = index;
+        self.stored.index = index;
         self.follower.seek_record(position, Seq(seq.0 + 1));
     }
 
@@ -158,14 +167,19 @@ impl<P: Port> Retransmitter<P> {
         self.counters.clone()
     }
 
+    /// Who has had how much since the start.
+    pub fn uses(&self) -> Arc<Uses> {
+        self.server.uses().clone()
+    }
+
     /// Messages that could be repaired now: those indexed that have also left on the lines.
     pub fn available(&self) -> u64 {
-        self.index.last().min(self.released.get())
+        self.stored.index.last().min(self.released.get())
     }
 
     /// The port: to park on, and for what it counts.
     pub fn port(&self) -> &P {
-        &self.port
+        self.server.port()
     }
 
     /// Notes where the next messages stand.
@@ -176,7 +190,7 @@ impl<P: Port> Retransmitter<P> {
                     if let Some(head) = EventHead::get(record.payload)
                         && head.feed > 0
                     {
-                        self.index.push(head.feed, record.position);
+                        self.stored.index.push(head.feed, record.position);
                     }
                 }
                 Ok(None) => return read,
@@ -190,119 +204,35 @@ impl<P: Port> Retransmitter<P> {
         Limit::RepairBatch.count();
         Limit::RepairBatch.get()
     }
+}
 
-    /// Takes a burst of requests; answers follow once the port is free again.
-    fn receive(&mut self) -> usize {
-        let Retransmitter { port, requests, config, counters, .. } = self;
-        let own = port.local();
-        requests.clear();
-        port.receive(|datagram, from| {
-            let request = match mold::parse_request(datagram) {
-                Some(header) if header.session == config.session => header,
-                _ => {
-                    counters.malformed.add(1);
-                    return;
-                }
-            };
-            let ip = *from.ip();
-            let answerable = !(ip.is_multicast()
-                || ip.is_broadcast()
-                || ip.is_unspecified()
-                || from.port() == 0);
-            if !answerable || from == own || request.sequence == 0 {
-                counters.malformed.add(1);
-            } else if !config.allowed.is_empty() && !config.allowed.iter().any(|n| n.contains(ip)) {
-                counters.not_allowed.add(1);
-            } else if requests.len() < BURST {
-                let Header { sequence, count, .. } = request;
-                requests.push(Request { from, sequence, count });
-            }
-        })
+/// The exchange's feed during one cycle.
+struct Feed<'a> {
+    stored: &'a mut Stored,
+    last_sent: u64,
+    bytes_on_full_link: Option<u64>,
+    counters: &'a RetransmitterCounters,
+}
+
+impl Messages for Feed<'_> {
+    fn session(&self) -> SessionName {
+        self.stored.session()
     }
 
-    fn answer(&mut self, request: Request, now: Nanos) {
-        let limit = self.available();
-        if request.sequence > limit {
-            self.counters.beyond.add(1);
-            return;
-        }
-        let admission = self.budget.admit(request.from, PAYLOAD_BYTES_MAX as u64, now);
-        let client = match admission {
-            Admission::Granted(client) => client,
-            Admission::Exhausted => {
-                self.counters.over_rate.add(1);
-                return;
-            }
-            Admission::AllExhausted => {
-                self.counters.over_total.add(1);
-                return;
-            }
-            Admission::TableFull => {
-                self.counters.table_full.add(1);
-                return;
-            }
-        };
-        let last = limit.min(request.sequence.saturating_add(u64::from(request.count) - 1));
-        let (len, count) = match self.fill(request.sequence, last) {
-            Ok(Some(filled)) => filled,
-            Ok(None) => {
-                self.counters.beyond.add(1);
-                return;
-            }
-            Err(_) => {
-                self.counters.unreadable.add(1);
-                return;
-            }
-        };
-        let packet = &self.packet[..len];
-        self.port.send(request.from, |out| {
-            out[..len].copy_from_slice(packet);
-            len
-        });
-        let cost = len as u64 >> planted::is(Bug::RepairCostsHalf) as u32;
-        self.budget.charge(client, cost);
-        self.counters.answered.add(1);
-        self.counters.messages.add(u64::from(count));
-        self.counters.bytes.add(len as u64);
+    fn last_sent(&self) -> u64 {
+        self.last_sent
     }
 
-    /// Writes messages `first ..= last`, or as many as fit, into the packet; returns its length and
-    /// how many. `None` when the log does not show them just now (a segment is being replaced).
-    fn fill(&mut self, first: u64, last: u64) -> Result<Option<(usize, u16)>, ReadError> {
-        let Retransmitter { server, index, config, cursor, packet, .. } = self;
-        let Some(noted) = index.at_or_below(first) else { return Ok(None) };
-        // Where the last answer ended is often where this one starts.
-        let near = cursor.0 >= noted.0 && cursor.0 <= first;
-        server.seek(if near { cursor.1 } else { noted.1 });
-        let mut packet = PacketBuilder::new(&mut packet[..], config.session, first);
-        loop {
-            let Some(record) = server.next()? else { return Ok(None) };
-            let Some(event) = Event::decode(record.kind, record.payload) else { return Ok(None) };
-            let number = event.head.feed;
-            let neighbour = planted::is(Bug::NeighbourRepaired);
-            if number < first + neighbour as u64 {
-                continue;
-            }
-            let Some(message) = feed::message(&event, record.time, config.midnight) else {
-                return Ok(None);
-            };
-            if number != packet.next_sequence() + neighbour as u64 {
-                return Ok(None);
-            }
-            let pushed = packet.push(message.size(), |out| {
-                message.encode(out);
-            });
-            if !pushed {
-                *cursor = (number, record.position);
-                break;
-            }
-            if number >= last {
-                *cursor = (number + 1, server.position());
-                break;
-            }
-        }
-        let count = packet.count();
-        Ok(Some((packet.finish(), count)))
+    fn last_known(&self) -> u64 {
+        self.stored.index.last()
+    }
+
+    fn bytes_on_full_link(&self) -> Option<u64> {
+        self.bytes_on_full_link
+    }
+
+    fn write(&mut self, numbers: RangeInclusive<u64>, out: &mut [u8]) -> Option<Answer> {
+        self.stored.write(numbers, out).inspect_err(|_| self.counters.unreadable.add(1)).ok()?
     }
 }
 
@@ -313,19 +243,24 @@ impl<P: Port> Agent for Retransmitter<P> {
 
     fn duty_cycle(&mut self, now: Nanos) -> usize {
         let followed = self.follow();
-        if self.released.end_said().is_some() && self.index.last() >= self.released.get() {
+        if self.released.end_said().is_some() && self.stored.index.last() >= self.released.get() {
             self.released.can_repair_end(now);
         }
-        let received = self.receive();
-        for index in 0..self.requests.len() {
-            self.answer(self.requests[index], now);
-        }
-        self.port.flush();
-        followed + received
+        let mut feed = Feed {
+            last_sent: self.available(),
+            bytes_on_full_link: self.released.bytes_on_full_link(now),
+            stored: &mut self.stored,
+            counters: &self.counters,
+        };
+        followed + self.server.serve(&mut feed, now)
     }
 
     fn housekeeping(&mut self, _now: Nanos) {
         self.counters.last_message.set(self.available());
-        self.counters.datagrams_dropped.set(self.port.dropped());
+        self.counters.datagrams_dropped.set(self.port().dropped());
+    }
+
+    fn is_held_up(&self) -> bool {
+        self.server.has_waiting()
     }
 }

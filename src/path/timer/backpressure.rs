@@ -1,4 +1,4 @@
-//! Backpressure: how much of the hot tier the archiver has not copied yet -> what the venue takes.
+//! Backpressure: how much of the hot tier the archiver has not copied yet, and the feed's lag -> what the venue takes.
 //!
 //! A pure function with two thresholds and a distance between entering and leaving a mode, so that a backlog
 //! that swings around a threshold does not make the venue change its mode each time. Must not know where
@@ -26,6 +26,16 @@ pub fn mode_after(mode: Mode, percent: u64) -> Mode {
     if mode == Mode::Halt { due.max(Mode::CancelOnly) } else { due }
 }
 
+/// The lowest mode that may follow `mode`, by [`FeedStatus::is_lagging`](crate::board::FeedStatus::is_lagging). After a
+/// restart or a failover, trading does not resume before the feed has caught up.
+pub fn mode_for_feed(mode: Mode, is_lagging: Option<bool>) -> Mode {
+    match is_lagging {
+        Some(true) => Mode::CancelOnly,
+        Some(false) => Mode::Normal,
+        None => mode.min(Mode::CancelOnly),
+    }
+}
+
 #[doc(hidden)]
 pub use self::mode_after as rung;
 
@@ -33,6 +43,14 @@ pub use self::mode_after as rung;
 mod tests {
     use super::*;
     use Mode::*;
+
+    #[test]
+    fn a_feed_that_is_not_known_to_be_current_neither_stops_trading_nor_resumes_it() {
+        let after =
+            |is_lagging| [Normal, CancelOnly, Halt].map(|mode| mode_for_feed(mode, is_lagging));
+        assert_eq!(after(None), [Normal, CancelOnly, CancelOnly]);
+        assert_eq!((after(Some(true)), after(Some(false))), ([CancelOnly; 3], [Normal; 3]));
+    }
 
     #[test]
     fn each_mode_begins_at_its_share_and_ends_below_it() {

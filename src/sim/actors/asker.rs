@@ -6,16 +6,16 @@
 //! that cannot be answered.
 
 use crate::plan::Plan;
-use crate::{ASKER, Actor, Dice, GROUP_A, GROUP_B, REPAIR, Tally};
+use crate::{ASKER, Actor, Dice, GROUP_A, GROUP_B, OUTSIDER, REPAIR, Tally};
 use rialto_base::types::*;
 use rialto_base::wire::mold::{HEADER_BYTES, Header};
 use rialto_net::{MemoryNetwork, MemoryPort, Port};
 use std::net::{Ipv4Addr, SocketAddrV4};
 
 const MS: u64 = 1_000_000;
-/// More than the 256 that are repaired at a time (feed.md, Rules for a subscriber 7).
+/// More than a simulated venue repairs at a time.
 const STRANGERS: u64 = 300;
-/// Answers of the longest kind: more than all clients together have at once, 4 MiB.
+/// Answers of the longest kind: more than all clients together have at once.
 const STAMPEDE: u64 = 6_000;
 /// Of whom so many do, for whom there is room.
 const AT_A_TIME: u64 = 200;
@@ -94,13 +94,14 @@ impl Asker {
     }
 
     /// A datagram whose sender is none: the answer would go to the repair service itself, to everybody,
-    /// or to nobody.
+    /// or to nobody. Then one of a host that is not allowed.
     fn spoof(&mut self) {
         let any = |ip: Ipv4Addr| SocketAddrV4::new(ip, 9);
         let nobody = SocketAddrV4::new(ASKER, 0);
         let all = [any(Ipv4Addr::BROADCAST), any(Ipv4Addr::UNSPECIFIED), nobody];
         let from = self.dice.pick(&[REPAIR, REPAIR, GROUP_A, GROUP_B, all[0], all[1], all[2]]);
         self.request_from(from, 1);
+        self.request_from(any(OUTSIDER), 1);
     }
 
     /// Further programs on its host ask once each, and share its budget.

@@ -1,6 +1,7 @@
 //! Repairs: what the repair service answers (feed.md, Rules for a subscriber 4 to 7): one packet for a
 //! request, with as many messages as were asked for, exist and fit, within the bytes per second of each
-//! client and of all; and an answer to each request that these rules allow. The service must have a message
+//! client and of all, and only to those of `feed.allow`. A request that finds room to wait is answered, however low its host's
+//! budget is: the host gets answers without a pause until it is that request's turn. The service must have a message
 //! once it has been idle after that message left.
 //!
 //! Consumes requests as they were taken from the port and answers as they left, in order of time;
@@ -8,7 +9,8 @@
 
 use super::bytes::Head;
 use super::{Faults, Sent};
-use crate::REPAIR;
+use crate::{OUTSIDER, REPAIR};
+use rialto_base::limits::Limit;
 use rialto_base::types::Nanos;
 use std::collections::{BTreeMap, VecDeque};
 use std::net::{Ipv4Addr, SocketAddrV4};
@@ -18,11 +20,11 @@ pub const AGENT: &str = "retransmitter";
 /// Longest packet.
 const PACKET_BYTES: u64 = 1_400;
 /// All clients together, bytes per second and at once.
-const ALL: (u64, u64) = (40_000_000, 4 << 20);
-/// A request is answered within so long.
+const ALL: (u64, u64) = (40_000_000, 400_000);
+/// A host whose request waits gets an answer within so long.
 const SLACK_NS: u64 = 60_000_000;
-/// A port has a part of its host's budget for at most so long after its last request.
-const SHARED_NS: u64 = 300_000_000;
+/// A request may be dropped when it has waited for so long, and surely is after the second time.
+const WAITS_NS: (u64, u64) = (1_000_000_000, 10_000_000_000);
 /// Requests for one number whose counts are remembered.
 const COUNTS_MAX: usize = 256;
 const SECOND: u128 = 1_000_000_000;
@@ -57,26 +59,31 @@ impl Bucket {
 
 /// A request that must be answered.
 struct Owed {
-    from: SocketAddrV4,
-    first: u64,
-    /// Messages asked for.
-    count: u16,
     /// Last message that could be repaired.
     exists: u64,
     since: Nanos,
+}
+
+/// One address.
+struct Host {
+    bucket: Bucket,
+    answered: Nanos,
+    /// The requests that may be waiting, by port and first message, and when each came last.
+    open: BTreeMap<(u16, u64), Nanos>,
+    /// When old ones were removed from them.
+    pruned: Nanos,
 }
 
 /// The repair service of a day.
 pub struct Repairs {
     /// Bytes per second of a client.
     per_second: u64,
-    clients: BTreeMap<Ipv4Addr, Bucket>,
+    clients: BTreeMap<Ipv4Addr, Host>,
     all: Bucket,
     /// How many messages anybody asked for from a number on, the last few times and at most.
     asked: BTreeMap<(SocketAddrV4, u64), (VecDeque<u16>, u16)>,
-    /// When each port asked last.
-    ports: BTreeMap<SocketAddrV4, Nanos>,
-    owed: VecDeque<Owed>,
+    /// By sender and first message.
+    owed: BTreeMap<(SocketAddrV4, u64), Owed>,
     /// The last message that the service must have.
     exists: u64,
 }
@@ -89,8 +96,7 @@ impl Repairs {
             clients: BTreeMap::new(),
             all: Bucket::new(ALL, Nanos(0)),
             asked: BTreeMap::new(),
-            ports: BTreeMap::new(),
-            owed: VecDeque::new(),
+            owed: BTreeMap::new(),
             exists: 0,
         }
     }
@@ -103,9 +109,14 @@ impl Repairs {
         self.all = Bucket::new(ALL, Nanos(0));
     }
 
-    fn client(&mut self, ip: Ipv4Addr, at: Nanos) -> &mut Bucket {
+    fn client(&mut self, ip: Ipv4Addr, at: Nanos) -> &mut Host {
         let rate = (self.per_second, self.per_second / 8);
-        self.clients.entry(ip).or_insert_with(|| Bucket::new(rate, at))
+        self.clients.entry(ip).or_insert_with(|| Host {
+            bucket: Bucket::new(rate, at),
+            answered: Nanos(0),
+            open: BTreeMap::new(),
+            pruned: at,
+        })
     }
 
     /// The service has nothing to do, and the messages up to `left` have left.
@@ -125,22 +136,19 @@ impl Repairs {
         // To itself, a group or nobody it says nothing, whoever wrote that into the sender's place.
         let ip = from.ip();
         let nobody = ip.is_multicast() || ip.is_broadcast() || ip.is_unspecified();
-        if nobody || from.port() == 0 || from == REPAIR {
+        if nobody || from.port() == 0 || from == REPAIR || *ip == OUTSIDER {
             self.asked.remove(&(from, first));
             return;
         }
-        // What was granted and has not left yet.
-        let under_way = |one: &Owed| one.from.ip() == from.ip();
-        let granted = self.owed.iter().filter(|owed| under_way(owed)).count() as u64 + 2;
-        // While several ports of a host ask, the last half of its bytes is kept for those that have not had their part.
-        self.ports.insert(from, at);
-        let mut host =
-            self.ports.range(SocketAddrV4::new(*ip, 0)..=SocketAddrV4::new(*ip, u16::MAX));
-        let shared = host.any(|(port, last)| *port != from && at.since(*last) <= SHARED_NS);
-        let kept = if shared { self.per_second / 8 / 2 } else { 0 };
-        let enough = self.client(*ip, at).bytes(at) >= kept + granted * PACKET_BYTES;
-        if count > 0 && (1..=exists).contains(&first) && enough && self.all.bytes(at) >= ALL.1 / 2 {
-            self.owed.push_back(Owed { from, first, count, exists, since: at });
+        let host = self.client(*ip, at);
+        if at.since(host.pruned) > WAITS_NS.0 {
+            host.open.retain(|_, came| at.since(*came) <= WAITS_NS.1);
+            host.pruned = at;
+        }
+        host.open.insert((from.port(), first), at);
+        let has_room = host.open.len() <= Limit::RepairRequests.get().min(Limit::RepairPorts.get());
+        if count > 0 && (1..=exists).contains(&first) && has_room {
+            self.owed.entry((from, first)).or_insert(Owed { exists, since: at });
         }
     }
 
@@ -160,44 +168,46 @@ impl Repairs {
             let what = format!("{to} got {blocks} from {first}");
             faults.at("more was repaired than was asked for", what, sent.at);
         }
-        // An older request, whose silence was excused, must not take this answer.
-        let wanted =
-            |o: &Owed| o.from == to && o.first == first && sent.at <= o.since.plus(SLACK_NS);
-        let exactly = self.owed.iter().position(|o| wanted(o) && o.count as usize == blocks);
-        let place = exactly.or_else(|| self.owed.iter().position(wanted));
         let few = asked.is_some_and(|asked| asked.0.iter().all(|&count| blocks < count as usize));
-        if let Some(owed) = place.and_then(|place| self.owed.remove(place))
+        if let Some(owed) = self.owed.remove(&(to, first))
             && few
             && !faults.stood_still(AGENT, sent.at, sent.at)
             && first + blocks as u64 <= owed.exists
             && next.is_some_and(|next| bytes + 2 + next <= PACKET_BYTES as usize)
         {
-            let what = format!("{to} got {blocks} of {} from {first}, {bytes} bytes", owed.count);
+            let what = format!("{to} got {blocks} from {first}, {bytes} bytes");
             faults.at("less was repaired than fits", what, sent.at);
         }
         let (client, all) =
-            (self.client(*to.ip(), sent.at).bytes(sent.at), self.all.bytes(sent.at));
+            (self.client(*to.ip(), sent.at).bucket.bytes(sent.at), self.all.bytes(sent.at));
         // Whoever has less than a longest packet is not answered.
         if client < PACKET_BYTES || all < PACKET_BYTES {
             let what = format!("{to} had {client} bytes, all together {all}");
             faults.at("repaired beyond the rate", what, sent.at);
         }
-        self.client(*to.ip(), sent.at).take(bytes as u64);
+        let host = self.client(*to.ip(), sent.at);
+        host.bucket.take(bytes as u64);
+        host.open.remove(&(to.port(), first));
+        host.answered = sent.at;
         self.all.take(bytes as u64);
     }
 
     /// Judges up to `now` what was never answered.
     pub fn until(&mut self, now: Nanos, faults: &mut Faults) {
-        while let Some(owed) = self.owed.front()
-            && now > owed.since.plus(SLACK_NS)
-        {
-            let (since, due) = (owed.since, owed.since.plus(SLACK_NS));
-            if !faults.stood_still(AGENT, since, due) {
-                let what = format!("{}: {} from {}", owed.from, owed.count, owed.first);
-                faults.at("a request for repair was not answered", what, now);
+        self.owed.retain(|(from, first), owed| {
+            let answered = self.clients.get(from.ip()).map_or(Nanos(0), |host| host.answered);
+            let since = owed.since.max(answered);
+            let due = since.plus(SLACK_NS);
+            let may_be_dropped = due.since(owed.since) > WAITS_NS.0;
+            if now > due && !may_be_dropped && !faults.stood_still(AGENT, since, due) {
+                faults.at(
+                    "a request for repair was not answered",
+                    format!("{from}: from {first}"),
+                    now,
+                );
             }
-            self.owed.pop_front();
-        }
+            now <= due
+        });
     }
 }
 
@@ -226,21 +236,28 @@ mod tests {
     }
 
     #[test]
-    fn a_low_budget_is_owed_only_to_a_port_that_asks_alone() {
-        let port = |port| SocketAddrV4::new(Ipv4Addr::new(10, 2, 0, 1), port);
+    fn a_request_may_wait_while_its_host_gets_answers_and_an_outsider_gets_none() {
+        let (mut repairs, mut faults) = (Repairs::new(1_000_000), Faults::default());
+        let peer = SocketAddrV4::new(Ipv4Addr::new(10, 2, 0, 1), 7);
         let head = |sequence| Head { session: [b' '; 10], sequence, count: 1 };
-        // The other port's request is for a message that does not exist, so it is owed nothing.
-        let owed = |other_asked_ms: u64, used: u64| {
-            let (mut repairs, now) = (Repairs::new(112_000), Nanos(1_000_000_000));
-            repairs.caught_up(9);
-            repairs.asked(port(1), &head(10), Nanos(other_asked_ms * 1_000_000));
-            repairs.client(*port(2).ip(), now).bytes(now);
-            repairs.client(*port(2).ip(), now).take(used);
-            repairs.asked(port(2), &head(1), now);
-            repairs.owed.len()
-        };
-        assert_eq!([owed(1_000, 0), owed(1_000, 8_000)], [1, 0]);
-        assert_eq!(owed(600, 8_000), 1);
+        let ms = |ms: u64| Nanos(ms * 1_000_000);
+        let sent = |peer, at| Sent { at, local: peer, peer, bytes: vec![0; 56], archived: 0 };
+        repairs.caught_up(9);
+        (1..=3).for_each(|first| repairs.asked(peer, &head(first), ms(0)));
+        for first in 1..=2 {
+            repairs.answered(&sent(peer, ms(50 * first)), &head(first), 1, None, &mut faults);
+            repairs.until(ms(50 * first + 49), &mut faults);
+        }
+        assert!(faults.found.is_empty());
+        repairs.until(ms(161), &mut faults);
+        let outsider = SocketAddrV4::new(OUTSIDER, 7);
+        repairs.asked(outsider, &head(1), ms(200));
+        repairs.answered(&sent(outsider, ms(200)), &head(1), 1, None, &mut faults);
+        let rules = Vec::from_iter(faults.found.iter().map(|fault| fault.rule));
+        assert_eq!(
+            rules,
+            ["a request for repair was not answered", "more was repaired than was asked for"]
+        );
     }
 
     #[test]

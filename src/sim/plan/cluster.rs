@@ -230,6 +230,7 @@ impl ClusterPlan {
             a = "{GROUP_A}"
             b = "{GROUP_B}"
             repair = "{ip}:9002"
+            allow = ["10.0.0.0/8"]
             {idle_symbols}
             [[symbol]]
             name = "{SYMBOL}"

@@ -22,7 +22,13 @@ fn values(limit: Limit) -> Values {
     use Values::*;
     match limit {
         SealPiece | LoginFailures | Uncommitted | Jump | ReplayRequests | RaftEntryBytes => Fixed,
-        RepairClients | PublisherBatch => Fixed,
+        PublisherBatch => Fixed,
+        // Above the 200 hosts that ask at once, and below the 300 that ask one by one.
+        RepairClients => Between(240, 280),
+        RepairRequests => Between(2, 32),
+        PortDatagrams => Between(12, 48),
+        // Brokers wait for their answers, so a lag stays short.
+        FeedLagMs => Between(10, 40),
         ArchiveGroupsInRow | EgressTimed | ReplayPackets | BustParts | FetchGaps => Between(1, 2),
         ArchiveSteps | OverloadGroups | QueriesKept => Between(2, 4),
         AdminAnswersKept => Between(1, 2),
@@ -53,9 +59,13 @@ pub(super) fn draw(seed: u64, features: Features) -> Limits {
     Limit::ALL.into_iter().fold(Limits::PRODUCT, |limits, limit| {
         // Each has its own stream, so a further limit changes no other.
         let mut dice = Dice::new(seed, limit.name());
-        let is_lowered = features.has(Feature::SmallLimits) && dice.percent(LOWERED_PERCENT);
-        // A Raft file of the product's size would take most of a seed's time.
-        if !is_lowered && limit != Limit::RaftSlots {
+        // Only a slow link reaches these.
+        let is_of_link = matches!(limit, Limit::PortDatagrams | Limit::FeedLagMs);
+        let may_lower =
+            features.has(if is_of_link { Feature::SlowLink } else { Feature::SmallLimits });
+        let is_lowered = may_lower && (limit == Limit::FeedLagMs || dice.percent(LOWERED_PERCENT));
+        // A Raft file of the product's size would take most of a seed's time, and so would more hosts that ask for repair.
+        if !is_lowered && !matches!(limit, Limit::RaftSlots | Limit::RepairClients) {
             return limits;
         }
         let value = match values(limit) {

@@ -139,7 +139,7 @@ pub fn config_text(plan: &Plan, incarnation: u8) -> String {
          [capacity]\norders_max = {}\nprice_pages_max = {}\nsegment_mib = 1\n\
          hot_segments_max = {}\n{}{}\
          [feed]\ninterface = \"{}\"\na = \"{GROUP_A}\"\nb = \"{GROUP_B}\"\nrepair = \"{REPAIR}\"\n\
-         repair_bytes_per_second = {}\n",
+         allow = [\"10.0.0.0/8\"]\nrepair_bytes_per_second = {}\n",
         plan.hot_dir(),
         plan.has(Feature::HotOnDisk),
         incarnation as char,

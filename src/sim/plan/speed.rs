@@ -21,15 +21,11 @@ impl Speed {
         // From 500,000 down to 1,000 messages a second. Brokers send some 300, and bursts of up to 4,000.
         let message_ns = dice.magnitude(2_000, MS);
         // From 8 Mbit/s down to 500 kbit/s. Reports and both lines need some 400 kbit/s on average.
-        let (byte_ns, queue_ns) = (dice.magnitude(1_000, 16_000), dice.magnitude(5 * MS, 100 * MS));
+        let byte_ns = dice.magnitude(1_000, 16_000);
         let pause_ns_max = dice.magnitude(5 * MS, 150 * MS);
         Speed {
             message_ns: if features.has(Feature::SlowThreads) { message_ns } else { 0 },
-            link: features.has(Feature::SlowLink).then_some(Line {
-                byte_ns,
-                queue_ns,
-                ..Line::GOOD
-            }),
+            link: features.has(Feature::SlowLink).then_some(Line { byte_ns, ..Line::GOOD }),
             pause_ns_max: if features.has(Feature::Pauses) { pause_ns_max } else { 0 },
         }
     }

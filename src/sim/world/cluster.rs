@@ -248,9 +248,7 @@ impl Venue for World<'_, Cluster> {
         let others = [
             ("cancels lost", cast.traders.iter().map(|trader| trader.cancels.lost).sum()),
             ("host pauses", machines.pauses),
-            ("own link dropped: feed", machines.feed_dropped),
-            ("own link dropped: reports", machines.reports_dropped),
-            ("own link dropped: repairs", machines.repairs_dropped),
+            ("gateway dropped", machines.reports_dropped),
             ("seeds", 1),
             ("violations", outcome.violations.len() as u64),
             ("rounds", machines.rounds),

@@ -1,5 +1,5 @@
 //! The ladder, seen from outside: an archive that is behind makes the venue take cancels only, then
-//! nothing, and one that has caught up lets it go (store.md, Backlog; docs/incidents.md).
+//! nothing, and one that has caught up lets it go (store.md, Backlog; docs/incidents.md). A feed that lags is the only other cause.
 //!
 //! Consumes the marks of both logs and the mode that the engine tells; produces a mode that has not
 //! followed for too long, or that came or went too early. How long is judged at level `memory` alone:
@@ -7,9 +7,12 @@
 
 use super::exchange::Exchange;
 use super::{MS, Machine};
+use rialto_base::limits::Limit;
+use rialto_base::types::Seq;
 use rialto_control::config::Durability;
 use rialto_exchange::command::Mode;
 use rialto_store::LogIndex;
+use std::collections::VecDeque;
 
 /// Time between two looks.
 const LOOK_NS: u64 = 5 * MS;
@@ -52,6 +55,17 @@ pub(super) struct Ladder {
     since: Option<u64>,
     /// The last command in the log a while after that.
     said: Option<u64>,
+    /// Events that are not public yet, and when each was seen first.
+    unpublished: VecDeque<(Seq, u64)>,
+    /// When the feed has lagged by its limit last.
+    lagged_at: Option<u64>,
+}
+
+impl Ladder {
+    /// For how long the oldest event has waited for the feed.
+    fn lag_ns(&self, now: u64) -> u64 {
+        self.unpublished.front().map_or(0, |(_, since)| now - since)
+    }
 }
 
 impl Machine<'_> {
@@ -68,8 +82,28 @@ impl Machine<'_> {
         self.ladder.lowest = self.ladder.lowest.into_iter().chain(percent).min();
     }
 
+    fn note_lag(&mut self) {
+        let Ladder { unpublished, lagged_at, .. } = &mut self.ladder;
+        let Some(control) = self.exchange.as_ref().map(Exchange::control) else {
+            return unpublished.clear();
+        };
+        let (committed, published) = (control.committed(LogIndex::Event).seq, control.published());
+        if unpublished.back().is_none_or(|(newest, _)| *newest < committed) {
+            unpublished.push_back((committed, self.now));
+        }
+        // The venue may have seen the event a round before this observer.
+        let limit_ns = Limit::FeedLagMs.get() as u64 * MS - LOOK_NS;
+        if unpublished.front().is_some_and(|(_, since)| self.now - since >= limit_ns) {
+            *lagged_at = Some(self.now);
+        }
+        while unpublished.front().is_some_and(|(event, _)| Some(*event) <= published) {
+            unpublished.pop_front();
+        }
+    }
+
     /// Looks at marks and mode.
     pub(super) fn check_ladder(&mut self) {
+        self.note_lag();
         let mode = self.exchange.as_ref().map(|exchange| exchange.status().mode());
         let before = self.ladder.mode.map(|before| before.0);
         // Only who has to come back is held against the least.
@@ -123,6 +157,11 @@ impl Machine<'_> {
         let (Some(before), Some(mode), Some(exchange)) = (before, mode, &self.exchange) else {
             return;
         };
+        // The timer may have seen the lag while the mode before was on its way.
+        let since = self.ladder.mode.map_or(0, |(_, since)| since.saturating_sub(1_000 * MS));
+        if mode == Mode::CancelOnly && self.ladder.lagged_at >= Some(since) {
+            return;
+        }
         let most = self.percent(exchange, self.ladder.most.max(self.ladder.lately));
         if BEGINS.iter().any(|(begun, from)| *begun == mode && mode > before && most < *from) {
             let what = format!(
@@ -146,6 +185,7 @@ impl Machine<'_> {
         let mode = status.mode();
         let right = match mode {
             Mode::Normal => NORMAL,
+            Mode::CancelOnly if self.ladder.lag_ns(self.now) > 0 => 0..=*CANCEL_ONLY.end(),
             Mode::CancelOnly => CANCEL_ONLY,
             Mode::Halt => HALT,
         };

@@ -249,7 +249,7 @@ impl<'p> Machine<'p> {
 
     /// The checks that follow each round.
     pub(super) fn after_round(&mut self) {
-        self.count_link_drops();
+        self.check_link();
         // Only a leader changes the mode, and what followers read of a node may come back from another one.
         if self.node.is_none() {
             self.fail_halfway();

@@ -1,4 +1,4 @@
-//! A machine that is slow: its threads need time for each message, its link has a rate and a queue, and its host pauses.
+//! A machine that is slow: its threads need time for each message, its link has a rate, and its host pauses.
 //!
 //! The observers are told while the machine is behind, because no promise of a time holds then.
 
@@ -9,16 +9,21 @@ use crate::{Dice, Happening};
 /// A thread that has not been idle for so long is behind.
 const BEHIND_NS: u64 = 2 * MS;
 
+/// So is a link that is not free for so long. The observers allow three times as much.
+const LINK_BEHIND_NS: u64 = 20 * MS;
+
 /// The speed that a machine has now, and its next pause.
 pub(super) struct Slowness {
     pub speed: Speed,
     dice: Dice,
     pause_at: u64,
+    /// When its link was seen free last.
+    link_free_at: u64,
 }
 
 impl Slowness {
     pub(super) fn new(speed: Speed, dice: Dice) -> Slowness {
-        Slowness { speed, dice, pause_at: 0 }
+        Slowness { speed, dice, pause_at: 0, link_free_at: 0 }
     }
 }
 
@@ -42,7 +47,7 @@ impl Machine<'_> {
 
     /// Stops all threads, if a pause is due.
     pub(super) fn pause(&mut self) {
-        let Slowness { speed, dice, pause_at } = &mut self.slowness;
+        let Slowness { speed, dice, pause_at, .. } = &mut self.slowness;
         if speed.pause_ns_max == 0 || self.now < *pause_at {
             return;
         }
@@ -55,23 +60,28 @@ impl Machine<'_> {
         self.tell(Happening::Behind { ns });
     }
 
-    /// Counts what the machine's own link has dropped. The venue does not notice that.
-    pub(super) fn count_link_drops(&mut self) {
-        let Some(link) = self.slowness.speed.link else { return };
+    /// Tells of a link that is behind. Counts the datagrams for which a port had no room: the feed and repair must have none.
+    pub(super) fn check_link(&mut self) {
+        if self.slowness.speed.link.is_none() {
+            return;
+        }
+        let ns = self.network.uplink_wait_ns(self.config.feed.interface);
+        if ns == 0 {
+            self.slowness.link_free_at = self.now;
+        } else if self.now + ns - self.slowness.link_free_at >= LINK_BEHIND_NS {
+            self.tell(Happening::Behind { ns });
+        }
         let config = &self.config;
         let members = config.cluster.iter().map(|cluster| cluster.own());
         let others = members.flat_map(|own| [own.raft, own.peer]);
         let others = Vec::from_iter(others.chain(config.admin.as_ref().map(|admin| admin.listen)));
         let drops = self.network.take_uplink_drops(config.feed.interface);
         for &(from, count) in drops.iter().filter(|(from, _)| !others.contains(from)) {
-            match from {
-                _ if from == config.gateway.listen => self.counts.reports_dropped += count,
-                _ if from == config.feed.repair => self.counts.repairs_dropped += count,
-                _ => self.counts.feed_dropped += count,
+            if from == config.gateway.listen {
+                self.counts.reports_dropped += count;
+            } else {
+                self.violate("the venue dropped its own packets", format!("{count} from {from}"));
             }
-        }
-        if !drops.is_empty() {
-            self.tell(Happening::Behind { ns: link.queue_ns });
         }
     }
 }

@@ -6,6 +6,7 @@ use super::{MUTATIONS, Random, Tally, mutate_some};
 use crate::venue::{MIDNIGHT, MS, Venue, client::*};
 use rialto_base::agent::Agent;
 use rialto_base::counters::CounterSet;
+use rialto_base::limits::{Limit, Limits};
 use rialto_base::types::*;
 use rialto_base::wire::{itch, mold};
 use rialto_net::{MemoryPort, Port};
@@ -44,6 +45,8 @@ pub fn run(seed: u64, count: u64) -> Tally {
     let left = u64::from(ORDERS) - 5;
     venue.control().counter(COUNTER).store(left, std::sync::atomic::Ordering::Release);
     let released = Released::in_page(venue.control(), COUNTER);
+    // One host has fewer different requests here than may wait in a venue.
+    Limits::PRODUCT.with(Limit::RepairRequests, 16).install();
     let mut server = Retransmitter::new(config, port, log, released).unwrap();
     while server.duty_cycle(venue.now()) > 0 {}
     let sources = [(10, 1), (10, 2), (10, 3), (10, 4), (10, 5), (10, 6), (192, 1)];

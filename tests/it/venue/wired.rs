@@ -282,6 +282,7 @@ impl Venue {
                 session: genesis.feed_session(),
                 midnight: MIDNIGHT,
             },
+            line_bytes_per_second: None,
             repair: RetransmitterConfig::new(genesis.feed_session(), MIDNIGHT),
             schedule: options.schedule.clone(),
             ends: None,
@@ -366,6 +367,7 @@ impl Venue {
             self.clock.advance(100_000.min(end.since(self.now())));
             self.settle();
         }
+        self.publisher.housekeeping(end);
         self.engine.housekeeping(end);
         self.ingress.housekeeping(end);
     }

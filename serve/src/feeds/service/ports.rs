@@ -1,7 +1,7 @@
 //! The ports of all feeds, as soon as they can be had: another process may send the feeds now.
 
 use crate::feeds::channel::Channel;
-use rialto_control::config::LevelConfig;
+use rialto_control::config::{LevelConfig, LinkConfig};
 use rialto_net::UdpPort;
 use std::io::{self, ErrorKind};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -11,10 +11,15 @@ use std::time::Duration;
 const ADDRESS_WAIT: Duration = Duration::from_secs(1);
 
 /// Opens the ports of all feeds, as soon as they can be had; `None` when it is to stop.
-pub(super) fn open(levels: &[LevelConfig], stop: &AtomicBool) -> Option<Vec<Channel<UdpPort>>> {
+pub(super) fn open(
+    levels: &[LevelConfig],
+    link: &LinkConfig,
+    stop: &AtomicBool,
+) -> Option<Vec<Channel<UdpPort>>> {
     let mut told = None;
     while !stop.load(Ordering::Acquire) {
-        let channels: io::Result<Vec<_>> = levels.iter().map(open_one).collect();
+        let channels: io::Result<Vec<_>> =
+            levels.iter().map(|level| open_one(level, link)).collect();
         match channels {
             Ok(channels) => {
                 for channel in &channels {
@@ -41,8 +46,8 @@ pub(super) fn open(levels: &[LevelConfig], stop: &AtomicBool) -> Option<Vec<Chan
     None
 }
 
-fn open_one(level: &LevelConfig) -> io::Result<Channel<UdpPort>> {
-    let repair = UdpPort::bind(level.feed.repair)?;
+fn open_one(level: &LevelConfig, link: &LinkConfig) -> io::Result<Channel<UdpPort>> {
+    let repair = UdpPort::bind(level.feed.repair)?.watched();
     let lines = UdpPort::multicast_sender(level.feed.interface, level.feed.ttl.into())?;
-    Ok(Channel::new(level.clone(), lines, repair))
+    Ok(Channel::new(level.clone(), link, lines, repair))
 }

@@ -74,6 +74,9 @@ fn program() -> Result<BpfProgram, seccompiler::BackendError> {
         SeccompCondition::new(2, Length::Dword, Is::Eq, IP_MULTICAST_IF as u64)?,
     ])?;
     rules.insert(SYS_setsockopt, vec![multicast_interface]);
+    // A thread that waits for a link is woken on time.
+    let timer_slack = SeccompCondition::new(0, Length::Dword, Is::Eq, PR_SET_TIMERSLACK as u64)?;
+    rules.insert(SYS_prctl, vec![SeccompRule::new(vec![timer_slack])?]);
     let arch = std::env::consts::ARCH.try_into()?;
     let refuse = SeccompAction::Errno(EPERM as u32);
     SeccompFilter::new(rules, refuse, SeccompAction::Allow, arch)?.try_into()

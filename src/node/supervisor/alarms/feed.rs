@@ -1,4 +1,4 @@
-//! Alarms of the feed: packets that the host does not take, and a line without a link.
+//! Alarms of the feed: packets that the host does not take, a line without a link, a line that skips, and a lag.
 
 use rialto_base::types::Nanos;
 use rialto_control::status::Line;
@@ -7,9 +7,21 @@ use std::collections::BTreeMap;
 /// The feed leaves again when nothing was dropped for so long: three heartbeats.
 const TAKEN_NS: u64 = 3_000_000_000;
 
-/// One for each line, or the first for both where they leave together.
+/// A lag from which the operator is warned: a fifth of that which stops trading.
+const LAG_MS: u64 = 1_000;
+
+/// What was told of the feed.
 #[derive(Default)]
-pub(super) struct FeedAlarms([FeedAlarm; 2]);
+pub(super) struct FeedAlarms {
+    /// One for each line, or the first for both where they leave together.
+    lines: [FeedAlarm; 2],
+    is_lagging: bool,
+}
+
+/// The lag of the faster line, ms. `count` gives the value of a counter of the publisher.
+pub(super) fn lag_ms(count: impl Fn(&str) -> u64) -> u64 {
+    count("lag_a_ms").min(count("lag_b_ms"))
+}
 
 impl FeedAlarms {
     /// Logs what has begun or ended. `count` gives the value of a counter of the publisher.
@@ -19,24 +31,40 @@ impl FeedAlarms {
         count: impl Fn(&str) -> u64,
         now: Nanos,
     ) {
+        let lag_ms = lag_ms(&count);
+        let is_lagging = lag_ms >= if self.is_lagging { LAG_MS / 10 } else { LAG_MS };
+        match (std::mem::replace(&mut self.is_lagging, is_lagging), is_lagging) {
+            (false, true) => tracing::warn!(
+                "the feed is {lag_ms} ms behind, and reports wait for it. Its link or feed.line_bytes_per_second is too \
+                 slow for this burst, or the publisher's thread gets too little CPU. `rialto bandwidth` shows what a day needs"
+            ),
+            (true, false) => tracing::warn!("the feed has caught up"),
+            _ => {}
+        }
         if lines.is_empty() {
-            match self.0[0].look(count("datagrams_dropped"), true, now) {
+            match self.lines[0].look(count("datagrams_dropped"), true, now) {
                 Some(true) => tracing::error!(
                     "this host does not send the feed. Check that the interface of feed.interface is \
-                     up and has this address (`ip -br address`). The venue keeps trying; orders are \
-                     not affected"
+                     up and has this address (`ip -br address`), and that no firewall or queue drops \
+                     its packets (`tc -s qdisc`), or the long ones (network.packet_bytes). The venue keeps trying; orders are not affected"
                 ),
                 Some(false) => tracing::warn!("this host sends the feed again"),
                 None => {}
             }
         }
-        for ((name, Line { interface, is_up, .. }), alarm) in lines.iter().zip(&mut self.0) {
+        for ((name, Line { interface, is_up, .. }), alarm) in lines.iter().zip(&mut self.lines) {
+            let skipped = count(&format!("skipped_{name}"));
+            let has_skipped = skipped > std::mem::replace(&mut alarm.skipped, skipped);
             let change = alarm.look(count(&format!("dropped_{name}")), *is_up, now);
             let name = name.to_uppercase();
             match change {
+                Some(true) if *is_up && has_skipped => tracing::error!(
+                    "line {name} of the feed skips packets: the link of {interface} is too slow, and the line fell a second \
+                     behind the other one. Check its speed and flow control. Subscribers depend on the other line"
+                ),
                 Some(true) if *is_up => tracing::error!(
                     "line {name} of the feed loses packets: the interface with {interface} does not take them. \
-                     Check its speed and flow control. Subscribers depend on the other line"
+                     Check the firewall, and its queue with `tc -s qdisc`. Subscribers depend on the other line"
                 ),
                 Some(true) => tracing::error!(
                     "line {name} of the feed is down: no interface with a link has {interface}. Check the cable, \
@@ -52,6 +80,7 @@ impl FeedAlarms {
 #[derive(Default)]
 struct FeedAlarm {
     dropped: u64,
+    skipped: u64,
     /// When the fault was seen last, while it is told.
     since: Option<Nanos>,
 }

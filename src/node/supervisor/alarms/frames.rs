@@ -9,7 +9,7 @@ use rialto_base::types::Nanos;
 
 /// The set of counters as it is called for the orders' card, the counter, and the words after its number.
 #[rustfmt::skip]
-const CAUSES: [(&str, &str, &str); 18] = [
+const CAUSES: [(&str, &str, &str); 19] = [
     ("nic", "refused_length", "frames were refused: they are shorter than their headers say. Either the card splits long frames \
         (docs/host.md, Drivers), or a sender is broken"),
     ("nic", "refused_ip_checksum", "frames were refused: the checksum of the IP header is wrong. Check the sender and the switch"),
@@ -39,6 +39,8 @@ const CAUSES: [(&str, &str, &str); 18] = [
         RECEIVER from VENUE`"),
     ("bypass", "ahead_of_feed", "datagrams have left through the kernel before their public messages, because the card took \
         no frame for 100 ms. Check its flow control, and dmesg"),
+    ("bypass", "frames_not_sent", "frames were not sent: the driver took them and dropped them. The interface has no link, or \
+        its queue was full. Check `ip -s link` and dmesg"),
     ("bypass", "queues_not_polled", "queues cannot be polled, because their driver does not support it in this mode. With \
         deferred interrupts their frames wait for a timer. Remove network.busy_poll, and run `rialto configure init`"),
 ];

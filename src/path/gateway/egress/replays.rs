@@ -7,7 +7,7 @@ use super::Egress;
 use super::table::Table;
 use crate::gateway::asks::{self, Ask, ReplayAsk};
 use crate::gateway::client::Replay;
-use crate::gateway::packets::{self, DATAGRAM_BYTES, REPORTS_PER_DATAGRAM};
+use crate::gateway::packets::{self, reports_per_datagram};
 use rialto_base::clock::Clock;
 use rialto_base::limits::Limit;
 use rialto_base::planted::{self, Bug};
@@ -24,9 +24,10 @@ impl<P: Port, C: Clock> Egress<P, C> {
         let known = ask.from >= 1 && ask.from < client.next_report;
         client.replay_bytes.pass(now);
         let bytes = client.replay_bytes.level();
+        let datagram_bytes = u64::from(client.packet_bytes);
         let open = client.bound || client.served;
         let stale = !open || client.generation != ask.generation;
-        if stale || !known || bytes < DATAGRAM_BYTES {
+        if stale || !known || self.is_beyond_mark || bytes < datagram_bytes {
             self.counters.replay_refused.add(1);
             return;
         }
@@ -48,8 +49,8 @@ impl<P: Port, C: Clock> Egress<P, C> {
             return;
         }
         // No more than the answer can need: the rate is one of bytes, not of requests.
-        let packets = (end - ask.from).div_ceil(REPORTS_PER_DATAGRAM).min(packets_max as u64);
-        let bytes_max = bytes.min(packets * DATAGRAM_BYTES);
+        let packets = (end - ask.from).div_ceil(reports_per_datagram(datagram_bytes));
+        let bytes_max = bytes.min(packets.min(packets_max as u64) * datagram_bytes);
         // Nor beyond what was there when he asked: the resender may have read on, past the binding's end.
         let count = (end - ask.from) as u16;
         let handed = Ask::Replay(ReplayAsk { count, bytes_max: bytes_max as u32, ..ask });
@@ -61,11 +62,11 @@ impl<P: Port, C: Clock> Egress<P, C> {
         }
     }
 
-    /// Sends up to [`Limit::ReplayPackets`] packets, the sessions in turn.
+    /// Sends up to [`Limit::ReplayPackets`] packets, the sessions in turn, while the host's queue is short.
     #[inline(never)]
-    pub(super) fn replay(&mut self) -> usize {
-        let mut sent = 0;
-        while !Limit::ReplayPackets.is_reached(sent) {
+    pub(super) fn replay(&mut self, now: Nanos) -> usize {
+        let (room, mut sent) = (self.outflow.room_in_burst(&mut self.port, now), 0);
+        while sent < room && !Limit::ReplayPackets.is_reached(sent) {
             let Some(slot) = self.table.replaying.pop_front() else { break };
             let Table { clients, memory, replaying, .. } = &mut self.table;
             let client = &mut clients[slot.0 as usize];
@@ -78,7 +79,7 @@ impl<P: Port, C: Clock> Egress<P, C> {
             let oldest = client.next_report.saturating_sub(memory.kept());
             let oldest = oldest.max(client.remembered_from);
             // Beyond the rate: silence, the client asks again.
-            if from < oldest || !client.replay_bytes.take(DATAGRAM_BYTES) {
+            if from < oldest || !client.replay_bytes.take(client.packet_bytes.into()) {
                 client.replays.pop_front();
                 continue;
             }
