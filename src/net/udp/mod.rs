@@ -6,6 +6,7 @@
 
 mod bundles;
 mod host_queue;
+mod membership;
 mod messages;
 mod open;
 mod transmit;
@@ -19,6 +20,8 @@ use socket2::Socket;
 use super::port::{Arrival, BURST, Backlog, DATAGRAM_BYTES_MAX, Port};
 use bundles::Bundles;
 use host_queue::{HostQueue, forget_errors};
+use membership::Membership;
+pub use membership::is_source_specific;
 use messages::Messages;
 pub use open::facing;
 use rialto_base::clock::{monotonic_ns, wall_ns};
@@ -35,8 +38,8 @@ enum Multicast {
     None,
     /// Sends to groups through the interface with this address.
     Sends(Ipv4Addr),
-    /// Receives a group on the interface with this address.
-    Receives(Ipv4Addr, Ipv4Addr),
+    /// Receives a group on an interface.
+    Receives(Membership),
 }
 
 /// A UDP socket, or one of several handles on it.
@@ -91,8 +94,18 @@ impl UdpPort {
     /// A socket that receives `group` on the interface that has address `interface`; any number
     /// per host. Err `InvalidInput` when `group` is not a multicast address.
     pub fn join(group: SocketAddrV4, interface: Ipv4Addr) -> Result<UdpPort> {
-        let multicast = Multicast::Receives(*group.ip(), interface);
-        UdpPort::over(open::join(group, interface)?, multicast)
+        UdpPort::join_sources(group, interface, &[])
+    }
+
+    /// As [`UdpPort::join`], but only for what the hosts with the addresses `sources` send. No source means any. Err
+    /// `InvalidInput` also when a source is no host's address, or when they are more than `net.ipv4.igmp_max_msf`.
+    pub fn join_sources(
+        group: SocketAddrV4,
+        interface: Ipv4Addr,
+        sources: &[Ipv4Addr],
+    ) -> Result<UdpPort> {
+        let membership = Membership::new(*group.ip(), interface, sources)?;
+        UdpPort::over(open::join(group, interface, &membership)?, Multicast::Receives(membership))
     }
 
     fn over(socket: Socket, multicast: Multicast) -> Result<UdpPort> {
@@ -381,9 +394,8 @@ impl Port for UdpPort {
                     let _ = self.socket.set_multicast_if_v4(&interface);
                 }
             }
-            Multicast::Receives(group, interface) => {
-                let _ = self.socket.leave_multicast_v4(&group, &interface);
-                let _ = self.socket.join_multicast_v4(&group, &interface);
+            Multicast::Receives(membership) => {
+                let _ = membership.renew(&self.socket);
             }
         }
     }

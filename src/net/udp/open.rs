@@ -7,6 +7,8 @@ use std::os::fd::{AsFd, AsRawFd, BorrowedFd};
 
 use socket2::{Domain, Protocol, Socket, Type};
 
+use super::membership::Membership;
+
 /// Socket buffers asked for: 8 MiB hold about 4,000 datagrams of 1,472 bytes (the kernel charges
 /// about 2 KiB each), a burst of 20 ms at 200,000/s.
 pub(super) const BUFFER_BYTES_WANTED: usize = 8 << 20;
@@ -42,7 +44,11 @@ pub(super) fn multicast_sender(interface: Ipv4Addr, ttl: u32, is_line: bool) -> 
 /// `interface`. Bound to the group's address, so that nothing else on the same port is heard;
 /// SO_REUSEADDR, so that several receivers of one host can join; without IP_MULTICAST_ALL, as else the
 /// same group on other interfaces is heard, too, once anybody on the host joins it there.
-pub(super) fn join(group: SocketAddrV4, interface: Ipv4Addr) -> Result<Socket> {
+pub(super) fn join(
+    group: SocketAddrV4,
+    interface: Ipv4Addr,
+    membership: &Membership,
+) -> Result<Socket> {
     let at = |error| named(error, format_args!("cannot join {group} on interface {interface}"));
     if !group.ip().is_multicast() {
         return Err(Error::new(
@@ -54,7 +60,7 @@ pub(super) fn join(group: SocketAddrV4, interface: Ipv4Addr) -> Result<Socket> {
     socket.set_reuse_address(true).map_err(at)?;
     socket.set_multicast_all_v4(false).map_err(at)?;
     socket.bind(&group.into()).map_err(at)?;
-    socket.join_multicast_v4(group.ip(), &interface).map_err(at)?;
+    membership.join(&socket).map_err(at)?;
     Ok(socket)
 }
 

@@ -177,7 +177,8 @@ fn what_only_others_joined_is_not_heard() {
     let group = SocketAddrV4::new(Ipv4Addr::new(239, 193, 7, 3), probe.local().port());
     let Some(mut member) = opened(UdpPort::join(group, interface)) else { return };
     let Some(mut sender) = opened(UdpPort::multicast_sender(interface, 1)) else { return };
-    let left = open::join(group, interface).unwrap();
+    let left = open::join(group, interface, &Membership::new(*group.ip(), interface, &[]).unwrap())
+        .unwrap();
     // On one interface this comes to the same as a group that others joined on another one.
     left.leave_multicast_v4(group.ip(), &interface).unwrap();
     send(&mut sender, group, b"x");

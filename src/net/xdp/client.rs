@@ -30,6 +30,20 @@ impl ClientPorts {
         count: usize,
         groups: &[SocketAddrV4],
     ) -> Result<ClientPorts, XdpError> {
+        let groups: Vec<_> = groups.iter().map(|&group| (group, Vec::new())).collect();
+        ClientPorts::open_sources(wish, own, count, &groups)
+    }
+
+    /// As [`ClientPorts::open`], with the sources of each group: see [`UdpPort::join_sources`] and [`Nic::join_sources`].
+    ///
+    /// # Errors
+    /// Also if a source is wrong.
+    pub fn open_sources(
+        wish: PathWish,
+        own: Ipv4Addr,
+        count: usize,
+        groups: &[(SocketAddrV4, Vec<Ipv4Addr>)],
+    ) -> Result<ClientPorts, XdpError> {
         let sockets = || {
             (0..count)
                 .map(|_| UdpPort::bind(SocketAddrV4::new(own, 0)))
@@ -45,7 +59,7 @@ impl ClientPorts {
         }
         let groups = groups
             .iter()
-            .map(|&group| UdpPort::join(group, own).map(AnyPort::Udp))
+            .map(|(group, sources)| UdpPort::join_sources(*group, own, sources).map(AnyPort::Udp))
             .collect::<Result<_, _>>()?;
         Ok(ClientPorts {
             unicast: sockets()?.into_iter().map(AnyPort::Udp).collect(),
@@ -59,14 +73,18 @@ impl ClientPorts {
         wish: PathWish,
         own: Ipv4Addr,
         addresses: &[SocketAddrV4],
-        groups: &[SocketAddrV4],
+        groups: &[(SocketAddrV4, Vec<Ipv4Addr>)],
     ) -> Result<ClientPorts, XdpError> {
         let interface = af_xdp::Interface::with_address(own)?;
         let config = NicConfig {
             queues: Attachment::of(&interface)?.queues(),
             interface: interface.name,
             modes: wish.modes(),
-            destinations: [addresses, groups].concat(),
+            destinations: addresses
+                .iter()
+                .chain(groups.iter().map(|(group, _)| group))
+                .copied()
+                .collect(),
             busy_poll: false,
         };
         let mut nic = match Nic::open(&config) {
@@ -77,8 +95,10 @@ impl ClientPorts {
         };
         let mut unicast =
             addresses.iter().map(|&address| nic.bind(address)).collect::<Result<Vec<_>, _>>()?;
-        let groups =
-            groups.iter().map(|&group| nic.join(group, own)).collect::<Result<Vec<_>, _>>()?;
+        let groups = groups
+            .iter()
+            .map(|(group, sources)| nic.join_sources(*group, own, sources))
+            .collect::<Result<Vec<_>, _>>()?;
         let (path, duties) = (nic.path(), nic.start()?);
         let last = unicast.pop().map(|port| port.alone(duties.receive, duties.transmit));
         unicast.extend(last);

@@ -360,7 +360,18 @@ impl Nic {
     /// A port that receives `group`, which must be one of the destinations. The kernel's socket
     /// beside it holds the membership.
     pub fn join(&mut self, group: SocketAddrV4, own: Ipv4Addr) -> Result<XdpPort, XdpError> {
-        let socket = self.socket(own, || UdpPort::join(group, own))?;
+        self.join_sources(group, own, &[])
+    }
+
+    /// As [`Nic::join`], with the `sources` of [`UdpPort::join_sources`]. Only the network filters by them: the port gets
+    /// every frame of the group that reaches the card.
+    pub fn join_sources(
+        &mut self,
+        group: SocketAddrV4,
+        own: Ipv4Addr,
+        sources: &[Ipv4Addr],
+    ) -> Result<XdpPort, XdpError> {
+        let socket = self.socket(own, || UdpPort::join_sources(group, own, sources))?;
         self.port(group, socket, true, (self.vlan, 1))
     }
 
