@@ -18,6 +18,7 @@ mod order;
 mod orders;
 mod receive;
 mod renewal;
+mod replay_size;
 mod reports;
 mod round_trip;
 mod state;

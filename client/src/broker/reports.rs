@@ -4,13 +4,15 @@
 //! whatever came under a MAC), or merely said (heartbeats, K and reports that anybody could have sent).
 //! Produces blocks in order and replay requests. Must not know what a report says, nor sockets.
 
+use super::replay_size::ReplaySize;
 use rialto_base::types::*;
 
 /// Reports kept that came too early, at most. Beyond it they are dropped and asked for again.
 const EARLY_SLOTS: usize = 1_024;
 /// Longest report kept out of order; a longer one is dropped and asked for when its turn comes.
 const EARLY_BYTES_MAX: usize = 124;
-/// Reports per replay request: 64 packets (session.md 15) of 16 of the longest reports.
+/// Reports per replay request: 64 packets (session.md 15) of 16 of the longest reports. A venue with shorter packets
+/// sends fewer, and the rest is requested after the first wait.
 const REQUEST_COUNT_MAX: u64 = 1_024;
 /// First wait for an answer to a request; doubled until the longest.
 const RETRY_NS: u64 = 5_000_000;
@@ -64,6 +66,7 @@ pub(super) struct Reports {
     asked_at: Nanos,
     moved: bool,
     tries: u32,
+    size: ReplaySize,
 }
 
 impl Reports {
@@ -83,6 +86,7 @@ impl Reports {
             asked_at: Nanos(0),
             moved: false,
             tries: 0,
+            size: ReplaySize::default(),
         }
     }
 
@@ -120,6 +124,7 @@ impl Reports {
     pub fn ask_again(&mut self) {
         self.asked = 0;
         self.tries = 0;
+        self.size = ReplaySize::default();
     }
 
     /// The exchange's next report number is `next`: signed, or under a MAC.
@@ -235,7 +240,8 @@ impl Reports {
             self.asked = 0;
             return None;
         }
-        let count = (self.first_kept().unwrap_or(self.known()) - self.next).min(REQUEST_COUNT_MAX);
+        let wanted = (self.first_kept().unwrap_or(self.known()) - self.next).min(REQUEST_COUNT_MAX);
+        let count = self.size.of_request(self.next, wanted, self.tries);
         self.asked = self.next + count;
         self.asked_at = now;
         self.tries += 1;
@@ -325,6 +331,53 @@ mod tests {
             }
         }
         assert_eq!(asked, [(1, 1_024), (1_025, 1_024), (2_049, 952)]);
+    }
+
+    /// Replays the reports below `end` in packets of `per_packet`, at most 64 for a request. They take `delay_ms`, and those
+    /// with more than `passing` reports are dropped. Returns the counts that were requested, and the milliseconds.
+    fn replay(
+        reports: &mut Reports,
+        end: u64,
+        (per_packet, passing): (usize, usize),
+        delay_ms: u64,
+    ) -> (Vec<u16>, u64) {
+        reports.confirm(end);
+        let (mut counts, mut under_way) = (Vec::new(), std::collections::VecDeque::new());
+        for ms in 0..60_000 {
+            if let Some((first, count)) = reports.request(Nanos(ms * 1_000_000)) {
+                counts.push(count);
+                let numbers = Vec::from_iter(first..first + u64::from(count));
+                let packets = numbers.chunks(per_packet).take(64).filter(|it| it.len() <= passing);
+                under_way.extend(packets.flatten().map(|&number| (ms + delay_ms, number)));
+            }
+            while let Some(&(_, number)) = under_way.front().filter(|(at, _)| *at <= ms) {
+                under_way.pop_front();
+                offer(reports, number);
+            }
+            if reports.missing() == 0 {
+                return (counts, ms);
+            }
+        }
+        panic!("report {} never came", reports.next());
+    }
+
+    #[test]
+    fn a_path_that_drops_long_packets_gets_short_requests_until_it_is_mended() {
+        for (passing, ms_max) in [(15, 2_000), (6, 4_000), (1, 20_000)] {
+            let mut reports = Reports::new();
+            let (_, ms) = replay(&mut reports, 5_000, (17, passing), 0);
+            assert!(ms < ms_max, "{ms} ms with {passing}");
+            let (counts, _) = replay(&mut reports, 50_000, (17, 17), 0);
+            assert!(counts.ends_with(&[1_024, 1_024, counts[counts.len() - 1]]), "{counts:?}");
+        }
+    }
+
+    #[test]
+    fn slow_answers_and_short_packets_do_not_keep_requests_short() {
+        for (per_packet, delay_ms, ms_max) in [(17, 200, 2_100), (6, 200, 5_700), (6, 0, 200)] {
+            let (_, ms) = replay(&mut Reports::new(), 10_000, (per_packet, 17), delay_ms);
+            assert!(ms < ms_max, "{ms} ms with {per_packet} in a packet after {delay_ms} ms");
+        }
     }
 
     #[test]
