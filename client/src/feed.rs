@@ -8,6 +8,7 @@ use crate::subscriber::*;
 use crate::{Error, FeedMessage};
 use rialto_base::types::*;
 use rialto_net::{Port, UdpPort};
+use std::net::Ipv4Addr;
 
 /// Open orders of the whole market for which memory is reserved.
 const ORDERS: usize = 100_000;
@@ -76,6 +77,19 @@ impl Feed<UdpPort> {
     ) -> Result<Feed<UdpPort>, Error> {
         Ok(Feed::new(FeedHandler::join(addresses, FeedOptions::default())?, snapshots))
     }
+
+    /// As [`Feed::join`], but only for packets from `sources`: see [`FeedHandler::join_sources`].
+    ///
+    /// # Errors
+    /// [`Error::Host`], with the address that failed.
+    pub fn join_sources(
+        addresses: &FeedAddresses,
+        sources: &[Ipv4Addr],
+        snapshots: Option<SnapshotServer>,
+    ) -> Result<Feed<UdpPort>, Error> {
+        let options = FeedOptions::default();
+        Ok(Feed::new(FeedHandler::join_sources(addresses, [None; 2], sources, options)?, snapshots))
+    }
 }
 
 impl<P: Port> Feed<P> {
@@ -137,9 +151,17 @@ impl<P: Port> Feed<P> {
         Err(Error::NotReady(match () {
             _ if self.is_damaged => "the books are wrong: messages were lost for good",
             _ if self.handler.finished() => return Ok(&self.books),
+            _ if !is_heard && self.handler.is_source_specific() => {
+                "the feed is silent: check its groups, the interface and the sources. For a group in 232.0.0.0/8, name \
+                 every address from which the venue sends"
+            }
             _ if !is_heard => "the feed is silent: check its groups and the interface",
             _ if self.handler.snapshot() == Some(&SnapshotState::Waiting) => {
                 "the snapshot has not come yet"
+            }
+            _ if self.handler.behind() > 0 && self.handler.path_limit().is_some() => {
+                "messages of the feed are missing, because the path from the venue drops long packets: raise its MTU to \
+                 1500, or ask the operator to set network.packet_bytes"
             }
             _ if self.handler.behind() > 0 => {
                 "messages of the feed are missing, and repair has not sent them yet"
@@ -185,7 +207,8 @@ impl<P: Port> Feed<P> {
             _ if self.is_damaged => 0,
             // That state has time limits of its own, which begin when the feed is heard.
             Some(SnapshotState::Waiting) => self.handler.last_heard().map_or(0, |heard| heard.0),
-            _ => self.handler.next(),
+            // A slow repair server may answer later requests first.
+            _ => self.handler.next() + self.handler.counters().repaired,
         }
     }
 

@@ -6,7 +6,7 @@ use crate::broker::BrokerConfig;
 use crate::subscriber::{FeedAddresses, SnapshotServer};
 use rialto_base::types::parse_hex;
 use rialto_net::facing;
-use std::net::{SocketAddr, SocketAddrV4, ToSocketAddrs};
+use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4, ToSocketAddrs};
 
 fn address(name: &str, text: &str) -> Result<SocketAddrV4, Error> {
     let ipv4 = |address| if let SocketAddr::V4(address) = address { Some(address) } else { None };
@@ -49,9 +49,23 @@ pub fn feed(
 }
 
 /// An IPv4 address of this host, if the setting `name` has a text.
-pub fn own_address(name: &str, text: Option<&str>) -> Result<Option<std::net::Ipv4Addr>, Error> {
+pub fn own_address(name: &str, text: Option<&str>) -> Result<Option<Ipv4Addr>, Error> {
     let wrong = |text| Error::Invalid(format!("{name}: {text:?} is no IPv4 address"));
     text.map(|text| text.parse().map_err(|_| wrong(text))).transpose()
+}
+
+/// The sources of a feed: the IPv4 addresses from which the venue sends, with commas between them. An empty text has none.
+pub fn sources(list: &str) -> Result<Vec<Ipv4Addr>, Error> {
+    let is_of_host =
+        |ip: &Ipv4Addr| !(ip.is_unspecified() || ip.is_multicast() || ip.is_broadcast());
+    let source = |text: &str| {
+        text.trim().parse().ok().filter(is_of_host).ok_or_else(|| {
+            Error::Invalid(format!(
+                "sources: {text:?} is no IPv4 address of a host, such as 10.1.0.1"
+            ))
+        })
+    };
+    if list.trim().is_empty() { Ok(Vec::new()) } else { list.split(',').map(source).collect() }
 }
 
 /// A server of snapshots: `host:port`, or with a login `user:password@host:port`.

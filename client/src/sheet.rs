@@ -8,6 +8,7 @@ use crate::subscriber::{FeedAddresses, SnapshotServer};
 use crate::{Error, settings};
 use rialto_base::types::{AccountName, AccountNumbers};
 use std::collections::BTreeMap;
+use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
 
 /// What a venue gives to a member. It has secrets, so it is not `Debug`.
@@ -99,6 +100,12 @@ impl Sheet {
         .map_err(|error| self.with_path(error))
     }
 
+    /// The addresses from which the venue sends its feed, if the sheet names them. Errors as those of [`settings::sources`].
+    pub fn sources(&self) -> Result<Vec<Ipv4Addr>, Error> {
+        settings::sources(self.value("sources").unwrap_or(""))
+            .map_err(|error| self.with_path(error))
+    }
+
     /// The venue's snapshot server, if the sheet names one. Errors as those of [`settings::snapshots`].
     pub fn snapshots(&self) -> Result<Option<SnapshotServer>, Error> {
         let server = self.value("snapshots").ok().map(settings::snapshots).transpose();
@@ -154,6 +161,18 @@ mod tests {
         }
         let told = read(b"fix_password = \"Z\xFCrich\"").err().unwrap().to_string();
         assert!(told.contains("line 1"), "{told}");
+    }
+
+    #[test]
+    fn a_sheet_may_name_sources() {
+        let sources = |text: &str| read(text).unwrap().sources().map_err(|error| error.to_string());
+        assert_eq!(sources(""), Ok(vec![]));
+        let both = vec![Ipv4Addr::new(10, 5, 0, 1), Ipv4Addr::new(10, 6, 0, 1)];
+        assert_eq!(sources("sources = \"10.5.0.1, 10.6.0.1\""), Ok(both));
+        for wrong in ["232.1.1.1", "0.0.0.0", "10.5.0.1:9103", "10.5.0.1,"] {
+            let told = sources(&format!("sources = \"{wrong}\"")).unwrap_err();
+            assert!(told.contains("is no IPv4 address of a host"), "{told}");
+        }
     }
 
     #[test]

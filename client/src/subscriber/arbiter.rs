@@ -5,6 +5,7 @@
 //! in the window or stands in the set of holes. Must not know sockets or ITCH.
 
 use super::holes::{Hole, Holes};
+use super::length::PathLimit;
 use super::repair::{Ask, RepairOptions, Requests};
 use super::senders::{Delivered, OtherVenue, Proof, Senders, Verdict};
 use super::window::{Stored, Window};
@@ -132,12 +133,25 @@ const JUMP_MAX: u64 = 1 << 40;
 /// Touching holes noticed within this time are one hole: the default wait before asking.
 const JOIN_NS: u64 = 100_000;
 
+/// A line that is still heard is waited for this long. On a slow link, line B may be 1 s behind line A.
+const LINE_LAG_NS: u64 = 1_500_000_000;
+
+/// How far a line has come.
+#[derive(Clone, Copy)]
+struct Reached {
+    /// The number after its last packet.
+    next: u64,
+    at: Nanos,
+}
+
 /// The state of one followed feed.
 pub struct Arbiter {
     options: FeedOptions,
     session: Option<SessionName>,
     previous: Option<SessionName>,
     last_heard: Nanos,
+    /// Of lines A and B.
+    reached: [Option<Reached>; 2],
     /// Next number to deliver; 0 = from the first packet heard on.
     next: u64,
     /// One above the highest number known to exist.
@@ -168,6 +182,7 @@ impl Arbiter {
             session: None,
             previous: None,
             last_heard: Nanos(0),
+            reached: [None; 2],
             next: options.from,
             end: options.from,
             final_next: None,
@@ -223,6 +238,11 @@ impl Arbiter {
     /// Another venue that sends to the same groups, if one was heard.
     pub fn other_venue(&self) -> Option<OtherVenue> {
         self.senders.other_venue()
+    }
+
+    /// See [`FeedHandler::path_limit`](super::FeedHandler::path_limit).
+    pub fn path_limit(&self) -> Option<PathLimit> {
+        self.requests.path_limit()
     }
 
     /// See [`Requests::set_rate`].
@@ -297,9 +317,11 @@ impl Arbiter {
             return;
         }
         if line == Line::Repair {
-            self.requests.on_answer(datagram.len());
+            self.requests.on_messages(now, header.sequence, count, datagram.len());
         } else {
             self.last_heard = now;
+            let reached = Reached { next: header.sequence + count, at: now };
+            self.reached[usize::from(line == Line::B)] = Some(reached);
         }
         if self.next == 0 {
             (self.next, self.end) = (header.sequence, header.sequence);
@@ -475,6 +497,7 @@ impl Arbiter {
         self.holes.clear();
         self.requests.clear();
         self.delivered.clear();
+        self.reached = [None; 2];
         self.final_next = None;
         self.finished = false;
         self.is_partial = false;
@@ -582,19 +605,34 @@ impl Arbiter {
         self.drain(listener);
     }
 
+    /// True if a line that lags may still bring the start of `hole`.
+    fn is_on_its_way(&self, hole: Hole, now: Nanos) -> bool {
+        let is_heard = |line: &Reached| now.since(line.at) < self.options.give_up_ns;
+        now.since(hole.since) < LINE_LAG_NS
+            && self.reached.iter().flatten().any(|line| line.next <= hole.from && is_heard(line))
+    }
+
     /// What time brings: repair requests that are due, and messages to be given up. Call it after
     /// the datagrams of a poll.
-    pub fn tick(&mut self, now: Nanos, listener: &mut impl FeedListener, send: impl FnMut(Ask)) {
+    pub fn tick(
+        &mut self,
+        now: Nanos,
+        listener: &mut impl FeedListener,
+        mut send: impl FnMut(Ask),
+    ) {
+        let is_heard = now.since(self.last_heard) < SESSION_SILENCE_NS;
+        self.requests.test_path(now, is_heard, &mut send);
         if self.holes.is_empty() || self.held {
             self.last_progress = now;
             if self.requests.under_way() > 0 {
-                self.requests.clear();
+                self.requests.on_complete();
             }
             return;
         }
         if now.since(self.last_progress) >= self.options.give_up_ns {
             while let Some(hole) = self.holes.first()
                 && now.since(hole.since) >= self.options.give_up_ns
+                && !self.is_on_its_way(hole, now)
             {
                 self.lose(hole, listener);
             }

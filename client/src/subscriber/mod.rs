@@ -12,6 +12,7 @@
 //! | `holes` | which numbers are missing |
 //! | [`repair`] | what to ask for, how often |
 //! | `pace` | how much to ask for |
+//! | `length` | shorter requests on a path that drops long packets |
 //! | [`snapshot`] | the books as they are now, for those who join late |
 //! | [`mirror`] | ITCH -> books, order by order |
 //! | `tape` | ITCH -> trades, each share once |
@@ -20,6 +21,7 @@
 
 pub mod arbiter;
 mod holes;
+mod length;
 pub mod mirror;
 mod orders;
 mod pace;
@@ -27,10 +29,13 @@ pub mod repair;
 mod senders;
 pub mod snapshot;
 mod tape;
+#[cfg(test)]
+mod tests;
 mod timeout;
 mod window;
 
 pub use arbiter::{FeedCounters, FeedListener, FeedOptions, Line};
+pub use length::PathLimit;
 pub use mirror::{
     Bbo, BookDigest, BookMirror, Execution, MirrorError, MirrorListener, MirrorSymbol, Top,
 };
@@ -43,6 +48,7 @@ use rialto_base::types::{Nanos, SessionName};
 use rialto_base::wire::mold::Header;
 use rialto_net::Port;
 use rialto_net::UdpPort;
+use rialto_net::udp::is_source_specific;
 use snapshot::Joining;
 use std::net::{Ipv4Addr, SocketAddrV4};
 
@@ -64,6 +70,29 @@ pub struct FeedAddresses {
     /// Repair servers, asked in turn when one is silent. Empty: no repair. List every node of a cluster: all senders
     /// with the IP address of one of them are the same venue.
     pub repair: Vec<SocketAddrV4>,
+}
+
+impl FeedAddresses {
+    /// The sources with which [`FeedHandler::join_sources`] joins lines A and B; none means any. They are those that are
+    /// `named`. Without such, a group in 232.0.0.0/8 gets the hosts of the repair servers, unless its line is on a network of
+    /// its own: it has another source there, which only the venue knows.
+    pub fn sources(
+        &self,
+        interfaces: [Option<Ipv4Addr>; 2],
+        named: &[Ipv4Addr],
+    ) -> [Vec<Ipv4Addr>; 2] {
+        [(self.group_a, interfaces[0]), (self.group_b, interfaces[1])].map(|(group, own)| {
+            let is_apart = own.is_some_and(|own| own != self.interface);
+            if !named.is_empty() || is_apart || !is_source_specific(*group.ip()) {
+                return named.to_vec();
+            }
+            self.repair
+                .iter()
+                .map(|server| *server.ip())
+                .filter(|ip| !ip.is_unspecified())
+                .collect()
+        })
+    }
 }
 
 /// Follows one feed: two joined ports, one port for repair.
@@ -96,9 +125,23 @@ impl FeedHandler<UdpPort> {
         interfaces: [Option<Ipv4Addr>; 2],
         options: FeedOptions,
     ) -> std::io::Result<FeedHandler<UdpPort>> {
+        FeedHandler::join_sources(addresses, interfaces, &[], options)
+    }
+
+    /// The same, but only for packets from `sources`: every address from which the venue sends, on either line and from any
+    /// node. Networks demand them for groups in 232.0.0.0/8. [`FeedAddresses::sources`] says what applies without any.
+    ///
+    /// Err `InvalidInput` also if a source is no host's address, or if they are more than `net.ipv4.igmp_max_msf` (10).
+    pub fn join_sources(
+        addresses: &FeedAddresses,
+        interfaces: [Option<Ipv4Addr>; 2],
+        sources: &[Ipv4Addr],
+        options: FeedOptions,
+    ) -> std::io::Result<FeedHandler<UdpPort>> {
         let [a, b] = interfaces.map(|own| own.unwrap_or(addresses.interface));
-        let line_a = UdpPort::join(addresses.group_a, a)?;
-        let line_b = UdpPort::join(addresses.group_b, b)?;
+        let [sources_a, sources_b] = addresses.sources(interfaces, sources);
+        let line_a = UdpPort::join_sources(addresses.group_a, a, &sources_a)?;
+        let line_b = UdpPort::join_sources(addresses.group_b, b, &sources_b)?;
         let request = UdpPort::bind(SocketAddrV4::new(addresses.interface, 0))?;
         Ok(FeedHandler::new(line_a, line_b, request, addresses.repair.clone(), options))
     }
@@ -107,7 +150,7 @@ impl FeedHandler<UdpPort> {
 impl<P: Port> FeedHandler<P> {
     /// Over ports that exist: two that receive lines A and B, one that sends requests to `servers`
     /// and receives their answers. Without servers what is missing on both lines is given up after
-    /// 100 ms at most.
+    /// 100 ms at most. A line that is heard and has not come so far yet is waited for, up to 1.5 s.
     pub fn new(
         line_a: P,
         line_b: P,
@@ -235,6 +278,17 @@ impl<P: Port> FeedHandler<P> {
     /// one of the venues other groups.
     pub fn other_venue(&self) -> Option<OtherVenue> {
         self.arbiter.other_venue()
+    }
+
+    /// `Some` while the path from the repair server drops long packets and carries short ones. The handler then requests
+    /// fewer messages at a time, so it loses none, but it gets those of long packets late.
+    pub fn path_limit(&self) -> Option<PathLimit> {
+        self.arbiter.path_limit()
+    }
+
+    /// True if the network may demand the sources of a line: see [`FeedHandler::join_sources`].
+    pub(crate) fn is_source_specific(&self) -> bool {
+        [&self.line_a, &self.line_b].iter().any(|line| is_source_specific(*line.local().ip()))
     }
 
     /// True when the session has ended and everything was delivered.

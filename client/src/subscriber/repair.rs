@@ -1,19 +1,20 @@
 //! Repair requests: which missing numbers to ask for now, how many at a time, when to ask again.
 //!
-//! Consumes the set of missing numbers and the time; produces MoldUDP64 requests. A request of 32
-//! messages is answered whole, as 32 of the longest messages of our feed (40 bytes and 2 of
-//! length) fit a packet. Several are under way at once; how many follows the answers: one more for
+//! Consumes the set of missing numbers and the time; produces MoldUDP64 requests. A request has 32
+//! messages, or fewer on a path that drops long packets (`length`). If they do not fit the venue's packet, the rest is
+//! requested when the answer comes. Several are under way at once; how many follows the answers: one more for
 //! each answer, half as many when one did not come, because a server that is over its budget for
-//! this client says nothing. All together they stay within that budget (`pace`), and none is repeated before its
+//! this client answers late or never. All together they stay within that budget (`pace`), and none is repeated before its
 //! answer is late (`timeout`). Must not know sockets or messages.
 
 use super::holes::Holes;
+use super::length::{Length, PathLimit};
 pub use super::pace::BYTES_PER_SECOND;
 use super::pace::Pace;
 use super::timeout::Timeout;
 use rialto_base::types::Nanos;
 
-/// Messages per request.
+/// Messages per request, at most.
 pub const REQUEST_MESSAGES: u64 = 32;
 
 /// Requests under way at once, at most: 64 packets of 1,400 bytes are what a receive buffer of the
@@ -27,7 +28,7 @@ pub struct RepairOptions {
     /// still bring it.
     pub gap_wait_ns: u64,
     /// First and shortest wait for an answer; longer where answers take longer, and doubled with every silence, up to
-    /// 64 ms.
+    /// 64 ms. For a server whose answers are all slow, up to 1 s.
     pub timeout_ns: u64,
 }
 
@@ -45,6 +46,8 @@ struct Request {
     deadline: Nanos,
     /// When it left; `None` = some of it was asked for before.
     first: Option<Nanos>,
+    /// When it left, before any repeat.
+    began: Nanos,
 }
 
 /// Requests under way.
@@ -59,6 +62,9 @@ pub struct Requests {
     progressed: bool,
     server: usize,
     pace: Pace,
+    length: Length,
+    /// The venue's lines are heard, so it is worth finding out why a request gets no answer.
+    is_heard: bool,
     /// Requests sent.
     pub sent: u64,
     /// Requests that were not answered in time.
@@ -89,6 +95,8 @@ impl Requests {
             progressed: false,
             server: 0,
             pace: Pace::new(BYTES_PER_SECOND),
+            length: Length::default(),
+            is_heard: false,
             sent: 0,
             timeouts: 0,
         }
@@ -105,10 +113,41 @@ impl Requests {
         self.pace.give_back(bytes);
     }
 
+    /// An answer of `bytes` came, with `count` messages from number `from` on.
+    pub(super) fn on_messages(&mut self, now: Nanos, from: u64, count: u64, bytes: usize) {
+        self.on_answer(bytes);
+        self.length.on_answer(now, from, count, bytes);
+    }
+
     /// Forgets what is under way (another session).
     pub fn clear(&mut self) {
+        self.on_complete();
+        self.length = Length::default();
+    }
+
+    /// Nothing is missing any more.
+    pub(super) fn on_complete(&mut self) {
         self.under_way.clear();
         self.asked_to = 0;
+    }
+
+    pub(super) fn path_limit(&self) -> Option<PathLimit> {
+        self.length.limit()
+    }
+
+    /// Sends the requests that test the path for long packets, if any are due. They go on while nothing is missing.
+    #[inline]
+    pub(super) fn test_path(&mut self, now: Nanos, is_heard: bool, send: &mut impl FnMut(Ask)) {
+        self.is_heard = is_heard;
+        if !self.length.is_testing() || !is_heard {
+            return;
+        }
+        self.length.poll(now, |from, count| {
+            // They are few, and must leave together: they use the budget, but do not wait for it.
+            self.pace.take(now);
+            self.sent += 1;
+            send(Ask { server: self.server, from, count: count as u16 });
+        });
     }
 
     /// Requests not answered yet.
@@ -131,9 +170,7 @@ impl Requests {
         mut send: impl FnMut(Ask),
     ) -> u64 {
         self.settle(now, holes, &mut send);
-        if holes.is_empty() {
-            return 0;
-        }
+        let Some(lowest) = holes.first().map(|hole| hole.from) else { return 0 };
         let mut first_time = 0;
         for hole in holes.iter_mut() {
             // Holes are in order, and later ones are younger.
@@ -154,8 +191,9 @@ impl Requests {
                     return first_time;
                 }
                 let above = self.under_way.iter().map(|r| r.from).filter(|&f| f > from).min();
-                let chunk_to = to.min(from + REQUEST_MESSAGES).min(above.unwrap_or(u64::MAX));
+                let chunk_to = self.end_of_request(from, to.min(above.unwrap_or(u64::MAX)));
                 self.ask(now, from, chunk_to, &mut send);
+                self.note_request(now, (from, chunk_to), lowest);
                 if !hole.asked {
                     hole.asked = true;
                     first_time += 1;
@@ -171,41 +209,47 @@ impl Requests {
         if self.under_way.is_empty() {
             return;
         }
+        let lowest = holes.first().map_or(0, |hole| hole.from);
         let mut silent = false;
         let mut kept = 0;
         for index in 0..self.under_way.len() {
             let request = self.under_way[index];
             let missing = holes.lowest_in(request.from, request.to);
-            if missing != Some(request.from)
-                && let Some(first) = request.first
-            {
-                self.timeout.on_answer(now.since(first));
+            let is_answered = missing != Some(request.from);
+            if is_answered {
+                self.timeout.on_delay(now.since(request.began));
+                if let Some(first) = request.first {
+                    self.timeout.on_answer(now.since(first));
+                }
             }
             let Some(from) = missing else {
                 self.window = (self.window + 1).min(REQUESTS_MAX);
                 continue;
             };
-            let late = now >= request.deadline;
+            let late = !is_answered && now >= request.deadline;
             silent |= late;
             self.timeouts += u64::from(late);
             // Late ones beyond the (halved) window are left to be planned again.
             if late && kept >= self.window.div_ceil(2) {
                 continue;
             }
-            let again = late || from > request.from;
+            let again = late || is_answered;
             // Beyond the budget: planned again when there is some.
             if again && !self.pace.take(now) {
                 continue;
             }
+            let to = self.end_of_request(from, request.to);
             self.under_way[kept] = if again {
-                Request { from, to: request.to, deadline: now.plus(self.timeout.ns()), first: None }
+                let began = if is_answered { now } else { request.began };
+                Request { from, to, deadline: now.plus(self.timeout.ns()), first: None, began }
             } else {
                 request
             };
             kept += 1;
             if again {
                 self.sent += 1;
-                send(Ask { server: self.server, from, count: (request.to - from) as u16 });
+                send(Ask { server: self.server, from, count: (to - from) as u16 });
+                self.note_request(now, (from, to), lowest);
             }
         }
         self.under_way.truncate(kept);
@@ -220,11 +264,23 @@ impl Requests {
         }
     }
 
+    /// Where a request for the messages `from .. to` must end.
+    fn end_of_request(&self, from: u64, to: u64) -> u64 {
+        to.min(from + REQUEST_MESSAGES.min(self.length.messages_max(from)))
+    }
+
+    fn note_request(&mut self, now: Nanos, (from, to): (u64, u64), lowest_missing: u64) {
+        if self.is_heard && from == lowest_missing {
+            self.length.on_request(now, from, to - from);
+        }
+    }
+
     fn ask(&mut self, now: Nanos, from: u64, to: u64, send: &mut impl FnMut(Ask)) {
         debug_assert!(from < to && to - from <= REQUEST_MESSAGES);
         let first = (from >= self.asked_to).then_some(now);
         self.asked_to = self.asked_to.max(to);
-        self.under_way.push(Request { from, to, deadline: now.plus(self.timeout.ns()), first });
+        let deadline = now.plus(self.timeout.ns());
+        self.under_way.push(Request { from, to, deadline, first, began: now });
         self.sent += 1;
         send(Ask { server: self.server, from, count: (to - from) as u16 });
     }

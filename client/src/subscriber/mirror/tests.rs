@@ -249,3 +249,23 @@ fn a_snapshot_may_have_messages_of_unknown_types() {
     assert_eq!((mirror.unknown(), mirror.digest()), (1, digest));
     assert_eq!(mirror.load(b"A"), Err(MirrorError::Malformed(ItchError::Length)));
 }
+
+#[test]
+fn a_command_gives_the_same_books_wherever_its_packets_end() {
+    // One order takes 40 bids, and its rest is offered.
+    let bids = (1..=40).map(|at| add(at, at.into(), Side::Buy, 10, 100 + u32::from(at)));
+    let sweep = (1..=40).rev().map(|order_ref| executed(41, order_ref, 10));
+    let messages = Vec::from_iter(bids.chain(sweep).chain([add(41, 41, Side::Sell, 5, 100)]));
+    let follow = |per_packet: usize| {
+        let (mut mirror, mut heard) = (mirror_of(&mut Heard::default(), &[]), Heard::default());
+        for (number, message) in (1..).zip(&messages) {
+            let mut bytes = [0; 64];
+            message.encode(&mut bytes);
+            let is_end = number % per_packet == 0 || number == messages.len();
+            mirror.apply(&bytes[..message.size()], is_end, &mut heard).unwrap();
+        }
+        (mirror.digest(), heard.executions, heard.bbos.pop())
+    };
+    assert_eq!(follow(14), follow(81));
+    assert_eq!(follow(14).2, Some((None, Some((100, 5)))));
+}
