@@ -158,6 +158,9 @@ typedef struct rialto_config {
   // File of a member's sheet. It gives the session and the feed whose fields are NULL, and lets orders name an account by
   // its number.
   const char *sheet;
+  // The addresses from which the venue sends the feed, with commas between them. NULL: those of the sheet; else any, or
+  // for a group in 232.0.0.0/8 the hosts of `repair`.
+  const char *sources;
 } rialto_config;
 
 // The bytes of a message of the feed.

@@ -139,6 +139,7 @@ class Feed:
         interface: str | None = None,
         interface_a: str | None = None,
         interface_b: str | None = None,
+        sources: str | Sequence[str] | None = None,
         timeout: float | None = 10.0,
     ) -> Self: ...
     @staticmethod
@@ -147,6 +148,7 @@ class Feed:
         *,
         snapshots: str | None = None,
         interface: str | None = None,
+        sources: str | Sequence[str] | None = None,
         timeout: float | None = 10.0,
     ) -> Feed: ...
     def book(self, symbol: str, depth: int | None = None) -> Book: ...

@@ -11,10 +11,10 @@ public final class Rialto implements AutoCloseable {
     public static final int MARKET = 0x7FFFFFFF, IMMEDIATE = 1, NOT_READY = -3;
 
     @FieldOrder({"size", "gateways", "user", "key", "feedA", "feedB", "repair", "snapshots", "interfaceAddress", "path", "flags",
-        "interfaceA", "interfaceB", "sheet"})
+        "interfaceA", "interfaceB", "sheet", "sources"})
     public static class Config extends Structure {
         public long size, flags;
-        public String gateways, user, key, feedA, feedB, repair, snapshots, interfaceAddress, path, interfaceA, interfaceB, sheet;
+        public String gateways, user, key, feedA, feedB, repair, snapshots, interfaceAddress, path, interfaceA, interfaceB, sheet, sources;
     }
 
     @FieldOrder({"size", "symbol", "account", "id", "quantity", "price", "lifetime", "until", "peak", "stop", "flags", "side",

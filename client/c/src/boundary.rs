@@ -97,16 +97,42 @@ fn check_size(size: usize, first_size: usize, what: &str) -> Result<usize, Error
 
 /// The size that the caller's structure states in its first field.
 pub(crate) unsafe fn size_field<T>(given: *const T, what: &str) -> Result<usize, Error> {
+    // SAFETY: the caller's.
+    unsafe { size_field_grown(given, size_of::<T>(), what) }
+}
+
+unsafe fn size_field_grown<T>(
+    given: *const T,
+    first_size: usize,
+    what: &str,
+) -> Result<usize, Error> {
     // SAFETY: each such structure begins with its size.
     let size = unsafe { given.cast::<usize>().as_ref() }.ok_or_else(|| null(what))?;
-    check_size(*size, size_of::<T>(), what)
+    check_size(*size, first_size, what)
 }
 
 /// Copies the caller's structure. Fields of a later release must be 0, because they could not be obeyed.
 pub(crate) unsafe fn read<T: Copy>(given: *const T, what: &str) -> Result<T, Error> {
-    // SAFETY: the structure has as many bytes as it states, which is at least a `T`. Any bytes are a valid `T`.
+    // SAFETY: the caller's.
+    unsafe { read_grown(given, size_of::<T>(), what) }
+}
+
+/// [`read`] for a structure that had `first_size` bytes in an earlier release. Fields that the caller lacks become 0.
+#[inline]
+pub(crate) unsafe fn read_grown<T: Copy>(
+    given: *const T,
+    first_size: usize,
+    what: &str,
+) -> Result<T, Error> {
+    // SAFETY: the structure has as many bytes as it states. Any bytes are a valid `T`.
     unsafe {
-        let bytes = std::slice::from_raw_parts(given.cast::<u8>(), size_field(given, what)?);
+        let size = size_field_grown(given, first_size, what)?;
+        if size < size_of::<T>() {
+            let mut value = std::mem::MaybeUninit::<T>::zeroed();
+            value.as_mut_ptr().cast::<u8>().copy_from_nonoverlapping(given.cast(), size);
+            return Ok(value.assume_init());
+        }
+        let bytes = std::slice::from_raw_parts(given.cast::<u8>(), size);
         match bytes[size_of::<T>()..].iter().all(|&byte| byte == 0) {
             true => Ok(given.read()),
             false => Err(invalid(format!(
@@ -181,6 +207,16 @@ mod tests {
             assert_eq!(write_all_grown(to, 8, 8, 2, items()).unwrap(), 2);
         }
         assert_eq!(two_earlier_items, [1, 2, 4, 5, 0]);
+    }
+
+    #[test]
+    fn a_field_that_an_earlier_structure_lacks_is_zero() {
+        let earlier = [16usize, 7, 9];
+        // SAFETY: the array has more bytes than its first word states.
+        unsafe {
+            assert_eq!(read_grown(&raw const earlier, 16, "it").unwrap(), [16, 7, 0]);
+            assert!(read(&raw const earlier, "it").is_err());
+        }
     }
 
     #[test]

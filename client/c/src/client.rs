@@ -77,6 +77,7 @@ impl rialto_client {
             given.interface_a,
             given.interface_b,
             given.sheet,
+            given.sources,
         ]
         .iter()
         .any(|it| !it.is_null())
@@ -106,9 +107,16 @@ impl rialto_client {
             settings::own_address("interface_a", optional(given.interface_a, "interface_a")?)?,
             settings::own_address("interface_b", optional(given.interface_b, "interface_b")?)?,
         ];
-        let lines = || addresses.iter().flat_map(|feed| [feed.group_a, feed.group_b]).zip(apart);
+        let named = match (optional(given.sources, "sources")?, &sheet) {
+            (None, Some(sheet)) => sheet.sources()?,
+            (list, _) => settings::sources(list.unwrap_or(""))?,
+        };
+        let lines = || {
+            let groups = addresses.iter().flat_map(|feed| [feed.group_a, feed.group_b]);
+            groups.zip(addresses.iter().flat_map(|feed| feed.sources(apart, &named))).zip(apart)
+        };
         let groups: Vec<_> = lines().filter(|line| line.1.is_none()).map(|line| line.0).collect();
-        let ports = ClientPorts::open(
+        let ports = ClientPorts::open_sources(
             path,
             own,
             usize::from(config.is_some()) + usize::from(addresses.is_some()),
@@ -116,9 +124,9 @@ impl rialto_client {
         );
         let ClientPorts { mut unicast, mut groups, errand, .. } =
             ports.map_err(std::io::Error::other)?;
-        for (at, (group, own)) in lines().enumerate() {
+        for (at, ((group, sources), own)) in lines().enumerate() {
             if let Some(own) = own {
-                groups.insert(at, AnyPort::Udp(UdpPort::join(group, own)?));
+                groups.insert(at, AnyPort::Udp(UdpPort::join_sources(group, own, &sources)?));
             }
         }
         let fds: Vec<_> = unicast.iter().chain(&groups).filter_map(Port::poll_fd).collect();

@@ -37,7 +37,8 @@ pub unsafe extern "C" fn rialto_open(
     guard(|| unsafe {
         let place = client.as_mut().ok_or_else(|| null("client"))?;
         *place = std::ptr::null_mut();
-        *place = Box::into_raw(Box::new(rialto_client::open(&read(config, "config")?)?));
+        let config = read_grown(config, std::mem::offset_of!(rialto_config, sources), "config")?;
+        *place = Box::into_raw(Box::new(rialto_client::open(&config)?));
         Ok(0)
     }) as c_int
 }

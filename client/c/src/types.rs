@@ -57,6 +57,9 @@ pub struct rialto_config {
     /// File of a member's sheet. It gives the session and the feed whose fields are NULL, and lets orders name an account by
     /// its number.
     pub sheet: *const c_char,
+    /// The addresses from which the venue sends the feed, with commas between them. NULL: those of the sheet; else any, or
+    /// for a group in 232.0.0.0/8 the hosts of `repair`.
+    pub sources: *const c_char,
 }
 
 /// The price of a market order.

@@ -32,7 +32,7 @@ impl Feed {
 #[pymethods]
 impl Feed {
     #[new]
-    #[pyo3(signature = (a, b, repair, *, snapshots=None, interface=None, interface_a=None, interface_b=None, timeout=10.0))]
+    #[pyo3(signature = (a, b, repair, *, snapshots=None, interface=None, interface_a=None, interface_b=None, sources=None, timeout=10.0))]
     #[expect(clippy::too_many_arguments, reason = "keywords of Python")]
     fn new(
         a: &str,
@@ -42,9 +42,11 @@ impl Feed {
         interface: Option<&str>,
         interface_a: Option<&str>,
         interface_b: Option<&str>,
+        sources: Option<&Bound<'_, PyAny>>,
         timeout: Option<f64>,
     ) -> PyResult<Feed> {
         let (list, options) = (values::addresses(repair)?, crate::options(timeout)?);
+        let sources = sources.map(values::addresses).transpose()?.unwrap_or_default();
         waiting(repair.py(), || {
             let snapshots = snapshots.map(settings::snapshots).transpose()?;
             let addresses = settings::feed(a, b, &list, interface)?;
@@ -52,7 +54,9 @@ impl Feed {
                 settings::own_address("interface_a", interface_a)?,
                 settings::own_address("interface_b", interface_b)?,
             ];
-            let handler = FeedHandler::join_lines(&addresses, lines, FeedOptions::default())?;
+            let sources = settings::sources(&sources)?;
+            let handler =
+                FeedHandler::join_sources(&addresses, lines, &sources, FeedOptions::default())?;
             let market = Market::new(rialto_client::Feed::new(handler, snapshots), options)?;
             Ok(Feed(Mutex::new(Some(Arc::new(market)))))
         })
@@ -60,19 +64,24 @@ impl Feed {
 
     /// Joins the feed that a member's sheet names, by its snapshot server or by `snapshots`.
     #[staticmethod]
-    #[pyo3(signature = (path, *, snapshots=None, interface=None, timeout=10.0))]
+    #[pyo3(signature = (path, *, snapshots=None, interface=None, sources=None, timeout=10.0))]
     fn from_sheet(
         py: Python<'_>,
         path: std::path::PathBuf,
         snapshots: Option<&str>,
         interface: Option<&str>,
+        sources: Option<&Bound<'_, PyAny>>,
         timeout: Option<f64>,
     ) -> PyResult<Feed> {
+        let sources = sources.map(values::addresses).transpose()?;
         let options = crate::options(timeout)?;
         waiting(py, || {
             let sheet = Sheet::read(path)?;
             let snapshots = snapshots.map(settings::snapshots).transpose()?.or(sheet.snapshots()?);
-            let market = Market::join(&sheet.feed(interface)?, snapshots, options)?;
+            let sources = sources.as_deref().map_or_else(|| sheet.sources(), settings::sources)?;
+            let feed =
+                rialto_client::Feed::join_sources(&sheet.feed(interface)?, &sources, snapshots)?;
+            let market = Market::new(feed, options)?;
             Ok(Feed(Mutex::new(Some(Arc::new(market)))))
         })
     }
