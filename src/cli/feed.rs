@@ -9,6 +9,7 @@ mod levels;
 mod notices;
 mod outcome;
 mod picture;
+pub(super) mod sources;
 mod standing;
 mod view;
 
@@ -51,6 +52,7 @@ use view::View;
   rialto feed --level 2 --book ALPH        the price levels of ALPH
   rialto feed --book ALPH --group-a 239.192.0.1:9101 --group-b 239.192.0.2:9102 \\
       --request 10.1.0.1:9103 --interface 10.1.0.7 --snapshot 10.1.0.1:9104
+  rialto feed --source 10.1.0.1,10.1.0.2   join only for these senders, as groups in 232/8 need
   rialto feed --record day.itch --from 1   also write a file: u16 length + message (BINARYFILE)
   rialto feed --loss 0.2 --from 1 --quiet --json --seconds 10   discard every fifth datagram
   rialto feed --group-a 239.192.0.1:9101 --group-b 239.192.0.2:9102 \\
@@ -120,7 +122,7 @@ pub struct Arguments {
     loss: f64,
 }
 
-/// The interfaces of a subscriber whose lines come over separate networks.
+/// How a subscriber joins the lines: on interfaces of their own if they come over separate networks, and for which sources.
 #[derive(Args, Debug)]
 pub(super) struct LineInterfaces {
     /// This host's address on the network of line A, if that is not the one of --interface
@@ -129,22 +131,51 @@ pub(super) struct LineInterfaces {
     /// The same for line B
     #[arg(long, value_name = "ADDRESS")]
     interface_b: Option<Ipv4Addr>,
+    /// Join only for packets from this address; several times, or with commas, for each node and line [default for a
+    /// group in 232.0.0.0/8: the venue's known addresses; else any]
+    #[arg(long, value_name = "ADDRESS", value_delimiter = ',', value_parser = sources::parse)]
+    source: Vec<Ipv4Addr>,
 }
 
 impl LineInterfaces {
     /// Those of lines A and B. For a line without its option, the venue's own, if this host has that address.
-    pub(super) fn or_of(&self, venue: Option<&Config>) -> [Option<Ipv4Addr>; 2] {
+    fn or_of(&self, venue: Option<&Config>) -> [Option<Ipv4Addr>; 2] {
         let [a, b] = venue.map_or([None; 2], |config| config.routes.line_interfaces);
         let here =
             |own: Option<Ipv4Addr>| own.filter(|own| af_xdp::Interface::with_address(*own).is_ok());
         [self.interface_a.or(here(a)), self.interface_b.or(here(b))]
     }
+
+    /// Joins lines A and B. Warns if a group needs sources that are not known.
+    pub(super) fn join(
+        &self,
+        addresses: &FeedAddresses,
+        venue: Option<&Config>,
+    ) -> anyhow::Result<[UdpPort; 2]> {
+        let interfaces = self.or_of(venue);
+        let (sources, warnings) = sources::choose(&self.source, addresses, interfaces, venue);
+        warnings.iter().for_each(|warning| eprintln!("{warning}"));
+        let join = |line: usize, group, option| {
+            let own = interfaces[line].unwrap_or(addresses.interface);
+            UdpPort::join_sources(group, own, &sources[line]).map_err(|error| match error.kind() {
+                io::ErrorKind::InvalidInput => anyhow::Error::new(error),
+                _ => anyhow::Error::new(error).context(needs_interface(option)),
+            })
+        };
+        Ok([
+            join(0, addresses.group_a, "--interface-a")?,
+            join(1, addresses.group_b, "--interface-b")?,
+        ])
+    }
 }
 
 /// Runs the command. Exit code 1 when messages were lost or contradict each other, no session was heard, it does not
 /// have the wanted symbol, or two venues send to the groups.
-pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
+pub fn run(mut a: Arguments) -> anyhow::Result<ExitCode> {
     let sheet = a.sheet.as_ref().map(Sheet::read).transpose()?;
+    if let Some(sheet) = sheet.as_ref().filter(|_| a.lines.source.is_empty()) {
+        a.lines.source = sheet.sources()?;
+    }
     let (addresses, config) = match &sheet {
         Some(sheet) => (addresses_of_sheet(&a, sheet)?, None),
         None => addresses(&a)?,
@@ -161,7 +192,7 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
     let venue =
         config.as_ref().filter(|_| a.level.beside().is_none()).map(|config| &config.exchange);
     let lines = a.lines.or_of(venue).map(|own| own.unwrap_or(addresses.interface));
-    let mut handler = join(&addresses, lines, options, drop_per_million)?;
+    let mut handler = join(&addresses, (&a.lines, venue), options, drop_per_million)?;
     if let Some(config) = &config {
         handler.set_repair_rate(config.repair_rate);
     }
@@ -340,19 +371,20 @@ type TestPort = LossyPort<UdpPort>;
 
 fn join(
     addresses: &FeedAddresses,
-    lines: [Ipv4Addr; 2],
+    (lines, venue): (&LineInterfaces, Option<&Config>),
     options: FeedOptions,
     drop_per_million: u32,
 ) -> anyhow::Result<FeedHandler<TestPort>> {
-    let FeedAddresses { group_a, group_b, interface, repair } = addresses.clone();
+    let FeedAddresses { interface, repair, .. } = addresses.clone();
     let lossy = |port: UdpPort, seed| LossyPort::new(port, seed, drop_per_million);
-    let needs = |option: &str| {
-        format!("{option} must be the address of an interface of this host that faces the venue")
-    };
-    let request = UdpPort::bind(SocketAddrV4::new(interface, 0)).context(needs("--interface"))?;
-    let line_a = UdpPort::join(group_a, lines[0]).context(needs("--interface-a"))?;
-    let line_b = UdpPort::join(group_b, lines[1]).context(needs("--interface-b"))?;
+    let request =
+        UdpPort::bind(SocketAddrV4::new(interface, 0)).context(needs_interface("--interface"))?;
+    let [line_a, line_b] = lines.join(addresses, venue)?;
     Ok(FeedHandler::new(lossy(line_a, 1), lossy(line_b, 2), lossy(request, 3), repair, options))
+}
+
+fn needs_interface(option: &str) -> String {
+    format!("{option} must be the address of an interface of this host that faces the venue")
 }
 
 /// The feeds that rialto-serve sends for the exchange at `path`, whose own feed is `exchange`.

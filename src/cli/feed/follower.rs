@@ -139,7 +139,8 @@ impl Follower {
         }
         // A book that is drawn over and over says it itself.
         if !(view.live && view.symbol.is_some()) {
-            for line in notices.due(now, standing, view.other.as_ref(), overflowed(handler)) {
+            let lines = notices.due(now, standing, view.other.as_ref(), overflowed(handler));
+            for line in lines.into_iter().chain(notices.of_path(handler.path_limit())) {
                 view.flush();
                 complain(&line);
             }
@@ -192,6 +193,7 @@ impl Drop for Follower {
             unknown: view.unknown,
             traded: view.whole.then_some((view.tape.shares, view.tape.busts)),
             overflowed: overflowed(&self.handler),
+            path_limit: self.handler.path_limit(),
             snapshot: match self.handler.snapshot() {
                 Some(SnapshotState::Taken { messages, next }) => Some((*messages, *next)),
                 _ => None,

@@ -3,7 +3,7 @@
 use super::outcome::{overflow, two_venues};
 use super::standing::Standing;
 use rialto_base::types::Nanos;
-use rialto_client::subscriber::OtherVenue;
+use rialto_client::subscriber::{OtherVenue, PathLimit};
 
 /// What was said on standard error, so that it is not said all the time.
 #[derive(Default)]
@@ -15,6 +15,7 @@ pub(super) struct Notices {
     told_after: u64,
     other: bool,
     overflow: bool,
+    path_limit: bool,
 }
 
 /// Lasting shorter than this it is not worth a line: a gap that is repaired.
@@ -59,5 +60,11 @@ impl Notices {
             lines.push(overflow(overflowed));
         }
         lines
+    }
+
+    /// The line about a path that drops long packets, once each time that it begins to.
+    pub(super) fn of_path(&mut self, limit: Option<PathLimit>) -> Option<String> {
+        let was_told = std::mem::replace(&mut self.path_limit, limit.is_some());
+        limit.filter(|_| !was_told).map(|limit| limit.to_string())
     }
 }

@@ -2,7 +2,7 @@
 
 use super::standing::Standing;
 use rialto_base::types::SessionName;
-use rialto_client::subscriber::{FeedCounters, OtherVenue};
+use rialto_client::subscriber::{FeedCounters, OtherVenue, PathLimit};
 use rialto_node::text::grouped;
 use std::fmt::Write as _;
 use std::io;
@@ -38,6 +38,7 @@ pub(super) struct Outcome {
     pub(super) traded: Option<(u64, u64)>,
     /// Packets that this host threw away because its receive buffer was full.
     pub(super) overflowed: u64,
+    pub(super) path_limit: Option<PathLimit>,
     /// Messages of the snapshot that it began with, and the feed's first one behind it.
     pub(super) snapshot: Option<(u64, u64)>,
 }
@@ -82,6 +83,7 @@ impl Outcome {
             "traded_shares": self.traded.map(|(shares, _)| shares),
             "busts": self.traded.map(|(_, busts)| busts),
             "receive_buffer_drops": self.overflowed,
+            "path_packet_bytes": self.path_limit.map(|limit| limit.packet_bytes),
             "snapshot": self.snapshot.map(|(messages, next)| serde_json::json!({
                 "messages": messages,
                 "next": next,
@@ -166,6 +168,9 @@ impl Outcome {
         }
         if self.overflowed > 0 {
             let _ = write!(text, "\n{}", overflow(self.overflowed));
+        }
+        if let Some(limit) = self.path_limit {
+            let _ = write!(text, "\n{limit}");
         }
         if let Some(digest) = self.digest {
             let orders = grouped(self.open_orders as u64);

@@ -58,8 +58,8 @@ impl Display for Standing {
             Standing::NeverHeardFor(seconds) => write!(
                 f,
                 "NOTHING RECEIVED for {seconds} s: no packet of this feed has arrived. Check that \
-                 the venue is running, that --interface is right, and that its multicast groups \
-                 reach this host (docs/feed.md, Silence)"
+                 the venue is running, that --interface and any --source are right, and that its \
+                 multicast groups reach this host (docs/feed.md, Silence)"
             ),
             Standing::Silent { since, seconds } => write!(
                 f,

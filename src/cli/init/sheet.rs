@@ -62,6 +62,7 @@ pub fn of(
         ("feed_b", config.feed.b.to_string()),
         ("repair", list(repair.unwrap_or(vec![config.feed.repair_address()]))),
     ];
+    lines.extend(crate::cli::feed::sources::of_sheet(config).map(|list| ("sources", list)));
     lines.extend(
         config.required_macs.of(&session.spec.user).then(|| ("packet_mac", "required".into())),
     );

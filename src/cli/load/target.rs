@@ -13,11 +13,11 @@ use rialto_control::practice;
 use rialto_exchange::genesis::Genesis;
 use rialto_load::Driver;
 use rialto_load::flow::SymbolFlow;
-use rialto_net::facing;
 use rialto_net::xdp::ClientPorts;
+use rialto_net::{UdpPort, facing};
 use rialto_node::text::grouped;
 use rialto_store::{DayView, FileStorage, newest_days};
-use std::net::{Ipv4Addr, SocketAddrV4};
+use std::net::SocketAddrV4;
 
 /// Sessions that are chosen at most: as many ports as AF_XDP takes.
 const SESSIONS_MAX: usize = 16;
@@ -38,9 +38,8 @@ pub struct Target {
     required_macs: RequiredMacs,
     /// Lines A and B, and the repair servers.
     feed: Option<([SocketAddrV4; 2], Vec<SocketAddrV4>)>,
-    /// Where each line is joined, if not on the interface of the orders.
-    lines: [Option<Ipv4Addr>; 2],
-    repair_rate: Option<u64>,
+    /// The configuration, if the addresses come from it.
+    venue: Option<Config>,
 }
 
 pub fn parse_symbol(text: &str) -> Result<(Symbol, Option<Price>), String> {
@@ -78,8 +77,7 @@ impl Target {
                 gateways: a.gateway.clone(),
                 required_macs: RequiredMacs::default(),
                 feed: a.group_a.zip(a.group_b).map(|groups| (groups.into(), a.request.clone())),
-                lines: a.lines.or_of(None),
-                repair_rate: None,
+                venue: None,
             });
         }
         let config = practice::load(&a.config)?;
@@ -92,7 +90,6 @@ impl Target {
         };
         let (symbols, flows) = symbols(&today(&config), &a.symbol)?.into_iter().unzip();
         let feed = (!a.no_feed).then(|| ([config.feed.a, config.feed.b], config.repair_servers()));
-        let repair_rate = Some(config.feed.repair_bytes_per_second);
         Ok(Target {
             is_practice: config.test_keys,
             symbols,
@@ -101,8 +98,7 @@ impl Target {
             gateways: config.gateways(),
             required_macs: config.required_macs.clone(),
             feed,
-            lines: a.lines.or_of(Some(&config)),
-            repair_rate,
+            venue: Some(config),
         })
     }
 
@@ -133,12 +129,13 @@ impl Target {
         errand.into_iter().for_each(|errand| driver.set_errand(errand));
         if let Some(([group_a, group_b], repair)) = self.feed.clone() {
             let addresses = FeedAddresses { group_a, group_b, interface, repair };
-            let mut feed = FeedHandler::join_lines(
-                &addresses,
-                self.lines,
-                FeedOptions { from: 0, ..FeedOptions::default() },
-            )?;
-            self.repair_rate.into_iter().for_each(|rate| feed.set_repair_rate(rate));
+            let [line_a, line_b] = a.lines.join(&addresses, self.venue.as_ref())?;
+            let request = UdpPort::bind(SocketAddrV4::new(interface, 0))?;
+            let options = FeedOptions { from: 0, ..FeedOptions::default() };
+            let mut feed = FeedHandler::new(line_a, line_b, request, addresses.repair, options);
+            if let Some(venue) = &self.venue {
+                feed.set_repair_rate(venue.feed.repair_bytes_per_second);
+            }
             driver.listen(feed);
         }
         Ok((driver, path.to_string()))

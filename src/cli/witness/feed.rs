@@ -5,7 +5,7 @@ use super::{PATIENCE_NS, QUIET_NS};
 use crate::cli::interrupt::Interrupt;
 use clap::Args;
 use rialto_base::clock::{Clock, SystemClock};
-use rialto_client::subscriber::FeedOptions;
+use rialto_client::subscriber::{FeedAddresses, FeedOptions};
 use rialto_control::config::Config;
 use rialto_net::UdpPort;
 use rialto_node::say;
@@ -100,14 +100,12 @@ pub fn run(a: Arguments, interrupt: &Interrupt) -> anyhow::Result<ExitCode> {
 fn source(a: &Arguments) -> anyhow::Result<Source> {
     let config = Config::load(&a.config)?;
     let interface = a.interface.unwrap_or(config.feed.interface);
-    let lines = a.lines.or_of(Some(&config)).map(|own| own.unwrap_or(interface));
+    let (group_a, group_b, repair) = (config.feed.a, config.feed.b, config.repair_servers());
+    let addresses = FeedAddresses { group_a, group_b, interface, repair };
+    let [line_a, line_b] = a.lines.join(&addresses, Some(&config))?;
     Ok(Source {
-        ports: [
-            UdpPort::join(config.feed.a, lines[0])?,
-            UdpPort::join(config.feed.b, lines[1])?,
-            UdpPort::bind(SocketAddrV4::new(interface, 0))?,
-        ],
-        repair_servers: config.repair_servers(),
+        ports: [line_a, line_b, UdpPort::bind(SocketAddrV4::new(interface, 0))?],
+        repair_servers: addresses.repair,
         // An exchange that recovers is silent: nothing is given up meanwhile.
         options: FeedOptions { from: a.from, give_up_ns: PATIENCE_NS, ..FeedOptions::default() },
         loss_ppm: a.loss_ppm,
