@@ -6,6 +6,7 @@ mod bugs;
 mod admin;
 mod audit;
 mod backup;
+mod bandwidth;
 mod capture;
 mod cluster;
 mod config;
@@ -66,6 +67,7 @@ enum Command {
     Replay(replay::Arguments),
     Log(log::Arguments),
     Minutes(minutes::Arguments),
+    Bandwidth(bandwidth::Arguments),
     Days(days::Arguments),
     Backup(backup::Arguments),
     Restore(backup::restore::Arguments),
@@ -108,6 +110,7 @@ pub fn run(arguments: Arguments) -> anyhow::Result<ExitCode> {
         Command::Replay(a) => replay::run(a),
         Command::Log(a) => log::run(a),
         Command::Minutes(a) => minutes::run(a),
+        Command::Bandwidth(a) => bandwidth::run(a),
         Command::Days(a) => days::run(a),
         Command::Backup(a) => backup::run(a),
         Command::Restore(a) => backup::restore::run(a),

@@ -20,6 +20,7 @@ mod alloc;
 mod attack;
 mod audit;
 mod backpressure;
+mod bandwidth;
 mod broker;
 mod by_hand;
 mod capture;
