@@ -130,9 +130,12 @@ def bridged(count: int) -> Iterator[list[Host]]:
         yield hosts
 
 
-def bridge_port(number: int) -> Host:
-    """The other end of the cable of host `number` of `bridged`, from 1: the first place outside of that host."""
-    return Host("0.0.0.0", f"port{number}", _namespace("bridge"))
+def bridge_port(number: int, network: int | None = None) -> Host:
+    """The other end of the cable of host `number` of `bridged`, from 1: the first place outside of that host.
+
+    With `network`, the same on that `another_bridge`.
+    """
+    return Host("0.0.0.0", f"port{number}", _namespace("bridge" if network is None else f"bridge{network}"))
 
 
 def another_pair(number: int, a: Host, b: Host) -> list[Host]:
