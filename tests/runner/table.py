@@ -261,6 +261,8 @@ GROUPS = {
               programs=BENCH, release=True, root=True),
         Suite("lines", "orders and lines A and B on three networks, also in a cluster; a line is down, missing, removed or slow, and no repair is needed",
               "pytest tests/suites/test_lines.py -s", ALONE, 70, debian="nftables", root=True),
+        Suite("links", "on a slow link each line is complete without repair, also after kill -9 and a failover, and no report is early; 200 hosts share repair; the keys for rate, packet size and repair",
+              "pytest tests/suites/test_links.py", seconds=180, root=True),
         Suite("fair", "in a capture of 100,000 orders (--long: 10 million) nothing private is before its public message: each protocol, path and layout, and a cluster",
               "pytest tests/suites/test_fair.py -s", ALONE, 150, programs=SERVICES, debian="tcpdump", root=True),
         Suite("subscribers", "1,000 subscribers, 50 of them in repair, while orders are answered",
