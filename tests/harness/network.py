@@ -52,6 +52,8 @@ class Host:
                 assert ctypes.CDLL(None).setns(namespace.fileno(), CLONE_NEWNET) == 0, "setns"
             return work()
 
+        if not self.namespace:
+            return work()
         # Only this thread enters the namespace, and it ends here.
         with ThreadPoolExecutor(1) as thread:
             return thread.submit(inside).result()
