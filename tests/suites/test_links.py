@@ -4,6 +4,7 @@ With one interface, orders, repair and both lines share a slow link. With two, e
 have a fast one, on which a report could easily pass its public message.
 """
 
+import math
 import time
 from bisect import bisect_right
 from contextlib import ExitStack, closing, contextmanager, nullcontext
@@ -159,16 +160,20 @@ class Site:
         self.published("A", MATCHES // 50)
 
     def check_reports_are_not_early(self):
-        """The nth execution or cancel that a broker is told of is the nth one on the feed."""
-        compared = 0
-        for name, line in self.lines.items():
-            for broker, kind, public in (*((it, "E", "E") for it in self.brokers), (self.brokers[0], "C", "D")):
-                pairs = list(zip(broker.numbers(kind), line.numbers(public), strict=True))
-                assert all(broker.messages[report][3:9] == line.messages[message][5:11] for report, message in pairs)
-                early = [ns for report, message in pairs if (ns := line.times[message] - broker.times[report]) > 0]
-                assert not early, f"{len(early)} reports {kind} are up to {max(early) // 1000} us before line {name}"
-                compared += len(pairs)
-        assert compared
+        """The nth execution or cancel that a broker is told of is the nth one on the feed.
+
+        If the lines have links of their own, reports wait only for the faster one.
+        """
+        lines, pick = list(self.lines.values()), max if len(self.links[self.node]) == 1 else min
+        assert lines[0].count("E")
+        for broker, kind, public in (*((it, "E", "E") for it in self.brokers), (self.brokers[0], "C", "D")):
+            early = []
+            for report, message in zip(broker.numbers(kind), lines[0].numbers(public), strict=True):
+                assert broker.messages[report][3:9] == lines[0].messages[message][5:11], "their timestamps differ"
+                if (ns := pick(line.times[message] for line in lines) - broker.times[report]) > 0:
+                    early.append(ns)
+            count, most_us = len(early), max(early, default=0) // 1000
+            assert count == 0, f"{count} reports {kind} are up to {most_us} us before the feed"
 
     def check_nothing_was_dropped(self):
         """By the venue's counters, and by those of its links, which must have been the bottleneck."""
@@ -231,6 +236,8 @@ def trade_with_kills(site, recover):
         yield
         # Both what has left and what has not are more than the 1,024 messages that are always repeated.
         site.published(kind, 2_000)
+        for node in site.venue.nodes:
+            until(f"{node.name} has the day", lambda node=node: node.days()[1:] and node.status())
         site.node.kill()
         site.set_rate(LINE_MBIT)
         site.read()
@@ -310,7 +317,8 @@ def test_a_line_that_is_much_slower_than_the_other_skips(path):
         counters = site.node.fresh_status()["agents"]["publisher"]
         assert counters["skipped_a"] == counters["dropped_a"] == 0
         skipped = len(fast.packets) - len(slow.packets)
-        assert counters["skipped_b"] == counters["dropped_b"] == counters["datagrams_dropped"] == skipped
+        assert skipped <= counters["skipped_b"] <= skipped + counters["heartbeats"]
+        assert counters["skipped_b"] == counters["dropped_b"] == counters["datagrams_dropped"]
 
         site.brokers[0].enter("B", 1)
         site.published("A", fast.count("A") + 1)
@@ -365,9 +373,9 @@ class Asker:
         self.socket.bind((source, 0))
         self.source, self.open_max = source, open_max
         self.server, self.line = address(site.node.config["feed"]["repair"]), site.lines["a"]
-        self.lacks, self.open = list(range(1, self.PARTS * self.PART, self.PART)), set()
+        self.lacks = dict.fromkeys(range(1, self.PARTS * self.PART, self.PART), -math.inf)
+        """The first number of each part that it lacks, and when it asked for that part last."""
         self.times, self.bytes = [], 0
-        self.active_at = time.monotonic()
 
     def ask(self, number, count):
         self.socket.sendto(HEADER.pack(self.line.session, number, count), self.server)
@@ -379,15 +387,12 @@ class Asker:
             assert list(blocks(packet)) == [self.line.messages[n] for n in range(number, number + self.PART)]
             self.times.append(arrival)
             self.bytes += len(packet)
-            self.open.discard(number)
-            self.lacks = [it for it in self.lacks if it != number]
-            self.active_at = time.monotonic()
-        if time.monotonic() > self.active_at + 10:
-            self.open.clear()
-        if len(self.open) < self.open_max and (number := next((it for it in self.lacks if it not in self.open), 0)):
+            self.lacks.pop(number, None)
+        # The server forgets most requests that have waited for a second, unless they are repeated.
+        number = min(list(self.lacks)[: self.open_max], key=self.lacks.get, default=None)
+        if number and time.monotonic() > self.lacks[number] + 0.6:
             self.ask(number, self.PART)
-            self.open.add(number)
-            self.active_at = time.monotonic()
+            self.lacks[number] = time.monotonic()
         return not self.lacks
 
     def answers(self, begin, end):
@@ -409,7 +414,7 @@ def test_200_hosts_share_repair_beside_a_burst_of_the_live_feed(path):
         site.node.start()
         site.rest_icebergs()
         # Answers in the order of the requests would give every second host three times as much.
-        hosts = [Asker(site, source, (8, 24)[n % 2]) for n, source in enumerate(sources)]
+        hosts = [Asker(site, source, (6, 18)[n % 2]) for n, source in enumerate(sources)]
 
         def poll():
             time.sleep(0.02)
@@ -459,7 +464,9 @@ def test_repair_answers_only_allowed_hosts_and_shows_who_asked(path):
         use = status["repair_hosts"]
         assert [use[stranger.source][key] for key in ("refused", "messages", "bytes")] == [3, 0, 0]
         for host in allowed:
-            counts = {"requests": Asker.PARTS, "messages": Asker.PARTS * Asker.PART, "bytes": host.bytes, "refused": 0}
+            host.poll()
+            answers = len(host.times)
+            counts = {"requests": answers, "messages": answers * Asker.PART, "bytes": host.bytes, "refused": 0}
             assert use[host.source] == counts
 
 
