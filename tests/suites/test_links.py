@@ -101,7 +101,8 @@ class Site:
             link.set_rate(line_mbit * 2 / len(links))
 
     def carry_over(self, yesterday):
-        run("cp", "-a", yesterday, self.node.data_directory())
+        for node in self.venue.nodes:
+            run("cp", "-a", yesterday, node.data_directory())
 
     def log_in(self):
         """Returns the buyer and the seller."""
@@ -237,7 +238,7 @@ def trade_with_kills(site, recover):
         # Both what has left and what has not are more than the 1,024 messages that are always repeated.
         site.published(kind, 2_000)
         for node in site.venue.nodes:
-            until(f"{node.name} has the day", lambda node=node: node.days()[1:] and node.status())
+            node.ready()
         site.node.kill()
         site.set_rate(LINE_MBIT)
         site.read()
@@ -278,7 +279,7 @@ def test_bursts_are_complete_across_a_failover(yesterday, path, interfaces):
             site.node = cluster[cluster.leader()]
             for broker in site.brokers:
                 broker.gateway = address(site.node.config["gateway"]["listen"])
-            old.start()
+            old.start(wait=False)
 
         trade_with_kills(site, promote)
 
