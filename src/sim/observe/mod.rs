@@ -502,7 +502,8 @@ impl Observer for Observers {
         }
         if when == When::End {
             formula::judge(faults);
-            for days in self.days.windows(2) {
+            // On a day between them that was given up, an operator may have removed a reference price.
+            for days in self.days.windows(2).filter(|days| days[1].after.is_none()) {
                 if let Err((rule, what)) = days[1].ledger.public.follows(&days[0].ledger.public) {
                     faults.add(rule, what);
                 }
