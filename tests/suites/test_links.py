@@ -18,6 +18,8 @@ from harness.network import another_bridge, bridge_port, bridged
 CARRIED, MATCHES = 100_000, 50_000
 LINE_MBIT = 15
 """For each line. The opening then takes 2 s, and a lag that allows only cancels has 5 s."""
+FAST_MBIT = 1_000
+"""For a link that is no bottleneck. Without a rate it would have a queue of only 32 frames."""
 FRAMING_BYTES = 66
 ONLY_CANCELS = 0x0022
 PATHS = ["udp", "af_xdp"]
@@ -198,8 +200,7 @@ def one_machine(venue_settings, interfaces=1, line_mbit=LINE_MBIT):
     with bridged(2) as (inside, clients), Venue() as venue, ExitStack() as undo:
         config.place(venue.add(venue_settings, inside).config, inside, clients)
         site = Site(venue, clients, interfaces, undo)
-        if line_mbit:
-            site.set_rate(line_mbit)
+        site.set_rate(line_mbit)
         yield site
 
 
@@ -450,7 +451,7 @@ def test_200_hosts_share_repair_beside_a_burst_of_the_live_feed(path):
 @BOTH_PATHS
 def test_repair_answers_only_allowed_hosts_and_shows_who_asked(path):
     allow = ["10.79.1.10", "10.79.1.16/28"]
-    with one_machine(settings(path, allow=allow), line_mbit=None) as site:
+    with one_machine(settings(path, allow=allow), line_mbit=FAST_MBIT) as site:
         *allowed, stranger = (Asker(site, it, 4) for it in add_addresses(site.clients, [10, 31, 32]))
         site.node.start()
         site.rest_icebergs()
@@ -476,7 +477,7 @@ def test_the_keys_bound_the_rate_of_each_line_and_the_size_of_each_packet(path):
     rate, size = 1_000_000, 600
     venue = settings(path, line_bytes_per_second=rate)
     venue["network"]["packet_bytes"] = size
-    with one_machine(venue, line_mbit=None) as site:
+    with one_machine(venue, line_mbit=FAST_MBIT) as site:
         site.node.start()
         site.rest_icebergs()
         begin = time.time_ns()
