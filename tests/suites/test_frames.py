@@ -10,6 +10,7 @@ COUNT, SEED and RATE in the environment replace the values here.
 import json
 import math
 import re
+import signal
 
 from harness import LONG, Witnesses, config, program, remote_venue, setting, until
 
@@ -73,13 +74,15 @@ def test_mutated_frames_raise_alarms_and_change_no_session():
         plain = Witnesses(venue, venue.clients, ["BRK002", "BRK003"])
         plain.subscriber("SUB1")
         with_mac.brokers(1, RATE // 2, 1, "--mac")
-        plain.brokers(1, RATE // 2, 2)
+        (plain_brokers,) = plain.brokers(1, RATE // 2, 2)
 
         def attack_is_over():
             assert node.process.alive(), "the exchange has ended"
             return "the attack is over" in attacker.output() or not attacker.alive()
 
         until("the attack is over", attack_is_over, seconds=math.inf)  # COUNT can ask for any length
+        # Both stop sending at once. Otherwise one would trade with the orders of brokers that have ended.
+        plain_brokers.signal(signal.SIGTERM)
         with_mac.stop()
         plain.stop()
         quiet.touch()
