@@ -214,7 +214,8 @@ def test_nodes_elect_a_leader_while_they_read_their_tables_and_then_take_an_edit
 
 def test_a_waiting_cluster_begins_no_day_while_a_table_has_an_error():
     with Venue() as venue:
-        options = "--hours", "09:30-16:00", "--zone", "Europe/London", "--nodes", "127.0.0.1,127.0.0.2,127.0.0.3"
+        # The opening call begins with the day, so an order is accepted at once.
+        options = "--hours", "08:05-16:00", "--zone", "Europe/London", "--nodes", "127.0.0.1,127.0.0.2,127.0.0.3"
         v = Founded(venue, *write_tables(venue.directory, 200), *options)
         for file in v.files:
             file.write_text(file.read_text().replace("[venue]\n", '[venue]\nbegin = "08:00"\n'))
