@@ -38,7 +38,7 @@ PLANTED = (
 OVERSIGHT = PLANTED.replace("cargo build", "cargo test -p rialto-exchange --lib") + " oversight::finds_each_planted_bug"
 MODEL = "cargo build -p rialto-model --profile model"
 # These show within a few seeds, so the build is not optimised. Of one machine: in core, snapshot, store, gateway and feed.
-SOME_BUGS = "SkipDedupe ForgetHold NoSync AppliedTooFar FeedChangesAtRestart ReportBeforeFeed LinkIgnored"
+SOME_BUGS = "SkipDedupe ForgetHold NoSync AppliedTooFar FeedChangesAtRestart ReportBeforeFeed"
 SOME_CLUSTER_BUGS = (
     "AppendBeforeCommit ConfirmBeforeStore ConfirmBeforeSync VoteAfterLoss ServeEarly EntryTwice HiddenOnFeed "
     "SameIncarnation OlderGeneration MarkWhileSilent"
@@ -99,7 +99,7 @@ GROUPS = {
         Suite("fresh", "2,000 new seeds of one machine and of a cluster; prints those that fail for tests/seeds.txt",
               "nice -n 19 python3 tests/sim.py fresh", BACKGROUND, 1000, long=True, random=True),
         Suite("sim_planted", "the simulator finds ten planted bugs of the cluster, and seven of one machine; a venue shows that of keys",
-              f"for bugs in '--cluster --bugs {SOME_CLUSTER_BUGS}' '--bugs {SOME_BUGS}'; do "
+              f"for bugs in '--cluster --bugs {SOME_CLUSTER_BUGS}' '--bugs {SOME_BUGS}' '--bugs LinkIgnored --first 24'; do "
               "nice -n 19 target/planted/debug/rialto sim --jobs 2 $bugs; done; "
               'RIALTO_PROGRAMS="$PWD/target/planted/debug" pytest tests/suites/test_planted.py', BACKGROUND, 100,
               programs="", build=PLANTED),
