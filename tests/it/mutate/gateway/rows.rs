@@ -25,6 +25,7 @@ pub(super) fn expect_everything(tally: &mut Tally) {
     );
     let alone = "the publisher runs before egress on the same thread: `fair` has them apart";
     tally.excuse("gateway_egress ahead_of_feed", alone);
+    tally.excuse("gateway_egress datagrams_dropped", "the network in memory takes everything");
     tally.excuse("gateway_egress expelled", "no operator acts here: `sessions` has these cases");
     let poison = "needs a command that the exchange died of twice: the guard's own tests";
     tally.excuse("gateway_ingress halted", poison);
