@@ -340,6 +340,12 @@ impl XdpPort {
     /// Takes the frames that the transmitting duty has given back.
     #[inline(never)]
     fn take_empty(&mut self) {
+        self.take_empty_inline();
+    }
+
+    /// The same for a flush, which has some after each order.
+    #[inline(always)]
+    fn take_empty_inline(&mut self) {
         let empty = &mut self.empty;
         self.lanes.empty.pop_all(|frame| {
             assert!(empty.len() < empty.capacity(), "more frames than the port has");
@@ -440,9 +446,7 @@ impl Port for XdpPort {
         if let Some(duties) = &mut self.duties {
             duties.1.duty_cycle(rialto_base::types::Nanos(0));
         }
-        if !self.lanes.empty.is_empty() {
-            self.take_empty();
-        }
+        self.take_empty_inline();
     }
 
     #[inline]

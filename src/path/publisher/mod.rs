@@ -332,7 +332,7 @@ impl<P: Port> Publisher<P> {
     }
 
     /// Releases what the host has taken. Returns the held packets that it has sent.
-    #[inline(never)]
+    #[inline(always)]
     fn release(&mut self, now: Nanos) -> usize {
         let Some(backlogs) = self.lines.backlogs_in_step(now) else {
             return self.release_part(now);
