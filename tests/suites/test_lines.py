@@ -123,7 +123,7 @@ def test_a_slow_line_raises_an_alarm(site):
     slow = "tbf", "rate", "64kbit", "burst", "2k", "limit", "2k"
     with site.trading(2_000):
         run(*host.command("tc", "qdisc", "add", "dev", host.interface, "root", *slow))
-        site.node.process.expect("ERROR line B of the feed loses packets")
+        site.node.process.expect("ERROR line B of the feed skips packets")
     assert site.node.status()["agents"]["publisher"]["dropped_a"] == 0
 
 
