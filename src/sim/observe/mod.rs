@@ -98,6 +98,8 @@ pub struct Faults {
     still: Vec<(Nanos, Nanos, Option<Vec<&'static str>>)>,
     /// These agents of the exchange stood still, `None` = all, without the time to work off what waited.
     asleep: Vec<(Nanos, Nanos, Option<Vec<&'static str>>)>,
+    /// The link had a long queue: from, until.
+    link_busy: Vec<(Nanos, Nanos)>,
     /// The exchange is down.
     down_since: Option<Nanos>,
 }
@@ -141,6 +143,11 @@ impl Faults {
         let meets = |&(begin, end, _): &(Nanos, Nanos, _)| begin <= until && from <= end;
         self.down_since.is_some_and(|since| since <= until)
             || self.still.iter().any(|still| meets(still) && its(&still.2))
+    }
+
+    /// True when the link had a long queue at a time between `from` and `until`.
+    fn link_was_busy(&self, from: Nanos, until: Nanos) -> bool {
+        self.link_busy.iter().any(|&(begin, end)| begin <= until && from <= end)
     }
 
     /// When nobody could be heard for long, begun before `time`; the last first.
@@ -356,6 +363,10 @@ impl Observer for Observers {
             Happening::Behind { ns } => {
                 self.faults.is_behind(now, now.plus(*ns).plus(AFTER_FREEZE_NS))
             }
+            Happening::LinkBusy { ns } => match self.faults.link_busy.last_mut() {
+                Some((_, end)) if now <= *end => *end = now.plus(*ns).max(*end),
+                _ => self.faults.link_busy.push((now, now.plus(*ns))),
+            },
             Happening::Unread { since } => {
                 if now.since(*since) >= AWAY_NS {
                     self.faults.deaf.push(Deaf { from: *since, until: now, others: true });

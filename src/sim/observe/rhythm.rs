@@ -149,7 +149,8 @@ impl Rhythm {
             Some(agent) => faults.stood_still(agent, due, now),
             None => faults.excused(due, now),
         };
-        if !excused {
+        // A stream whose packets still wait for the link is not silent.
+        if !excused && !faults.link_was_busy(due, now) {
             let (late, stage) = (now.since(due) / 1_000, self.stage);
             let what =
                 format!("{who}: deadline {stage} passed {late} us ago, last {}", self.last.0);

@@ -12,6 +12,9 @@ const BEHIND_NS: u64 = 2 * MS;
 /// So is a link that is not free for so long. The observers allow three times as much.
 const LINK_BEHIND_NS: u64 = 20 * MS;
 
+/// A queue of this length can hold a sender's whole window for as long as a heartbeat may be late.
+const LINK_BUSY_NS: u64 = 4 * MS;
+
 /// The speed that a machine has now, and its next pause.
 pub(super) struct Slowness {
     pub speed: Speed,
@@ -70,6 +73,8 @@ impl Machine<'_> {
             self.slowness.link_free_at = self.now;
         } else if self.now + ns - self.slowness.link_free_at >= LINK_BEHIND_NS {
             self.tell(Happening::Behind { ns });
+        } else if ns >= LINK_BUSY_NS {
+            self.tell(Happening::LinkBusy { ns });
         }
         let config = &self.config;
         let members = config.cluster.iter().map(|cluster| cluster.own());
