@@ -380,9 +380,12 @@ impl<P: Port> Publisher<P> {
 
     /// Returns the lag of the faster line, ms.
     fn measure_lag(&mut self, now: Nanos) -> u64 {
-        let committed = self.log.control().map(|page| page.committed(LogIndex::Event).seq);
-        let lag_ms = match committed.filter(|_| !self.is_silent) {
-            Some(committed) => self.lag.look(committed, self.progress.left(), now),
+        let lag_ms = match self.log.control().filter(|_| !self.is_silent) {
+            Some(page) => {
+                // While a packet is on its way, `progress` may know only an older place than the mark does.
+                let left = self.progress.left().max(page.published().unwrap_or_default());
+                self.lag.look(page.committed(LogIndex::Event).seq, left, now)
+            }
             None => {
                 self.lag.forget();
                 0
