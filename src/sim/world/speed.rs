@@ -80,10 +80,13 @@ impl Machine<'_> {
         let members = config.cluster.iter().map(|cluster| cluster.own());
         let others = members.flat_map(|own| [own.raft, own.peer]);
         let others = Vec::from_iter(others.chain(config.admin.as_ref().map(|admin| admin.listen)));
+        let gateway = config.gateway.listen;
         let drops = self.network.take_uplink_drops(config.feed.interface);
         for &(from, count) in drops.iter().filter(|(from, _)| !others.contains(from)) {
-            if from == config.gateway.listen {
+            if from == gateway {
                 self.counts.reports_dropped += count;
+                // The observers have not seen these answers, and their peers must ask again.
+                self.tell(Happening::Behind { ns });
             } else {
                 self.violate("the venue dropped its own packets", format!("{count} from {from}"));
             }
