@@ -91,6 +91,19 @@ def test_soup_has_the_reports_of_udp_from_any_number_on(node):
     assert [body[8:] for _, body in witness.records("ALFASB", b"R")] == soup.reports
 
 
+def test_a_login_waits_for_the_reports_that_a_faster_host_has_sent(node):
+    fix, soup = start(node)
+    copy = Soup("ALFADC").log_in()
+    copy.close()
+    copy.first = 3
+    copy.connect()
+    copy._log_in()
+    trade(fix, soup, "first")
+    trade(fix, soup, "second")
+    copy.wait("the second match", lambda: len(copy.reports) >= 2)
+    assert (copy.first, len(copy.reports)) == (3, 2)
+
+
 def test_a_drop_copy_follows_a_replace_that_changes_only_the_id(node):
     fix, soup = start(node)
     fix.ask("D", "old", order("B", 10, 1000))

@@ -26,6 +26,8 @@ pub const NEVER: Nanos = Nanos(u64::MAX);
 /// How long a new client waits for the one before it to go, and for all else.
 const OCCUPIED_NS: u64 = SECOND;
 const LOGIN_NS: u64 = 5 * SECOND;
+/// How long a login waits for reports that another host has sent already. The rest of [`LOGIN_NS`] is for the exchange's answer.
+const LAG_NS: u64 = 3 * SECOND;
 /// How long it is tried to log off. It is longer than a failover takes.
 const LEAVING_NS: u64 = 10 * SECOND;
 
@@ -363,6 +365,11 @@ impl Seat {
         false
     }
 
+    /// True when a client continues today's session beyond the reports that this host has. It got them from a host that was ahead.
+    fn lacks_reports_of(&self, hello: &Hello) -> bool {
+        matches!(hello, Hello::Soup(login) if !login.session.is_blank() && login.sequence > self.reports.last() + 1)
+    }
+
     /// False: not yet.
     fn may_begin(
         &mut self,
@@ -387,6 +394,8 @@ impl Seat {
             && login.session != name
         {
             return Err(Refusal::unavailable(format!("today's session is {name}")));
+        } else if waited < LAG_NS && self.lacks_reports_of(&arrival.hello) {
+            return Ok(false);
         }
         let Some(user) = self.login.session else {
             let unknown = || Refusal::unauthorised(format!("the exchange has no firm {firm}"));
