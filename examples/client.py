@@ -67,6 +67,11 @@ REJECTED = {
     0x0026: "price is outside the symbol's band",
     0x0028: "the venue is overloaded, and the order would be late; try again",
     0x0029: "too many messages per second; slow down",
+    0x00A1: "no room for more open orders: the firm has its share, or the table is full",
+    0x00A2: "no room for more lasting orders: the firm has its share, or the table is full",
+    0x00A3: "no room for more stops in this symbol: the firm has its share, or the table is full",
+    0x00A4: "no room for more far prices in this symbol: the firm has its share, or the table is full",
+    0x00A5: "too many mass cancels of the firm are waiting; try again",
 }
 OTHER_CAUSES = {
     0x0007: "the symbol's auction is making its matches",

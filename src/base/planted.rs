@@ -125,6 +125,7 @@ bugs! {
         SelfMatchSetsPrice: "rules: a match that prevention would stop sets the price of record",
         StepCountsStops: "rules: a step counts stops, however many matches they make",
         StopOutsideBand: "rules: a triggered stop rests outside the day's band",
+        FirmTakesAll: "rules: with fair use, one firm still fills a table",
         TrustsKeys: "keys: a replaced key works again when the configuration brings it back",
     }
 }

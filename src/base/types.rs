@@ -328,6 +328,17 @@ impl RejectCode {
     pub const SHORT_TEST: RejectCode = RejectCode(0x0023);
     /// The venue is overloaded, and refuses orders that would be executed late. The standard's name: symbol message rate.
     pub const OVERLOADED: RejectCode = RejectCode(0x0028);
+    /// The firm gets no place in the table of open orders. This and the next four are rialto's own. A day without
+    /// `capacity.fair_use` has [`RejectReason::ProcessingError`] for all five.
+    pub const ORDERS_FULL: RejectCode = RejectCode(0x00A1);
+    /// The firm gets no place for an order that lasts several days.
+    pub const LASTING_FULL: RejectCode = RejectCode(0x00A2);
+    /// The firm gets no place for a stop in this symbol.
+    pub const STOPS_FULL: RejectCode = RejectCode(0x00A3);
+    /// The firm gets no further price page in this symbol.
+    pub const PAGES_FULL: RejectCode = RejectCode(0x00A4);
+    /// The firm gets no place for a mass cancel that would have to wait.
+    pub const MASS_CANCELS_FULL: RejectCode = RejectCode(0x00A5);
 }
 
 impl From<RejectReason> for RejectCode {

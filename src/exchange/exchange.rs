@@ -23,6 +23,7 @@ use crate::orders::order_index::OrderIndex;
 use crate::orders::session::{CANCEL_ON_DISCONNECT, Sessions};
 use crate::orders::sweep_queue::Sweeps;
 use crate::orders::{agenda, mass, order_manager, steps, sweep};
+use crate::places::Sharing;
 use crate::state::due::Due;
 use crate::state::market::{Day, LAPSED, Market, Stage};
 use crate::state::output::{Numbers, Output};
@@ -95,6 +96,8 @@ impl Exchange {
             index: OrderIndex::new(genesis.sessions_max(), orders_max, genesis.hash_seed),
             orders_sum: 0,
             orders_max,
+            sharing: Sharing::FirstCome,
+            orders_open_below: orders_max,
             journal: Journal::of(genesis),
             sweeps: Sweeps::new(),
             unwinding: Unwinding::new(genesis),
@@ -109,7 +112,7 @@ impl Exchange {
         };
         state.agenda.busy.reserve_exact(genesis.symbols_max());
         genesis.symbols.iter().for_each(|_| state.add_symbol());
-        bind_prevention(&mut state, stored);
+        follow_annex(&mut state, stored);
         let mut sessions = Sessions::new(&genesis.sessions, genesis.sessions_max());
         for slot in (0..genesis.accounts.len() as u16).map(AccountSlot) {
             controls::refresh(&mut state, &mut sessions, Place::Account(slot));
@@ -200,7 +203,7 @@ impl Exchange {
             (Day::Before, Command::Genesis(bytes)) => {
                 if *genesis_read == 0 {
                     genesis.take_history_of(bytes);
-                    bind_prevention(state, genesis);
+                    follow_annex(state, genesis);
                 }
                 let rest = &genesis.bytes()[*genesis_read..];
                 assert!(!bytes.is_empty() && rest.starts_with(bytes), "Genesis of another day");
@@ -431,7 +434,10 @@ impl Exchange {
     }
 }
 
-fn bind_prevention(state: &mut State, stored: &StoredGenesis) {
+/// Takes over the rules for which the values of Genesis have no field.
+fn follow_annex(state: &mut State, stored: &StoredGenesis) {
+    state.sharing = Sharing::of(stored.has_fair_use());
+    state.orders_open_below = state.sharing.open_below(state.orders_max);
     stored.binding_prevention().iter().for_each(|&firm| state.wallet.bind_prevention(firm));
 }
 
@@ -601,9 +607,9 @@ fn request<S: EventSink>(
         }
         MessageBody::MassCancel(m) => sweep::of_session(state, out, slot, m),
         MessageBody::SwitchEntry(m) if refused.is_none() || m.enable == 0 => {
-            controls::switch_entry(state, out, slot, m)
+            controls::switch_entry(state, out, slot, m).map_err(RejectCode::from)
         }
-        _ => Err(RejectReason::PortRate),
+        _ => Err(RejectReason::PortRate.into()),
     };
     if let Err(reason) = done {
         order_manager::reject_other(out, slot, (urn, ClOrdId::BLANK), reason, true);

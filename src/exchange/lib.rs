@@ -7,6 +7,7 @@
 //! | folder | subject |
 //! |---|---|
 //! | `exchange.rs`, `command.rs`, `event/` | `apply`, and what goes in and comes out |
+//! | `places.rs`, `census.rs` | the tables that all firms share: who gets a place, and how full they are |
 //! | `orders/` | sessions, risk checks, the order manager, work in steps |
 //! | `book/` | the order books, and matching |
 //! | `money/` | the wallet and fees |
@@ -33,6 +34,9 @@ pub mod layout;
 pub mod exchange;
 pub mod command;
 pub mod event;
+#[cfg_attr(not(clippy), doc(hidden))]
+pub mod places;
+mod census;
 
 mod orders;
 mod book;
@@ -53,6 +57,8 @@ mod tests;
 
 pub use act::roster;
 pub use book::{arena, matching, order_book, ticks};
+#[doc(hidden)]
+pub use census::Census;
 pub use day::{closing, genesis, rules};
 pub use exchange::Exchange;
 pub use money::fees;

@@ -4,15 +4,16 @@
 //! exchange works: the naive model follows the same rules as the core, and so cannot find a rule that is wrong.
 //!
 //! This file has the checks that days keep from core version 4 on. Those of version 5 are in its modules: `orders` for single orders
-//! and commands, `prices` for all that follows from a price, and `ranges` for ranges of busts.
+//! and commands, `prices` for all that follows from a price, and `ranges` for ranges of busts. `places` is for days with fair use.
 
 mod orders;
+mod places;
 mod prices;
 mod ranges;
 
 use crate::act::Deed;
 use crate::act::roster::{Place, Roster};
-use crate::day::genesis::Genesis;
+use crate::day::genesis::{Genesis, StoredGenesis};
 use crate::event::{Conditioned, Event, EventBody, Executed, Rejected};
 use rialto_base::types::*;
 use std::collections::{BTreeMap, BTreeSet};
@@ -58,6 +59,8 @@ pub enum Breach {
     LongStep,
     /// An order that enters the book outside the day's band.
     RestsOutside,
+    /// With fair use: an order rests although its firm held more places than were free, or a firm that held no more is refused.
+    UnfairUse,
 }
 
 impl Breach {
@@ -80,6 +83,7 @@ impl Breach {
             Breach::SelfMatch => "one firm moves the market alone",
             Breach::LongStep => "a command does more than its steps allow",
             Breach::RestsOutside => "an order enters the book outside the day's band",
+            Breach::UnfairUse => "a firm gets more or less than its part of a shared table",
         }
     }
 }
@@ -165,6 +169,7 @@ impl Watched {
 pub struct Oversight {
     roster: Roster,
     newer: Option<Newer>,
+    places: Option<places::Places>,
     symbols: BTreeMap<Locate, Watched>,
     orders: BTreeMap<OrderRef, Order>,
     conditioned: Option<Conditioned>,
@@ -186,7 +191,13 @@ impl Oversight {
         Oversight { newer: strict.newer.filter(|_| genesis.core_version >= 5), ..strict }
     }
 
-    /// The same with all checks, whatever the day's version.
+    /// The same with the rules that only a stored Genesis has.
+    pub fn of_day(stored: &StoredGenesis) -> Oversight {
+        let places = stored.has_fair_use().then(|| places::Places::new(stored.genesis()));
+        Oversight { places, ..Oversight::new(stored.genesis()) }
+    }
+
+    /// As [`Oversight::new`], with the checks of core version 5 whatever the day's version.
     pub fn strict(genesis: &Genesis) -> Oversight {
         let holdings = (0..).zip(&genesis.accounts).flat_map(|(slot, account)| {
             let holding = move |&(locate, shares)| ((AccountSlot(slot), locate), shares as i64);
@@ -199,6 +210,7 @@ impl Oversight {
                 prices: prices::Prices::new(genesis),
                 ranges: ranges::Ranges::new(genesis),
             }),
+            places: None,
             symbols: BTreeMap::new(),
             orders: BTreeMap::new(),
             conditioned: None,
@@ -231,6 +243,7 @@ impl Oversight {
     /// The next event, of a command with this time.
     pub fn on_event(&mut self, event: &Event, time: Nanos) -> Result<(), Breach> {
         self.watch(event, time)?;
+        self.places.as_mut().map_or(Ok(()), |places| places.on_event(event, &self.roster))?;
         self.newer.as_mut().map_or(Ok(()), |newer| newer.on_event(event, &self.roster))
     }
 
@@ -290,6 +303,7 @@ impl Oversight {
         let is_busted =
             |(&locate, it): (&Locate, &Watched)| self.busted.contains(&(locate, it.source.0));
         ensure(self.busted.is_empty() || !self.symbols.iter().any(is_busted), Breach::BustedPrice)?;
+        self.places.as_mut().map_or(Ok(()), places::Places::end_command)?;
         let Some(Newer { orders, prices, .. }) = &mut self.newer else { return Ok(()) };
         orders.end_command(&self.roster).and(prices.end_command(&self.roster))
     }

@@ -12,9 +12,9 @@ use rialto_base::agent::{Agent, HOUSEKEEPING_INTERVAL_NS};
 use rialto_base::counters::counters;
 use rialto_base::limits::{Bound, Limit};
 use rialto_base::types::*;
-use rialto_exchange::Exchange;
 use rialto_exchange::closing::Handover;
 use rialto_exchange::command::kind;
+use rialto_exchange::{Census, Exchange};
 use rialto_replay::applier::{Applier, Coming, NoExchange, Step, Unreadable, read_genesis};
 use rialto_replay::guard::{Guard, command_checksum};
 use rialto_store::{ReadError, Reader, Record};
@@ -38,6 +38,9 @@ pub const BATCH: usize = Limit::EngineBatch.product();
 /// Time between two state hashes, for each session: every housekeeping up to 400 sessions, 0.2 s with 3,844. The hash
 /// takes up to 10 ns for each, so it holds up at most one order in 2,500. The status' count of open orders is as old.
 const HASH_SESSION_NS: u64 = 50_000;
+
+/// Time between two counts of the shared tables. One takes some tens of ns for each firm and each symbol.
+const CENSUS_NS: u64 = 1_000_000_000;
 
 /// Why the engine cannot start.
 #[derive(Debug, thiserror::Error)]
@@ -80,6 +83,9 @@ pub struct Engine {
     applying: u64,
     /// Housekeeping shows no new state hash before this.
     next_hash: Nanos,
+    census: Census,
+    /// When it was taken last.
+    counted_at: Nanos,
 }
 
 impl Engine {
@@ -148,6 +154,7 @@ impl Engine {
         outbound.set_rules(exchange.rules());
         status.set_wants_pace(exchange.wants_pace());
         let stands_before = guard.halted_before().and(guard.crash().cloned());
+        let census = Census::new(&exchange);
         let applier = Applier::new(exchange, guard.voids().clone(), stands_before);
         let (commands, counters) = (Coming::new(commands), Arc::default());
         let (applying, next_hash) = (0, Nanos(0));
@@ -162,6 +169,8 @@ impl Engine {
             guard,
             applying,
             next_hash,
+            census,
+            counted_at: Nanos(0),
         };
         engine.recover_or_die(last, make_room)?;
         Ok(engine)
@@ -352,6 +361,10 @@ impl Agent for Engine {
             self.publish_hash();
             let interval_ns = self.exchange().genesis().sessions.len() as u64 * HASH_SESSION_NS;
             self.next_hash = now.plus(interval_ns.saturating_sub(HOUSEKEEPING_INTERVAL_NS));
+        }
+        if now.since(self.counted_at) >= CENSUS_NS {
+            self.counted_at = now;
+            self.status.fills().set(self.census.take(self.applier.exchange()));
         }
     }
 }

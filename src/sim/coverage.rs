@@ -10,8 +10,8 @@ use std::fmt;
 
 /// The keys that both worlds must set: those that `rialto init` writes, and `require_mac`.
 const KEYS: &str = "venue.name venue.durability venue.zone venue.open venue.close venue.end venue.matches_max \
-    capacity.orders_max capacity.acts_max capacity.segment_mib capacity.hot_segments_max storage.pack audit.key audit.seal \
-    gateway.listen gateway.key gateway.services_key gateway.wait_max_ms gateway.require_mac \
+    capacity.orders_max capacity.fair_use capacity.acts_max capacity.segment_mib capacity.hot_segments_max \
+    storage.pack audit.key audit.seal gateway.listen gateway.key gateway.services_key gateway.wait_max_ms gateway.require_mac \
     feed.interface feed.a feed.b feed.repair feed.allow admin.listen admin.two_people admin.two_people_keys \
     orders.icebergs orders.hidden orders.stops orders.good_till orders.lasting_max \
     auctions.opening_seconds auctions.closing_seconds auctions.reopening_seconds operator.name operator.key \

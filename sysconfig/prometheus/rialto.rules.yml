@@ -130,6 +130,20 @@ groups:
           summary: The venue has refused new orders that would have waited longer than gateway.wait_max_ms
           description: >-
             Cancels pass. `rialto minutes` shows when the venue was slow, and `rialto doctor` which settings of the host are wrong.
+      - alert: RialtoTableFilling
+        expr: rialto_table_limit_ratio >= 0.75
+        labels: { severity: warning }
+        annotations:
+          summary: A table that all firms share is filling up. At 1, the firm with the most places is refused
+          description: >-
+            The operator's page and `tables` in status.json name that firm. If its program is faulty, use `rialto admin block FIRM --cancel`.
+      - alert: RialtoTableFull
+        expr: rialto_table_places{what="used"} >= ignoring (what) rialto_table_places{what="all"}
+        labels: { severity: critical }
+        annotations:
+          summary: A table that all firms share is full, so all of them are refused
+          description: >-
+            Cancel the orders of the firm that `tables` in status.json names. Set capacity.fair_use = true, or make the table larger, for the next day.
       - alert: RialtoSlow
         # Set the limit that your brokers expect. In a cluster it must be above the round trip between the voters.
         expr: rialto_inside_recent_seconds{percentile="99"} > 0.01

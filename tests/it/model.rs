@@ -6,6 +6,7 @@
 //! `RIALTO_MODEL_FIRST`, or at 0.
 
 mod day;
+mod fair_use;
 mod flow;
 mod pair;
 mod rules;

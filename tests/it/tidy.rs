@@ -109,7 +109,7 @@ const LAYERS: &[(&str, Rows)] = &[
 /// Modules of the exchange whose values stand in a day's files.
 const DATA: &[&str] = &[
     "command", "event", "genesis", "closing", "rules", "ticks", "act", "roster", "fees",
-    "identity", "layout",
+    "identity", "layout", "places",
 ];
 
 /// Code that needs only the exchange's [`DATA`], although its crate can name all of the exchange.

@@ -35,7 +35,7 @@ FETCH = "cargo tree --locked -p rialto >/dev/null"
 PLANTED = (
     "CARGO_BUILD_BUILD_DIR=${CARGO_TARGET_DIR:-target} cargo build --features planted-bugs --target-dir target/planted"
 )
-OVERSIGHT = PLANTED.replace("cargo build", "cargo test -p rialto-exchange --lib") + " oversight::finds_each_planted_bug"
+OVERSIGHT = PLANTED.replace("cargo build", "cargo test -p rialto-exchange --lib") + " finds_each_planted_bug"
 MODEL = "cargo build -p rialto-model --profile model"
 # These show within a few seeds, so the build is not optimised. Of one machine: in core, snapshot, store, gateway and feed.
 SOME_BUGS = "SkipDedupe ForgetHold NoSync AppliedTooFar FeedChangesAtRestart ReportBeforeFeed"
@@ -179,7 +179,7 @@ GROUPS = {
               root=True),
         Suite("drills", "full, frozen and lost disks, two exchanges on one directory, a crashed shadow",
               "pytest tests/suites/test_drills.py", seconds=100, debian="e2fsprogs", root=True),
-        Suite("overload", "a venue that is behind refuses new orders in every protocol, and applies cancels",
+        Suite("overload", "a venue that is behind refuses new orders in every protocol, and applies cancels; a firm that fills a table or floods the gateway is named",
               "pytest tests/suites/test_overload.py", seconds=20, programs=SERVICES),
         Suite("long_day", "restarts late in a long day; a starved shadow is replaced",
               "pytest tests/suites/test_long_day.py", seconds=60),

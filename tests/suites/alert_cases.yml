@@ -64,6 +64,22 @@ tests:
       - expr: count by (instance) (ALERTS{alertstate="firing",alertname="RialtoOverloaded"})
         eval_time: 115s
         exp_samples: [{ labels: '{instance="a"}', value: 1 }]
+  - name: one firm of host a has half of the orders, host b has a full table, host c is calm
+    interval: 5s
+    input_series:
+      - { series: 'rialto_table_limit_ratio{job="rialto",instance="a",table="orders"}', values: "1x24" }
+      - { series: 'rialto_table_limit_ratio{job="rialto",instance="c",table="orders"}', values: "0.74x24" }
+      - { series: 'rialto_table_places{job="rialto",instance="a",table="orders",what="used"}', values: "501x24" }
+      - { series: 'rialto_table_places{job="rialto",instance="a",table="orders",what="all"}', values: "1000x24" }
+      - { series: 'rialto_table_places{job="rialto",instance="b",table="orders",what="used"}', values: "1000x24" }
+      - { series: 'rialto_table_places{job="rialto",instance="b",table="orders",what="all"}', values: "1000x24" }
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertstate="firing",alertname="RialtoTableFilling"})
+        eval_time: 115s
+        exp_samples: [{ labels: '{instance="a"}', value: 1 }]
+      - expr: count by (instance) (ALERTS{alertstate="firing",alertname="RialtoTableFull"})
+        eval_time: 115s
+        exp_samples: [{ labels: '{instance="b"}', value: 1 }]
   - name: brokers of host a miss the bypass, host b only resolves addresses; reports of host c and FIX of host d are early
     interval: 5s
     input_series:

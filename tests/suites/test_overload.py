@@ -1,18 +1,40 @@
-"""An overloaded venue refuses new orders, says why in every protocol, and applies every cancel (docs/incidents.md)."""
+"""An overloaded venue refuses new orders, says why in every protocol, and applies every cancel.
+
+No firm can harm the others unseen (docs/incidents.md).
+"""
 
 import json
+import runpy
+import struct
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from harness import Api, Venue, Witnesses, config, gateways, until
+from harness import REPOSITORY, Api, Venue, Witnesses, config, gateways, until
 from harness.gateways import Fix, Soup, order
 
 OVERLOADED = (0x0028).to_bytes(2)
+EXAMPLE = runpy.run_path(str(REPOSITORY / "examples/client.py"))
 ALARM = "the venue is overloaded: it has refused"
 
 
 def counted(node, name):
     return node.status()["agents"]["gateway_ingress"][name]
+
+
+def first_session(node):
+    """Logged in over UDP, with a client that sends whatever it is told."""
+    host, port = node.config["gateway"]["listen"].split(":")
+    session = node.config["session"][0]
+    client = EXAMPLE["Client"]((host, int(port)), session["user"], bytes.fromhex(session["key"]))
+    client.login()
+    return client
+
+
+def reports_until_settled(client):
+    reports = []
+    while client.unsettled or client.next_report < client.known:
+        reports += [report for _, report in client.poll()]
+    return reports
 
 
 def test_orders_that_have_waited_are_refused_in_every_protocol_and_cancels_pass():
@@ -69,6 +91,61 @@ def test_a_pause_under_load_leaves_no_order_open_and_no_message_unanswered():
         assert figures["answered"] == figures["sent"] and figures["lost"] == figures["left_open"] == 0
         assert figures["feed"]["differences"] == 0 and "most often: the venue is overloaded" in load.output()
         until("every cancel is applied", lambda: node.status()["open_orders"] == 0)
+
+
+def test_a_pause_of_the_venue_costs_a_session_below_its_rate_no_order_and_no_cancel():
+    settings = config.under_load(1, ["ALPH"])
+    settings["session"][0] |= {"rate": 1_000, "burst": 20}
+    with Venue(settings) as venue:
+        (node,) = venue.nodes
+        node.start()
+        client = first_session(node)
+        node.freeze()
+        for urn in range(1, 51):
+            for message in EXAMPLE["order"](urn, b"B", 1, "ALPH", 10_000, False), struct.pack(">cII", b"X", urn, 0):
+                client.message(message)
+                time.sleep(0.002)
+        node.thaw()
+        assert bytes(report[0] for report in reports_until_settled(client)) == b"S" + 50 * b"AC"
+
+
+def test_a_session_that_floods_the_gateway_is_named():
+    with Venue(config.under_load(2, ["ALPH"])) as venue:
+        (node,) = venue.nodes
+        node.start()
+        client = first_session(node)
+
+        def is_named():
+            for _ in range(2_000):
+                client.send(EXAMPLE["packet"](client.token, 1, b"Q"))
+            return "session BRK000 floods the gateway" in node.process.output()
+
+        until("the log names the session", is_named)
+        assert "BRK001 floods" not in node.process.output()
+
+
+def test_a_firm_that_never_cancels_is_refused_and_named_while_another_one_trades_also_after_a_crash():
+    settings = gateways.settings()
+    settings["capacity"] |= {"orders_max": 200, "fair_use": True}
+    with Venue(settings) as venue:
+        (node,) = venue.nodes
+        node.start()
+        node.services.start()
+        soup = Soup().log_in()
+        for orders, line in (80, "is filling up: 80 of 200"), (30, "ALFA, which has its share: 101 of 200"):
+            for _ in range(orders):
+                soup.enter("B", 1, 900)
+            soup.settle()
+            node.process.expect(f"the table of open orders {line}")
+        assert [report[13:15].hex() for report in soup.reports if report[:1] == b"J"] == 9 * ["00a1"]
+        report = Fix().log_in().ask("D", "one more", order("B", 1, 900))
+        assert report[150] == "8" and "no room for more open orders" in report[58]
+
+        node.kill()
+        node.start()
+        assert "accepted" in node.rialto("order", "sell", "ALPH", 1, "11.00")
+        fill = {"used": 102, "places": 200, "firm": "ALFA", "held": 101, "limit_percent": 100}
+        until("status.json has the table", lambda: node.status().get("tables", {}).get("orders") == fill)
 
 
 def test_the_audit_accepts_that_a_throttled_query_is_not_applied():

@@ -1,9 +1,12 @@
 // What needs an operator now, as sentences. The thresholds are those of sysconfig/prometheus/rialto.rules.yml.
 
+import { shares } from "../state/numbers.js";
+
 const STATUS_OLD_MS = 1000;
 const BEHIND_MS = 1000;
 const BACKLOG_PERCENT = 25;
 const DISK_HOURS = 48;
+const TABLE_PERCENT = 75;
 /** 0.01% of a day. */
 export const UNSERVED_MS = 8640;
 
@@ -13,6 +16,12 @@ export const current = (seen) => (seen.exchange === "running" && seen.status_age
 export const backlog = (status) => Math.max(status.command_log.backlog_percent, status.event_log.backlog_percent);
 
 const timeLeft = ({ full_in_hours: hours }) => ["less than an hour", "1 hour"][hours] ?? `${hours} hours`;
+
+function tableAlarm([name, { used, places, firm, held, symbol, limit_percent: percent }]) {
+  const state = used >= places ? "is full" : percent >= 100 ? `has no place for ${firm}` : "is filling up";
+  const table = `${name.replace("_", " ")}${symbol ? ` of ${symbol}` : ""}`;
+  return percent >= TABLE_PERCENT && `The table of ${table} ${state}: ${shares(used)} of ${shares(places)} are used, ${shares(held)} by ${firm}.`;
+}
 
 /** The worst first. */
 export function alarms({ seen, silent }) {
@@ -31,6 +40,7 @@ export function alarms({ seen, silent }) {
     status?.archive_waits && `The archiver cannot write: error ${status.archive_waits}.`,
     status?.hot_tier_waits && `Shared memory takes no new segment: error ${status.hot_tier_waits}.`,
     status && backlog(status) > BACKLOG_PERCENT && `${backlog(status)}% of the hot tier is not archived.`,
+    ...Object.entries(status?.tables ?? {}).map(tableAlarm),
     status?.snapshot.diverged && "The shadow computed other events than the exchange.",
     status?.agents.nic?.link_down && "The network card has no link.",
     ...Object.entries(status?.lines ?? {}).map(([name, line]) => !line.is_up && `Line ${name.toUpperCase()} of the feed is down.`),

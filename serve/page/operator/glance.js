@@ -54,7 +54,7 @@ export function Figures({ state: { seen } }) {
     ["Order to answer, 99%", recent?.samples ? micros(recent.p99) : "", "µs", recent && "no orders"],
     ["Orders per second", shares(seen.orders_per_second)],
     [`Rejected, ${period(seen)}`, shares(seen.rejected)],
-    ["Open orders", shares(status?.open_orders)],
+    ["Open orders", shares(status?.open_orders), status?.tables?.orders && `of ${shares(status.tables.orders.places)}`],
     ["Feed repairs", shares(status?.agents.retransmitter?.answered)],
     ["Archive behind", shares(status && status.command_log.written - status.command_log.archived), status && `commands, ${backlog(status)}%`],
     ["Sessions logged in", shares(status && seen.sessions?.filter((session) => session.logged_in).length), `of ${shares(seen.sessions?.length)}`],

@@ -50,8 +50,24 @@ fn single(status: &Status) -> Vec<Family> {
             .and_then(|counters| counters.get(&format!("lag_{line}_ms")));
         lags.put(&[("line", line)], lag_ms.and_then(|ms| seconds(ms * 1_000_000)));
     }
+    let mut places = Family::gauge(
+        "rialto_table_places",
+        "Places of a table that all firms share: all, those in use, and those of the firm with the most",
+    );
+    let mut limits = Family::gauge(
+        "rialto_table_limit_ratio",
+        "How near the firm with the most places of a table is to being refused; 1 = it gets none",
+    );
+    for (table, fill) in &status.tables {
+        for (what, count) in [("all", fill.places), ("used", fill.used), ("most", fill.held)] {
+            places.put(&[("table", table), ("what", what)], number(count.into()));
+        }
+        limits.put(&[("table", table)], Some(f64::from(fill.limit_percent) / 100.0));
+    }
     vec![
         mode,
+        places,
+        limits,
         lines,
         lags,
         sandbox,

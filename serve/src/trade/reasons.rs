@@ -40,6 +40,11 @@ pub fn code(reason: u16) -> &'static str {
         RejectCode::WOULD_TRADE => "post_only",
         RejectCode::SHORT_TEST => "short_test",
         RejectCode::OVERLOADED => "overloaded",
+        RejectCode::ORDERS_FULL => "orders_full",
+        RejectCode::LASTING_FULL => "lasting_orders_full",
+        RejectCode::STOPS_FULL => "stops_full",
+        RejectCode::PAGES_FULL => "price_pages_full",
+        RejectCode::MASS_CANCELS_FULL => "mass_cancels_full",
         _ => CODES.iter().find(|(known, _)| *known as u16 == reason).map_or("rejected", |of| of.1),
     }
 }
@@ -210,7 +215,7 @@ pub fn of_order(order: &Order) -> Option<String> {
     let is_by = |by: CanceledBy| order.canceled_by == by as u8;
     Some(match order.reason? {
         _ if is_by(CanceledBy::Carry) => rialto_replay::tracker::NOT_CARRIED.into(),
-        _ if is_by(CanceledBy::Capacity) => "the exchange had no room for its next peak, or for the triggered stop".into(),
+        _ if is_by(CanceledBy::Capacity) => "the exchange had no room for the rest of it, for its next peak, or for the triggered stop".into(),
         Reason::Canceled(b'D') => "the price test applies: a short sale must be a shown limit order above the best bid; without a bid or in a call, above the last price".into(),
         Reason::Canceled(letter) => {
             cancel_cause(letter, &instruct(Instructions::default(), &order.terms)).into()

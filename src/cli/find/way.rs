@@ -318,6 +318,9 @@ fn cause(canceled: &Canceled) -> String {
         Some((Carry, _)) if canceled.refused != 0 => {
             format!("because the order does not fit this day: {}", reject_text(canceled.refused))
         }
+        Some((Capacity, _)) if canceled.refused > RejectReason::ProcessingError as u16 => {
+            format!("because there was {}", reject_text(canceled.refused))
+        }
         Some((Capacity, text)) => text.to_string(),
         _ if canceled.refused != 0 => {
             format!("because its replace was refused: {}", reject_text(canceled.refused))

@@ -62,6 +62,7 @@ matches_max = 1000        # so that no single order holds up the other symbols f
 
 [capacity]
 orders_max = {orders_max}
+fair_use = true           # no firm can fill a table that all firms need
 acts_max = {acts_max}
 segment_mib = 16
 hot_segments_max = 32

@@ -181,6 +181,7 @@ pub(super) struct Rest {
     pub locality: Locality,
     pub link: LinkConfig,
     pub binding_prevention: Vec<Alpha<4>>,
+    pub fair_use: bool,
     pub names: Names,
     pub doubts: Vec<String>,
     pub is_partial: bool,
@@ -228,6 +229,7 @@ macro_rules! conversions {
                     locality: config.locality,
                     link: config.link,
                     binding_prevention: config.binding_prevention,
+                    fair_use: config.fair_use,
                     names: config.names,
                     doubts: config.doubts,
                     is_partial: config.is_partial,
@@ -246,7 +248,7 @@ macro_rules! conversions {
         impl From<Config> for open::Config {
             fn from(view: Config) -> open::Config {
                 let TradingConfig { rules, opening_seconds, closing_seconds, breakers_until, tiers } = view.trading;
-                let Tiers { tiers, rest: Rest { later, required_macs, locality, link, binding_prevention, names, doubts, is_partial }, .. } =
+                let Tiers { tiers, rest: Rest { later, required_macs, locality, link, binding_prevention, fair_use, names, doubts, is_partial }, .. } =
                     tiers;
                 let Later {
                     two_people_keys, second_key, pack, line_interfaces, line_paths, raft_path, wait_max_ms, shadow_on_leader_only,
@@ -267,6 +269,7 @@ macro_rules! conversions {
                     locality,
                     link,
                     binding_prevention,
+                    fair_use,
                     routes: Routes { line_interfaces, line_paths, raft_path },
                     names,
                     doubts,
@@ -279,7 +282,7 @@ macro_rules! conversions {
             /// True when converting this view gives `config`. Allocates nothing.
             fn shows(&self, config: &open::Config) -> bool {
                 let (own, other) = (&self.trading, &config.trading);
-                let Rest { later, required_macs, locality, link, binding_prevention, names, doubts, is_partial } = &own.tiers.rest;
+                let Rest { later, required_macs, locality, link, binding_prevention, fair_use, names, doubts, is_partial } = &own.tiers.rest;
                 $(self.$field == config.$field &&)*
                     own.rules == other.rules
                     && own.opening_seconds == other.opening_seconds
@@ -288,7 +291,7 @@ macro_rules! conversions {
                     && own.tiers.tiers == other.tiers
                     && self.standing.iter().map(Deed::pack).eq(config.standing.iter().map(|deed| deed.pack()))
                     && *later == Later::of(config)
-                    && *binding_prevention == config.binding_prevention
+                    && (binding_prevention, fair_use) == (&config.binding_prevention, &config.fair_use)
                     && (required_macs, locality, link) == (&config.required_macs, &config.locality, &config.link)
                     && (names, doubts, is_partial) == (&config.names, &config.doubts, &config.is_partial)
             }

@@ -69,8 +69,15 @@ impl Config {
         let (pages, symbol) = needs.max_by_key(|need| need.0).filter(|need| need.0 > most)?;
         Some(format!(
             "the band of {symbol} needs capacity.price_pages_max = {pages}. With {most}, orders inside it can be rejected \
-             (0x000A), most likely in a call"
+             for want of a page, most likely in a call"
         ))
+    }
+
+    /// A sentence if one of several firms can fill the tables that all need.
+    pub fn fair_use_warning(&self) -> Option<&'static str> {
+        (!self.fair_use && self.firms.len() > 1).then_some(
+            "one firm can fill the table of orders, and then no other firm can enter any. Set capacity.fair_use = true",
+        )
     }
 
     /// Whether a day can begin with these values, as the exchange judges it. Copies no accounts: they may be hundreds

@@ -382,6 +382,8 @@ pub struct Config {
     pub spare: Spare,
     /// Bytes of a log segment.
     pub segment_bytes: u64,
+    /// `capacity.fair_use`: in days that begin, no firm can take a shared table alone.
+    pub fair_use: bool,
     /// Segments of each log kept in the hot tier.
     pub hot_segments_max: usize,
     /// `storage.pack`: the venue packs archived segments that are full.

@@ -303,6 +303,7 @@ fn read_root(path: &Path, table: Table, purpose: Purpose, faults: &mut Faults) -
         schedule: venue.hours.schedule,
         day: venue.hours.day,
         capacities: capacity.tables,
+        fair_use: capacity.fair_use,
         spare: capacity.spare,
         segment_bytes: capacity.segment_bytes,
         hot_segments_max: capacity.hot_segments_max,
@@ -406,6 +407,7 @@ fn read_venue(base: &Path, table: Table, faults: &mut Faults) -> Option<Venue> {
 
 struct Capacity {
     tables: Capacities,
+    fair_use: bool,
     spare: Spare,
     segment_bytes: u64,
     hot_segments_max: usize,
@@ -416,6 +418,7 @@ fn read_capacity(table: Table, faults: &mut Faults) -> Option<Capacity> {
     let mut s = Section::new("capacity", table);
     let orders = s.number("orders_max", Some(1_000_000), 1..=1 << 28, "open orders");
     let pages = s.number("price_pages_max", Some(64), 4..=60_000, "pages of 512 ticks per symbol");
+    let fair_use = s.flag("fair_use", false);
     let segment = s.number("segment_mib", Some(64), 1..=4_096, "MiB per log segment");
     let hot = s.number("hot_segments_max", Some(16), 3..=4_096, "segments per log");
     let day = s.number("orders_per_day", Some(10_000_000), 1..=1 << 40, "messages");
@@ -423,6 +426,7 @@ fn read_capacity(table: Table, faults: &mut Faults) -> Option<Capacity> {
     s.finish(faults);
     Some(Capacity {
         tables: Capacities { orders_max: orders? as u32, price_pages_max: pages? as u32 },
+        fair_use,
         spare,
         segment_bytes: segment? << 20,
         hot_segments_max: hot? as usize,

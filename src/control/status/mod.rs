@@ -42,6 +42,9 @@ pub struct Status {
     pub scheduling: String,
     pub commands_applied: u64,
     pub open_orders: u64,
+    /// The tables that all firms share and that can run out, by name. Since 0.6.0.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub tables: BTreeMap<String, TableUse>,
     pub state_hash: StateHash,
     pub snapshot: Snapshot,
     /// `None` if the file system reports no size. Since 0.2.0.
@@ -89,6 +92,23 @@ pub struct Status {
     /// Only with an admin port. Since 0.3.0.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub admin: Option<Admin>,
+}
+
+/// How full a shared table is, and whose it is.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct TableUse {
+    /// Places that all firms hold.
+    pub used: u32,
+    pub places: u32,
+    /// The firm that holds the most; `None` while the table is empty.
+    pub firm: Option<String>,
+    /// Places of that firm.
+    pub held: u32,
+    /// Where each symbol has its own table: the one whose table is fullest.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub symbol: Option<String>,
+    /// How near that firm is to being refused: 100 = it gets no place.
+    pub limit_percent: u8,
 }
 
 /// What one address has had repaired.

@@ -187,7 +187,8 @@ fn is_possible<S: EventSink>(
             (state.wallet.free_of(account, asset) >= amount, Refusal::NotEnough)
         }
         Deed::Cancel { .. } | Deed::Block { cancel: true, .. } => {
-            (state.sweeps.has_room(&owner(record)), Refusal::TooManyCancels)
+            let asker = (&owner(record), state.market.roster.firm(record.acted.member));
+            (state.sweeps.has_room(asker, out.sessions, state.sharing), Refusal::TooManyCancels)
         }
         Deed::Disconnect { user } => {
             (out.sessions.row(session(state, user)).bound, Refusal::NotLoggedIn)

@@ -22,10 +22,14 @@ use std::hint::select_unpredictable;
 const RESERVED_PAGES: usize = 8;
 /// Pools up to this size have no reserve.
 const RESERVE_FROM: usize = 16;
-/// Near: at most this many pages from the page of the best price of either side.
+/// Near: at most this many pages from the page of a best price, or with fair use from that of the price of record.
 const NEAR_PAGES: u32 = 2;
 
 const NO_PAGE: u16 = u16::MAX;
+
+fn are_near(level: u32, other: u32) -> bool {
+    (level / PAGE_LEVELS).abs_diff(other / PAGE_LEVELS) <= NEAR_PAGES
+}
 
 /// One match: an incoming order met the oldest order at the best price.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -218,7 +222,44 @@ impl OrderBook {
     /// True when an order at `level` (inside the band) would find a page. O(1).
     #[inline(always)]
     pub fn has_room(&self, level: u32) -> bool {
-        self.table[self.page_number(level) as usize] != NO_PAGE || self.pool_has_room(level)
+        self.uses_page(level) || self.pool_has_room(level)
+    }
+
+    /// True when the page of `level` (inside the band) has an order. O(1).
+    #[inline(always)]
+    pub(crate) fn uses_page(&self, level: u32) -> bool {
+        self.table[self.page_number(level) as usize] != NO_PAGE
+    }
+
+    /// True when the pool has a page for each part of the band, so that it cannot run out.
+    pub(crate) fn has_all_pages(&self) -> bool {
+        self.table.len() <= self.pool()
+    }
+
+    /// Pages that have an order, and all pages of the pool.
+    pub(crate) fn pages_used(&self) -> (u32, u32) {
+        ((self.pool() - self.free.len()) as u32, (self.pool() + self.spare) as u32)
+    }
+
+    /// True when the pool has a free page that is not kept for near prices.
+    pub(crate) fn has_page_beside_reserve(&self) -> bool {
+        let reserve = if self.pool() + self.spare > RESERVE_FROM { RESERVED_PAGES } else { 0 };
+        self.free.len() + self.spare > reserve
+    }
+
+    /// True when the page of `level` is near that of `price`.
+    pub(crate) fn is_near(&self, level: u32, price: Price) -> bool {
+        are_near(level, self.ladder.floor(price))
+    }
+
+    /// For each page that has an order, the slot of its best bid, or without bids of its best offer. O(pages of the pool).
+    pub(crate) fn firsts_of_pages(&self) -> impl Iterator<Item = u32> + '_ {
+        (0..self.pool()).filter_map(|at| {
+            [Side::Buy, Side::Sell].into_iter().find_map(|side| {
+                let page = &self.pages[at + self.twin[side.index()]];
+                Some(page.level(page.best(side)?).head)
+            })
+        })
     }
 
     fn pool(&self) -> usize {
@@ -229,19 +270,14 @@ impl OrderBook {
     #[cold]
     #[inline(never)]
     fn pool_has_room(&self, level: u32) -> bool {
-        let number = level / PAGE_LEVELS;
-        let free = self.free.len() + self.spare;
-        if self.pool() + self.spare <= RESERVE_FROM || free > RESERVED_PAGES {
-            return free > 0;
-        }
-        let near = |best: u32| best != NONE && (best / PAGE_LEVELS).abs_diff(number) <= NEAR_PAGES;
-        free > 0 && (near(self.best[0]) || near(self.best[1]))
+        let is_near = || self.best.iter().any(|&best| best != NONE && are_near(level, best));
+        self.has_page_beside_reserve() || (self.free.len() + self.spare > 0 && is_near())
     }
 
     /// True when an order at `level` (inside the band) has a page or gets one, near or far. For
-    /// restoring, where the reserve was respected when the order came.
+    /// orders that were restored or carried: the reserve was respected when they came.
     pub(crate) fn has_page(&self, level: u32) -> bool {
-        self.table[self.page_number(level) as usize] != NO_PAGE || !self.free.is_empty()
+        self.uses_page(level) || !self.free.is_empty()
     }
 
     /// True when the best bid is not below the best offer.

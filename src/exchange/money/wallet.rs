@@ -90,6 +90,8 @@ const COLLARED: u8 = 4;
 #[derive(Clone, Copy)]
 pub(crate) struct Firm {
     pub(crate) open_orders: u32,
+    /// Those of them that last several days.
+    pub(crate) lasting: u32,
     pub(crate) open_orders_max: u64,
     pub(crate) caps: Caps,
     /// For its orders that ask for none.
@@ -109,6 +111,7 @@ impl Firm {
         let rates = genesis.trading.fees.as_ref().map_or(Schedule::FREE, |f| *f.of_firm(index));
         Firm {
             open_orders: 0,
+            lasting: 0,
             open_orders_max: u64::MAX,
             caps: Bounds::default().into(),
             prevention: Prevention::None,
@@ -280,6 +283,11 @@ impl Wallet {
         &self.firms[self.firm(account) as usize]
     }
 
+    /// A firm of ours.
+    pub(crate) fn row_of_firm(&self, firm: u16) -> &Firm {
+        &self.firms[firm as usize]
+    }
+
     /// True when orders of an account of ours need the checks of `risk::members`.
     #[inline(always)]
     pub(crate) fn is_guarded(&self, account: AccountSlot) -> bool {
@@ -354,27 +362,33 @@ impl Wallet {
         }
     }
 
-    /// Stops of an account's firm that wait in a symbol, in a day with stops.
-    pub(crate) fn stops_of_firm(&self, account: AccountSlot, locate: Locate) -> u32 {
-        self.firm_stops[self.at(AccountSlot(self.firm(account)), locate)]
+    /// Stops of a firm of ours that wait in a symbol, in a day with stops.
+    pub(crate) fn stops_of_firm(&self, firm: u16, locate: Locate) -> u32 {
+        self.firm_stops[self.at(AccountSlot(firm), locate)]
     }
 
-    /// Counts `order` for [`Wallet::stops_of_firm`] if it is a stop: it comes (1) or leaves (-1).
+    /// Counts `order` for its firm if it is a stop, and if it lasts several days: it comes (1) or leaves (-1).
     #[inline(always)]
-    pub(crate) fn count_stop(&mut self, order: &Order, change: i32) {
+    fn count_kinds(&mut self, order: &Order, change: i32) {
         if order.is(kind::STOP) {
             let at = self.at(AccountSlot(self.firm(order.account)), order.locate);
             self.firm_stops[at] = self.firm_stops[at].wrapping_add_signed(change);
         }
+        if order.is(kind::LASTING) {
+            let firm = self.firm(order.account);
+            let firm = &mut self.firms[firm as usize];
+            firm.lasting = firm.lasting.wrapping_add_signed(change);
+        }
     }
 
-    /// A resting order of the account is restored (1), or filled (-1).
+    /// A resting order is restored (1), or filled (-1).
     #[inline(always)]
-    pub(crate) fn count_order(&mut self, account: AccountSlot, change: i32) {
-        let account = &mut self.accounts[account.0 as usize];
+    pub(crate) fn count_order(&mut self, order: &Order, change: i32) {
+        let account = &mut self.accounts[order.account.0 as usize];
         account.open_orders = account.open_orders.wrapping_add_signed(change);
         let firm = account.firm;
         self.count_of_firm(firm, change);
+        self.count_kinds(order, change);
     }
 
     #[inline(always)]
@@ -474,7 +488,7 @@ impl Wallet {
         self.sum = self.sum.wrapping_add(gained);
         self.count_shares(firm, locate, accepted.into());
         self.count_of_firm(firm, 1);
-        self.count_stop(order, 1);
+        self.count_kinds(order, 1);
     }
 
     /// Frees what `quantity` of a resting order held; it no longer counts against the day. `is_gone`: the order leaves.
@@ -493,7 +507,7 @@ impl Wallet {
         self.sum = self.sum.wrapping_sub(lost);
         self.count_shares(firm, locate, -i64::from(quantity.0));
         self.count_of_firm(firm, -i32::from(is_gone));
-        self.count_stop(order, -i32::from(is_gone));
+        self.count_kinds(order, -i32::from(is_gone));
     }
 
     /// Books one side of a match. `held`: the cash that a resting buy held for each share, and for a resting sell any

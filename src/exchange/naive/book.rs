@@ -1,22 +1,12 @@
 //! The books: who rests where, what crosses, and what a match does to both sides.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::VecDeque;
 
 use super::{Cause, Naive, Order};
 use crate::act::{Limit, Prevention, ShortTest, Target};
 use crate::event::*;
 use rialto_base::types::*;
 
-/// Ticks of one price page.
-const PAGE_TICKS: u32 = 512;
-/// Pages of a symbol's pool that are kept for prices near the market.
-const NEAR_PAGES_KEPT: usize = 8;
-/// Pools up to this size keep none.
-const SMALL_POOL: usize = 16;
-/// How many pages away from a best price is still near.
-const NEAR: u32 = 2;
-/// Pages of a symbol that was added today at most.
-const ADDED_POOL: usize = 64;
 /// Resting orders that fill or kill looks at one by one at most.
 const LOOKED_AT_MAX: u64 = 10_000;
 
@@ -427,29 +417,5 @@ impl Naive {
             from = to;
         }
         count
-    }
-
-    /// True when a level at `price` can be had: its page is in use, or one is left that may go to a
-    /// price that far from the market.
-    pub(super) fn has_page(&self, locate: Locate, price: u32) -> bool {
-        let page_of = |price: u32| self.prices_below(locate, price) / PAGE_TICKS;
-        let page = page_of(price);
-        // Hidden orders need no page, and they stand last at their price.
-        let shown = |side| {
-            let levels = self.levels_of(locate, side).iter();
-            levels.filter(|(_, queue)| !self.orders[&queue[0]].hidden).map(|(&price, _)| price)
-        };
-        let used: BTreeSet<u32> = shown(Side::Buy).chain(shown(Side::Sell)).map(page_of).collect();
-        if used.contains(&page) {
-            return true;
-        }
-        let mut pool = self.genesis.capacities.price_pages_max as usize;
-        if locate.0 as usize > self.genesis.symbols.len() {
-            pool = pool.min(ADDED_POOL);
-        }
-        let left = pool - used.len();
-        let best = [shown(Side::Buy).next_back(), shown(Side::Sell).next()];
-        let near = best.into_iter().flatten().any(|best| page_of(best).abs_diff(page) <= NEAR);
-        if near || pool <= SMALL_POOL { left >= 1 } else { left > NEAR_PAGES_KEPT }
     }
 }

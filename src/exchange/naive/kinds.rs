@@ -11,14 +11,10 @@ use rialto_base::types::*;
 pub(super) const TIF_DAY: u8 = b'0';
 /// Time in force: immediate or cancel.
 pub(super) const TIF_IOC: u8 = b'3';
-/// Stops that wait in one symbol at most.
-const STOPS_MAX: usize = 10_000;
-/// Stops that a firm may have in a symbol in any case.
-const STOPS_OF_FIRM: usize = 100;
 /// Peaks of an iceberg at most.
 const PEAKS_MAX: u64 = 50;
 
-const NO_CAPACITY: Cause =
+pub(super) const NO_CAPACITY: Cause =
     Cause { reason: b'Z', by: CanceledBy::Capacity, refused: RejectReason::ProcessingError as u16 };
 
 /// How an order comes in. Each way leaves out other checks.
@@ -40,7 +36,7 @@ impl Order {
     }
 
     pub(super) fn rests(&self) -> bool {
-        (self.tif != TIF_IOC || self.is_for_auction()) && !self.forbidden
+        (self.tif != TIF_IOC || self.is_for_auction()) && !self.forbidden && self.lacks == 0
     }
 
     /// True when its reports are on the feed too.
@@ -116,20 +112,6 @@ impl Naive {
         }
     }
 
-    /// The counts of check 14.
-    pub(super) fn has_room(&self, order: &Order) -> bool {
-        let stops = || self.orders.values().filter(|o| o.locate == order.locate && o.stop != 0);
-        let is_own =
-            |o: &&Order| self.firm_of_account(o.account) == self.firm_of_account(order.account);
-        let has_own_place =
-            || self.rules.stops_protect() && stops().filter(is_own).count() < STOPS_OF_FIRM;
-        let lasting = || self.refs_where(|o| o.tif == GOOD_TILL_CANCELED).len() as u32;
-        (!order.rests() || self.open_orders() < self.genesis.capacities.orders_max)
-            && (order.stop == 0 || stops().count() < STOPS_MAX || has_own_place())
-            && (order.tif != GOOD_TILL_CANCELED
-                || lasting() < self.genesis.trading.lasting.orders_max)
-    }
-
     /// Says what Accepted or Replaced will not, unless the order is an ordinary one.
     pub(super) fn say_conditions(&mut self, order: &Order, earlier: OrderRef) {
         if !order.is_plain() || ![TIF_DAY, TIF_IOC].contains(&order.tif) {
@@ -195,11 +177,13 @@ impl Naive {
             }
             price = Price(inside);
         }
-        market &= !(self.rules.stops_protect() && self.has_page(locate, price.0));
-        if !self.rules.has_reference(self.refs_issued)
-            || (!market && !self.has_page(locate, price.0))
-        {
+        market &= !(self.rules.stops_protect() && self.has_page(&stop, price.0));
+        if !self.rules.has_reference(self.refs_issued) {
             return self.cancel_resting(order_ref, NO_CAPACITY);
+        }
+        if !market && !self.has_page(&stop, price.0) {
+            let refused = self.full(RejectCode::PAGES_FULL);
+            return self.cancel_resting(order_ref, Cause { refused, ..NO_CAPACITY });
         }
         if price != stop.price {
             self.say_conditions(&Order { price, stop: 0, was_stop: true, ..stop }, OrderRef(0));

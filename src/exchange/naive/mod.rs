@@ -20,6 +20,7 @@ mod judge;
 mod kinds;
 mod money;
 mod order;
+mod places;
 mod range;
 mod repair;
 mod session;
@@ -101,6 +102,8 @@ struct Order {
     passed: bool,
     /// The price test forbids it.
     forbidden: bool,
+    /// The reason of the table that has no place for it, so that it only trades; or 0.
+    lacks: u16,
 }
 
 impl Order {
@@ -221,6 +224,7 @@ pub struct Naive {
     turn: u16,
     /// The firms whose prevention is binding.
     binding: Vec<Alpha<4>>,
+    fair_use: bool,
     /// Times of the command being applied, and of the last Tick, ns.
     now: u64,
     ticked: u64,
@@ -254,7 +258,8 @@ impl Naive {
     pub fn of_day(stored: &StoredGenesis) -> Result<Naive, GenesisError> {
         let (genesis, firms) = (stored.genesis(), stored.binding_prevention().iter());
         let binding = firms.map(|&firm| genesis.firms[usize::from(firm)]).collect();
-        Ok(Naive { genesis_left: stored.bytes().len(), binding, ..Naive::new(genesis)? })
+        let (genesis_left, fair_use) = (stored.bytes().len(), stored.has_fair_use());
+        Ok(Naive { genesis_left, binding, fair_use, ..Naive::new(genesis)? })
     }
 
     /// An exchange before its first command. Fails as [`Genesis::check`] does.
@@ -293,6 +298,7 @@ impl Naive {
             is_booked: false,
             turn: 0,
             binding: Vec::new(),
+            fair_use: false,
             now: 0,
             ticked: 0,
             served: 0,

@@ -1,6 +1,6 @@
 //! Orders: new, replace and cancel, with every check in the order in which it is answered.
 
-use super::kinds::{TIF_DAY, TIF_IOC, Way};
+use super::kinds::{NO_CAPACITY, TIF_DAY, TIF_IOC, Way};
 use super::{Cause, Naive, Order, SECOND};
 use crate::act::Limit;
 use crate::command::*;
@@ -180,6 +180,7 @@ impl Naive {
             was_stop: false,
             passed: false,
             forbidden: false,
+            lacks: 0,
         })
     }
 
@@ -216,11 +217,7 @@ impl Naive {
         let pricing = self.check_price(&order, m.price, way)?;
         self.check_account(slot, m)?;
         let order = self.check_means(order, pricing, None)?;
-        if self.has_room(&order) {
-            Ok(self.test_short_sale(order))
-        } else {
-            Err(R::ProcessingError.into())
-        }
+        self.check_room(order, way).map(|order| self.test_short_sale(order))
     }
 
     /// True for a sell that leaves its account whole lots of what is free, were the order `without` not there.
@@ -310,8 +307,7 @@ impl Naive {
         }
     }
 
-    /// Controls, limits, funds, price page and reference. The old order of a replace, `without`, counts only for the
-    /// page. Returns the order with its limit.
+    /// Controls, limits and funds, without the old order of a replace. Returns the order with its limit.
     fn check_means(
         &self,
         order: Order,
@@ -321,12 +317,6 @@ impl Naive {
         let pricing = self.check_controls(&order, pricing, without)?;
         let order = Order { price: Price(pricing.limit()), ..order };
         self.check_limits(&order, without)?;
-        let needs_page = order.rests() && order.is_in_book() && !order.hidden;
-        if (needs_page && !self.has_page(order.locate, order.price.0))
-            || !self.rules.has_reference(self.refs_issued)
-        {
-            return Err(RejectReason::ProcessingError.into());
-        }
         Ok(order)
     }
 
@@ -405,7 +395,10 @@ impl Naive {
         } else {
             self.trade(order_ref, &mut order, fill_or_kill)
         };
-        let immediate = Cause::by_terms(if order.market { b'K' } else { b'I' });
+        let immediate = match order.lacks {
+            0 => Cause::by_terms(if order.market { b'K' } else { b'I' }),
+            refused => Cause { refused, ..NO_CAPACITY },
+        };
         let stays = order.rests() && !(order.market && order.was_stop);
         if order.open == 0 {
             self.give_back(order_ref);
@@ -558,7 +551,8 @@ impl Naive {
         };
         self.check_kind(&order, false, Way::Replace)?;
         let pricing = self.check_price(&order, m.price, Way::Replace)?;
-        self.check_means(order, pricing, Some(old_ref)).map(|order| self.test_short_sale(order))
+        let order = self.check_means(order, pricing, Some(old_ref))?;
+        self.check_room(order, Way::Replace).map(|order| self.test_short_sale(order))
     }
 }
 

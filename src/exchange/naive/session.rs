@@ -1,6 +1,7 @@
 //! Sessions: sequence numbers of blocks, logins, and the two actions that run over many orders.
 
 use super::order::No;
+use super::sweep::STEP;
 use super::{Cause, Day, MASS_CANCEL_MAX, Naive, Order};
 use crate::command::*;
 use crate::event;
@@ -141,11 +142,13 @@ impl Naive {
                 }
                 let done = match body {
                     MessageBody::MassCancel(m) => self.on_mass_cancel(slot, m),
-                    MessageBody::SwitchEntry(m) if ok || m.enable == 0 => self.on_switch(slot, m),
-                    _ => Err(RejectReason::PortRate),
+                    MessageBody::SwitchEntry(m) if ok || m.enable == 0 => {
+                        self.on_switch(slot, m).map_err(RejectCode::from)
+                    }
+                    _ => Err(RejectReason::PortRate.into()),
                 };
                 if let Err(reason) = done {
-                    let blank = self.rejected(*urn, ClOrdId::BLANK, reason as u16);
+                    let blank = self.rejected(*urn, ClOrdId::BLANK, reason.0);
                     self.report(slot, event::Rejected { request: 1, ..blank });
                 }
             }
@@ -306,7 +309,7 @@ impl Naive {
         self.end_binding(slot, by);
         if self.state_of(slot).cancel_on_disconnect && !self.closing.contains(&slot) {
             self.closing.push_back(slot);
-            self.cancel_some(Some(slot));
+            self.cancel_some(Some(slot), MASS_CANCEL_MAX);
             self.start_over(slot);
         }
     }
@@ -318,10 +321,10 @@ impl Naive {
         self.report(slot, event::SessionEnded { generation, by: by as u8, zero: [0; 3] });
     }
 
-    /// Cancels up to [`MASS_CANCEL_MAX`] orders, of `only` that session or else of those that wait,
+    /// Cancels up to `left` orders, of `only` that session or else of those that wait,
     /// first come first; a session without orders waits no longer.
     /// In a halt and in an auction nothing is canceled.
-    fn cancel_some(&mut self, only: Option<SessionSlot>) {
+    fn cancel_some(&mut self, only: Option<SessionSlot>, mut left: usize) {
         if self.mass_cancels_wait() {
             if let Some(slot) = only
                 && self.orders_of(slot).is_empty()
@@ -334,7 +337,6 @@ impl Naive {
             Some(slot) => vec![slot],
             None => self.closing.iter().copied().collect(),
         };
-        let mut left = MASS_CANCEL_MAX;
         for slot in waiting {
             for order in self.not_passed(slot).into_iter().take(left) {
                 let by = event::CanceledBy::Disconnect;
@@ -396,11 +398,19 @@ impl Naive {
             return;
         }
         self.step_all();
-        if !self.closing.is_empty() {
-            self.cancel_some(None);
-        } else if !self.mass_cancels_wait() {
-            self.sweep_on();
+        if self.mass_cancels_wait() {
+            return;
         }
+        let Some(&first) = self.closing.front() else { return self.sweep_on(STEP) };
+        if !self.fair_use {
+            return self.cancel_some(None, MASS_CANCEL_MAX);
+        }
+        let is_shared = !self.sweeps.is_empty();
+        self.cancel_some(None, if is_shared { MASS_CANCEL_MAX / 2 } else { MASS_CANCEL_MAX });
+        let mut closing = Vec::from(std::mem::take(&mut self.closing));
+        closing.sort_by_key(|&slot| self.firm_of_session(slot) == self.firm_of_session(first));
+        self.closing = closing.into();
+        self.sweep_on(STEP / 2);
     }
 
     pub(super) fn on_end_of_day(&mut self) {

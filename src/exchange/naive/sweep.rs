@@ -7,8 +7,8 @@ use crate::command::{MassCancel, SwitchEntry};
 use crate::event::{CanceledBy, EntrySwitched, MassCanceled, Swept};
 use rialto_base::types::*;
 
-/// A step ends when it has counted so much.
-const STEP: u32 = 1_024;
+/// A whole step ends when it has counted so much.
+pub(super) const STEP: u32 = 1_024;
 /// Sweeps that wait at most: of operators, of all members, of one session or one firm's risk officers.
 const OF_OPERATORS: usize = 256;
 const OF_MEMBERS: usize = 1_024;
@@ -51,7 +51,19 @@ impl Naive {
         let of_members = self.sweeps.iter().filter(|sweep| sweep.asker != Asker::Operator).count();
         match asker {
             Asker::Operator => own < OF_OPERATORS,
-            _ => own < OF_ONE && of_members < OF_MEMBERS,
+            _ => {
+                let firm = self.firm_of_asker(asker);
+                let held = self.sweeps.iter().filter(|it| self.firm_of_asker(it.asker) == firm);
+                own < OF_ONE && self.grants(held.count(), of_members, OF_MEMBERS)
+            }
+        }
+    }
+
+    fn firm_of_asker(&self, asker: Asker) -> Option<FirmName> {
+        match asker {
+            Asker::Operator => None,
+            Asker::Officer(firm) => Some(firm),
+            Asker::Session(slot) => Some(self.firm_of_session(slot)),
         }
     }
 
@@ -63,7 +75,7 @@ impl Naive {
         &mut self,
         slot: SessionSlot,
         m: &MassCancel,
-    ) -> Result<(), RejectReason> {
+    ) -> Result<(), RejectCode> {
         let mut targets = vec![self.session_target(slot), self.named(slot, m.firm)?];
         if !m.symbol.is_blank() {
             self.locate(m.symbol).ok_or(RejectReason::Symbol)?;
@@ -71,10 +83,10 @@ impl Naive {
         }
         let side = Side::from_letter(m.side);
         if side.is_none() && m.side != 0 {
-            return Err(RejectReason::Side);
+            return Err(RejectReason::Side.into());
         }
         if !self.may_sweep(Asker::Session(slot)) {
-            return Err(RejectReason::ProcessingError);
+            return Err(RejectCode(self.full(RejectCode::MASS_CANCELS_FULL)));
         }
         self.begin_sweep(Asker::Session(slot), Some(*m), targets, side);
         Ok(())
@@ -122,26 +134,33 @@ impl Naive {
         }
         let number = self.seq;
         let sweep = Sweep { asker, number, request, targets, side, sessions, behind: 0, count: 0 };
-        let left = if self.mass_cancels_wait() { Some(sweep) } else { self.step(sweep) };
+        let left = if self.mass_cancels_wait() { Some(sweep) } else { self.step(sweep, STEP) };
         let Some(sweep) = left else { return };
         self.sweeps.push(sweep);
         self.sweeps.sort_by_key(|sweep| sweep.asker != Asker::Operator);
-        // Only one that stays the first keeps its place in a session.
-        for (at, sweep) in self.sweeps.iter_mut().enumerate() {
-            if at > 0 || sweep.number == number {
+        // The new one starts again in its session, and so do all that it goes before.
+        let is_first = self.sweeps[0].number == number;
+        for sweep in &mut self.sweeps {
+            if is_first || sweep.number == number {
                 sweep.behind = 0;
             }
         }
     }
 
-    /// One step of the first sweep that waits.
-    pub(super) fn sweep_on(&mut self) {
+    /// One step of the first sweep that waits, which counts up to `most`.
+    pub(super) fn sweep_on(&mut self, most: u32) {
         if self.sweeps.is_empty() {
             return;
         }
         let first = self.sweeps.remove(0);
-        if let Some(first) = self.step(first) {
+        let firm = self.firm_of_asker(first.asker);
+        if let Some(first) = self.step(first, most) {
             self.sweeps.insert(0, first);
+        }
+        if self.fair_use && firm.is_some() {
+            let mut sweeps = std::mem::take(&mut self.sweeps);
+            sweeps.sort_by_key(|sweep| self.firm_of_asker(sweep.asker) == firm);
+            self.sweeps = sweeps;
         }
     }
 
@@ -158,7 +177,7 @@ impl Naive {
     }
 
     /// Returns the sweep unless it is finished.
-    fn step(&mut self, mut sweep: Sweep) -> Option<Sweep> {
+    fn step(&mut self, mut sweep: Sweep, most: u32) -> Option<Sweep> {
         let (reason, by) = match sweep.asker {
             Asker::Operator => (b'S', CanceledBy::Operator),
             Asker::Officer(_) => (b'S', CanceledBy::Officer),
@@ -166,7 +185,7 @@ impl Naive {
         };
         let mut counted = 0;
         while let Some((_, orders)) = sweep.sessions.first() {
-            if counted >= STEP {
+            if counted >= most {
                 return Some(sweep);
             }
             let Some(&order_ref) = orders.get(sweep.behind) else {

@@ -35,10 +35,9 @@ pub(crate) fn cancel_session<S: EventSink>(
         }
         return;
     }
-    // `passed` belongs to the first session that waits.
-    let passed = std::mem::replace(&mut out.sessions.passed, NONE);
     let is_done = cancel_some(state, out, session, DISCONNECTED, &mut { STEP_ORDERS });
-    out.sessions.passed = passed;
+    // The next step begins with the oldest order again.
+    out.sessions.row_mut(session).passed = NONE;
     if !is_done && !planted::is(Bug::ContinueForgets) {
         out.sessions.wait(session);
     }
@@ -49,7 +48,7 @@ pub(crate) fn end_day<S: EventSink>(state: &mut State, out: &mut Output<'_, S>) 
     while out.sessions.waiting().is_some() {
         out.sessions.waited();
     }
-    (out.sessions.swept, out.sessions.passed) = (NONE, NONE);
+    state.sweeps.start_over();
     state.market.phase = Phase::Closed;
     state.market.day = Day::Ending(0);
     agenda::refresh_all(state);
@@ -75,10 +74,21 @@ pub(crate) fn go_on<S: EventSink>(state: &mut State, out: &mut Output<'_, S>) {
     if state.is_frozen() {
         return;
     }
-    if out.sessions.waiting().is_none() {
-        return sweep::go_on(state, out);
+    let Some(first) = out.sessions.waiting() else {
+        return sweep::go_on(state, out, STEP_ORDERS);
+    };
+    if !state.sharing.is_fair() {
+        return cancel_waiting(state, out, STEP_ORDERS);
     }
-    let mut budget = STEP_ORDERS;
+    // Neither kind of mass cancel waits for the other.
+    let budget = if state.sweeps.0.is_empty() { STEP_ORDERS } else { STEP_ORDERS / 2 };
+    cancel_waiting(state, out, budget);
+    out.sessions.give_way(out.sessions.row(first).firm);
+    sweep::go_on(state, out, budget);
+}
+
+/// Cancels up to `budget` orders of the sessions that wait, in their order.
+fn cancel_waiting<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, mut budget: u32) {
     while let Some(session) = out.sessions.waiting() {
         if !cancel_some(state, out, session, DISCONNECTED, &mut budget) {
             return;
@@ -97,10 +107,10 @@ fn cancel_some<S: EventSink>(
     budget: &mut u32,
 ) -> bool {
     loop {
-        let passed = state.books.arena.get(out.sessions.passed);
+        let passed = state.books.arena.get(out.sessions.row(session).passed);
         let slot = passed.map_or(out.sessions.row(session).oldest, |order| order.session_next);
         let Some(order) = state.books.arena.get(slot) else {
-            out.sessions.passed = NONE;
+            out.sessions.row_mut(session).passed = NONE;
             return true;
         };
         if *budget == 0 {
@@ -113,7 +123,7 @@ fn cancel_some<S: EventSink>(
                 && !state.sweeps.would_cancel(order, out.sessions.row(session).firm)
         };
         if order.is(kind::LASTING) && (cause.by == CanceledBy::Disconnect || stays()) {
-            out.sessions.passed = slot;
+            out.sessions.row_mut(session).passed = slot;
         } else {
             cancel_all(state, out, slot, cause);
         }

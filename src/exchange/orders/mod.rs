@@ -1,10 +1,10 @@
 //! The life of an order: accepted or refused, matched, replaced, canceled.
 //!
-//! `order_manager` takes a message from its `session`, asks `risk`, and makes the matches and the events. `order_index` finds an
+//! `order_manager` takes a message from its `session`, asks `risk` and `room`, and makes the matches and the events. `order_index` finds an
 //! order by its client's reference, and [`identity`] is its name outside the exchange. [`ahead`] prefetches for coming commands.
 //!
 //! Long work is done in bounded steps, so that other orders come between them: [`mass`] and `sweep` cancel many orders, and `steps`
-//! works through each symbol's `agenda`.
+//! works through each symbol's `agenda`. With fair use, the mass cancels of firms take `turns`.
 
 pub(crate) mod agenda;
 pub mod ahead;
@@ -14,7 +14,9 @@ pub mod mass;
 pub(crate) mod order_index;
 pub(crate) mod order_manager;
 pub(crate) mod risk;
+pub(crate) mod room;
 pub(crate) mod session;
 pub(crate) mod steps;
 pub(crate) mod sweep;
 pub(crate) mod sweep_queue;
+mod turns;

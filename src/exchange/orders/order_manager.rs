@@ -131,6 +131,11 @@ pub(crate) const EXPIRED: Cause =
 /// What a market order could not trade, and an order that would trade outside the day's band.
 pub(crate) const BEYOND_PROTECTION: Cause = Cause::new(CancelReason::Collar, CanceledBy::Terms);
 
+/// The exchange has no room for it, for this reason.
+const fn no_room(reason: RejectCode) -> Cause {
+    Cause { refused: Some(reason), ..Cause::new(CancelReason::System, CanceledBy::Capacity) }
+}
+
 /// Price as entered: 0x7FFFFFFF for a market order.
 #[inline(always)]
 fn entered_price(limit: Limit) -> Price {
@@ -730,12 +735,12 @@ pub(crate) fn reject_other<S: EventSink>(
     out: &mut Output<'_, S>,
     session: SessionSlot,
     (urn, cl_ord_id): (Urn, ClOrdId),
-    reason: RejectReason,
+    reason: impl Into<RejectCode>,
     is_request: bool,
 ) {
     let rejected = Rejected {
         urn,
-        reason: reason as u16,
+        reason: reason.into().0,
         cl_ord_id,
         price: 0,
         quantity: Quantity(0),

@@ -9,6 +9,7 @@ mod members;
 
 pub(crate) use members::collar;
 
+use super::room::{self, Tenure};
 use super::session::Session;
 use crate::act::deeds::ShortTest;
 use crate::book::arena::{Order, kind};
@@ -19,15 +20,12 @@ use crate::day::genesis::{LastingOrders, SymbolSpec};
 use crate::day::rules::Rules;
 use crate::event::Barred;
 use crate::money::wallet::needs;
+use crate::places::SharedTable;
 use crate::state::State;
 use crate::state::market::{Call, LAPSED, Stage};
 use RejectReason as R;
 use rialto_base::types::*;
 
-/// Stops that wait in one symbol, at most: one match may trigger them all.
-const STOPS_MAX: u32 = 10_000;
-/// Stops that a firm may have in a symbol even if others have taken all of [`STOPS_MAX`].
-const STOPS_OF_FIRM: u32 = 100;
 /// Without a band, a market buy for an auction pays at least up to this part above the last price.
 const AUCTION_REACH: u32 = 5;
 /// Time in force: day.
@@ -88,6 +86,8 @@ pub(crate) struct Terms {
     pub(crate) crosses: bool,
     /// The price test forbids it. It neither trades nor rests.
     pub(crate) is_forbidden: bool,
+    /// This table has no place for it. So it trades, and does not rest.
+    pub(crate) lacks: Option<SharedTable>,
 }
 
 /// What an order has beyond its [`Terms`].
@@ -115,6 +115,17 @@ pub(crate) enum Arrival<'a> {
     Carried,
     /// In place of this order with these conditions.
     Replace(&'a Order, &'a Extra),
+}
+
+impl Arrival<'_> {
+    #[inline(always)]
+    fn tenure(self) -> Tenure {
+        match self {
+            Arrival::New(_) => Tenure::New,
+            Arrival::Carried => Tenure::Carried,
+            Arrival::Replace(..) => Tenure::Replace,
+        }
+    }
 }
 
 /// A reason for the wire, with the cause in its upper byte until it becomes an event.
@@ -313,26 +324,37 @@ pub(crate) fn check_order(
         fill_or_kill,
         crosses: false,
         is_forbidden: false,
+        lacks: None,
     };
     if is_guarded {
         members::check_limits(state, &terms, old)?;
     }
     check_money(state, &terms, old)?;
 
-    // The arena has one slot more than orders_max: an order that cannot rest finds one even in a full venue.
-    let full = (day && state.books.open_orders() >= state.orders_max)
-        || (shape.is(kind::STOP)
-            && state.aside.of(locate).stops >= STOPS_MAX
-            && (!protects || state.wallet.stops_of_firm(account, locate) >= STOPS_OF_FIRM))
-        || (shape.is(kind::LASTING) && state.aside.lasting >= state.trading.lasting.orders_max);
-    let has_page = match limit {
-        Limit::Price(_, level) if day && !shape.is(kind::UNSHOWN) => book.has_room(level),
-        _ => true,
+    ensure(rules.has_reference(state.books.references()), R::ProcessingError)?;
+    let shown = match limit {
+        Limit::Price(_, level) if !shape.is(kind::UNSHOWN) => Some(level),
+        _ => None,
     };
-    let has_reference = rules.has_reference(state.books.references());
-    ensure(!(old.is_none() && full) && has_page && has_reference, R::ProcessingError)?;
+    let may_lack = day
+        && ((old.is_none() && state.books.open_orders() >= state.orders_open_below)
+            || shape.is(kind::STOP | kind::LASTING)
+            || shown.is_some_and(|level| !book.uses_page(level)));
+    let can_cross = !(shape.is(kind::STOP | kind::AUCTION) || in_call);
+    let meets_order =
+        || can_cross && limit.level().is_some_and(|at| crosses(state, locate, side, at));
+    if may_lack
+        && let Some(table) =
+            room::lacking(state, (account, locate), (shape.kind, shown), arrival.tenure())
+    {
+        // The arena has one slot more than orders_max: an order that does not rest finds one even in a full venue.
+        let trades =
+            state.sharing.is_fair() && arrival.tenure() != Tenure::Carried && meets_order();
+        ensure(trades, state.sharing.reason(table))?;
+        (terms.day, terms.lacks) = (false, Some(table));
+    }
     if let Some(level) = limit.level()
-        && !(shape.is(kind::STOP | kind::AUCTION) || in_call)
+        && can_cross
     {
         terms.crosses = crosses(state, locate, side, level);
     }

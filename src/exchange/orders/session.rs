@@ -4,6 +4,7 @@
 //! Consumes logins and message heads; produces the numbers that stand in event heads. Must not know
 //! addresses' meaning, keys or time-outs: the gateway and the timer decide those.
 
+use super::turns;
 use crate::book::arena::{Arena, NONE, Order};
 use crate::day::genesis::SessionSpec;
 use crate::state::state_hash::{self, SessionState};
@@ -11,12 +12,10 @@ use crate::state::view::SessionView;
 use rialto_base::planted::{self, Bug};
 use rialto_base::table::soon;
 use rialto_base::types::*;
+use std::collections::VecDeque;
 
 /// Flag of a login: cancel on disconnect.
 pub(crate) const CANCEL_ON_DISCONNECT: u8 = 1;
-
-/// No session: end of the waiting list.
-const NOBODY: u16 = u16::MAX;
 
 /// One session.
 #[repr(C, align(64))]
@@ -35,9 +34,13 @@ pub(crate) struct Session {
     pub(crate) oldest: u32,
     youngest: u32,
     pub(crate) open_orders: u32,
+    /// Slot of the order that a sweep looks at next, [`NONE`] at the end of the list. It counts only while a sweep that
+    /// has kept its place stands at this session.
+    pub(crate) swept: u32,
+    /// Slot of the last order that its waiting cancel on disconnect, or the day's end, has left open; or [`NONE`].
+    pub(crate) passed: u32,
     pub(crate) firm: u16,
     pub(crate) default_account: AccountSlot,
-    next_waiting: u16,
     pub(crate) bound: bool,
     pub(crate) cancel_on_disconnect: bool,
     /// A mass cancel goes on: Enter and Replace are refused.
@@ -76,25 +79,15 @@ impl Session {
 /// All sessions of the day, and those whose mass cancel waits for a Continue.
 pub(crate) struct Sessions {
     rows: Vec<Session>,
-    waiting_first: u16,
-    waiting_last: u16,
-    /// Slot of the order that the first waiting sweep looks at next, [`NONE`] at the end of a session.
-    pub(crate) swept: u32,
-    /// Slot of the last order that the first waiting cancel on disconnect, or the day's end, has left open; or [`NONE`].
-    pub(crate) passed: u32,
+    /// The next one first.
+    waiting: VecDeque<SessionSlot>,
 }
 
 impl Sessions {
     /// Unbound sessions at the start of the day, with room for `most`. Allocates.
     pub(crate) fn new(specs: &[SessionSpec], most: usize) -> Sessions {
-        let rows = Vec::with_capacity(most);
-        let mut sessions = Sessions {
-            rows,
-            waiting_first: NOBODY,
-            waiting_last: NOBODY,
-            swept: NONE,
-            passed: NONE,
-        };
+        let (rows, waiting) = (Vec::with_capacity(most), VecDeque::with_capacity(2 * most));
+        let mut sessions = Sessions { rows, waiting };
         specs.iter().for_each(|spec| sessions.add(spec));
         sessions
     }
@@ -110,9 +103,10 @@ impl Sessions {
             oldest: NONE,
             youngest: NONE,
             open_orders: 0,
+            swept: NONE,
+            passed: NONE,
             firm: spec.firm,
             default_account: spec.default_account,
-            next_waiting: NOBODY,
             bound: false,
             cancel_on_disconnect: false,
             entry_closed: false,
@@ -177,10 +171,10 @@ impl Sessions {
     #[inline(always)]
     pub(crate) fn unlink(&mut self, arena: &mut Arena, slot: u32, order: &Order) {
         let (previous, next) = (order.session_previous, order.session_next);
-        if self.swept == slot {
-            self.swept = next;
-        }
         let session = &mut self.rows[order.session.0 as usize];
+        if session.swept == slot {
+            session.swept = next;
+        }
         session.open_orders -= 1;
         *arena.link_mut(previous, |order| &mut order.session_next, &mut session.oldest) = next;
         *arena.link_mut(next, |order| &mut order.session_previous, &mut session.youngest) =
@@ -192,36 +186,30 @@ impl Sessions {
         let session = self.row_mut(slot);
         assert!(!session.entry_closed, "session waits already");
         session.entry_closed = true;
-        session.next_waiting = NOBODY;
-        if self.waiting_first == NOBODY {
-            self.waiting_first = slot.0;
-        } else {
-            let last = SessionSlot(self.waiting_last);
-            self.row_mut(last).next_waiting = slot.0;
-        }
-        self.waiting_last = slot.0;
+        self.waiting.push_back(slot);
     }
 
     /// The session whose mass cancel is next.
     pub(crate) fn waiting(&self) -> Option<SessionSlot> {
-        (self.waiting_first != NOBODY).then_some(SessionSlot(self.waiting_first))
+        self.waiting.front().copied()
     }
 
     /// Opens the entry of the first waiting session again.
     pub(crate) fn waited(&mut self) {
-        if let Some(slot) = self.waiting() {
+        if let Some(slot) = self.waiting.pop_front() {
             let session = self.row_mut(slot);
-            session.entry_closed = false;
-            self.waiting_first = session.next_waiting;
+            (session.entry_closed, session.passed) = (false, NONE);
         }
+    }
+
+    /// The waiting sessions of `firm` go behind those of all other firms. O(waiting sessions).
+    pub(crate) fn give_way(&mut self, firm: u16) {
+        turns::give_way(&mut self.waiting, |slot| self.rows[slot.0 as usize].firm == firm);
     }
 
     /// Sessions whose mass cancel waits, the next first. For snapshots.
     pub(crate) fn all_waiting(&self) -> impl Iterator<Item = SessionSlot> + '_ {
-        let some = |slot: u16| (slot != NOBODY).then_some(SessionSlot(slot));
-        std::iter::successors(some(self.waiting_first), move |&slot| {
-            some(self.row(slot).next_waiting)
-        })
+        self.waiting.iter().copied()
     }
 
     /// Wrapping sum of all sessions for the state hash. O(sessions).
@@ -268,16 +256,10 @@ impl Sessions {
             assert_eq!(session.open_orders, count, "orders of a session");
             all += count;
         }
-        let mut waiting = 0;
-        let mut at = self.waiting_first;
-        while at != NOBODY {
-            let session = self.row(SessionSlot(at));
-            assert!(session.entry_closed, "waiting session with open entry");
-            waiting += 1;
-            at = session.next_waiting;
-        }
+        let is_closed = |slot| self.row(slot).entry_closed;
+        assert!(self.all_waiting().all(is_closed), "waiting session with open entry");
         let closed = self.rows.iter().filter(|session| session.entry_closed).count();
-        assert_eq!(closed, waiting, "closed entry without a waiting mass cancel");
+        assert_eq!(closed, self.waiting.len(), "closed entry without a waiting mass cancel");
         all
     }
 }

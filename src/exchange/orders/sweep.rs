@@ -2,7 +2,7 @@
 //!
 //! A sweep walks through the orders of its sessions, oldest first, and cancels those that it selects and that rested when
 //! it began. The first step is part of the command that asks; Continue commands do the rest. Others trade in between, so
-//! `Sessions` moves the first sweep's place on when that order leaves.
+//! `Sessions` moves a sweep's place on when that order leaves.
 
 use super::agenda::STEP_ORDERS;
 use super::order_manager::{Cause, cancel_all};
@@ -12,6 +12,7 @@ use crate::act::roster::Place;
 use crate::book::arena::NONE;
 use crate::command::MassCancel;
 use crate::event::*;
+use crate::places::SharedTable;
 use crate::state::State;
 use crate::state::output::Output;
 use rialto_base::planted::{self, Bug};
@@ -19,8 +20,6 @@ use rialto_base::types::*;
 
 /// Work of cancelling an order. Passing over an order or leaving a session costs 1.
 const CANCEL_COST: u32 = 4;
-/// Work of one step.
-const STEP_COST: u32 = STEP_ORDERS * CANCEL_COST;
 
 /// Why and by whom the orders of a sweep are canceled.
 fn cause(owner: &Owner) -> Cause {
@@ -46,11 +45,10 @@ pub(crate) fn of_act<S: EventSink>(
     let account = if let Place::Account(slot) = place { Some(slot) } else { None };
     let locate = if let Place::Symbol(locate) = place { Some(locate) } else { None };
     let (firm, references) = (state.market.roster.firm_of(place), state.books.references());
-    begin(
-        state,
-        out,
-        Sweep { owner, firm, account, locate, side: None, session, end, references, count: 0 },
-    );
+    let (side, count, has_place) = (None, 0, false);
+    let sweep =
+        Sweep { owner, firm, account, locate, side, session, end, references, count, has_place };
+    begin(state, out, sweep);
 }
 
 /// Checks a session's mass cancel, and begins it.
@@ -59,68 +57,69 @@ pub(crate) fn of_session<S: EventSink>(
     out: &mut Output<'_, S>,
     slot: SessionSlot,
     m: &MassCancel,
-) -> Result<(), RejectReason> {
-    let account = named_account(state, out.sessions.row(slot).firm, m.firm)?;
+) -> Result<(), RejectCode> {
+    let member = out.sessions.row(slot).firm;
+    let account = named_account(state, member, m.firm)?;
     let locate =
         (!m.symbol.is_blank()).then(|| state.market.locate(m.symbol).ok_or(RejectReason::Symbol));
     let side = (m.side != 0).then(|| Side::from_letter(m.side).ok_or(RejectReason::Side));
     let (locate, side) = (locate.transpose()?, side.transpose()?);
     let owner = Owner::Session(slot, *m);
-    if !state.sweeps.has_room(&owner) {
-        return Err(RejectReason::ProcessingError);
+    if !state.sweeps.has_room((&owner, Some(member)), out.sessions, state.sharing) {
+        return Err(state.sharing.reason(SharedTable::MassCancels));
     }
     let (session, end, references) = (slot.0, slot.0 + 1, state.books.references());
-    begin(
-        state,
-        out,
-        Sweep { owner, firm: None, account, locate, side, session, end, references, count: 0 },
-    );
+    let (firm, count, has_place) = (None, 0, false);
+    let sweep =
+        Sweep { owner, firm, account, locate, side, session, end, references, count, has_place };
+    begin(state, out, sweep);
     Ok(())
 }
 
 fn begin<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, mut sweep: Sweep) {
-    let first = sweep.first(out.sessions);
-    if !state.is_frozen() && step(state, out, &mut sweep, first).is_none() {
+    if !state.is_frozen() && step(state, out, &mut sweep, STEP_ORDERS).is_none() {
         return;
     }
     let sweeps = &mut state.sweeps;
     let at = if sweep.owner.is_operator() { sweeps.of_operators() } else { sweeps.0.len() };
-    sweeps.0.insert(at, sweep);
     if at == 0 {
-        out.sessions.swept = sweep.first(out.sessions);
+        // It may come to the sessions in which the others stand.
+        sweeps.start_over();
+    }
+    sweeps.0.insert(at, sweep);
+}
+
+/// The next step of the first waiting sweep, with the work of so many `cancels`.
+pub(crate) fn go_on<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, cancels: u32) {
+    let Some(mut sweep) = state.sweeps.0.pop_front() else { return };
+    if let Some(next) = step(state, out, &mut sweep, cancels) {
+        let skips = next != NONE && planted::is(Bug::SweepSkipsOne);
+        let next = if skips { state.books.arena.order(next).session_next } else { next };
+        sweep.keep_place(out.sessions, next);
+        state.sweeps.0.push_front(sweep);
+    }
+    if let Some(firm) = sweep.member(out.sessions).filter(|_| state.sharing.is_fair()) {
+        state.sweeps.give_way(firm, out.sessions);
     }
 }
 
-/// The next step of the first waiting sweep.
-pub(crate) fn go_on<S: EventSink>(state: &mut State, out: &mut Output<'_, S>) {
-    let Some(mut sweep) = state.sweeps.0.pop_front() else { return };
-    let from = out.sessions.swept;
-    out.sessions.swept = match step(state, out, &mut sweep, from) {
-        Some(next) => {
-            state.sweeps.0.push_front(sweep);
-            let skips = next != NONE && planted::is(Bug::SweepSkipsOne);
-            if skips { state.books.arena.order(next).session_next } else { next }
-        }
-        None => state.sweeps.0.front().map_or(NONE, |next| next.first(out.sessions)),
-    };
-}
-
-/// One step, from the order in slot `at` on. The slot at which the next step begins; `None` = done and answered.
+/// One step with the work of so many `cancels`. The slot at which the next step begins; `None` = done and answered.
 fn step<S: EventSink>(
     state: &mut State,
     out: &mut Output<'_, S>,
     sweep: &mut Sweep,
-    mut at: u32,
+    cancels: u32,
 ) -> Option<u32> {
     let (mut cost, cause) = (0, cause(&sweep.owner));
+    let mut at = sweep.place(out.sessions, &state.books.arena);
     while sweep.session < sweep.end {
-        if cost >= STEP_COST {
+        if cost >= cancels * CANCEL_COST {
             return Some(at);
         }
         let order = state.books.arena.get(at).filter(|order| order.reference <= sweep.references);
         let Some(&order) = order else {
-            (sweep.session, cost) = (sweep.session + 1, cost + 1);
-            at = sweep.first(out.sessions);
+            (sweep.session, sweep.has_place, cost) = (sweep.session + 1, false, cost + 1);
+            at = sweep.place(out.sessions, &state.books.arena);
             continue;
         };
         state.books.arena.soon(order.session_next);

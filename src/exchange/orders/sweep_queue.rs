@@ -1,15 +1,17 @@
 //! The mass cancels that wait for their next step, and who may add one. `sweep` makes the steps.
 
-use super::session::Sessions;
+use super::session::{Session, Sessions};
+use super::turns;
 use crate::act::deeds::FirmName;
-use crate::book::arena::{NONE, Order};
+use crate::book::arena::{Arena, NONE, Order};
 use crate::command::MassCancel;
+use crate::places::Sharing;
 use rialto_base::types::*;
 use std::collections::VecDeque;
 
 /// Waiting sweeps at most: of the venue's operators; of all members; of one session or one firm's risk officers.
 const OF_OPERATORS_MAX: usize = 256;
-const OF_MEMBERS_MAX: usize = 1_024;
+pub(crate) const OF_MEMBERS_MAX: u32 = 1_024;
 const OF_ONE_MEMBER_MAX: usize = 16;
 
 /// Who asked for a sweep, and gets its answer.
@@ -52,6 +54,8 @@ pub(crate) struct Sweep {
     pub(crate) references: u32,
     /// Orders canceled so far.
     pub(crate) count: u32,
+    /// It has a place in the session that it is at: [`Session::swept`]. Else its next step begins with the oldest order there.
+    pub(crate) has_place: bool,
 }
 
 impl Sweep {
@@ -61,21 +65,44 @@ impl Sweep {
             && self.side.is_none_or(|side| side == order.side)
     }
 
-    /// The first order to look at in the session that it is at.
-    pub(crate) fn first(&self, sessions: &Sessions) -> u32 {
+    /// The firm that has asked for it; `None` for an operator's. A risk officer's sweep selects that officer's firm.
+    pub(crate) fn member(&self, sessions: &Sessions) -> Option<u16> {
+        match self.owner {
+            Owner::Session(slot, _) => Some(sessions.row(slot).firm),
+            Owner::Act { .. } => self.firm.filter(|_| !self.owner.is_operator()),
+        }
+    }
+
+    /// The session that it is at, unless that is of a firm which it does not select.
+    fn looks_at<'a>(&self, sessions: &'a Sessions) -> Option<&'a Session> {
         let session = sessions.get(SessionSlot(self.session));
-        let selected = session.filter(|session| self.firm.is_none_or(|firm| firm == session.firm));
-        selected.map_or(NONE, |session| session.oldest)
+        session.filter(|session| self.firm.is_none_or(|firm| firm == session.firm))
+    }
+
+    /// Slot of the order that it looks at next in the session that it is at; [`NONE`] if there is no further one.
+    pub(crate) fn place(&self, sessions: &Sessions, arena: &Arena) -> u32 {
+        let next = |session: &Session| if self.has_place { session.swept } else { session.oldest };
+        let is_older =
+            |&slot: &u32| arena.get(slot).is_some_and(|it| it.reference <= self.references);
+        self.looks_at(sessions).map(next).filter(is_older).unwrap_or(NONE)
+    }
+
+    /// Its next step begins at the order in `slot`, or behind it if that has left by then.
+    pub(crate) fn keep_place(&mut self, sessions: &mut Sessions, slot: u32) {
+        self.has_place = true;
+        if self.looks_at(sessions).is_some() {
+            sessions.row_mut(SessionSlot(self.session)).swept = slot;
+        }
     }
 }
 
-/// The sweeps that wait for a Continue: those of the venue's operators first, each kind in its order.
+/// The sweeps that wait for a Continue: those of the venue's operators first, then those of members in their turn.
 pub(crate) struct Sweeps(pub(crate) VecDeque<Sweep>);
 
 impl Sweeps {
     /// Allocates.
     pub(crate) fn new() -> Sweeps {
-        Sweeps(VecDeque::with_capacity(OF_OPERATORS_MAX + OF_MEMBERS_MAX))
+        Sweeps(VecDeque::with_capacity(OF_OPERATORS_MAX + 2 * OF_MEMBERS_MAX as usize))
     }
 
     pub(crate) fn of_operators(&self) -> usize {
@@ -92,12 +119,29 @@ impl Sweeps {
         })
     }
 
-    /// True when one more sweep of `owner` may wait.
-    pub(crate) fn has_room(&self, owner: &Owner) -> bool {
+    /// No sweep keeps its place. O(sweeps).
+    pub(crate) fn start_over(&mut self) {
+        self.0.iter_mut().for_each(|sweep| sweep.has_place = false);
+    }
+
+    /// The sweeps of `firm` go behind those of all other firms. O(sweeps).
+    pub(crate) fn give_way(&mut self, firm: u16, sessions: &Sessions) {
+        turns::give_way(&mut self.0, |sweep| sweep.member(sessions) == Some(firm));
+    }
+
+    /// True when one more sweep of `owner` may wait. `firm`: that of a member. O(sweeps).
+    pub(crate) fn has_room(
+        &self,
+        (owner, firm): (&Owner, Option<u16>),
+        sessions: &Sessions,
+        sharing: Sharing,
+    ) -> bool {
         if owner.is_operator() {
             return self.of_operators() < OF_OPERATORS_MAX;
         }
         let own = self.0.iter().filter(|sweep| sweep.owner.is_same(owner)).count();
-        own < OF_ONE_MEMBER_MAX && self.0.len() - self.of_operators() < OF_MEMBERS_MAX
+        let used = (self.0.len() - self.of_operators()) as u32;
+        let held = || self.0.iter().filter(|sweep| sweep.member(sessions) == firm).count() as u32;
+        own < OF_ONE_MEMBER_MAX && sharing.grants(used, OF_MEMBERS_MAX, held)
     }
 }

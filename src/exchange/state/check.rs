@@ -9,6 +9,7 @@ use super::state_hash;
 use crate::act::Deed;
 use crate::act::roster::Place;
 use crate::auction::price::is_crossed;
+use crate::book::arena::kind;
 use crate::day::genesis::Genesis;
 use crate::orders::session::Sessions;
 use rialto_base::types::*;
@@ -56,6 +57,14 @@ pub(crate) fn check(genesis: &Genesis, state: &State, sessions: &Sessions) {
     assert_eq!(state.index.count() as usize, resting.len(), "live orders in the index");
     check_wallet(genesis, state, &cash_held, &shares_held);
     check_use(state, &open_orders);
+    let mut lasting = vec![0; state.market.roster.firms.len()];
+    for order in slots.iter().map(|&slot| arena.order(slot)) {
+        lasting[usize::from(state.wallet.firm(order.account))] +=
+            u32::from(order.is(kind::LASTING));
+    }
+    for (firm, count) in (0..).zip(lasting) {
+        assert_eq!(state.wallet.row_of_firm(firm).lasting, count, "lasting orders of firm {firm}");
+    }
 }
 
 /// The orders in the sessions' lists, which are checked first.

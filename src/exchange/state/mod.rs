@@ -28,6 +28,7 @@ use crate::day::rules::Rules;
 use crate::money::wallet::Wallet;
 use crate::orders::order_index::OrderIndex;
 use crate::orders::sweep_queue::Sweeps;
+use crate::places::Sharing;
 use crate::state::due::{Due, NEVER};
 use crate::state::market::{Call, Market, Stage, Window};
 use crate::state::unwinding::Unwinding;
@@ -72,6 +73,9 @@ pub(crate) struct State {
     /// Resting orders' part of the entity sum.
     pub(crate) orders_sum: u64,
     pub(crate) orders_max: u32,
+    pub(crate) sharing: Sharing,
+    /// [`Sharing::open_below`] of `orders_max`.
+    pub(crate) orders_open_below: u32,
     pub(crate) journal: Journal,
     pub(crate) sweeps: Sweeps,
     pub(crate) unwinding: Unwinding,

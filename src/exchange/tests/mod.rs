@@ -8,6 +8,7 @@ mod members;
 mod orders;
 mod origins;
 mod oversight;
+mod places;
 mod refusals;
 mod steps;
 mod sessions;

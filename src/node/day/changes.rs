@@ -23,6 +23,12 @@ pub(crate) fn of_day(stored: &StoredGenesis, config: &Config) -> Vec<String> {
     {
         told.push("self_match_binding has changed since this day began. That applies from the next day on".into());
     }
+    if !config.is_partial() && stored.has_fair_use() != config.fair_use {
+        told.push(
+            "capacity.fair_use has changed since this day began. That applies from the next day on"
+                .into(),
+        );
+    }
     told
 }
 

@@ -100,7 +100,7 @@ pub(crate) fn make(
         link.transpose()?,
         config.seal_format,
     )?;
-    Ok(stored.with_binding_prevention(&config.binding_prevention))
+    Ok(stored.with_binding_prevention(&config.binding_prevention).with_fair_use(config.fair_use))
 }
 
 /// A sentence if the day has a price test, and symbols in which no match can start it.

@@ -6,9 +6,11 @@
 mod acts;
 pub(super) mod disk;
 mod feed;
+mod flood;
 mod frames;
 mod overload;
 mod slow;
+mod tables;
 
 use crate::text::{grouped, with_causes};
 use crate::topology::Venue;
@@ -55,6 +57,8 @@ pub(super) struct Alarms {
     /// Requests for repair from hosts that are not allowed.
     strangers: Rise,
     overload: overload::Overload,
+    floods: flood::Floods,
+    tables: tables::TableAlarms,
     slow: SlowAgents,
     frames: LostFrames,
     acts: acts::ActAlarms,
@@ -266,6 +270,16 @@ impl Alarms {
             self.overload.look(counted("gateway_ingress", "late_messages"), venue.clock().now())
         {
             tracing::error!("{line}");
+        }
+        for line in
+            self.floods.look(venue.board.in_vain(), |slot| venue.board.grant(slot).user, now)
+        {
+            tracing::warn!("{line}");
+        }
+        for (table, fill) in venue.status.fills().all() {
+            if let Some(line) = self.tables.look(table, fill) {
+                tracing::warn!("{line}");
+            }
         }
         if let Some(line) = self.slow.look(venue.runners(), venue.clock().now()) {
             tracing::warn!("{line}");

@@ -17,6 +17,7 @@ use rialto_control::status::{
     self, Capture, DutyCycles, Log, Percentiles, State, StateHash, Status, Thread,
 };
 use rialto_exchange::command::{Mode, Phase};
+use rialto_exchange::places::Fill;
 use rialto_path::retransmitter::Use;
 use rialto_store::LogIndex;
 use std::collections::BTreeMap;
@@ -152,6 +153,12 @@ pub(super) fn status(
         scheduling: scheduling.into(),
         commands_applied: venue.status.applied().0,
         open_orders: venue.status.open_orders(),
+        tables: venue
+            .status
+            .fills()
+            .all()
+            .map(|(table, fill)| (table.name().into(), table_use(fill)))
+            .collect(),
         state_hash: StateHash { command: hashed.0, hash: format!("{hash:016x}") },
         snapshot,
         disk: disk.status(),
@@ -176,6 +183,12 @@ pub(super) fn status(
         cluster: venue.cluster.as_deref().map(super::node::row),
         admin: venue.admin.as_ref().map(|summary| summary.get()),
     }
+}
+
+fn table_use(Fill { used, places, firm, held, symbol, percent }: Fill) -> status::TableUse {
+    let (firm, symbol) =
+        ((held > 0).then(|| firm.text()), (!symbol.is_blank()).then(|| symbol.text()));
+    status::TableUse { used, places, firm, held, symbol, limit_percent: percent }
 }
 
 fn repair_use(Use { requests, messages, bytes, refused }: Use) -> status::RepairUse {

@@ -85,6 +85,8 @@ pub struct Venue {
     pub facts: Facts,
     /// Where the engine stands.
     pub status: Arc<EngineStatus>,
+    /// Where the sessions stand.
+    pub board: Arc<rialto_path::board::SessionBoard>,
     /// Datagram arrived -> report handed to the socket.
     pub inside: Arc<Distribution>,
     /// Datagram arrived -> ingress takes it.
@@ -430,6 +432,7 @@ impl Venue {
             counters: assembly.counters,
             released: assembly.released,
             ending: assembly.ending,
+            board: assembly.board,
             refusals: assembly.refusals,
             repairs: assembly.repairs,
             path: way.path,

@@ -5,11 +5,13 @@
 //! [`EngineStatus`], the publisher [`FeedStatus`]; ingress and timer read. Must not know the agents.
 
 mod feed;
+mod fills;
 mod grant;
 mod sessions;
 mod status;
 
 pub use feed::FeedStatus;
+pub use fills::Fills;
 pub use grant::Grant;
 pub use sessions::{Binding, SessionBoard};
 pub use status::EngineStatus;

@@ -160,6 +160,8 @@ pub struct SessionBoard {
     places: Box<[Place]>,
     /// By slot, under the version of its place; apart from that, because they are seldom read.
     grants: Box<[[AtomicU64; grant::WORDS]]>,
+    /// By slot: see [`SessionBoard::in_vain`].
+    in_vain: Box<[AtomicU64]>,
     users: AtomicUsize,
     day_over: AtomicBool,
     /// When each session that the end of the day unbound had been told so; 0 = not yet.
@@ -189,6 +191,7 @@ impl SessionBoard {
         Arc::new(SessionBoard {
             places,
             grants: (0..sessions).map(|_| spare.map(AtomicU64::new)).collect(),
+            in_vain: (0..sessions).map(|_| AtomicU64::new(0)).collect(),
             users: AtomicUsize::new(0),
             day_over: AtomicBool::new(false),
             end_told: AtomicU64::new(0),
@@ -237,6 +240,17 @@ impl SessionBoard {
         if ns != self.clock_doubt() {
             self.clock_doubt.store(ns, Ordering::Relaxed);
         }
+    }
+
+    /// By slot, the session's datagrams of which nothing was sequenced: heartbeats, repeats, and those beyond twice its rate.
+    pub fn in_vain(&self) -> impl Iterator<Item = u64> + '_ {
+        self.in_vain.iter().map(|count| count.load(Ordering::Relaxed))
+    }
+
+    /// Counts one more of these for a slot that exists. Ingress only.
+    #[cold]
+    pub(crate) fn count_in_vain(&self, slot: SessionSlot) {
+        self.in_vain[slot.0 as usize].fetch_add(1, Ordering::Relaxed);
     }
 
     /// Number of slots, also the spare ones.

@@ -1,5 +1,6 @@
 //! EngineStatus: where the engine stands.
 
+use super::Fills;
 use rialto_base::types::*;
 use rialto_exchange::closing::Handover;
 use rialto_exchange::command::{Mode, Phase};
@@ -28,6 +29,7 @@ pub struct EngineStatus {
     halted_before: AtomicU64,
     closing: OnceLock<Handover>,
     ticks: TickHashes,
+    fills: Fills,
 }
 
 /// Number and state hash of the last Tick commands: 3 s of them. The number is 0 while the hash changes.
@@ -103,6 +105,11 @@ impl EngineStatus {
     /// Resting orders of the venue, as of [`EngineStatus::state_hash`].
     pub fn open_orders(&self) -> u64 {
         self.open_orders.load(Ordering::Relaxed)
+    }
+
+    /// How full the tables are that all firms share.
+    pub fn fills(&self) -> &Fills {
+        &self.fills
     }
 
     /// True when the exchange wants Continue commands for work that it does in steps: mass cancels, auctions, stops.

@@ -9,6 +9,7 @@ use super::kinds::{CARRIED, RUSH_BURST, Rush, lasting, vary};
 use super::{Cancels, SharedOffice};
 use crate::observe::Shared;
 use crate::observe::seen::{Believed, Concluded, Delivered};
+use crate::plan::keys::has_fair_use;
 use crate::plan::{Feature, Plan};
 use crate::{Actor, Dice, GATEWAY, Stage, Tally, broker_host, key, user};
 use rialto_base::types::*;
@@ -65,6 +66,8 @@ pub struct BrokerActor {
     cancel_on_disconnect: bool,
     packet_mac: bool,
     hoards: bool,
+    /// It enters far orders until the end, however often a full table refuses them.
+    is_greedy: bool,
     /// It leaves many orders to the next day.
     carries: bool,
     /// Such orders that it still enters.
@@ -106,6 +109,7 @@ impl BrokerActor {
             // All or none: without it damaged datagrams must not get through to brokers.
             packet_mac: plan.has(Feature::PacketMac),
             hoards: dice.percent(50) && cancel_on_disconnect && !plan.has(Feature::SmallTables),
+            is_greedy: slot == 1 && plan.has(Feature::SmallTables) && has_fair_use(plan.seed),
             carries,
             lasting_left: if carries { CARRIED } else { 0 },
             cancels: Cancels::default(),
@@ -300,7 +304,7 @@ impl BrokerActor {
         let (controls, listed) = (self.plan.has(Feature::Controls), self.office.borrow().listed);
         let trading = self.plan.has(Feature::Trading);
         for index in 0..messages {
-            let far = hoarding && index % 2 == 0;
+            let far = (hoarding || self.is_greedy) && index % 2 == 0;
             let wish = match far {
                 true => Wish::Enter(self.flow.far(&mut self.dice)),
                 false if controls && self.dice.percent(4) => self.flow.request(&mut self.dice),

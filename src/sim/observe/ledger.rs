@@ -302,7 +302,7 @@ impl Ledger {
             );
             return made;
         }
-        let (public, genesis) = (&mut self.public, models.naive.genesis());
+        let (public, genesis) = (&mut self.public, models.fast.stored_genesis());
         public.on_command(seq, command);
         let shown = made.iter().try_for_each(|event| public.on_event(event, time, genesis));
         if let Err((rule, what)) = shown.and_then(|()| public.end_command()) {

@@ -12,7 +12,7 @@ use rialto_client::subscriber::BookDigest;
 use rialto_exchange::act::{Deed, Party, Standing};
 use rialto_exchange::command::{Command, Phase};
 use rialto_exchange::event::{Conditioned, Event, EventBody, Executed};
-use rialto_exchange::genesis::Genesis;
+use rialto_exchange::genesis::{Genesis, StoredGenesis};
 use rialto_exchange::oversight::Oversight;
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
@@ -84,9 +84,10 @@ impl Public {
     }
 
     /// The next event of the day that began with `genesis`, and the time of its command.
-    pub fn on_event(&mut self, event: &Event, time: Nanos, genesis: &Genesis) -> Checked {
+    pub fn on_event(&mut self, event: &Event, time: Nanos, stored: &StoredGenesis) -> Checked {
+        let genesis = stored.genesis();
         if self.command == 0 && genesis.core_version >= 4 {
-            self.oversight = Some(Oversight::new(genesis));
+            self.oversight = Some(Oversight::of_day(stored));
         }
         if self.command != event.head.command.0 {
             self.end_command()?;

@@ -204,6 +204,7 @@ impl ClusterPlan {
         let room = if self.acts { ROOM_FOR_ACTS } else { "" };
         let reference = if self.trading { REFERENCE } else { "" };
         let market = if self.trading { market_keys(self.seed) } else { String::new() };
+        let fair_use = keys::fair_use(self.seed);
         let admin = |id| self.acts.then(|| SocketAddrV4::new(host(id), 9_003));
         let mut text = format!(
             r#"
@@ -220,7 +221,7 @@ impl ClusterPlan {
             price_pages_max = 16
             segment_mib = 1
             hot_segments_max = 16
-            {room}
+            {fair_use}{room}
             {tables}
             [snapshot]
             every_seconds = 1

@@ -45,6 +45,16 @@ pub(super) fn tables(
     text
 }
 
+/// True if the venue of `seed` has `capacity.fair_use`.
+pub(crate) fn has_fair_use(seed: u64) -> bool {
+    Dice::new(seed, "fair use").percent(60)
+}
+
+/// The line of `[capacity]` for that key, if it is set.
+pub(super) fn fair_use(seed: u64) -> &'static str {
+    if has_fair_use(seed) { "fair_use = true\n" } else { "" }
+}
+
 /// The line of `[[session]]` that gives session `slot` its key. The first one is sometimes a session of the services.
 pub(super) fn session_key(seed: u64, slot: usize) -> String {
     match slot == 0 && Dice::new(seed, "services").percent(30) {

@@ -137,7 +137,7 @@ pub fn config_text(plan: &Plan, incarnation: u8) -> String {
         "[venue]\nname = \"RIALTO\"\ndata = \"/data\"\nhot = \"{}\"\ndegraded = {}\n\
          durability = \"{durability}\"\nincarnation = \"{}\"\n{open}\ntest_keys = true\n{market}\
          [capacity]\norders_max = {}\nprice_pages_max = {}\nsegment_mib = 1\n\
-         hot_segments_max = {}\n{}{}\
+         hot_segments_max = {}\n{}{}{}\
          [feed]\ninterface = \"{}\"\na = \"{GROUP_A}\"\nb = \"{GROUP_B}\"\nrepair = \"{REPAIR}\"\n\
          allow = [\"10.0.0.0/8\"]\nrepair_bytes_per_second = {}\n",
         plan.hot_dir(),
@@ -146,6 +146,7 @@ pub fn config_text(plan: &Plan, incarnation: u8) -> String {
         plan.orders_max,
         plan.price_pages_max,
         plan.hot_segments_max,
+        keys::fair_use(plan.seed),
         if plan.has(Feature::Acts) { ROOM_FOR_ACTS } else { "" },
         keys::tables(plan.seed, plan.features, GATEWAY, requires_mac),
         GATEWAY.ip(),

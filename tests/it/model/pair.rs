@@ -53,16 +53,22 @@ struct Restarted {
 impl Pair {
     /// Both after Genesis.
     pub fn new(genesis: &Genesis) -> Pair {
-        Pair::with_note(genesis, String::new())
+        Pair::with_rules(genesis, false, String::new())
     }
 
-    /// The same, with a line that a failure prints: how to see it again.
+    /// The same, with a line that a failure prints: how to see it again. Half of these days have fair use.
     pub fn with_note(genesis: &Genesis, note: String) -> Pair {
+        Pair::with_rules(genesis, genesis.hash_seed % 2 == 1, note)
+    }
+
+    /// The same with or without fair use, which needs core version 6.
+    pub fn with_rules(genesis: &Genesis, has_fair_use: bool, note: String) -> Pair {
         // On a third of the days the first firm's prevention is binding.
         let binding = &genesis.firms[..usize::from(genesis.hash_seed % 3 == 1)];
         let stored = StoredGenesis::new(genesis)
             .expect("a consistent genesis")
-            .with_binding_prevention(binding);
+            .with_binding_prevention(binding)
+            .with_fair_use(has_fair_use);
         let mut pair = Pair {
             fast: Exchange::of_day(&stored).expect("a consistent genesis"),
             naive: Naive::of_day(&stored).expect("a consistent genesis"),
@@ -72,7 +78,7 @@ impl Pair {
             timed: 0,
             matches: Vec::new(),
             letters: BTreeMap::new(),
-            oversight: Oversight::new(genesis),
+            oversight: Oversight::of_day(&stored),
             note,
             seen: BTreeMap::new(),
             fast_events: Vec::new(),
@@ -351,6 +357,9 @@ fn says(body: &EventBody, command: &Command<'_>) -> impl Iterator<Item = String>
         },
         EventBody::Canceled(e) if e.reason == b'Q' && e.leaves.0 > 0 => {
             Some(format!("{kind}, in part"))
+        }
+        EventBody::Canceled(e) if e.by == CanceledBy::Capacity as u8 && e.refused > 0xA0 => {
+            Some(format!("no place {:04x}", e.refused))
         }
         EventBody::Canceled(e) => Some(format!("Canceled by {}", e.by)),
         EventBody::Swept(_) | EventBody::MassCanceled(_) if is_later => {

@@ -233,14 +233,31 @@ pub fn cancel_text(reason: u8) -> &'static str {
     }
 }
 
-/// Reasons of the standard that [`RejectReason`] does not have.
-const MORE_REASONS: [(RejectCode, &str); 6] = [
+/// Reasons that [`RejectReason`] does not have.
+const MORE_REASONS: [(RejectCode, &str); 11] = [
     (RejectCode::ISO, "intermarket sweep orders are not offered"),
     (RejectCode::MIN_QUANTITY, "minimum quantity must be the quantity, with immediate or cancel"),
     (RejectCode::CROSS, "orders for a cross are not offered"),
     (RejectCode::WOULD_TRADE, "the order is post-only, and would trade at the new price"),
     (RejectCode::SHORT_TEST, "the price test forbids a short sale at the new price"),
     (RejectCode::OVERLOADED, "the venue is overloaded, and the order would be late; try again"),
+    (
+        RejectCode::ORDERS_FULL,
+        "no room for more open orders: the firm has its share, or the table is full",
+    ),
+    (
+        RejectCode::LASTING_FULL,
+        "no room for more lasting orders: the firm has its share, or the table is full",
+    ),
+    (
+        RejectCode::STOPS_FULL,
+        "no room for more stops in this symbol: the firm has its share, or the table is full",
+    ),
+    (
+        RejectCode::PAGES_FULL,
+        "no room for more far prices in this symbol: the firm has its share, or the table is full",
+    ),
+    (RejectCode::MASS_CANCELS_FULL, "too many mass cancels of the firm are waiting; try again"),
 ];
 
 const REASONS: [(RejectReason, &str); 19] = [

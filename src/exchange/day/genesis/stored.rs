@@ -14,6 +14,8 @@ const PREFIX_BYTES: usize = 16;
 
 /// The first byte of the list of firms whose prevention is binding. It follows the register and the history, whose marks are higher.
 const BINDING_MARK: u8 = 0xFD;
+/// The byte of a day with fair use. It follows that list.
+const FAIR_USE_MARK: u8 = 0xFC;
 
 /// The day before, in the audit chain (`docs/audit.md`). `apply` does not read it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -56,7 +58,8 @@ impl Genesis {
         core_version > 3 && !trading.lasting.carried.is_empty()
     }
 
-    fn encode_with(&self, Annex { identities, register, binding, link, seal }: &Annex) -> Vec<u8> {
+    fn encode_with(&self, annex: &Annex) -> Vec<u8> {
+        let Annex { identities, register, binding, has_fair_use, link, seal } = annex;
         let mut w = Vec::new();
         w.put_u16_le(self.core_version);
         let long = self.core_version > 1;
@@ -123,8 +126,8 @@ impl Genesis {
                 w.put_u32_le(opening.shares);
             }
             let has_register = **register != Register::default();
-            let has_trading =
-                self.trading.any() || has_register || !binding.is_empty() || link.is_some();
+            let has_marks = has_register || !binding.is_empty() || *has_fair_use;
+            let has_trading = self.trading.any() || has_marks || link.is_some();
             if has_trading || self.admin != Administration::default() {
                 self.admin.encode(&mut w);
             }
@@ -141,6 +144,9 @@ impl Genesis {
                 w.put_u8(BINDING_MARK);
                 w.put_u16_le(binding.len() as u16);
                 binding.iter().for_each(|&firm| w.put_u16_le(firm));
+            }
+            if *has_fair_use {
+                w.put_u8(FAIR_USE_MARK);
             }
             if let Some(link) = link {
                 w.put_slice(&link.day.0);
@@ -259,6 +265,10 @@ impl Genesis {
         if binding.iter().any(|&firm| usize::from(firm) >= firms.len()) {
             return Err(GenesisError::Inconsistent("a binding prevention of an unknown firm"));
         }
+        let has_fair_use = core_version > 5 && r.0.first() == Some(&FAIR_USE_MARK);
+        if has_fair_use {
+            r.take::<1>()?;
+        }
         let link = match core_version > 2 && r.0.has_remaining() {
             true => Some(Link { day: Alpha(r.take()?), digest: r.take()? }),
             false => None,
@@ -292,7 +302,8 @@ impl Genesis {
             trading,
         };
         genesis.check()?;
-        Ok((genesis, Annex { identities, register: Arc::new(register), binding, link, seal }))
+        let register = Arc::new(register);
+        Ok((genesis, Annex { identities, register, binding, has_fair_use, link, seal }))
     }
 }
 
@@ -301,7 +312,7 @@ impl Genesis {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct StoredGenesis(Arc<Stored>);
 
-#[derive(PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug)]
 struct Stored {
     bytes: Vec<u8>,
     genesis: Genesis,
@@ -315,6 +326,7 @@ struct Annex {
     register: Arc<Register>,
     /// Indexes of firms.
     binding: Vec<u16>,
+    has_fair_use: bool,
     link: Option<Link>,
     seal: SealFormat,
 }
@@ -356,13 +368,13 @@ impl StoredGenesis {
         }
         let seal = if link.is_some() && genesis.core_version > 4 { seal } else { SealFormat::One };
         let annex =
-            Annex { identities, register: Arc::new(register), binding: Vec::new(), link, seal };
+            Annex { identities, register: Arc::new(register), link, seal, ..Annex::default() };
         let bytes = genesis.encode_with(&annex);
         Ok(StoredGenesis(Arc::new(Stored { bytes, genesis: genesis.clone(), annex })))
     }
 
     /// The same day, in which no order and no risk officer of these firms can turn their self-match prevention off. Unknown
-    /// firms are left out, and so are all before core version 5. Copies the values, unless no firm is left.
+    /// firms are left out, and so are all before core version 5. O(bytes of Genesis).
     pub fn with_binding_prevention(self, firms: &[Alpha<4>]) -> StoredGenesis {
         let genesis = self.genesis();
         let is_binding = |firm| genesis.core_version > 4 && firms.contains(firm);
@@ -371,9 +383,29 @@ impl StoredGenesis {
         if binding == self.0.annex.binding {
             return self;
         }
-        let annex = Annex { binding, ..self.0.annex.clone() };
-        let bytes = genesis.encode_with(&annex);
-        StoredGenesis(Arc::new(Stored { bytes, genesis: genesis.clone(), annex }))
+        self.with_annex(|annex| annex.binding = binding)
+    }
+
+    /// The same day, in which no firm can take a shared table alone (`exchange.md`, Fair use). It has no effect before core
+    /// version 6. O(bytes of Genesis).
+    pub fn with_fair_use(self, is_on: bool) -> StoredGenesis {
+        let is_on = is_on && self.genesis().core_version > 5;
+        if is_on == self.has_fair_use() {
+            return self;
+        }
+        self.with_annex(|annex| annex.has_fair_use = is_on)
+    }
+
+    /// True after [`StoredGenesis::with_fair_use`].
+    pub fn has_fair_use(&self) -> bool {
+        self.0.annex.has_fair_use
+    }
+
+    /// Copies the values only if another owner shares them.
+    fn with_annex(self, change: impl FnOnce(&mut Annex)) -> StoredGenesis {
+        let Stored { genesis, mut annex, .. } = Arc::unwrap_or_clone(self.0);
+        change(&mut annex);
+        StoredGenesis(Arc::new(Stored { bytes: genesis.encode_with(&annex), genesis, annex }))
     }
 
     /// The indexes of the firms whose self-match prevention is binding, rising.
@@ -651,6 +683,18 @@ mod tests {
             );
             let read = GenesisReader::default().push(stored.unwrap().bytes()).unwrap().unwrap();
             assert_eq!((read.link(), read.seal_format()), (link, format));
+        }
+    }
+
+    #[test]
+    fn fair_use_comes_back_beside_each_other_mark_from_version_6_on() {
+        for (core_version, link) in [(5, None), (6, None), (6, Some(Link::NONE))] {
+            for binding in [&[][..], &sample().firms] {
+                let stored = StoredGenesis::linked(&Genesis { core_version, ..sample() }, link);
+                let stored = stored.unwrap().with_fair_use(true).with_binding_prevention(binding);
+                let read = GenesisReader::default().push(stored.bytes()).unwrap().unwrap();
+                assert_eq!((read.has_fair_use(), &read), (core_version == 6, &stored));
+            }
         }
     }
 

@@ -95,6 +95,7 @@ pub(crate) fn enter_carried<S: EventSink>(
         fill_or_kill: false,
         crosses: false,
         is_forbidden: false,
+        lacks: None,
     };
     let Conditions { peak, stop, until: last_date } = conditions;
     let shape =

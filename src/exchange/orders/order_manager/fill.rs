@@ -49,7 +49,7 @@ fn take<S: EventSink>(
         shown = resting::shrink(state, out.sessions, slot, order, quantity);
     }
     if is_gone {
-        state.wallet.count_order(order.account, -1);
+        state.wallet.count_order(order, -1);
     }
     let liquidity = if is_hidden { b'J' } else { head.liquidity };
     let executed = Executed {

@@ -3,14 +3,13 @@
 //! Keeps the shown book, the sets beside it, index and session lists together, and says what the feed sees of an order that
 //! is not plain on it. O(1) for an ordinary order, else O(log orders).
 
-use super::super::agenda;
 use super::super::session::Sessions;
+use super::super::{agenda, room};
 use super::*;
+use crate::places::SharedTable;
 
-const NO_ROOM: Cause = Cause {
-    refused: Some(RejectCode(RejectReason::ProcessingError as u16)),
-    ..Cause::new(CancelReason::System, CanceledBy::Capacity)
-};
+/// The day has no unused reference.
+const NO_REFERENCE: Cause = no_room(RejectCode(RejectReason::ProcessingError as u16));
 
 /// Puts the shares that are `left` of a day order into its book or set, the index and its session's list. `rank`: the place
 /// in the queue of a triggered stop, which is listed already. `is_new`: see `Wallet::hold`.
@@ -64,8 +63,8 @@ pub(super) fn show<S: EventSink>(state: &State, out: &mut Output<'_, S>, slot: u
 #[inline(always)]
 pub(super) fn unlist(state: &mut State, sessions: &mut Sessions, slot: u32, order: &Order) {
     // A mass cancel passes only orders that last several days.
-    if order.kind != 0 && sessions.passed == slot {
-        sessions.passed = order.session_previous;
+    if order.kind != 0 && sessions.row(order.session).passed == slot {
+        sessions.row_mut(order.session).passed = order.session_previous;
     }
     sessions.unlink(&mut state.books.arena, slot, order);
     state.index.remove(order.session, order.urn, slot);
@@ -153,7 +152,8 @@ pub(super) fn renew<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, sl
     let order = *state.books.arena.order(slot);
     if !out.rules.has_reference(state.books.references()) {
         release(state, out.sessions, slot, &order, order.shares());
-        let canceled = canceled(&order, slot, order.shares(), Quantity(0), NO_ROOM, out.received);
+        let canceled =
+            canceled(&order, slot, order.shares(), Quantity(0), NO_REFERENCE, out.received);
         return out.report(order.session, false, Canceled { was_resting: 0, ..canceled });
     }
     let rank = state.books.next_reference();
@@ -231,9 +231,12 @@ pub(crate) fn enter_stop<S: EventSink>(state: &mut State, out: &mut Output<'_, S
             return cancel_all(state, out, slot, BEYOND_PROTECTION);
         }
     }
-    let (price, has_page) = (book.price(level), book.has_room(level));
-    if !out.rules.has_reference(state.books.references()) || !(is_market || has_page) {
-        return cancel_all(state, out, slot, NO_ROOM);
+    if !out.rules.has_reference(state.books.references()) {
+        return cancel_all(state, out, slot, NO_REFERENCE);
+    }
+    let (price, has_page) = (book.price(level), room::has_page(state, (account, locate), level));
+    if !(is_market || has_page) {
+        return cancel_all(state, out, slot, no_room(state.sharing.reason(SharedTable::Pages)));
     }
     let day = !is_market || (protects && has_page);
     let extra = Extra { stop: Price(0), triggered: 0, ..state.aside.extra(slot, &order) };
@@ -260,6 +263,7 @@ pub(crate) fn enter_stop<S: EventSink>(state: &mut State, out: &mut Output<'_, S
         crosses: state.call(locate).stage == Stage::None
             && risk::crosses(state, locate, side, level),
         is_forbidden: false,
+        lacks: None,
     };
     let terms = risk::test_short_sale(state, terms, if is_market { kind::MARKET } else { 0 });
     let Order { reference, session, urn, capacity, cross, options, executed, .. } = order;

@@ -45,7 +45,8 @@ pub(super) fn trade<S: EventSink>(
             discard(state, out, incoming, left, short_test::FORBIDDEN)
         }
         _ if incoming.terms.fill_or_kill || matches!(limit, Limit::Price(..)) => {
-            discard(state, out, incoming, left, IMMEDIATE);
+            let lacks = incoming.terms.lacks.map(|table| no_room(state.sharing.reason(table)));
+            discard(state, out, incoming, left, lacks.unwrap_or(IMMEDIATE));
         }
         _ => discard(state, out, incoming, left, BEYOND_PROTECTION),
     }

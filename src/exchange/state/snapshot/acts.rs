@@ -6,7 +6,6 @@ use super::RestoreError::{self, Inconsistent};
 use crate::Exchange;
 use crate::act::apply as acts;
 use crate::act::{Deed, Outcome, Record};
-use crate::book::arena::NONE;
 use crate::command::MassCancel;
 use crate::orders::sweep_queue::{Owner, Sweep};
 use bytes::{Buf, BufMut};
@@ -16,8 +15,8 @@ use rialto_base::types::*;
 /// Stands for "no filter", and for "no session: an act".
 const NOTHING: u16 = u16::MAX;
 
-/// The bytes of this part; none when there is nothing to say.
-pub(super) fn bytes(exchange: &Exchange) -> Vec<u8> {
+/// The bytes of this part; none when there is nothing to say. `swept`: the place of the first sweep.
+pub(super) fn bytes(exchange: &Exchange, swept: u32) -> Vec<u8> {
     let state = &exchange.state;
     let (records, sweeps) = (state.journal.records(), &state.sweeps.0);
     let accounts = 0..state.market.roster.accounts.len() as u16;
@@ -31,7 +30,7 @@ pub(super) fn bytes(exchange: &Exchange) -> Vec<u8> {
     records.iter().for_each(|record| out.put_slice(&record.bytes()));
     out.put_u16_le(disabled.len() as u16);
     disabled.iter().for_each(|&slot| out.put_u16_le(slot));
-    out.put_u32_le(exchange.sessions.swept);
+    out.put_u32_le(swept);
     out.put_u16_le(sweeps.len() as u16);
     for sweep in sweeps {
         match sweep.owner {
@@ -68,7 +67,8 @@ fn take<const N: usize>(bytes: &mut &[u8]) -> Result<[u8; N], RestoreError> {
 }
 
 /// Reads this part into a new exchange, which then has the symbols, accounts and sessions that the rest speaks of.
-pub(super) fn read(bytes: &mut &[u8], exchange: &mut Exchange) -> Result<(), RestoreError> {
+/// Returns the place of the first sweep.
+pub(super) fn read(bytes: &mut &[u8], exchange: &mut Exchange) -> Result<u32, RestoreError> {
     let Exchange { state, sessions, .. } = exchange;
     for _ in 0..bytes.try_get_u16_le()? {
         let record = Record::read(&take(bytes)?).ok_or(Inconsistent("an unknown deed"))?;
@@ -99,7 +99,7 @@ pub(super) fn read(bytes: &mut &[u8], exchange: &mut Exchange) -> Result<(), Res
         }
         state.wallet.disable(AccountSlot(slot), true);
     }
-    sessions.swept = bytes.try_get_u32_le()?;
+    let swept = bytes.try_get_u32_le()?;
     for _ in 0..bytes.try_get_u16_le()? {
         let owner = match bytes.try_get_u16_le()? {
             NOTHING => Some(Owner::Act {
@@ -121,19 +121,14 @@ pub(super) fn read(bytes: &mut &[u8], exchange: &mut Exchange) -> Result<(), Res
             end: bytes.try_get_u16_le()?,
             references: bytes.try_get_u32_le()?,
             count: bytes.try_get_u32_le()?,
+            has_place: false,
         };
-        if sweep.end > sessions.count() || sweep.count > state.orders_max {
+        let is_firm =
+            sweep.firm.is_none_or(|firm| usize::from(firm) < state.market.roster.firms.len());
+        if !is_firm || sweep.end > sessions.count() || sweep.count > state.orders_max {
             return Err(Inconsistent("a mass cancel"));
         }
         state.sweeps.0.push_back(sweep);
     }
-    Ok(())
-}
-
-/// With the orders restored: the first sweep stands at an order of the session that it is at.
-pub(super) fn check(exchange: &Exchange) -> Result<(), RestoreError> {
-    let (state, at) = (&exchange.state, exchange.sessions.swept);
-    let pair = state.books.arena.get(at).zip(state.sweeps.0.front());
-    let fits = at == NONE || pair.is_some_and(|(order, sweep)| order.session.0 == sweep.session);
-    if fits { Ok(()) } else { Err(Inconsistent("the place of a mass cancel")) }
+    Ok(swept)
 }

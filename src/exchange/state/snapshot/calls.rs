@@ -12,6 +12,7 @@ use super::super::market::{Breaker, Call, Stage};
 use super::RestoreError::{self, Inconsistent, Length};
 use crate::Exchange;
 use crate::layout::{Field, put};
+use crate::state::State;
 use rialto_base::planted::{self, Bug};
 use rialto_base::types::*;
 
@@ -21,11 +22,10 @@ pub(super) fn get<T: Field>(bytes: &mut &[u8]) -> Result<T, RestoreError> {
     T::get(field).ok_or(Inconsistent("a value that does not exist"))
 }
 
-/// Appends this part.
-pub(super) fn write(exchange: &Exchange, out: &mut Vec<u8>) {
-    let state = &exchange.state;
+/// Appends this part. `passed`: its second field.
+pub(super) fn write(state: &State, passed: u32, out: &mut Vec<u8>) {
     put(out, state.agenda.ticked);
-    put(out, exchange.sessions.passed);
+    put(out, passed);
     put(out, state.market.breaker);
     if state.rules.usable_calls() {
         put(out, state.agenda.served);
@@ -43,11 +43,11 @@ pub(super) fn write(exchange: &Exchange, out: &mut Vec<u8>) {
     }
 }
 
-/// Reads this part into an exchange that has its symbols.
-pub(super) fn read(bytes: &mut &[u8], exchange: &mut Exchange) -> Result<(), RestoreError> {
+/// Reads this part into an exchange that has its symbols. Returns its second field.
+pub(super) fn read(bytes: &mut &[u8], exchange: &mut Exchange) -> Result<u32, RestoreError> {
     let state = &mut exchange.state;
     state.agenda.ticked = get(bytes)?;
-    exchange.sessions.passed = get(bytes)?;
+    let passed = get(bytes)?;
     state.market.breaker = get::<Breaker>(bytes)?;
     if state.rules.usable_calls() {
         let agenda = &mut state.agenda;
@@ -70,5 +70,5 @@ pub(super) fn read(bytes: &mut &[u8], exchange: &mut Exchange) -> Result<(), Res
             sound &= *sum < 1 << 60;
         }
     }
-    if sound { Ok(()) } else { Err(Inconsistent("a call, a band or the breaker")) }
+    if sound { Ok(passed) } else { Err(Inconsistent("a call, a band or the breaker")) }
 }

@@ -2,11 +2,9 @@
 
 use super::RestoreError::{self, Inconsistent};
 use super::calls::get;
-use crate::Exchange;
-use crate::book::arena::{NONE, Order, kind};
+use crate::book::arena::{Order, kind};
 use crate::book::aside::Extra;
 use crate::layout::put;
-use crate::orders::agenda;
 use crate::state::State;
 use rialto_base::planted::{self, Bug};
 use rialto_base::types::*;
@@ -68,12 +66,4 @@ impl Kept {
             && self.reserve.0 < 1_000_000;
         if sound { Ok(()) } else { Err(Inconsistent("the kind of an order")) }
     }
-}
-
-/// With everything else restored: what follows from this part, and the place of a cancel that passes over orders.
-pub(super) fn finish(exchange: &mut Exchange) -> Result<(), RestoreError> {
-    agenda::refresh_all(&mut exchange.state);
-    let (state, passed) = (&exchange.state, exchange.sessions.passed);
-    let fits = state.books.arena.get(passed).is_some_and(|order| order.is(kind::LASTING));
-    if passed == NONE || fits { Ok(()) } else { Err(Inconsistent("the place of a mass cancel")) }
 }

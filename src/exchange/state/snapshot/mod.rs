@@ -12,6 +12,7 @@ mod restore;
 mod tests;
 mod calls;
 mod kinds;
+mod mass;
 mod repairs;
 
 use super::market::Day;
@@ -125,17 +126,18 @@ impl Exchange {
         out.put_u32_le(listed.len() as u32);
         out.put_u32_le(fresh);
         out.put_u8(market.mode as u8);
-        let of_acts = acts::bytes(self);
+        let of_acts = acts::bytes(self, mass::first_swept(self));
         out.put_slice(&[!of_acts.is_empty() as u8, 0, 0]);
         debug_assert_eq!(out.len() - start, HEAD_BYTES);
         out.put_slice(&of_acts);
         if state.has_trading {
-            calls::write(self, out);
+            calls::write(state, mass::first_passed(self), out);
             kinds::write(&self.state, &orders, out);
         }
         if self.rules.at_least(5) {
             repairs::write(state, out);
         }
+        mass::write(self, out);
 
         let long = self.rules.long_snapshots();
         if long {

@@ -6,9 +6,10 @@ use super::RestoreError::{Damaged, Inconsistent, Length};
 use super::*;
 use crate::Exchange;
 use crate::auction::price as auction;
-use crate::book::arena::{OPTIONS_MARK, Order, kind};
+use crate::book::arena::{NONE, OPTIONS_MARK, Order, kind};
 use crate::command::{FLAGS_OPTIONS, Mode, Phase};
 use crate::day::genesis::{StoredGenesis, TOTAL_MAX};
+use crate::orders::agenda;
 use crate::orders::order_manager::OPTION_LARGE;
 use bytes::Buf;
 use rialto_base::planted::{self, Bug};
@@ -58,18 +59,15 @@ impl Exchange {
         }
         let mut exchange = Exchange::of_day(genesis)?;
         let head = read_head(&mut bytes, &exchange)?;
-        if head.has_acts {
-            acts::read(&mut bytes, &mut exchange)?;
-        }
-        let kept = match exchange.state.has_trading {
-            true => {
-                calls::read(&mut bytes, &mut exchange).and_then(|()| kinds::read(&mut bytes))?
-            }
-            false => Vec::new(),
+        let swept = if head.has_acts { acts::read(&mut bytes, &mut exchange)? } else { NONE };
+        let (passed, kept) = match exchange.state.has_trading {
+            true => (calls::read(&mut bytes, &mut exchange)?, kinds::read(&mut bytes)?),
+            false => (NONE, Vec::new()),
         };
         if rules.at_least(5) {
             repairs::read(&mut bytes, &mut exchange)?;
         }
+        let places = mass::read(&mut bytes, &exchange, head.waiting, [swept, passed])?;
         let roster = exchange.roster();
         let [symbols, sessions, accounts] = head.counts;
         if head.counts != [roster.symbols.len(), roster.sessions.len(), roster.accounts.len()] {
@@ -100,9 +98,9 @@ impl Exchange {
         exchange.numbers.matches = bounded(head.matches)?;
         read_orders(&mut bytes, &head, &kept, &mut exchange)?;
         repairs::check(&exchange)?;
-        kinds::finish(&mut exchange)?;
+        agenda::refresh_all(&mut exchange.state);
         check_holds(&exchange, &cash, &positions)?;
-        acts::check(&exchange)?;
+        mass::finish(&mut exchange, &places)?;
         let (built, said) = (exchange.state_hash(), bytes.try_get_u64_le()?);
         if built != said {
             return Err(RestoreError::StateHash { built, said });
@@ -388,8 +386,7 @@ fn list(exchange: &mut Exchange, slot: u32, mut order: Order) -> Result<(), Rest
         return Err(Inconsistent("two orders of one reference"));
     }
     state.index.insert(session, urn, slot);
-    state.wallet.count_order(order.account, 1);
-    state.wallet.count_stop(&order, 1);
+    state.wallet.count_order(&order, 1);
     let part = state_hash::order(order.order_ref(slot), order.shares());
     state.orders_sum = state.orders_sum.wrapping_add(part);
     sessions.link(&mut state.books.arena, slot, &mut order);

@@ -20,7 +20,7 @@ pub(super) type KeptBytes = Box<[[u8; KEPT_BYTES]; BURST]>;
 
 /// The datagrams of one receive burst that are checked and wait for their turn.
 pub(super) struct Burst {
-    /// When it was taken from the port. Rates go by this time.
+    /// When it was taken from the port.
     pub(super) polled: Nanos,
     kept: Vec<Kept>,
     /// Turn -> index into `kept`: same as arrival, but each session's own ones by sequence.

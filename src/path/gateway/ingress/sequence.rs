@@ -48,6 +48,7 @@ impl<C: Commands> IngressState<C> {
         match header.count {
             mold::HEARTBEAT => {
                 self.counters.heartbeats.add(1);
+                self.board.count_in_vain(slot);
                 if header.sequence > self.board.applied(slot).saturating_add(1) {
                     self.ask(Ask::Applied(slot));
                 }
@@ -103,9 +104,12 @@ impl<C: Commands> IngressState<C> {
             return Turn::NoRoom(taken);
         }
         let skip = match taken {
-            0 => match self.admit_messages(slot, header, self.burst.polled) {
+            0 => match self.admit_messages(slot, header, received) {
                 Some(duplicates) => duplicates,
-                None => return Turn::Done,
+                None => {
+                    self.board.count_in_vain(slot);
+                    return Turn::Done;
+                }
             },
             taken => taken,
         };
@@ -215,14 +219,19 @@ impl<C: Commands> IngressState<C> {
     }
 
     /// Whether blocks of this datagram are sequenced, and how many duplicates stand before them;
-    /// `None` = none are.
+    /// `None` = none are. The rate goes by when it was `received`, so a pause of the venue makes no burst of it.
     #[inline]
-    fn admit_messages(&mut self, slot: SessionSlot, header: Header, polled: Nanos) -> Option<u16> {
+    fn admit_messages(
+        &mut self,
+        slot: SessionSlot,
+        header: Header,
+        received: Nanos,
+    ) -> Option<u16> {
         let count = u64::from(header.count);
         let applied = self.board.applied(slot);
         let session = &mut self.sessions[slot.0 as usize];
         session.pending.settle(applied);
-        if session.catches_up_until.is_some_and(|until| polled >= until) {
+        if session.catches_up_until.is_some_and(|until| received >= until) {
             session.catches_up_until = None;
             session.throttle.drop_extra();
         }
@@ -245,7 +254,7 @@ impl<C: Commands> IngressState<C> {
             return None;
         }
         let session = &mut self.sessions[slot.0 as usize];
-        if !session.pending.admits(fresh) || !session.throttle.admit_datagram(polled, fresh) {
+        if !session.pending.admits(fresh) || !session.throttle.admit_datagram(received, fresh) {
             self.count_flood(slot);
             return None;
         }

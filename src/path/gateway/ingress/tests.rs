@@ -189,6 +189,31 @@ fn for_a_second_after_a_take_over_a_client_catches_up_in_order_and_above_its_bur
 }
 
 const MS: u64 = 1_000_000;
+
+#[test]
+fn what_arrives_during_a_pause_is_judged_by_the_pace_of_its_arrival() {
+    for (apart_ms, throttled, dropped) in [(2, 0, 0), (0, 4, 92)] {
+        let mut gate = Gate::with_rate(10_000, Rate { per_second: 1_000, burst: 4 });
+        let (Ingress { state, bytes, .. }, from) = (&mut gate.ingress, gate.clients[0].local());
+        for number in 1..=100 {
+            let mut datagram = [0; 64];
+            let mut packet = PacketBuilder::new(&mut datagram, token(0), number);
+            assert!(packet.push(1, |block| block[0] = b'Q'));
+            let (length, arrival) = (packet.finish(), Arrival(NOW.0 + number * apart_ms * MS));
+            state.on_datagram(&datagram[..length], (from, arrival), NOW.plus(500 * MS), bytes);
+            // A datagram behind a dropped one waits for the end of its burst.
+            state.order_burst();
+            state.sequence_burst(bytes, NOW.plus(500 * MS));
+            state.burst.begin(NOW.plus(500 * MS));
+        }
+        let counters = gate.ingress.counters();
+        assert_eq!(
+            (counters.throttled_messages.get(), counters.floods.get()),
+            (throttled, dropped)
+        );
+    }
+}
+
 const ENTER: &[u8] = b"O\0\0\0\x01B\0\0\0\x0aALPH    \0\0\0\0\0\0\x27\x100YPNNone           \0\0";
 const CANCEL: &[u8] = b"X\0\0\0\x01\0\0\0\0";
 

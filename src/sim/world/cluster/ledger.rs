@@ -180,7 +180,7 @@ impl Ledger {
                 let session = (head.session != NO_SESSION)
                     .then(|| of_day.downstream_name_of(user(head.session.0.into())));
                 records.fairness.on_event(head, session, of_day.feed_session());
-                records.public.on_event(&event, time, genesis.genesis())?;
+                records.public.on_event(&event, time, &genesis)?;
                 self.on_event(&event, time, &genesis)
             }
         }
