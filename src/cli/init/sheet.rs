@@ -58,6 +58,8 @@ pub fn of(
         ("user", session.spec.user.text()),
         ("key", hex(&session.key)),
         ("gateways", list(config.gateways())),
+        ("rate", session.rate.to_string()),
+        ("burst", session.burst.to_string()),
         ("feed_a", config.feed.a.to_string()),
         ("feed_b", config.feed.b.to_string()),
         ("repair", list(repair.unwrap_or(vec![config.feed.repair_address()]))),
