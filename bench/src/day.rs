@@ -3,7 +3,7 @@
 //! One thread sends (`day/sender.rs`). This one is the operator: it acts, kills, ends the day, and checks what is stored.
 
 mod cpu;
-mod nodes;
+pub mod nodes;
 mod sender;
 
 use crate::runner::aim::{at_least, at_most};

@@ -8,6 +8,7 @@ mod day;
 mod host;
 mod join;
 mod measure;
+mod overload;
 mod replay;
 mod peers;
 mod real;
@@ -98,6 +99,9 @@ enum Command {
     /// Measures other firms' orders while a million orders are canceled, and an order with many
     /// matches
     Bounded(wire::bounded::BoundedArgs),
+    /// Finds a venue's capacity, offers up to ten times as much, and measures trades, latency and lost cancels;
+    /// needs root to slow the venue down
+    Overload(overload::OverloadArgs),
     /// Measures the round trip over SoupBinTCP and FIX beside UDP and a bare TCP echo, and both
     /// gateways under load
     Gateways(wire::gateways::GatewaysArgs),
@@ -159,6 +163,7 @@ fn main() -> ExitCode {
         Command::Auction(args) => auction::run(&args),
         Command::Abuse(args) => abuse::run(&args),
         Command::Bounded(args) => wire::bounded::run(&args),
+        Command::Overload(args) => overload::run(&args),
         Command::Gateways(args) => wire::gateways::run(&args),
         Command::Join(args) => join::run(&args),
         Command::Attacker(args) => flood::attack(&args),

@@ -12,7 +12,7 @@ use rialto_base::types::Quantity;
 /// Symbols.
 pub const SYMBOLS: u32 = 100;
 /// Firms that trade. One more has the account for the fees.
-const FIRMS: u32 = 20;
+pub const FIRMS: u32 = 20;
 /// Accounts that trade.
 pub const ACCOUNTS: u32 = 2_000;
 /// Shares that an iceberg shows.
@@ -90,7 +90,12 @@ pub fn account(index: u32) -> String {
 /// Name of the firm of an account, and of the session with the same number. An even number and the next one never share
 /// a firm. Each firm has even and odd numbers, which are the streams' buyers and sellers.
 pub fn firm(index: u32) -> String {
-    format!("F{:03}", (index + index / FIRMS % 2) % FIRMS)
+    format!("F{:03}", firm_index(index))
+}
+
+/// The number of that firm, from 0.
+pub fn firm_index(index: u32) -> u32 {
+    (index + index / FIRMS % 2) % FIRMS
 }
 
 /// Half of the accounts of the firm of session `index`: those whose numbers are even or odd as this one is.

@@ -41,6 +41,19 @@ pub struct Addresses {
     pub repair_rate: u64,
 }
 
+/// What a benchmark chooses of its venue.
+#[derive(Clone, Copy)]
+pub struct Shape {
+    /// 1 or 3.
+    pub voters: u64,
+    /// Up to 255. Each has the firm and the account of its number.
+    pub sessions: u32,
+    /// `None`: as `rialto init` writes it.
+    pub wait_max_ms: Option<u64>,
+    /// The length of the opening call.
+    pub opening_seconds: u64,
+}
+
 /// The running venue of a day, as its operator has it. Dropping it ends all processes.
 pub struct Nodes<'a> {
     place: &'a Place<()>,
@@ -49,6 +62,7 @@ pub struct Nodes<'a> {
     founded: toml::Table,
     first_port: u16,
     voters: usize,
+    shape: Shape,
     running: Vec<Venue>,
     services: Option<Venue>,
     has_records: bool,
@@ -83,33 +97,55 @@ impl<'a> Nodes<'a> {
         voters: u64,
         has_records: bool,
     ) -> Result<Nodes<'a>> {
-        let (founded, clock) =
-            (found(&program, &place.dir.join("init"), voters)?, SystemClock::new());
-        let (first_port, voters, begun) = (free_ports(3 * PORTS)?, voters as usize, clock.now());
+        let shape = Shape { voters, sessions: SESSIONS, wait_max_ms: None, opening_seconds: 12 };
+        let mut nodes = Nodes::without_services(place, program, shape)?;
+        nodes.has_records = has_records;
+        let only = if has_records { "public,feeds,store,report" } else { "public,feeds" };
+        let (dir, log) = (nodes.dir(nodes.voters - 1), nodes.log()?);
+        let services = Venue::run(Command::new(serve).args(["--only", only]), &dir, log.into())?;
+        let ready = nodes.services.insert(services).wait_ready();
+        ready.inspect_err(|_| eprint!("{}", nodes.log_tail()))?;
+        Ok(nodes)
+    }
+
+    /// Starts the nodes alone, and returns when all serve. They may use the CPUs of the calling thread.
+    pub fn without_services(
+        place: &'a Place<()>,
+        program: PathBuf,
+        shape: Shape,
+    ) -> Result<Nodes<'a>> {
+        let mut founded = found(&program, &place.dir.join("init"), shape.voters)?;
+        let gateway = founded.get_mut("gateway").and_then(toml::Value::as_table_mut);
+        if let Some((gateway, ms)) = gateway.zip(shape.wait_max_ms) {
+            gateway.insert("wait_max_ms".into(), (ms as i64).into());
+        }
+        let clock = SystemClock::new();
         let mut nodes = Nodes {
             place,
             program,
             founded,
-            first_port,
-            voters,
+            first_port: free_ports(3 * PORTS)?,
+            voters: shape.voters as usize,
+            shape,
             running: Vec::new(),
             services: None,
-            has_records,
+            has_records: false,
+            begun: clock.now(),
             clock,
-            begun,
         };
-        let start = |nodes: &mut Nodes| {
-            nodes.start_all(DAY_SECONDS)?;
-            let only = if has_records { "public,feeds,store,report" } else { "public,feeds" };
-            let services = Venue::run(
-                Command::new(serve).args(["--only", only]),
-                &nodes.dir(voters - 1),
-                nodes.log()?.into(),
-            )?;
-            nodes.services.insert(services).wait_ready()
-        };
-        start(&mut nodes).inspect_err(|_| eprint!("{}", nodes.log_tail()))?;
+        nodes.start_all(DAY_SECONDS).inspect_err(|_| eprint!("{}", nodes.log_tail()))?;
         Ok(nodes)
+    }
+
+    /// Waits until the opening auction is over.
+    pub fn await_open(&self) -> Result<()> {
+        self.until("the market to open", MINUTE_NS, || {
+            let is_open = |status: &Status| status.phase.as_deref() == Some("open");
+            Ok(self.statuses().is_ok_and(|all| all.iter().all(is_open)).then_some(()))
+        })?;
+        // Each symbol's auction comes at a random moment of the next second.
+        std::thread::sleep(Duration::from_millis(1_500));
+        Ok(())
     }
 
     pub fn is_cluster(&self) -> bool {
@@ -168,9 +204,12 @@ impl<'a> Nodes<'a> {
             feed.group_b,
             secret(0xB1),
         );
-        text += &real::tables(Rules::Venue, "200.00")
-            .replace("[auctions]\n", "[auctions]\nopening_seconds = 12\nrandom_ms = 1000\n");
-        for session in 0..SESSIONS {
+        let opening = format!(
+            "[auctions]\nopening_seconds = {}\nrandom_ms = 1000\n",
+            self.shape.opening_seconds
+        );
+        text += &real::tables(Rules::Venue, "200.00").replace("[auctions]\n", &opening);
+        for session in 0..self.shape.sessions {
             text += &format!(
                 "[[session]]\nuser = \"{}\"\nfirm = \"{}\"\naccount = \"{}\"\nkey = \"{}\"\nallow = [\"127.0.0.1\"]\n\
                  rate = 10000000\nburst = 10000000\n",

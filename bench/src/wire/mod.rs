@@ -35,7 +35,7 @@ mod timeline;
 mod undisturbed;
 mod venue;
 
-pub use place::{Place, check_interrupt};
+pub use place::{Place, check_interrupt, take_cpu};
 pub use venue::{CONFIG, Venue};
 
 use std::path::{Path, PathBuf};
