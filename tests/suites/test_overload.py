@@ -132,7 +132,8 @@ def test_a_firm_that_never_cancels_is_refused_and_named_while_another_one_trades
         node.start()
         node.services.start()
         soup = Soup().log_in()
-        for orders, line in (80, "is filling up: 80 of 200"), (30, "ALFA, which has its share: 101 of 200"):
+        refusing = "has no place for ALFA, which has its share: 101 of 200"
+        for orders, line in (80, "is filling up: 80 of 200"), (30, refusing):
             for _ in range(orders):
                 soup.enter("B", 1, 900)
             soup.settle()
