@@ -210,6 +210,26 @@ fn a_mode_on_its_way_is_followed_by_none_before_it_is_applied() {
 }
 
 #[test]
+fn only_work_that_has_waited_for_a_halt_keeps_trading_from_resuming() {
+    for (before, resumes) in [(Mode::Normal, true), (Mode::Halt, false)] {
+        let storage = Arc::new(MemoryStorage::new(7, Path::new("/memory")));
+        let day = DaySpec::small(Path::new("/disk"));
+        let day = Day::open(&DaySpec { storage, hot: "/memory/hot".into(), ..day }, START).unwrap();
+        let mut b = bench(Schedule::OpenAtOnce, 64);
+        b.timer = b.timer.with_backpressure(day.control().clone());
+        b.status.set_phase(Phase::Open);
+        b.status.set_continue_wanted(true);
+        b.status.set_mode(before);
+        b.run(0, 20);
+        b.status.set_mode(Mode::CancelOnly);
+        b.status.count_mode();
+        assert_eq!(only(kind::MODE, &b.run(20, 100)).len(), usize::from(resumes), "{before:?}");
+        b.status.set_continue_wanted(false);
+        assert_eq!(only(kind::MODE, &b.run(100, 200)).len(), usize::from(!resumes), "{before:?}");
+    }
+}
+
+#[test]
 fn silence_counts_from_when_the_exchange_is_back() {
     let mut b = bench(Schedule::OpenAtOnce, 64);
     b.status.set_phase(Phase::Open);
