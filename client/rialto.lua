@@ -9,12 +9,15 @@ local OWN = {
     A = { "Accepted", "version 1 1 Number, flags 2 1 Number, token 4 10 Text, downstream 14 10 Text, next_report 24 8 Number, applied 32 8 Number, next_urn 40 4 Number, dead_time_ms 44 2 Number, epoch 48 4 Number, generation 52 4 Number, client_nonce 56 16 Bytes, hmac 72 32 Bytes, zero 3 1 Filler, zero_too 46 2 Filler" },
     J = { "Refused", "code 1 1 Text, epoch 4 4 Number, client_nonce 8 16 Bytes, zero 2 2 Filler" },
     K = { "Applied", "applied 1 8 Number, next_report 9 8 Number, epoch 17 4 Number" },
+    W = { "Allowance", "epoch 1 4 Number, rate 5 4 Number, burst 9 4 Number, session_rate 13 4 Number, session_burst 17 4 Number, wait_max_ms 21 4 Number" },
 }
 local INBOUND = {
     O = { "Enter", "urn 1 4 Number, side 5 1 Text, quantity 6 4 Number, symbol 10 8 Text, price 18 8 Price, tif 26 1 Text, display 27 1 Text, capacity 28 1 Text, iso 29 1 Text, cross 30 1 Text, cl_ord_id 31 14 Text" },
     U = { "Replace", "old_urn 1 4 Number, urn 5 4 Number, quantity 9 4 Number, price 13 8 Price, tif 21 1 Text, display 22 1 Text, iso 23 1 Text, cl_ord_id 24 14 Text" },
     X = { "Cancel", "urn 1 4 Number, quantity 5 4 Number" },
     Q = { "Query", "" },
+    o = { "LateEnter", "urn 1 4 Number, side 5 1 Text, quantity 6 4 Number, symbol 10 8 Text, price 18 8 Price, tif 26 1 Text, display 27 1 Text, capacity 28 1 Text, iso 29 1 Text, cross 30 1 Text, cl_ord_id 31 14 Text" },
+    u = { "LateReplace", "old_urn 1 4 Number, urn 5 4 Number, quantity 9 4 Number, price 13 8 Price, tif 21 1 Text, display 22 1 Text, iso 23 1 Text, cl_ord_id 24 14 Text" },
     C = { "MassCancel", "urn 1 4 Number, firm 5 4 Text, symbol 9 8 Text" },
     D = { "Disable", "urn 1 4 Number, firm 5 4 Text" },
     E = { "Enable", "urn 1 4 Number, firm 5 4 Text" },

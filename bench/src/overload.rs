@@ -37,7 +37,7 @@ pub struct OverloadArgs {
     #[arg(long, default_value_t = 20, value_name = "MS", value_parser = clap::value_parser!(u64).range(1..=1_000))]
     wait_max_ms: u64,
     /// The venue gets one in so many parts of its CPU, so that one sender can overload it. Above 1 this needs root
-    #[arg(long, default_value_t = 3, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=10))]
+    #[arg(long, default_value_t = 1, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=10))]
     slowdown: u64,
     /// Length of each row
     #[arg(long, default_value_t = 5, value_parser = clap::value_parser!(u64).range(1..=60))]
@@ -65,8 +65,12 @@ struct Curve {
     capacity: f64,
     /// For each of [`LOADS`].
     equal: Vec<Outcome>,
-    /// The first firm offers twice the capacity, and all others together half of it.
+    /// Half the capacity, in bursts that take a quarter of `wait_max_ms` to drain.
+    bursts: Outcome,
+    /// The first firm ignores its allowance and offers twice the capacity. All others together offer half of it.
     greedy: Outcome,
+    /// Twice the capacity from equal firms that all ignore their allowances.
+    ignoring: Outcome,
 }
 
 impl Curve {
@@ -83,7 +87,12 @@ impl Curve {
         let equal = LOADS.iter().zip(&self.equal).map(|(load, outcome)| {
             self.record(&format!("{load} x"), outcome, 0).field("load", *load)
         });
-        equal.chain([self.record("one firm 2 x", &self.greedy, 1)]).collect()
+        let others = [
+            self.record("0.5 x in bursts", &self.bursts, 0),
+            self.record("one firm 2 x", &self.greedy, 1),
+            self.record("all ignore, 2 x", &self.ignoring, 0),
+        ];
+        equal.chain(others).collect()
     }
 
     /// The firms from `first_equal` on offer the same.
@@ -115,14 +124,21 @@ impl Curve {
         let apart =
             worst(&|outcome| 1.0 - ratio(outcome.spread(0).0, outcome.spread(0).1).max(0.0));
         let p99 = worst(&|outcome| outcome.latency(P99) / MS as f64);
-        let refused = [self.equal[0].refused(0), self.greedy.refused(1)].map(|part| 100.0 * part);
+        let refused = [self.equal[0].refused(0), self.bursts.refused(0), self.greedy.refused(1)]
+            .map(|part| 100.0 * part);
         for aim in [
             at_least("at 2 x and 10 x: percent of the trades at full load", trades, 90.0),
             at_most("at 2 x and 10 x: p99 of accepted orders", p99, wait_max_ms as f64, " ms"),
             at_most("at 2 x and 10 x: cancels lost", worst(&|it| it.cancels_lost as f64), 0.0, ""),
             at_most("at 2 x and 10 x: equal firms are apart by", 100.0 * apart, 10.0, "%"),
             at_most("at 0.5 x: orders refused", refused[0], 0.0, "%"),
-            at_most("beside one firm at 2 x: orders of the others refused", refused[1], 0.0, "%"),
+            at_most("at 0.5 x in bursts: orders refused", refused[1], 0.0, "%"),
+            at_most("beside one firm at 2 x: orders of the others refused", refused[2], 0.0, "%"),
+            at_least(
+                "all ignore at 2 x: percent of the trades at full load",
+                100.0 * self.of_full_load(&self.ignoring),
+                50.0,
+            ),
         ] {
             println!("{aim}");
         }
@@ -152,6 +168,8 @@ pub fn run(args: &OverloadArgs) -> Result<()> {
             sessions: SESSIONS,
             wait_max_ms: Some(args.wait_max_ms),
             opening_seconds: 2,
+            // The packer begins when the first segment is full. On the venue's only CPU it would slow down just the later rows.
+            packs: false,
         };
         let mut nodes = Nodes::without_services(&place, program.clone(), shape)?;
         take_cpu(args.client_cpu, None)?;
@@ -180,13 +198,19 @@ fn measure(args: &OverloadArgs, nodes: &Nodes, voters: u64) -> Result<Curve> {
     brake::during(args.server_cpu, args.slowdown, || {
         let ns = args.seconds * 1_000 * MS;
         let carries =
-            |rate| Ok(1.0 - firms.offer(Offer::equal(rate), ns / 2)?.refused(0) >= CARRIED);
+            |rate| Ok(1.0 - firms.typically_refused(Offer::equal(rate), ns / 2)? >= CARRIED);
         let capacity = capacity(carries)?;
         let equal = LOADS.iter().map(|load| firms.offer(Offer::equal(load * capacity), ns));
         let equal = equal.collect::<Result<_>>()?;
+        let burst_every_ns = args.wait_max_ms * MS / 2;
+        let bursts = firms.offer(Offer { burst_every_ns, ..Offer::equal(0.5 * capacity) }, ns)?;
+        firms.ignore_allowances(1)?;
         let greedy =
-            firms.offer(Offer { first_firm: 2.0 * capacity, others: 0.5 * capacity }, ns)?;
-        Ok(Curve { voters, capacity, equal, greedy })
+            Offer { first_firm: 2.0 * capacity, others: 0.5 * capacity, burst_every_ns: 0 };
+        let greedy = firms.offer(greedy, ns)?;
+        firms.ignore_allowances(FIRMS)?;
+        let ignoring = firms.offer(Offer::equal(2.0 * capacity), ns)?;
+        Ok(Curve { voters, capacity, equal, bursts, greedy, ignoring })
     })
 }
 

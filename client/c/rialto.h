@@ -21,7 +21,7 @@
 // Error: the session takes no message now, the books are not current, or the client is that of the parent process.
 #define RIALTO_NOT_READY -3
 
-// Error: too many messages wait for an answer. Poll, and try again.
+// Error: too many messages wait for an answer, or an order is beyond the session's allowance. Poll, and try again.
 #define RIALTO_WINDOW_FULL -4
 
 // Error: the session has no open order with this reference.
@@ -290,6 +290,24 @@ typedef struct rialto_position {
   int64_t cash;
 } rialto_position;
 
+// How much the session may send.
+typedef struct rialto_allowance {
+  // `sizeof(rialto_allowance)`.
+  size_t size;
+  // New orders and replaces that are taken now.
+  uint32_t orders;
+  // Cancels that are taken now.
+  uint32_t cancels;
+  // New orders and replaces a second. This and the later fields are 0 if the venue tells no allowance.
+  uint32_t rate;
+  // As many of them at once, after a quiet time.
+  uint32_t burst;
+  // The venue refuses an order that would wait longer, ms.
+  uint32_t wait_max_ms;
+  // 1 while the venue is overloaded, and `rate` is below the session's configured one.
+  uint32_t is_limited;
+} rialto_allowance;
+
 // One price of one side of a book.
 typedef struct rialto_level {
   // Shown shares of all its orders.
@@ -365,6 +383,9 @@ int64_t rialto_get_orders(struct rialto_client *client, struct rialto_open_order
 
 // Stores the position in a symbol. Returns 0.
 int rialto_get_position(struct rialto_client *client, const char *symbol, struct rialto_position *position);
+
+// Stores how much the session may send now. Returns 0.
+int rialto_get_allowance(struct rialto_client *client, struct rialto_allowance *allowance);
 
 // Sets the shares before today's first execution, which no report has. Each night carries the position over. Returns 0.
 int rialto_set_opening(struct rialto_client *client, const char *symbol, int64_t shares);

@@ -21,8 +21,11 @@ pub enum Error {
     /// The session takes no message now, or the books are not current. Nothing was sent.
     #[error("{0}")]
     NotReady(&'static str),
-    /// Too many messages wait for an answer. Nothing was sent: poll, and try again.
-    #[error("too many messages wait for an answer: poll, and try again")]
+    /// Too many messages wait for an answer, or an order is beyond the session's [`Allowance`](crate::broker::Allowance). Nothing
+    /// was sent: poll, and try again.
+    #[error(
+        "too many messages wait for an answer, or the session's allowance is used up: poll, and try again"
+    )]
     WindowFull,
     /// The session has no open order with this reference.
     #[error("order {} is not open", .0.0)]

@@ -47,6 +47,9 @@ public final class Rialto implements AutoCloseable {
     public record OpenOrder(int urn, char side, String symbol, int open, int price, String account, int lifetime, int until,
         int peak, int stop) {}
 
+    /** How much the session may send now. The last four are 0 and false if the venue tells no allowance. */
+    public record Allowance(int orders, int cancels, int rate, int burst, int waitMaxMs, boolean isLimited) {}
+
     public record Listing(String symbol, int lot, char state) {}
 
     /** A call that failed, with its code. */
@@ -75,6 +78,7 @@ public final class Rialto implements AutoCloseable {
     private static native long rialto_cancel_all(Pointer client, String symbol);
     private static native long rialto_get_orders(Pointer client, Pointer orders, long itemSize, long capacity);
     private static native int rialto_get_position(Pointer client, String symbol, long[] position);
+    private static native int rialto_get_allowance(Pointer client, Pointer allowance);
     private static native int rialto_set_opening(Pointer client, String symbol, long shares);
     private static native long rialto_get_book(Pointer client, String symbol, byte side, Pointer levels, long itemSize, long depth);
 
@@ -129,6 +133,14 @@ public final class Rialto implements AutoCloseable {
         long[] position = {5 * Long.BYTES, 0, 0, 0, 0};
         check(rialto_get_position(client, symbol, position));
         return position[1];
+    }
+
+    public Allowance allowance() {
+        try (var it = new Memory(32)) {
+            it.setLong(0, it.size());
+            check(rialto_get_allowance(client, it));
+            return new Allowance(it.getInt(8), it.getInt(12), it.getInt(16), it.getInt(20), it.getInt(24), it.getInt(28) != 0);
+        }
     }
 
     public List<OpenOrder> orders() {

@@ -4,6 +4,7 @@
 
 pub mod types;
 pub mod wire;
+pub mod bucket;
 pub mod clock;
 pub mod agent;
 pub mod random;

@@ -95,8 +95,13 @@ limits! {
     /// Replay requests of a session that wait. A client that misses several stretches asks for all at once. It is part of the
     /// protocol.
     ReplayRequests "replay-requests" = 16,
-    /// Groups of messages under way whose age ingress remembers. With so many the oldest one is late anyway.
-    OverloadGroups "overload-groups" = 64,
+    /// Groups of messages under way whose age ingress remembers. A backlog of a minute needs 200.
+    OverloadGroups "overload-groups" = 256,
+    /// Microseconds of waiting above which a queue may stand, unless a quarter of `gateway.wait_max_ms` is less. It is reached
+    /// when the venue begins to limit its sessions.
+    QueueTargetUs "queue-target-us" = 10_000,
+    /// Orders beyond a session's allowance that get a Rejected at once. Further ones are left out. It is part of the protocol.
+    Rejections "rejections" = 100,
     /// Slots of the ring from a gateway to the sequencer: 64 datagrams of 64 blocks. A power of two.
     GatewayRingSlots "gateway-ring-slots" = 4_096,
     /// Slots of the timer's ring: a SessionDown for each of many sessions at once. A power of two.

@@ -239,7 +239,7 @@ impl<O: Observer> Driver<O> {
         // The library would keep the message, and give it up at the next day's login.
         if seats[seat].day.is_none() {
             return Ok(books.skip());
-        } else if broker.free() == 0 {
+        } else if found.map_or(broker.free(), |_| broker.free_for_cancels()) == 0 {
             return Ok(false);
         }
         let sent = match found {

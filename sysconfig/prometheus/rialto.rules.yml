@@ -127,9 +127,16 @@ groups:
         expr: increase(rialto_agent_events_total{agent="gateway_ingress",what="late_messages"}[1m]) > 0
         labels: { severity: critical }
         annotations:
-          summary: The venue has refused new orders that would have waited longer than gateway.wait_max_ms
+          summary: The venue has refused new orders that were beyond an allowance, or would have waited longer than gateway.wait_max_ms
           description: >-
             Cancels pass. `rialto minutes` shows when the venue was slow, and `rialto doctor` which settings of the host are wrong.
+      - alert: RialtoFirmsLimited
+        expr: max_over_time(rialto_firms_limited[1m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: The venue is offered more than it carries, and limits what the busiest firms may send
+          description: >-
+            It keeps trading. `rialto_firm_allowance` and the operator's page name the firms.
       - alert: RialtoTableFilling
         expr: rialto_table_limit_ratio >= 0.75
         labels: { severity: warning }

@@ -1,6 +1,7 @@
 //! The broker's client against a scripted exchange side over a network in memory: what a loss, a
 //! doubling, a forgery or a death does, and what it must not do.
 
+mod allowance;
 mod failover;
 mod fake;
 mod forged;

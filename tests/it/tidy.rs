@@ -18,6 +18,7 @@ const LAYERS: &[(&str, Rows)] = &[
             ("types", &[]),
             ("wire", &["types"]),
             ("clock", &["types"]),
+            ("bucket", &["types"]),
             ("counters", &["types"]),
             ("agent", &["types", "clock", "counters"]),
             ("sync", &[]),

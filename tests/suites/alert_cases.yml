@@ -64,6 +64,15 @@ tests:
       - expr: count by (instance) (ALERTS{alertstate="firing",alertname="RialtoOverloaded"})
         eval_time: 115s
         exp_samples: [{ labels: '{instance="a"}', value: 1 }]
+  - name: host a has limited three firms for a moment, host b none
+    interval: 5s
+    input_series:
+      - { series: 'rialto_firms_limited{job="rialto",instance="a"}', values: "0x14 3 0x8" }
+      - { series: 'rialto_firms_limited{job="rialto",instance="b"}', values: "0x24" }
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertstate="firing",alertname="RialtoFirmsLimited"})
+        eval_time: 115s
+        exp_samples: [{ labels: '{instance="a"}', value: 1 }]
   - name: one firm of host a has half of the orders, host b has a full table, host c is calm
     interval: 5s
     input_series:

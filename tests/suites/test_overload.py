@@ -5,12 +5,14 @@ No firm can harm the others unseen (docs/incidents.md).
 
 import json
 import runpy
+import signal
 import struct
 import time
 from concurrent.futures import ThreadPoolExecutor
 
 from harness import REPOSITORY, Api, Venue, Witnesses, config, gateways, until
 from harness.gateways import Fix, Soup, order
+from harness.process import is_stopped
 
 OVERLOADED = (0x0028).to_bytes(2)
 EXAMPLE = runpy.run_path(str(REPOSITORY / "examples/client.py"))
@@ -72,6 +74,73 @@ def test_orders_that_have_waited_are_refused_in_every_protocol_and_cancels_pass(
         until("three are counted", lambda: counted(node, "late_messages") == 3)
 
         assert fix.ask("D", "again", order("B", 10, 1000))[150] == "0"
+
+
+def test_the_age_of_an_order_counts_from_its_arrival_at_the_gateway():
+    settings = gateways.settings()
+    settings["gateway"]["wait_max_ms"] = 500
+    with Venue(settings) as venue:
+        (node,) = venue.nodes
+        node.start()
+        node.services.start()
+        fix, soup = Fix().log_in(), Soup().log_in()
+        resting = soup.enter("B", 10, 900)
+        soup.settle()
+
+        node.services.process.signal(signal.SIGSTOP)
+        until("the gateways are stopped", lambda: is_stopped(node.services.process.pid))
+        fix.request("D", "old", order("B", 10, 1000))
+        soup.enter("B", 10, 901)
+        soup.cancel(resting)
+        time.sleep(1)
+        node.services.process.signal(signal.SIGCONT)
+
+        assert "overloaded" in fix.wait("the refusal", lambda: fix.answers.get("old"))[58]
+        soup.settle()
+        assert soup.kinds().endswith("JCQ") and soup.reports[-3][13:15] == OVERLOADED
+        assert fix.ask("D", "new", order("B", 10, 1000))[150] == "0"
+
+
+def test_no_order_that_fix_has_brought_in_a_long_pause_is_accepted_when_it_is_old():
+    settings = gateways.settings()
+    settings["gateway"]["wait_max_ms"] = 1_000
+    with Venue(settings) as venue:
+        (node,) = venue.nodes
+        node.start()
+        node.services.start()
+        fix = Fix().log_in()
+        assert fix.ask("D", "before", order("B", 1, 900, tif="3"))[150] == "0"
+        node.freeze()
+        for number in range(100):
+            fix.request("D", f"old{number}", order("B", 1, 900, tif="3"))
+            time.sleep(0.02)
+        time.sleep(1.1)
+        node.thaw()
+        fix.settle()
+        assert [fix.answers[f"old{number}"][150] for number in range(100)] == 100 * ["8"]
+
+
+def test_the_gateways_pace_a_burst_far_above_the_sessions_rate_and_lose_no_cancel():
+    settings = gateways.settings()
+    settings["gateway"]["wait_max_ms"] = 20_000
+    for session in settings["session"]:
+        session |= {"rate": 1_000, "burst": 50}
+    with Venue(settings) as venue:
+        (node,) = venue.nodes
+        node.start()
+        node.services.start()
+        fix, soup = Fix().log_in(), Soup().log_in()
+        assert fix.ask("D", "first", order("B", 1, 900, tif="3"))[150] == "0"
+        for number in range(500):
+            fix.request("D", str(number), order("B", 1, 900, tif="3"))
+        urns = [soup.enter("B", 1, 900) for _ in range(500)]
+        fix.settle()
+        soup.wait("all answers", lambda: not soup.unanswered)
+        for urn in urns:
+            soup.cancel(urn)
+        soup.settle()
+        assert [fix.answers[str(number)][150] for number in range(500)] == 500 * ["0"]
+        assert soup.kinds() == "S" + 500 * "A" + 500 * "C" + "Q"
 
 
 def test_a_pause_under_load_leaves_no_order_open_and_no_message_unanswered():

@@ -52,6 +52,8 @@ pub struct Shape {
     pub wait_max_ms: Option<u64>,
     /// The length of the opening call.
     pub opening_seconds: u64,
+    /// False: its logs are not packed, whatever `rialto init` writes.
+    pub packs: bool,
 }
 
 /// The running venue of a day, as its operator has it. Dropping it ends all processes.
@@ -97,7 +99,13 @@ impl<'a> Nodes<'a> {
         voters: u64,
         has_records: bool,
     ) -> Result<Nodes<'a>> {
-        let shape = Shape { voters, sessions: SESSIONS, wait_max_ms: None, opening_seconds: 12 };
+        let shape = Shape {
+            voters,
+            sessions: SESSIONS,
+            wait_max_ms: None,
+            opening_seconds: 12,
+            packs: true,
+        };
         let mut nodes = Nodes::without_services(place, program, shape)?;
         nodes.has_records = has_records;
         let only = if has_records { "public,feeds,store,report" } else { "public,feeds" };
@@ -118,6 +126,9 @@ impl<'a> Nodes<'a> {
         let gateway = founded.get_mut("gateway").and_then(toml::Value::as_table_mut);
         if let Some((gateway, ms)) = gateway.zip(shape.wait_max_ms) {
             gateway.insert("wait_max_ms".into(), (ms as i64).into());
+        }
+        if let Some(storage) = founded.get_mut("storage").and_then(toml::Value::as_table_mut) {
+            storage.retain(|key, _| shape.packs || key != "pack");
         }
         let clock = SystemClock::new();
         let mut nodes = Nodes {

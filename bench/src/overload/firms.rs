@@ -12,11 +12,15 @@ use hdrhistogram::Histogram;
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::random::SplitMix64;
 use rialto_base::types::*;
+use rialto_base::wire::mold::{HEADER_BYTES, Header, LENGTH_BYTES};
 use rialto_base::wire::ouch::Outbound;
 use rialto_client::broker::{Broker, BrokerConfig, BrokerEvent, NewOrder, SettledBy};
-use rialto_net::UdpPort;
+use rialto_net::{Port, UdpPort};
+use std::cell::Cell;
 use std::collections::VecDeque;
 use std::net::{Ipv4Addr, SocketAddrV4};
+use std::os::fd::RawFd;
+use std::rc::Rc;
 
 /// Each has standing sells in the symbol of its number.
 pub(super) const SESSIONS: u32 = real::SYMBOLS;
@@ -38,12 +42,18 @@ pub(super) struct Offer {
     pub(super) first_firm: f64,
     /// All other firms together.
     pub(super) others: f64,
+    /// The messages of so long come at one moment, ns. 0: they come evenly.
+    pub(super) burst_every_ns: u64,
 }
 
 impl Offer {
     /// Each firm has the same part of `rate`.
     pub(super) fn equal(rate: f64) -> Offer {
-        Offer { first_firm: rate / FIRMS as f64, others: rate - rate / FIRMS as f64 }
+        Offer {
+            first_firm: rate / FIRMS as f64,
+            others: rate - rate / FIRMS as f64,
+            burst_every_ns: 0,
+        }
     }
 }
 
@@ -106,8 +116,46 @@ impl Outcome {
     }
 }
 
+/// A socket that can drop each W. Its session is then a client of 0.5.0, which knows no allowance.
+struct Socket {
+    port: UdpPort,
+    drops_allowances: Rc<Cell<bool>>,
+}
+
+impl Port for Socket {
+    fn receive(&mut self, mut on_datagram: impl FnMut(&[u8], SocketAddrV4)) -> usize {
+        self.port.receive(|bytes, from| {
+            let is_own = Header::read(bytes).is_some_and(|header| header.sequence == 0);
+            let is_allowance = is_own && bytes.get(HEADER_BYTES + LENGTH_BYTES) == Some(&b'W');
+            if !(is_allowance && self.drops_allowances.get()) {
+                on_datagram(bytes, from);
+            }
+        })
+    }
+
+    fn send(&mut self, to: SocketAddrV4, fill: impl FnOnce(&mut [u8]) -> usize) {
+        self.port.send(to, fill);
+    }
+
+    fn flush(&mut self) {
+        self.port.flush();
+    }
+
+    fn local(&self) -> SocketAddrV4 {
+        self.port.local()
+    }
+
+    fn poll_fd(&self) -> Option<RawFd> {
+        self.port.poll_fd()
+    }
+
+    fn dropped(&self) -> u64 {
+        self.port.dropped()
+    }
+}
+
 struct Session {
-    broker: Broker<UdpPort>,
+    broker: Broker<Socket>,
     firm: usize,
     /// Its far orders that were accepted, and for which no cancel is under way.
     far: VecDeque<Urn>,
@@ -187,6 +235,7 @@ impl Firms {
             };
             let port = UdpPort::bind(SocketAddrV4::new(Ipv4Addr::LOCALHOST, 0))
                 .map_err(|e| e.to_string())?;
+            let port = Socket { port, drops_allowances: Rc::default() };
             let broker = Broker::new(config, port).map_err(|e| e.to_string())?;
             let (firm, far, cancels) =
                 (real::firm_index(number) as usize, VecDeque::new(), VecDeque::new());
@@ -216,6 +265,23 @@ impl Firms {
         Ok(firms)
     }
 
+    /// From now on the sessions of the first `firms` ignore their allowances. Returns when the last ones have lapsed.
+    pub(super) fn ignore_allowances(&mut self, firms: usize) -> Result<()> {
+        let ignores = |session: &Session| session.firm < firms;
+        for session in &self.sessions {
+            session.broker.port().drops_allowances.set(ignores(session));
+        }
+        while self
+            .sessions
+            .iter()
+            .any(|session| ignores(session) && session.broker.allowance().is_some())
+        {
+            check_interrupt()?;
+            self.poll(&mut Outcome::new());
+        }
+        Ok(())
+    }
+
     /// Offers messages for `ns`, whatever the venue answers. Then waits for the last answers.
     pub(super) fn offer(&mut self, offer: Offer, ns: u64) -> Result<Outcome> {
         let (mut before, mut outcome, mut after) = (Outcome::new(), Outcome::new(), Outcome::new());
@@ -226,12 +292,29 @@ impl Firms {
         Ok(outcome)
     }
 
+    /// Offers messages for `ns`. Returns the part of the new orders that was refused in the typical fifth of that time. So one pause
+    /// of the host does not count.
+    pub(super) fn typically_refused(&mut self, offer: Offer, ns: u64) -> Result<f64> {
+        let mut parts = [0.0; 5];
+        for part in &mut parts {
+            let mut outcome = Outcome::new();
+            self.send(offer, ns / 5, &mut outcome)?;
+            *part = outcome.refused(0);
+        }
+        self.settle(&mut Outcome::new())?;
+        parts.sort_by(f64::total_cmp);
+        Ok(parts[2])
+    }
+
     fn send(&mut self, offer: Offer, ns: u64, outcome: &mut Outcome) -> Result<()> {
         let (begun, mut sent) = (self.clock.now(), [0; 2]);
         while outcome.seconds * (SECOND as f64) < ns as f64 {
             check_interrupt()?;
+            let elapsed_ns = self.clock.now().since(begun);
+            let due_seconds =
+                (elapsed_ns - elapsed_ns % offer.burst_every_ns.max(1)) as f64 / SECOND as f64;
             for (group, rate) in [offer.first_firm, offer.others].into_iter().enumerate() {
-                let due = ((outcome.seconds * rate) as u64).min(sent[group] + ROUND_MAX);
+                let due = ((due_seconds * rate) as u64).min(sent[group] + ROUND_MAX);
                 (sent[group]..due).for_each(|number| self.send_one(group, number, outcome));
                 sent[group] = due;
             }

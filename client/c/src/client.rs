@@ -198,6 +198,7 @@ impl rialto_client {
         verb: impl FnOnce(&mut Session<AnyPort>) -> Result<Sent, Error>,
     ) -> Result<Sent, Error> {
         let now = self.clock.now();
+        self.session()?.broker_mut().note_time(now);
         let sent = verb(self.session()?)?;
         if at_once {
             self.session()?.flush(now);

@@ -233,6 +233,34 @@ pub unsafe extern "C" fn rialto_get_position(
     }
 }
 
+/// Stores how much the session may send now. Returns 0.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn rialto_get_allowance(
+    client: *mut rialto_client,
+    allowance: *mut rialto_allowance,
+) -> c_int {
+    // SAFETY: see `rialto_open`.
+    unsafe {
+        with(client, |client| {
+            let (size, now) = (size_field(allowance, "allowance")?, client.clock.now());
+            let broker = client.session()?.broker_mut();
+            broker.note_time(now);
+            let told = broker.allowance();
+            let value = rialto_allowance {
+                size,
+                orders: broker.free() as u32,
+                cancels: broker.free_for_cancels() as u32,
+                rate: told.map_or(0, |told| told.rate),
+                burst: told.map_or(0, |told| told.burst),
+                wait_max_ms: told.map_or(0, |told| told.wait_max_ms),
+                is_limited: told.is_some_and(|told| told.is_limited).into(),
+            };
+            write(allowance, size, value);
+            Ok(0)
+        }) as c_int
+    }
+}
+
 /// Sets the shares before today's first execution, which no report has. Each night carries the position over. Returns 0.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn rialto_set_opening(

@@ -8,7 +8,7 @@ pub const RIALTO_INVALID: c_int = -1;
 pub const RIALTO_HOST: c_int = -2;
 /// Error: the session takes no message now, the books are not current, or the client is that of the parent process.
 pub const RIALTO_NOT_READY: c_int = -3;
-/// Error: too many messages wait for an answer. Poll, and try again.
+/// Error: too many messages wait for an answer, or an order is beyond the session's allowance. Poll, and try again.
 pub const RIALTO_WINDOW_FULL: c_int = -4;
 /// Error: the session has no open order with this reference.
 pub const RIALTO_NOT_OPEN: c_int = -5;
@@ -278,6 +278,26 @@ pub struct rialto_position {
     pub sold: u64,
     /// Cash received today, minus cash paid; without fees.
     pub cash: i64,
+}
+
+/// How much the session may send.
+#[repr(C)]
+#[derive(Clone, Copy)]
+pub struct rialto_allowance {
+    /// `sizeof(rialto_allowance)`.
+    pub size: usize,
+    /// New orders and replaces that are taken now.
+    pub orders: u32,
+    /// Cancels that are taken now.
+    pub cancels: u32,
+    /// New orders and replaces a second. This and the later fields are 0 if the venue tells no allowance.
+    pub rate: u32,
+    /// As many of them at once, after a quiet time.
+    pub burst: u32,
+    /// The venue refuses an order that would wait longer, ms.
+    pub wait_max_ms: u32,
+    /// 1 while the venue is overloaded, and `rate` is below the session's configured one.
+    pub is_limited: u32,
 }
 
 /// One price of one side of a book.

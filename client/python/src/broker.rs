@@ -8,7 +8,7 @@ use pyo3::exceptions::PyTypeError;
 use pyo3::prelude::*;
 use pyo3::types::{PyDict, PyTuple};
 use rialto_client::blocking::{self, OrderStatus, Ticket};
-use rialto_client::broker::{OrderFilter, OrderState, Position as Today};
+use rialto_client::broker::{Allowance as Told, OrderFilter, OrderState, Position as Today};
 use rialto_client::types::{AccountNumbers, Side};
 use rialto_client::{Sheet, settings};
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
@@ -137,6 +137,12 @@ impl Broker {
     fn position(&self, py: Python<'_>, symbol: &str) -> PyResult<Position> {
         let symbol = name("symbol", symbol)?;
         waiting(py, || self.0.position(symbol)).map(|(shares, today)| Position(shares, today))
+    }
+
+    /// How much the session may send now. It does not wait.
+    fn allowance(&self, py: Python<'_>) -> PyResult<Allowance> {
+        self.0.owned().map_err(|error| exception(py, error))?;
+        Ok(self.0.session(|it| Allowance(it.broker().free(), it.broker().allowance())))
     }
 
     /// Sets the shares before today's first execution, which no report has. Each night carries the position over.
@@ -269,6 +275,20 @@ fn state_word(state: OrderState) -> &'static str {
         OrderState::Filled => "filled",
         OrderState::Canceled => "canceled",
         OrderState::Replaced => "carried",
+    }
+}
+
+/// How much a session may send. `rate`, `burst` and `wait_max_ms` are `None` if the venue tells no allowance.
+#[pyclass(frozen, module = "rialto")]
+pub struct Allowance(usize, Option<Told>);
+
+attributes! {
+    Allowance |it, py| {
+        orders: usize = it.0,
+        rate: Option<u32> = it.1.map(|told| told.rate),
+        burst: Option<u32> = it.1.map(|told| told.burst),
+        wait_max_ms: Option<u32> = it.1.map(|told| told.wait_max_ms),
+        is_limited: bool = it.1.is_some_and(|told| told.is_limited),
     }
 }
 

@@ -91,7 +91,7 @@ mod rialto {
     #[pymodule_export]
     use super::{
         Error, LoginRefused, NotReady, Overrun, Rejected,
-        broker::{Broker, Order, Position},
+        broker::{Allowance, Broker, Order, Position},
         events::{Event, Report},
         feed::{Book, Feed, Level, Listing, Message},
     };

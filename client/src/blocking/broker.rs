@@ -409,6 +409,15 @@ impl Broker {
         }
     }
 
+    /// Waits until the allowance has room for an order, but no longer than an order may be kept back.
+    fn await_allowance(&self) -> Result<(), Error> {
+        let Some(allowance) = self.with(|desk| desk.session.broker().allowance())? else {
+            return Ok(());
+        };
+        let most = Duration::from_nanos(allowance.hold_max_ns()).min(self.0.options.timeout);
+        self.0.wait(most, |desk| (desk.session.broker().free() > 0).then_some(Ok(()))).map(drop)
+    }
+
     /// `None` when the timeout has passed.
     fn await_answer(&self, place: &OnceLock<Answer>) -> Result<Option<Answer>, Error> {
         let find = |desk: &mut Desk| match place.get() {
@@ -472,11 +481,13 @@ impl Broker {
         self.ask(verb).map(|(sent, _)| sent)
     }
 
-    /// Sends an order, and waits until it is accepted. Executions can follow: see [`Broker::wait`].
+    /// Sends an order, and waits until it is accepted. Executions can follow: see [`Broker::wait`]. Beyond the session's
+    /// [`Allowance`] it first waits for room, for [`Allowance::hold_max_ns`] at most. So do replaces.
     ///
     /// # Errors
     /// Those of [`Session::enter`]; [`Error::Rejected`], [`Error::NotApplied`].
     pub fn enter(&self, order: &Order) -> Result<Ticket, Error> {
+        self.await_allowance()?;
         let (_, (.., ticket)) = self.ask(|session| session.enter(order))?;
         ticket.ok_or(Error::NotApplied("the exchange has ignored the order"))
     }
@@ -520,6 +531,7 @@ impl Broker {
         ticket: &Ticket,
         verb: impl Fn(&mut Session<UdpPort>, Urn, Quantity) -> Result<Sent, Error>,
     ) -> Result<OrderStatus, Error> {
+        self.await_allowance()?;
         match (self.ask_about(ticket, verb)?, ticket.peek()) {
             (SettledBy::Report, status) => Ok(status),
             (_, status) => Err(status

@@ -7,6 +7,7 @@
 use std::net::SocketAddrV4;
 use std::os::fd::RawFd;
 
+use super::allowance::{Allowance, Pacer};
 use super::builder::{Order, encode_with};
 use super::config::{BrokerConfig, ConfigErrors};
 use super::event::BrokerEvent;
@@ -63,6 +64,7 @@ impl<P: Port> Broker<P> {
     /// Sends what was entered since the last poll or flush, packed into as few datagrams as it
     /// fits. `poll` does it too; this is for sending without receiving first.
     pub fn flush(&mut self, now: Nanos) {
+        self.core.note_time(now);
         self.core.transmit(now, &mut self.port);
         self.port.flush();
     }
@@ -286,7 +288,9 @@ impl<P: Port> Broker<P> {
         let (last_login_time, counters) = (self.core.last_login_time, self.core.counters);
         let withdraws_after_refusal = self.core.withdraws_after_refusal;
         let gives_way_after_loss = self.core.gives_way_after_loss;
+        let ignores_allowance = self.core.ignores_allowance;
         self.core = Core::new(BrokerConfig { wanted, ..self.core.config.clone() });
+        self.core.ignores_allowance = ignores_allowance;
         self.core.gives_way_after_loss = gives_way_after_loss;
         self.core.withdraws_after_refusal = withdraws_after_refusal;
         (self.core.last_login_time, self.core.counters) = (last_login_time, counters);
@@ -329,9 +333,35 @@ impl<P: Port> Broker<P> {
         matches!(self.core.phase, Phase::Bound(_)) && self.core.reports.missing() == 0
     }
 
-    /// Messages that may be taken before `WindowFull`.
+    /// Messages of any kind that may be taken before `WindowFull`: what window and allowance leave, as of the last poll or flush.
     pub fn free(&self) -> usize {
+        self.core.free_for_orders()
+    }
+
+    /// The same for messages other than new orders and replaces. Beyond twice the session's rate they wait in the window.
+    pub fn free_for_cancels(&self) -> usize {
         self.core.window.free()
+    }
+
+    /// What the venue lets this session send. `None`: it does not tell, because it has no `gateway.wait_max_ms` or is older than 0.6.
+    pub fn allowance(&self) -> Option<Allowance> {
+        self.core.pacer.as_ref().map(Pacer::allowance)
+    }
+
+    /// From now on no message is refused or delayed for the allowance: for a gateway that asks [`Broker::free`] itself. The venue
+    /// rejects orders beyond it, and those that are too old. [`Broker::reset`] keeps the setting.
+    pub fn ignore_allowance(&mut self) {
+        self.core.ignores_allowance = true;
+    }
+
+    /// For a gateway: the message that was just taken had waited for `ns` before. Call it before the next poll or flush. O(1).
+    pub fn note_waited(&mut self, ns: u64) {
+        self.core.window.note_waited(ns);
+    }
+
+    /// Brings [`Broker::free`] up to `now`, without receiving or sending.
+    pub fn note_time(&mut self, now: Nanos) {
+        self.core.note_time(now);
     }
 
     /// Messages not known to be applied.

@@ -136,6 +136,6 @@ impl Core {
 }
 
 /// Epochs are terms modulo 2^32, so they are compared as serial numbers (RFC 1982).
-fn is_higher(epoch: u32, than: u32) -> bool {
+pub(super) fn is_higher(epoch: u32, than: u32) -> bool {
     epoch.wrapping_sub(than).cast_signed() > 0
 }

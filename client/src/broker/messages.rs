@@ -9,8 +9,16 @@ use super::state::Core;
 use super::window::{FORWARD_BYTES_MAX, Slot};
 use rialto_base::types::*;
 use rialto_base::wire::ouch;
+use rialto_base::wire::session::late_letter;
 
 impl Core {
+    /// New orders and replaces that may be taken now, by the window and the allowance.
+    pub fn free_for_orders(&self) -> usize {
+        let Some(pacer) = &self.pacer else { return self.window.free() };
+        let allowed = pacer.free(self.window.next() - self.window.cursor());
+        self.window.free_for_orders().min(usize::try_from(allowed).unwrap_or(usize::MAX))
+    }
+
     /// Takes a message that brings no URN, or the given one. O(1).
     pub fn take(&mut self, kind: u8, urn: Urn, message: &ouch::Inbound) -> Result<Sent, SendError> {
         self.take_bytes(kind, urn, |out| message.encode(out))
@@ -25,6 +33,9 @@ impl Core {
     ) -> Result<Sent, SendError> {
         if !self.may_take() {
             return Err(SendError::NotLoggedIn);
+        }
+        if late_letter(kind).is_some() && !self.ignores_allowance && self.free_for_orders() == 0 {
+            return Err(SendError::WindowFull);
         }
         let sequence = self.window.push(kind, urn, write).ok_or(SendError::WindowFull)?;
         Ok(Sent { sequence, urn })

@@ -6,6 +6,7 @@
 //! anything of the exchange's inside: it sees [`rialto_base::wire`] and [`rialto_net`] only. The session
 //! is specified in `wire/session.md`. [`Session`](crate::Session) adds own orders and positions, and is simpler to use.
 
+mod allowance;
 pub(crate) mod builder;
 mod client;
 mod config;
@@ -25,6 +26,7 @@ mod state;
 mod timers;
 mod window;
 
+pub use allowance::Allowance;
 pub use client::Broker;
 pub use config::{
     BrokerConfig, ConfigError, ConfigErrors, DEAD_TIME_MS_DEFAULT, RESEND_AFTER_NS, StartAt,

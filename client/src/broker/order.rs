@@ -178,8 +178,9 @@ pub enum SendError {
     /// Never logged in yet, logging off, displaced, refused by the venue, or the day is over.
     #[error("not logged in: poll until LoggedIn")]
     NotLoggedIn,
-    /// As many unsettled messages as the window holds: the exchange does not answer fast enough.
-    #[error("window full: wait for Settled, or configure a larger window")]
+    /// As many unsettled messages as the window holds: the exchange does not answer fast enough. Or a new order or a replace is
+    /// beyond the session's [`Allowance`](super::Allowance).
+    #[error("window full, or the session's allowance is used up: poll, and try again")]
     WindowFull,
     /// All 2^32 - 1 references of the session and day are used.
     #[error("no user reference numbers are left for today")]

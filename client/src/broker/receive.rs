@@ -6,8 +6,10 @@
 
 use std::net::SocketAddrV4;
 
+use super::allowance::Pacer;
 use super::config::StartAt;
 use super::event::{BrokerEvent, Gone, LoggedIn};
+use super::gateways::is_higher;
 use super::renewal::Renewal;
 use super::reports::{EARLY_BYTES, Place};
 use super::state::{Binding, Core, Logoff, Phase};
@@ -56,9 +58,9 @@ impl Core {
         now: Nanos,
         on_event: &mut impl FnMut(BrokerEvent, &[u8]),
     ) {
-        // K alone carries the packet MAC; its letter stands behind head and length.
-        let is_applied = bytes.get(HEADER_BYTES + LENGTH_BYTES) == Some(&b'K');
-        let bytes = if is_applied {
+        // Only K and W carry the packet MAC. The letter stands behind head and length.
+        let is_sealed = matches!(bytes.get(HEADER_BYTES + LENGTH_BYTES), Some(b'K' | b'W'));
+        let bytes = if is_sealed {
             match self.open(bytes) {
                 Some(bytes) => bytes,
                 None => return,
@@ -94,7 +96,23 @@ impl Core {
                 self.on_applied(&applied, header.session, now);
                 self.on_epoch(from, header.session, applied.epoch, now);
             }
-            Some(Block::Login(_)) | None => self.counters.malformed += 1,
+            Some(Block::Login(_)) | None => match session::Allowance::read(block) {
+                Some(allowance) => self.on_allowance(allowance, header.session, now),
+                None => self.counters.malformed += 1,
+            },
+        }
+    }
+
+    fn on_allowance(&mut self, told: session::Allowance, token: Token, now: Nanos) {
+        if !matches!(&self.phase, Phase::Bound(binding) if session::same_token(&binding.token, &token))
+        {
+            self.counters.wrong_session += 1;
+            return;
+        }
+        match &mut self.pacer {
+            Some(pacer) if is_higher(pacer.epoch(), told.epoch) => {}
+            Some(pacer) => pacer.tell(told, now),
+            None => self.pacer = Some(Pacer::new(told, now)),
         }
     }
 
@@ -158,6 +176,7 @@ impl Core {
         };
         self.renewal = self.gives_way_after_loss.then(|| Renewal::new(binding.dead_ns));
         self.phase = Phase::Bound(binding);
+        self.pacer.iter_mut().for_each(|pacer| pacer.lift(accepted.epoch));
         self.failures = 0;
         self.repeats = 0;
         self.counters.logins += 1;
@@ -347,6 +366,13 @@ impl Core {
             return;
         }
         binding.heard(now);
+        // The venue is there and has stopped telling allowances: it has another release or configuration now.
+        self.pacer.take_if(|pacer| pacer.has_lapsed(now));
+        if let Some(pacer) =
+            self.pacer.as_mut().filter(|pacer| is_higher(applied.epoch, pacer.epoch()))
+        {
+            pacer.lift(applied.epoch);
+        }
         binding.applied_told = binding.applied_told.max(applied.next_report);
         self.reports.learn(applied.next_report, binding.keys.is_some());
         self.horizons.add(applied.applied.min(self.window.next() - 1), applied.next_report);

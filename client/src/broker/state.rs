@@ -3,6 +3,7 @@
 //! The gateways' datagrams (`receive`), the time (`timers`) and the application's messages (`messages`) change it.
 //! Must not know ports.
 
+use super::allowance::Pacer;
 use super::config::{BrokerConfig, DEAD_TIME_MS_DEFAULT};
 use super::event::{BrokerEvent, Gone};
 use super::gateways::Leader;
@@ -142,6 +143,10 @@ pub(super) struct Core {
     pub withdraws_after_refusal: bool,
     /// The venue has refused the user or the key since the last binding.
     pub locked_out: bool,
+    /// `None`: the venue tells no allowance.
+    pub pacer: Option<Pacer>,
+    /// See [`Broker::ignore_allowance`](super::Broker::ignore_allowance).
+    pub ignores_allowance: bool,
     pub window: Window,
     pub reports: Reports,
     /// Next reference; above `u32::MAX` = used up.
@@ -184,6 +189,8 @@ impl Core {
             renewal: None,
             withdraws_after_refusal: false,
             locked_out: false,
+            pacer: None,
+            ignores_allowance: false,
             window: Window::new(config.window),
             reports: Reports::new(),
             next_urn: 1,

@@ -39,6 +39,7 @@ impl Core {
         port: &mut impl Port,
         on_event: &mut impl FnMut(BrokerEvent, &[u8]),
     ) {
+        self.note_time(now);
         match &self.phase {
             Phase::Stopped => return,
             Phase::Waiting { until } => {
@@ -67,6 +68,22 @@ impl Core {
             Phase::Bound(_) => self.drive_bound(now, port, on_event),
             Phase::Stopped | Phase::Waiting { .. } => {}
         }
+    }
+
+    /// Tokens come back, and the age of new messages begins.
+    #[inline]
+    pub fn note_time(&mut self, now: Nanos) {
+        self.window.note_time(now);
+        self.pacer.iter_mut().for_each(|pacer| pacer.pass(now));
+    }
+
+    /// True if the allowance lets the message `sequence` leave now. One that has left before needs no token.
+    fn lets_go(&self, sequence: u64) -> bool {
+        let Some(pacer) = self.pacer.as_ref().filter(|_| !self.ignores_allowance) else {
+            return true;
+        };
+        sequence < self.window.cursor()
+            || self.window.slot(sequence).is_some_and(|slot| pacer.lets_go(slot.kind))
     }
 
     fn drive_login(&mut self, now: Nanos, port: &mut impl Port) {
@@ -246,7 +263,9 @@ impl Core {
         let settled = self.window.settled();
         if settled < self.recover_until {
             let timed_out = now.since(self.chunk.1) >= self.chunk_wait_ns;
-            if settled >= self.chunk.0 {
+            if !self.lets_go(settled) {
+                // It waits for a token, and not for an answer.
+            } else if settled >= self.chunk.0 {
                 self.chunk_wait_ns = self.round_trip.wait_ns();
                 self.chunk_repeats = 0;
                 self.send_chunk(now, port);
@@ -279,7 +298,9 @@ impl Core {
             self.send_chunk(now, port);
             return;
         }
-        while self.window.cursor() < self.window.next().min(settled + UNDER_WAY_MAX) {
+        while self.window.cursor() < self.window.next().min(settled + UNDER_WAY_MAX)
+            && self.lets_go(self.window.cursor())
+        {
             let room = PAYLOAD_BYTES_MAX - HEADER_BYTES;
             let first = self.window.first_with_cursor(self.config.repeat_previous, room);
             self.send_messages(first..settled + UNDER_WAY_MAX, false, now, port);
@@ -297,7 +318,7 @@ impl Core {
             self.counters.repeats += u64::from(first < self.window.cursor());
             match self.send_messages(first..limit, true, now, port) {
                 end if end > first => first = end,
-                _ => break, // the port has no room
+                _ => break, // the port has no room, or the allowance
             }
         }
         self.repeat_carefully(if first < next { next } else { 0 }, now);
@@ -336,16 +357,23 @@ impl Core {
         let Range { start: first, end: most } = numbers;
         let gateway = self.address();
         let Phase::Bound(binding) = &mut self.phase else { return first };
-        let window = &self.window;
+        let (window, pacer, is_paced) =
+            (&mut self.window, &mut self.pacer, !self.ignores_allowance);
         let mut end = first;
         port.send(gateway, |out| {
             let mut packet = PacketBuilder::new(&mut *out, binding.token, first);
-            while end < most
-                && let Some(slot) = window.slot(end)
-            {
-                if !packet.push_bytes(slot.message()) {
+            while end < most.min(window.next()) {
+                if let Some(pacer) = pacer {
+                    window.mark_if_older(end, Nanos(now.0.saturating_sub(pacer.age_max_ns())));
+                }
+                let Some(slot) = window.slot(end) else { break };
+                let pacer = pacer.as_mut().filter(|_| end >= window.cursor());
+                let waits =
+                    is_paced && pacer.as_ref().is_some_and(|pacer| !pacer.lets_go(slot.kind));
+                if waits || !packet.push_bytes(slot.message()) {
                     break;
                 }
+                pacer.into_iter().for_each(|pacer| pacer.spend(slot.kind));
                 end += 1;
             }
             let len = if packet.is_empty() { 0 } else { packet.finish() };

@@ -8,13 +8,15 @@
 //!        not all here     applied
 //! ```
 //!
-//! A number gets its bytes once and never others (session.md 4 and 13): repeats copy the slot.
+//! A number gets its bytes once and never others (session.md 4 and 13): repeats copy the slot. Only the mark of an order
+//! that is too old changes one.
 //! Consumes encoded messages and what the exchange said about numbers; produces slots to send and
 //! conclusions in order. Must not know sockets or time sources.
 
 use rialto_base::types::*;
 use rialto_base::wire::mold::LENGTH_BYTES;
 use rialto_base::wire::ouch::WITH_ORIGIN_BYTES_MAX;
+use rialto_base::wire::session::late_letter;
 
 /// Bytes of the longest message that [`Broker::forward`](super::Broker::forward) takes: an Enter with all instructions, the
 /// longest origin, and the four other tags that may state their default.
@@ -34,6 +36,8 @@ pub(super) struct Slot {
     pub transmissions: u16,
     /// URN that the message brings, 0 for X, Q and what was forwarded.
     pub urn: Urn,
+    /// When its age began. Before [`Window::note_time`]: how long it had waited when it was taken, ns.
+    since: Nanos,
     /// First transmission.
     pub first_sent: Nanos,
     /// Last transmission.
@@ -52,6 +56,7 @@ impl Slot {
         kind: 0,
         transmissions: 0,
         urn: Urn(0),
+        since: Nanos(0),
         first_sent: Nanos(0),
         last_sent: Nanos(0),
         not_applied: false,
@@ -77,6 +82,8 @@ pub(super) struct Window {
     settled: u64,
     cursor: u64,
     next: u64,
+    /// The messages from this number on were taken after the last [`Window::note_time`].
+    undated: u64,
 }
 
 impl Window {
@@ -89,6 +96,7 @@ impl Window {
             settled: 1,
             cursor: 1,
             next: 1,
+            undated: 1,
         }
     }
 
@@ -130,6 +138,11 @@ impl Window {
         self.slots.len() - (self.next - self.base) as usize
     }
 
+    /// Those of [`Window::free`] that orders may take. An eighth of the ring is kept for cancels.
+    pub fn free_for_orders(&self) -> usize {
+        self.free().saturating_sub(self.slots.len() / 8)
+    }
+
     /// Messages transmitted or waiting and not known to be applied.
     pub fn unsettled(&self) -> usize {
         (self.next - self.settled) as usize
@@ -162,11 +175,38 @@ impl Window {
         (slot.kind, slot.urn, slot.transmissions) = (kind, urn, 0);
         (slot.first_sent, slot.last_sent) = (Nanos(0), Nanos(0));
         (slot.not_applied, slot.repeated) = (false, false);
+        slot.since = Nanos(0);
         let len = fill(&mut slot.bytes);
         assert!(0 < len && len <= MESSAGE_BYTES_MAX, "message longer than a slot");
         slot.len = len as u8;
+        self.undated = self.undated.min(sequence);
         self.next += 1;
         Some(sequence)
+    }
+
+    /// The message that was pushed last had waited for `ns` before. No effect after [`Window::note_time`].
+    pub fn note_waited(&mut self, ns: u64) {
+        if self.undated.max(self.base) < self.next {
+            self.slots[self.index(self.next - 1)].since = Nanos(ns);
+        }
+    }
+
+    /// The messages since the last call count as taken `now`.
+    #[inline]
+    pub fn note_time(&mut self, now: Nanos) {
+        for sequence in self.undated.max(self.base)..self.next {
+            let since = &mut self.slots[self.index(sequence)].since;
+            *since = Nanos(now.0.saturating_sub(since.0));
+        }
+        self.undated = self.next;
+    }
+
+    /// Marks the message `sequence` as late, if it is an order or a replace whose age began before `oldest`.
+    pub fn mark_if_older(&mut self, sequence: u64, oldest: Nanos) {
+        let slot = &mut self.slots[self.index(sequence)];
+        if let Some(letter) = late_letter(slot.bytes[0]).filter(|_| slot.since < oldest) {
+            slot.bytes[0] = letter;
+        }
     }
 
     /// Notes that `sequence` was handed to the socket; `repeat`: after a wait in vain, if it was before.

@@ -7,6 +7,7 @@ const BEHIND_MS = 1000;
 const BACKLOG_PERCENT = 25;
 const DISK_HOURS = 48;
 const TABLE_PERCENT = 75;
+const FIRMS_NAMED = 5;
 /** 0.01% of a day. */
 export const UNSERVED_MS = 8640;
 
@@ -21,6 +22,14 @@ function tableAlarm([name, { used, places, firm, held, symbol, limit_percent: pe
   const state = used >= places ? "is full" : percent >= 100 ? `has no place for ${firm}` : "is filling up";
   const table = `${name.replace("_", " ")}${symbol ? ` of ${symbol}` : ""}`;
   return percent >= TABLE_PERCENT && `The table of ${table} ${state}: ${shares(used)} of ${shares(places)} are used, ${shares(held)} by ${firm}.`;
+}
+
+function allowanceAlarm(allowances) {
+  const limited = Object.entries(allowances).filter(([, firm]) => firm.is_limited);
+  const named = limited.sort(([, a], [, b]) => b.used - a.used).slice(0, FIRMS_NAMED);
+  const others = limited.length > named.length ? `, and ${limited.length - named.length} more` : "";
+  const firms = named.map(([name, { share }]) => `${name} to ${shares(share)}`).join(", ");
+  return limited.length > 0 && `The venue is overloaded. It limits these firms, in messages a second: ${firms}${others}.`;
 }
 
 /** The worst first. */
@@ -41,6 +50,7 @@ export function alarms({ seen, silent }) {
     status?.hot_tier_waits && `Shared memory takes no new segment: error ${status.hot_tier_waits}.`,
     status && backlog(status) > BACKLOG_PERCENT && `${backlog(status)}% of the hot tier is not archived.`,
     ...Object.entries(status?.tables ?? {}).map(tableAlarm),
+    allowanceAlarm(status?.allowances ?? {}),
     status?.snapshot.diverged && "The shadow computed other events than the exchange.",
     status?.agents.nic?.link_down && "The network card has no link.",
     ...Object.entries(status?.lines ?? {}).map(([name, line]) => !line.is_up && `Line ${name.toUpperCase()} of the feed is down.`),

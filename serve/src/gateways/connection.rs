@@ -1,6 +1,7 @@
 //! A client's TCP connection, with or without TLS. No call waits. Must not know what the bytes mean.
 
 use super::SECOND;
+use super::arrivals::Arrivals;
 use rialto_base::types::Nanos;
 use std::io::{self, ErrorKind, Read, Write};
 use std::net::{Shutdown, SocketAddr, TcpStream};
@@ -22,6 +23,8 @@ pub struct Connection {
     pub peer: SocketAddr,
     /// Received, and not taken yet.
     pub input: Vec<u8>,
+    /// When the input has come.
+    pub arrivals: Arrivals,
     /// To be sent.
     pub output: Vec<u8>,
     /// The client sends no more, or the connection is broken.
@@ -46,6 +49,7 @@ impl Connection {
             tls: tls.map(Box::new),
             peer,
             input,
+            arrivals: Arrivals::default(),
             output: Vec::new(),
             is_closed: false,
             may_read: true,
@@ -71,15 +75,26 @@ impl Connection {
         self.may_read && !self.is_closed && self.input.len() < INPUT_BYTES
     }
 
-    /// Reads once.
-    pub fn receive(&mut self) {
+    /// Reads once, and notes the arrival of what it leaves in the socket.
+    pub fn receive(&mut self, now: Nanos) {
+        self.arrivals.begin_turn(now, self.input.len());
+        self.receive_once();
+        if self.may_read && !self.is_closed {
+            self.arrivals.note_unread(rustix::io::ioctl_fionread(&self.socket).unwrap_or(0));
+        }
+    }
+
+    fn receive_once(&mut self) {
         if !self.may_receive() {
             return;
         }
         let mut bytes = [0; 4_096];
-        match self.read(&mut bytes) {
+        let most = bytes.len().min(self.arrivals.of_one_time());
+        let bytes = &mut bytes[..most];
+        match self.read(bytes) {
             Ok(count @ 1..) => {
                 self.input.extend(&bytes[..count]);
+                self.arrivals.note_input(count);
                 // A short read has emptied a plain socket, which saves asking again.
                 self.may_read = count == bytes.len() || self.has_hung_up || self.tls.is_some();
             }
@@ -90,12 +105,14 @@ impl Connection {
     }
 
     fn read(&mut self, bytes: &mut [u8]) -> io::Result<usize> {
-        let Some(tls) = &mut self.tls else { return self.socket.read(bytes) };
+        let Some(tls) = &mut self.tls else {
+            return self.socket.read(bytes).inspect(|count| self.arrivals.note_read(*count));
+        };
         match tls.reader().read(bytes) {
             Err(error) if error.kind() == ErrorKind::WouldBlock => {}
             done => return done,
         }
-        tls.read_tls(&mut self.socket)?;
+        self.arrivals.note_read(tls.read_tls(&mut self.socket)?);
         tls.process_new_packets().map_err(io::Error::other)?;
         // Without a whole record, the socket has to be asked again.
         tls.reader().read(bytes).map_err(|error| match error.kind() {
@@ -154,7 +171,7 @@ impl Connection {
         }
         self.input.clear();
         self.wake(true);
-        self.receive();
+        self.receive(now);
         let since = *self.closing_since.get_or_insert(now);
         self.is_closed && !self.has_output() || now.since(since) > CLOSING_NS
     }

@@ -10,6 +10,7 @@
 //! So a restart and another host are no special cases. Must not know the other services.
 
 mod acceptor;
+mod arrivals;
 mod connection;
 mod days;
 mod fix;

@@ -236,7 +236,10 @@ impl Seat {
         } else if let Some(end) = self.uplink.as_ref().and_then(|uplink| uplink.end.clone()) {
             return Err(end);
         }
-        connection.receive();
+        connection.receive(c.now);
+        if !connection.input.is_empty() {
+            self.uplink.iter_mut().for_each(Uplink::look_at_allowance);
+        }
         let mut none = Window::none();
         let window = self.uplink.as_mut().map_or(&mut none, |uplink| &mut uplink.window);
         let mut io = Io::new(connection, window, c);

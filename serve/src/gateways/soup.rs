@@ -104,6 +104,17 @@ fn is_ouch(message: &[u8]) -> bool {
     message.len() <= FORWARD_BYTES_MAX && (is_request || is_answered(message))
 }
 
+/// True if a whole packet of `input` stops trading: a cancel, a mass cancel, or the end of order entry.
+fn has_cancel(mut input: &[u8]) -> bool {
+    while let Ok(Some((packet, size))) = read(input) {
+        if matches!(packet, Packet::Unsequenced([b'X' | b'C' | b'D', ..])) {
+            return true;
+        }
+        input = &input[size..];
+    }
+    false
+}
+
 /// See the module's head.
 pub struct Session {
     /// The next report to send.
@@ -171,8 +182,11 @@ impl Session {
                         "a message is not one of OUCH 5.0 that the venue takes",
                     ));
                 }
-                Packet::Unsequenced(message) if io.window.has_room() => _ = io.window.push(message),
-                Packet::Unsequenced(_) => return Ok(false),
+                Packet::Unsequenced(message) => {
+                    if io.forward(message, has_cancel).is_none() {
+                        return Ok(false);
+                    }
+                }
                 Packet::ClientHeartbeat | Packet::Debug(_) if self.pace.wait_ns(io.now) > 0 => {
                     return Ok(false);
                 }

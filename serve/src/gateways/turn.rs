@@ -1,5 +1,6 @@
 //! What a session of either protocol gets for one turn, and how it says that its connection has to end.
 
+use super::arrivals::Arrivals;
 use super::connection::Connection;
 use super::seat::Context;
 use super::uplink::Window;
@@ -66,6 +67,8 @@ pub struct Io<'a> {
     pub venue: &'a Venue,
     /// From the client. The session cuts off what it has taken.
     pub input: &'a [u8],
+    /// When the input has come.
+    pub arrivals: &'a Arrivals,
     /// No more input will come.
     pub is_closed: bool,
     /// To the client.
@@ -80,13 +83,14 @@ impl<'a> Io<'a> {
 
     /// For a turn of `connection`.
     pub fn new(connection: &'a mut Connection, window: &'a mut Window, c: &Context<'a>) -> Io<'a> {
-        let Connection { input, output, is_closed, .. } = connection;
+        let Connection { input, arrivals, output, is_closed, .. } = connection;
         Io {
             now: c.now,
             wall: c.wall,
             awake_since: c.awake_since,
             venue: c.venue,
             input,
+            arrivals,
             is_closed: *is_closed,
             output,
             window,
@@ -96,6 +100,21 @@ impl<'a> Io<'a> {
     /// How long a client that was last `heard` then has been silent. A pause of the gateway is not its silence.
     pub fn silence_ns(&self, heard: Nanos) -> u64 {
         self.now.since(heard.max(self.awake_since))
+    }
+
+    /// Gives the window the OUCH `message` that the input begins with. It is answered when `applied` reaches the result.
+    ///
+    /// `None`: it must wait, for room or for the allowance. An order does not wait for the allowance for long, nor while the input
+    /// `has_cancel`, because the cancel would wait behind it. The exchange then rejects it, unless it has room after all.
+    pub fn forward(
+        &mut self,
+        message: &[u8],
+        has_cancel: impl FnOnce(&[u8]) -> bool,
+    ) -> Option<u64> {
+        let waited_ns = self.arrivals.waited_ns(self.input.len(), self.now);
+        let waits = !self.window.has_room()
+            || self.window.holds(message, waited_ns) && !has_cancel(self.input);
+        (!waits).then(|| self.window.push(message, waited_ns))
     }
 
     /// True while more reports may be added to the output.

@@ -8,7 +8,7 @@ use super::{End, MS, SECOND, soup};
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::*;
 use rialto_base::wire::mold::{HEADER_BYTES, LENGTH_BYTES, PAYLOAD_BYTES_MAX};
-use rialto_base::wire::session::RefusedCode;
+use rialto_base::wire::session::{RefusedCode, late_letter};
 use rialto_client::broker::{
     self, Broker, BrokerConfig, BrokerEvent, FORWARD_BYTES_MAX, StartAt, State, WINDOW,
 };
@@ -35,6 +35,10 @@ const NOT_AUTHORISED: &str = "the exchange refuses the gateway. Its operator has
 pub struct Window {
     /// The next datagram.
     pub queued: Vec<Vec<u8>>,
+    /// How long each of its messages had waited in the gateway, ns.
+    waited: Vec<u64>,
+    /// Messages that the allowance has room for, and how long an order may wait for more, ns. `None`: the venue tells none.
+    pub allowance: Option<(usize, u64)>,
     /// Client sequence of the last message that was sent, and of the last that the log has.
     sent: u64,
     pub applied: u64,
@@ -72,18 +76,26 @@ impl Window {
         self.applied >= self.sent && needed <= PAYLOAD_BYTES_MAX
     }
 
-    /// Takes an OUCH message of at most [`FORWARD_BYTES_MAX`]. It is answered when `applied` reaches the result.
-    pub fn push(&mut self, message: &[u8]) -> u64 {
+    /// True if `message` is an order or a replace beyond the allowance, which may wait longer than it has.
+    pub fn holds(&self, message: &[u8], waited_ns: u64) -> bool {
+        let is_beyond = |(free, hold_max_ns)| self.queued.len() >= free && waited_ns < hold_max_ns;
+        late_letter(message[0]).is_some() && self.allowance.is_some_and(is_beyond)
+    }
+
+    /// Takes an OUCH message of at most [`FORWARD_BYTES_MAX`], which has waited for `waited_ns`. It is answered when `applied`
+    /// reaches the result.
+    pub fn push(&mut self, message: &[u8], waited_ns: u64) -> u64 {
         self.queued.push(message.into());
+        self.waited.push(waited_ns);
         self.sent + self.queued.len() as u64
     }
 
-    /// The queued messages, as the next datagram.
-    pub fn send(&mut self) -> &[Vec<u8>] {
+    /// The queued messages, as the next datagram, each with the time that it has waited.
+    pub fn send(&mut self) -> impl Iterator<Item = (&[u8], u64)> {
         self.last.clear();
         std::mem::swap(&mut self.last, &mut self.queued);
         self.sent += self.last.len() as u64;
-        &self.last
+        self.last.iter().map(Vec::as_slice).zip(self.waited.drain(..))
     }
 
     /// True when the log has the answers to all messages.
@@ -132,8 +144,11 @@ impl Uplink {
             ..BrokerConfig::new(user, key, gateways.into())
         };
         let port = UdpPort::bind(SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, 0))?;
+        let mut broker = Broker::new(config, port)?;
+        // The window keeps to it. The library would split a datagram.
+        broker.ignore_allowance();
         Ok(Uplink {
-            broker: Broker::new(config, port)?,
+            broker,
             clock: SystemClock::new(),
             generation: None,
             logged: 0,
@@ -208,15 +223,24 @@ impl Uplink {
         self.end = self.end.take().or(end);
     }
 
+    /// Tells the window what the allowance has room for now.
+    pub fn look_at_allowance(&mut self) {
+        self.window.allowance = self.broker.allowance().map(|allowance| {
+            self.broker.note_time(self.clock.now());
+            (self.broker.free(), allowance.hold_max_ns())
+        });
+    }
+
     /// Sends the queued messages, in one datagram.
     pub fn send(&mut self) {
         let count = self.window.queued.len();
-        if count == 0 || !self.broker.is_bound() || self.broker.free() < count {
+        if count == 0 || !self.broker.is_bound() || self.broker.free_for_cancels() < count {
             return;
         }
         self.sent_at = self.clock.now();
-        for message in self.window.send() {
+        for (message, waited_ns) in self.window.send() {
             self.broker.forward(message).expect("it is bound, and has room");
+            self.broker.note_waited(waited_ns);
         }
         self.broker.flush(self.sent_at);
     }
@@ -225,8 +249,9 @@ impl Uplink {
     pub fn poll(&mut self) -> bool {
         let now = self.clock.now();
         let is_overdue = self.broker.unsettled() > 0 && now.since(self.sent_at) >= 2 * MS;
-        let is_urgent =
-            self.broker.state() != State::Bound || is_overdue || self.broker.free() < WINDOW / 2;
+        let is_urgent = self.broker.state() != State::Bound
+            || is_overdue
+            || self.broker.free_for_cancels() < WINDOW / 2;
         let (pause, wakes) = if is_urgent { (MS, 1) } else { (POLL_NS, WAKES_MAX) };
         if now.since(self.polled_at) < pause && self.wakes < wakes {
             return false;

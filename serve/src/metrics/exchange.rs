@@ -64,8 +64,33 @@ fn single(status: &Status) -> Vec<Family> {
         }
         limits.put(&[("table", table)], Some(f64::from(fill.limit_percent) / 100.0));
     }
+    let mut allowances = Family::gauge(
+        "rialto_firm_allowance",
+        "While the venue is overloaded: messages a second that a firm may send, and that it does send",
+    );
+    let mut beyond = Family::counter(
+        "rialto_firm_beyond_allowance_total",
+        "Orders and replaces of a firm that were refused because they were beyond its allowance",
+    );
+    for (firm, allowance) in &status.allowances {
+        for (what, rate) in
+            [("share", allowance.share), ("used", allowance.share.and(Some(allowance.used)))]
+        {
+            allowances.put(&[("firm", firm), ("what", what)], rate.map(f64::from));
+        }
+        beyond.put(&[("firm", firm)], number(allowance.refused));
+    }
+    let limited = status.allowances.values().filter(|allowance| allowance.is_limited).count();
+    let mut firms_limited = Family::gauge(
+        "rialto_firms_limited",
+        "Firms that would send more if the venue were not overloaded",
+    );
+    firms_limited.put(&[], number(limited as u64));
     vec![
         mode,
+        allowances,
+        beyond,
+        firms_limited,
         places,
         limits,
         lines,

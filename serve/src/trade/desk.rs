@@ -19,7 +19,7 @@ use tokio::sync::{oneshot, watch};
 use tokio::time::{Instant, sleep_until};
 
 /// Requests that wait for the session's thread at most; more are refused.
-const ASKS_MAX: usize = 1_024;
+pub const ASKS_MAX: usize = 1_024;
 
 /// What the thread is asked to send.
 pub enum Ask {
@@ -34,6 +34,23 @@ pub enum Ask {
     CancelAll(AccountName, OrderFilter, oneshot::Sender<Vec<Urn>>),
     /// Enables (true) or disables order entry of an account. The records say whether it took effect.
     Switch(AccountName, bool, oneshot::Sender<()>),
+}
+
+/// An [`Ask`] on its way to the thread.
+pub struct Request {
+    /// The client order id of an order or a replace.
+    pub id: ClOrdId,
+    /// What to send.
+    pub ask: Ask,
+    /// An order's age counts from here.
+    pub arrived: Instant,
+}
+
+impl Request {
+    /// One that arrives now.
+    pub fn new(id: ClOrdId, ask: Ask) -> Request {
+        Request { id, ask, arrived: Instant::now() }
+    }
 }
 
 /// What the configuration says of a session.
@@ -175,14 +192,14 @@ pub struct Desk {
     /// User of the session.
     pub user: User,
     live: Arc<Live>,
-    asks: SyncSender<(ClOrdId, Ask)>,
+    asks: SyncSender<Request>,
     state: Mutex<DeskState>,
     changed: watch::Sender<()>,
 }
 
 impl Desk {
     /// A desk and the other end of its queue.
-    pub fn new(user: User, live: Arc<Live>) -> (Desk, Receiver<(ClOrdId, Ask)>) {
+    pub fn new(user: User, live: Arc<Live>) -> (Desk, Receiver<Request>) {
         let (asks, queue) = sync_channel(ASKS_MAX);
         let (state, changed) = (Mutex::default(), watch::Sender::new(()));
         (Desk { user, live, asks, state, changed }, queue)
@@ -246,7 +263,7 @@ impl Desk {
         if state.closing.contains(&account) {
             return Err(NotSent::Closing);
         }
-        self.asks.try_send((id, ask)).map_err(|_| NotSent::Busy)?;
+        self.asks.try_send(Request::new(id, ask)).map_err(|_| NotSent::Busy)?;
         state.under_way.insert(id, UnderWay { account, terms, way: Way::Queued });
         Ok(None)
     }
@@ -260,7 +277,7 @@ impl Desk {
         if !state.open {
             return Err(NotSent::NotReady);
         }
-        self.asks.try_send((ClOrdId::BLANK, ask)).map_err(|_| NotSent::Busy)
+        self.asks.try_send(Request::new(ClOrdId::BLANK, ask)).map_err(|_| NotSent::Busy)
     }
 
     /// What is known of an order by now; `None` = no day has been read. Only who has read everything may say that there

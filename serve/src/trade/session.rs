@@ -6,12 +6,13 @@
 //! never apply it.
 
 mod cancels;
+mod held;
 mod setup;
 mod standby;
 mod timers;
 
 use super::deadlines::Deadlines;
-use super::desk::{Ask, Desk, Login, Way, is_blocked};
+use super::desk::{Ask, Desk, Login, Request, Way, is_blocked};
 use crate::follow::Live;
 use crate::node::{self, Turn};
 use crate::pace::Pace;
@@ -25,7 +26,7 @@ use rialto_client::broker::{
     refusal_text,
 };
 use rialto_net::Port;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::net::SocketAddrV4;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -84,7 +85,7 @@ struct Sent {
 pub struct Session<P> {
     desk: Arc<Desk>,
     live: Arc<Live>,
-    asks: Receiver<(ClOrdId, Ask)>,
+    asks: Receiver<Request>,
     broker: Broker<P>,
     /// Session name of the last login.
     name: Option<SessionName>,
@@ -97,6 +98,8 @@ pub struct Session<P> {
     timers: timers::Timers,
     /// Accounts of the firm that are watched.
     accounts: Vec<AccountName>,
+    /// Orders and replaces that wait for the allowance, the oldest first.
+    held: VecDeque<Request>,
     /// By client sequence.
     sent: BTreeMap<u64, Sent>,
     /// What the broker lost sight of: known once the desk is open again, or the day's records are complete.
@@ -131,12 +134,13 @@ pub struct Session<P> {
 impl<P: Port> Session<P> {
     /// `accounts`: those of the firm that are watched.
     pub fn new(
-        (desk, asks): (Arc<Desk>, Receiver<(ClOrdId, Ask)>),
+        (desk, asks): (Arc<Desk>, Receiver<Request>),
         live: Arc<Live>,
-        (broker, pace): (Broker<P>, Pace),
+        (mut broker, pace): (Broker<P>, Pace),
         deadlines: Arc<Deadlines>,
         accounts: Vec<AccountName>,
     ) -> Session<P> {
+        broker.ignore_allowance();
         Session {
             desk,
             live,
@@ -150,6 +154,7 @@ impl<P: Port> Session<P> {
             deadlines,
             timers: timers::Timers::default(),
             accounts,
+            held: VecDeque::new(),
             sent: BTreeMap::new(),
             unknown: Vec::new(),
             new_day: false,
@@ -175,14 +180,14 @@ impl<P: Port> Session<P> {
         while !stop.load(Ordering::Acquire) && !self.desk.state().is_retired {
             if self.may_take() {
                 match self.asks.recv_timeout(if idle { self.pause() } else { Duration::ZERO }) {
-                    Ok((id, ask)) => self.take(id, ask),
+                    Ok(request) => self.offer(request),
                     Err(RecvTimeoutError::Timeout) => {}
                     Err(RecvTimeoutError::Disconnected) => break,
                 }
                 while self.may_take()
-                    && let Ok((id, ask)) = self.asks.try_recv()
+                    && let Ok(request) = self.asks.try_recv()
                 {
-                    self.take(id, ask);
+                    self.offer(request);
                 }
             } else if idle {
                 std::thread::sleep(POLL);
@@ -205,7 +210,8 @@ impl<P: Port> Session<P> {
         if self.waits_for_unblock() || self.desk.state().is_unauthorised {
             return IDLE;
         }
-        if is_opening || !self.sent.is_empty() || !self.sweeps.is_empty() { POLL } else { IDLE }
+        let is_busy = !self.sent.is_empty() || !self.sweeps.is_empty() || !self.held.is_empty();
+        if is_opening || is_busy { POLL } else { IDLE }
     }
 
     /// True from the end of a day until the records show the next one. The exchange would refuse a login, and warn its
@@ -223,14 +229,14 @@ impl<P: Port> Session<P> {
     /// login, which can be another day's, where its references are those of other orders.
     fn may_take(&self) -> bool {
         let room = Self::room(&self.broker, &self.pace, self.clock.now());
-        let may_send = self.broker.free() > 0 && room > 0;
+        let may_send = self.broker.free_for_cancels() > 0 && room > 0;
         may_send || !self.broker.is_bound()
     }
 
     /// Messages that may leave now without being above the rate. Those under way cost from their answer on: the exchange
     /// may get them late and all at once.
     fn room(broker: &Broker<P>, pace: &Pace, now: Nanos) -> u64 {
-        let under_way = WINDOW - broker.free();
+        let under_way = WINDOW - broker.free_for_cancels();
         pace.free(now).saturating_sub(under_way as u64)
     }
 
@@ -239,6 +245,7 @@ impl<P: Port> Session<P> {
         let now = self.clock.now();
         self.follow_setup(now);
         if !self.follow_node(now) {
+            self.send_held();
             self.conclude();
             return false;
         }
@@ -255,6 +262,7 @@ impl<P: Port> Session<P> {
         self.look_at_deadlines(now);
         self.begin_later();
         self.send_cancels();
+        self.send_held();
         if let Some((_, gives_way)) = self.back.take_if(|(back, _)| *back <= now) {
             if gives_way {
                 self.broker.give_way();
@@ -264,7 +272,8 @@ impl<P: Port> Session<P> {
         work > 0
     }
 
-    fn take(&mut self, id: ClOrdId, ask: Ask) {
+    /// Gives the broker a request that has waited for `waited_ns`.
+    fn take(&mut self, id: ClOrdId, ask: Ask, waited_ns: u64) {
         let sent = match ask {
             Ask::Enter(order) => self.broker.send(&order),
             Ask::Replace(replace, instructions, origin @ Some(_)) => {
@@ -285,6 +294,9 @@ impl<P: Port> Session<P> {
             }
             Ask::Switch(account, enable, done) => return self.switch_entry(account, enable, done),
         };
+        if sent.is_ok() {
+            self.broker.note_waited(waited_ns);
+        }
         let mut state = self.desk.state();
         match (sent, state.under_way.get_mut(&id)) {
             (Ok(sent), Some(under_way)) => {
@@ -378,6 +390,7 @@ impl<P: Port> Session<P> {
     }
 
     fn close(&mut self) {
+        self.drop_held();
         let mut state = self.desk.state();
         (state.login, state.open) = (None, false);
     }

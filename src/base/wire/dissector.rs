@@ -38,10 +38,18 @@ fn requests(letters: [u8; 3], head: &str, start: usize) -> String {
 }
 
 fn tables() -> String {
-    use session::{Accepted, Applied, Challenge, Login, Refused};
-    let own =
-        [Login::LAYOUT, Challenge::LAYOUT, Accepted::LAYOUT, Refused::LAYOUT, Applied::LAYOUT];
+    use session::{Accepted, Allowance, Applied, Challenge, Login, Refused};
+    let own = [
+        Login::LAYOUT,
+        Challenge::LAYOUT,
+        Accepted::LAYOUT,
+        Refused::LAYOUT,
+        Applied::LAYOUT,
+        Allowance::LAYOUT,
+    ];
     let inbound = rows(&[Enter::LAYOUT, Replace::LAYOUT, Cancel::LAYOUT]) + &row(b'Q', "Query", "");
+    let late = row(b'o', "LateEnter", &words(Enter::LAYOUT.fields, 0))
+        + &row(b'u', "LateReplace", &words(Replace::LAYOUT.fields, 0));
     let outbound = rows(Outbound::LAYOUTS) + &rows(&[Restated::LAYOUT, Broken::LAYOUT]);
     let ours = [
         (REFUSED_REPLACE_TAG, "RefusedReplace"),
@@ -54,7 +62,7 @@ fn tables() -> String {
     let tags = standard.chain(ours).map(|(number, name)| format!("[{number}] = \"{name}\","));
     let tables = [
         ("OWN", rows(&own)),
-        ("INBOUND", inbound + &requests(REQUESTS, "", 1)),
+        ("INBOUND", inbound + &late + &requests(REQUESTS, "", 1)),
         ("OUTBOUND", outbound + &requests(RESPONSES, "timestamp 1 8 Number, ", 9)),
         ("FEED", rows(FeedMessage::LAYOUTS)),
         ("TAGS", format!("    {}\n", tags.collect::<Vec<_>>().join(" "))),

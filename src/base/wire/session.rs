@@ -1,4 +1,4 @@
-//! The session of order entry over UDP: own blocks (L H A J K), their HMACs, the packet MAC, and
+//! The session of order entry over UDP: own blocks (L H A J K W), their HMACs, the packet MAC, and
 //! the names that stand in a packet's head.
 //!
 //! Consumes and produces one block's bytes; N, the only own message in the sequenced stream, is
@@ -24,6 +24,8 @@ pub const ACCEPTED_BYTES: usize = Accepted::SIZE;
 pub const REFUSED_BYTES: usize = Refused::SIZE;
 /// Bytes of K.
 pub const APPLIED_BYTES: usize = Applied::SIZE;
+/// Bytes of W.
+pub const ALLOWANCE_BYTES: usize = Allowance::SIZE;
 /// Longest own block.
 pub const BLOCK_BYTES_MAX: usize = LOGIN_BYTES;
 /// Bytes of L and A that their HMAC covers: all before it.
@@ -168,6 +170,38 @@ message! {
     }
 }
 
+message! {
+    /// Allowance (W), exchange to client: how much the session may send. Only a venue with `gateway.wait_max_ms` sends it.
+    /// [`Block`] has no variant for it.
+    pub struct Allowance(b'W'): 25 {
+        /// Raft term modulo 2^32; 1 on one node.
+        1 epoch: u32,
+        /// New orders and replaces a second that the session may send now. It is below `session_rate` while the venue is overloaded.
+        5 rate: u32,
+        /// As many of them at once.
+        9 burst: u32,
+        /// Messages a second as configured.
+        13 session_rate: u32,
+        /// Messages at once as configured.
+        17 session_burst: u32,
+        /// An order that would wait longer is refused, ms.
+        21 wait_max_ms: u32,
+    }
+}
+
+/// The letter that a client gives an O or U which has waited too long: `o` or `u`. The exchange then refuses it as late.
+/// `None` for any other message.
+#[inline]
+pub fn late_letter(letter: u8) -> Option<u8> {
+    matches!(letter, b'O' | b'U').then_some(letter.to_ascii_lowercase())
+}
+
+/// Undoes [`late_letter`]. `None` unless `letter` is `o` or `u`.
+#[inline]
+pub fn letter_before_late(letter: u8) -> Option<u8> {
+    matches!(letter, b'o' | b'u').then_some(letter.to_ascii_uppercase())
+}
+
 integers! {
     Plain for RefusedCode: 1 Text, |v| (v as u8), |n| RefusedCode::from_letter(n);
 }
@@ -190,7 +224,7 @@ macro_rules! own_blocks {
         }
     )*};
 }
-own_blocks!(Login Challenge Accepted Refused Applied);
+own_blocks!(Login Challenge Accepted Refused Applied Allowance);
 
 impl Login {
     /// The block's bytes as they are, `hmac` included.

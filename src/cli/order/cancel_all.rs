@@ -81,7 +81,7 @@ impl Session {
                 break;
             }
             for urn in open {
-                self.await_window(|window| window.free() > 0)?;
+                self.await_window(|window| window.free_for_cancels() > 0)?;
                 match self.broker.session(|session| session.cancel(urn, 0)) {
                     Ok(_) | Err(Error::NotOpen(_)) => {}
                     Err(error) => bail!("cannot cancel order {}: {error}", urn.0),

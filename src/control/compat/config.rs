@@ -181,6 +181,7 @@ pub(super) struct Rest {
     pub locality: Locality,
     pub link: LinkConfig,
     pub binding_prevention: Vec<Alpha<4>>,
+    pub weights: Vec<(Alpha<4>, u32)>,
     pub fair_use: bool,
     pub names: Names,
     pub doubts: Vec<String>,
@@ -229,6 +230,7 @@ macro_rules! conversions {
                     locality: config.locality,
                     link: config.link,
                     binding_prevention: config.binding_prevention,
+                    weights: config.weights,
                     fair_use: config.fair_use,
                     names: config.names,
                     doubts: config.doubts,
@@ -248,7 +250,7 @@ macro_rules! conversions {
         impl From<Config> for open::Config {
             fn from(view: Config) -> open::Config {
                 let TradingConfig { rules, opening_seconds, closing_seconds, breakers_until, tiers } = view.trading;
-                let Tiers { tiers, rest: Rest { later, required_macs, locality, link, binding_prevention, fair_use, names, doubts, is_partial }, .. } =
+                let Tiers { tiers, rest: Rest { later, required_macs, locality, link, binding_prevention, weights, fair_use, names, doubts, is_partial }, .. } =
                     tiers;
                 let Later {
                     two_people_keys, second_key, pack, line_interfaces, line_paths, raft_path, wait_max_ms, shadow_on_leader_only,
@@ -269,6 +271,7 @@ macro_rules! conversions {
                     locality,
                     link,
                     binding_prevention,
+                    weights,
                     fair_use,
                     routes: Routes { line_interfaces, line_paths, raft_path },
                     names,
@@ -282,7 +285,7 @@ macro_rules! conversions {
             /// True when converting this view gives `config`. Allocates nothing.
             fn shows(&self, config: &open::Config) -> bool {
                 let (own, other) = (&self.trading, &config.trading);
-                let Rest { later, required_macs, locality, link, binding_prevention, fair_use, names, doubts, is_partial } = &own.tiers.rest;
+                let Rest { later, required_macs, locality, link, binding_prevention, weights, fair_use, names, doubts, is_partial } = &own.tiers.rest;
                 $(self.$field == config.$field &&)*
                     own.rules == other.rules
                     && own.opening_seconds == other.opening_seconds
@@ -291,7 +294,7 @@ macro_rules! conversions {
                     && own.tiers.tiers == other.tiers
                     && self.standing.iter().map(Deed::pack).eq(config.standing.iter().map(|deed| deed.pack()))
                     && *later == Later::of(config)
-                    && (binding_prevention, fair_use) == (&config.binding_prevention, &config.fair_use)
+                    && (binding_prevention, weights, fair_use) == (&config.binding_prevention, &config.weights, &config.fair_use)
                     && (required_macs, locality, link) == (&config.required_macs, &config.locality, &config.link)
                     && (names, doubts, is_partial) == (&config.names, &config.doubts, &config.is_partial)
             }

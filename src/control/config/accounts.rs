@@ -29,17 +29,27 @@ fn locates(symbols: &[SymbolSpec]) -> BTreeMap<Symbol, Locate> {
     symbols.iter().map(|spec| spec.symbol).zip((1..).map(Locate)).collect()
 }
 
-/// The names of all, and of those whose prevention is binding. Everything else that the tables say is added to `standing`.
+/// What the tables `[[firm]]` say that is no deed.
+#[derive(Default)]
+pub(super) struct FirmTables {
+    pub(super) names: Vec<Alpha<4>>,
+    /// The firms whose prevention is binding.
+    pub(super) binding: Vec<Alpha<4>>,
+    /// The weights other than 1.
+    pub(super) weights: Vec<(Alpha<4>, u32)>,
+}
+
+/// Everything else that the tables say is added to `standing`.
 pub(super) fn read_firms(
     tables: Vec<Table>,
     symbols: &[SymbolSpec],
     standing: &mut Vec<Deed>,
     faults: &mut Faults,
-) -> (Vec<Alpha<4>>, Vec<Alpha<4>>) {
+) -> FirmTables {
     let locates = locates(symbols);
-    let (mut firms, mut binding) = (Vec::new(), Vec::new());
+    let mut firms = FirmTables::default();
     if !at_most(&tables, "firm", u16::MAX as usize, faults) {
-        return (firms, binding);
+        return firms;
     }
     let mut taken = BTreeSet::new();
     for (i, table) in tables.into_iter().enumerate() {
@@ -56,19 +66,23 @@ pub(super) fn read_firms(
                 "needs a self_match other than \"none\"",
             );
         }
+        let weight = s.number("weight", Some(1), 1..=1_000, "parts of an overloaded venue");
         let prevention = prevention.filter(|asked| *asked != Prevention::None);
         if let Some(firm) = firm {
-            binding.extend(is_binding.then_some(firm));
+            firms.binding.extend(is_binding.then_some(firm));
+            firms
+                .weights
+                .extend(weight.filter(|weight| *weight != 1).map(|weight| (firm, weight as u32)));
             standing.extend(deeds_of(Target::Firm(firm), bounds, restricted));
             standing.extend(prevention.map(|prevention| Deed::SetPrevention { firm, prevention }));
             if !taken.insert(firm) {
                 s.fault("name", Some(firm.text()), "is already the name of an earlier firm");
             }
-            firms.push(firm);
+            firms.names.push(firm);
         }
         s.finish(faults);
     }
-    (firms, binding)
+    firms
 }
 
 /// What [`AccountSpec`] has no field for is added to `standing` and `names`.

@@ -415,6 +415,8 @@ pub struct Config {
     pub shadow_on_leader_only: bool,
     /// The firms with `self_match_binding`.
     pub binding_prevention: Vec<Alpha<4>>,
+    /// The firms whose `weight` is not 1: their parts of an overloaded venue.
+    pub weights: Vec<(Alpha<4>, u32)>,
     /// The audit chain.
     pub audit: AuditConfig,
     /// `audit.seal`: the format of the seals of days that begin.

@@ -1,6 +1,6 @@
 //! Values -> [`Config`]: the keys of `rialto.toml`, one function per table.
 
-use super::accounts::{Firms, read_accounts, read_firms, read_sessions};
+use super::accounts::{FirmTables, Firms, read_accounts, read_firms, read_sessions};
 use super::admin::{Beside, of_venue, read_admin, read_operators};
 use super::auctions::read_auctions;
 use super::breakers::read_breakers;
@@ -239,11 +239,17 @@ fn read_root(path: &Path, table: Table, purpose: Purpose, faults: &mut Faults) -
         read_breakers(breakers, market, &mut trading, faults);
     }
     let mut standing: Vec<Deed> = venue.iter().flat_map(|venue| venue.market.clone()).collect();
-    let (mut firms, binding_prevention) = read_firms(firms, &symbols.specs, &mut standing, faults);
+    let FirmTables { names: mut firms, binding: binding_prevention, weights } =
+        read_firms(firms, &symbols.specs, &mut standing, faults);
     let by_name = Firms::new(&firms);
     let Symbols { specs: symbols, ranges: tick_ranges, bands, companies, .. } = symbols;
     let (mut names, mut doubts) = (Names::default(), Vec::new());
     names.register.companies = companies;
+    if let Some((firm, _)) = weights.first().filter(|_| reads_gateway && wait_max_ms.is_none()) {
+        doubts.push(format!(
+            "firm {firm} has a weight. That has no effect without gateway.wait_max_ms"
+        ));
+    }
     let (accounts, openings) = match reads_accounts {
         true => read_accounts(
             accounts,
@@ -336,6 +342,7 @@ fn read_root(path: &Path, table: Table, purpose: Purpose, faults: &mut Faults) -
         trading,
         firms,
         binding_prevention,
+        weights,
         accounts,
         openings,
         standing,

@@ -45,6 +45,10 @@ pub struct Status {
     /// The tables that all firms share and that can run out, by name. Since 0.6.0.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub tables: BTreeMap<String, TableUse>,
+    /// By name: every firm while the venue limits the load, and otherwise those that have had an order refused for their
+    /// allowance. Since 0.6.0.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub allowances: BTreeMap<String, FirmAllowance>,
     pub state_hash: StateHash,
     pub snapshot: Snapshot,
     /// `None` if the file system reports no size. Since 0.2.0.
@@ -92,6 +96,19 @@ pub struct Status {
     /// Only with an admin port. Since 0.3.0.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub admin: Option<Admin>,
+}
+
+/// A firm's part of an overloaded venue. Rates are in messages a second.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub struct FirmAllowance {
+    /// What all its sessions together may send; `None` while the venue limits nobody.
+    pub share: Option<u32>,
+    /// What it has lately sent of that.
+    pub used: u32,
+    /// It uses nearly all of its share.
+    pub is_limited: bool,
+    /// Its orders and replaces that were beyond the allowance, since this process began the day.
+    pub refused: u64,
 }
 
 /// How full a shared table is, and whose it is.

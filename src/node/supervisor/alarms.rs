@@ -271,6 +271,12 @@ impl Alarms {
         {
             tracing::error!("{line}");
         }
+        let venue_now = venue.clock().now();
+        if let Some(line) =
+            self.overload.look_at_limits(venue.board.shares().firms(venue_now), venue_now)
+        {
+            tracing::warn!("{line}");
+        }
         for line in
             self.floods.look(venue.board.in_vain(), |slot| venue.board.grant(slot).user, now)
         {

@@ -8,6 +8,7 @@ use super::keeper::Shadows;
 use crate::topology::Venue;
 use anyhow::Context;
 use rialto_base::agent::{IdleStrategy, RunnerHandle};
+use rialto_base::clock::Clock;
 use rialto_base::counters::Distribution;
 use rialto_base::types::Nanos;
 use rialto_control::config::spoken as hours;
@@ -18,6 +19,7 @@ use rialto_control::status::{
 };
 use rialto_exchange::command::{Mode, Phase};
 use rialto_exchange::places::Fill;
+use rialto_path::board::FirmShare;
 use rialto_path::retransmitter::Use;
 use rialto_store::LogIndex;
 use std::collections::BTreeMap;
@@ -159,6 +161,13 @@ pub(super) fn status(
             .all()
             .map(|(table, fill)| (table.name().into(), table_use(fill)))
             .collect(),
+        allowances: venue
+            .board
+            .shares()
+            .firms(venue.clock().now())
+            .filter(|firm| firm.share.is_some() || firm.refused > 0)
+            .map(|firm| (firm.firm.text(), firm_allowance(firm)))
+            .collect(),
         state_hash: StateHash { command: hashed.0, hash: format!("{hash:016x}") },
         snapshot,
         disk: disk.status(),
@@ -182,6 +191,15 @@ pub(super) fn status(
         clock_doubt_s: (doubt_ns != 0).then_some(doubt_ns / 1_000_000_000),
         cluster: venue.cluster.as_deref().map(super::node::row),
         admin: venue.admin.as_ref().map(|summary| summary.get()),
+    }
+}
+
+fn firm_allowance(firm: FirmShare) -> status::FirmAllowance {
+    status::FirmAllowance {
+        share: firm.share,
+        used: firm.used,
+        is_limited: firm.is_limited(),
+        refused: firm.refused,
     }
 }
 

@@ -608,6 +608,7 @@ fn gateway_config(
             "gateway.wait_max_ms applies from the next day on: an earlier release has begun this one"
         );
     }
+    out.weights.clone_from(&config.weights);
     out.reports_kept = config.reports_kept.unwrap_or(out.reports_kept);
     out.accounts = genesis.accounts.iter().map(|a| a.name).collect();
     let revoked = keys::revoked_sessions(config, acts);

@@ -8,10 +8,12 @@ mod feed;
 mod fills;
 mod grant;
 mod sessions;
+mod shares;
 mod status;
 
 pub use feed::FeedStatus;
 pub use fills::Fills;
 pub use grant::Grant;
 pub use sessions::{Binding, SessionBoard};
+pub use shares::{FirmShare, Shares};
 pub use status::EngineStatus;

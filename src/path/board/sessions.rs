@@ -5,6 +5,7 @@
 //! writer of all but the last. Everything on it is committed: ingress draws the next login
 //! generation, drops duplicates and checks tokens by it. Must not know datagrams or commands.
 
+use super::Shares;
 use super::grant::{self, Grant};
 use rialto_base::types::*;
 use std::net::{Ipv4Addr, SocketAddrV4};
@@ -162,6 +163,7 @@ pub struct SessionBoard {
     grants: Box<[[AtomicU64; grant::WORDS]]>,
     /// By slot: see [`SessionBoard::in_vain`].
     in_vain: Box<[AtomicU64]>,
+    shares: Shares,
     users: AtomicUsize,
     day_over: AtomicBool,
     /// When each session that the end of the day unbound had been told so; 0 = not yet.
@@ -192,6 +194,7 @@ impl SessionBoard {
             places,
             grants: (0..sessions).map(|_| spare.map(AtomicU64::new)).collect(),
             in_vain: (0..sessions).map(|_| AtomicU64::new(0)).collect(),
+            shares: Shares::new(sessions),
             users: AtomicUsize::new(0),
             day_over: AtomicBool::new(false),
             end_told: AtomicU64::new(0),
@@ -251,6 +254,11 @@ impl SessionBoard {
     #[cold]
     pub(crate) fn count_in_vain(&self, slot: SessionSlot) {
         self.in_vain[slot.0 as usize].fetch_add(1, Ordering::Relaxed);
+    }
+
+    /// What each firm may send while the venue is overloaded.
+    pub fn shares(&self) -> &Shares {
+        &self.shares
     }
 
     /// Number of slots, also the spare ones.

@@ -7,7 +7,9 @@ use super::throttle::Bucket;
 use super::{GatewayConfig, SessionConfig};
 use rialto_base::limits::Limit;
 use rialto_base::types::*;
-use rialto_base::wire::session::{ACCEPTED_BYTES, Accepted, FLAG_PACKET_MAC, Nonce, packet_keys};
+use rialto_base::wire::session::{
+    ACCEPTED_BYTES, Accepted, Allowance, FLAG_PACKET_MAC, Nonce, packet_keys,
+};
 use rialto_exchange::event::{EndedBy, LoggedIn, SessionEnded};
 use std::collections::VecDeque;
 use std::net::{Ipv4Addr, SocketAddrV4};
@@ -58,6 +60,8 @@ pub(super) struct Client {
     heartbeat_step: usize,
     applied_at: Nanos,
     pub(super) applied_sent: Nanos,
+    /// The last W of this login, and when it left.
+    pub(super) told: Option<(Allowance, Nanos)>,
     end_at: Nanos,
     end_step: usize,
     /// Next report number that the 0xFFFF packets carry.
@@ -122,6 +126,7 @@ impl Client {
             heartbeat_step: 0,
             applied_at: NEVER,
             applied_sent: Nanos(0),
+            told: None,
             end_at: NEVER,
             end_step: 0,
             end_number: 0,
@@ -160,6 +165,7 @@ impl Client {
             hmac: [0; 32],
         });
         self.next_live = login.next_report;
+        self.told = None;
         self.idle_ns = (login.dead_time_ms as u64 * MS / 5).clamp(MS, HEARTBEAT_NS_MAX);
         self.end_at = NEVER;
         self.applied_at = NEVER;
@@ -233,6 +239,17 @@ impl Client {
     #[inline]
     pub(super) fn want_applied(&mut self, now: Nanos) {
         self.applied_at = self.applied_at.min(now.max(self.applied_sent.plus(APPLIED_NS)));
+    }
+
+    /// K is wanted at this time, or earlier.
+    pub(super) fn want_applied_by(&mut self, time: Nanos) {
+        self.applied_at = self.applied_at.min(time);
+    }
+
+    /// Reports that had waited were sent at `now`, with a K. That K does the job of the first heartbeat.
+    pub(super) fn skip_first_heartbeat(&mut self, now: Nanos) {
+        self.heartbeat_step = 1;
+        self.heartbeat_at = now.plus(HEARTBEAT_STEPS[0] + HEARTBEAT_STEPS[1]);
     }
 
     /// Applied-through moved: K within a millisecond.

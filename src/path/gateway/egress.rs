@@ -2,10 +2,11 @@
 //!
 //! Follows the event log; keeps each session's place (binding, numbers, recent reports), sends live
 //! reports, A, J 'B', heartbeats, K, the end of a session, and recent reports again. It is the only
-//! writer of the [`SessionBoard`]. Order in a poll: reports, heartbeat, K, end; then replays. Must
+//! writer of the [`SessionBoard`]. Order in a poll: reports, heartbeat, W, K, end; then replays. Must
 //! not know how an event came about, and counts nothing itself: all numbers are the exchange's.
 
 mod acts;
+mod allowances;
 mod deadlines;
 mod outflow;
 mod replays;
@@ -43,6 +44,7 @@ counters! {
         report_packets: "datagrams with live reports",
         heartbeats: "heartbeats sent",
         applied_sent: "K sent",
+        allowances_sent: "W sent",
         accepted_sent: "A sent",
         displaced: "J 'B' sent to an address that another login displaced",
         expelled: "J sent to a client whose login an act has ended",
@@ -82,6 +84,8 @@ pub struct Egress<P: Port, C: Clock> {
     feed_wait: FeedWait,
     /// A recovery has read beyond the mark. Heartbeats, K and replays would tell of those events.
     is_beyond_mark: bool,
+    /// It reads events whose public messages have not left. Their reports are counted as they leave, so none may wait.
+    is_ahead_of_feed: bool,
     /// When that recovery was.
     recovered: Nanos,
     asks: Consumer,
@@ -137,6 +141,7 @@ impl<P: Port, C: Clock> Egress<P, C> {
             released: Released::in_memory(),
             feed_wait: FeedWait::default(),
             is_beyond_mark: false,
+            is_ahead_of_feed: false,
             recovered: Nanos(0),
             asks,
             replays,
@@ -284,8 +289,9 @@ impl<P: Port, C: Clock> Egress<P, C> {
             return 0;
         }
         let before = self.counters.reports.get();
+        self.is_ahead_of_feed = clearance == Clearance::AheadOfFeed;
         let done = self.follow_events(Seq(u64::MAX), now);
-        if clearance == Clearance::AheadOfFeed {
+        if std::mem::take(&mut self.is_ahead_of_feed) {
             self.counters.ahead_of_feed.add(self.counters.reports.get() - before);
         }
         done
@@ -328,6 +334,11 @@ impl<P: Port, C: Clock> Egress<P, C> {
             self.read = record.seq;
             if !self.table.note_ordinary(&record, Some(now)) {
                 let (event, time) = (Event::decode(record.kind, record.payload), record.time);
+                if let Some(event) = event.as_ref().filter(|_| !self.is_ahead_of_feed)
+                    && self.table.note_refusal(event, time, now)
+                {
+                    continue;
+                }
                 self.follow_any(event.as_ref(), time, now);
                 room_up_to = room_up_to.saturating_sub(SESSION_DATAGRAMS as u64 - 1);
                 last = last.min(Seq(room_up_to));
@@ -391,6 +402,7 @@ impl<P: Port, C: Clock> Egress<P, C> {
         }
         packets::send_accepted(&mut self.port, client, epoch);
         self.counters.accepted_sent.add(1);
+        self.tell_allowance(slot, now);
         self.table.schedule(slot, now);
     }
 
@@ -497,12 +509,20 @@ impl<P: Port, C: Clock> Egress<P, C> {
 
     #[inline(never)]
     fn send_timed(&mut self, index: usize, now: Nanos) -> usize {
+        let client = &self.table.clients[index];
+        if client.bound && client.next_live < client.next_report && client.deadline() <= now {
+            self.send_refusals(SessionSlot(index as u16), now);
+        }
         let client = &mut self.table.clients[index];
         let due = client.take_due(now);
         if due.heartbeat {
             packets::send_head(&mut self.port, client, client.next_report, HEARTBEAT);
             self.counters.heartbeats.add(1);
         }
+        if due.applied && self.table.times.is_some() {
+            self.tell_allowance(SessionSlot(index as u16), now);
+        }
+        let client = &self.table.clients[index];
         if due.applied {
             packets::send_applied(&mut self.port, client, self.table.epoch);
             self.counters.applied_sent.add(1);
@@ -512,6 +532,15 @@ impl<P: Port, C: Clock> Egress<P, C> {
             self.counters.ends.add(1);
         }
         due.heartbeat as usize + due.applied as usize + due.end as usize
+    }
+
+    /// Sends the refusals that have waited, before a K or a heartbeat tells of them.
+    #[cold]
+    fn send_refusals(&mut self, slot: SessionSlot, now: Nanos) {
+        self.send_live(slot, now);
+        let client = &mut self.table.clients[usize::from(slot.0)];
+        client.skip_first_heartbeat(now);
+        client.want_applied(now);
     }
 
     /// True if no event waits for room in the port.

@@ -58,7 +58,7 @@ counters! {
         messages: "blocks sequenced",
         malformed_messages: "blocks sequenced with verdict Malformed",
         throttled_messages: "blocks sequenced with verdict Throttled",
-        late_messages: "new orders and replaces that were refused because the venue is overloaded: gateway.wait_max_ms",
+        late_messages: "new orders and replaces that were refused as late, or as beyond the allowance: gateway.wait_max_ms",
         duplicates: "blocks dropped: at or below what is applied or under way",
         jumps: "blocks dropped: more than 65,536 above the next, or behind a gap just after a take-over",
         floods: "datagrams dropped: second rate bucket empty, or more than 1,024 messages uncommitted",
@@ -191,7 +191,7 @@ impl<P: Port, C: Commands> Ingress<P, C> {
                 paused: None,
                 waits: Distribution::new(),
             },
-            overload: config.wait_max_ns.map(Overload::new),
+            overload: Overload::new(config),
             replies: Vec::with_capacity(BURST),
             refusals: Refusals::new(),
             counters: Arc::default(),
@@ -332,6 +332,7 @@ impl<C: Commands> IngressState<C> {
         // The binding first: the grant is then at least as new.
         let (version, binding) = self.board.binding(slot);
         let rate = self.auth.credentials.of(slot).rate();
+        self.overload.iter_mut().for_each(|overload| overload.learn(slot, self.board.shares()));
         if self.auth.follow(slot, self.board.grant(slot)) {
             let terms = self.auth.credentials.of(slot);
             if terms.rate() != rate {

@@ -18,6 +18,7 @@ pub mod resend;
 pub mod session_auth;
 pub mod throttle;
 
+mod allowance;
 mod asks;
 mod client;
 mod credentials;
@@ -74,6 +75,8 @@ pub struct GatewayConfig {
     pub conditions: bool,
     /// A new order is refused if it would wait longer, ns (session.md 18). `None` = never; it must be that before core version 5.
     pub wait_max_ns: Option<u64>,
+    /// The weights by which firms share an overloaded venue, by name. A firm that is not here has 1.
+    pub weights: Vec<(Alpha<4>, u32)>,
     /// Sessions that acts add accept only logins with the packet MAC.
     pub added_need_mac: bool,
     /// Raft term modulo 2^32, 1 on one node: shown in A, J and K. A take-over replaces it.
@@ -106,6 +109,7 @@ impl GatewayConfig {
             acts: true,
             conditions: true,
             wait_max_ns: None,
+            weights: Vec::new(),
             added_need_mac: false,
             epoch: 1,
             midnight,

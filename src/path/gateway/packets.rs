@@ -9,8 +9,8 @@ use rialto_base::types::*;
 use rialto_base::wire::mold::{self, Header, PacketBuilder};
 use rialto_base::wire::ouch::REPORT_BYTES_MAX;
 use rialto_base::wire::session::{
-    ACCEPTED_BYTES, APPLIED_BYTES, Applied, PACKET_TAG_BYTES, REFUSED_BYTES, Refused, RefusedCode,
-    seal_packet,
+    ACCEPTED_BYTES, ALLOWANCE_BYTES, APPLIED_BYTES, Allowance, Applied, PACKET_TAG_BYTES,
+    REFUSED_BYTES, Refused, RefusedCode, seal_packet,
 };
 use rialto_net::Port;
 use rialto_net::port::SENT_BYTES_MAX;
@@ -81,6 +81,16 @@ pub(super) fn send_applied(port: &mut impl Port, client: &Client, epoch: u32) {
             let next_report = client.next_report;
             Applied { applied, next_report, epoch }.write(block);
         });
+        let len = packet.finish();
+        seal(&client.seal, out, len)
+    });
+}
+
+/// W.
+pub(super) fn send_allowance(port: &mut impl Port, client: &Client, allowance: &Allowance) {
+    port.send(client.address, |out| {
+        let mut packet = PacketBuilder::new(&mut *out, client.token, 0);
+        packet.push(ALLOWANCE_BYTES, |block| _ = allowance.write(block));
         let len = packet.finish();
         seal(&client.seal, out, len)
     });

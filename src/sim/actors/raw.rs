@@ -102,8 +102,10 @@ pub struct RawClient {
     /// Messages still to chat, once it has begun.
     chat: u32,
     chat_at: Nanos,
-    /// Time from one message of it to the next: a little more than the rate allows.
+    /// Time from one message of it to the next: a little more than the rate allows, or twice what a slow engine applies.
     chat_gap_ns: u64,
+    /// Each day he first chats and does nothing else, so that the venue is overloaded.
+    always_chats: bool,
     /// Its orders rest until the next message cancels them.
     chat_rests: bool,
     /// Sends nothing but requests until then, or nothing at all.
@@ -176,7 +178,11 @@ impl RawClient {
             reports: 0,
             chat: 0,
             chat_at: Nanos(u64::MAX),
-            chat_gap_ns: 600_000_000 / u64::from(plan.rate.0.max(1)),
+            chat_gap_ns: match plan.has(Feature::Overload) {
+                true => plan.speed.engine_ns / 2,
+                false => 600_000_000 / u64::from(plan.rate.0.max(1)),
+            },
+            always_chats: plan.has(Feature::Overload),
             chat_rests: false,
             sulks_until: Nanos(0),
             mood: Mood::Silent,

@@ -377,6 +377,7 @@ impl DayWatch {
                 SessionSlot(slot as u16),
                 name,
                 self.reports_kept,
+                self.wait_max_ns,
             ));
         }
         self.feed = Some(FeedWatch::new(genesis.feed_session()));

@@ -24,6 +24,7 @@
 //! | `stream`, `bytes`, `seen`, `scene` | contents under numbers; the wire; what actors wrote down; what was configured |
 
 pub(crate) mod acts;
+mod allowance;
 pub(super) mod bytes;
 mod day;
 mod estate;

@@ -7,6 +7,7 @@ mod logins;
 mod sent;
 
 use super::Faults;
+use super::allowance::Allowances;
 use super::bytes::{self, Head, packet};
 use super::live::Live;
 use super::pace::{Owed, Pace};
@@ -39,6 +40,8 @@ pub struct SessionWatch {
     pub keys: BTreeMap<u32, [u8; 32]>,
     /// Logins that an act has ended, or overtaken, and that were not told yet: since when, address, nonce and code of J.
     expelled: Vec<(Nanos, SocketAddrV4, [u8; 16], u8)>,
+    /// What W has told it.
+    pub allowances: Allowances,
     /// Reports by number.
     pub reports: Stream,
     /// Command of each report.
@@ -97,12 +100,18 @@ pub struct SessionWatch {
 
 impl SessionWatch {
     /// Nothing seen yet.
-    pub fn new(slot: SessionSlot, name: SessionName, reports_kept: u64) -> SessionWatch {
+    pub fn new(
+        slot: SessionSlot,
+        name: SessionName,
+        reports_kept: u64,
+        wait_max_ns: Option<u64>,
+    ) -> SessionWatch {
         SessionWatch {
             slot,
             name: name.0,
             keys: BTreeMap::new(),
             expelled: Vec::new(),
+            allowances: Allowances::new(wait_max_ns),
             reports: Stream::default(),
             commands: Vec::new(),
             logins: Vec::new(),

@@ -198,16 +198,24 @@ impl Upstream {
         binding.is_some_and(|binding| !std::mem::replace(&mut binding.has_spoken, true))
     }
 
-    /// The first of these numbers that had come since the login and by `until`.
+    /// The first of these numbers that had come since the login and by `until`. New orders that came while the session
+    /// `was_limited` do not count.
     pub fn passed_over(
         &self,
         (slot, generation): (SessionSlot, u32),
         numbers: std::ops::Range<u64>,
         until: Nanos,
+        was_limited: impl Fn(Nanos) -> bool,
     ) -> Option<PassedOver> {
         let binding = self.binding(slot, generation)?;
         let in_time = |at: Nanos| binding.since < at && at <= until;
-        let mut came = binding.blocks.range(numbers).filter(|(_, received)| in_time(received.at));
+        let may_be_left_out = |came: &Received| {
+            came.contents.iter().any(|block| block.first() == Some(&b'O')) && was_limited(came.at)
+        };
+        let mut came = binding
+            .blocks
+            .range(numbers)
+            .filter(|(_, came)| in_time(came.at) && !may_be_left_out(came));
         let (&number, &Received { at, blocks, .. }) = came.next()?;
         Some(PassedOver { number, at, blocks })
     }
@@ -283,6 +291,16 @@ impl Upstream {
         }
     }
 
+    /// For each block that came under the number of this message: whether its client had marked it as late.
+    pub fn late_marks(&self, head: &MessageHead) -> impl Iterator<Item = bool> {
+        let came = self
+            .binding(head.session, head.generation)
+            .and_then(|it| it.blocks.get(&head.client_seq));
+        came.into_iter()
+            .flat_map(|came| &came.contents)
+            .map(|block| matches!(block.first(), Some(b'o' | b'u')))
+    }
+
     /// Whether a client sent this message; Ok(true) when the block is well-formed.
     pub fn check_message(
         &self,
@@ -295,7 +313,11 @@ impl Upstream {
         };
         let sent = binding.blocks.get(&head.client_seq).map_or(&[][..], |came| &came.contents);
         for block in sent {
-            let (plain, said) = without_origin(block);
+            let mut block = block.to_vec();
+            if let Some(letter @ (b'o' | b'u')) = block.first_mut() {
+                letter.make_ascii_uppercase();
+            }
+            let (plain, said) = without_origin(&block);
             let (well_formed, read) = read(&plain, self.has_trading);
             if read == *body && said == origin {
                 return Ok(well_formed);

@@ -152,6 +152,9 @@ features! {
     SlowLink "slow-link" 20,
     /// The host stops all threads for some milliseconds, again and again.
     Pauses "pauses" 15,
+    /// The engine alone is slow, and a member without the library sends twice what it applies. It switches `wait-max` and
+    /// `no-library` on, and the other limits of speed off.
+    Overload "overload" 8,
     // Of clusters only. `cluster.rs` has their shares.
     /// More is lost than the cluster can replace, and the operator uses `force`.
     Force "force" 0,
@@ -184,6 +187,10 @@ impl Features {
         }
         for &feature in &Feature::ALL[Feature::Pack as usize..Feature::Force as usize] {
             set.0 |= draw(dice, feature);
+        }
+        if set.has(Feature::Overload) {
+            let others = set.without(&[Feature::Burst, Feature::SlowThreads, Feature::SlowLink]);
+            set = others.list().chain([Feature::WaitMax, Feature::NoLibrary]).collect();
         }
         set
     }

@@ -31,7 +31,9 @@ fn values(limit: Limit) -> Values {
         FeedLagMs => Between(10, 40),
         ArchiveGroupsInRow | EgressTimed | ReplayPackets | BustParts | FetchGaps => Between(1, 2),
         ArchiveSteps | OverloadGroups | QueriesKept => Between(2, 4),
-        AdminAnswersKept => Between(1, 2),
+        // Brokers wait for their answers, so only a low target lets a queue stand.
+        QueueTargetUs => Between(50, 400),
+        AdminAnswersKept | Rejections => Between(1, 2),
         EgressAsks | RepairPorts | RaftApplyBatch | RaftInFlight | FetchWaiting => Between(1, 8),
         ArchiveGroupBytes => Between(1_024, 8_192),
         PrepareStepBytes | PackedBlockBytes | ReadPieceBytes => PowersOfTwo(4_096, 16_384),
@@ -64,6 +66,10 @@ pub(super) fn draw(seed: u64, features: Features) -> Limits {
         let may_lower =
             features.has(if is_of_link { Feature::SlowLink } else { Feature::SmallLimits });
         let is_lowered = may_lower && (limit == Limit::FeedLagMs || dice.percent(LOWERED_PERCENT));
+        // A long cycle of the engine would pass for a pause of the host.
+        let is_of_overload =
+            matches!(limit, Limit::QueueTargetUs | Limit::Rejections | Limit::EngineBatch);
+        let is_lowered = is_lowered || is_of_overload && features.has(Feature::Overload);
         // A Raft file of the product's size would take most of a seed's time, and so would more hosts that ask for repair.
         if !is_lowered && !matches!(limit, Limit::RaftSlots | Limit::RepairClients) {
             return limits;

@@ -39,6 +39,7 @@ pub(super) fn draw(seed: u64, features: Features) -> Plan {
     let (slow, fast) = (dice.between(100, 400), dice.between(1_000, 20_000));
     let small = |small, usual, feature| if on(feature) { small } else { usual };
     let burst = on(Feature::Burst);
+    let fast = if on(Feature::Overload) { 20_000 } else { fast };
     let rate = if burst { (slow, slow / 4) } else { (fast, fast) };
     // A minute ends while everybody logs in and trades.
     let late = Dice::new(seed, "start").percent(50);
@@ -53,7 +54,8 @@ pub(super) fn draw(seed: u64, features: Features) -> Plan {
         speed: Speed::draw(seed, features),
         night,
         durability: if on(Feature::Disk) { Durability::Disk } else { Durability::Memory },
-        brokers: dice.between(2, 5) as usize,
+        // The third member may be one without the library.
+        brokers: dice.between(2, 5).max(small(3, 2, Feature::Overload)) as usize,
         subscribers: dice.between(1, 3) as usize,
         hostile: on(Feature::Hostile) as usize,
         symbols: dice.between(1, 4) as usize,
@@ -69,7 +71,10 @@ pub(super) fn draw(seed: u64, features: Features) -> Plan {
         run_ns: dice.between(6_000, 15_000) * MS,
         idle_ns: dice.between(MS / 4, MS),
         busy_ns_min: 1_000,
-        threads: threads(&mut dice, on(Feature::SpreadThreads)),
+        threads: match threads(&mut dice, on(Feature::SpreadThreads)) {
+            threads if on(Feature::Overload) => with_engine_first(threads),
+            threads => threads,
+        },
         network: NetworkFaults::default(),
         incidents: Vec::new(),
     }
@@ -91,6 +96,15 @@ pub(crate) fn threads(dice: &mut Dice, spread: bool) -> Vec<Vec<usize>> {
     }
     threads.retain(|t| !t.is_empty());
     threads.push(vec![last]);
+    threads
+}
+
+/// The same, but the engine has a thread of its own, which is the first.
+fn with_engine_first(mut threads: Vec<Vec<usize>>) -> Vec<Vec<usize>> {
+    let engine = AgentName::Engine as usize;
+    threads.iter_mut().for_each(|thread| thread.retain(|agent| *agent != engine));
+    threads.retain(|thread| !thread.is_empty());
+    threads.insert(0, vec![engine]);
     threads
 }
 

@@ -9,6 +9,8 @@ use rialto_net::memory::Line;
 pub struct Speed {
     /// What each agent of the order path needs for one message, ns.
     pub message_ns: u64,
+    /// What the engine alone needs for one command, ns. It then has the first thread for itself.
+    pub engine_ns: u64,
     /// The link that all of a machine's datagrams take.
     pub link: Option<Line>,
     /// The longest time for which the host stops all threads, ns. Pauses take about a tenth of the time.
@@ -25,6 +27,7 @@ impl Speed {
         let pause_ns_max = dice.magnitude(5 * MS, 150 * MS);
         Speed {
             message_ns: if features.has(Feature::SlowThreads) { message_ns } else { 0 },
+            engine_ns: if features.has(Feature::Overload) { MS / 2 } else { 0 },
             link: features.has(Feature::SlowLink).then_some(Line { byte_ns, ..Line::GOOD }),
             pause_ns_max: if features.has(Feature::Pauses) { pause_ns_max } else { 0 },
         }

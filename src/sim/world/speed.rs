@@ -39,7 +39,8 @@ impl Machine<'_> {
 
     /// The thread `index` has handled `messages` in one cycle, and begins the next one when that time has passed.
     pub(super) fn spend_time(&mut self, index: usize, messages: u64) {
-        let (now, message_ns) = (self.now, self.slowness.speed.message_ns);
+        let (now, speed) = (self.now, self.slowness.speed);
+        let message_ns = speed.message_ns + if index == 0 { speed.engine_ns } else { 0 };
         let is_slow = message_ns > 0 && index < self.archiver_thread();
         let Some(exchange) = self.exchange.as_mut().filter(|_| is_slow) else { return };
         let ns = messages * message_ns;

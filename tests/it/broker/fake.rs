@@ -329,8 +329,8 @@ impl<P: Port> Fake<P> {
         }
         self.next = sequence + 1;
         self.done.push(Done { sequence, bytes: block.to_vec() });
-        // As on a day of core version 2.
-        if ouch::Request::decode(block).is_ok() {
+        // As on a day of core version 2, and as a venue before 0.6 answers the mark of a late order.
+        if ouch::Request::decode(block).is_ok() || block[0].is_ascii_lowercase() {
             let refusal = ouch::NotApplied { timestamp: self.stamp(), from: sequence, count: 1 };
             self.report(Outbound::NotApplied(refusal));
             return;
@@ -456,6 +456,13 @@ impl<P: Port> Fake<P> {
         applied.write(&mut out);
         let mut packet = PacketBuilder::new([0; 64], bound.token, 0);
         packet.push_bytes(&out);
+        let bytes = packet.packet().to_vec();
+        self.send_down(&bytes, now);
+    }
+
+    pub fn send_allowance(&mut self, allowance: session::Allowance, now: Nanos) {
+        let mut packet = PacketBuilder::new([0; 64], self.bound.as_ref().unwrap().token, 0);
+        packet.push(session::ALLOWANCE_BYTES, |block| _ = allowance.write(block));
         let bytes = packet.packet().to_vec();
         self.send_down(&bytes, now);
     }

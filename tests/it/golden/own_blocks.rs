@@ -131,6 +131,33 @@ fn session_refused_and_applied() {
     check_block(session::Block::Applied(applied), &join(fields));
 }
 
+#[test]
+fn session_allowance() {
+    let fields: Fields = &[
+        (0, "type", "57"),
+        (1, "epoch", "00000005"),
+        (5, "rate", "00000140"),
+        (9, "burst", "00000006"),
+        (13, "session rate", "00001388"),
+        (17, "session burst", "000001f4"),
+        (21, "wait max", "000003e8"),
+    ];
+    check_page(SESSION_PAGE, "### W: allowance", fields);
+    let allowance = session::Allowance {
+        epoch: 5,
+        rate: 320,
+        burst: 6,
+        session_rate: 5_000,
+        session_burst: 500,
+        wait_max_ms: 1_000,
+    };
+    let mut out = [0; session::ALLOWANCE_BYTES];
+    allowance.write(&mut out);
+    assert_eq!(text_hex(&out), text_hex(&join(fields)));
+    assert_eq!(session::Allowance::read(&out), Some(allowance));
+    assert_eq!(session::Block::read(&out), None, "released programs match every variant");
+}
+
 #[track_caller]
 fn check_block(block: session::Block, bytes: &[u8]) {
     let mut out = [0; session::BLOCK_BYTES_MAX];

@@ -40,6 +40,10 @@ public class Driver {
                     if (failure.code != Rialto.NOT_READY) throw failure;
                 }
             }
+            case "allowance" -> {
+                var it = rialto.allowance();
+                System.out.printf("%d %d %d %d %d", it.orders(), it.rate(), it.burst(), it.waitMaxMs(), it.isLimited() ? 1 : 0);
+            }
             case "opening" -> rialto.setOpening(words[1], at.applyAsInt(2));
             default -> {
                 System.out.print(rialto.shares(words[1]));

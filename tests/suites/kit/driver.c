@@ -39,6 +39,31 @@ static void state(const char *symbol) {
             printf(" book%c:%" PRIu64 ":%u", *side, levels[at].shares, levels[at].price);
 }
 
+// What became of the messages of `churn`.
+static struct { unsigned accepted, canceled, refused, answered; } tally;
+
+static void count_event(uint32_t wait_us) {
+    if (!check(rialto_poll(client, &event, wait_us))) return;
+    tally.answered += event.kind == RIALTO_REPORT || event.kind == RIALTO_NOT_APPLIED;
+    if (event.kind != RIALTO_REPORT) return;
+    tally.accepted += event.letter == 'A', tally.canceled += event.letter == 'C', tally.refused += event.letter == 'J';
+}
+
+// Enters orders and then cancels each, as fast as the library takes them.
+static void churn(rialto_order *order, unsigned count) {
+    int64_t urn = 0;
+    for (unsigned sent = 0; sent < count; sent++) {
+        while ((urn = rialto_enter(client, order)) == RIALTO_WINDOW_FULL) count_event(100);
+        check(urn);
+    }
+    while (tally.answered < count) count_event(1000);
+    for (int64_t first = urn - count + 1, result; first <= urn; first++) {
+        while ((result = rialto_cancel(client, first, 0)) == RIALTO_WINDOW_FULL) count_event(100);
+        check(result);
+    }
+    while (tally.answered < 2 * count) count_event(1000);
+}
+
 int main(int count, char **argument) {
     rialto_config config = {sizeof config, argument[1], argument[2], argument[3], .path = getenv("KIT_PATH")};
     if (count > 4) config.feed_a = argument[4], config.feed_b = argument[5], config.repair = argument[6], config.flags = RIALTO_PACKET_MAC;
@@ -71,6 +96,14 @@ int main(int count, char **argument) {
                 if (!strcmp(all[at].symbol, symbol)) printf("%u %c", all[at].lot, all[at].state);
         } else if (sscanf(line, "state %8s", symbol) == 1) {
             state(symbol);
+        } else if (sscanf(line, "allowance %8s", symbol) == 1) {
+            rialto_allowance it = {.size = sizeof it};
+            check(rialto_get_allowance(client, &it));
+            printf("%u %u %u %u %u", it.orders, it.rate, it.burst, it.wait_max_ms, it.is_limited);
+        } else if (sscanf(line, "churn %8s %u", symbol, &a) == 2) {
+            o.lifetime = RIALTO_DAY;
+            churn(&o, a);
+            printf("%u %u %u", tally.accepted, tally.canceled, tally.refused);
         } else if (sscanf(line, "bench %8s %u %u", symbol, &a, &b) == 3) {
             for (int64_t due = now() + b; a-- > 0; due += b) {
                 while (now() < due) check(rialto_poll(client, &event, 0));

@@ -59,6 +59,11 @@ def symbols(symbol):
     return it.lot, it.state[0].upper()
 
 
+def allowance():
+    it = broker.allowance()
+    return it.orders, it.rate or 0, it.burst or 0, it.wait_max_ms or 0, int(it.is_limited)
+
+
 def bench(symbol, count, gap_ns):
     due = time.perf_counter_ns()
     for _ in range(int(count)):
@@ -79,6 +84,8 @@ for line in sys.stdin:
             find(urn).cancel()
         case ["opening", symbol, shares]:
             broker.set_opening(symbol, int(shares))
+        case ["allowance", _]:
+            said = allowance()
         case [verb, *words]:
             said = {"order": order, "state": state, "bench": bench, "chase": chase, "symbols": symbols}[verb](*words)
     print(*said, flush=True)

@@ -95,6 +95,13 @@ impl Driver {
                     said.push(format!("{} {}", it.round_lot, char::from(it.state)));
                 }
             }
+            "allowance" => {
+                let broker = self.session.broker();
+                let told = broker.allowance().unwrap();
+                let limits = [told.rate, told.burst, told.wait_max_ms, told.is_limited.into()];
+                said.push(broker.free().to_string());
+                said.extend(limits.map(|limit| limit.to_string()));
+            }
             "opening" => self.session.set_opening(symbol, number(2).into()),
             "state" => {
                 said.push(self.session.shares(symbol).to_string());

@@ -7,6 +7,8 @@
 | chase SYMBOL | buys 100 at 10.00, and at the first execution moves what that leaves open to 10.01; nothing |
 | symbols SYMBOL | its lot and its trading state |
 | state SYMBOL | the position, the open orders, and the levels of the book |
+| allowance SYMBOL | the orders that it may send now, rate, burst, wait_max_ms, and 1 if it is limited |
+| churn SYMBOL COUNT | only C: enters so many orders and then cancels each; how many are accepted, canceled and rejected |
 | bench SYMBOL COUNT GAP_NS | for each order the ns from its due time to its Accepted |
 
 The numbers are those of rialto.h.
@@ -274,6 +276,23 @@ def test_a_client_that_joins_in_a_halt_knows_of_it(programs):
             node.rialto("admin", "halt", user, "--why", "news")
             it = Driver([node], node.host, user, commands[0], env={"KIT_SNAPSHOTS": "127.0.0.1:9104"})
             until(f"{user} has the halt", lambda it=it: it.ask("symbols", it.user) == ["10", "H"])
+
+
+def test_each_client_knows_its_allowance_and_a_loop_in_c_that_keeps_to_it_loses_nothing(programs):
+    made = settings(list(programs))
+    made["gateway"]["wait_max_ms"] = 5_000
+    made["capacity"]["orders_max"] = 20_000
+    for session in made["session"]:
+        session |= {"rate": 5_000, "burst": 500}
+    with Venue(made) as venue:
+        (node,) = venue.nodes
+        node.start()
+        drivers = {user: Driver([node], node.host, user, commands[0]) for user, commands in programs.items()}
+        for user, it in drivers.items():
+            assert it.order("B", 1, 900, IMMEDIATE)
+            until(f"{user} is told", lambda it=it: it.ask("allowance", it.user) == ["500", "5000", "500", "5000", "0"])
+        assert drivers["C"].ask("churn", "C", 5_000) == ["5000", "5000", "0"]
+        assert node.fresh_status()["open_orders"] == 0
 
 
 def test_c_tells_of_a_fork_a_lost_login_and_the_kind_of_an_open_order(node, tmp_path):

@@ -117,6 +117,9 @@ pub fn passes() -> Result<(), String> {
     let mut rig = Rig::new(Rules::Venue, 2 * SEGMENT_BYTES, |stage| stage)?;
     loads(&mut rig, WHOLE, &[("venue-single", SINGLE), ("venue-batch", BATCH)], &mut whole)?;
     drop(rig);
+    let mut rig = Rig::limited(Some(20), Rules::Plain, SEGMENT_BYTES, |stage| stage)?;
+    loads(&mut rig, WHOLE, &[("limited-single", SINGLE)], &mut whole)?;
+    drop(rig);
     for name in agents {
         let is_on = Arc::new(AtomicBool::new(false));
         let mut rig = Rig::new(Rules::Plain, SEGMENT_BYTES, |agent| match agent.name() == name {

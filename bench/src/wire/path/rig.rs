@@ -100,6 +100,16 @@ impl Rig {
         segment_bytes: u64,
         wrap: impl FnMut(Stage) -> Stage,
     ) -> Result<Rig, String> {
+        Rig::limited(None, rules, segment_bytes, wrap)
+    }
+
+    /// As [`Rig::new`], with this `gateway.wait_max_ms`.
+    pub fn limited(
+        wait_max_ms: Option<u64>,
+        rules: Rules,
+        segment_bytes: u64,
+        wrap: impl FnMut(Stage) -> Stage,
+    ) -> Result<Rig, String> {
         let data = TempDir::new().map_err(|e| format!("make a temporary directory: {e}"))?;
         let hot = TempDir::new_in("/dev/shm").or_else(|_| TempDir::new());
         let hot = hot.map_err(|e| format!("make a temporary directory: {e}"))?;
@@ -108,6 +118,7 @@ impl Rig {
             Config::load(&data.path().join("rialto.toml")).map_err(|e| e.to_string())?;
         (config.segment_bytes, config.capacities.orders_max) = (segment_bytes, 50_000);
         config.hot_segments_max = 8;
+        config.wait_max_ms = wait_max_ms;
 
         let failed = |error| format!("the card in memory: {error}");
         let destinations = [GATEWAY, repair_server(GATEWAY)];

@@ -218,12 +218,13 @@ impl Desk {
                 .check(asked, io)
                 .and_then(|()| self.translate(message, order.as_ref(), io))
             {
-                Ok(_) if !io.window.has_room() => return Ok(Decision::Waits),
                 Ok(mut ouch) => {
                     let client_id = LongText::new(client_id).expect("it was checked");
                     let origin = Origin { client_id, ..Origin::default() };
                     let length = ouch::put_origin(&mut ouch.bytes, ouch.length, &origin);
-                    let sequence = io.window.push(&ouch.bytes[..length]);
+                    let Some(sequence) = io.forward(&ouch.bytes[..length], has_cancel) else {
+                        return Ok(Decision::Waits);
+                    };
                     let entered = ouch.terms.map(|terms| (Urn(io.window.next_urn), terms));
                     io.window.next_urn = io.window.next_urn.wrapping_add(ouch.has_urn.into());
                     self.unanswered.push_back(Unanswered { sequence, number, id, chain, entered });
@@ -398,4 +399,9 @@ fn replace(order: &Order, wanted: &Order, urn: Urn, cl_ord_id: ClOrdId) -> Resul
         let length = replace.encode(out);
         ouch::put_keep(out, length)
     }))
+}
+
+/// True if `input` has an OrderCancelRequest or an OrderMassCancelRequest.
+fn has_cancel(input: &[u8]) -> bool {
+    input.split(|byte| *byte == 1).any(|field| matches!(field, b"35=F" | b"35=q"))
 }

@@ -301,6 +301,7 @@ impl World {
             awake_since: Nanos(0),
             venue,
             input,
+            arrivals: &Default::default(),
             is_closed: false,
             output,
             window,
@@ -308,7 +309,7 @@ impl World {
         let done = session.turn(history, &mut io);
         *input = io.input.into();
         if !window.queued.is_empty() {
-            *datagram = window.send().into();
+            *datagram = window.send().map(|(message, _)| message.into()).collect();
         }
         if let Err(end) = done {
             assert!(end.why.contains("has logged out"), "{}", end.why);

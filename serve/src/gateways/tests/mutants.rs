@@ -49,6 +49,7 @@ fn turn(
         awake_since: Nanos(0),
         venue,
         input,
+        arrivals: &Default::default(),
         is_closed: false,
         output: &mut output,
         window: &mut window,

@@ -78,6 +78,7 @@ impl<P: Port> Session<P> {
 
     /// Begins to cancel the orders of `account` that fit the symbol and side of `filter`.
     pub fn cancel_all(&mut self, account: AccountName, filter: OrderFilter, done: Done) {
+        self.refuse_held(account);
         let open = self.open_orders(account, filter);
         // One that comes while the exchange refuses cancels would wait, and act long after its client was told so.
         let is_mass = open.len() > 1
@@ -93,6 +94,7 @@ impl<P: Port> Session<P> {
 
     /// Sends the switch, and tells `done` when it is concluded.
     pub fn switch_entry(&mut self, account: AccountName, enable: bool, done: oneshot::Sender<()>) {
+        self.refuse_held(account);
         self.begin_sweep(Vec::new(), Done::One(done));
         let sent = match enable {
             true => self.broker.enable_entry(Some(account)),
@@ -147,7 +149,7 @@ impl<P: Port> Session<P> {
     pub fn begin_later(&mut self) {
         for ask in std::mem::take(&mut self.later) {
             if !matches!(&ask, Ask::CancelAll(_, _, done) if done.is_closed()) {
-                self.take(ClOrdId::BLANK, ask);
+                self.take(ClOrdId::BLANK, ask, 0);
             }
         }
     }

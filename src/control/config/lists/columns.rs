@@ -75,7 +75,7 @@ pub const LISTS: [List; 4] = [
         first: "firm",
         required: &[],
         texts: &["restricted", "self_match", "self_match_binding"],
-        numbers: &[],
+        numbers: &["weight"],
         other_names: &[("firm", FIRM)],
         has_limits: true,
     },

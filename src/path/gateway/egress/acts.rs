@@ -40,6 +40,16 @@ impl Table {
     /// Puts the grants that have changed on the board.
     fn grant_all(&mut self) {
         let Some(roster) = &self.roster else { return };
+        for (slot, access) in
+            roster.sessions.iter().enumerate().take(self.clients.len()).skip(self.with_firm)
+        {
+            let firm = access.spec.firm;
+            let first =
+                roster.sessions.iter().position(|other| other.spec.firm == firm).unwrap_or(slot);
+            let name = roster.firms[usize::from(firm)].name;
+            self.board.shares().set_firm(SessionSlot(slot as u16), SessionSlot(first as u16), name);
+        }
+        self.with_firm = roster.sessions.len();
         let sessions = roster.sessions.iter().zip(&mut self.clients);
         for (slot, (access, client)) in (0..).map(SessionSlot).zip(sessions) {
             let Access { spec, key: key_number, allow, rate, burst } = *access;

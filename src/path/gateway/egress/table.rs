@@ -6,6 +6,7 @@
 use super::deadlines::Deadlines;
 use crate::board::{Binding, Grant, SessionBoard};
 use crate::gateway::GatewayConfig;
+use crate::gateway::allowance::Times;
 use crate::gateway::client::{Client, address_of};
 use crate::gateway::credentials::Credentials;
 use crate::gateway::reports::ReportMemory;
@@ -19,6 +20,9 @@ use rialto_exchange::roster::Roster;
 use rialto_store::Record;
 use std::collections::VecDeque;
 use std::sync::Arc;
+
+/// Refusals of a session that wait together: about a datagram of them.
+const REFUSALS_WAITING_MAX: u64 = 40;
 
 /// The sessions, and who of them has something to do.
 pub(super) struct Table {
@@ -38,6 +42,10 @@ pub(super) struct Table {
     pub(super) replaying: VecDeque<SessionSlot>,
     /// Commands whose reports go out in this cycle, for the latency.
     pub(super) measured: Vec<Seq>,
+    /// `None`: the venue tells no allowances.
+    pub(super) times: Option<Times>,
+    /// Sessions whose firm is on the board: the first ones.
+    pub(super) with_firm: usize,
     midnight: Nanos,
     pub(super) epoch: u32,
     pub(super) replay_packets_max: u16,
@@ -66,6 +74,8 @@ impl Table {
             urgent: VecDeque::with_capacity(sessions),
             replaying: VecDeque::with_capacity(sessions),
             measured: Vec::with_capacity(Limit::EgressBatch.product()),
+            times: config.wait_max_ns.map(Times::new),
+            with_firm: 0,
             midnight: config.midnight,
             epoch: config.epoch,
             replay_packets_max: config.replay_packets_max.min(u16::MAX as usize) as u16,
@@ -88,6 +98,7 @@ impl Table {
                     LoggedIn(_) | SessionEnded(_) | SessionMark(_) | Applied(_) => None,
                     Enacted(_) | MassCanceled(_) | EntrySwitched(_) => None,
                     Restated(_) | Broken(_) => None,
+                    EventBody::Rejected(m) if m.reason == RejectCode::OVERLOADED.0 => None,
                     _ => Some(self.keep_report(event, record.time)),
                 }
             },
@@ -109,6 +120,30 @@ impl Table {
         }
         let is_kept = self.keep_any(event, time);
         self.advance(&event.head, is_kept, live, |table| table.note_session(event, live));
+    }
+
+    /// Takes `event` into the tables if it is the report of an overloaded venue's refusal, and may wait. It then leaves with the
+    /// session's next report or K. A datagram costs most of an order, so a refusal must not have one of its own.
+    pub(super) fn note_refusal(&mut self, event: &Event, time: Nanos, now: Nanos) -> bool {
+        let EventHead { session: slot, report, applied, .. } = event.head;
+        let is_refusal =
+            matches!(event.body, EventBody::Rejected(m) if m.reason == RejectCode::OVERLOADED.0);
+        let may_wait = |client: &Client| {
+            client.bound && report.saturating_sub(client.next_live) < REFUSALS_WAITING_MAX
+        };
+        let Some(times) = self.times.filter(|_| is_refusal) else { return false };
+        if !self.clients.get(usize::from(slot.0)).is_some_and(may_wait)
+            || !self.keep_any(event, time)
+        {
+            return false;
+        }
+        let client = &mut self.clients[usize::from(slot.0)];
+        client.applied = client.applied.max(applied);
+        client.next_report = report + 1;
+        client.want_applied_by(now.plus(times.refusal_delay()));
+        self.board.advance(slot, client.applied, client.next_report);
+        self.deadlines.note(usize::from(slot.0), client.deadline());
+        true
     }
 
     /// Puts the report that `event` is into memory; false if [`report_of`] makes none of it.

@@ -49,6 +49,7 @@ impl Arrivals {
     }
 
     /// The present time in the cycle that began at `now`. It reads the clock only if that cycle was paused.
+    #[inline(always)]
     pub(super) fn present(&self, now: Nanos) -> Nanos {
         match self.paused == Some(now) {
             true => Nanos(monotonic_ns().wrapping_add(self.offset)).max(now),

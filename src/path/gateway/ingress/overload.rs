@@ -1,124 +1,169 @@
-//! Overload: whether a new order is too late to be executed (`gateway.wait_max_ms`).
+//! Overload: which new orders may enter a venue that has `gateway.wait_max_ms` (session.md, The allowance).
 //!
-//! An order is late if it has waited longer than the limit since its arrival, or while the oldest message that is sequenced and
-//! not yet applied has waited that long. The second part sees every queue behind ingress: ring, Raft, disk and engine. Must not
-//! know what a message says.
+//! `backlog` measures the queue. While one stands, `control` chooses the load that the venue can carry, and `firms` divides it
+//! into allowances. Clients keep to these by themselves. An order beyond its session's allowance is refused here, and a flood of
+//! them is left out of the log. As the last defence, every order is refused while any message has waited longer than the limit.
+//! Nothing is ever reordered.
 
-use rialto_base::limits::{Bound, Limit};
+mod backlog;
+mod control;
+mod firms;
+#[cfg(test)]
+mod tests;
+
+use crate::board::Shares;
+use crate::gateway::allowance::Times;
+use crate::gateway::{GatewayConfig, Rate};
+use backlog::Backlog;
+pub(super) use backlog::Message;
+use control::{CALM_NS, Control, Step};
+use firms::Firms;
 use rialto_base::types::*;
-use std::collections::VecDeque;
 
-/// A group spans this part of the limit at most. An age is too high by no more than that.
-const GROUP_PARTS: u64 = 16;
-const _: () = assert!(Limit::OverloadGroups.product() as u64 > GROUP_PARTS);
+/// Looks at the backlog within the time of the target. Between them a datagram costs two comparisons.
+const LOOKS: u64 = 8;
 
-/// Names a message of a session.
+/// What becomes of a block.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Admission {
+    Admitted,
+    /// It is sequenced. If it is a new order or a replace, it gets the verdict "late".
+    Refused,
+    /// A new order that is not sequenced. The session's next command brings one N for the whole run of such orders.
+    LeftOut,
+}
+
+/// A block of the datagram that was screened last.
 #[derive(Clone, Copy)]
-pub(super) struct Message {
-    pub(super) slot: SessionSlot,
-    pub(super) generation: u32,
-    pub(super) client_seq: u64,
+pub(super) struct Block {
+    pub(super) message: Message,
+    /// Its first byte.
+    pub(super) letter: u8,
+    /// No block follows it in its datagram.
+    pub(super) is_last: bool,
 }
 
-/// Messages that were sequenced at about the same time. Commands are applied in their order, so it is done with its last one.
-struct Group {
-    began: Nanos,
-    /// The earliest arrival.
-    received: Nanos,
-    last: Message,
-}
-
-/// The messages that are under way, in groups by the time at which they were sequenced.
+/// See the module's head.
 pub(super) struct Overload {
-    wait_max_ns: u64,
-    /// The oldest first.
-    groups: VecDeque<Group>,
-    /// When it is reached, the newest group grows.
-    groups_max: Bound,
+    times: Times,
+    backlog: Backlog,
+    control: Control,
+    firms: Firms,
+    next_look: Nanos,
+    /// The arrival of the oldest message that was not applied at the last look.
+    oldest: Nanos,
+    /// A queue stands or may do so: each block is counted.
+    is_screening: bool,
+    /// The new orders of the present datagram have waited too long, or would.
+    is_late: bool,
+    /// Blocks that count as load. Only the few datagrams that cause a look without a queue are missing.
+    admitted: u64,
+    /// See [`Control::notice_ns`].
+    notice_ns: u64,
 }
 
 impl Overload {
-    /// Allocates.
-    pub(super) fn new(wait_max_ns: u64) -> Overload {
-        let groups_max = Limit::OverloadGroups.bound();
-        Overload { wait_max_ns, groups: VecDeque::with_capacity(groups_max.get()), groups_max }
+    /// `None` if orders may wait for any time. Allocates.
+    pub(super) fn new(config: &GatewayConfig) -> Option<Overload> {
+        let times = Times::new(config.wait_max_ns?);
+        Some(Overload {
+            times,
+            backlog: Backlog::new(),
+            control: Control::new(times),
+            firms: Firms::new(config, times),
+            next_look: Nanos(0),
+            oldest: Nanos(0),
+            is_screening: false,
+            is_late: false,
+            admitted: 0,
+            notice_ns: 0,
+        })
     }
 
-    /// Notes that the messages of a datagram are sequenced `now`, up to `last`. Returns true if its new orders are late.
-    /// `is_done` says whether a message is applied, or never will be. O(1), amortised.
-    pub(super) fn admit(
+    /// Learns whose session `slot` is.
+    pub(super) fn learn(&mut self, slot: SessionSlot, shares: &Shares) {
+        self.firms.learn(slot, shares);
+    }
+
+    /// Notes that so many `blocks` of a datagram are sequenced `now`, up to `last`. False: that was not all, so call
+    /// [`Overload::screen`].
+    #[inline(always)]
+    pub(super) fn passes(
+        &mut self,
+        last: Message,
+        blocks: u64,
+        received: Nanos,
+        now: Nanos,
+    ) -> bool {
+        let passes = now < self.next_look && !self.is_screening && received >= self.oldest;
+        if passes {
+            self.backlog.extend(last);
+            self.admitted += blocks;
+        }
+        passes
+    }
+
+    /// The rest of [`Overload::passes`], for a session with the `configured` rate. True: ask [`Overload::admit`] for each block.
+    /// `is_done` says whether a message is applied, or never will be. O(1), but O(firms) twice in a round.
+    pub(super) fn screen(
         &mut self,
         last: Message,
         (received, now): (Nanos, Nanos),
+        configured: Rate,
+        shares: &Shares,
         is_done: impl Fn(Message) -> bool,
     ) -> bool {
-        while self.groups.front().is_some_and(|group| is_done(group.last)) {
-            self.groups.pop_front();
+        if now >= self.next_look {
+            let look = self.backlog.look((received, now), self.admitted, is_done);
+            self.follow(&look, shares);
         }
-        let oldest = self.groups.front().map_or(received, |group| group.received.min(received));
-        let is_full = self.groups_max.is_reached(self.groups.len());
-        match self.groups.back_mut() {
-            Some(group) if is_full || now.since(group.began) < self.wait_max_ns / GROUP_PARTS => {
-                group.received = group.received.min(received);
-                group.last = last;
-            }
-            _ => self.groups.push_back(Group { began: now, received, last }),
+        self.is_late = now.since(self.oldest.min(received)) > self.times.wait_max;
+        if self.is_late {
+            self.control.note_late();
         }
-        now.since(oldest) > self.wait_max_ns
+        if self.is_screening || self.is_late {
+            self.firms.begin_datagram(last.slot, configured, received, now.plus(self.notice_ns));
+        } else {
+            self.backlog.extend(last);
+        }
+        self.is_screening || self.is_late
     }
 
-    /// What was under way may be lost.
-    pub(super) fn restart(&mut self) {
-        self.groups.clear();
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    const MS: u64 = 1_000_000;
-
-    /// Sequences message `ms` at that time, while those up to `applied` are applied.
-    fn admit(overload: &mut Overload, ms: u64, waited_ms: u64, applied: u64) -> bool {
-        let message = Message { slot: SessionSlot(0), generation: 1, client_seq: ms };
-        let times = (Nanos((ms - waited_ms) * MS), Nanos(ms * MS));
-        overload.admit(message, times, |message| message.client_seq <= applied)
+    fn follow(&mut self, look: &backlog::Look, shares: &Shares) {
+        match self.control.take(look) {
+            Some(Step::Measure) => self.firms.measure(),
+            Some(Step::Scale(scale)) => self.firms.scale(scale, shares),
+            Some(Step::Release) => self.firms.release(shares),
+            None => {}
+        }
+        if self.control.is_limiting() {
+            shares.hold_until(look.now.plus(CALM_NS));
+        }
+        let pause = self.times.target / LOOKS;
+        self.next_look = look.now.plus(pause);
+        self.oldest = Nanos(look.now.0 - look.wait);
+        self.notice_ns = self.control.notice_ns();
+        self.is_screening = !self.control.is_free() || look.wait + pause > self.times.wait_max;
     }
 
-    #[test]
-    fn an_order_that_has_waited_too_long_is_late() {
-        let overload = &mut Overload::new(20 * MS);
-        assert_eq!(
-            [20, 21].map(|waited| admit(overload, 100 + waited, waited, u64::MAX)),
-            [false, true]
-        );
-    }
-
-    #[test]
-    fn a_steady_lag_makes_all_orders_late_or_none() {
-        for (lag, is_late) in [(1, false), (19, false), (22, true), (500, true)] {
-            let overload = &mut Overload::new(20 * MS);
-            let verdicts =
-                Vec::from_iter((1_000..3_000).map(|ms| admit(overload, ms, 0, ms - lag)));
-            assert!(verdicts[30..].iter().all(|verdict| *verdict == is_late), "{lag}");
-            assert!(overload.groups.len() <= Limit::OverloadGroups.product());
-            assert!(!admit(overload, 3_000, 0, 2_999), "it ends with the lag");
+    /// Takes one block of the datagram that was screened last. O(1).
+    pub(super) fn admit(&mut self, block: Block, shares: &Shares) -> Admission {
+        let admission = self.firms.admit(block, shares);
+        if admission != Admission::LeftOut {
+            self.backlog.extend(block.message);
+        }
+        self.admitted += u64::from(admission == Admission::Admitted);
+        match admission {
+            Admission::Admitted if self.is_late => Admission::Refused,
+            other => other,
         }
     }
 
-    #[test]
-    fn the_waits_before_and_behind_ingress_add_up() {
-        let overload = &mut Overload::new(20 * MS);
-        assert!(!admit(overload, 100, 15, 0));
-        assert!(admit(overload, 110, 15, 0));
-    }
-
-    #[test]
-    fn a_quiet_time_is_no_wait() {
-        let overload = &mut Overload::new(20 * MS);
-        // A slow disk: each message is applied 16 ms later, and the next one comes before that.
-        assert!((1..100).all(|n| !admit(overload, 100 + 15 * n, 0, 100 + 15 * n - 16)));
-        assert!(!admit(overload, 60_000, 0, 59_000));
+    /// A new turn: what was under way may be lost, and no allowance holds.
+    pub(super) fn restart(&mut self, shares: &Shares) {
+        self.backlog.clear();
+        self.control = Control::new(self.times);
+        self.firms.release(shares);
+        self.next_look = Nanos(0);
     }
 }

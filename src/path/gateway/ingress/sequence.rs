@@ -3,7 +3,7 @@
 //! Consumes checked datagrams whose turn has come; produces commands, each block with its verdict, and asks for K.
 //! Drops duplicates, impossible jumps, and what is beyond the rate. Must not know addresses or MACs.
 
-use super::overload::Message;
+use super::overload::{Admission, Block, Message};
 use super::{FLIGHT_NS, IngressState};
 use crate::gateway::asks::Ask;
 use crate::gateway::translate::{body_and_origin_of, body_of, with_body};
@@ -13,6 +13,7 @@ use rialto_base::limits::Limit;
 use rialto_base::planted::{self, Bug};
 use rialto_base::types::*;
 use rialto_base::wire::mold::{self, Blocks, Header};
+use rialto_base::wire::session::letter_before_late;
 use rialto_exchange::command::{Command, Logoff, MessageBody, MessageHead, Verdict};
 
 /// Most blocks that one datagram can hold (all empty).
@@ -114,7 +115,15 @@ impl<C: Commands> IngressState<C> {
             taken => taken,
         };
         let generation = self.sessions[slot.0 as usize].binding.generation;
-        let is_late = self.overload.is_some() && self.is_late(&datagram, now);
+        let is_screened = self.overload.as_mut().is_some_and(|overload| {
+            let client_seq = header.sequence.saturating_add(count - 1);
+            !overload.passes(
+                Message { slot, generation, client_seq },
+                count,
+                received,
+                self.arrivals.present(now),
+            )
+        }) && self.screen(slot, header, received, now);
         let defaults = self.defaults;
         let mut blocks = Blocks::of_parsed(bytes, header.count);
         if skip > 0 {
@@ -125,6 +134,15 @@ impl<C: Commands> IngressState<C> {
                 return Turn::NoRoom(at);
             }
             let client_seq = header.sequence.saturating_add(u64::from(at));
+            let mut is_late = false;
+            if is_screened {
+                let message = Message { slot, generation, client_seq };
+                match self.admit_block(message, block, at + 1 == header.count) {
+                    Admission::Admitted => {}
+                    Admission::Refused => is_late = true,
+                    Admission::LeftOut => continue,
+                }
+            }
             let session = &mut self.sessions[slot.0 as usize];
             let is_throttled = !session.throttle.admit_block();
             session.pending.push(client_seq);
@@ -154,26 +172,43 @@ impl<C: Commands> IngressState<C> {
         Turn::Done
     }
 
-    /// True if the venue is too far behind for the new orders of `datagram`, which is sequenced now.
+    /// True if overload control must see each block of a datagram that is sequenced now.
     #[inline(never)]
-    fn is_late(&mut self, datagram: &Datagram<'_>, now: Nanos) -> bool {
-        let IngressState { overload: Some(overload), board, sessions, arrivals, .. } = self else {
+    fn screen(&mut self, slot: SessionSlot, header: Header, received: Nanos, now: Nanos) -> bool {
+        let IngressState { overload: Some(overload), board, sessions, arrivals, auth, .. } = self
+        else {
             return false;
         };
-        let Datagram { slot, header, received, .. } = *datagram;
         let last = Message {
             slot,
             generation: sessions[usize::from(slot.0)].binding.generation,
             client_seq: header.sequence.saturating_add(u64::from(header.count) - 1),
         };
-        overload.admit(last, (received, arrivals.present(now)), |message| {
-            // The exchange ignores the messages of a login that has ended.
-            let has_ended = || {
-                let (_, binding) = board.binding(message.slot);
-                !binding.bound || binding.generation != message.generation
-            };
-            board.applied(message.slot) >= message.client_seq || has_ended()
-        })
+        let configured = auth.credentials.of(slot).rate();
+        overload.screen(
+            last,
+            (received, arrivals.present(now)),
+            configured,
+            board.shares(),
+            |message| {
+                // The exchange ignores the messages of a login that has ended.
+                let has_ended = || {
+                    let (_, binding) = board.binding(message.slot);
+                    !binding.bound || binding.generation != message.generation
+                };
+                board.applied(message.slot) >= message.client_seq || has_ended()
+            },
+        )
+    }
+
+    /// What overload control says about a block of the screened datagram.
+    #[inline(never)]
+    fn admit_block(&mut self, message: Message, bytes: &[u8], is_last: bool) -> Admission {
+        let Some(overload) = &mut self.overload else { return Admission::Admitted };
+        let block = Block { message, letter: bytes.first().copied().unwrap_or(0), is_last };
+        let admission = overload.admit(block, self.board.shares());
+        self.counters.late_messages.add((admission == Admission::LeftOut).into());
+        admission
     }
 
     /// Sequences any block with its verdict, also one that is malformed, is beyond the rate, is late, is a request about many
@@ -186,6 +221,9 @@ impl<C: Commands> IngressState<C> {
         (is_throttled, is_late): (bool, bool),
         now: Nanos,
     ) -> bool {
+        let mut bytes = [0; u8::MAX as usize];
+        let given_up = as_before_late(block, &mut bytes);
+        let (block, is_late) = given_up.map_or((block, is_late), |order| (order, true));
         let defaults = self.defaults;
         let (mut verdict, mut body) = body_of(block, defaults, self.conditions);
         let mut origin = None;
@@ -270,4 +308,13 @@ impl<C: Commands> IngressState<C> {
             Limit::Uncommitted.count();
         }
     }
+}
+
+/// The order or replace that a client has marked as late, with its own letter, in `out`. `None` for any other block.
+fn as_before_late<'a>(block: &[u8], out: &'a mut [u8]) -> Option<&'a [u8]> {
+    let letter = letter_before_late(*block.first()?)?;
+    let order = out.get_mut(..block.len())?;
+    order.copy_from_slice(block);
+    order[0] = letter;
+    Some(order)
 }

@@ -4,7 +4,6 @@
 //! datagram and sequences nothing. Must not know who leads.
 
 use super::logins::login_in;
-use super::overload::Overload;
 use super::{Ingress, IngressState};
 use crate::gateway::UNCOMMITTED_MAX;
 use crate::gateway::session_auth::LoginVerdict;
@@ -46,7 +45,7 @@ impl<P: Port, C: Commands> Ingress<P, C> {
         let state = &mut self.state;
         state.epoch = epoch;
         state.burst.begin(now);
-        state.overload.iter_mut().for_each(Overload::restart);
+        state.overload.iter_mut().for_each(|overload| overload.restart(state.board.shares()));
         for slot in (0..state.sessions.len() as u16).map(SessionSlot) {
             // A rate that an act has set must be known before the buckets are filled.
             state.refresh(slot);

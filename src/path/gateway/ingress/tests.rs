@@ -53,6 +53,7 @@ struct Gate {
     ingress: Ingress<MemoryPort, Room>,
     clients: Vec<MemoryPort>,
     asks: Consumer,
+    config: GatewayConfig,
 }
 
 impl Gate {
@@ -85,7 +86,7 @@ impl Gate {
         let (asks, taken) = ring(1_024);
         let port = network.bind(GATEWAY).unwrap();
         let ingress = Ingress::new(&config, port, room, asks, board);
-        Gate { ingress, clients, asks: taken }
+        Gate { ingress, clients, asks: taken, config }
     }
 
     /// One datagram of session `slot` with the messages `first` and following.
@@ -220,7 +221,8 @@ const CANCEL: &[u8] = b"X\0\0\0\x01\0\0\0\0";
 impl Gate {
     fn with_wait_max(ms: u64) -> Gate {
         let mut gate = Gate::new(10_000);
-        gate.ingress.state.overload = Some(Overload::new(ms * MS));
+        gate.config.wait_max_ns = Some(ms * MS);
+        gate.ingress.state.overload = Overload::new(&gate.config);
         gate
     }
 
@@ -258,4 +260,12 @@ fn a_message_that_will_never_be_applied_makes_no_order_late() {
     assert!(!gate.is_late(100, 1, 1), "its session has ended");
     gate.ingress.take_over(2, NOW.plus(200 * MS));
     assert!(!gate.is_late(200, 1, 1), "it was lost with the last leader");
+}
+
+#[test]
+fn an_order_that_its_client_has_marked_is_late_on_any_venue() {
+    let mut gate = Gate::new(10);
+    gate.send_blocks(0, 1, &[&[b"o", &ENTER[1..]].concat(), ENTER, b"o", b"x\0\0\0\x01\0\0\0\0"]);
+    gate.cycle();
+    assert_eq!(gate.ingress.state.commands.verdicts, [Verdict::LATE, 0, 1, 1]);
 }

@@ -63,11 +63,11 @@ impl RawClient {
         self.token = Some(a.token);
         if self.downstream != a.downstream {
             (self.downstream, self.reports) = (a.downstream, 0);
-            let chats = self.dice.percent(60);
+            let chats = self.dice.percent(60) || self.always_chats;
             let wait = self.dice.between(500, 3_000) * MS;
             self.chat = if chats { CHAT } else { 0 };
             self.chat_rests = self.dice.percent(50);
-            self.chat_at = now.plus(wait);
+            self.chat_at = if self.always_chats { now } else { now.plus(wait) };
         }
         self.left = false;
         self.next = a.applied + 1;

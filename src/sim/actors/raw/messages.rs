@@ -170,6 +170,9 @@ impl RawClient {
         self.next += 1;
         self.chat -= 1;
         self.chat_at = now.plus(self.chat_gap_ns);
+        if self.always_chats {
+            self.next_send = now.plus(ALONE_NS);
+        }
         if self.reports > self.kept && self.dice.percent(1) {
             self.ask_for_the_oldest();
         }

@@ -226,7 +226,7 @@ impl DayWatch {
 
     /// What N covers never came, came later, or came while too much did: more than a client may always
     /// send, and more than there was room for in the second bucket of the rate or beside what was under
-    /// way.
+    /// way. Or it is a new order of a limited session.
     fn judge_passed_over(
         &mut self,
         seq: u64,
@@ -244,9 +244,10 @@ impl DayWatch {
             if !self.clocks_agree || numbers.is_empty() {
                 continue;
             }
-            let came = self.upstream.passed_over(login, numbers, head.received);
-            let Some(came @ PassedOver { number, at, .. }) = came else { continue };
             let session = self.sessions.get(head.session.0 as usize);
+            let was_limited = |at| session.is_some_and(|s| s.allowances.was_limited(at));
+            let came = self.upstream.passed_over(login, numbers, head.received, was_limited);
+            let Some(came @ PassedOver { number, at, .. }) = came else { continue };
             let may_drop = !self.had_room(head.session, &came)
                 && (at == head.received || !self.upstream.sends_few(head.session, at, few));
             if session.is_some_and(|s| number < s.said_applied(at) + JUMP)
@@ -303,7 +304,8 @@ impl DayWatch {
         }
     }
 
-    /// Only new orders and replaces are refused as late, and only by a venue that was behind.
+    /// Only new orders and replaces are refused as late: those that their client has marked, those of a limited session, and
+    /// any by a venue that was behind. One that came only with the mark is never executed.
     fn judge_late(
         &self,
         (seq, time): (u64, Nanos),
@@ -311,6 +313,12 @@ impl DayWatch {
         body: &MessageBody,
         faults: &mut Faults,
     ) {
+        if head.verdict == Verdict::Ok as u8 && self.upstream.late_marks(head).min() == Some(true) {
+            faults.add(
+                "an order that its client gave up was executed",
+                format!("command {seq}: {head:?}"),
+            );
+        }
         if head.verdict != Verdict::LATE {
             return;
         }
@@ -322,7 +330,11 @@ impl DayWatch {
             !self.clocks_agree
                 || faults.excused(Nanos(head.received.0.saturating_sub(wait_ns)), time)
         };
-        if !adds_risk || !self.wait_max_ns.is_some_and(was_behind) {
+        let session = self.sessions.get(usize::from(head.session.0));
+        let has_cause = self.upstream.late_marks(head).any(|is_marked| is_marked)
+            || session.is_some_and(|session| session.allowances.was_limited(time))
+            || self.wait_max_ns.is_some_and(was_behind);
+        if !adds_risk || !has_cause {
             faults.add(
                 "a message was called late without cause",
                 format!("command {seq}: {head:?} {body:?}"),

@@ -230,6 +230,9 @@ impl SessionWatch {
                     }
                 }
             }
+            [b'W', ..] if block.len() == 25 => {
+                self.allowances.on_sent(block, sent.at, self.on_time, faults)
+            }
             [b'A', ..] if block.len() == 104 => {
                 let login = self.logins.iter().find(|l| l.event.token.0 == token);
                 let Some(login) = login else { return };

@@ -91,6 +91,6 @@ impl Turn<'_, '_> {
         let counts = *self.counts();
         self.s.confirmations.noted = (counts.state.confirmed, counts.own);
         let message = notes::message(&counts.state.words()).filter(|_| self.io.window.is_linked());
-        message.map_or(0, |message| self.io.window.push(&message))
+        message.map_or(0, |message| self.io.window.push(&message, 0))
     }
 }

@@ -1,0 +1,117 @@
+//! The backlog: the messages that are sequenced and not yet applied.
+//!
+//! Its oldest message shows every queue: the socket, the ring, Raft, the disk, the engine and the feed. Must not know what a
+//! message says.
+
+use rialto_base::limits::{Bound, Limit};
+use rialto_base::types::*;
+use std::collections::VecDeque;
+
+/// A group spans this part of the backlog's age at most. So a long backlog needs few groups, and an age is too high by no more.
+const GROUP_PARTS: u64 = 16;
+
+/// Names a message of a session.
+#[derive(Clone, Copy)]
+pub(in crate::gateway::ingress) struct Message {
+    pub(in crate::gateway::ingress) slot: SessionSlot,
+    pub(in crate::gateway::ingress) generation: u32,
+    pub(in crate::gateway::ingress) client_seq: u64,
+}
+
+impl Message {
+    /// No message has this number.
+    const NONE: Message = Message { slot: SessionSlot(0), generation: 0, client_seq: 0 };
+}
+
+/// Messages that were sequenced at about the same time. Commands are applied in their order, so it is done with its last one.
+#[derive(Clone, Copy)]
+struct Group {
+    began: Nanos,
+    /// The arrival of its first message.
+    received: Nanos,
+    /// The count of admitted messages before it.
+    admitted: u64,
+    last: Message,
+}
+
+/// What one look at the backlog finds. Times are in ns.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Look {
+    pub(super) now: Nanos,
+    /// The arrival of the datagram that is being sequenced.
+    pub(super) received: Nanos,
+    /// The age of the oldest message that is not applied, from its arrival.
+    pub(super) wait: u64,
+    /// The age of that message from its sequencing.
+    pub(super) behind: u64,
+    /// If messages were applied since the last look: the time from the sequencing of the newest one until now.
+    pub(super) commit: Option<u64>,
+    /// Admitted messages that are applied. Only differences count.
+    pub(super) applied: u64,
+}
+
+/// See the module's head.
+pub(super) struct Backlog {
+    /// The oldest first, without `open`.
+    groups: VecDeque<Group>,
+    /// When it is reached, the open group grows.
+    groups_max: Bound,
+    /// The group that takes the next messages. `None` before the first one.
+    open: Option<Group>,
+}
+
+impl Backlog {
+    /// Allocates.
+    pub(super) fn new() -> Backlog {
+        let groups_max = Limit::OverloadGroups.bound();
+        Backlog { groups: VecDeque::with_capacity(groups_max.get()), groups_max, open: None }
+    }
+
+    /// The messages up to `last` join the open group.
+    #[inline(always)]
+    pub(super) fn extend(&mut self, last: Message) {
+        if let Some(open) = &mut self.open {
+            open.last = last;
+        }
+    }
+
+    /// Forgets what is done, and opens a group for messages that were `received` then. `is_done` says whether a message is
+    /// applied, or never will be. O(1), amortised.
+    pub(super) fn look(
+        &mut self,
+        (received, now): (Nanos, Nanos),
+        admitted: u64,
+        is_done: impl Fn(Message) -> bool,
+    ) -> Look {
+        self.open.take_if(|open| open.last.client_seq == Message::NONE.client_seq);
+        let mut finished = None;
+        while let Some(group) = self.groups.pop_front_if(|group| is_done(group.last)) {
+            finished = Some(group);
+        }
+        finished =
+            self.open.take_if(|open| self.groups.is_empty() && is_done(open.last)).or(finished);
+
+        let new = Group { began: now, received, admitted, last: Message::NONE };
+        let oldest = *self.groups.front().or(self.open.as_ref()).unwrap_or(&new);
+        let wait = now.since(oldest.received.min(received));
+        let is_young = |open: &Group| now.since(open.began) < now.since(oldest.began) / GROUP_PARTS;
+        let stays = |open| is_young(&open) || self.groups_max.is_reached(self.groups.len());
+        if !self.open.is_some_and(stays) {
+            self.groups.extend(self.open.replace(new));
+        }
+        Look {
+            now,
+            received,
+            wait,
+            behind: now.since(oldest.began),
+            commit: finished.map(|group| now.since(group.began)),
+            applied: oldest.admitted,
+        }
+    }
+
+    /// What was under way may be lost.
+    pub(super) fn clear(&mut self) {
+        self.groups.clear();
+        self.open = None;
+    }
+}

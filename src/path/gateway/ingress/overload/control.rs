@@ -1,0 +1,307 @@
+//! Control: whether a queue stands, and which load the venue can take.
+//!
+//! Consumes looks at the backlog; produces one [`Step`] for each round. It answers these failures:
+//!
+//! - A burst, a pause of the host and a disk's sync make a long wait that ends by itself. So a queue stands only if the lowest
+//!   wait stays high, is far above the pauses, and does not fall.
+//! - A commit takes time without any load, for example with a distant follower. That time is no queue.
+//! - The venue reads old messages while it is behind. So a round measures only what was sent after the last step, or it would
+//!   cut twice for one cause.
+//! - One round is a poor measure of the capacity. So the capacity is a mean of several, and the queue corrects its error.
+//!
+//! Must not know firms or sessions.
+
+use super::backlog::Look;
+use crate::gateway::allowance::Times;
+use rialto_base::limits::Limit;
+use rialto_base::types::Nanos;
+
+const SECOND: u64 = 1_000_000_000;
+/// The limit ends after so long without a queue. By then it has grown far beyond what anybody sends.
+pub(super) const CALM_NS: u64 = SECOND;
+/// The shortest round. A shorter one would see too few messages of each firm.
+const ROUND_NS_MIN: u64 = 10_000_000;
+/// A queue stands only if it is so many times as long as the last pause. At half the capacity, a disk that syncs all the time
+/// makes three.
+const PAUSES: u64 = 4;
+/// The weight of one round in the capacity.
+const CAPACITY_GAIN: f64 = 0.25;
+/// Without a queue the load exceeds the capacity by the first of these parts, then by twice as much, up to the second.
+const GROWTH: (f64, f64) = (1.0 / 32.0, 0.25);
+
+/// The load that the venue wants.
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub(super) struct Scale {
+    /// Messages a second.
+    pub(super) load: f64,
+    /// The messages of the round have arrived within this time.
+    pub(super) seconds: f64,
+}
+
+/// What a look asks for.
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub(super) enum Step {
+    /// A round begins: count each firm's messages from now on.
+    Measure,
+    /// A round has ended.
+    Scale(Scale),
+    /// No queue stands: every session has its configured rate.
+    Release,
+}
+
+#[derive(Clone, Copy, PartialEq, Debug)]
+enum State {
+    /// No queue.
+    Free,
+    /// Every message has waited longer than the target since this time, when the wait was so many ns.
+    Watching { since: Nanos, wait: u64 },
+    /// The load is limited.
+    Limiting(Limiting),
+}
+
+#[derive(Clone, Copy, PartialEq, Debug)]
+struct Limiting {
+    /// Messages a second that the venue carries.
+    capacity: f64,
+    /// See [`GROWTH`].
+    growth: f64,
+    /// The time of the last step, and the count of applied messages then.
+    stepped: Nanos,
+    applied: u64,
+    /// Messages that arrive from this time on were sent under the last step.
+    obeyed_from: Nanos,
+    /// When a queue was seen last.
+    queued: Nanos,
+    /// While the queue is above the aim: the wait behind ingress, ns, and the capacity when that wait last changed.
+    doubt: Option<(u64, f64)>,
+}
+
+/// The measure of one round.
+#[derive(Clone, Copy)]
+struct Round {
+    first: Look,
+    lowest_wait: u64,
+    lowest_behind: u64,
+}
+
+/// See the module's head.
+pub(super) struct Control {
+    times: Times,
+    state: State,
+    round: Option<Round>,
+    /// The shortest commit of this second and of the one before, ns, and when this second ends.
+    commits: [u64; 2],
+    second_ends: Nanos,
+    /// The longest recent time in which a message waited and none was applied, ns. It shrinks as time passes.
+    pause: u64,
+    /// The last look that found messages applied.
+    progressed: Nanos,
+    /// Orders were late since the last step. They are cheap, so their number overstates the capacity.
+    had_late: bool,
+}
+
+impl Control {
+    pub(super) fn new(times: Times) -> Control {
+        Control {
+            times,
+            state: State::Free,
+            round: None,
+            commits: [u64::MAX; 2],
+            second_ends: Nanos(0),
+            pause: 0,
+            progressed: Nanos(0),
+            had_late: false,
+        }
+    }
+
+    pub(super) fn is_free(&self) -> bool {
+        self.state == State::Free
+    }
+
+    pub(super) fn is_limiting(&self) -> bool {
+        matches!(self.state, State::Limiting(_))
+    }
+
+    /// The time within which a client that sends much knows of a new allowance, ns. It comes with the next answer.
+    pub(super) fn notice_ns(&self) -> u64 {
+        self.times.target + self.pause
+    }
+
+    /// The orders of a datagram are late.
+    pub(super) fn note_late(&mut self) {
+        self.had_late = true;
+    }
+
+    /// Takes one look. O(1).
+    pub(super) fn take(&mut self, look: &Look) -> Option<Step> {
+        // While nothing is applied, the wait says nothing about the load.
+        self.note_progress(look, look.commit?);
+        match self.state {
+            State::Free if self.queue(look.wait) > self.times.target => {
+                self.state = State::Watching { since: look.now, wait: look.wait };
+                Some(self.begin_round(look))
+            }
+            State::Free => None,
+            State::Watching { since, wait } => self.watch(since, wait, look),
+            State::Limiting(limiting) => self.limit(limiting, look),
+        }
+    }
+
+    fn note_progress(&mut self, look: &Look, commit: u64) {
+        let silence = look.now.since(self.progressed);
+        // Without a message that waited, it was a quiet time.
+        let pause = silence.min(look.wait);
+        self.pause = self.pause.saturating_sub(silence / 2).max(pause);
+        self.progressed = look.now;
+        // A queue behind ingress is part of each commit, so old commits are kept while there is one.
+        if self.state == State::Free && look.now >= self.second_ends {
+            self.commits = [u64::MAX, self.commits[0]];
+            self.second_ends = look.now.plus(SECOND);
+        }
+        self.commits[0] = self.commits[0].min(commit);
+    }
+
+    /// The part of a wait that the load causes.
+    fn queue(&self, wait: u64) -> u64 {
+        wait.saturating_sub(self.commits[0].min(self.commits[1]))
+    }
+
+    fn begin_round(&mut self, look: &Look) -> Step {
+        self.round =
+            Some(Round { first: *look, lowest_wait: look.wait, lowest_behind: look.behind });
+        Step::Measure
+    }
+
+    /// The round, if it ends with this look. A long wait behind ingress may be a slow sync, so it gets more time to end.
+    fn end_round(&mut self, look: &Look) -> Option<Round> {
+        let mut round = self.round?;
+        round.lowest_wait = round.lowest_wait.min(look.wait);
+        round.lowest_behind = round.lowest_behind.min(look.behind);
+        let shortest = (2 * self.times.target).max(ROUND_NS_MIN);
+        let length = match self.queue(round.lowest_wait) > self.aim() {
+            true => (4 * round.lowest_behind).min(self.times.wait_max / 8).max(shortest),
+            false => shortest,
+        };
+        self.round = Some(round);
+        self.round.take_if(|_| look.now.since(round.first.now) >= length)
+    }
+
+    fn watch(&mut self, since: Nanos, first_wait: u64, look: &Look) -> Option<Step> {
+        if self.queue(look.wait) <= self.times.target {
+            return Some(self.release());
+        }
+        let round = self.end_round(look)?;
+        let Round { first, lowest_wait, .. } = round;
+        // A wait that has jumped and then stays is a slower commit, or a queue that full windows keep from growing.
+        let has_grown = look.wait > first_wait + first_wait / 8 + self.aim();
+        let stands = look.now.since(since) >= self.times.patience()
+            && lowest_wait > PAUSES * self.pause
+            && (has_grown || self.queue(lowest_wait) > self.times.wait_max / 2)
+            && look.wait > first.wait
+            && look.applied > first.applied;
+        if !stands {
+            if look.now.since(since) > self.times.wait_max + CALM_NS {
+                // It neither grows nor ends: commits have become slower.
+                return Some(self.release());
+            }
+            return Some(self.begin_round(look));
+        }
+        Limit::QueueTargetUs.count();
+        let limiting = Limiting {
+            capacity: per_second(look.applied - first.applied, look.now.since(first.now)),
+            growth: GROWTH.0,
+            stepped: first.now,
+            applied: first.applied,
+            obeyed_from: look.now,
+            queued: look.now,
+            doubt: None,
+        };
+        Some(self.step(limiting, &round, look))
+    }
+
+    fn limit(&mut self, mut limiting: Limiting, look: &Look) -> Option<Step> {
+        if self.queue(look.wait) > self.times.target + PAUSES * self.pause {
+            limiting.queued = look.now;
+            self.state = State::Limiting(limiting);
+        }
+        if look.now.since(limiting.queued) > CALM_NS && self.queue(look.wait) < self.aim() {
+            return Some(self.release());
+        }
+        if self.round.is_none() {
+            return (look.received >= limiting.obeyed_from).then(|| self.begin_round(look));
+        }
+        let round = self.end_round(look)?;
+        Some(self.step(limiting, &round, look))
+    }
+
+    /// The lowest wait that the limit aims at. A short queue keeps the venue busy.
+    fn aim(&self) -> u64 {
+        self.times.target / 2
+    }
+
+    /// Chooses the load for the next round: the capacity, less what removes half of the excess queue in that time. If orders
+    /// are late, it removes all of it.
+    fn step(&mut self, mut limiting: Limiting, round: &Round, look: &Look) -> Step {
+        let period = look.now.since(limiting.stepped);
+        let carried = per_second(look.applied - limiting.applied, period);
+        // A whole burst can arrive at one moment.
+        let span = look.received.since(round.first.received).max(period / 64);
+        let queue =
+            self.queue(round.lowest_wait).saturating_sub(self.pause.min(round.lowest_behind));
+        let had_late = std::mem::take(&mut self.had_late);
+
+        let has_queue = queue > self.aim() / 4;
+        if (has_queue || carried > limiting.capacity) && (!had_late || carried < limiting.capacity)
+        {
+            limiting.capacity += CAPACITY_GAIN * (carried - limiting.capacity);
+        }
+        let load = if has_queue {
+            limiting.growth = GROWTH.0;
+            let excess = (queue as f64 - self.aim() as f64) / period as f64;
+            limiting.capacity * (1.0 - if had_late { excess } else { excess / 2.0 }).max(0.5)
+        } else {
+            // The venue was idle at times, so it carries more than it has got.
+            let load = limiting.capacity.max(carried) * (1.0 + limiting.growth);
+            limiting.growth = (2.0 * limiting.growth).min(GROWTH.1);
+            load
+        };
+        if queue > self.aim() {
+            limiting.queued = look.now;
+            self.doubt_queue(&mut limiting, round.lowest_behind, carried);
+        } else {
+            limiting.doubt = None;
+        }
+        limiting.stepped = look.now;
+        limiting.applied = look.applied;
+        limiting.obeyed_from = look.now.plus(look.behind + self.notice_ns());
+        self.state = State::Limiting(limiting);
+        Step::Scale(Scale { load, seconds: span as f64 / SECOND as f64 })
+    }
+
+    /// Less load shortens a queue, and the venue carries as much as before. If it carries less instead, and the wait behind
+    /// ingress stays, then that wait is no queue: commits have become slower.
+    fn doubt_queue(&mut self, limiting: &mut Limiting, behind: u64, carried: f64) {
+        match limiting.doubt.filter(|(before, _)| before.abs_diff(behind) <= before / 4) {
+            Some((_, capacity))
+                if limiting.capacity < 0.85 * capacity && self.queue(behind) > self.aim() =>
+            {
+                self.commits = [behind; 2];
+                limiting.capacity = capacity;
+                limiting.doubt = None;
+            }
+            Some(_) => {}
+            None => limiting.doubt = Some((behind, limiting.capacity.min(carried))),
+        }
+    }
+
+    /// Ends the limit. What it knows of commits stays.
+    fn release(&mut self) -> Step {
+        self.state = State::Free;
+        self.round = None;
+        Step::Release
+    }
+}
+
+fn per_second(messages: u64, ns: u64) -> f64 {
+    messages as f64 * SECOND as f64 / ns.max(1) as f64
+}
