@@ -29,7 +29,7 @@ impl Stamps {
     }
 
     fn forget_before(&mut self, offset: u64) {
-        while self.0.pop_front_if(|(through, _)| *through <= offset).is_some() {}
+        self.0.drain(..self.0.partition_point(|(through, _)| *through <= offset));
     }
 }
 

@@ -246,12 +246,6 @@ impl Client {
         self.applied_at = self.applied_at.min(time);
     }
 
-    /// Reports that had waited were sent at `now`, with a K. That K does the job of the first heartbeat.
-    pub(super) fn skip_first_heartbeat(&mut self, now: Nanos) {
-        self.heartbeat_step = 1;
-        self.heartbeat_at = now.plus(HEARTBEAT_STEPS[0] + HEARTBEAT_STEPS[1]);
-    }
-
     /// Applied-through moved: K within a millisecond.
     #[inline]
     pub(super) fn applied_moved(&mut self, now: Nanos) {

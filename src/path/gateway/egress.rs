@@ -538,9 +538,7 @@ impl<P: Port, C: Clock> Egress<P, C> {
     #[cold]
     fn send_refusals(&mut self, slot: SessionSlot, now: Nanos) {
         self.send_live(slot, now);
-        let client = &mut self.table.clients[usize::from(slot.0)];
-        client.skip_first_heartbeat(now);
-        client.want_applied(now);
+        self.table.clients[usize::from(slot.0)].want_applied(now);
     }
 
     /// True if no event waits for room in the port.

@@ -85,8 +85,8 @@ impl Backlog {
     ) -> Look {
         self.open.take_if(|open| open.last.client_seq == Message::NONE.client_seq);
         let mut finished = None;
-        while let Some(group) = self.groups.pop_front_if(|group| is_done(group.last)) {
-            finished = Some(group);
+        while self.groups.front().is_some_and(|group| is_done(group.last)) {
+            finished = self.groups.pop_front();
         }
         finished =
             self.open.take_if(|open| self.groups.is_empty() && is_done(open.last)).or(finished);

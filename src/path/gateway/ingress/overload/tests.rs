@@ -269,7 +269,8 @@ impl Model {
 
     fn apply(&mut self, tally: &mut Tally) {
         while (self.budget > 0.0 || self.shape.is_slow_at_ingress)
-            && let Some(order) = self.behind.pop_front_if(|order| order.committed <= self.now)
+            && self.behind.front().is_some_and(|order| order.committed <= self.now)
+            && let Some(order) = self.behind.pop_front()
         {
             self.budget -= if self.shape.is_slow_at_ingress { 0.0 } else { order.cost() };
             let client = &mut self.clients[order.slot];
