@@ -59,6 +59,7 @@ counters! {
         malformed_messages: "blocks sequenced with verdict Malformed",
         throttled_messages: "blocks sequenced with verdict Throttled",
         late_messages: "new orders and replaces that were refused as late, or as beyond the allowance: gateway.wait_max_ms",
+        given_up_messages: "new orders and replaces that were refused only because their sender had marked them as too old",
         duplicates: "blocks dropped: at or below what is applied or under way",
         jumps: "blocks dropped: more than 65,536 above the next, or behind a gap just after a take-over",
         floods: "datagrams dropped: second rate bucket empty, or more than 1,024 messages uncommitted",

@@ -105,6 +105,7 @@ impl Overload {
 
     /// The rest of [`Overload::passes`], for a session with the `configured` rate. True: ask [`Overload::admit`] for each block.
     /// `is_done` says whether a message is applied, or never will be. O(1), but O(firms) twice in a round.
+    #[inline(never)]
     pub(super) fn screen(
         &mut self,
         last: Message,

@@ -114,16 +114,9 @@ impl<C: Commands> IngressState<C> {
             },
             taken => taken,
         };
-        let generation = self.sessions[slot.0 as usize].binding.generation;
-        let is_screened = self.overload.as_mut().is_some_and(|overload| {
-            let client_seq = header.sequence.saturating_add(count - 1);
-            !overload.passes(
-                Message { slot, generation, client_seq },
-                count,
-                received,
-                self.arrivals.present(now),
-            )
-        }) && self.screen(slot, header, received, now);
+        if self.overload.is_some() && self.is_screened(slot, header, received, now) {
+            return self.sequence_screened(Datagram { taken: skip, ..datagram }, now);
+        }
         let defaults = self.defaults;
         let mut blocks = Blocks::of_parsed(bytes, header.count);
         if skip > 0 {
@@ -134,28 +127,9 @@ impl<C: Commands> IngressState<C> {
                 return Turn::NoRoom(at);
             }
             let client_seq = header.sequence.saturating_add(u64::from(at));
-            let mut is_late = false;
-            if is_screened {
-                let message = Message { slot, generation, client_seq };
-                match self.admit_block(message, block, at + 1 == header.count) {
-                    Admission::Admitted => {}
-                    Admission::Refused => is_late = true,
-                    Admission::LeftOut => continue,
-                }
-            }
-            let session = &mut self.sessions[slot.0 as usize];
-            let is_throttled = !session.throttle.admit_block();
-            session.pending.push(client_seq);
-            let head = MessageHead {
-                session: slot,
-                verdict: Verdict::Ok as u8,
-                body: 0, // written with the body
-                generation,
-                client_seq,
-                received,
-            };
+            let (head, is_throttled) = self.begin_message(slot, client_seq, received);
             let commands = &mut self.commands;
-            let plain = match is_throttled | is_late {
+            let plain = match is_throttled {
                 false => with_body(
                     block,
                     defaults,
@@ -165,16 +139,73 @@ impl<C: Commands> IngressState<C> {
                 true => None,
             };
             let put =
-                plain.unwrap_or_else(|| self.put_any(head, block, (is_throttled, is_late), now));
+                plain.unwrap_or_else(|| self.put_any(head, block, (is_throttled, false), now));
             debug_assert!(put, "there was room");
-            self.counters.messages.add(1);
+        }
+        Turn::Done
+    }
+
+    /// Counts a block as sequenced. Returns its head, and true if it is beyond the session's rate.
+    #[inline(always)]
+    fn begin_message(
+        &mut self,
+        slot: SessionSlot,
+        client_seq: u64,
+        received: Nanos,
+    ) -> (MessageHead, bool) {
+        let session = &mut self.sessions[slot.0 as usize];
+        let is_throttled = !session.throttle.admit_block();
+        session.pending.push(client_seq);
+        let head = MessageHead {
+            session: slot,
+            verdict: Verdict::Ok as u8,
+            body: 0, // written with the body
+            generation: session.binding.generation,
+            client_seq,
+            received,
+        };
+        self.counters.messages.add(1);
+        (head, is_throttled)
+    }
+
+    /// The blocks from `taken` on, while overload control must see each of them.
+    #[inline(never)]
+    fn sequence_screened(&mut self, datagram: Datagram<'_>, now: Nanos) -> Turn {
+        let Datagram { slot, header, bytes, received, taken } = datagram;
+        let generation = self.sessions[slot.0 as usize].binding.generation;
+        let blocks = (0..header.count).zip(Blocks::of_parsed(bytes, header.count));
+        for (at, bytes) in blocks.skip(taken.into()) {
+            if !self.commands.has_room() {
+                return Turn::NoRoom(at);
+            }
+            let client_seq = header.sequence.saturating_add(u64::from(at));
+            let block = Block {
+                message: Message { slot, generation, client_seq },
+                letter: bytes.first().copied().unwrap_or(0),
+                is_last: at + 1 == header.count,
+            };
+            let admission = self.overload.as_mut().map(|it| it.admit(block, self.board.shares()));
+            if admission == Some(Admission::LeftOut) {
+                self.counters.late_messages.add(1);
+                continue;
+            }
+            let (head, is_throttled) = self.begin_message(slot, client_seq, received);
+            let is_late = admission == Some(Admission::Refused);
+            let put = self.put_any(head, bytes, (is_throttled, is_late), now);
+            debug_assert!(put, "there was room");
         }
         Turn::Done
     }
 
     /// True if overload control must see each block of a datagram that is sequenced now.
     #[inline(never)]
-    fn screen(&mut self, slot: SessionSlot, header: Header, received: Nanos, now: Nanos) -> bool {
+    fn is_screened(
+        &mut self,
+        slot: SessionSlot,
+        header: Header,
+        received: Nanos,
+        now: Nanos,
+    ) -> bool {
         let IngressState { overload: Some(overload), board, sessions, arrivals, auth, .. } = self
         else {
             return false;
@@ -184,31 +215,19 @@ impl<C: Commands> IngressState<C> {
             generation: sessions[usize::from(slot.0)].binding.generation,
             client_seq: header.sequence.saturating_add(u64::from(header.count) - 1),
         };
+        let now = arrivals.present(now);
+        if overload.passes(last, header.count.into(), received, now) {
+            return false;
+        }
         let configured = auth.credentials.of(slot).rate();
-        overload.screen(
-            last,
-            (received, arrivals.present(now)),
-            configured,
-            board.shares(),
-            |message| {
-                // The exchange ignores the messages of a login that has ended.
-                let has_ended = || {
-                    let (_, binding) = board.binding(message.slot);
-                    !binding.bound || binding.generation != message.generation
-                };
-                board.applied(message.slot) >= message.client_seq || has_ended()
-            },
-        )
-    }
-
-    /// What overload control says about a block of the screened datagram.
-    #[inline(never)]
-    fn admit_block(&mut self, message: Message, bytes: &[u8], is_last: bool) -> Admission {
-        let Some(overload) = &mut self.overload else { return Admission::Admitted };
-        let block = Block { message, letter: bytes.first().copied().unwrap_or(0), is_last };
-        let admission = overload.admit(block, self.board.shares());
-        self.counters.late_messages.add((admission == Admission::LeftOut).into());
-        admission
+        overload.screen(last, (received, now), configured, board.shares(), |message| {
+            // The exchange ignores the messages of a login that has ended.
+            let has_ended = || {
+                let (_, binding) = board.binding(message.slot);
+                !binding.bound || binding.generation != message.generation
+            };
+            board.applied(message.slot) >= message.client_seq || has_ended()
+        })
     }
 
     /// Sequences any block with its verdict, also one that is malformed, is beyond the rate, is late, is a request about many
@@ -223,6 +242,8 @@ impl<C: Commands> IngressState<C> {
     ) -> bool {
         let mut bytes = [0; u8::MAX as usize];
         let given_up = as_before_late(block, &mut bytes);
+        // An order can grow old behind its own session's rate, or during an outage. That is no overload.
+        let is_only_given_up = given_up.is_some() && !is_late;
         let (block, is_late) = given_up.map_or((block, is_late), |order| (order, true));
         let defaults = self.defaults;
         let (mut verdict, mut body) = body_of(block, defaults, self.conditions);
@@ -243,6 +264,7 @@ impl<C: Commands> IngressState<C> {
         let adds_risk = adds_risk || planted::is(Bug::LateCancel);
         let is_late = is_late && adds_risk && verdict == Verdict::Ok;
         match verdict {
+            Verdict::Ok if is_only_given_up => self.counters.given_up_messages.add(is_late.into()),
             Verdict::Ok => self.counters.late_messages.add(is_late.into()),
             Verdict::Malformed => self.counters.malformed_messages.add(1),
             Verdict::Throttled => self.counters.throttled_messages.add(1),

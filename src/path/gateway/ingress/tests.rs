@@ -268,4 +268,6 @@ fn an_order_that_its_client_has_marked_is_late_on_any_venue() {
     gate.send_blocks(0, 1, &[&[b"o", &ENTER[1..]].concat(), ENTER, b"o", b"x\0\0\0\x01\0\0\0\0"]);
     gate.cycle();
     assert_eq!(gate.ingress.state.commands.verdicts, [Verdict::LATE, 0, 1, 1]);
+    let counters = gate.ingress.counters();
+    assert_eq!((counters.given_up_messages.get(), counters.late_messages.get()), (1, 0));
 }

@@ -23,6 +23,11 @@ pub(super) fn expect_everything(tally: &mut Tally) {
         "gateway_ingress late_messages",
         "only time makes an order late, and this venue has no wait_max_ms",
     );
+    tally.excuse(
+        "gateway_ingress given_up_messages",
+        "no client marks an order here: the tests of ingress do",
+    );
+    tally.excuse("gateway_egress allowances_sent", "this venue has no wait_max_ms");
     let alone = "the publisher runs before egress on the same thread: `fair` has them apart";
     tally.excuse("gateway_egress ahead_of_feed", alone);
     tally.excuse("gateway_egress datagrams_dropped", "the network in memory takes everything");
