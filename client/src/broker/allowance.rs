@@ -34,6 +34,12 @@ impl Allowance {
     }
 }
 
+/// True for the letters of the messages that the venue takes also beyond a session's rate: cancel, mass cancel, and the end of
+/// order entry.
+pub fn is_cancel(letter: u8) -> bool {
+    matches!(letter, b'X' | b'C' | b'D')
+}
+
 /// The last W, and the tokens that are left of it.
 #[derive(Debug)]
 pub(super) struct Pacer {
@@ -41,7 +47,7 @@ pub(super) struct Pacer {
     told_at: Nanos,
     /// Of the allowance: an order or a replace needs one.
     orders: Bucket,
-    /// Of the session's rate: an order or a replace needs one, and any other message takes one if there is one.
+    /// Of the session's rate: a cancel takes one if there is one, and any other message needs one.
     session: Bucket,
     /// Every message needs one of these. Without one the venue would drop it (session.md 18).
     messages: Bucket,
@@ -112,10 +118,16 @@ impl Pacer {
         self.orders.level().min(self.session.level()).saturating_sub(unsent)
     }
 
+    /// Messages that may leave at once, for a sender that does not ask [`Pacer::lets_go`]. It keeps a margin too.
+    pub fn free_at_once(&self) -> u64 {
+        let margin = (u64::from(self.told.session_rate) * MARGIN_NS).div_ceil(1_000 * MS);
+        self.session.level().saturating_sub(margin.min(u64::from(self.told.session_burst) / 2))
+    }
+
     /// True if a message with this letter may leave now for the first time. An order that was taken under a higher allowance does
     /// not wait for the lower one: cancels behind it would wait too.
     pub fn lets_go(&self, letter: u8) -> bool {
-        let needs_token = late_letter(letter).is_some();
+        let needs_token = !is_cancel(letter);
         self.messages.has_one_and(MARGIN_NS)
             && (!needs_token || self.session.has_one_and(MARGIN_NS))
     }

@@ -15,7 +15,11 @@ impl Core {
     /// New orders and replaces that may be taken now, by the window and the allowance.
     pub fn free_for_orders(&self) -> usize {
         let Some(pacer) = &self.pacer else { return self.window.free() };
-        let allowed = pacer.free(self.window.next() - self.window.cursor());
+        let unsent = self.window.next() - self.window.cursor();
+        let mut allowed = pacer.free(unsent);
+        if self.ignores_allowance {
+            allowed = allowed.min(pacer.free_at_once().saturating_sub(unsent));
+        }
         self.window.free_for_orders().min(usize::try_from(allowed).unwrap_or(usize::MAX))
     }
 

@@ -26,7 +26,7 @@ mod state;
 mod timers;
 mod window;
 
-pub use allowance::Allowance;
+pub use allowance::{Allowance, is_cancel};
 pub use client::Broker;
 pub use config::{
     BrokerConfig, ConfigError, ConfigErrors, DEAD_TIME_MS_DEFAULT, RESEND_AFTER_NS, StartAt,

@@ -49,11 +49,12 @@ pub struct Arrivals {
 }
 
 impl Arrivals {
-    /// A turn begins, with `left` bytes of earlier input.
-    pub fn begin_turn(&mut self, now: Nanos, left: usize) {
+    /// A turn begins, with `left` bytes of earlier input. True: it is the first after a pause.
+    pub fn begin_turn(&mut self, now: Nanos, left: usize) -> bool {
         self.new_at =
             self.turn.replace(now).filter(|last| now.since(*last) > PAUSE_NS).unwrap_or(now);
         self.input.forget_before(self.added.saturating_sub(left as u64));
+        self.new_at < now
     }
 
     /// So many bytes wait in the socket.

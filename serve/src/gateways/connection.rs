@@ -77,7 +77,8 @@ impl Connection {
 
     /// Reads once, and notes the arrival of what it leaves in the socket.
     pub fn receive(&mut self, now: Nanos) {
-        self.arrivals.begin_turn(now, self.input.len());
+        // A poll that a pause has interrupted reports no socket, and in the next turn the bytes would pass for new ones.
+        self.may_read |= self.arrivals.begin_turn(now, self.input.len());
         self.receive_once();
         if self.may_read && !self.is_closed {
             self.arrivals.note_unread(rustix::io::ioctl_fionread(&self.socket).unwrap_or(0));

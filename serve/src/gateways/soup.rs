@@ -10,7 +10,7 @@ use crate::pace::Pace;
 use rialto_base::types::*;
 use rialto_base::wire::ouch::{self, Notice, Outbound, REPORT_BYTES_MAX, Request};
 use rialto_base::wire::soup::Packet;
-use rialto_client::broker::FORWARD_BYTES_MAX;
+use rialto_client::broker::{FORWARD_BYTES_MAX, is_cancel};
 use rialto_exchange::event::{Event, EventBody};
 use rialto_path::gateway::write_report;
 
@@ -107,7 +107,7 @@ fn is_ouch(message: &[u8]) -> bool {
 /// True if a whole packet of `input` stops trading: a cancel, a mass cancel, or the end of order entry.
 fn has_cancel(mut input: &[u8]) -> bool {
     while let Ok(Some((packet, size))) = read(input) {
-        if matches!(packet, Packet::Unsequenced([b'X' | b'C' | b'D', ..])) {
+        if matches!(packet, Packet::Unsequenced([letter, ..]) if is_cancel(*letter)) {
             return true;
         }
         input = &input[size..];

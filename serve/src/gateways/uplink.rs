@@ -8,9 +8,9 @@ use super::{End, MS, SECOND, soup};
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::*;
 use rialto_base::wire::mold::{HEADER_BYTES, LENGTH_BYTES, PAYLOAD_BYTES_MAX};
-use rialto_base::wire::session::{RefusedCode, late_letter};
+use rialto_base::wire::session::RefusedCode;
 use rialto_client::broker::{
-    self, Broker, BrokerConfig, BrokerEvent, FORWARD_BYTES_MAX, StartAt, State, WINDOW,
+    self, Broker, BrokerConfig, BrokerEvent, FORWARD_BYTES_MAX, StartAt, State, WINDOW, is_cancel,
 };
 use rialto_exchange::event::{EndedBy, Event, EventBody, NotApplied};
 use rialto_net::UdpPort;
@@ -76,10 +76,10 @@ impl Window {
         self.applied >= self.sent && needed <= PAYLOAD_BYTES_MAX
     }
 
-    /// True if `message` is an order or a replace beyond the allowance, which may wait longer than it has.
+    /// True if `message` is beyond the allowance, is no cancel, and may wait longer than it has.
     pub fn holds(&self, message: &[u8], waited_ns: u64) -> bool {
         let is_beyond = |(free, hold_max_ns)| self.queued.len() >= free && waited_ns < hold_max_ns;
-        late_letter(message[0]).is_some() && self.allowance.is_some_and(is_beyond)
+        !is_cancel(message[0]) && self.allowance.is_some_and(is_beyond)
     }
 
     /// Takes an OUCH message of at most [`FORWARD_BYTES_MAX`], which has waited for `waited_ns`. It is answered when `applied`

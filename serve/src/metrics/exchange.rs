@@ -69,7 +69,7 @@ fn single(status: &Status) -> Vec<Family> {
         "While the venue is overloaded: messages a second that a firm may send, and that it does send",
     );
     let mut beyond = Family::counter(
-        "rialto_firm_beyond_allowance_total",
+        "rialto_firm_beyond_allowance",
         "Orders and replaces of a firm that were refused because they were beyond its allowance",
     );
     for (firm, allowance) in &status.allowances {

@@ -86,6 +86,19 @@ fn many_cancels_leave_no_faster_than_the_venue_takes_them() {
 }
 
 #[test]
+fn a_query_waits_for_a_token_that_cancels_have_used_up() {
+    let mut bench = told(config(), FREE);
+    for urn in 1..=100 {
+        bench.broker.cancel(Urn(urn), Quantity(0)).unwrap();
+    }
+    bench.broker.query().unwrap();
+    bench.step();
+    assert_eq!(letters(&bench), "X".repeat(100));
+    bench.run(6);
+    assert!(letters(&bench).ends_with("XQ"));
+}
+
+#[test]
 fn orders_leave_an_eighth_of_the_window_to_cancels() {
     let mut bench = told(BrokerConfig { window: 16, ..config() }, FREE);
     assert_eq!((fill(&mut bench), bench.broker.free_for_cancels()), (14, 2));
@@ -141,8 +154,9 @@ fn a_limit_lapses_at_a_new_epoch_and_after_two_seconds() {
 
 #[test]
 fn a_gateway_can_ignore_the_allowance_and_still_ask_for_it() {
-    let mut bench = told(config(), LIMITED);
+    let mut bench = told(config(), FREE);
     bench.broker.ignore_allowance();
+    assert_eq!(bench.broker.free(), 96, "it keeps a margin, as nothing will wait");
     for _ in 0..300 {
         bench.enter();
     }
