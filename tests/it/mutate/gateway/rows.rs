@@ -23,10 +23,9 @@ pub(super) fn expect_everything(tally: &mut Tally) {
         "gateway_ingress late_messages",
         "only time makes an order late, and this venue has no wait_max_ms",
     );
-    tally.excuse(
-        "gateway_ingress given_up_messages",
-        "no client marks an order here: the tests of ingress do",
-    );
+    let rare = "only a mutant whose one change is a small letter marks an order as late";
+    tally.excuse("gateway_ingress given_up_messages", rare);
+    tally.excuse("Rejected 0028 marked as late", rare);
     tally.excuse("gateway_egress allowances_sent", "this venue has no wait_max_ms");
     let alone = "the publisher runs before egress on the same thread: `fair` has them apart";
     tally.excuse("gateway_egress ahead_of_feed", alone);
@@ -67,7 +66,7 @@ pub(super) fn reasons() -> Vec<&'static str> {
         FatFinger,
         PortRate,
     ];
-    let more = ["0008 iso", "000D minimum quantity", "0014 cross"];
+    let more = ["0008 iso", "000D minimum quantity", "0014 cross", "0028 marked as late"];
     all.iter().map(|reason| reason_name(*reason)).chain(more).collect()
 }
 
