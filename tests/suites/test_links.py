@@ -78,6 +78,8 @@ class Site:
         """The slow ones of each node."""
         ends = {"a": clients, "b": clients}
         if interfaces == 2:
+            for (of_orders,) in self.links.values() if path != "udp" else []:
+                of_orders.set_rate(FAST_MBIT)
             self.links = {node: [] for node in venue.nodes}
             for network, name in enumerate("ab"):
                 *inside, ends[name] = undo.enter_context(another_bridge(network, hosts))
