@@ -272,10 +272,15 @@ impl Exchange {
     /// `Command::Continue`.
     pub fn continue_wanted(&self) -> bool {
         let market = &self.state.market;
-        let waits = self.sessions.waiting().is_some() || !self.state.sweeps.0.is_empty();
-        let waits = waits || (self.state.agenda.wanted && market.day == Day::Running);
+        let waits = self.cancels_wait() || (self.state.agenda.wanted && market.day == Day::Running);
         let in_any_mode = matches!(market.day, Day::Ending(_)) || self.state.unwinding.is_booked;
         in_any_mode || (waits && market.mode != Mode::Halt)
+    }
+
+    /// True while a mass cancel, or the cancel of an ended session's orders, is not complete. O(1).
+    #[inline]
+    pub fn cancels_wait(&self) -> bool {
+        self.sessions.waiting().is_some() || !self.state.sweeps.0.is_empty()
     }
 
     /// What the whole exchange takes.

@@ -130,6 +130,7 @@ impl Engine {
         mut make_room: impl FnMut() -> bool,
     ) -> Result<Engine, EngineError> {
         note_phase(&exchange, &status);
+        status.set_cancels_wait(exchange.cancels_wait());
         status.set_mode(exchange.mode());
         status.set_state_hash(last, exchange.state_hash(), exchange.open_orders() as u64);
         status.set_continue_wanted(exchange.continue_wanted());
@@ -303,12 +304,16 @@ fn apply(
         match record.kind {
             kind::PHASE | kind::ACT => note_phase(exchange, status),
             kind::MODE => {
+                status.set_cancels_wait(exchange.cancels_wait());
                 status.set_mode(exchange.mode());
                 status.set_wants_pace(exchange.wants_pace());
                 status.count_mode();
             }
             kind::END_OF_DAY => status.set_day_ended(record.time.min(now)),
-            kind::CONTINUE => status.count_continue(),
+            kind::CONTINUE => {
+                status.set_cancels_wait(exchange.cancels_wait());
+                status.count_continue();
+            }
             kind::TICK => note_tick(exchange, record.seq, status),
             _ => {}
         }

@@ -89,7 +89,7 @@ pub struct Timer {
     /// it also applies those of other leaders and of earlier turns.
     modes_pushed: u64,
     continues_pushed: u64,
-    /// Work that waited for the end of a halt may be left. A new turn cannot know, and assumes so.
+    /// Cancels that waited for the end of a halt may be left. A new turn cannot know, and assumes so.
     follows_halt: bool,
     /// Generation whose SessionDown was pushed, and when, by slot.
     downs: Vec<(u32, Nanos)>,
@@ -336,10 +336,10 @@ impl Timer {
         let is_lagging = self.feed.as_ref().map_or(Some(false), |feed| feed.is_lagging());
         let due = backpressure::mode_after(mode, commands.max(events))
             .max(backpressure::mode_for_feed(mode, is_lagging));
-        // What waited for the end of a halt comes before any trade. Other work may never end, such as the imbalances of a call.
+        // Cancels that waited for the end of a halt come before any trade. Other work may never end, such as the imbalances of a call.
         self.follows_halt = match mode {
             Mode::Halt => true,
-            Mode::CancelOnly => self.follows_halt && self.status.continue_wanted(),
+            Mode::CancelOnly => self.follows_halt && self.status.cancels_wait(),
             Mode::Normal => false,
         };
         let cancels_first = due == Mode::Normal && self.follows_halt;

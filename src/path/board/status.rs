@@ -19,6 +19,7 @@ pub struct EngineStatus {
     modes: AtomicU64,
     wants_pace: AtomicBool,
     continue_wanted: AtomicBool,
+    cancels_wait: AtomicBool,
     phase: AtomicU8,
     closed_early: AtomicBool,
     has_calls: AtomicBool,
@@ -118,6 +119,11 @@ impl EngineStatus {
         self.continue_wanted.load(Ordering::Acquire)
     }
 
+    /// True when that work includes cancels, as of the last Mode or Continue.
+    pub fn cancels_wait(&self) -> bool {
+        self.continue_wanted() && self.cancels_wait.load(Ordering::Acquire)
+    }
+
     /// Continue commands applied since the engine went live.
     #[inline]
     pub fn continues(&self) -> u64 {
@@ -202,6 +208,11 @@ impl EngineStatus {
         if self.continue_wanted.load(Ordering::Relaxed) != wanted {
             self.continue_wanted.store(wanted, Ordering::Release);
         }
+    }
+
+    /// Whether cancels are part of that work. Engine only: at its start, and before it tells of a Mode or a Continue.
+    pub fn set_cancels_wait(&self, wait: bool) {
+        self.cancels_wait.store(wait, Ordering::Release);
     }
 
     /// A Continue was applied. Engine only; after [`EngineStatus::set_continue_wanted`], so that

@@ -210,8 +210,9 @@ fn a_mode_on_its_way_is_followed_by_none_before_it_is_applied() {
 }
 
 #[test]
-fn only_work_that_has_waited_for_a_halt_keeps_trading_from_resuming() {
-    for (before, resumes) in [(Mode::Normal, true), (Mode::Halt, false)] {
+fn only_cancels_that_have_waited_for_a_halt_keep_trading_from_resuming() {
+    let cases = [(Mode::Normal, true, true), (Mode::Halt, true, false), (Mode::Halt, false, true)];
+    for (before, cancels_wait, resumes) in cases {
         let storage = Arc::new(MemoryStorage::new(7, Path::new("/memory")));
         let day = DaySpec::small(Path::new("/disk"));
         let day = Day::open(&DaySpec { storage, hot: "/memory/hot".into(), ..day }, START).unwrap();
@@ -219,6 +220,7 @@ fn only_work_that_has_waited_for_a_halt_keeps_trading_from_resuming() {
         b.timer = b.timer.with_backpressure(day.control().clone());
         b.status.set_phase(Phase::Open);
         b.status.set_continue_wanted(true);
+        b.status.set_cancels_wait(cancels_wait);
         b.status.set_mode(before);
         b.run(0, 20);
         b.status.set_mode(Mode::CancelOnly);
