@@ -89,8 +89,6 @@ pub struct Timer {
     /// it also applies those of other leaders and of earlier turns.
     modes_pushed: u64,
     continues_pushed: u64,
-    /// Cancels that waited for the end of a halt may be left. A new turn cannot know, and assumes so.
-    follows_halt: bool,
     /// Generation whose SessionDown was pushed, and when, by slot.
     downs: Vec<(u32, Nanos)>,
     counters: Arc<TimerCounters>,
@@ -123,7 +121,6 @@ impl Timer {
             reported: None,
             continue_after: None,
             modes_pushed: 0,
-            follows_halt: true,
             continues_pushed: 0,
             downs: vec![(0, Nanos(0)); board.sessions()],
             board,
@@ -175,7 +172,6 @@ impl Timer {
         }
         (self.phase_pushed, self.end_pushed) = (None, None);
         (self.late_opening, self.continue_after) = (None, None);
-        self.follows_halt = true;
         self.downs.fill((0, Nanos(0)));
         (self.next_tick, self.next_scan, self.unscanned) = (now, now, 0..0);
         (self.reachable_since, self.last_cycle) = (now, now);
@@ -336,13 +332,8 @@ impl Timer {
         let is_lagging = self.feed.as_ref().map_or(Some(false), |feed| feed.is_lagging());
         let due = backpressure::mode_after(mode, commands.max(events))
             .max(backpressure::mode_for_feed(mode, is_lagging));
-        // Cancels that waited for the end of a halt come before any trade. Other work may never end, such as the imbalances of a call.
-        self.follows_halt = match mode {
-            Mode::Halt => true,
-            Mode::CancelOnly => self.follows_halt && self.status.cancels_wait(),
-            Mode::Normal => false,
-        };
-        let cancels_first = due == Mode::Normal && self.follows_halt;
+        // Cancels that have waited come before any trade. Other work may never end, such as the imbalances of a call.
+        let cancels_first = due == Mode::Normal && self.status.cancels_wait();
         if due == mode || cancels_first || self.status.day_ended() {
             return 0;
         }

@@ -379,11 +379,14 @@ impl Naive {
         self.closing.contains(&slot)
     }
 
+    /// True while a mass cancel, or the cancel of an ended session's orders, is not complete.
+    pub fn cancels_wait(&self) -> bool {
+        !self.closing.is_empty() || !self.sweeps.is_empty()
+    }
+
     /// True when the engine has to issue Continue.
     pub fn continue_wanted(&self) -> bool {
-        let waits = !self.closing.is_empty()
-            || !self.sweeps.is_empty()
-            || (self.day == Day::Running && self.has_steps());
+        let waits = self.cancels_wait() || (self.day == Day::Running && self.has_steps());
         self.day == Day::Ending || self.is_booked || (waits && self.mode != Mode::Halt)
     }
 

@@ -210,8 +210,8 @@ fn a_mode_on_its_way_is_followed_by_none_before_it_is_applied() {
 }
 
 #[test]
-fn only_cancels_that_have_waited_for_a_halt_keep_trading_from_resuming() {
-    let cases = [(Mode::Normal, true, true), (Mode::Halt, true, false), (Mode::Halt, false, true)];
+fn only_cancels_that_wait_keep_trading_from_resuming() {
+    let cases = [(Mode::Normal, true, false), (Mode::Halt, true, false), (Mode::Halt, false, true)];
     for (before, cancels_wait, resumes) in cases {
         let storage = Arc::new(MemoryStorage::new(7, Path::new("/memory")));
         let day = DaySpec::small(Path::new("/disk"));

@@ -360,7 +360,7 @@ impl DayWatch {
             if let Some(naive) = naive.filter(|_| seq == 1) {
                 self.begin(naive.genesis());
             }
-            let wanted = naive.is_some_and(Naive::continue_wanted);
+            let wanted = naive.is_some_and(|it| it.continue_wanted() && it.cancels_wait());
             self.hours.judge_wanted(seq, command, wanted, faults);
             self.on_command(seq, kept.time, command, made, challenges, faults);
             self.hours.follow_calls(kept.time, command, naive.map_or(0, Naive::calls));
