@@ -40,7 +40,51 @@ struct Request {
     from: SocketAddrV4,
     first: u64,
     end: u64,
-    packets: u32,
+    /// The packets that count as its answer.
+    packets: Vec<Packet>,
+}
+
+/// Reports that were sent again.
+#[derive(Clone, Copy)]
+struct Packet {
+    at: Nanos,
+    to: SocketAddrV4,
+    first: u64,
+    end: u64,
+}
+
+impl Request {
+    fn may_have_caused(&self, packet: Packet, faults: &Faults) -> bool {
+        let covers = self.from == packet.to && self.first <= packet.first && packet.end <= self.end;
+        covers
+            && self.at <= packet.at
+            && (packet.at.since(self.at) <= ALIVE_NS || faults.excused(self.at, packet.at))
+    }
+}
+
+/// Counts `packet` for a request that may have caused it. False if there is none with room, however the earlier packets are counted.
+/// The requests that are `tried` are passed over.
+fn charge(requests: &mut [Request], packet: Packet, tried: &mut [bool], faults: &Faults) -> bool {
+    let has_room = |request: &Request| request.packets.len() < PACKETS_MAX as usize;
+    let is_free = |request: &Request| has_room(request) && request.may_have_caused(packet, faults);
+    if let Some(request) = requests.iter_mut().find(|request| is_free(request)) {
+        request.packets.push(packet);
+        return true;
+    }
+    // A packet does not name its request. So one that was counted for a full request may have answered another.
+    for at in 0..requests.len() {
+        if tried[at] || !requests[at].may_have_caused(packet, faults) {
+            continue;
+        }
+        tried[at] = true;
+        for place in 0..PACKETS_MAX as usize {
+            if charge(requests, requests[at].packets[place], tried, faults) {
+                requests[at].packets[place] = packet;
+                return true;
+            }
+        }
+    }
+    false
 }
 
 /// One session.
@@ -140,7 +184,7 @@ impl Replays {
             });
         }
         let end = head.sequence.saturating_add(head.count as u64);
-        self.requests.push(Request { at, from, first: head.sequence, end, packets: 0 });
+        self.requests.push(Request { at, from, first: head.sequence, end, packets: Vec::new() });
     }
 
     /// True when somebody may have been answered with these reports: they do not say how far live
@@ -182,24 +226,12 @@ impl Replays {
         who: u16,
         faults: &mut Faults,
     ) {
-        let end = head.sequence + head.count as u64;
-        let fits = |r: &&mut Request| {
-            let alive = at.since(r.at) <= ALIVE_NS || faults.excused(r.at, at);
-            let covers = r.from == to && r.first <= head.sequence && end <= r.end;
-            covers && r.packets < PACKETS_MAX && alive
-        };
-        // The request that begins nearest pays. An earlier, wider one may still wait for a resender that stands still.
-        match self
-            .requests
-            .iter_mut()
-            .filter(fits)
-            .min_by_key(|request| head.sequence - request.first)
-        {
-            Some(request) => request.packets += 1,
-            None => {
-                let what = format!("session {who}: {} from {} to {to}", head.count, head.sequence);
-                faults.at("more was replayed than was asked for", what, at);
-            }
+        let packet =
+            Packet { at, to, first: head.sequence, end: head.sequence + head.count as u64 };
+        let tried = &mut vec![false; self.requests.len()];
+        if !charge(&mut self.requests, packet, tried, faults) {
+            let what = format!("session {who}: {} from {} to {to}", head.count, head.sequence);
+            faults.at("more was replayed than was asked for", what, at);
         }
         self.level += at.since(self.at) as u128 * BYTES_PER_SECOND as u128;
         self.level = self.level.min(FULL);
@@ -299,6 +331,24 @@ mod tests {
             replays.until(Nanos(1), 2, 0, &mut faults);
             replays.sent(peer, &head(1), Nanos(2), 0, &mut faults);
             assert_eq!(faults.found.len(), faults_expected);
+        }
+    }
+
+    #[test]
+    fn overlapping_requests_allow_all_their_packets_in_any_order_and_no_more() {
+        let peer = SocketAddrV4::new(Ipv4Addr::new(10, 1, 0, 1), 7);
+        let head = |sequence, count| Head { session: [b' '; 10], sequence, count };
+        for (wide, narrow) in [(head(1, 200), head(101, 10)), (head(100, 100), head(1, 110))] {
+            let mut replays = Replays::new(512);
+            let mut faults = Faults { excuses: vec![(Nanos(0), Nanos(1))], ..Faults::default() };
+            replays.asked(peer, &wide, Nanos(0), None);
+            replays.asked(peer, &narrow, Nanos(0), None);
+            for first in [[101; 64], [150; 64]].concat() {
+                replays.sent(peer, &head(first, 10), Nanos(1), 0, &mut faults);
+            }
+            assert_eq!(faults.found.len(), 0);
+            replays.sent(peer, &head(101, 10), Nanos(1), 0, &mut faults);
+            assert_eq!(faults.found.len(), 1);
         }
     }
 
