@@ -50,11 +50,14 @@ impl World<'_, Cluster> {
     }
 
     /// Follows the advice of `cluster status` for a node that cannot finish a day, if indeed no other disk has that day.
+    /// A node that is stranded in the same day does not count.
     fn empty_stranded_node(&mut self) {
+        let stranded_in = |machine: &Machine| machine.report().map_or(0, |it| it.unavailable_day);
         let is_stranded = |&index: &usize| {
-            let day = self.machines[index].report().map_or(0, |report| report.unavailable_day);
+            let day = stranded_in(&self.machines[index]);
             let has_day = |machine: &Machine| {
-                machine.host.outside().exists(&machine.config.data.join(day_name(day)))
+                stranded_in(machine) != day
+                    && machine.host.outside().exists(&machine.config.data.join(day_name(day)))
             };
             let mut others = (0..self.machines.len()).filter(|&other| other != index);
             day != 0 && !others.any(|other| has_day(&self.machines[other]))
