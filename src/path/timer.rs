@@ -76,6 +76,8 @@ pub struct Timer {
     last_cycle: Nanos,
     /// Since when the exchange has been reachable: silence before it does not count.
     reachable_since: Nanos,
+    /// The last cycle that found the network unread, until a later scan has taken note of it.
+    unread: Option<Nanos>,
     phase_pushed: Option<(Phase, Nanos)>,
     /// Marks of the logs: how far the archiver is behind. `None` = nobody looks.
     marks: Option<Arc<Control>>,
@@ -115,6 +117,7 @@ impl Timer {
             unscanned: 0..0,
             last_cycle: Nanos(0),
             reachable_since: Nanos(0),
+            unread: None,
             phase_pushed: None,
             marks: None,
             feed: None,
@@ -356,10 +359,17 @@ impl Timer {
         Some(1)
     }
 
+    /// True if ingress has not read the network for long.
+    #[inline(always)]
+    fn is_unread(&self, now: Nanos) -> bool {
+        now.since(self.board.last_listened()) >= STALL_NS
+    }
+
     /// Goes on with the scan; the cycle before was `elapsed_ns` ago.
     #[inline(never)]
     fn end_silent_sessions(&mut self, now: Nanos, elapsed_ns: u64) -> usize {
-        if self.board.is_link_down() {
+        // The network may have been unread until now, because the timer's cycles can be far apart.
+        if self.unread.take_if(|seen| *seen < now).is_some() || self.board.is_link_down() {
             self.reachable_since = now;
         }
         let mut pushed = 0;
@@ -407,9 +417,10 @@ impl Agent for Timer {
             return 0;
         }
         let elapsed_ns = now.since(self.last_cycle);
-        if elapsed_ns >= STALL_NS || now.since(self.board.last_listened()) >= STALL_NS {
+        if elapsed_ns >= STALL_NS || self.is_unread(now) {
             // First cycle, or this process did not run: clients could not be heard meanwhile.
             self.counters.stalls.add((self.reachable_since != self.last_cycle) as u64);
+            self.unread = self.is_unread(now).then_some(now);
             self.reachable_since = now;
         }
         self.last_cycle = now;

@@ -309,6 +309,20 @@ fn silence_does_not_count_while_nobody_listens() {
 }
 
 #[test]
+fn a_stall_that_ends_between_two_slow_cycles_costs_no_session_its_dead_time() {
+    let mut b = bench(Schedule::OpenAtOnce, 64);
+    b.status.set_phase(Phase::Open);
+    let bound = Binding { bound: true, generation: 3, dead_time_ms: 1_000, ..Binding::NONE };
+    b.board.bind(SessionSlot(1), &bound);
+    b.run(0, 100);
+    for ms in (100..=700).step_by(150) {
+        b.timer.duty_cycle(START.plus(ms * MS));
+    }
+    assert_eq!(only(kind::SESSION_DOWN, &b.run(850, 1_850)), [0u64; 0]);
+    assert_eq!(only(kind::SESSION_DOWN, &b.run(1_850, 1_900)).len(), 1);
+}
+
+#[test]
 fn a_full_ring_is_tried_again() {
     let mut b = bench(Schedule::OpenAtOnce, 1);
     b.timer.duty_cycle(START);
