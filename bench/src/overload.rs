@@ -200,10 +200,11 @@ fn measure(args: &OverloadArgs, nodes: &Nodes, voters: u64) -> Result<Curve> {
         let carries =
             |rate| Ok(1.0 - firms.typically_refused(Offer::equal(rate), ns / 2)? >= CARRIED);
         let capacity = capacity(carries)?;
-        let equal = LOADS.iter().map(|load| firms.offer(Offer::equal(load * capacity), ns));
-        let equal = equal.collect::<Result<_>>()?;
+        firms.await_calm()?;
         let burst_every_ns = args.wait_max_ms * MS / 2;
         let bursts = firms.offer(Offer { burst_every_ns, ..Offer::equal(0.5 * capacity) }, ns)?;
+        let equal = LOADS.iter().map(|load| firms.offer(Offer::equal(load * capacity), ns));
+        let equal = equal.collect::<Result<_>>()?;
         firms.ignore_allowances(1)?;
         let greedy =
             Offer { first_firm: 2.0 * capacity, others: 0.5 * capacity, burst_every_ns: 0 };

@@ -282,6 +282,16 @@ impl Firms {
         Ok(())
     }
 
+    /// Offers nothing until the limit of an earlier overload has ended.
+    pub(super) fn await_calm(&mut self) -> Result<()> {
+        let is_limited = |it: &Session| it.broker.allowance().is_some_and(|told| told.is_limited);
+        while self.sessions.iter().any(is_limited) {
+            check_interrupt()?;
+            self.poll(&mut Outcome::new());
+        }
+        Ok(())
+    }
+
     /// Offers messages for `ns`, whatever the venue answers. Then waits for the last answers.
     pub(super) fn offer(&mut self, offer: Offer, ns: u64) -> Result<Outcome> {
         let (mut before, mut outcome, mut after) = (Outcome::new(), Outcome::new(), Outcome::new());

@@ -162,6 +162,13 @@ impl UdpPort {
         UdpPort { is_timed: true, ..self }
     }
 
+    /// Asks for a receive buffer of so many `bytes`. Without CAP_NET_ADMIN the kernel grants `net.core.rmem_max` at most. Only
+    /// datagrams that wait use memory.
+    pub fn with_receive_buffer(self, bytes: usize) -> UdpPort {
+        open::grow_receive_buffer(&self.socket, bytes);
+        self
+    }
+
     /// Receive buffer as the kernel accounts it, bytes: what it granted, doubled for its own
     /// overhead (socket(7)); 0 when it does not say.
     pub fn receive_buffer_bytes(&self) -> usize {

@@ -84,23 +84,28 @@ pub(super) fn local_address(socket: &Socket) -> Result<SocketAddrV4> {
 fn new_socket() -> Result<Socket> {
     let socket = Socket::new(Domain::IPV4, Type::DGRAM, Some(Protocol::UDP))?;
     socket.set_nonblocking(true)?;
-    grow_buffer(&socket, libc::SO_RCVBUFFORCE);
-    grow_buffer(&socket, libc::SO_SNDBUFFORCE);
-    // Without the privilege: what net.core.rmem_max and wmem_max allow. The kernel cuts the wish
-    // silently; a refusal leaves its default, and the owner can read what was granted.
-    if socket.recv_buffer_size()? < BUFFER_BYTES_WANTED {
-        let _ = socket.set_recv_buffer_size(BUFFER_BYTES_WANTED);
-    }
+    grow_receive_buffer(&socket, BUFFER_BYTES_WANTED);
+    force_buffer(&socket, libc::SO_SNDBUFFORCE, BUFFER_BYTES_WANTED);
     if socket.send_buffer_size()? < BUFFER_BYTES_WANTED {
         let _ = socket.set_send_buffer_size(BUFFER_BYTES_WANTED);
     }
     Ok(socket)
 }
 
+/// Without the privilege, the socket gets what net.core.rmem_max allows. The kernel cuts the wish silently, and the owner can read
+/// what was granted.
+pub(super) fn grow_receive_buffer(socket: &Socket, bytes: usize) {
+    force_buffer(socket, libc::SO_RCVBUFFORCE, bytes);
+    if socket.recv_buffer_size().is_ok_and(|granted| granted < bytes) {
+        let _ = socket.set_recv_buffer_size(bytes);
+    }
+}
+
 /// SO_RCVBUFFORCE or SO_SNDBUFFORCE (socket(7)): beyond the limits, with CAP_NET_ADMIN; without
 /// it a refusal that does no harm.
-fn grow_buffer(socket: &Socket, option: libc::c_int) {
-    set_option(socket.as_fd(), (libc::SOL_SOCKET, option), BUFFER_BYTES_WANTED as libc::c_int);
+fn force_buffer(socket: &Socket, option: libc::c_int, bytes: usize) {
+    let bytes = bytes.min(libc::c_int::MAX as usize) as libc::c_int;
+    set_option(socket.as_fd(), (libc::SOL_SOCKET, option), bytes);
 }
 
 /// Sets an option that the socket works without. A refusal is ignored.

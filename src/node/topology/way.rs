@@ -15,6 +15,10 @@ use rialto_net::xdp::{Attachment, LINK_AWAY, Nic, NicConfig, Path, PathWish, Xdp
 use rialto_net::{AnyPort, CapturedPort, LossyPort, Port, UdpPort, XdpPort};
 use std::net::{Ipv4Addr, SocketAddrV4};
 
+/// The gateway's receive buffer on a venue with `wait_max_ms`: about 150,000 datagrams of one order. It holds what arrives until the
+/// allowances take effect, because an overflow would lose cancels. Orders that wait there for too long are refused.
+const LIMITED_GATEWAY_BUFFER_BYTES: usize = 64 << 20;
+
 /// What a start has opened.
 pub(super) struct Way {
     /// That of the orders.
@@ -245,7 +249,10 @@ impl Opening<'_> {
                 cause,
             })
         };
-        let gateway = bind("gateway.listen", self.config.gateway.listen)?.timed();
+        let mut gateway = bind("gateway.listen", self.config.gateway.listen)?.timed();
+        if self.config.wait_max_ms.is_some() {
+            gateway = gateway.with_receive_buffer(LIMITED_GATEWAY_BUFFER_BYTES);
+        }
         let repair = bind("feed.repair", self.config.feed.repair)?;
         Ok([self.socket(gateway, "gateway", Some(11)), self.socket(repair, "repair", Some(12))])
     }

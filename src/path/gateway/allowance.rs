@@ -24,9 +24,10 @@ impl Times {
         Times { wait_max, target: (wait_max / 4).min(Limit::QueueTargetUs.get() as u64 * US) }
     }
 
-    /// How long a queue must stand before the venue limits anybody, ns.
+    /// How long a queue must stand before the venue limits anybody, ns. Until it ends, a burst looks like an overload. So this is
+    /// well above the quarter of `wait_max` that a burst may take to drain.
     pub(super) fn patience(&self) -> u64 {
-        (self.wait_max / 4).min(25 * self.target)
+        (self.wait_max / 8 * 3).min(40 * self.target)
     }
 
     /// How long the report of a refusal waits for others of its session, ns. K comes only once in a millisecond.

@@ -19,6 +19,8 @@ use rialto_base::types::Nanos;
 const SECOND: u64 = 1_000_000_000;
 /// The limit ends after so long without a queue. By then it has grown far beyond what anybody sends.
 pub(super) const CALM_NS: u64 = SECOND;
+/// It also ends if the venue has used less than this part of its capacity for that time. Its queues were bursts then.
+const BUSY_FROM: f64 = 2.0 / 3.0;
 /// The shortest round. A shorter one would see too few messages of each firm.
 const ROUND_NS_MIN: u64 = 10_000_000;
 /// A queue stands only if it is so many times as long as the last pause. At half the capacity, a disk that syncs all the time
@@ -72,8 +74,25 @@ struct Limiting {
     obeyed_from: Nanos,
     /// When a queue was seen last.
     queued: Nanos,
+    /// When the use of the capacity was judged last, and the count of applied messages then.
+    judged: (Nanos, u64),
     /// While the queue is above the aim: the wait behind ingress, ns, and the capacity when that wait last changed.
     doubt: Option<(u64, f64)>,
+}
+
+impl Limiting {
+    /// Judges a look without a queue: see [`CALM_NS`] and [`BUSY_FROM`].
+    fn is_over(&mut self, look: &Look) -> bool {
+        let (judged, applied) = self.judged;
+        if look.now.since(judged) > CALM_NS {
+            self.judged = (look.now, look.applied);
+            let carried = per_second(look.applied - applied, look.now.since(judged));
+            if carried < BUSY_FROM * self.capacity {
+                return true;
+            }
+        }
+        look.now.since(self.queued) > CALM_NS
+    }
 }
 
 /// The measure of one round.
@@ -94,6 +113,9 @@ pub(super) struct Control {
     second_ends: Nanos,
     /// The longest recent time in which a message waited and none was applied, ns. It shrinks as time passes.
     pause: u64,
+    /// A queue of so many ns keeps the engine busy while a commit waits for two syncs. It follows the pauses, but shrinks slowly and
+    /// stays a small part of `wait_max`.
+    reserve: u64,
     /// The last look that found messages applied.
     progressed: Nanos,
     /// Orders were late since the last step. They are cheap, so their number overstates the capacity.
@@ -109,6 +131,7 @@ impl Control {
             commits: [u64::MAX; 2],
             second_ends: Nanos(0),
             pause: 0,
+            reserve: 0,
             progressed: Nanos(0),
             had_late: false,
         }
@@ -134,6 +157,10 @@ impl Control {
 
     /// Takes one look. O(1).
     pub(super) fn take(&mut self, look: &Look) -> Option<Step> {
+        if !self.is_free() && look.behind == 0 && look.received.since(self.progressed) > CALM_NS {
+            // Nothing has come for long, so a wait that this message has is a new one.
+            return Some(self.release());
+        }
         // While nothing is applied, the wait says nothing about the load.
         self.note_progress(look, look.commit?);
         match self.state {
@@ -152,6 +179,10 @@ impl Control {
         // Without a message that waited, it was a quiet time.
         let pause = silence.min(look.wait);
         self.pause = self.pause.saturating_sub(silence / 2).max(pause);
+        self.reserve = self
+            .reserve
+            .saturating_sub(silence / 32)
+            .max((2 * pause).min(self.times.wait_max / 16));
         self.progressed = look.now;
         // A queue behind ingress is part of each commit, so old commits are kept while there is one.
         if self.state == State::Free && look.now >= self.second_ends {
@@ -214,6 +245,7 @@ impl Control {
             applied: first.applied,
             obeyed_from: look.now,
             queued: look.now,
+            judged: (look.now, look.applied),
             doubt: None,
         };
         Some(self.step(limiting, &round, look))
@@ -222,11 +254,11 @@ impl Control {
     fn limit(&mut self, mut limiting: Limiting, look: &Look) -> Option<Step> {
         if self.queue(look.wait) > self.times.target + PAUSES * self.pause {
             limiting.queued = look.now;
-            self.state = State::Limiting(limiting);
         }
-        if look.now.since(limiting.queued) > CALM_NS && self.queue(look.wait) < self.aim() {
+        if self.queue(look.wait) < self.aim() && limiting.is_over(look) {
             return Some(self.release());
         }
+        self.state = State::Limiting(limiting);
         if self.round.is_none() {
             return (look.received >= limiting.obeyed_from).then(|| self.begin_round(look));
         }
@@ -246,8 +278,8 @@ impl Control {
         let carried = per_second(look.applied - limiting.applied, period);
         // A whole burst can arrive at one moment.
         let span = look.received.since(round.first.received).max(period / 64);
-        let queue =
-            self.queue(round.lowest_wait).saturating_sub(self.pause.min(round.lowest_behind));
+        let wanted = self.pause.max(self.reserve).min(round.lowest_behind);
+        let queue = self.queue(round.lowest_wait).saturating_sub(wanted);
         let had_late = std::mem::take(&mut self.had_late);
 
         let has_queue = queue > self.aim() / 4;

@@ -44,13 +44,14 @@ const PLAIN: Shape = Shape {
     pause_ns: 0,
 };
 
-const SHAPES: [Shape; 6] = [
+const SHAPES: [Shape; 7] = [
     PLAIN,
     Shape { is_slow_at_ingress: false, ..PLAIN },
     Shape { capacity: 8_000.0, commit: Commit::After(MS), ..PLAIN },
     Shape { pause_ns: 8 * MS, ..PLAIN },
     Shape { wait_max_ms: 1_000, is_slow_at_ingress: false, commit: Commit::Sync(30 * MS), ..PLAIN },
     Shape { wait_max_ms: 1_000, commit: Commit::After(80 * MS), ..PLAIN },
+    Shape { wait_max_ms: 1_000, ..PLAIN },
 ];
 
 struct Client {
@@ -298,7 +299,7 @@ impl Order {
 
 /// The time that a shape needs to find its limit, and a time to measure it.
 fn settle_ms(shape: &Shape) -> u64 {
-    if shape.wait_max_ms == 20 { 600 } else { 6_000 }
+    if shape.wait_max_ms == 20 { 600 } else { 9_000 }
 }
 const MEASURE_MS: u64 = 1_500;
 
@@ -335,7 +336,8 @@ fn at_half_the_capacity_neither_a_burst_nor_a_pause_nor_a_sync_limits_anybody() 
         for burst_ns in [STEP_NS, shape.wait_max_ms * MS / 2] {
             let mut model = Model::new(*shape);
             model.burst_ns = burst_ns;
-            model.offer(|_| 0.5 / FIRMS as f64);
+            // No real venue has the same speed in each burst.
+            model.offer(|_| 0.6 / FIRMS as f64);
             let tally = model.run(4_000);
             assert!(!tally.was_limited, "shape {index}, bursts of {burst_ns} ns");
         }
@@ -408,6 +410,36 @@ fn the_allowance_follows_the_capacity_and_ends_with_the_overload() {
     assert!(model.run(1_100).was_limited);
     assert!(!model.run(100).was_limited);
     assert!(model.board.shares().firms(Nanos(model.now)).all(|firm| firm.share.is_none()));
+}
+
+#[test]
+fn the_limit_ends_at_half_the_capacity_also_if_that_comes_in_bursts() {
+    for (index, shape) in SHAPES.iter().enumerate() {
+        let mut model = Model::new(*shape);
+        model.offer(|_| 4.0 / FIRMS as f64);
+        assert!(model.run(settle_ms(shape)).was_limited);
+        model.burst_ns = shape.wait_max_ms * MS / 2;
+        model.offer(|_| 0.5 / FIRMS as f64);
+        model.run(2_500);
+        assert!(!model.run(2_000).was_limited, "shape {index}");
+    }
+}
+
+#[test]
+fn a_burst_after_a_silence_does_not_meet_the_limit_of_an_earlier_overload() {
+    let mut model = Model::new(Shape { wait_max_ms: 1_000, ..PLAIN });
+    model.offer(|_| 4.0 / FIRMS as f64);
+    assert!(model.run(2_000).was_limited);
+    model.offer(|_| 0.0);
+    model.run(3_000);
+    model.clients.iter_mut().for_each(|client| client.hears_at = Some(0));
+    model.run(10);
+    model.paused_until = model.now + 50 * MS;
+    model.offer(|_| 4.0 / FIRMS as f64);
+    let burst = model.run(60);
+    model.offer(|_| 0.0);
+    assert_eq!([burst.refused, model.run(100).refused], [[0; FIRMS]; 2]);
+    assert!(!model.overload.control.is_limiting());
 }
 
 #[test]
