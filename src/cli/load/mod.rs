@@ -321,12 +321,19 @@ fn missed(figures: &Figures, unsent: u64, due: u64) -> Option<(Limit, String)> {
     }
     if refused > due / 100 {
         let refused = counted(refused, "message");
+        let lost = match tally.not_applied {
+            0 => String::new(),
+            count => format!(
+                ". {} of them were not applied, which also happens to those under way at a day's end",
+                grouped(count)
+            ),
+        };
         let cause = match figures.reject_reason.is_some_and(|why| why.0 == RejectCode::OVERLOADED.0)
         {
             true => "it was overloaded: gateway.wait_max_ms",
             false => "raise `rate` and `burst` of the sessions",
         };
-        reasons.push(format!("the venue refused {refused} ({cause})"));
+        reasons.push(format!("the venue refused {refused} ({cause}){lost}"));
     }
     if tally.skipped > due / 100 {
         let skipped = counted(tally.skipped, "message");
