@@ -10,6 +10,7 @@ import struct
 import time
 from concurrent.futures import ThreadPoolExecutor
 
+import pytest
 from harness import REPOSITORY, Api, Venue, Witnesses, config, gateways, until
 from harness.gateways import Fix, Soup, order
 from harness.process import is_stopped
@@ -141,6 +142,51 @@ def test_the_gateways_pace_a_burst_far_above_the_sessions_rate_and_lose_no_cance
         soup.settle()
         assert [fix.answers[str(number)][150] for number in range(500)] == 500 * ["0"]
         assert soup.kinds() == "S" + 500 * "A" + 500 * "C" + "Q"
+        assert counted(node, "floods") == 0, "no datagram was dropped and repeated"
+
+
+@pytest.mark.parametrize("cancel", ["one", "all", "none"])
+def test_orders_that_wait_for_the_rate_over_http_let_cancels_pass_and_end_when_they_are_old(cancel):
+    settings = gateways.settings()
+    settings["gateway"]["wait_max_ms"] = 1_000 if cancel == "none" else 20_000
+    for session in settings["session"]:
+        session |= {"rate": 10, "burst": 5}
+    logins = settings["serve"]
+    config.trading(settings, {"k": "B001"})
+    settings["serve"] |= logins | {"firm": [{"user": "BRVO01"}]}
+    with Venue(settings) as venue, ThreadPoolExecutor(40) as pool:
+        (node,) = venue.nodes
+        node.start()
+        node.services.start()
+
+        def client():
+            return Api(node.services.url("trading"), "k")
+
+        def enter(name):
+            """Its last answer. A request whose outcome is not known yet is repeated."""
+            body = {"symbol": "ALPH", "side": "buy", "shares": 1, "price": "1.00", "client_order_id": name}
+            while "outcome_unknown" in json.dumps(answer := client().ask("POST", "/v1/orders", body)):
+                pass
+            return answer
+
+        body = {"symbol": "ALPH", "side": "buy", "shares": 1, "price": "1.00", "client_order_id": "resting"}
+        status, resting = client().insist("POST", "/v1/orders", body)
+        assert status == 201
+        waiting = [pool.submit(enter, f"waits{number}") for number in range(40)]
+        until("the burst is spent", lambda: sum(answer.done() for answer in waiting) >= 8)
+        if cancel == "one":
+            assert client().insist("DELETE", f"/v1/orders/{resting['id']}")[0] == 200
+            assert sum(not answer.done() for answer in waiting) >= 10, "it has not waited for them"
+        elif cancel == "all":
+            assert client().insist("DELETE", "/v1/orders")[0] == 200
+
+        answers = [answer.result() for answer in waiting]
+        unplaced = sum("not_placed" in json.dumps(answer) for answer in answers)
+        assert unplaced == 0 if cancel == "one" else unplaced >= 10
+        placed = sum(status in (200, 201) for status, _ in answers)
+        known = [client().insist("GET", f"/v1/orders/client:waits{number}") for number in range(40)]
+        assert sum(status == 404 for status, _ in known) == unplaced
+        assert sum(status == 200 and order["status"] != "rejected" for status, order in known) == placed
 
 
 def test_a_pause_under_load_leaves_no_order_open_and_no_message_unanswered():

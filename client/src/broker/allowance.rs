@@ -32,6 +32,11 @@ impl Allowance {
     pub fn hold_max_ns(&self) -> u64 {
         u64::from(self.wait_max_ms) * MS / 4
     }
+
+    /// An order that is older must not be executed, ns. The rest of `wait_max_ms` is for the venue's own queue.
+    pub fn age_max_ns(&self) -> u64 {
+        u64::from(self.wait_max_ms) * MS * 3 / 4
+    }
 }
 
 /// True for the letters of the messages that the venue takes also beyond a session's rate: cancel, mass cancel, and the end of
@@ -118,10 +123,20 @@ impl Pacer {
         self.orders.level().min(self.session.level()).saturating_sub(unsent)
     }
 
-    /// Messages that may leave at once, for a sender that does not ask [`Pacer::lets_go`]. It keeps a margin too.
-    pub fn free_at_once(&self) -> u64 {
+    /// Orders that may leave at once, for a sender that does not ask [`Pacer::lets_go`]. It keeps a margin too.
+    pub fn orders_at_once(&self) -> u64 {
+        self.session.level().saturating_sub(self.margin())
+    }
+
+    /// The same for messages of any kind.
+    pub fn messages_at_once(&self) -> u64 {
+        self.messages.level().saturating_sub(2 * self.margin())
+    }
+
+    /// [`MARGIN_NS`] in tokens of the session's rate.
+    fn margin(&self) -> u64 {
         let margin = (u64::from(self.told.session_rate) * MARGIN_NS).div_ceil(1_000 * MS);
-        self.session.level().saturating_sub(margin.min(u64::from(self.told.session_burst) / 2))
+        margin.min(u64::from(self.told.session_burst) / 2)
     }
 
     /// True if a message with this letter may leave now for the first time. An order that was taken under a higher allowance does
@@ -139,8 +154,8 @@ impl Pacer {
         self.messages.take(1);
     }
 
-    /// An order that is older must not be executed, ns. The rest of `wait_max_ms` is for the venue's own queue.
+    /// [`Allowance::age_max_ns`] of the last W.
     pub fn age_max_ns(&self) -> u64 {
-        u64::from(self.told.wait_max_ms) * MS * 3 / 4
+        self.allowance().age_max_ns()
     }
 }

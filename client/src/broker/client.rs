@@ -343,6 +343,13 @@ impl<P: Port> Broker<P> {
         self.core.window.free()
     }
 
+    /// Messages of any kind that may leave at once, for a program that has called [`Broker::ignore_allowance`]. The venue would drop
+    /// further ones. `None` without an allowance. O(1).
+    pub fn free_at_once(&self) -> Option<usize> {
+        let free = self.core.pacer.as_ref()?.messages_at_once();
+        Some(usize::try_from(free).unwrap_or(usize::MAX))
+    }
+
     /// What the venue lets this session send. `None`: it does not tell, because it has no `gateway.wait_max_ms` or is older than 0.6.
     pub fn allowance(&self) -> Option<Allowance> {
         self.core.pacer.as_ref().map(Pacer::allowance)

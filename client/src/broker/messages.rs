@@ -18,7 +18,7 @@ impl Core {
         let unsent = self.window.next() - self.window.cursor();
         let mut allowed = pacer.free(unsent);
         if self.ignores_allowance {
-            allowed = allowed.min(pacer.free_at_once().saturating_sub(unsent));
+            allowed = allowed.min(pacer.orders_at_once().saturating_sub(unsent));
         }
         self.window.free_for_orders().min(usize::try_from(allowed).unwrap_or(usize::MAX))
     }

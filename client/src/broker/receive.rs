@@ -112,7 +112,12 @@ impl Core {
         match &mut self.pacer {
             Some(pacer) if is_higher(pacer.epoch(), told.epoch) => {}
             Some(pacer) => pacer.tell(told, now),
-            None => self.pacer = Some(Pacer::new(told, now)),
+            None => {
+                // What has left between A and W has used tokens of the venue too.
+                let pacer = self.pacer.insert(Pacer::new(told, now));
+                let sent = self.window.settled()..self.window.cursor();
+                sent.filter_map(|sent| self.window.slot(sent)).for_each(|it| pacer.spend(it.kind));
+            }
         }
     }
 

@@ -104,7 +104,7 @@ impl<'a> Io<'a> {
 
     /// Gives the window the OUCH `message` that the input begins with. It is answered when `applied` reaches the result.
     ///
-    /// `None`: it must wait, for room or for the allowance. An order does not wait for the allowance for long, nor while the input
+    /// `None`: it must wait, for room, the rate or the allowance. An order does not wait for the allowance for long, nor while the input
     /// `has_cancel`, because the cancel would wait behind it. The exchange then rejects it, unless it has room after all.
     pub fn forward(
         &mut self,
@@ -113,6 +113,7 @@ impl<'a> Io<'a> {
     ) -> Option<u64> {
         let waited_ns = self.arrivals.waited_ns(self.input.len(), self.now);
         let waits = !self.window.has_room()
+            || self.window.is_at_rate()
             || self.window.holds(message, waited_ns) && !has_cancel(self.input);
         (!waits).then(|| self.window.push(message, waited_ns))
     }

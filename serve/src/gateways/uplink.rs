@@ -22,6 +22,8 @@ const ANSWER_NS: u64 = 10 * SECOND;
 /// The socket is read after so long, or after so many datagrams. Reading each at once would only delay the clients.
 const POLL_NS: u64 = 20 * MS;
 const WAKES_MAX: u32 = 32;
+/// How long after the login the first allowance is expected. It follows in a datagram of its own.
+const ALLOWANCE_NS: u64 = 200 * MS;
 /// How long it may lack the end of a session.
 const CAUSE_NS: u64 = 2 * SECOND;
 const NOT_AUTHORISED: &str = "the exchange refuses the gateway. Its operator has to check that the session has `services = true` \
@@ -39,6 +41,8 @@ pub struct Window {
     waited: Vec<u64>,
     /// Messages that the allowance has room for, and how long an order may wait for more, ns. `None`: the venue tells none.
     pub allowance: Option<(usize, u64)>,
+    /// Messages that the venue would not drop for the session's rate. `None`: it does not tell.
+    free_at_once: Option<usize>,
     /// Client sequence of the last message that was sent, and of the last that the log has.
     sent: u64,
     pub applied: u64,
@@ -74,6 +78,12 @@ impl Window {
         let used: usize = self.queued.iter().map(|message| LENGTH_BYTES + message.len()).sum();
         let needed = HEADER_BYTES + used + LENGTH_BYTES + FORWARD_BYTES_MAX;
         self.applied >= self.sent && needed <= PAYLOAD_BYTES_MAX
+    }
+
+    /// True if any further message must wait for the rate. A repeat would bring it too, but the venue would then take its token later
+    /// than the library has, and refuse the next order.
+    pub fn is_at_rate(&self) -> bool {
+        self.free_at_once.is_some_and(|free| self.queued.len() >= free)
     }
 
     /// True if `message` is beyond the allowance, is no cancel, and may wait longer than it has.
@@ -112,6 +122,7 @@ pub struct Uplink {
     /// Of our login, as the exchange has answered it, and of the last login in the log.
     generation: Option<u32>,
     logged: u32,
+    logged_in_at: Nanos,
     sent_at: Nanos,
     polled_at: Nanos,
     /// How often the kernel has told of datagrams since then.
@@ -152,6 +163,7 @@ impl Uplink {
             clock: SystemClock::new(),
             generation: None,
             logged: 0,
+            logged_in_at: Nanos(0),
             sent_at: Nanos(0),
             polled_at: Nanos(0),
             wakes: 1,
@@ -229,6 +241,7 @@ impl Uplink {
             self.broker.note_time(self.clock.now());
             (self.broker.free(), allowance.hold_max_ns())
         });
+        self.window.free_at_once = self.broker.free_at_once();
     }
 
     /// Sends the queued messages, in one datagram.
@@ -251,6 +264,7 @@ impl Uplink {
         let is_overdue = self.broker.unsettled() > 0 && now.since(self.sent_at) >= 2 * MS;
         let is_urgent = self.broker.state() != State::Bound
             || is_overdue
+            || now.since(self.logged_in_at) < ALLOWANCE_NS && self.broker.allowance().is_none()
             || self.broker.free_for_cancels() < WINDOW / 2;
         let (pause, wakes) = if is_urgent { (MS, 1) } else { (POLL_NS, WAKES_MAX) };
         if now.since(self.polled_at) < pause && self.wakes < wakes {
@@ -272,6 +286,7 @@ impl Uplink {
                 if login.name == self.name && self.generation.is_none() =>
             {
                 self.generation = Some(login.generation);
+                self.logged_in_at = now;
                 (self.window.sent, self.window.next_urn) = (login.applied, login.next_urn);
             }
             BrokerEvent::LoggedIn(_) => {

@@ -98,8 +98,10 @@ pub struct Session<P> {
     timers: timers::Timers,
     /// Accounts of the firm that are watched.
     accounts: Vec<AccountName>,
-    /// Orders and replaces that wait for the allowance, the oldest first.
+    /// Orders and replaces that wait for the rate or the allowance, the oldest first.
     held: VecDeque<Request>,
+    /// A mass cancel or a switch that waits for the rate. No later request may pass it.
+    barrier: Option<Ask>,
     /// By client sequence.
     sent: BTreeMap<u64, Sent>,
     /// What the broker lost sight of: known once the desk is open again, or the day's records are complete.
@@ -155,6 +157,7 @@ impl<P: Port> Session<P> {
             timers: timers::Timers::default(),
             accounts,
             held: VecDeque::new(),
+            barrier: None,
             sent: BTreeMap::new(),
             unknown: Vec::new(),
             new_day: false,
@@ -178,13 +181,13 @@ impl<P: Port> Session<P> {
     pub fn run(mut self, stop: &AtomicBool) {
         let mut idle = false;
         while !stop.load(Ordering::Acquire) && !self.desk.state().is_retired {
-            if self.may_take() {
+            if self.may_receive() {
                 match self.asks.recv_timeout(if idle { self.pause() } else { Duration::ZERO }) {
                     Ok(request) => self.offer(request),
                     Err(RecvTimeoutError::Timeout) => {}
                     Err(RecvTimeoutError::Disconnected) => break,
                 }
-                while self.may_take()
+                while self.may_receive()
                     && let Ok(request) = self.asks.try_recv()
                 {
                     self.offer(request);

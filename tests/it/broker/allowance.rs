@@ -57,6 +57,16 @@ fn an_order_beyond_the_allowance_is_refused_at_the_call_and_a_cancel_is_not() {
 }
 
 #[test]
+fn what_has_left_before_the_first_allowance_counts_against_it() {
+    let mut bench = Bench::bound(config());
+    bench.fake.send_allowance(FREE, bench.now);
+    (0..30).for_each(|_| _ = bench.broker.enter(&order()).unwrap());
+    bench.broker.flush(bench.now);
+    bench.broker.poll(bench.now, |_| {});
+    assert_eq!(fill(&mut bench), 70);
+}
+
+#[test]
 fn a_whole_burst_is_taken_and_its_end_leaves_a_little_later() {
     let mut bench = told(config(), FREE);
     assert_eq!(fill(&mut bench), 100);

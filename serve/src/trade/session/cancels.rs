@@ -43,6 +43,11 @@ impl Sweep {
     fn is_mass(&self) -> bool {
         !matches!(self.done, Done::One(_))
     }
+
+    /// The cancel of a single order, which waits for the rate.
+    pub(super) fn is_unsent_single(&self) -> bool {
+        !self.is_mass() && !self.left.is_empty()
+    }
 }
 
 impl<P: Port> Session<P> {
