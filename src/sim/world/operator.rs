@@ -94,13 +94,17 @@ impl Machine<'_> {
     }
 
     /// A day that is over is closed when everybody had time to tell so. Nobody has while any thread stands
-    /// still, the preparer too: the events that say the end may wait in memory for a segment.
+    /// still, the preparer too: the events that say the end may wait in memory for a segment. Nor has anybody
+    /// while the link is behind.
     fn check_closing(&mut self) {
         // A node also needs a leader for that.
         let Some(exchange) = self.exchange.as_ref().filter(|_| self.node.is_none()) else { return };
         if exchange.status().day_over().is_none() {
             self.over_looks = 0;
-        } else if !exchange.is_frozen_anywhere(self.now) && !self.host.is_troubled() {
+        } else if !exchange.is_frozen_anywhere(self.now)
+            && !self.host.is_troubled()
+            && self.network.uplink_wait_ns(self.config.feed.interface) < OPERATOR
+        {
             self.over_looks += 1;
         }
         let served_ns = self.over_looks * OPERATOR;
