@@ -229,7 +229,13 @@ impl Nic {
         Ok((nic, cards.remove(0)))
     }
 
-    /// The same with so many queues, and a card for each.
+    /// A NIC in memory can also send to the host `ip`, which has this Ethernet address.
+    #[doc(hidden)]
+    pub fn know(&self, ip: Ipv4Addr, mac: MacAddress) {
+        self.shared.table.know(ip, mac);
+    }
+
+    /// [`Nic::in_memory`] with so many queues, and a card for each.
     pub(super) fn in_memory_with(
         queues: u32,
         own: MacAddress,
@@ -350,7 +356,23 @@ impl Nic {
     /// while the first port is flooded or does not read. `is_woken`: its frames wake its thread, for two system calls.
     /// A thread that never sleeps, or that has the first port, does not need that.
     pub fn adopt(&mut self, socket: UdpPort, is_woken: bool) -> Result<XdpPort, XdpError> {
-        let mut port = self.port(socket.local(), socket, true, (self.vlan, 64))?;
+        self.adopt_at(socket.local(), socket, is_woken)
+    }
+
+    /// As [`Nic::adopt`], for an address that has no socket yet. A NIC in memory has no address that a socket could have.
+    #[doc(hidden)]
+    pub fn bind_as_adopted(&mut self, address: SocketAddrV4) -> Result<XdpPort, XdpError> {
+        let socket = self.socket(*address.ip(), || UdpPort::bind(address))?;
+        self.adopt_at(address, socket, false)
+    }
+
+    fn adopt_at(
+        &mut self,
+        address: SocketAddrV4,
+        socket: UdpPort,
+        is_woken: bool,
+    ) -> Result<XdpPort, XdpError> {
+        let mut port = self.port(address, socket, true, (self.vlan, 64))?;
         port.urgency(0);
         port.has_older_datagrams = true;
         self.shared.plan().protect_last(is_woken);

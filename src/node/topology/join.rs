@@ -17,6 +17,7 @@ use rialto_base::planted::{self, Bug};
 use rialto_base::types::{Nanos, Seq};
 use rialto_control::config::Config;
 use rialto_exchange::genesis::StoredGenesis;
+use rialto_net::AnyPort;
 use rialto_store::{Storage, StoreError, day_names, newest_days};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -211,6 +212,12 @@ impl Joining {
         };
         self.member.begin_day(head, &payloads, time);
         Ok(Joined::NotYet(1))
+    }
+
+    /// The port `raft`, for a benchmark that replaces it by one of its own card.
+    #[doc(hidden)]
+    pub fn raft_port(&mut self) -> &mut AnyPort {
+        self.member.port()
     }
 
     /// Assembles the open day, after a step has returned [`Joined::Ready`]. Its front is silent until the node leads.

@@ -12,7 +12,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use rialto_base::agent::{Agent, Runner};
 use rialto_base::types::Nanos;
 
-use super::rig::{Load, Rig, Stage};
+use super::node::{Shape, Stage};
+use super::rig::{Load, Measured, Rig};
 use super::{BATCH, IDLE, SINGLE};
 use crate::measure::Engine;
 use crate::real::Rules;
@@ -105,8 +106,8 @@ pub fn passes() -> Result<(), String> {
     let plan = Plan::of(generate(&Recipe { timed: COMMANDS, ..Preset::Venue.recipe() }));
     let (plan, _) = with_rules(&plan)?;
     scope("core/venue", Venue::<true>::fresh(&plan), &plan)?;
-    let mut agents = Vec::new();
-    let mut rig = Rig::new(Rules::Plain, SEGMENT_BYTES, |stage| {
+    let (plain, mut agents) = (Shape::plain(SEGMENT_BYTES), Vec::new());
+    let mut rig = Rig::new(plain, |stage| {
         agents.push(stage.name());
         stage
     })?;
@@ -114,15 +115,24 @@ pub fn passes() -> Result<(), String> {
     loads(&mut rig, WHOLE, &[("single", SINGLE), ("batch", BATCH), ("idle", IDLE)], &mut whole)?;
     drop(rig);
     // Its Genesis fills half of a usual segment.
-    let mut rig = Rig::new(Rules::Venue, 2 * SEGMENT_BYTES, |stage| stage)?;
+    let mut rig =
+        Rig::new(Shape { rules: Rules::Venue, ..Shape::plain(2 * SEGMENT_BYTES) }, |stage| stage)?;
     loads(&mut rig, WHOLE, &[("venue-single", SINGLE), ("venue-batch", BATCH)], &mut whole)?;
     drop(rig);
-    let mut rig = Rig::limited(Some(20), Rules::Plain, SEGMENT_BYTES, |stage| stage)?;
+    let mut rig = Rig::new(Shape { wait_max_ms: Some(20), ..plain }, |stage| stage)?;
     loads(&mut rig, WHOLE, &[("limited-single", SINGLE)], &mut whole)?;
     drop(rig);
+    for (measured, names) in [
+        (Measured::Front, ["leader-single", "leader-batch"]),
+        (Measured::Follower, ["follower-single", "follower-batch"]),
+    ] {
+        let mut rig = Rig::new(Shape { is_cluster: true, ..plain }, |stage| stage)?;
+        let both = [(names[0], SINGLE), (names[1], BATCH)];
+        loads_of(&mut rig, ("cluster", measured), &both, &mut whole)?;
+    }
     for name in agents {
         let is_on = Arc::new(AtomicBool::new(false));
-        let mut rig = Rig::new(Rules::Plain, SEGMENT_BYTES, |agent| match agent.name() == name {
+        let mut rig = Rig::new(plain, |agent| match agent.name() == name {
             true => Box::new(Counted { agent, is_on: is_on.clone() }),
             false => agent,
         })?;
@@ -139,9 +149,19 @@ fn loads(
     loads: &[(&str, Load)],
     step: &mut dyn FnMut(&mut Runner, Nanos) -> usize,
 ) -> Result<(), String> {
+    loads_of(rig, (name, Measured::Front), loads, step)
+}
+
+/// The same for any node.
+fn loads_of(
+    rig: &mut Rig,
+    (name, measured): (&str, Measured),
+    loads: &[(&str, Load)],
+    step: &mut dyn FnMut(&mut Runner, Nanos) -> usize,
+) -> Result<(), String> {
     instrument(true);
     for (load_name, load) in loads {
-        rig.run(*load, ORDERS / load.units(), &mut *step)?;
+        rig.run(*load, ORDERS / load.units(), measured, &mut *step)?;
         rialto_pass_ends(&format!("{name}/{load_name}"), ORDERS);
     }
     instrument(false);
@@ -225,12 +245,20 @@ mod tests {
 
     #[test]
     fn every_load_is_served_and_a_venue_that_does_not_work_is_noticed() {
-        for rules in [Rules::Plain, Rules::Venue] {
-            let mut rig = Rig::new(rules, SEGMENT_BYTES, |stage| stage).unwrap();
+        let plain = Shape::plain(SEGMENT_BYTES);
+        for shape in
+            [plain, Shape { rules: Rules::Venue, ..plain }, Shape { is_cluster: true, ..plain }]
+        {
+            let mut rig = Rig::new(shape, |stage| stage).unwrap();
             for load in [SINGLE, BATCH, IDLE] {
-                rig.run(load, 20, Runner::step).unwrap();
+                rig.run(load, 20, Measured::Front, Runner::step).unwrap();
             }
-            assert!(rig.run(SINGLE, 1, |_, _| 0).unwrap_err().contains("has not served"));
+            if shape.is_cluster {
+                let stuck = rig.run(SINGLE, 3, Measured::Follower, |_, _| 0);
+                assert!(stuck.unwrap_err().contains("a follower has not applied"));
+            }
+            let stuck = rig.run(SINGLE, 1, Measured::Front, |_, _| 0);
+            assert!(stuck.unwrap_err().contains("has not served"));
         }
     }
 }

@@ -5,18 +5,20 @@
 
 mod budget;
 mod count;
+mod node;
 mod rig;
+mod voters;
 
 use std::path::PathBuf;
 
 use clap::Args;
 use rialto_base::clock::{Clock, SystemClock};
 
-use crate::real::Rules;
 use crate::runner::Format::Whole;
 use crate::runner::Quantile::{self, P50, P99, P999};
 use crate::runner::{Record, histogram, table};
-use rig::{Load, Rig};
+use node::Shape;
+use rig::{Load, Measured, Rig};
 
 /// One order in each cycle, 43,000 a second.
 const SINGLE: Load = Load { datagrams: 1, packed: 1, cycle_ns: 23_256 };
@@ -46,6 +48,10 @@ pub struct PathArgs {
     #[arg(long, default_value_t = 500_000, value_name = "N", conflicts_with = "instructions",
           value_parser = clap::value_parser!(u32).range(1_000..))]
     orders: u32,
+    /// 1: times one machine. 3: times the leader and a follower of three voters
+    #[arg(long, default_value = "1", value_name = "N", conflicts_with = "instructions",
+          value_parser = ["1", "3"])]
+    voters: String,
     /// The process that valgrind runs
     #[arg(long, hide = true)]
     counted: bool,
@@ -64,7 +70,7 @@ pub fn run(args: &PathArgs) -> Result<(), String> {
         return count::passes();
     }
     if !args.instructions {
-        return time(args.orders as usize);
+        return time(args.orders as usize, args.voters == "3");
     }
     if cfg!(debug_assertions) {
         return Err("the budget is that of a release build: add --release".into());
@@ -76,27 +82,41 @@ pub fn run(args: &PathArgs) -> Result<(), String> {
     }
 }
 
-/// Prints quantiles of the duty cycles' times, divided by the orders in each.
-fn time(orders: usize) -> Result<(), String> {
+/// Prints quantiles of the time that a node's duty cycles take for a load, divided by the orders in it.
+fn time(orders: usize, is_cluster: bool) -> Result<(), String> {
+    const FRONT: Measured = Measured::Front;
+    let rows: &[_] = match is_cluster {
+        false => &[
+            ("one order in a cycle", SINGLE, FRONT),
+            ("each of 125 orders in a cycle", BATCH, FRONT),
+            ("an idle cycle", IDLE, FRONT),
+        ],
+        true => &[
+            ("leader: one order alone", SINGLE, FRONT),
+            ("leader: each of 125 orders", BATCH, FRONT),
+            ("follower: one order alone", SINGLE, Measured::Follower),
+            ("follower: each of 125 orders", BATCH, Measured::Follower),
+        ],
+    };
     let _ = crate::host::pin(None);
     let clock = SystemClock::new();
-    let mut rig = Rig::new(Rules::Plain, SEGMENT_BYTES, |stage| stage)?;
+    let mut rig = Rig::new(Shape { is_cluster, ..Shape::plain(SEGMENT_BYTES) }, |stage| stage)?;
     let mut records = Vec::new();
-    for (name, load) in [
-        ("one order in a cycle", SINGLE),
-        ("each of 125 orders in a cycle", BATCH),
-        ("an idle cycle", IDLE),
-    ] {
-        let mut took = histogram();
-        rig.run(load, orders / load.units(), |runner, now| {
+    for &(name, load, measured) in rows {
+        // The cycles for one load have the same `now`.
+        let (mut took, mut sum) = (histogram(), (None, 0));
+        rig.run(load, orders / load.units(), measured, |runner, now| {
+            if sum.0.replace(now).is_some_and(|before| before != now) {
+                took.saturating_record(std::mem::take(&mut sum.1).max(1));
+            }
             let begun = clock.now();
             let work = runner.step(now);
-            took.saturating_record(clock.now().since(begun).max(1));
+            sum.1 += clock.now().since(begun);
             work
         })?;
         let each = |quantile: Quantile| quantile.of(&took) / load.units() as u64;
         records.push(Record::new(name).quantiles(&[P50, P99, P999], Whole, each));
     }
-    print!("{}", table("ns, with one reading of the clock", &records));
+    print!("{}", table("ns, with one reading of the clock for each cycle", &records));
     Ok(())
 }

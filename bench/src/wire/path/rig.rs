@@ -1,51 +1,42 @@
-//! A venue's order path on this thread, behind a card in memory, and the client on the card's other side.
+//! A venue's order path on this thread, behind cards in memory, and the client on their other side.
 //!
 //! The agents, their runner, the ports and the logs are those of `rialto run` over AF_XDP. Time is made up, so the same
 //! orders always cause the same work. Must not know what is measured.
 
-use std::net::{Ipv4Addr, SocketAddrV4};
+use std::net::SocketAddrV4;
 use std::os::fd::RawFd;
-use std::sync::Arc;
 
 use af_xdp::packet::{Address, Parser, Template, UdpChecksum};
-use af_xdp::{MacAddress, MemoryCard};
-use rialto_base::agent::{Agent, Runner, RunnerOptions};
+use rialto_base::agent::Runner;
 use rialto_base::clock::{Clock, ManualClock, SystemClock};
 use rialto_base::types::Nanos;
 use rialto_base::wire::mold::{self, Packet, PacketBuilder};
-use rialto_control::config::{AgentName, Config};
-use rialto_net::xdp::Nic;
-use rialto_net::{AnyPort, Port};
-use rialto_node::topology::{Ports, Surroundings, assemble_as_run, budget_ns};
-use rialto_path::gateway::Entropy;
-use rialto_store::{Day, files};
-use tempfile::TempDir;
+use rialto_net::Port;
 
+use super::node::{CLIENT, CLIENT_MAC, LINES, Node, SESSIONS, Shape, Stage, gateway, mac};
+use super::voters;
 use crate::real::Rules;
 use crate::wire::client::{Seat, answer};
 use crate::wire::flow::{Flow, Message};
 use crate::wire::login::seats;
-use crate::wire::place::Cpus;
-use crate::wire::venue::{Setting, configure, repair_server};
 
-const SESSIONS: u32 = 8;
 /// Datagrams of 25 orders that fill the book before a measurement.
 const RESTING_DATAGRAMS: usize = 160;
-/// Addresses for documentation (RFC 5737). They exist only on the card.
-const GATEWAY: SocketAddrV4 = SocketAddrV4::new(Ipv4Addr::new(198, 51, 100, 1), 9_001);
-const CLIENT: SocketAddrV4 = SocketAddrV4::new(Ipv4Addr::new(198, 51, 100, 2), 5_000);
-const CLIENT_MAC: MacAddress = MacAddress([2, 0, 0, 0, 0, 2]);
-const VENUE_MAC: MacAddress = MacAddress([2, 0, 0, 0, 0, 1]);
-const LINES: [SocketAddrV4; 2] = [
-    SocketAddrV4::new(Ipv4Addr::new(239, 29, 0, 1), 9_101),
-    SocketAddrV4::new(Ipv4Addr::new(239, 29, 0, 2), 9_102),
-];
+const GATEWAY: SocketAddrV4 = gateway(1);
 const SECOND_NS: u64 = 1_000_000_000;
 /// The archiver and the preparer get their turn after so many orders: a small part of a segment.
 const BACKGROUND_ORDERS: u64 = 1_000;
+/// A leader answers within so many round trips to its followers.
+const ROUND_TRIPS_MAX: usize = 4;
 
-/// An agent of the order path.
-pub type Stage = Box<dyn Agent + Send>;
+/// The node whose cycles are measured.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Measured {
+    /// The one that serves the client: a leader, or one machine.
+    Front = 0,
+    /// The first follower.
+    Follower = 1,
+}
 
 /// What each duty cycle gets.
 #[derive(Clone, Copy)]
@@ -65,20 +56,17 @@ pub struct Rig {
     rules: Rules,
     turn: usize,
     tally: Tally,
-    background: Vec<Stage>,
-    // Dropped after the agents.
-    _day: Day,
-    _dirs: [TempDir; 2],
 }
 
-/// The client's port. A flush lets the venue work until it has nothing to do.
+/// The client's port, and the switch between the cards. A flush lets the venue work until it has nothing to do.
 struct Link {
-    card: MemoryCard,
+    /// The first one serves.
+    nodes: Vec<Node>,
     template: Template,
-    runner: Runner,
-    now: Nanos,
-    /// Of the venue's clock: frames arrive at `now`.
-    monotonic_offset: u64,
+    /// Frames arrive at its time.
+    clock: ManualClock,
+    /// What the nodes have sent to the client or on the feed.
+    outside: Vec<Vec<u8>>,
 }
 
 /// What the client has sent and seen.
@@ -93,113 +81,79 @@ struct Tally {
 }
 
 impl Rig {
-    /// A venue with `rules`, logs in segments of `segment_bytes`, logged-in sessions, and 4,000 resting orders. Each agent of the
-    /// order path passes through `wrap`. Err says why the host cannot run it.
-    pub fn new(
-        rules: Rules,
-        segment_bytes: u64,
-        wrap: impl FnMut(Stage) -> Stage,
-    ) -> Result<Rig, String> {
-        Rig::limited(None, rules, segment_bytes, wrap)
-    }
-
-    /// As [`Rig::new`], with this `gateway.wait_max_ms`.
-    pub fn limited(
-        wait_max_ms: Option<u64>,
-        rules: Rules,
-        segment_bytes: u64,
-        wrap: impl FnMut(Stage) -> Stage,
-    ) -> Result<Rig, String> {
-        let data = TempDir::new().map_err(|e| format!("make a temporary directory: {e}"))?;
-        let hot = TempDir::new_in("/dev/shm").or_else(|_| TempDir::new());
-        let hot = hot.map_err(|e| format!("make a temporary directory: {e}"))?;
-        configure(data.path(), hot.path(), *CLIENT.ip(), &setting(rules))?;
-        let mut config =
-            Config::load(&data.path().join("rialto.toml")).map_err(|e| e.to_string())?;
-        (config.segment_bytes, config.capacities.orders_max) = (segment_bytes, 50_000);
-        config.hot_segments_max = 8;
-        config.wait_max_ms = wait_max_ms;
-
-        let failed = |error| format!("the card in memory: {error}");
-        let destinations = [GATEWAY, repair_server(GATEWAY)];
-        let (mut nic, card) =
-            Nic::in_memory(VENUE_MAC, &destinations, (*CLIENT.ip(), CLIENT_MAC)).map_err(failed)?;
-        let any = |port| AnyPort::Xdp(Box::new(port));
-        let ports = Ports {
-            gateway: any(nic.bind(GATEWAY).map_err(failed)?.for_strangers()),
-            feed: any(nic.multicast_sender(*GATEWAY.ip(), 1).map_err(failed)?),
-            repair: any(nic.bind(destinations[1]).map_err(failed)?),
+    /// A venue with logged-in sessions and 4,000 resting orders. Each agent of the order path passes through `wrap`. Err says why
+    /// the host cannot run it.
+    pub fn new(shape: Shape, mut wrap: impl FnMut(Stage) -> Stage) -> Result<Rig, String> {
+        let clock = ManualClock::new(SystemClock::new().now());
+        let nodes = match shape.is_cluster {
+            true => voters::start(shape, &clock, &mut wrap)?,
+            false => vec![Node::alone(shape, &mut wrap)?],
         };
-        let (clock, entropy) = (SystemClock::new(), Entropy::seeded(1));
-        let surroundings =
-            Surroundings { clock, storage: files(), hot: hot.path().into(), ports, entropy };
-        let mut assembly = assemble_as_run(&config, surroundings).map_err(|e| e.to_string())?;
-        let duties = nic.start().map_err(failed)?;
-
-        let mut stages: Vec<Stage> = vec![Box::new(duties.receive)];
-        stages.extend(assembly.take(&config.threads[0].agents).into_iter().map(|a| a.agent));
-        stages.push(Box::new(duties.transmit));
-        let mut background: Vec<Stage> =
-            assembly.take(&[AgentName::Archiver]).into_iter().map(|a| a.agent).collect();
-        background.extend(assembly.preparer.take().map(|preparer| Box::new(preparer) as Stage));
-        let options = RunnerOptions::new(clock, Arc::default());
-        let runner = Runner::new("path", stages.into_iter().map(wrap).collect(), options);
-        let mut link = Link {
-            card,
-            template: template(),
-            runner: runner.with_budgets(budget_ns),
-            // The exchange has an event for each new second.
-            now: Nanos(clock.now().0.next_multiple_of(SECOND_NS)),
-            monotonic_offset: clock.monotonic_offset(),
-        };
+        // The exchange has an event for each new second.
+        let begun = if shape.is_cluster { clock.now() } else { SystemClock::new().now() };
+        clock.set(Nanos(begun.0.next_multiple_of(SECOND_NS)));
         // A login is signed with the time, which must be near the venue's however slowly this runs.
-        let clients = ManualClock::new(link.now);
+        let clients = ManualClock::new(clock.now());
+        let mut link = Link { nodes, template: template(), clock, outside: Vec::new() };
+        if shape.is_cluster {
+            link.rest(2 * SECOND_NS);
+            link.nodes[0].check_serving()?;
+            clients.set(link.clock.now());
+        }
         let mut seats =
             seats(&mut link, GATEWAY, &clients, SESSIONS, || _ = clients.advance(1_000_000))?;
-        seats.iter_mut().for_each(|seat| seat.flow.follow(rules));
-        let (tally, _day, _dirs) = (Tally::default(), assembly.day, [data, hot]);
-        let mut rig = Rig { link, seats, rules, turn: 0, tally, background, _day, _dirs };
+        seats.iter_mut().for_each(|seat| seat.flow.follow(shape.rules));
+        let mut rig = Rig { link, seats, rules: shape.rules, turn: 0, tally: Tally::default() };
         // Slowly enough for the runner to have done its housekeeping several times.
         let resting = Load { datagrams: 1, packed: 25, cycle_ns: 1_000_000 };
-        rig.drive(resting, RESTING_DATAGRAMS, Flow::deep, Runner::step)?;
+        rig.drive(resting, RESTING_DATAGRAMS, Flow::deep, Measured::Front, Runner::step)?;
         Ok(rig)
     }
 
-    /// Runs `cycles` duty cycles under `load`, each by a call of `step`. Err: an order was not answered in its cycle, or
-    /// was rejected, or a frame is damaged, or the feed is not whole.
+    /// Offers `load` so many `times`. Each duty cycle of the `measured` node is a call of `step`. One machine gets one each time. A
+    /// leader gets one for the orders and one for its followers' answers, with the same `now`.
+    ///
+    /// Err: an order was not answered in that time, or was rejected, or a frame is damaged, or the feed is not whole, or a
+    /// follower has fallen behind.
     pub fn run(
         &mut self,
         load: Load,
-        cycles: usize,
+        times: usize,
+        measured: Measured,
         step: impl FnMut(&mut Runner, Nanos) -> usize,
     ) -> Result<(), String> {
-        self.drive(load, cycles, Flow::next, step)
+        self.drive(load, times, Flow::next, measured, step)
     }
 
     fn drive(
         &mut self,
         load: Load,
-        cycles: usize,
+        times: usize,
         next: fn(&mut Flow) -> Message,
+        measured: Measured,
         mut step: impl FnMut(&mut Runner, Nanos) -> usize,
     ) -> Result<(), String> {
         let mut background_at = 0;
         let (sent_before, feed_before) = (self.tally.sent, self.tally.feed[0]);
-        for _ in 0..cycles {
+        for _ in 0..times {
+            let (now, applied) = (self.link.clock.now(), self.link.nodes[0].applied());
             if self.tally.sent >= background_at {
                 background_at = self.tally.sent + BACKGROUND_ORDERS;
-                let now = self.link.now;
-                while self.background.iter_mut().map(|a| a.duty_cycle(now)).sum::<usize>() > 0 {}
+                self.link.nodes.iter_mut().for_each(|node| node.archive(now));
             }
+            self.link.nodes.iter_mut().for_each(|node| node.report(now));
             for _ in 0..load.datagrams {
                 self.send(load.packed, next);
             }
-            self.link.now = self.link.now.plus(load.cycle_ns);
-            step(&mut self.link.runner, self.link.now);
-            let tally = &mut self.tally;
-            self.link.card.collect(|frame| tally.note(frame));
+            self.link.clock.advance(load.cycle_ns);
+            self.serve(measured, &mut step);
+            let tally = &self.tally;
             if tally.answered != tally.sent || tally.faults > 0 || tally.feed[0] != tally.feed[1] {
                 return Err(format!("the venue has not served its orders: {tally:?}"));
+            }
+            // The next entry tells a follower what is committed.
+            if load.datagrams > 0 && self.link.nodes.iter().any(|node| node.applied() < applied) {
+                return Err("a follower has not applied the orders before the last ones".into());
             }
         }
         // Each order is added to the book, is deleted from it, or trades. Hidden orders and stops are not on the feed.
@@ -208,6 +162,23 @@ impl Rig {
         match self.tally.feed[0] - feed_before >= sent - unseen {
             true => Ok(()),
             false => Err(format!("the feed has fewer messages than orders: {:?}", self.tally)),
+        }
+    }
+
+    /// The cycles that answer what was sent.
+    fn serve(&mut self, measured: Measured, step: &mut impl FnMut(&mut Runner, Nanos) -> usize) {
+        let Rig { link, tally, .. } = self;
+        let count = link.nodes.len();
+        let cycles = if count > 1 { 1 + ROUND_TRIPS_MAX * count } else { 1 };
+        for (cycle, at) in (0..count).cycle().take(cycles).enumerate() {
+            match at == measured as usize {
+                true => link.cycle(at, &mut *step),
+                false => link.cycle(at, Runner::step),
+            };
+            link.outside.drain(..).for_each(|frame| tally.note(&frame));
+            if at == 0 && cycle > 0 && tally.answered == tally.sent {
+                break;
+            }
         }
     }
 
@@ -251,27 +222,56 @@ impl Tally {
     }
 }
 
+impl Link {
+    /// One duty cycle of the node `at`, by a call of `step`. Then its frames travel. Returns how much work it did.
+    fn cycle(&mut self, at: usize, mut step: impl FnMut(&mut Runner, Nanos) -> usize) -> usize {
+        let (now, mut frames) = (self.clock.now(), Vec::new());
+        let work = step(&mut self.nodes[at].runner, now);
+        self.nodes[at].card.collect(|frame| frames.push(frame.to_vec()));
+        for frame in frames {
+            let to = Parser::default().parse(&frame).ok().map(|datagram| datagram.destination);
+            match self.nodes.iter_mut().find(|node| to.is_some() && node.raft == to) {
+                Some(node) => node.deliver(now, |place| {
+                    place[..frame.len()].copy_from_slice(&frame);
+                    frame.len()
+                }),
+                None => self.outside.push(frame),
+            }
+        }
+        work
+    }
+
+    /// Lets so many ns pass without orders.
+    fn rest(&mut self, ns: u64) {
+        const STEP_NS: u64 = 1_000_000;
+        for _ in 0..ns / STEP_NS {
+            let now = self.clock.advance(STEP_NS);
+            self.nodes.iter_mut().for_each(|node| node.report(now));
+            self.flush();
+        }
+    }
+}
+
 impl Port for Link {
     fn receive(&mut self, mut on_datagram: impl FnMut(&[u8], SocketAddrV4)) -> usize {
-        self.card.collect(|frame| {
-            if let Ok(datagram) = Parser::default().parse(frame)
-                && datagram.destination == CLIENT
-            {
-                on_datagram(datagram.payload, datagram.source);
-            }
-        })
+        let frames = std::mem::take(&mut self.outside);
+        let datagrams = frames.iter().filter_map(|frame| Parser::default().parse(frame).ok());
+        datagrams
+            .filter(|datagram| datagram.destination == CLIENT)
+            .for_each(|datagram| on_datagram(datagram.payload, datagram.source));
+        frames.len()
     }
 
     /// Everything goes to the gateway. What the card refuses stays without an answer.
     fn send(&mut self, _to: SocketAddrV4, fill: impl FnOnce(&mut [u8]) -> usize) {
-        self.card.deliver_at(self.now.0.wrapping_sub(self.monotonic_offset), |chunk| {
+        self.nodes[0].deliver(self.clock.now(), |chunk| {
             let length = fill(&mut chunk[self.template.payload_at()..]);
             self.template.finish(chunk, length).unwrap_or(0)
         });
     }
 
     fn flush(&mut self) {
-        while self.runner.step(self.now) > 0 {}
+        while (0..self.nodes.len()).map(|at| self.cycle(at, Runner::step)).sum::<usize>() > 0 {}
     }
 
     fn local(&self) -> SocketAddrV4 {
@@ -291,7 +291,7 @@ impl Port for Link {
 fn template() -> Template {
     let address = Address {
         source_mac: CLIENT_MAC,
-        destination_mac: VENUE_MAC,
+        destination_mac: mac(1),
         source: CLIENT,
         destination: GATEWAY,
         vlan: None,
@@ -299,10 +299,4 @@ fn template() -> Template {
         traffic_class: 0,
     };
     Template::new(&address, UdpChecksum::Full)
-}
-
-/// The venue of `wire`, of which only the configuration is used.
-fn setting(rules: Rules) -> Setting {
-    let cpus = Cpus { server: 0, client: 0, fifo: None };
-    Setting { groups: LINES, rules, ..Setting::plain("rialto".into(), cpus, SESSIONS, GATEWAY) }
 }
