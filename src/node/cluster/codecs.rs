@@ -16,7 +16,7 @@ pub fn recode(bytes: &[u8], out: &mut [u8], mut found: impl FnMut(&'static str))
     let (body, out) = (&bytes[Head::SIZE..], &mut out[Head::SIZE..]);
     let (name, len) = match head.kind {
         Kind::Raft => {
-            let (message, file) = message::decode(body)?;
+            let (message, file) = message::decode(body, &mut message::EntryPool::default())?;
             for entry in &message.entries {
                 found(entry_name(&Entry::decode(message::bytes_of(entry))?));
             }

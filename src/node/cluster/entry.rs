@@ -250,16 +250,16 @@ impl Draft {
         self.end().seq
     }
 
-    /// The entry with the commands so far; `None` if there is none. The draft continues after them.
-    pub fn take(&mut self) -> Option<Vec<u8>> {
+    /// Gives `take` the entry with the commands so far; `None` if there is none. The draft continues after them.
+    pub fn take<T>(&mut self, take: impl FnOnce(&[u8]) -> T) -> Option<T> {
         if self.head.count == 0 {
             return None;
         }
         self.head.put(&mut self.bytes[1..]);
-        let entry = self.bytes.clone();
+        let taken = take(&self.bytes);
         self.head = BatchHead { after: self.end(), count: 0, ..self.head };
         self.bytes.truncate(BATCH_HEAD_BYTES);
-        Some(entry)
+        Some(taken)
     }
 }
 
@@ -270,7 +270,7 @@ pub(super) fn opening(head: DayHead, genesis: &[&[u8]], time: Nanos) -> Vec<Vec<
     let record = |payload: &&[u8]| {
         let size = (rialto_exchange::command::kind::GENESIS, payload.len());
         draft.push(size, time, |out| out.copy_from_slice(payload));
-        draft.take()
+        draft.take(<[u8]>::to_vec)
     };
     genesis.iter().filter_map(record).chain([encode(OPEN, head)]).collect()
 }

@@ -13,7 +13,7 @@ use raft::{GetEntriesContext, RaftState, StorageError};
 use rialto_base::planted::{self, Bug};
 use rialto_exchange::layout;
 use rialto_exchange::layout::Field;
-use rialto_store::{Mapping, OpenMode, Storage, StorageFile};
+use rialto_store::{Mapping, OpenMode, Storage, StorageFile, checksum};
 use std::io;
 use std::path::Path;
 use std::sync::Arc;
@@ -178,13 +178,13 @@ fn slot_offset(slots: u32, index: u64) -> usize {
 
 /// Writes the checksum of the `len` bytes after it.
 pub(super) fn seal(bytes: &mut [u8], len: usize) {
-    crc32c::crc32c(&bytes[CHECKSUM_BYTES..][..len]).put(bytes);
+    checksum(&bytes[CHECKSUM_BYTES..][..len]).put(bytes);
 }
 
 /// The `len` bytes after a checksum, if it is theirs.
 pub(super) fn unseal(bytes: &[u8], len: usize) -> Option<&[u8]> {
     let body = bytes.get(CHECKSUM_BYTES..CHECKSUM_BYTES + len)?;
-    (u32::get(bytes)? == crc32c::crc32c(body)).then_some(body)
+    (u32::get(bytes)? == checksum(body)).then_some(body)
 }
 
 /// The content of a Raft file that an earlier process has left.
@@ -421,6 +421,7 @@ impl RaftFile {
     }
 
     /// Term and bytes of an entry in the ring.
+    #[inline(always)]
     fn slot(&self, index: u64) -> (u64, &[u8]) {
         let slot = &self.bytes()[slot_offset(self.state.slots, index) + CHECKSUM_BYTES..];
         let head = SlotHead::get(slot).filter(|head| head.index == index);
@@ -428,6 +429,7 @@ impl RaftFile {
         (head.term, &slot[SlotHead::SIZE..][..usize::from(head.len)])
     }
 
+    #[inline]
     fn term_of(&self, index: u64) -> u64 {
         if index == self.state.base.index { self.state.base.term } else { self.slot(index).0 }
     }

@@ -173,7 +173,7 @@ impl Link {
             received.add(1);
             let parts = datagram.split_last_chunk::<MAC_BYTES>();
             let Some((signed, _)) =
-                parts.filter(|(s, tag)| keys.iter().any(|key| mac(key, s).ct_eq(*tag).into()))
+                parts.filter(|(s, tag)| keys.iter().any(|key| is_same(&mac(key, s), tag)))
             else {
                 unsigned.push(source);
                 return wrong_mac.add(1);
@@ -218,6 +218,12 @@ pub(super) fn datagram_key(key: &[u8; 32]) -> [u8; 16] {
 
 pub(super) fn mac(key: &[u8; 16], bytes: &[u8]) -> [u8; MAC_BYTES] {
     SipHasher24::new_with_key(key).hash(bytes).as_bytes()
+}
+
+/// Compares in constant time.
+fn is_same(one: &[u8; MAC_BYTES], other: &[u8; MAC_BYTES]) -> bool {
+    let difference = u128::from_ne_bytes(*one) ^ u128::from_ne_bytes(*other);
+    (difference as u64 | (difference >> 64) as u64).ct_eq(&0).into()
 }
 
 /// HMAC-SHA256.

@@ -272,7 +272,7 @@ impl Member {
         }
         // Only an act or an order with origin or conditions is so long. The voter has room for a few entries.
         if !draft.fits(size.1) {
-            draft.take().into_iter().for_each(|entry| self.voter.propose(entry));
+            draft.take(|entry| self.voter.propose(entry));
         }
         let seq = draft.push(size, now, fill);
         if let Some(received) = received {
@@ -286,12 +286,13 @@ impl Member {
     }
 
     fn propose_draft(&mut self) {
-        if let Some(entry) = self.draft.as_mut().and_then(Draft::take) {
-            self.voter.propose(entry);
+        if let Some(draft) = &mut self.draft {
+            draft.take(|entry| self.voter.propose(entry));
         }
     }
 
     /// Sequences what waits in the rings; returns how many commands they had.
+    #[inline(never)]
     fn take_commands(&mut self, now: Nanos) -> usize {
         let (mut rings, mut done) = (std::mem::take(&mut self.rings), 0);
         // A silent node empties the rings, so that no command of an earlier turn is left for the next one.
@@ -328,7 +329,7 @@ impl Member {
     fn propose(&mut self) {
         self.propose_draft();
         while !self.opening.is_empty() && self.voter.has_room() {
-            self.opening.pop_front().into_iter().for_each(|entry| self.voter.propose(entry));
+            self.opening.pop_front().into_iter().for_each(|entry| self.voter.propose(&entry));
         }
     }
 
@@ -342,7 +343,8 @@ impl Member {
             config.member(head.from).filter(|from| from.id != head.to).ok_or(Refusal::Malformed)?;
             match head.kind {
                 Kind::Raft => {
-                    let (mut message, file) = message::decode(body).ok_or(Refusal::Malformed)?;
+                    let (mut message, file) =
+                        message::decode(body, &mut voter.pool).ok_or(Refusal::Malformed)?;
                     (message.from, message.to) = (head.from.into(), head.to.into());
                     // What a voter confirmed before it lost its file must not count any more. And its report comes
                     // first: it may remember more of this node than this node does.
@@ -364,7 +366,10 @@ impl Member {
     }
 
     fn cycle(&mut self, now: Nanos) -> std::io::Result<usize> {
-        let mut done = std::mem::take(&mut self.own) + self.take_commands(now);
+        let mut done = std::mem::take(&mut self.own);
+        if self.rings.iter_mut().any(|ring| !ring.is_empty()) {
+            done += self.take_commands(now);
+        }
         let syncs = self.voter.file().syncs;
         if syncs {
             self.time_sync(now);

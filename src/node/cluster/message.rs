@@ -5,6 +5,7 @@
 use super::entry::{self, ENTRY_BYTES_MAX};
 use super::file::Point;
 use super::link::{BODY_BYTES_MAX, put};
+use bytes::{Bytes, BytesMut};
 use raft::CAMPAIGN_TRANSFER;
 use raft::eraftpb::{Entry, EntryType, Message, MessageType};
 use rialto_exchange::layout;
@@ -61,16 +62,37 @@ const _: () = assert!(FULL_BYTES <= BODY_BYTES_MAX);
 /// An entry that has no room for another order is shorter than the longest one by less than this.
 const PADDING_MAX: usize = 128;
 
-/// Raft's form of an entry of ours. Raft parses the `data` of a change of voters, so our bytes are its `context`.
-pub(super) fn to_raft(index: u64, term: u64, bytes: &[u8]) -> Entry {
-    let mut entry = Entry { index, term, ..Entry::default() };
-    if entry::changes_voters(bytes) {
-        entry.entry_type = EntryType::EntryConfChange;
-        entry.context = bytes.to_vec().into();
-    } else {
-        entry.data = bytes.to_vec().into();
+/// Memory for the bytes of entries. Raft holds an entry only until it is stored, so one block serves again and again.
+pub(super) struct EntryPool(BytesMut);
+
+impl Default for EntryPool {
+    fn default() -> EntryPool {
+        EntryPool(BytesMut::with_capacity(64 << 10))
     }
-    entry
+}
+
+impl EntryPool {
+    /// As [`to_raft`]. Allocates only if a full block still has an entry in use.
+    pub fn entry(&mut self, index: u64, term: u64, bytes: &[u8]) -> Entry {
+        self.0.extend_from_slice(bytes);
+        holding(index, term, self.0.split().freeze())
+    }
+}
+
+/// Raft's form of an entry of ours.
+pub(super) fn to_raft(index: u64, term: u64, bytes: &[u8]) -> Entry {
+    holding(index, term, Bytes::copy_from_slice(bytes))
+}
+
+/// Raft parses the `data` of a change of voters, so our bytes are its `context`.
+#[inline]
+fn holding(index: u64, term: u64, bytes: Bytes) -> Entry {
+    let (entry_type, data, context) = match entry::changes_voters(&bytes) {
+        true => (EntryType::EntryConfChange, Bytes::new(), bytes),
+        false => (EntryType::EntryNormal, bytes, Bytes::new()),
+    };
+    let (sync_log, unknown_fields, cached_size) = Default::default();
+    Entry { entry_type, term, index, data, context, sync_log, unknown_fields, cached_size }
 }
 
 /// The reverse of [`to_raft`].
@@ -95,7 +117,7 @@ pub(super) fn encode(message: &Message, file: u64, out: &mut [u8]) -> usize {
         reject_hint,
     };
     let mut len = put(head, out);
-    if let Some(point) = Point::get(&message.get_snapshot().data) {
+    if let Some(point) = message.snapshot.as_ref().and_then(|snapshot| Point::get(&snapshot.data)) {
         return len + put(point, &mut out[len..]);
     }
     for entry in &message.entries {
@@ -121,7 +143,7 @@ pub(super) fn pad(out: &mut [u8], len: usize) -> usize {
 }
 
 /// The message without `from` and `to`, and the id of the sender's Raft file. `None` if no voter can have sent it.
-pub(super) fn decode(bytes: &[u8]) -> Option<(Message, u64)> {
+pub(super) fn decode(bytes: &[u8], pool: &mut EntryPool) -> Option<(Message, u64)> {
     let head = MessageHead::get(bytes)?;
     let MessageHead { term, log_term, index, commit, commit_term, reject_hint, .. } = head;
     // Raft takes term 0 for a message of its own node.
@@ -157,7 +179,11 @@ pub(super) fn decode(bytes: &[u8]) -> Option<(Message, u64)> {
         let entry = EntryHead::get(rest).filter(|entry| (previous..=term).contains(&entry.term))?;
         let (bytes, after) = rest[EntryHead::SIZE..].split_at_checked(usize::from(entry.len))?;
         entry::Entry::decode(bytes)?;
-        message.entries.push(to_raft(index + 1 + message.entries.len() as u64, entry.term, bytes));
+        message.entries.push(pool.entry(
+            index + 1 + message.entries.len() as u64,
+            entry.term,
+            bytes,
+        ));
         (previous, rest) = (entry.term, after);
     }
     rest.is_empty().then_some((message, head.file))

@@ -25,11 +25,15 @@ fn place(seq: u64) -> Place {
 fn commands(after: u64) -> Vec<u8> {
     let mut draft = Draft::new(place(after), Nanos(0));
     draft.push((3, 2), Nanos(0x0102), |out| out.copy_from_slice(b"ab"));
-    draft.take().unwrap()
+    draft.take(<[u8]>::to_vec).unwrap()
 }
 
 fn group(voters: &[u8]) -> Group {
     Group::default().next(9, Voters::of(voters.iter().copied()), place(0))
+}
+
+fn decode(bytes: &[u8]) -> Option<(Message, u64)> {
+    message::decode(bytes, &mut message::EntryPool::default())
 }
 
 fn hex(bytes: &[u8]) -> String {
@@ -63,12 +67,8 @@ fn an_append_has_the_documented_bytes() {
     let entry =
         "0200000000000000220043414a51000700000004000000000000000102010000000000000100030002006162";
     assert_eq!(hex(&out[..len]), format!("{head}{entry}"));
-    assert_eq!(message::decode(&out[..len]), Some((sent, 0xAA)));
-    assert!(
-        (0..len)
-            .filter(|cut| message::decode(&out[..*cut]).is_some())
-            .eq([message::MessageHead::SIZE])
-    );
+    assert_eq!(decode(&out[..len]), Some((sent, 0xAA)));
+    assert!((0..len).filter(|cut| decode(&out[..*cut]).is_some()).eq([message::MessageHead::SIZE]));
 }
 
 #[test]
@@ -76,13 +76,13 @@ fn full_appends_are_padded_to_one_size_and_short_ones_are_not() {
     let padded = |size| {
         let mut draft = Draft::new(place(0), Nanos(0));
         draft.push((3, size), Nanos(0), |out| out.fill(0));
-        let entries = vec![message::to_raft(1, 1, &draft.take().unwrap())].into();
+        let entries = vec![message::to_raft(1, 1, &draft.take(<[u8]>::to_vec).unwrap())].into();
         let sent =
             Message { msg_type: MessageType::MsgAppend, term: 1, entries, ..Message::default() };
         let mut out = [0xFF; link::BODY_BYTES_MAX];
         let len = message::encode(&sent, 1, &mut out);
         let len = message::pad(&mut out, len);
-        assert_eq!(message::decode(&out[..len]), Some((sent, 1)));
+        assert_eq!(decode(&out[..len]), Some((sent, 1)));
         len
     };
     assert_eq!([70, 1_100, 1_180, GENESIS_BYTES_MAX].map(padded), [170, 1_284, 1_284, 1_284]);
@@ -540,7 +540,7 @@ fn a_batch_is_full_before_it_outgrows_a_datagram() {
     while draft.has_room() {
         draft.push((1, size), Nanos(8), |out| out.fill(1));
     }
-    let bytes = draft.take().unwrap();
+    let bytes = draft.take(<[u8]>::to_vec).unwrap();
     let Some(Entry::Commands(batch)) = Entry::decode(&bytes) else { panic!() };
     assert!(
         batch
@@ -548,7 +548,7 @@ fn a_batch_is_full_before_it_outgrows_a_datagram() {
             .map(|(seq, stamp, _)| (seq.0, stamp.time.0))
             .eq((1..=14).map(|seq| (seq, 9)))
     );
-    assert_eq!((draft.end(), draft.take()), (place(14), None));
+    assert_eq!((draft.end(), draft.take(<[u8]>::len)), (place(14), None));
 }
 
 #[test]

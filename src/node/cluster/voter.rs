@@ -7,10 +7,10 @@ use super::file::{Point, RaftFile, State};
 use super::group::Voters;
 use super::link::{Kind, Link};
 use super::log::DayLog;
-use super::message;
+use super::message::{self, EntryPool};
 use super::place::Place;
 use raft::eraftpb::{ConfChange, ConfChangeType, Message, MessageType};
-use raft::{ProgressState, RawNode, SnapshotStatus, StateRole};
+use raft::{ProgressState, RaftLog, RawNode, SnapshotStatus, StateRole};
 use rialto_base::limits::Limit;
 use rialto_base::planted::{self, Bug};
 use rialto_control::config::ClusterConfig;
@@ -46,6 +46,8 @@ pub(super) struct Voter {
     in_flight_max: usize,
     /// The voters that have said that they take a padded append.
     pub take_padding: Voters,
+    /// For the entries that it proposes or receives.
+    pub pool: EntryPool,
 }
 
 impl Voter {
@@ -60,6 +62,7 @@ impl Voter {
             is_contradicted: false,
             in_flight_max: Limit::RaftInFlight.get(),
             take_padding: Voters::default(),
+            pool: EntryPool::default(),
         }
     }
 
@@ -290,12 +293,16 @@ impl Voter {
     }
 
     /// Proposes an entry. The node leads, and is not handing over.
-    pub fn propose(&mut self, entry: Vec<u8>) {
+    pub fn propose(&mut self, entry: &[u8]) {
         assert!(
             self.last() >= self.state().floor(),
             "a voter that has forgotten entries does not lead"
         );
-        self.node_mut().propose(Vec::new(), entry).expect("a leader takes proposals");
+        assert!(self.leads() && self.raft().lead_transferee.is_none(), "only a leader proposes");
+        // What `RawNode::propose` ends in, without a message to itself. Raft sets index and term.
+        let (entry, raft) = (self.pool.entry(0, 0, entry), &mut self.node_mut().raft);
+        assert!(raft.append_entry(&mut [entry]), "uncommitted entries have no limit of size");
+        raft.bcast_append();
     }
 
     /// The same for a change of voters.
@@ -317,63 +324,23 @@ impl Voter {
         if let Some((snapshot, _)) = self.snapshot.take_if(|(_, place)| log.keeps(place, syncs)) {
             self.node_mut().step(snapshot).expect("a snapshot is no answer");
         }
-        let (take_padding, node) = (self.take_padding, self.node_mut());
-        if !node.has_ready() {
+        // Not through Raft's `Ready`: that copies each new entry, and reads each committed one back from the file.
+        let (take_padding, raft) = (self.take_padding, &mut self.node_mut().raft);
+        let is_stored = is_stored(raft);
+        if is_stored && raft.msgs.is_empty() {
             return Ok(0);
         }
-        let (State { id, joined, .. }, mut sent) = (node.store().state, 0);
-        let mut send = |mut messages: Vec<Message>| {
-            // Those to one node follow each other, as a bundle needs.
-            messages.sort_by_key(|message| message.to);
-            for (at, message) in messages.iter().enumerate() {
-                assert!(joined != 0, "a voter without its Raft file sends no message of Raft");
-                let is_held = message.msg_type == MessageType::MsgRequestPreVote && !may_ask
-                    || messages.get(at + 1).is_some_and(|next| is_implied(message, next));
-                if let Some(to) = config.member(message.to as u8).filter(|_| !is_held) {
-                    link.send((to.id, to.raft), Kind::Raft, |out| {
-                        let len = message::encode(message, id, out);
-                        if take_padding.has(to.id) { message::pad(out, len) } else { len }
-                    });
-                    sent += 1;
-                }
+        let mut outbox = Outbox { link, config, may_ask, take_padding, sent: 0 };
+        if !is_stored {
+            // A leader's entries travel while it waits for its disk. In memory it stores them first: if it is killed, it
+            // then has all that the others have, and can be elected again.
+            if raft.store().syncs && raft.state == StateRole::Leader {
+                outbox.send(raft);
             }
-            link.port.flush();
-        };
-        let mut ready = node.ready();
-        // A leader's entries travel while it waits for its disk. In memory it stores them first: if it is killed, it
-        // then has all that the others have, and can be elected again.
-        if node.store().syncs {
-            send(ready.take_messages());
+            store(raft, log)?;
         }
-        let (leader, hard) = (node.raft.leader_id as u8, node.raft.hard_state());
-        let file = node.mut_store();
-        let before = file.state;
-        (file.state.term, file.state.vote) = (hard.term, hard.vote as u8);
-        let keeps_vote = before.vote == 0 || before.vote == file.state.vote;
-        assert!(
-            hard.term > before.term || hard.term == before.term && keeps_vote,
-            "one vote in a term"
-        );
-        if let Some(point) = Point::get(&ready.snapshot().data) {
-            assert!(log.keeps(&point.place, false), "rule 4: a snapshot needs its commands");
-            file.restart_at(point);
-            file.save()?;
-        }
-        ready.entries().iter().for_each(|entry| file.append(entry));
-        file.state.commit = hard.commit;
-        file.state.leader = if leader == 0 { before.leader } else { leader };
-        let promises = |state: &State| (state.term, state.vote, state.leader);
-        let has_entries = !ready.entries().is_empty() && !planted::is(Bug::ConfirmBeforeStore);
-        if has_entries || promises(&file.state) != promises(&before) {
-            file.compact(&log.archived());
-            file.save()?;
-        }
-        send(ready.take_messages());
-        send(ready.take_persisted_messages());
-        send(node.advance_append(ready).take_messages());
-        let applied = node.store().applied.index.min(node.raft.raft_log.committed);
-        node.advance_apply_to(applied);
-        Ok(sent)
+        outbox.send(raft);
+        Ok(outbox.sent)
     }
 
     /// Frees slots of a ring that is nearly full, also while no entry arrives.
@@ -411,6 +378,94 @@ impl Voter {
             node.advance_apply_to(node.store().applied.index.min(node.raft.raft_log.committed));
         }
         done
+    }
+}
+
+type Raft = raft::Raft<RaftFile>;
+
+/// True if the file has all that Raft has changed.
+fn is_stored(raft: &Raft) -> bool {
+    let (state, log) = (&raft.store().state, &raft.raft_log);
+    (state.term, u64::from(state.vote), state.commit) == (raft.term, raft.vote, log.committed)
+        && [raft::INVALID_ID, state.leader.into()].contains(&raft.leader_id)
+        && log.unstable_entries().is_empty()
+        && log.unstable_snapshot().is_none()
+}
+
+/// Writes what Raft has changed to the file, and tells Raft so. A new commit index alone is saved with the next entry.
+fn store(raft: &mut Raft, log: &DayLog) -> io::Result<()> {
+    let (term, vote, leader) = (raft.term, raft.vote as u8, raft.leader_id as u8);
+    let RaftLog { store: file, unstable, committed, .. } = &mut raft.raft_log;
+    let promises = |state: &State| (state.term, state.vote, state.leader);
+    let before @ (term_before, vote_before, _) = promises(&file.state);
+    let keeps_vote = vote_before == 0 || vote_before == vote;
+    assert!(term > term_before || term == term_before && keeps_vote, "one vote in a term");
+    (file.state.term, file.state.vote) = (term, vote);
+    let snapshot = unstable.snapshot.as_ref().and_then(|snapshot| Point::get(&snapshot.data));
+    if let Some(point) = snapshot {
+        assert!(log.keeps(&point.place, false), "rule 4: a snapshot needs its commands");
+        file.restart_at(point);
+        file.save()?;
+    }
+    unstable.entries.iter().for_each(|entry| file.append(entry));
+    let last = unstable.entries.last().map(|entry| (entry.index, entry.term));
+    file.state.commit = *committed;
+    if leader != 0 {
+        file.state.leader = leader;
+    }
+    let has_entries = last.is_some() && !planted::is(Bug::ConfirmBeforeStore);
+    if has_entries || promises(&file.state) != before {
+        file.compact(&log.archived());
+        file.save()?;
+    }
+    if let Some(Point { index, .. }) = snapshot {
+        raft.raft_log.stable_snap(index);
+        raft.on_persist_snap(index);
+        raft.commit_apply(index);
+    }
+    if let Some((index, term)) = last {
+        raft.raft_log.stable_entries(index, term);
+        raft.on_persist_entries(index, term);
+    }
+    Ok(())
+}
+
+/// The way of Raft's messages to the other voters.
+struct Outbox<'a> {
+    link: &'a mut Link,
+    config: &'a ClusterConfig,
+    /// Requests for votes may leave.
+    may_ask: bool,
+    take_padding: Voters,
+    /// Datagrams so far.
+    sent: usize,
+}
+
+impl Outbox<'_> {
+    /// Sends the messages that Raft has made.
+    fn send(&mut self, raft: &mut Raft) {
+        let State { id, joined, .. } = raft.store().state;
+        let messages = &mut raft.msgs;
+        if messages.is_empty() {
+            return;
+        }
+        assert!(joined != 0, "a voter without its Raft file sends no message of Raft");
+        // Those to one node follow each other, as a bundle needs.
+        messages.sort_by_key(|message| message.to);
+        for (at, message) in messages.iter().enumerate() {
+            let is_held = message.msg_type == MessageType::MsgRequestPreVote && !self.may_ask
+                || messages.get(at + 1).is_some_and(|next| is_implied(message, next));
+            if let Some(to) = self.config.member(message.to as u8).filter(|_| !is_held) {
+                let is_padded = self.take_padding.has(to.id);
+                self.link.send((to.id, to.raft), Kind::Raft, |out| {
+                    let len = message::encode(message, id, out);
+                    if is_padded { message::pad(out, len) } else { len }
+                });
+                self.sent += 1;
+            }
+        }
+        messages.clear();
+        self.link.port.flush();
     }
 }
 

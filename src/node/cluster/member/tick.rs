@@ -70,11 +70,17 @@ impl Ticks {
 }
 
 impl Member {
+    #[inline]
     pub(super) fn tick_if_due(&mut self, now: Nanos) -> io::Result<()> {
         let tick_ms = self.config.election_ms / ELECTION_TICKS as u64;
         if self.ticks.last.is_some_and(|at| at <= now && now.since(at) < tick_ms * 1_000_000) {
             return Ok(());
         }
+        self.tick(now, tick_ms)
+    }
+
+    #[inline(never)]
+    fn tick(&mut self, now: Nanos, tick_ms: u64) -> io::Result<()> {
         self.ticks.last = Some(now);
         self.ticks.ms += tick_ms;
         self.ticks.leaves = self.shared.leaves.load(Ordering::Acquire);
@@ -336,7 +342,7 @@ impl Member {
         } else if let Some(draft) = &self.draft
             && turn == Some(self.shared.closing_turn.load(Ordering::Acquire))
         {
-            self.voter.propose(entry::closing(draft.end()));
+            self.voter.propose(&entry::closing(draft.end()));
             self.silence();
         }
     }
