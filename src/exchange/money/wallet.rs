@@ -370,14 +370,6 @@ impl Wallet {
     /// Counts `order` for its firm if it is a stop, and if it lasts several days: it comes (1) or leaves (-1).
     #[inline(always)]
     fn count_kinds(&mut self, order: &Order, change: i32) {
-        if order.is(kind::STOP | kind::LASTING) {
-            self.count_stop_or_lasting(order, change);
-        }
-    }
-
-    #[cold]
-    #[inline(always)]
-    fn count_stop_or_lasting(&mut self, order: &Order, change: i32) {
         if order.is(kind::STOP) {
             let at = self.at(AccountSlot(self.firm(order.account)), order.locate);
             self.firm_stops[at] = self.firm_stops[at].wrapping_add_signed(change);
