@@ -101,6 +101,8 @@ pub(super) struct Lines<P> {
     /// card, would let its reports pass. A short packet on a free link has left when the host has it: its order must not wait for
     /// the card's interrupt.
     long_bytes: usize,
+    /// The same for the next packet: 0 if that is the rest of a burst.
+    next_long_bytes: usize,
     outlets: [Outlet; 2],
     held: Held,
     awake: Awake,
@@ -122,6 +124,7 @@ impl<P: Port> Lines<P> {
             credit: 0,
             is_full: false,
             long_bytes: LONG_BYTES,
+            next_long_bytes: LONG_BYTES,
             outlets: [Outlet::new(), Outlet::new()],
             held: Held::new(HELD_BYTES),
             awake: Awake::default(),
@@ -148,6 +151,14 @@ impl<P: Port> Lines<P> {
     /// No report can pass a packet that is queued, so none has to wait for a departure.
     pub(super) fn trust_queue(&mut self) {
         self.long_bytes = usize::MAX;
+        self.next_long_bytes = usize::MAX;
+    }
+
+    /// The publisher has stopped within a burst. The next packet belongs to it, however short it is.
+    pub(super) fn continue_burst(&mut self) {
+        if self.long_bytes == LONG_BYTES {
+            self.next_long_bytes = 0;
+        }
     }
 
     /// Queues or holds a packet. With it, all messages up to event `whole` are sent.
@@ -157,7 +168,7 @@ impl<P: Port> Lines<P> {
             return self.hold(bytes, whole);
         }
         self.credit -= 1;
-        if bytes.len() >= self.long_bytes {
+        if bytes.len() >= self.next_long_bytes {
             self.await_departures();
         }
         let fill = |out: &mut [u8]| {
@@ -199,6 +210,7 @@ impl<P: Port> Lines<P> {
     fn await_departures(&mut self) {
         // So the next look is in this cycle.
         self.credit = 0;
+        self.next_long_bytes = self.long_bytes;
         self.port_a.await_departures();
         self.port_b.iter_mut().for_each(P::await_departures);
     }
@@ -206,6 +218,7 @@ impl<P: Port> Lines<P> {
     #[cold]
     #[inline(never)]
     fn hold(&mut self, bytes: &[u8], whole: Seq) {
+        self.next_long_bytes = self.long_bytes;
         // Only after several take-overs in which no line took anything.
         while !self.held.has_room(bytes.len()) {
             let second = self.held.first() + 1;
@@ -356,7 +369,9 @@ impl<P: Port> Lines<P> {
         let is_b_first = if is_shared { self.b_first } else { port == 1 };
         let [first, second] = if is_b_first { [*group_b, *group_a] } else { [*group_a, *group_b] };
         let sender = port_b.as_mut().filter(|_| port == 1).unwrap_or(port_a);
-        if packet.len >= self.long_bytes || (fills_link && self.long_bytes == LONG_BYTES) {
+        // With a rate every packet is held. Without one, a packet was held because others were in front of it.
+        let is_of_burst = fills_link || outlets[port].pace.is_none();
+        if packet.len >= self.long_bytes || (is_of_burst && self.long_bytes == LONG_BYTES) {
             sender.await_departures();
         }
         sender.send(first, |out| held.copy(&packet, out));
@@ -501,4 +516,76 @@ pub(super) struct LineFigures {
     pub(super) skipped: u64,
     /// Datagrams that its port has dropped, or that it got while it was down.
     pub(super) dropped: u64,
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::net::Ipv4Addr;
+    use std::os::fd::RawFd;
+
+    const GROUP: SocketAddrV4 = SocketAddrV4::new(Ipv4Addr::new(239, 0, 0, 1), 1);
+
+    /// A link whose queue is empty at each look, although its last packet may still be on the wire.
+    #[derive(Default)]
+    struct Link {
+        is_awaited: bool,
+        /// For each datagram, whether reports wait for its departure.
+        awaited: Vec<bool>,
+    }
+
+    impl Port for Link {
+        fn receive(&mut self, _: impl FnMut(&[u8], SocketAddrV4)) -> usize {
+            0
+        }
+
+        fn send(&mut self, _: SocketAddrV4, _: impl FnOnce(&mut [u8]) -> usize) {
+            self.awaited.push(self.is_awaited);
+        }
+
+        fn flush(&mut self) {}
+
+        fn local(&self) -> SocketAddrV4 {
+            GROUP
+        }
+
+        fn poll_fd(&self) -> Option<RawFd> {
+            None
+        }
+
+        fn dropped(&self) -> u64 {
+            0
+        }
+
+        fn unsent(&mut self) -> usize {
+            self.is_awaited = false;
+            0
+        }
+
+        fn await_departures(&mut self) {
+            self.is_awaited = true;
+        }
+    }
+
+    #[test]
+    fn reports_wait_for_the_short_end_of_a_burst_but_not_for_a_short_packet_after_it() {
+        for ends_in_next_cycle in [false, true] {
+            let mut lines = Lines::new(Link::default(), [GROUP; 2]);
+            let end_cycle = |lines: &mut Lines<Link>| {
+                lines.send_held(Nanos(1));
+                assert!(lines.backlogs_in_step(Nanos(1)).is_some());
+            };
+            end_cycle(&mut lines);
+            lines.send(&[1; 1_400], Seq(1));
+            if ends_in_next_cycle {
+                lines.continue_burst();
+                end_cycle(&mut lines);
+            }
+            for whole in [2, 3] {
+                lines.send(&[1; 100], Seq(whole));
+                end_cycle(&mut lines);
+            }
+            assert_eq!(lines.port_a.awaited, [true, true, true, true, false, false]);
+        }
+    }
 }

@@ -310,6 +310,7 @@ impl<P: Port> Publisher<P> {
                 },
             );
         }
+        lines.continue_burst();
         (RECORDS_PER_CYCLE, false)
     }
 
