@@ -305,6 +305,17 @@ impl Survivor {
     }
 }
 
+/// The entries from index `from` to the last one have this `term`. Raft asks for their term nine times for each entry.
+#[derive(Clone, Copy)]
+struct NewestTerm {
+    from: u64,
+    term: u64,
+}
+
+impl NewestTerm {
+    const UNKNOWN: NewestTerm = NewestTerm { from: u64::MAX, term: 0 };
+}
+
 /// The open file.
 pub(super) struct RaftFile {
     /// [`RaftFile::save`] stores it.
@@ -319,6 +330,7 @@ pub(super) struct RaftFile {
     birth: Option<u64>,
     /// Each save waits for the disk.
     pub syncs: bool,
+    newest: NewestTerm,
 }
 
 impl RaftFile {
@@ -342,7 +354,8 @@ impl RaftFile {
         let memory = content.as_ref().map(Survivor::memory).unwrap_or_default();
         // A file in memory is copied to the disk at each stop, so it has no birth.
         let birth = syncs.then(|| storage.birth(&draft)).transpose()?;
-        let mut made = RaftFile { state, memory, applied: state.base, map, file, birth, syncs };
+        let (applied, newest) = (state.base, NewestTerm::UNKNOWN);
+        let mut made = RaftFile { state, memory, applied, map, file, birth, syncs, newest };
         if let Ok(found) = content {
             made.bytes_mut()[..bytes].copy_from_slice(&found.bytes[..bytes]);
         }
@@ -393,6 +406,7 @@ impl RaftFile {
     /// Forgets all entries: the log continues after `base`.
     pub fn restart_at(&mut self, base: Point) {
         (self.state.base, self.applied) = (base, base);
+        self.newest = NewestTerm::UNKNOWN;
         (self.state.commit, self.state.last) = (base.index, base.index);
     }
 
@@ -417,6 +431,9 @@ impl RaftFile {
         head.put(&mut slot[CHECKSUM_BYTES..]);
         slot[CHECKSUM_BYTES + SlotHead::SIZE..][..bytes.len()].copy_from_slice(bytes);
         seal(slot, SlotHead::SIZE + bytes.len());
+        if entry.term != self.newest.term || entry.index < self.newest.from {
+            self.newest = NewestTerm { from: entry.index, term: entry.term };
+        }
         (self.state.last, self.state.whole) = (entry.index, self.state.whole.min(entry.index - 1));
     }
 
@@ -431,10 +448,16 @@ impl RaftFile {
 
     #[inline]
     fn term_of(&self, index: u64) -> u64 {
+        if index >= self.newest.from { self.newest.term } else { self.stored_term_of(index) }
+    }
+
+    #[inline(never)]
+    fn stored_term_of(&self, index: u64) -> u64 {
         if index == self.state.base.index { self.state.base.term } else { self.slot(index).0 }
     }
 
     /// The entry after `point`, and the point after that entry.
+    #[inline(always)]
     pub fn entry_after(&self, point: &Point) -> (Entry<'_>, Point) {
         let (term, bytes) = self.slot(point.index + 1);
         let entry = Entry::decode(bytes).expect("entries are checked when they arrive");
@@ -527,6 +550,7 @@ impl raft::Storage for RaftFile {
         Ok((low..high).map_while(entry).collect())
     }
 
+    #[inline]
     fn term(&self, index: u64) -> raft::Result<u64> {
         match index {
             _ if index < self.state.base.index => Err(StorageError::Compacted.into()),

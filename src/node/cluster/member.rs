@@ -225,6 +225,7 @@ impl Member {
     }
 
     /// Switches the front on or off, as Raft and the engine now permit.
+    #[inline]
     fn switch_front(&mut self) {
         if !self.voter.leads() || self.ticks.leaves {
             self.opening.clear();
@@ -388,6 +389,8 @@ impl Member {
         }
         self.tick_if_due(now)?;
         let sent = self.voter.flush(&mut self.link, &self.config, &self.log, self.ticks.may_ask)?;
+        // The followers must not wait for what this node applies.
+        self.link.port.flush();
         let state = self.log.place.state;
         done += sent + self.voter.apply(&mut self.log) + self.fetcher.append(&mut self.log);
         let committed = self.voter.raft().raft_log.committed;
@@ -401,6 +404,7 @@ impl Member {
             self.told.0 = committed;
             self.voter.ping();
             self.voter.flush(&mut self.link, &self.config, &self.log, self.ticks.may_ask)?;
+            self.link.port.flush();
         }
         if self.ticks.fetches {
             self.fetcher.ask(
@@ -410,8 +414,8 @@ impl Member {
                 &self.log,
                 now,
             );
+            self.link.port.flush();
         }
-        self.link.port.flush();
         self.switch_front();
         Ok(done)
     }

@@ -143,6 +143,7 @@ pub(super) fn pad(out: &mut [u8], len: usize) -> usize {
 }
 
 /// The message without `from` and `to`, and the id of the sender's Raft file. `None` if no voter can have sent it.
+#[inline]
 pub(super) fn decode(bytes: &[u8], pool: &mut EntryPool) -> Option<(Message, u64)> {
     let head = MessageHead::get(bytes)?;
     let MessageHead { term, log_term, index, commit, commit_term, reject_hint, .. } = head;

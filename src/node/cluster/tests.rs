@@ -156,6 +156,29 @@ fn a_crash_leaves_the_beginning_of_one_log() {
 }
 
 #[test]
+fn the_terms_are_those_of_the_entries_after_some_were_replaced() {
+    let storage = MemoryStorage::new(1, Path::new("/memory"));
+    let mut file = file(&storage, &[1, 2, 3], 4);
+    let terms = |file: &RaftFile| {
+        let indices = file.state.base.index..=file.state.last;
+        Vec::from_iter(indices.map(|index| raft::Storage::term(file, index).unwrap()))
+    };
+    // Index and term of the next entry, and then the terms from index 1 on.
+    for (index, term, expected) in [
+        (5, 3, &[1, 1, 1, 1, 3][..]),
+        (6, 3, &[1, 1, 1, 1, 3, 3]),
+        (4, 2, &[1, 1, 1, 2]),
+        (3, 2, &[1, 1, 2]),
+        (4, 4, &[1, 1, 2, 4]),
+    ] {
+        file.append(&message::to_raft(index, term, &[]));
+        assert_eq!(terms(&file), expected);
+    }
+    file.restart_at(Point { index: 9, term: 5, ..file.state.base });
+    assert_eq!(terms(&file), [5]);
+}
+
+#[test]
 fn the_ring_keeps_what_is_not_applied() {
     let storage = MemoryStorage::new(1, Path::new("/memory"));
     let mut file = file(&storage, &[1], 65);

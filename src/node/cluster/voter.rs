@@ -123,6 +123,7 @@ impl Voter {
     }
 
     /// True if a leader may propose: a few entries fit, and no change of voters is under way.
+    #[inline]
     pub fn has_room(&self) -> bool {
         let (file, last) = (self.file(), self.raft().raft_log.last_index());
         let has_slots = last - file.applied.index < u64::from(file.state.slots / 4)
@@ -149,7 +150,20 @@ impl Voter {
     }
 
     /// Takes a message of another voter.
-    pub fn step(&mut self, mut message: Message, log: &DayLog) {
+    #[inline]
+    pub fn step(&mut self, message: Message, log: &DayLog) {
+        // Two of these come for each entry, and no guard concerns them.
+        if message.msg_type == MessageType::MsgAppendResponse && self.state().joined != 0 {
+            // The only error is an answer from a node that is no voter any more.
+            let _ = self.node_mut().step(message);
+        } else {
+            self.step_guarded(message, log);
+        }
+    }
+
+    /// Gives Raft a message, unless this node may have forgotten what it is about, or has no room for it.
+    #[inline(never)]
+    fn step_guarded(&mut self, mut message: Message, log: &DayLog) {
         let sent = message.entries.len();
         message.entries.truncate(self.file().confirmable(&message.entries, &log.written()));
         let (last, floor) = (self.last(), self.state().floor());
@@ -190,7 +204,7 @@ impl Voter {
             _ => false,
         };
         if !is_dropped {
-            // The only error is an answer from a node that is no voter any more.
+            // As in `step`.
             let _ = self.node_mut().step(message);
         }
     }
@@ -312,7 +326,8 @@ impl Voter {
     }
 
     /// Stores what Raft has changed and sends its messages; returns how many. Requests for votes leave only if the
-    /// node `may_ask`. Err: the disk does not take the Raft file.
+    /// node `may_ask`. The caller flushes the port. Err: the disk does not take the Raft file.
+    #[inline]
     pub fn flush(
         &mut self,
         link: &mut Link,
@@ -320,9 +335,8 @@ impl Voter {
         log: &DayLog,
         may_ask: bool,
     ) -> io::Result<usize> {
-        let syncs = self.snapshot.is_some() && self.node_mut().store().syncs;
-        if let Some((snapshot, _)) = self.snapshot.take_if(|(_, place)| log.keeps(place, syncs)) {
-            self.node_mut().step(snapshot).expect("a snapshot is no answer");
+        if self.snapshot.is_some() {
+            self.take_snapshot(log);
         }
         // Not through Raft's `Ready`: that copies each new entry, and reads each committed one back from the file.
         let (take_padding, raft) = (self.take_padding, &mut self.node_mut().raft);
@@ -336,11 +350,21 @@ impl Voter {
             // then has all that the others have, and can be elected again.
             if raft.store().syncs && raft.state == StateRole::Leader {
                 outbox.send(raft);
+                outbox.link.port.flush();
             }
             store(raft, log)?;
         }
         outbox.send(raft);
         Ok(outbox.sent)
+    }
+
+    /// Gives Raft the snapshot that waits, once the log has its commands.
+    #[cold]
+    fn take_snapshot(&mut self, log: &DayLog) {
+        let syncs = self.file().syncs;
+        if let Some((snapshot, _)) = self.snapshot.take_if(|(_, place)| log.keeps(place, syncs)) {
+            self.node_mut().step(snapshot).expect("a snapshot is no answer");
+        }
     }
 
     /// Frees slots of a ring that is nearly full, also while no entry arrives.
@@ -384,6 +408,7 @@ impl Voter {
 type Raft = raft::Raft<RaftFile>;
 
 /// True if the file has all that Raft has changed.
+#[inline]
 fn is_stored(raft: &Raft) -> bool {
     let (state, log) = (&raft.store().state, &raft.raft_log);
     (state.term, u64::from(state.vote), state.commit) == (raft.term, raft.vote, log.committed)
@@ -393,6 +418,7 @@ fn is_stored(raft: &Raft) -> bool {
 }
 
 /// Writes what Raft has changed to the file, and tells Raft so. A new commit index alone is saved with the next entry.
+#[inline(never)]
 fn store(raft: &mut Raft, log: &DayLog) -> io::Result<()> {
     let (term, vote, leader) = (raft.term, raft.vote as u8, raft.leader_id as u8);
     let RaftLog { store: file, unstable, committed, .. } = &mut raft.raft_log;
@@ -451,31 +477,30 @@ impl Outbox<'_> {
         }
         assert!(joined != 0, "a voter without its Raft file sends no message of Raft");
         // Those to one node follow each other, as a bundle needs.
-        messages.sort_by_key(|message| message.to);
-        for (at, message) in messages.iter().enumerate() {
-            let is_held = message.msg_type == MessageType::MsgRequestPreVote && !self.may_ask
-                || messages.get(at + 1).is_some_and(|next| is_implied(message, next));
-            if let Some(to) = self.config.member(message.to as u8).filter(|_| !is_held) {
-                let is_padded = self.take_padding.has(to.id);
-                self.link.send((to.id, to.raft), Kind::Raft, |out| {
-                    let len = message::encode(message, id, out);
-                    if is_padded { message::pad(out, len) } else { len }
-                });
-                self.sent += 1;
+        for to in &self.config.members {
+            let mut own =
+                messages.iter().filter(|message| message.to == u64::from(to.id)).peekable();
+            while let Some(message) = own.next() {
+                let is_held = message.msg_type == MessageType::MsgRequestPreVote && !self.may_ask
+                    || own.peek().is_some_and(|next| is_implied(message, next));
+                if !is_held {
+                    let is_padded = self.take_padding.has(to.id);
+                    self.link.send((to.id, to.raft), Kind::Raft, |out| {
+                        let len = message::encode(message, id, out);
+                        if is_padded { message::pad(out, len) } else { len }
+                    });
+                    self.sent += 1;
+                }
             }
         }
         messages.clear();
-        self.link.port.flush();
     }
 }
 
-/// True if `next` confirms all that `message` does. So a burst of appends gets one answer.
+/// True if `next`, for the same node, confirms all that `message` does. So a burst of appends gets one answer.
 fn is_implied(message: &Message, next: &Message) -> bool {
     let confirms = |m: &Message| m.msg_type == MessageType::MsgAppendResponse && !m.reject;
-    confirms(message)
-        && confirms(next)
-        && (message.to, message.term) == (next.to, next.term)
-        && message.index <= next.index
+    confirms(message) && confirms(next) && message.term == next.term && message.index <= next.index
 }
 
 fn conf(change: &VoterChange) -> ConfChange {
