@@ -105,7 +105,11 @@ impl Exchange {
             has_trading: genesis.trading.any(),
             seed: genesis.hash_seed,
             aside: Aside::new(genesis, genesis.rules()?),
-            agenda: Agenda { due: Due::new(genesis.symbols_max()), ..Agenda::default() },
+            agenda: Agenda {
+                due: Due::new(genesis.symbols_max()),
+                traded: Due::new(genesis.symbols_max()),
+                ..Agenda::default()
+            },
             calls: Vec::with_capacity(genesis.symbols_max()),
             windows: Vec::with_capacity(genesis.symbols_max()),
             index_references: weights.map(reference).collect(),

@@ -2,7 +2,7 @@
 //!
 //! Consumes the prices of matches and the time of Ticks; produces the prices at which a symbol may trade, and halts of the
 //! market. The rules stand in `trading.md`. O(1) for a match. A Tick reads the symbols of the index, and
-//! all symbols when a part of the window begins.
+//! when a part of the window begins, those whose window has a match.
 
 use super::calls;
 use crate::act::deeds::WHOLE;
@@ -10,6 +10,7 @@ use crate::command::Phase;
 use crate::day::genesis::Trading;
 use crate::event::*;
 use crate::state::State;
+use crate::state::due::NEVER;
 use crate::state::market::{Breaker, Cause, PARTS};
 use crate::state::output::Output;
 use rialto_base::types::*;
@@ -30,9 +31,18 @@ pub(crate) fn count(state: &mut State, locate: Locate, price: Price) {
     let window = state.window_mut(locate);
     if window.on {
         window.parts[0] = [window.parts[0][0] + u64::from(price.0), window.parts[0][1] + 1];
-        if window.middle.0 == 0 {
-            state.centre(locate, price);
+        if window.parts[0][1] == 1 || window.middle.0 == 0 {
+            count_first(state, locate, price);
         }
+    }
+}
+
+/// The first match in a part of the window, or in a symbol without a band so far.
+#[cold]
+fn count_first(state: &mut State, locate: Locate, price: Price) {
+    state.agenda.traded.advance(locate, Nanos(0));
+    if state.window(locate).middle.0 == 0 {
+        state.centre(locate, price);
     }
 }
 
@@ -44,7 +54,8 @@ pub(crate) fn tick(state: &mut State, before: Nanos, now: Nanos) {
     if begun == 0 {
         return;
     }
-    for locate in state.locates() {
+    let mut after = Locate(0);
+    while let Some(locate) = state.agenda.traded.next(after, Nanos(0)) {
         let parts = &mut state.window_mut(locate).parts;
         let [sum, count] =
             parts.iter().fold([0, 0], |all, part| [all[0] + part[0], all[1] + part[1]]);
@@ -53,6 +64,10 @@ pub(crate) fn tick(state: &mut State, before: Nanos, now: Nanos) {
         if let Some(mean) = sum.checked_div(count) {
             state.centre(locate, Price(mean as u32));
         }
+        if !state.window(locate).has_matches() {
+            state.agenda.traded.set(locate, NEVER);
+        }
+        after = locate;
     }
 }
 

@@ -37,6 +37,10 @@ pub(crate) fn check(genesis: &Genesis, state: &State, sessions: &Sessions) {
         let due = state.agenda.due.next(Locate(locate.0 - 1), state.due_at(locate));
         assert_eq!(due, Some(locate), "a Tick would miss this symbol");
     }
+    for locate in state.locates().filter(|&locate| state.window(locate).has_matches()) {
+        let traded = state.agenda.traded.next(Locate(locate.0 - 1), Nanos(0));
+        assert_eq!(traded, Some(locate), "a Tick would not move this band");
+    }
     assert!(resting.len() as u64 <= state.orders_max as u64, "more orders than orders_max");
     for order in &resting {
         let slot = state.index.get(&state.books.arena, order.session, order.urn);

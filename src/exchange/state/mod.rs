@@ -45,6 +45,8 @@ pub(crate) struct Agenda {
     pub(crate) turn: u16,
     /// For each symbol a time that is not later than [`State::due_at`].
     pub(crate) due: Due,
+    /// A symbol is due here, at time 0, while its window has a match. No other band can move.
+    pub(crate) traded: Due,
     /// Symbols in a call or an auction.
     pub(crate) calls: u32,
     /// Symbols whose auction runs.

@@ -23,6 +23,11 @@ impl Window {
         Window { on, middle: Price(0), band: (Price(0), Price::MAX), parts: [[0; 2]; PARTS] }
     }
 
+    /// True unless all parts are empty.
+    pub(crate) fn has_matches(&self) -> bool {
+        self.parts != [[0; 2]; PARTS]
+    }
+
     /// True when `price` is outside [`Window::band`].
     #[inline(always)]
     pub(crate) fn excludes(&self, price: Price) -> bool {

@@ -69,6 +69,9 @@ pub(super) fn read(bytes: &mut &[u8], exchange: &mut Exchange) -> Result<u32, Re
             *sum = get(bytes)?;
             sound &= *sum < 1 << 60;
         }
+        if window.has_matches() {
+            state.agenda.traded.advance(locate, Nanos(0));
+        }
     }
     if sound { Ok(passed) } else { Err(Inconsistent("a call, a band or the breaker")) }
 }
