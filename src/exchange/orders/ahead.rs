@@ -18,6 +18,16 @@ pub const BURST_MAX: usize = 32;
 /// Resting orders from which [`warm`] pays. With fewer the tables are in the cache, and it costs up to a fifth.
 pub const BURST_RESTING_MIN: u32 = 10_000;
 
+/// True if [`warm`] pays however few orders rest: each order reads one of the accounts' positions, and these are too many for the
+/// cache. O(1).
+pub fn has_many_positions(exchange: &Exchange) -> bool {
+    let roster = exchange.roster();
+    roster.accounts.len() * roster.symbols.len() >= POSITIONS_MIN
+}
+
+/// 1 MiB of them: the second-level cache of a server's core, or half of it.
+const POSITIONS_MIN: usize = 32 << 10;
+
 /// A list on the stack that is filled without a branch.
 struct List<T> {
     items: [T; BURST_MAX],

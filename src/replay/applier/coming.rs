@@ -7,7 +7,7 @@
 use rialto_base::limits::Limit;
 use rialto_base::types::*;
 use rialto_exchange::Exchange;
-use rialto_exchange::ahead::{BURST_RESTING_MIN, warm};
+use rialto_exchange::ahead::{BURST_RESTING_MIN, has_many_positions, warm};
 use rialto_store::{ReadError, Reader, Record};
 
 const _: () = assert!(Limit::LookAheadOrders.product() == BURST_RESTING_MIN as usize);
@@ -20,16 +20,14 @@ pub struct Coming {
     reader: Reader,
     /// The log position up to which the look-ahead has seen the records.
     warmed: u64,
-    /// Resting orders from which it looks ahead.
+    /// Resting orders from which it looks ahead. The first burst shows it the exchange, and sets this.
     orders_min: u32,
 }
 
 impl Coming {
     /// Reads on where `reader` stands.
     pub fn new(reader: Reader) -> Coming {
-        // Builds for tests look ahead however few orders rest, so that all of them go this way.
-        let orders_min = if cfg!(debug_assertions) { 0 } else { Limit::LookAheadOrders.get() };
-        Coming { reader, warmed: 0, orders_min: orders_min as u32 }
+        Coming { reader, warmed: 0, orders_min: 0 }
     }
 
     /// The next record to apply to `exchange`, `None` when there is none now. O(1), and never allocates.
@@ -52,6 +50,13 @@ impl Coming {
 
     #[inline(never)]
     fn look_ahead(&mut self, exchange: &Exchange) {
+        // Builds for tests look ahead however small the venue is, so that all of them go this way.
+        if !cfg!(debug_assertions) && !has_many_positions(exchange) {
+            self.orders_min = Limit::LookAheadOrders.get() as u32;
+        }
+        if exchange.open_orders() < self.orders_min {
+            return;
+        }
         Limit::LookAheadOrders.count();
         let mut waiting = self.reader.waiting();
         warm(exchange, &mut waiting);
