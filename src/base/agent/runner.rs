@@ -156,6 +156,8 @@ pub struct Runner {
     /// An agent was held up at the last park.
     was_held_up: bool,
     next_housekeeping: Nanos,
+    /// A park ends when housekeeping is due.
+    wakes_for_housekeeping: bool,
 }
 
 impl Runner {
@@ -181,6 +183,7 @@ impl Runner {
             idle_since: None,
             was_held_up: false,
             next_housekeeping: Nanos(0),
+            wakes_for_housekeeping: true,
         }
     }
 
@@ -193,6 +196,13 @@ impl Runner {
     pub fn with_budgets(mut self, budget_ns: impl Fn(&'static str) -> u64) -> Runner {
         let agents = self.agents.iter().map(|agent| agent.name());
         self.stages = Stages::new(agents.map(|agent| (agent, budget_ns(agent))));
+        self
+    }
+
+    /// Lets a park last for all of [`RunnerOptions::park_ns_max`], also beyond [`HOUSEKEEPING_INTERVAL_NS`]. Housekeeping then
+    /// waits for the next cycle. For threads that nobody waits for: on a virtual machine each wake-up costs 10 to 20 us.
+    pub fn with_whole_parks(mut self) -> Runner {
+        self.wakes_for_housekeeping = false;
         self
     }
 
@@ -390,7 +400,11 @@ impl Runner {
         {
             set_timer_slack(park_ns);
         }
-        self.parking.wait(park_ns.min(self.next_housekeeping.since(now)));
+        let until_housekeeping = self.next_housekeeping.since(now);
+        self.parking.wait(match self.wakes_for_housekeeping {
+            true => park_ns.min(until_housekeeping),
+            false => park_ns,
+        });
     }
 }
 

@@ -190,6 +190,25 @@ fn a_parked_runner_wakes_when_its_descriptor_is_readable() {
 }
 
 #[test]
+fn housekeeping_does_not_end_a_whole_park() {
+    let (ours, mut theirs) = std::os::unix::net::UnixStream::pair().unwrap();
+    let (mut options, stop) = options(IdleStrategy::Park { spin_ns: 0 });
+    options.park_fds = vec![std::os::fd::AsRawFd::as_raw_fd(&ours)];
+    options.park_ns_max = 3_600_000_000_000;
+    let idle = Box::new(Busy::new(0, 0, AtEnd::Idle));
+    let handle = Runner::new("rare", vec![idle], options).with_whole_parks().start().unwrap();
+    let counters = handle.counters();
+    while get(&counters.parks) == 0 {
+        std::thread::yield_now();
+    }
+    std::thread::sleep(std::time::Duration::from_nanos(5 * HOUSEKEEPING_INTERVAL_NS));
+    assert_eq!(get(&counters.parks), 1);
+    stop.store(true, Ordering::Relaxed);
+    std::io::Write::write_all(&mut theirs, b"x").unwrap();
+    assert_eq!(handle.join(), Ok(()));
+}
+
+#[test]
 fn a_core_is_pinned_or_the_handle_says_no() {
     let Some(&core) = available_cores().first() else {
         crate::testing::skipped("this host does not list its cores");

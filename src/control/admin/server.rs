@@ -503,6 +503,12 @@ impl<P: Port> Agent for Server<P> {
         done + unwound
     }
 
+    /// A request wakes its thread, but the event of an act does not.
+    fn is_held_up(&self) -> bool {
+        let Service { pending, state, links, .. } = &self.service;
+        !pending.is_empty() || state.journal.range_under_way().is_some() && (links.serves)()
+    }
+
     fn housekeeping(&mut self, now: Nanos) {
         if now.since(self.told) < SUMMARY_NS {
             return;

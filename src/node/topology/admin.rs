@@ -16,9 +16,6 @@ use rialto_path::sequencer::inbound::Inbound;
 use rialto_store::{Day, LogIndex, Reader, original};
 use std::sync::Arc;
 
-/// Longest sleep of its thread. A request wakes it, and the event of an act waits for its next look.
-pub(super) const PARK_NS: u64 = 5_000_000;
-
 /// The socket, if the configuration has an admin port.
 pub(super) fn bind(config: &Config) -> Result<Option<UdpPort>, StartError> {
     let bind = |address| {

@@ -131,4 +131,9 @@ impl Agent for Borrower {
         }
         if is_due { 0 } else { snapshotter.step(now) }
     }
+
+    /// The engine stands from the moment in which it is lent, and that wakes nobody.
+    fn is_held_up(&self) -> bool {
+        self.loan.is_wanted.load(Ordering::Relaxed)
+    }
 }

@@ -50,7 +50,7 @@ use capture::Recorder;
 use cards::{At, CardDuties};
 use groups::{GroupClaim, Listening};
 use lines::Lines;
-use place::{COLD_PARK_NS, PATIENT, Placement, Waiting, thread_name};
+use place::{COLD_PARK_NS, LONG_PARK_NS, PATIENT, Placement, Waiting, thread_name};
 use resting::Resting;
 use rialto_base::agent::{
     Agent, AgentPanic, Gate, Runner, RunnerHandle, RunnerOptions, usable_cores,
@@ -136,7 +136,9 @@ fn spawn(
     agents: Vec<Box<dyn Agent + Send>>,
     options: RunnerOptions,
 ) -> std::io::Result<RunnerHandle> {
-    Runner::new(name, agents, options).with_budgets(budget_ns).start()
+    let is_long = options.park_ns_max >= LONG_PARK_NS;
+    let runner = Runner::new(name, agents, options).with_budgets(budget_ns);
+    if is_long { runner.with_whole_parks() } else { runner }.start()
 }
 
 /// Threads that wait at the gate. A start that fails lets them through to their end: asleep for ever
@@ -304,6 +306,7 @@ impl Venue {
             park_ns_max: COLD_PARK_NS,
             ..RunnerOptions::new(clock, stop.clone())
         };
+        let rare = || RunnerOptions { park_ns_max: LONG_PARK_NS, ..plain() };
         let mut runners =
             Started { handles: Vec::new(), recorder: None, stop: stop.clone(), gate: gate.clone() };
         if let Some(mut preparer) = assembly.preparer.take() {
@@ -322,7 +325,7 @@ impl Venue {
         drop(near);
         let sealer = assembly.sealer.take().map(|sealer| SharedSealer::new(sealer, give_way));
         if let Some(sealer) = &sealer {
-            let handle = spawn("rialto-sealer", vec![Box::new(sealer.clone())], plain())
+            let handle = spawn("rialto-sealer", vec![Box::new(sealer.clone())], rare())
                 .map_err(|cause| StartError::Host { what: "cannot start a thread", cause })?;
             runners.push(handle);
         }
@@ -334,20 +337,20 @@ impl Venue {
         let snapshots_bar = assembly.snapshotter.as_ref().map(loan::Borrower::bar);
         if let Some(snapshotter) = assembly.snapshotter.take() {
             // Not at a low priority: a node that is elected waits until its engine is back.
-            let handle = spawn("rialto-snapshot", vec![Box::new(snapshotter)], plain())
+            let handle = spawn("rialto-snapshot", vec![Box::new(snapshotter)], rare())
                 .map_err(|cause| StartError::Host { what: "cannot start a thread", cause })?;
             runners.push(handle);
         }
         if assembly.genesis.trading.lasting.orders_max > 0 {
             let carrier = day::identities::Carrier::new(&assembly.day, give_way);
-            let handle = spawn("rialto-carrier", vec![Box::new(carrier)], plain())
+            let handle = spawn("rialto-carrier", vec![Box::new(carrier)], rare())
                 .map_err(|cause| StartError::Host { what: "cannot start a thread", cause })?;
             runners.push(handle);
         }
         if config.pack {
             let packer = Packer::new(&assembly.day, give_way);
             assembly.counters.push(packer.counters());
-            let handle = spawn("rialto-packer", vec![Box::new(packer)], plain())
+            let handle = spawn("rialto-packer", vec![Box::new(packer)], rare())
                 .map_err(|cause| StartError::Host { what: "cannot start a thread", cause })?;
             runners.push(handle);
         }
@@ -363,7 +366,7 @@ impl Venue {
         let mut summary = None;
         if let Some((service, port)) = assembly.admin.take().zip(admin_port) {
             let park_fds = port.poll_fd().into_iter().collect();
-            let options = RunnerOptions { park_fds, park_ns_max: admin::PARK_NS, ..plain() };
+            let options = RunnerOptions { park_fds, ..rare() };
             let server = service.at(port);
             summary = Some(server.summary());
             let handle = spawn("rialto-admin", vec![Box::new(server)], options)

@@ -37,6 +37,9 @@ pub(super) const PATIENT: IdleStrategy = IdleStrategy::Park { spin_ns: 0 };
 /// The preparer makes a segment while the one before it is filled: 19 ms at the peak with the
 /// smallest there is (1 MiB). The errand is woken by its descriptors.
 pub(super) const COLD_PARK_NS: u64 = 10_000_000;
+/// Threads whose work may wait, or that a descriptor wakes. With its slack such a park takes up to 88 ms, and the end of the
+/// process waits for it.
+pub(super) const LONG_PARK_NS: u64 = 50_000_000;
 /// Archiver and repair: what they are late by is seen, in what a power cut takes and in what can be repaired.
 const PATIENT_PARK_NS: u64 = 5_000_000;
 /// Group commits: orders wait for the archiver, and the order path for its mark.
