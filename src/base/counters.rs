@@ -180,7 +180,8 @@ impl Distribution {
     /// Counts one value. O(1).
     #[inline]
     pub fn record(&self, ns: u64) {
-        self.buckets[Self::index(ns)].add(1);
+        // Each index is in range. The remainder is one instruction, and a check of bounds two.
+        self.buckets[Self::index(ns) % self.buckets.len()].add(1);
         self.count.add(1);
         self.max.raise(ns);
     }

@@ -15,7 +15,7 @@ pub mod xdp;
 
 pub use lossy::LossyPort;
 pub use memory::{LinkFaults, MemoryNetwork, MemoryPort, NetworkCounts, Taps, Way};
-pub use port::{Arrival, BURST, Backlog, DATAGRAM_BYTES_MAX, Port};
+pub use port::{Arrival, BURST, Backlog, CYCLE_DATAGRAMS, DATAGRAM_BYTES_MAX, Port};
 pub use udp::{UdpPort, facing};
 #[cfg(feature = "af_xdp")]
 pub use {any::AnyPort, capture::CapturedPort, xdp::XdpPort};

@@ -14,6 +14,9 @@ pub const SENT_BYTES_MAX: usize = 1_408;
 /// Datagrams per receive, and per hand-over to the kernel: NAPI's default budget.
 pub const BURST: usize = 64;
 
+/// Datagrams that the order path takes in one duty cycle, if so many wait. They are as many as the sequencer takes commands.
+pub const CYCLE_DATAGRAMS: usize = 2 * BURST;
+
 /// When a datagram reached this host's kernel, in ns of its monotonic clock.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct Arrival(pub u64);

@@ -6,7 +6,7 @@
 use super::XdpError;
 use super::bell::Bell;
 use super::beside::Beside;
-use crate::port::{Arrival, BURST};
+use crate::port::{Arrival, CYCLE_DATAGRAMS};
 use af_xdp::Frame;
 use rialto_base::lane::{Receiver, Sender, lane};
 use std::net::SocketAddrV4;
@@ -148,7 +148,7 @@ impl Plan {
             last.bell = None;
         }
         // More than the first port reads: its backlog then waits in its lane, and not in the queue before other frames.
-        self.burst = 4 * BURST;
+        self.burst = 2 * CYCLE_DATAGRAMS;
     }
 
     pub(super) fn set_urgency(&mut self, index: usize, urgency: u8) {

@@ -20,7 +20,7 @@ use super::transmit::Transmit;
 use super::{Attachment, Path, XdpError, XdpPort};
 use crate::UdpPort;
 use crate::capture::{Capture, CapturedPort};
-use crate::port::{BURST, Port};
+use crate::port::{CYCLE_DATAGRAMS, Port};
 use af_xdp::packet::Parser;
 use af_xdp::{
     Config, Filter, HugePages, Interface, Link, LinkState, MacAddress, MemoryCard, Mode,
@@ -283,7 +283,7 @@ impl Nic {
             lanes: Vec::new(),
             kernel: Vec::new(),
             spare,
-            burst: BURST,
+            burst: CYCLE_DATAGRAMS,
             started: false,
         };
         let shared = NicShared {

@@ -39,7 +39,7 @@ use rialto_base::wire::session::{
     FLAG_PACKET_MAC, PACKET_TAG_BYTES, PacketKeys, RefusedCode, open_packet, packet_keys,
     same_token, token_slot,
 };
-use rialto_net::{Arrival, BURST, Port};
+use rialto_net::{Arrival, BURST, CYCLE_DATAGRAMS, Port};
 use sequence::{Datagram, Turn};
 use std::net::SocketAddrV4;
 use std::sync::Arc;
@@ -252,6 +252,13 @@ impl<P: Port, C: Commands> Ingress<P, C> {
         }
         received
     }
+
+    /// A second poll during a backlog. Each datagram of reports then serves twice the orders, and sending is the larger cost.
+    #[inline(never)]
+    fn poll_again(&mut self, now: Nanos) -> usize {
+        const { assert!(CYCLE_DATAGRAMS == 2 * BURST) };
+        if self.state.burst.is_done() { self.poll(now) } else { 0 }
+    }
 }
 
 impl<P: Port, C: Commands> Agent for Ingress<P, C> {
@@ -260,7 +267,10 @@ impl<P: Port, C: Commands> Agent for Ingress<P, C> {
     }
 
     fn duty_cycle(&mut self, now: Nanos) -> usize {
-        let received = self.poll(now);
+        let mut received = self.poll(now);
+        if received == BURST {
+            received += self.poll_again(now);
+        }
         received + self.state.commands.proceed(now)
     }
 }

@@ -117,6 +117,16 @@ fn token(slot: u16) -> Token {
 }
 
 #[test]
+fn a_cycle_takes_two_polls_of_a_backlog_in_their_order() {
+    let mut gate = Gate::new(1_000);
+    let sent =
+        Vec::from_iter((0..200).map(|index| (index % SESSIONS, u64::from(index / SESSIONS) + 1)));
+    sent.iter().for_each(|&(slot, sequence)| gate.send(slot, sequence, 1));
+    assert_eq!(gate.cycle(), &sent[..2 * BURST]);
+    assert_eq!(gate.cycle(), sent);
+}
+
+#[test]
 fn nobody_overtakes_whoever_waits_for_room() {
     let mut gate = Gate::new(100);
     gate.send(0, 1, 2);
