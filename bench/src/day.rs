@@ -30,8 +30,11 @@ const PACKED_BYTES: u64 = 35;
 const PLAIN_BYTES: u64 = 290;
 /// What the report and the day's files take for each message, bytes.
 const RECORDS_BYTES: u64 = 210;
-/// The sender waits while a node has more than this to pack.
+/// A sender with a schedule waits while a node has more than this to pack.
 const WAITING_BYTES_MAX: u64 = 4 * GB;
+/// The same for a sender that goes as fast as it can. The packers have the lowest priority, and get no CPU until it waits. They
+/// take longer for this much than the operator takes to see that they are done.
+const WAITING_BYTES_UNPACED: u64 = 128_000_000;
 /// The operator acts so many times.
 const ACTS: u64 = 12;
 /// The operator looks at the nodes this often.
@@ -154,7 +157,7 @@ fn trade(args: &DayArgs, kills: u64, nodes: &mut Nodes) -> Result<(Sent, Watched
     // A process is told to end when the thread that started it does. So this thread starts them all.
     std::thread::scope(|scope| {
         let sender = scope.spawn(|| sender::run(args, &addresses, progress));
-        let watched = operate(args.messages, kills, nodes, progress, || sender.is_finished());
+        let watched = operate(args, kills, nodes, progress, || sender.is_finished());
         progress.is_given_up.store(watched.is_err(), Relaxed);
         let sent = joined(sender);
         watched.and_then(|watched| Ok((sent?, watched)))
@@ -162,13 +165,14 @@ fn trade(args: &DayArgs, kills: u64, nodes: &mut Nodes) -> Result<(Sent, Watched
 }
 
 fn operate(
-    messages: u64,
+    args: &DayArgs,
     kills: u64,
     nodes: &mut Nodes,
     progress: &Progress,
     has_ended: impl Fn() -> bool,
 ) -> Result<Watched> {
-    let mut watched = Watched::default();
+    let (messages, mut watched) = (args.messages, Watched::default());
+    let unpacked_max = args.rate.map_or(WAITING_BYTES_UNPACED, |_| WAITING_BYTES_MAX);
     // The kills keep out of the first and the last tenth, which are compared.
     let kill_at = |done: u64| {
         if done < kills {
@@ -188,7 +192,7 @@ fn operate(
         let (sent, statuses) = (progress.sent.load(Relaxed), nodes.statuses()?);
         let unpacked = unpacked_bytes(&statuses);
         progress.unpacked_bytes.store(unpacked, Relaxed);
-        progress.must_wait.store(unpacked > WAITING_BYTES_MAX, Relaxed);
+        progress.must_wait.store(unpacked > unpacked_max, Relaxed);
         // The wait for the opening auction is not counted: it takes as long for any number of messages.
         if progress.is_open.load(Relaxed) {
             watched.cpu.look(&nodes.roots(&statuses));
@@ -329,7 +333,9 @@ fn conclude(
     let (grown, outage_ms) =
         ((watched.memory.1 - watched.memory.0) / 1_000_000, figures.timing.outage_ns / 1_000_000);
     let mean = args.messages as f64 * 1e9 / tenths[10].since(tenths[0]).max(1) as f64;
-    println!("rate: {mean:.0} a second; the first tenth {first:.0}, the last {last:.0}");
+    println!(
+        "rate, until packed: {mean:.0} a second; the first tenth {first:.0}, the last {last:.0}"
+    );
     // A cluster's aim is for five failovers. One machine has a day's whole budget: 99.99% of 24 hours.
     let outage_ms_max = if nodes.is_cluster() { 1_999.0 } else { 8_640.0 };
     let outages = format!("{} outages, in all:", figures.timing.outages);

@@ -5,6 +5,7 @@
 
 mod auction;
 mod day;
+mod founded;
 mod host;
 mod join;
 mod measure;
@@ -85,6 +86,8 @@ enum Command {
     Sustain(wire::sustain::SustainArgs),
     /// Measures the slowest orders at the average rate of a day, beside a plain echo; needs root
     Steady(wire::steady::SteadyArgs),
+    /// Measures how fast the venue empties a full receive queue, beside a plain echo; needs root
+    Burst(wire::burst::BurstArgs),
     /// Measures when each of many subscribers, and the broker, hear of an order; needs root
     Fairness(wire::fairness::FairnessArgs),
     /// Lets two brokers on different receive queues race, and counts how often the earlier one wins;
@@ -156,6 +159,7 @@ fn main() -> ExitCode {
         Command::Wire(args) => wire::run(&args),
         Command::Sustain(args) => wire::sustain::run(&args),
         Command::Steady(args) => wire::steady::run(&args),
+        Command::Burst(args) => wire::burst::run(&args),
         Command::Fairness(args) => wire::fairness::run(&args),
         Command::Race(args) => wire::race::run(&args),
         Command::Subscribers(args) => wire::subscribers::run(&args),

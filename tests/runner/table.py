@@ -254,8 +254,8 @@ GROUPS = {
               debian="mmdebstrap debian-archive-keyring e2fsprogs fdisk openssh-client dpkg-dev"),
         Suite("syscalls", "the order path makes no system call but the kick of the NIC",
               "pytest tests/suites/test_syscalls.py", ALONE, debian="strace", root=True),
-        Suite("wire", "an order's path over veth, also to a cluster: every order is answered; the earlier of two wins; times are not judged",
-              'for name in "wire --quick --rounds $((RIALTO_LONG + 1))" "cluster --quick" race; do '
+        Suite("wire", "an order's path over veth, also to a cluster: every order is answered; the earlier of two wins, also in a burst; times are not judged",
+              'for name in "wire --quick --rounds $((RIALTO_LONG + 1))" "cluster --quick" "burst --quick" race; do '
               '"$RIALTO_PROGRAMS/rialto-bench" $name --json - >"$TMPDIR/json"; python3 -m json.tool "$TMPDIR/json" >/dev/null; done',
               ALONE, 60,
               programs=BENCH, release=True, root=True),

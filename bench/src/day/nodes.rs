@@ -2,6 +2,7 @@
 
 use super::Result;
 use super::cpu::Role;
+use crate::founded::Founded;
 use crate::real::{self, Rules};
 use crate::wire::cluster::free_ports;
 use crate::wire::{CONFIG, Place, Venue, check_interrupt};
@@ -60,8 +61,7 @@ pub struct Shape {
 pub struct Nodes<'a> {
     place: &'a Place<()>,
     program: PathBuf,
-    /// The configuration that this release's `rialto init` writes.
-    founded: toml::Table,
+    founded: Founded,
     first_port: u16,
     voters: usize,
     shape: Shape,
@@ -70,24 +70,6 @@ pub struct Nodes<'a> {
     has_records: bool,
     clock: SystemClock,
     begun: rialto_base::types::Nanos,
-}
-
-/// Lets `program` found a venue of so many voters in `dir`, and returns the first node's configuration.
-fn found(program: &Path, dir: &Path, voters: u64) -> Result<toml::Table> {
-    let nodes = Vec::from_iter((1..=voters).map(|node| format!("127.0.0.{node}"))).join(",");
-    let output = Command::new(program).arg("init").arg(dir).args(["--nodes", &nodes]).output();
-    let output = output.map_err(|e| format!("start {}: {e}", program.display()))?;
-    if !output.status.success() {
-        let errors = String::from_utf8_lossy(&output.stderr);
-        return Err(format!(
-            "{} init (it needs 0.4.0 or later): {}",
-            program.display(),
-            errors.trim()
-        ));
-    }
-    let file = dir.join(if voters > 1 { "node1" } else { "" }).join(CONFIG);
-    let text = std::fs::read_to_string(&file).map_err(|e| format!("{}: {e}", file.display()))?;
-    text.parse().map_err(|e| format!("{}: {e}", file.display()))
 }
 
 impl<'a> Nodes<'a> {
@@ -122,14 +104,7 @@ impl<'a> Nodes<'a> {
         program: PathBuf,
         shape: Shape,
     ) -> Result<Nodes<'a>> {
-        let mut founded = found(&program, &place.dir.join("init"), shape.voters)?;
-        let gateway = founded.get_mut("gateway").and_then(toml::Value::as_table_mut);
-        if let Some((gateway, ms)) = gateway.zip(shape.wait_max_ms) {
-            gateway.insert("wait_max_ms".into(), (ms as i64).into());
-        }
-        if let Some(storage) = founded.get_mut("storage").and_then(toml::Value::as_table_mut) {
-            storage.retain(|key, _| shape.packs || key != "pack");
-        }
+        let founded = Founded::by(&program, shape.voters)?;
         let clock = SystemClock::new();
         let mut nodes = Nodes {
             place,
@@ -187,25 +162,17 @@ impl<'a> Nodes<'a> {
         Addresses { gateways: all(0), feed, repair_rate: REPAIR_RATE }
     }
 
-    /// The lines that `rialto init` writes into `table`, without those that depend on the venue.
-    fn as_founded(&self, table: &str) -> String {
-        let keys = self.founded.get(table).and_then(toml::Value::as_table).into_iter().flatten();
-        let keys =
-            keys.filter(|(key, _)| !["listen", "orders_max", "acts_max"].contains(&key.as_str()));
-        keys.map(|(key, value)| format!("{key} = {value}\n")).collect()
-    }
-
     fn text(&self, node: usize, day_seconds: u64) -> String {
         let ([gateway, _, _, admin, public, repair], feed) =
             (self.ports(node), self.addresses().feed);
         let (hot, secret) =
             (self.place.hot.join(node.to_string()), |byte: u8| format!("{byte:02x}").repeat(32));
-        let [capacity, storage, audit, snapshot, overload] =
-            ["capacity", "storage", "audit", "snapshot", "gateway"]
-                .map(|table| self.as_founded(table));
+        let storage = if self.shape.packs { "" } else { "[storage]\npack = false\n" };
+        let overload = self.shape.wait_max_ms.map(|ms| format!("wait_max_ms = {ms}\n"));
+        let overload = overload.unwrap_or_default();
         let mut text = format!(
             "[venue]\ndata = \"data\"\nhot = {hot:?}\ntest_keys = true\ntrial_day_seconds = {day_seconds}\nlinger_seconds = 1\n{}\
-             [capacity]\norders_max = 400000\n{capacity}[storage]\n{storage}[audit]\n{audit}[snapshot]\n{snapshot}\
+             [capacity]\norders_max = 400000\n{storage}\
              [gateway]\nlisten = \"{gateway}\"\nkey = \"{}\"\n{overload}\
              [feed]\na = \"{}\"\nb = \"{}\"\nrepair = \"{repair}\"\ninterface = \"127.0.0.1\"\nrepair_bytes_per_second = {REPAIR_RATE}\n\
              [admin]\nlisten = \"{admin}\"\ntwo_people = false\n[[operator]]\nname = \"OP-1\"\nkey = \"{}\"\n[serve]\npublic = \"{public}\"\n",
@@ -245,7 +212,7 @@ impl<'a> Nodes<'a> {
                 );
             }
         }
-        text
+        self.founded.complete(&text)
     }
 
     fn log(&self) -> Result<File> {

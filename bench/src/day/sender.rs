@@ -1,7 +1,7 @@
 //! The brokers of a day: one session for each firm, and the synthetic flow with the real venue's unusual orders.
 
 use super::nodes::{Addresses, SESSIONS, key, user};
-use super::{DayArgs, Result};
+use super::{DayArgs, PLAIN_BYTES, Result};
 use crate::real::{self, Mix, Unusual};
 use rialto_base::clock::SystemClock;
 use rialto_base::types::*;
@@ -42,7 +42,7 @@ pub struct Progress {
     pub allowed: AtomicU64,
     /// It also waits while the packers are too far behind.
     pub must_wait: AtomicBool,
-    /// The most that a node has still to pack. While it grows, the rate is higher than the host can sustain.
+    /// The most that a node has still to pack.
     pub unpacked_bytes: AtomicU64,
     pub is_open: AtomicBool,
     /// The orders for the closing auction are in the book.
@@ -53,12 +53,40 @@ pub struct Progress {
 /// What the brokers have seen.
 pub struct Sent {
     pub figures: Figures,
-    /// When the market opened, and when each tenth of the messages was sent.
+    /// When the market opened, and when each tenth of the messages was sent and packed.
     pub tenths: Vec<Nanos>,
     /// Executions in the opening and in the closing auction.
     pub auctions: [u64; 2],
     /// The sender's own processor time, ns.
     pub cpu_ns: u64,
+}
+
+/// The progress of a day. A message counts when it is packed: a rate that leaves the packer behind cannot last.
+struct Tenths {
+    messages: u64,
+    /// When the market opened, and when each tenth so far ended.
+    ends: Vec<Nanos>,
+}
+
+impl Tenths {
+    fn are_complete(&self) -> bool {
+        self.ends.len() > 10
+    }
+
+    /// Notes and prints the end of a tenth.
+    fn look(&mut self, sent: u64, unpacked_bytes: u64, now: Nanos) {
+        let (packed, tenth) = (sent.saturating_sub(unpacked_bytes / PLAIN_BYTES), self.ends.len());
+        if self.are_complete() || packed < self.messages * tenth as u64 / 10 {
+            return;
+        }
+        println!(
+            "{tenth:>4}0% after {} s, at {} a second; {} MB more are not packed",
+            now.since(self.ends[0]) / SECOND,
+            self.messages * (SECOND / 10) / now.since(self.ends[tenth - 1]).max(1),
+            unpacked_bytes / 1_000_000
+        );
+        self.ends.push(now);
+    }
 }
 
 /// Gives each order an account and its kind.
@@ -171,7 +199,8 @@ pub fn run(args: &DayArgs, addresses: &Addresses, progress: &Progress) -> Result
     driver.until(SECOND * 3 / 2, |_| false);
     driver.observer.call = None;
 
-    let (before, mut tenths, mut first) = (driver.tally().sent, vec![driver.now()], None);
+    let (before, mut first) = (driver.tally().sent, None);
+    let mut tenths = Tenths { messages: args.messages, ends: vec![driver.now()] };
     let length_ns = args.messages / rate * SECOND + SECOND;
     let shaped = |row: FlowCommand| FlowCommand {
         at_ns: day_shape(row.at_ns - *first.get_or_insert(row.at_ns), length_ns),
@@ -181,24 +210,15 @@ pub fn run(args: &DayArgs, addresses: &Addresses, progress: &Progress) -> Result
     driver.send_all(flow.by_ref().map(shaped), pace, |driver| {
         let sent = driver.tally().sent - before;
         progress.sent.store(sent, Relaxed);
-        if sent >= args.messages * tenths.len() as u64 / 10 {
-            let ns = driver.now().since(tenths[tenths.len() - 1]).max(1);
-            println!(
-                "{:>4}0% after {} s, at {} a second; {} MB are not packed",
-                tenths.len(),
-                driver.now().since(tenths[0]) / SECOND,
-                args.messages * (SECOND / 10) / ns,
-                progress.unpacked_bytes.load(Relaxed) / 1_000_000
-            );
-            tenths.push(driver.now());
-        }
-        let may_send =
-            || sent < progress.allowed.load(Relaxed) && !progress.must_wait.load(Relaxed);
-        driver
-            .wait(u64::MAX, |driver| goes_on(driver).map(|_| may_send()))
-            .map(|_| tenths.len() <= 10)
+        driver.wait(u64::MAX, |driver| {
+            tenths.look(sent, progress.unpacked_bytes.load(Relaxed), driver.now());
+            let is_allowed = sent < progress.allowed.load(Relaxed).min(args.messages);
+            let may_send = is_allowed && !progress.must_wait.load(Relaxed);
+            goes_on(driver).map(|_| may_send || tenths.are_complete())
+        })?;
+        Ok::<_, String>(!tenths.are_complete())
     })?;
-    if tenths.len() <= 10 {
+    if !tenths.are_complete() {
         return Err(format!(
             "the flow ended early: {} cancels were skipped",
             driver.tally().skipped
@@ -212,5 +232,19 @@ pub fn run(args: &DayArgs, addresses: &Addresses, progress: &Progress) -> Result
     driver.wait(PATIENCE_NS, |driver| goes_on(driver).map(|_| driver.observer.auctions[1] > 0))?;
     driver.until(2 * SECOND, |_| false);
     let (figures, auctions) = (driver.finish(0, PATIENCE_NS), driver.observer.auctions);
-    Ok(Sent { figures, tenths, auctions, cpu_ns: crate::host::Usage::now().cpu_ns })
+    Ok(Sent { figures, tenths: tenths.ends, auctions, cpu_ns: crate::host::Usage::now().cpu_ns })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_tenth_ends_when_its_messages_are_packed() {
+        let mut tenths = Tenths { messages: 1_000, ends: vec![Nanos(0)] };
+        tenths.look(150, 51 * PLAIN_BYTES, Nanos(1));
+        tenths.look(150, 50 * PLAIN_BYTES, Nanos(2));
+        tenths.look(150, 0, Nanos(3));
+        assert_eq!(tenths.ends, [Nanos(0), Nanos(2)]);
+    }
 }

@@ -83,7 +83,9 @@ impl CommonArgs {
             cpus,
             sessions,
             parts,
-            keeps_timeline: false,
+            tail: None,
+            echo_poll_frames: rialto_net::BURST,
+            founded: None,
             rules: Rules::Plain,
         })
     }

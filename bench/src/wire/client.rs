@@ -10,6 +10,7 @@ use rialto_base::types::{Nanos, SessionName};
 use rialto_base::wire::mold::{self, Header, PacketBuilder};
 use rialto_net::Port;
 use std::net::SocketAddrV4;
+use std::time::Duration;
 
 use super::flow::{Flow, Message};
 use super::place::check_interrupt;
@@ -28,6 +29,46 @@ pub const SILENCE_NS: u64 = 100_000_000;
 pub const REACHED: f64 = 0.99;
 /// Datagrams that leave in one go when several are due.
 const BURST_MAX: usize = 32;
+
+/// With [`Pacing::Rests`], orders are sent for so long, and a rest is as long. The kernel stops a thread with a priority that
+/// runs for 950 ms of a second.
+const REST_NS: u64 = 200_000_000;
+/// A rest ends so long before the next order is due.
+const WAKE_NS: u64 = 500_000;
+/// A shorter sleep would take longer than the wait.
+const SLEEP_NS_MIN: u64 = 2_000;
+
+/// What a client does between the orders of a schedule.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Pacing {
+    /// It spins.
+    Spins,
+    /// It spins, but the schedule has rests in half of its time, and it sleeps in them.
+    Rests,
+    /// It sleeps until the next order is due. So it also finds answers only then.
+    Sleeps,
+}
+
+impl Pacing {
+    /// The orders of a schedule that takes `ms` with its rests.
+    pub fn orders(self, rate: u64, ms: u64) -> u64 {
+        rate * ms / if self == Pacing::Rests { 2_000 } else { 1_000 }
+    }
+
+    /// When an order is due that would be due `ns` after the first one without rests.
+    fn with_rests(self, ns: u64) -> u64 {
+        if self == Pacing::Rests { ns + ns / REST_NS * REST_NS } else { ns }
+    }
+
+    /// How long a client sleeps whose next order is due in `left_ns`. `waiting` orders have no answer yet.
+    fn sleep_ns(self, left_ns: u64, waiting: u64) -> u64 {
+        match self {
+            Pacing::Rests if waiting == 0 => left_ns.saturating_sub(WAKE_NS),
+            Pacing::Spins | Pacing::Rests => 0,
+            Pacing::Sleeps => left_ns,
+        }
+    }
+}
 
 /// What became of the orders of one part.
 pub struct Outcome {
@@ -184,6 +225,7 @@ pub struct Client<P> {
     waiting: u64,
     out: Outcome,
     last_answer: Nanos,
+    pacing: Pacing,
 }
 
 /// Letter, and where the reference stands, of what answers an order: our own order when the server
@@ -205,7 +247,13 @@ impl<P: Port> Client<P> {
     /// A client whose sessions are ready.
     pub fn new(port: P, server: SocketAddrV4, clock: SystemClock, seats: Vec<Seat>) -> Client<P> {
         let (turn, waiting, last_answer) = (0, 0, Nanos(0));
-        Client { port, server, clock, seats, turn, waiting, out: Outcome::new(), last_answer }
+        let (out, pacing) = (Outcome::new(), Pacing::Spins);
+        Client { port, server, clock, seats, turn, waiting, out, last_answer, pacing }
+    }
+
+    /// How it waits in each later [`Client::open_loop`].
+    pub fn pace(&mut self, pacing: Pacing) {
+        self.pacing = pacing;
     }
 
     /// The next [`Client::open_loop`], of at most `orders`, has an [`Outcome::timeline`].
@@ -336,7 +384,10 @@ impl<P: Port> Client<P> {
         let step = u128::from(packed as u64) * 1_000_000_000;
         let stolen = stolen_ms();
         let start = self.clock.now().plus(1_000_000);
-        let due = |i: u64| start.plus((u128::from(i) * step / u128::from(rate)) as u64);
+        let pacing = self.pacing;
+        let due = |i: u64| {
+            start.plus(pacing.with_rests((u128::from(i) * step / u128::from(rate)) as u64))
+        };
         self.last_answer = start;
         let (mut sent, mut next) = (0, due(0));
         loop {
@@ -357,6 +408,9 @@ impl<P: Port> Client<P> {
             // Also without anything new: what the host had no room for leaves later.
             self.port.flush();
             let received = self.receive();
+            if received == 0 && pacing != Pacing::Spins {
+                self.sleep(if sent < datagrams { next } else { now.plus(WAKE_NS) });
+            }
             if sent == datagrams && received == 0 {
                 let since = self.last_answer.max(next);
                 if self.waiting == 0 || now.since(since) > patience_ns {
@@ -371,6 +425,36 @@ impl<P: Port> Client<P> {
         self.out.elapsed_ns = self.last_answer.since(start);
         self.out.stolen_ms = stolen_ms().saturating_sub(stolen);
         Ok(self.take_outcome())
+    }
+
+    /// Sleeps for as much of the time until `due` as its pacing allows.
+    fn sleep(&mut self, due: Nanos) {
+        let now = self.clock.now();
+        let sleep_ns = self.pacing.sleep_ns(due.since(now), self.waiting);
+        if sleep_ns >= SLEEP_NS_MIN {
+            if let Some(timeline) = &mut self.out.timeline {
+                timeline.sleep(now, now.plus(sleep_ns));
+            }
+            std::thread::sleep(Duration::from_nanos(sleep_ns));
+        }
+    }
+
+    /// Sends `orders` now, each in a datagram of its own, and reads nothing.
+    pub fn send_singly(&mut self, orders: usize) {
+        let due = self.clock.now();
+        (0..orders).for_each(|_| self.send(1, due, Flow::next));
+        self.port.flush();
+    }
+
+    /// Waits for the answers to all that was sent, for `patience_ns` at most.
+    pub fn await_answers(&mut self, patience_ns: u64) -> Outcome {
+        let begun = self.clock.now();
+        while self.waiting > 0 && self.clock.now().since(begun) < patience_ns {
+            self.receive();
+            self.port.flush();
+        }
+        self.give_up();
+        self.take_outcome()
     }
 
     /// Puts `orders` into the book that stay there, a few datagrams in flight. Err: some were not
@@ -388,13 +472,7 @@ impl<P: Port> Client<P> {
                 }
             }
         }
-        let last = self.clock.now();
-        while self.waiting > 0 && self.clock.now().since(last) < PATIENCE_NS {
-            self.receive();
-            self.port.flush();
-        }
-        self.give_up();
-        let out = self.take_outcome();
+        let out = self.await_answers(PATIENCE_NS);
         match (out.unanswered, out.rejected) {
             (0, 0) => Ok(()),
             (lost, rejected) => Err(format!(
@@ -402,5 +480,21 @@ impl<P: Port> Client<P> {
                 out.sent
             )),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_rest_follows_each_200_ms_of_orders_and_begins_with_the_last_answer() {
+        let due_ms =
+            [0, 199, 200, 400].map(|ms| Pacing::Rests.with_rests(ms * 1_000_000) / 1_000_000);
+        assert_eq!(due_ms, [0, 199, 400, 800]);
+        assert_eq!(Pacing::Rests.orders(43_000, 2_000), 43_000);
+        assert_eq!(Pacing::Rests.sleep_ns(23_000, 0), 0);
+        assert_eq!(Pacing::Rests.sleep_ns(REST_NS, 1), 0);
+        assert_eq!(Pacing::Rests.sleep_ns(REST_NS, 0), REST_NS - WAKE_NS);
     }
 }

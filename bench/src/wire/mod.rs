@@ -7,6 +7,7 @@
 mod again;
 mod args;
 pub mod bounded;
+pub mod burst;
 mod chart;
 mod client;
 pub mod cluster;
@@ -15,6 +16,7 @@ pub mod fairness;
 mod flow;
 pub mod gateways;
 mod hgrm;
+mod hold;
 mod judge;
 mod login;
 mod occupied;

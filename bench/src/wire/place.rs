@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use rialto_base::agent::{Scheduling, schedule, scheduled};
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_control::host::wire::Wire;
 use rialto_store::memory_free_bytes;
@@ -149,4 +150,14 @@ pub fn take_cpu(cpu: usize, fifo: Option<i32>) -> Result<(), String> {
         0 => Ok(()),
         _ => Err(format!("SCHED_FIFO {priority}: {}", std::io::Error::last_os_error())),
     }
+}
+
+/// Runs `job` with a real-time priority, so that no ordinary thread can interrupt it. Err: that of the job, or the host refuses.
+pub fn uninterrupted<T>(job: impl FnOnce() -> Result<T, String>) -> Result<T, String> {
+    let before = scheduled();
+    if !matches!(before, Scheduling::Fifo(_)) {
+        schedule(Scheduling::Fifo(50)).map_err(|e| format!("SCHED_FIFO for the client: {e}"))?;
+    }
+    let result = job();
+    schedule(before).map_err(|e| format!("leave SCHED_FIFO: {e}")).and(result)
 }

@@ -29,9 +29,6 @@ pub const FEED_DELETE_BYTES: usize = 19;
 /// ITCH E.
 pub const FEED_EXECUTED_BYTES: usize = 31;
 
-/// Frames of a poll, as the venue's NIC duties take them.
-const BURST: usize = 64;
-
 /// What the server needs to know.
 #[derive(Clone, Debug)]
 pub struct Floor {
@@ -45,6 +42,8 @@ pub struct Floor {
     pub groups: [SocketAddrV4; 2],
     /// Sessions that may come.
     pub sessions: u32,
+    /// The most frames that it takes before it answers.
+    pub poll_frames: usize,
 }
 
 type Packet = PacketBuilder<[u8; PAYLOAD_BYTES_MAX]>;
@@ -89,7 +88,7 @@ pub fn serve(floor: &Floor, stop: &AtomicBool, ready: impl FnOnce(Mode)) -> Resu
     ready(opened.mode);
     let parser = Parser::default();
     while !stop.load(Ordering::Relaxed) {
-        let received = rx.receive(BURST, |frame| {
+        let received = rx.receive(floor.poll_frames, |frame| {
             if let Ok(datagram) = parser.parse(frame)
                 && datagram.destination == floor.at
             {

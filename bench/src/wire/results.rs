@@ -220,7 +220,6 @@ mod tests {
             status: None,
             windows: Vec::new(),
             threads: Vec::new(),
-            client_thread: 0,
             stolen_ms: 0,
         }
     }

@@ -14,16 +14,17 @@ use rialto_control::status::Status;
 use rialto_net::xdp::{Nic, NicConfig, Path, PathWish};
 use rialto_net::{Port, UdpPort};
 
+use crate::founded::Founded;
 use crate::real::Rules;
 use crate::runner::{joined, on_thread};
 
-use super::client::{Client, Outcome, PATIENCE_NS, SILENCE_NS, Seat, name};
+use super::client::{Client, Outcome, PATIENCE_NS, Pacing, SILENCE_NS, Seat, name};
 use super::flow::Flow;
-use super::place::{Cpus, Place, take_cpu};
+use super::place::{Cpus, Place, take_cpu, uninterrupted};
 use super::raw::Floor;
 use super::stamps::{AtTheWire, Stamped};
 use super::steady::STEADY_RATE;
-use super::switches::{monotonic_ns, stolen_ms, this_thread, threads};
+use super::switches::{monotonic_ns, stolen_ms, threads};
 use super::venue::{Setting, Venue};
 use super::{echo, login, raw};
 
@@ -42,6 +43,8 @@ pub const BOOK_ORDERS: u64 = 4_000;
 const BOOK_PACKED: usize = 25;
 /// Ten times this long orders go back and forth before anything is measured.
 const WARM_UP_NS: u64 = 15_000_000;
+/// Those orders and the book's, if a round trip takes 3 us.
+const WARM_UP_ORDERS_MAX: usize = (10 * WARM_UP_NS / 3_000 + BOOK_ORDERS) as usize;
 
 /// Who serves and who asks.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -146,11 +149,26 @@ pub struct Plan {
     pub sessions: u32,
     /// Parts in their order.
     pub parts: Vec<Part>,
-    /// Parts with a schedule have an [`Outcome::timeline`]. The client is a socket in every row, and the last part is also timed
-    /// at the wire.
-    pub keeps_timeline: bool,
+    /// The tail is measured, by a client that waits in this way and that no background thread can interrupt. It is a socket in
+    /// every row. Parts with a schedule have an [`Outcome::timeline`], and the last one is also timed at the wire.
+    pub tail: Option<Pacing>,
+    /// The most frames that the echo of row c takes before it answers.
+    pub echo_poll_frames: usize,
+    /// The venue has the settings of `rialto init`.
+    pub founded: Option<Founded>,
     /// The venue's rules. The echoes get the same orders.
     pub rules: Rules,
+}
+
+/// What a client finds at a server.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Book {
+    /// An echo has none, and no logins.
+    None,
+    /// The client fills it.
+    Empty,
+    /// An earlier client has filled it.
+    Filled,
 }
 
 /// One round of one row.
@@ -167,11 +185,9 @@ pub struct Run {
     pub windows: Vec<[u64; 2]>,
     /// Number and name of each thread of the server's process.
     pub threads: Vec<(u32, String)>,
-    /// Number of the client's thread.
-    pub client_thread: u32,
     /// What a hypervisor kept from the CPUs during the parts, all CPUs together, ms.
     pub stolen_ms: u64,
-    /// With [`Plan::keeps_timeline`].
+    /// With [`Plan::tail`].
     pub wire: Option<AtTheWire>,
 }
 
@@ -183,7 +199,7 @@ pub fn gateway(place: &Place) -> SocketAddrV4 {
 /// What a venue of this plan is told.
 pub fn setting(place: &Place, plan: &Plan, path: PathWish) -> Setting {
     let plain = Setting::plain(plan.program.clone(), plan.cpus, plan.sessions, gateway(place));
-    Setting { path, rules: plan.rules, ..plain }
+    Setting { path, rules: plan.rules, founded: plan.founded.clone(), ..plain }
 }
 
 /// One round of `rows`, which share a server.
@@ -191,14 +207,16 @@ pub fn round(place: &Place, plan: &Plan, rows: &[Row]) -> Result<Vec<Run>, Strin
     place.settle()?;
     match rows {
         [row @ (Row::BlockingEcho | Row::SpinningEcho | Row::Floor)] => {
-            Ok(vec![echoed(place, plan, *row)?])
+            let run = |path| Ok(vec![Run { path, ..asked(place, plan, *row, None)? }]);
+            with_echo(place, plan, *row, run)
         }
         _ => {
             let wish = if rows == [Row::VenueKernel] { PathWish::Udp } else { plan.path };
             let mut venue = Venue::start(place, &setting(place, plan, wish))?;
             let mut runs = Vec::new();
             for (i, row) in rows.iter().enumerate() {
-                runs.push(asked(place, plan, *row, Some((&mut venue, i == 0)))?);
+                let book = if i == 0 { Book::Empty } else { Book::Filled };
+                runs.push(asked(place, plan, *row, Some((&mut venue, book)))?);
             }
             venue.stop()?;
             Ok(runs)
@@ -206,8 +224,13 @@ pub fn round(place: &Place, plan: &Plan, rows: &[Row]) -> Result<Vec<Run>, Strin
     }
 }
 
-/// A server on a thread of this process, on the other host.
-fn echoed(place: &Place, plan: &Plan, row: Row) -> Result<Run, String> {
+/// Calls `job` while the echo of `row` serves, on a thread of this process on the other host. The job gets the echo's path.
+pub fn with_echo<T>(
+    place: &Place,
+    plan: &Plan,
+    row: Row,
+    job: impl FnOnce(String) -> Result<T, String>,
+) -> Result<T, String> {
     let stop = Arc::new(AtomicBool::new(false));
     let at = gateway(place);
     let floor = Floor {
@@ -216,6 +239,7 @@ fn echoed(place: &Place, plan: &Plan, row: Row) -> Result<Run, String> {
         at,
         groups: GROUPS,
         sessions: plan.sessions,
+        poll_frames: plan.echo_poll_frames,
     };
     std::thread::scope(|scope| {
         let (tell, told) = channel();
@@ -234,11 +258,7 @@ fn echoed(place: &Place, plan: &Plan, row: Row) -> Result<Run, String> {
             }
         });
         // Without a word the server's own error is the one to tell.
-        let run = told.recv().map_err(|_| "no server".to_string()).and_then(|path| {
-            let mut run = asked(place, plan, row, None)?;
-            run.path = path;
-            Ok(run)
-        });
+        let run = told.recv().map_err(|_| "no server".to_string()).and_then(job);
         stop.store(true, Ordering::Relaxed);
         joined(server).and(run)
     })
@@ -270,19 +290,17 @@ pub fn as_client<T: Send>(
     })
 }
 
-/// The client's side of a row; with a venue, and whether its book is still empty.
+/// The client's side of a row; with a venue, and what its book is like.
 fn asked(
     place: &Place,
     plan: &Plan,
     row: Row,
-    venue: Option<(&mut Venue, bool)>,
+    venue: Option<(&mut Venue, Book)>,
 ) -> Result<Run, String> {
     as_client(place, plan.cpus, move || {
-        if plan.keeps_timeline {
-            let orders =
-                plan.parts.iter().map(|part| part.rate * (part.ms + 1_000) / 1_000).sum::<u64>();
-            let local = SocketAddrV4::new(place.client(), KERNEL_CLIENT_PORT);
-            let mut port = Stamped::connect(local, gateway(place), orders as usize)?;
+        if let Some(pacing) = plan.tail {
+            let orders: u64 = plan.parts.iter().map(|part| pacing.orders(part.rate, part.ms)).sum();
+            let mut port = stamped_port(place, orders as usize)?;
             let run = parts(place, plan, row, &mut port, &mut || {}, venue)?;
             let wire = run.outcomes.last().map(|last| port.last(last.sent as usize));
             return Ok(Run { wire, ..run });
@@ -296,6 +314,12 @@ fn asked(
         let port = UdpPort::bind(SocketAddrV4::new(place.client(), KERNEL_CLIENT_PORT));
         parts(place, plan, row, port.map_err(|e| e.to_string())?, &mut || {}, venue)
     })
+}
+
+/// The client's socket with the kernel's stamps. It has memory for so many `orders` after those of [`warm_client`].
+pub fn stamped_port(place: &Place, orders: usize) -> Result<Stamped, String> {
+    let local = SocketAddrV4::new(place.client(), KERNEL_CLIENT_PORT);
+    Stamped::connect(local, gateway(place), WARM_UP_ORDERS_MAX + orders)
 }
 
 /// Opens an AF_XDP port at `local`, on the calling thread's host. Calls `job` with it, and with what must be called now
@@ -322,24 +346,23 @@ pub fn with_xdp_port<R>(
     })
 }
 
-/// Connects and runs every part.
-fn parts<P: Port>(
+/// A client that has logged in, has filled the book, and has had answers for a while. Err: most orders have none.
+pub fn warm_client<P: Port>(
     place: &Place,
     plan: &Plan,
-    row: Row,
     mut port: P,
     errand: &mut dyn FnMut(),
-    mut venue: Option<(&mut Venue, bool)>,
-) -> Result<Run, String> {
+    book: Book,
+) -> Result<Client<P>, String> {
     let clock = SystemClock::new();
     let server = gateway(place);
-    let mut seats = match venue {
-        Some(_) => login::seats(&mut port, server, &clock, plan.sessions, &mut *errand)?,
-        None => (0..plan.sessions).map(|s| Seat::new(name(s), 1, Flow::new(s, 1))).collect(),
+    let mut seats = match book {
+        Book::None => (0..plan.sessions).map(|s| Seat::new(name(s), 1, Flow::new(s, 1))).collect(),
+        _ => login::seats(&mut port, server, &clock, plan.sessions, &mut *errand)?,
     };
     seats.iter_mut().for_each(|seat| seat.flow.follow(plan.rules));
     let mut client = Client::new(port, server, clock, seats);
-    if let Some((_, true)) = venue {
+    if book == Book::Empty {
         client.fill_book(BOOK_ORDERS, BOOK_PACKED)?;
     }
     let mut warm = Outcome::new();
@@ -347,22 +370,35 @@ fn parts<P: Port>(
         errand();
         warm.add(&client.one_in_flight(WARM_UP_NS, SILENCE_NS));
     }
-    if warm.unanswered > warm.sent / 2 {
-        return Err(format!("row {}: nothing answers", row.letter()));
-    }
+    if warm.unanswered > warm.sent / 2 { Err("nothing answers".into()) } else { Ok(client) }
+}
+
+/// Connects and runs every part.
+fn parts<P: Port>(
+    place: &Place,
+    plan: &Plan,
+    row: Row,
+    port: P,
+    errand: &mut dyn FnMut(),
+    mut venue: Option<(&mut Venue, Book)>,
+) -> Result<Run, String> {
+    let book = venue.as_ref().map_or(Book::None, |(_, book)| *book);
+    let client = warm_client(place, plan, port, errand, book);
+    let mut client = client.map_err(|e| format!("row {}: {e}", row.letter()))?;
     let mut outcomes = Vec::new();
     let mut first_status = None;
     let (mut windows, stolen) = (Vec::new(), stolen_ms());
     for part in &plan.parts {
         let begun = monotonic_ns();
-        outcomes.push(match part.rate {
-            0 => client.one_in_flight(part.ms * 1_000_000, part.patience_ns()),
-            rate => {
-                let orders = rate * part.ms / 1_000;
-                if plan.keeps_timeline {
-                    client.keep_timeline(orders as usize + part.packed);
-                }
-                client.open_loop(rate, part.packed, orders, part.patience_ns())?
+        let (packed, patience_ns) = (part.packed, part.patience_ns());
+        outcomes.push(match (part.rate, plan.tail) {
+            (0, _) => client.one_in_flight(part.ms * 1_000_000, patience_ns),
+            (rate, None) => client.open_loop(rate, packed, rate * part.ms / 1_000, patience_ns)?,
+            (rate, Some(pacing)) => {
+                let orders = pacing.orders(rate, part.ms);
+                client.pace(pacing);
+                client.keep_timeline(orders as usize + packed);
+                uninterrupted(|| client.open_loop(rate, packed, orders, patience_ns))?
             }
         });
         windows.push([begun, monotonic_ns()]);
@@ -375,18 +411,8 @@ fn parts<P: Port>(
     let stolen_ms = stolen_ms() - stolen;
     let server = venue.as_ref().map_or(std::process::id(), |(venue, _)| venue.pid());
     let (path, threads) = (String::new(), threads(server));
-    let client_thread = this_thread();
-    let mut run = Run {
-        row,
-        outcomes,
-        path,
-        status: None,
-        windows,
-        threads,
-        client_thread,
-        stolen_ms,
-        wire: None,
-    };
+    let mut run =
+        Run { row, outcomes, path, status: None, windows, threads, stolen_ms, wire: None };
     if let (Some((venue, _)), Some(first)) = (venue, first_status) {
         run.path = venue.path.clone();
         run.status = Some([first, venue.status()?.1]);

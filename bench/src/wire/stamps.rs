@@ -8,8 +8,9 @@ use std::os::fd::{AsRawFd, RawFd};
 
 use hdrhistogram::Histogram;
 use rialto_base::clock::{Clock, SystemClock};
-use rialto_base::types::Nanos;
+use rialto_base::types::{Nanos, SessionName};
 use rialto_base::wire::mold::{self, Packet};
+use rialto_base::wire::ouch::Outbound;
 use rialto_net::{BURST, DATAGRAM_BYTES_MAX, Port};
 
 use super::client::{answer, session_of};
@@ -79,6 +80,19 @@ fn take(socket: RawFd, buffer: &mut [u8], flags: libc::c_int) -> Option<Taken> {
 /// Names an order and its answer: the session, the reference, and 1 for a cancel.
 type Order = (u8, u32, u8);
 
+/// The first report about an order.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub struct Answer {
+    /// When it arrived, by the wall clock.
+    pub came: Nanos,
+    /// False if the client's clock stands in for the kernel's stamp.
+    pub is_stamped: bool,
+    /// The venue's time of the order, ns since midnight. An echo has none.
+    pub sequenced: u64,
+    /// The venue's number of a new order. 0 for a cancel.
+    pub order_ref: u64,
+}
+
 /// The times of all orders at the wire.
 pub struct AtTheWire {
     /// From the driver's taking an order until the arrival of its first report, ns. An order without one has the highest value.
@@ -94,19 +108,19 @@ pub struct Stamped {
     server: SocketAddrV4,
     clock: SystemClock,
     /// By token: the session's index, in the order in which the sessions first send an order.
-    tokens: Vec<rialto_base::types::SessionName>,
+    tokens: Vec<SessionName>,
     /// Each order, and the index of its datagram.
     orders: Vec<(Order, u32)>,
     /// By datagram: when it left, and whether the kernel says so.
     left: Vec<(Nanos, bool)>,
     /// Datagrams whose stamps are read, or will not come.
     stamped: usize,
-    answers: Vec<(Order, Nanos, bool)>,
+    answers: Vec<(Order, Answer)>,
     dropped: u64,
 }
 
 impl Stamped {
-    /// A socket at `local` that talks to `server`. Its memory for so many `orders` is touched: 45 bytes for each.
+    /// A socket at `local` that talks to `server`. Its memory for so many `orders` is touched: 76 bytes for each.
     pub fn connect(
         local: SocketAddrV4,
         server: SocketAddrV4,
@@ -132,6 +146,7 @@ impl Stamped {
             items.clear();
             items
         }
+        let answer = Answer { came: Nanos(1), is_stamped: true, sequenced: 1, order_ref: 1 };
         Ok(Stamped {
             socket,
             local,
@@ -141,7 +156,7 @@ impl Stamped {
             orders: touched(((1, 1, 1), 1), orders),
             left: touched((Nanos(1), true), orders),
             stamped: 0,
-            answers: touched(((1, 1, 1), Nanos(1), true), orders),
+            answers: touched(((1, 1, 1), answer), orders),
             dropped: 0,
         })
     }
@@ -159,33 +174,42 @@ impl Stamped {
         }
     }
 
+    /// The answer to each of the last `count` orders, in the order in which these were sent. O(orders x log orders).
+    pub fn answers(&mut self, count: usize) -> impl Iterator<Item = Option<Answer>> {
+        self.answers.sort_unstable();
+        let (orders, answers) = (&self.orders, &self.answers);
+        orders[orders.len().saturating_sub(count)..].iter().map(|(order, _)| {
+            let first = answers.get(answers.partition_point(|(other, _)| other < order));
+            first.filter(|(other, _)| other == order).map(|(_, answer)| *answer)
+        })
+    }
+
     /// The times of the last `count` orders that were sent. O(orders x log orders).
     pub fn last(&mut self, count: usize) -> AtTheWire {
         self.read_departures();
-        self.answers.sort_unstable();
+        let answers = Vec::from_iter(self.answers(count));
         let mut all = AtTheWire { latency: histogram(), unstamped: 0 };
-        for &(order, datagram) in &self.orders[self.orders.len().saturating_sub(count)..] {
+        for (&(_, datagram), answer) in self.orders.iter().rev().zip(answers.into_iter().rev()) {
             let (left, is_stamped) = self.left[datagram as usize];
-            let first =
-                self.answers.get(self.answers.partition_point(|(other, ..)| *other < order));
-            let answer = first.filter(|(other, ..)| *other == order);
-            all.latency
-                .saturating_record(answer.map_or(u64::MAX, |(_, came, _)| came.since(left).max(1)));
-            all.unstamped += u64::from(!is_stamped)
-                + u64::from(answer.is_some_and(|(.., is_stamped)| !is_stamped));
+            let latency_ns = answer.map_or(u64::MAX, |answer| answer.came.since(left).max(1));
+            all.latency.saturating_record(latency_ns);
+            all.unstamped +=
+                u64::from(!is_stamped) + u64::from(answer.is_some_and(|answer| !answer.is_stamped));
         }
         all
     }
 }
 
-/// Gives `each` the session's name, the reference and the kind of every order or answer in a datagram.
-fn orders_in(datagram: &[u8], mut each: impl FnMut(rialto_base::types::SessionName, u32, u8)) {
+/// Gives `each` the session's name, the reference, the kind and the bytes of every order or answer in a datagram.
+fn orders_in(datagram: &[u8], mut each: impl FnMut(SessionName, u32, u8, &[u8])) {
     if let Ok((header, Packet::Messages(blocks))) = mold::parse(datagram)
         && header.sequence != 0
     {
-        blocks
-            .filter_map(answer)
-            .for_each(|(urn, cancels)| each(header.session, urn, cancels as u8));
+        for block in blocks {
+            if let Some((urn, cancels)) = answer(block) {
+                each(header.session, urn, cancels as u8, block);
+            }
+        }
     }
 }
 
@@ -195,9 +219,15 @@ impl Port for &mut Stamped {
         while received < BURST
             && let Some((length, came)) = receive(self.socket.as_raw_fd(), &mut buffer)
         {
-            let time = came.unwrap_or_else(|| self.clock.wall());
-            orders_in(&buffer[..length], |name, urn, cancels| {
-                self.answers.push(((session_of(&name) as u8, urn, cancels), time, came.is_some()));
+            let (came, is_stamped) = (came.unwrap_or_else(|| self.clock.wall()), came.is_some());
+            orders_in(&buffer[..length], |name, urn, cancels, block| {
+                let (sequenced, order_ref) = match Outbound::decode(block) {
+                    Ok(Outbound::Accepted(report)) => (report.timestamp, report.order_ref.0),
+                    Ok(Outbound::Canceled(report)) => (report.timestamp, 0),
+                    _ => (0, 0),
+                };
+                let answer = Answer { came, is_stamped, sequenced, order_ref };
+                self.answers.push(((session_of(&name) as u8, urn, cancels), answer));
             });
             on_datagram(&buffer[..length], self.server);
             received += 1;
@@ -210,7 +240,7 @@ impl Port for &mut Stamped {
         let mut buffer = [0; DATAGRAM_BYTES_MAX];
         let length = fill(&mut buffer);
         let Stamped { tokens, orders, left, .. } = self;
-        orders_in(&buffer[..length], |token, urn, cancels| {
+        orders_in(&buffer[..length], |token, urn, cancels, _| {
             let session = tokens.iter().position(|known| *known == token).unwrap_or_else(|| {
                 tokens.push(token);
                 tokens.len() - 1

@@ -139,12 +139,6 @@ impl Runtime {
     }
 }
 
-/// Number of the calling thread.
-pub fn this_thread() -> u32 {
-    // SAFETY: no arguments, no failure.
-    unsafe { libc::gettid() as u32 }
-}
-
 /// Now, by the clock of [`Turn`].
 pub fn monotonic_ns() -> u64 {
     let mut time = libc::timespec { tv_sec: 0, tv_nsec: 0 };

@@ -53,6 +53,12 @@ impl Timeline {
         }
     }
 
+    /// The client sleeps by its own choice. Only what it oversleeps is a pause.
+    pub fn sleep(&mut self, now: Nanos, until: Nanos) {
+        self.look(now);
+        self.last_look = until.0;
+    }
+
     /// The client sends a datagram.
     #[inline]
     pub fn send(&mut self, due: Nanos, now: Nanos) {
@@ -93,7 +99,9 @@ mod tests {
         }
         timeline.send(Nanos(100_000), Nanos(125_000));
         timeline.send(Nanos(123_000), Nanos(125_000));
-        assert_eq!(timeline.gaps, [[25_000, 125_000]]);
+        timeline.sleep(Nanos(127_000), Nanos(900_000));
+        timeline.look(Nanos(950_000));
+        assert_eq!(timeline.gaps, [[25_000, 125_000], [900_000, 950_000]]);
         assert_eq!(timeline.late, [[100_000, 125_000]]);
     }
 }

@@ -1,13 +1,13 @@
 //! Which orders met a pause that the server did not cause, and the latencies of the others.
 //!
-//! Consumes the client's timeline and what the kernel recorded on both CPUs; produces a cause for each order. An order
+//! Consumes the client's timeline and what the kernel recorded on the server's CPU; produces a cause for each order. An order
 //! is judged by its due time alone, never by its latency: a slow order would meet more pauses, and so excuse itself.
 //! A long cycle of the server is no pause, and neither is a time in which its thread slept, or in which another thread
 //! of its process had its CPU. Must not know which server it is.
 
 use hdrhistogram::Histogram;
 
-use super::switches::{Recorded, Turn};
+use super::switches::Recorded;
 use super::timeline::Timeline;
 use crate::runner::histogram;
 
@@ -22,28 +22,20 @@ pub enum Cause {
     ForeignThread,
     /// The hypervisor took the server's CPU.
     Hypervisor,
-    /// The client stood still, for any reason but the next.
+    /// The client stood still, or overslept.
     ClientPaused,
-    /// A background thread of the server took the client's CPU. A client on another host does not have this.
-    ServerOnClientCpu,
     /// The client sent late, without a pause that explains it.
     ClientLate,
 }
 
 impl Cause {
     /// In their order.
-    pub const ALL: [Cause; 5] = [
-        Cause::ForeignThread,
-        Cause::Hypervisor,
-        Cause::ClientPaused,
-        Cause::ServerOnClientCpu,
-        Cause::ClientLate,
-    ];
+    pub const ALL: [Cause; 4] =
+        [Cause::ForeignThread, Cause::Hypervisor, Cause::ClientPaused, Cause::ClientLate];
 
     /// Its key in JSON.
     pub fn name(self) -> &'static str {
-        ["foreign_thread", "hypervisor", "client_paused", "server_on_client_cpu", "client_late"]
-            [self as usize]
+        ["foreign_thread", "hypervisor", "client_paused", "client_late"][self as usize]
     }
 }
 
@@ -51,12 +43,8 @@ impl Cause {
 pub struct Evidence<'a> {
     /// Of the server's CPU.
     pub server_cpu: &'a Recorded,
-    /// Of the client's CPU.
-    pub client_cpu: &'a [Turn],
     /// The thread that serves.
     pub serving: u32,
-    /// The client's thread.
-    pub client: u32,
     /// All threads of the server's process.
     pub own: &'a [u32],
 }
@@ -79,8 +67,6 @@ impl Pause {
 pub struct Classified {
     /// Latencies of the orders without a cause, ns.
     pub undisturbed: Histogram<u64>,
-    /// Of those, and of the orders with [`Cause::ServerOnClientCpu`].
-    pub with_background: Histogram<u64>,
     /// Orders by [`Cause`].
     pub disturbed: [u64; Cause::ALL.len()],
 }
@@ -90,16 +76,12 @@ impl Classified {
     pub fn of(timeline: &Timeline, evidence: &Evidence<'_>) -> Classified {
         let begun = timeline.orders.iter().map(|order| order.due).min().unwrap_or(0);
         let spans = pauses(timeline, evidence).map(|pauses| spans(pauses, begun));
-        let (undisturbed, with_background) = (histogram(), histogram());
-        let mut all = Classified { undisturbed, with_background, disturbed: Default::default() };
+        let mut all = Classified { undisturbed: histogram(), disturbed: Default::default() };
         for order in &timeline.orders {
             let cause = Cause::ALL.into_iter().find(|c| covers(&spans[*c as usize], order.due));
             match cause {
                 Some(cause) => all.disturbed[cause as usize] += 1,
                 None => all.undisturbed.saturating_record(order.latency_ns),
-            }
-            if matches!(cause, None | Some(Cause::ServerOnClientCpu)) {
-                all.with_background.saturating_record(order.latency_ns);
             }
         }
         all
@@ -114,7 +96,7 @@ impl Classified {
 
 /// By [`Cause`].
 fn pauses(timeline: &Timeline, evidence: &Evidence<'_>) -> [Vec<Pause>; Cause::ALL.len()] {
-    let Evidence { server_cpu, client_cpu, serving, client, own } = *evidence;
+    let Evidence { server_cpu, serving, own } = *evidence;
     let mut foreign = Vec::new();
     // False while the server sleeps: whoever has its CPU then takes nothing from it.
     let mut is_waiting = false;
@@ -128,19 +110,9 @@ fn pauses(timeline: &Timeline, evidence: &Evidence<'_>) -> [Vec<Pause>; Cause::A
     let stolen = server_cpu.stolen.iter().filter(|stolen| stolen.thread == serving);
     let stolen = stolen.map(|s| Pause { from: s.from, until: s.until, lost_ns: s.ns });
 
-    let others = client_cpu.iter().filter(|turn| turn.thread != client);
-    let (background, others): (Vec<&Turn>, _) = others.partition(|t| own.contains(&t.thread));
-    let times = |turns: Vec<&Turn>| Vec::from_iter(turns.iter().map(|t| [t.from, t.until]));
-    let (mut background, mut paused) = (times(background), times(others));
-    // A gap belongs to the server's threads if they had most of it.
-    let (of_background, of_others): (Vec<[u64; 2]>, _) =
-        timeline.gaps.iter().partition(|gap| 2 * overlap(&background, **gap) > gap[1] - gap[0]);
-    background.extend(of_background);
-    paused.extend(of_others);
-
     let whole = |times| merged(times).into_iter().map(Pause::whole).collect();
     let late = timeline.late.iter().map(|&[from, until]| Pause { from, until, lost_ns: 0 });
-    [whole(foreign), stolen.collect(), whole(paused), whole(background), late.collect()]
+    [whole(foreign), stolen.collect(), whole(timeline.gaps.clone()), late.collect()]
 }
 
 /// The due times that `pauses`, in the order of time, disturb. A pause leaves a backlog. It is taken to last as long as
@@ -177,21 +149,14 @@ fn covers(spans: &[[u64; 2]], time: u64) -> bool {
     spans.get(spans.partition_point(|span| span[1] < time)).is_some_and(|span| span[0] <= time)
 }
 
-/// Time that `spans`, which are in order and do not overlap, have of `[from, until]`.
-fn overlap(spans: &[[u64; 2]], [from, until]: [u64; 2]) -> u64 {
-    let spans = spans[spans.partition_point(|span| span[1] < from)..].iter();
-    spans.take_while(|span| span[0] < until).map(|s| s[1].min(until) - s[0].max(from)).sum()
-}
-
 #[cfg(test)]
 mod tests {
-    use super::super::switches::Stolen;
+    use super::super::switches::{Stolen, Turn};
     use super::super::timeline::Order;
     use super::*;
 
     const SERVING: u32 = 1;
     const ARCHIVER: u32 = 2;
-    const CLIENT: u32 = 3;
     const STRANGER: u32 = 4;
     const US: u64 = 1_000;
 
@@ -204,7 +169,6 @@ mod tests {
         sleeps: bool,
         /// Thread, from, until, how much.
         stolen: &'static [(u32, u64, u64, u64)],
-        client_cpu: &'static [(u32, u64, u64)],
         gaps: &'static [[u64; 2]],
         late: &'static [[u64; 2]],
     }
@@ -237,9 +201,7 @@ mod tests {
             timeline.late.extend(self.late.iter().map(|late| late.map(|us| us * US)));
             let evidence = Evidence {
                 server_cpu: &Recorded { turns, stolen: stolen.collect() },
-                client_cpu: &Vec::from_iter(self.client_cpu.iter().map(turn)),
                 serving: SERVING,
-                client: CLIENT,
                 own: &[SERVING, ARCHIVER],
             };
             Classified::of(&timeline, &evidence)
@@ -271,7 +233,7 @@ mod tests {
             ("stolen from another", Round { stolen: &[(ARCHIVER, 2_000, 3_000, 900)], ..none() }),
         ] {
             let all = round.classified();
-            assert_eq!((all.undisturbed.len(), all.disturbed), (1_000, [0; 5]), "{what}");
+            assert_eq!((all.undisturbed.len(), all.disturbed), (1_000, [0; 4]), "{what}");
             assert!(has_stall(&all.undisturbed), "{what}");
         }
     }
@@ -283,45 +245,27 @@ mod tests {
         for (round, disturbed) in [
             (
                 Round { server_cpu: &[(SERVING, 0, 2_000), (STRANGER, 2_000, 3_000)], ..none() },
-                [221, 0, 0, 0, 0],
+                [221, 0, 0, 0],
             ),
             // Where in the 4 ms it was is not known.
-            (Round { stolen: &[(SERVING, 1_000, 5_000, 1_000)], ..none() }, [0, 521, 0, 0, 0]),
-            (Round { gaps: &[[2_000, 3_000]], ..none() }, [0, 0, 221, 0, 0]),
-            (Round { client_cpu: &[(STRANGER, 2_000, 3_000)], ..none() }, [0, 0, 221, 0, 0]),
-            // One pause that is seen three times.
-            (
-                Round {
-                    client_cpu: &[(CLIENT, 0, 2_010), (STRANGER, 2_010, 2_990)],
-                    gaps: &[[2_000, 3_000]],
-                    late: &[[2_010, 3_000]],
-                    ..none()
-                },
-                [0, 0, 221, 0, 0],
-            ),
+            (Round { stolen: &[(SERVING, 1_000, 5_000, 1_000)], ..none() }, [0, 521, 0, 0]),
+            (Round { gaps: &[[2_000, 3_000]], ..none() }, [0, 0, 221, 0]),
+            // One pause that is seen twice.
+            (Round { gaps: &[[2_000, 3_000]], late: &[[2_010, 3_000]], ..none() }, [0, 0, 221, 0]),
             // Backlogs add up: the second one ends at 4 ms, not at 3.6.
-            (Round { gaps: &[[2_000, 2_500], [2_600, 3_100]], ..none() }, [0, 0, 221, 0, 0]),
-            (Round { late: &[[2_000, 3_000]], ..none() }, [0, 0, 0, 0, 121]),
+            (Round { gaps: &[[2_000, 2_500], [2_600, 3_100]], ..none() }, [0, 0, 221, 0]),
+            (Round { late: &[[2_000, 3_000]], ..none() }, [0, 0, 0, 121]),
         ] {
             let all = round.classified();
             assert_eq!(all.disturbed, disturbed);
             assert_eq!(all.undisturbed.len(), 1_000 - disturbed.iter().sum::<u64>());
-            assert!(all.undisturbed.max() < 16 * US && !has_stall(&all.with_background));
+            assert!(all.undisturbed.max() < 16 * US);
         }
     }
 
     #[test]
-    fn the_servers_threads_on_the_clients_cpu_are_told_apart() {
-        let (client_cpu, gaps) = (&[(ARCHIVER, 2_010, 2_990)], &[[2_000, 3_000]]);
-        let all = Round { client_cpu, gaps, ..Round::default() }.classified();
-        assert_eq!(all.disturbed, [0, 0, 0, 221, 0]);
-        assert!(!has_stall(&all.undisturbed) && has_stall(&all.with_background));
-        assert!((all.share(all.undisturbed.len()) - 0.779).abs() < 1e-9);
-    }
-
-    #[test]
     fn a_pause_before_the_first_order_leaves_no_backlog() {
-        let round = Round { client_cpu: &[(STRANGER, 0, 5_000)], ..Round::default() };
+        let round = Round { gaps: &[[0, 5_000]], ..Round::default() };
         assert_eq!(round.of([(5_200, 15), (6_000, 15)]).undisturbed.len(), 2);
         assert_eq!(round.of([(4_900, 15), (5_200, 15), (5_300, 15)]).undisturbed.len(), 1);
     }

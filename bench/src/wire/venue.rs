@@ -15,6 +15,7 @@ use rialto_control::host::wire::{Side, place};
 use rialto_control::status::Status;
 use rialto_net::xdp::PathWish;
 
+use crate::founded::Founded;
 use crate::real::{self, ACCOUNT_KEYS, Rules};
 use crate::status;
 
@@ -62,6 +63,8 @@ pub struct Setting {
     pub cluster: Option<String>,
     /// With the real venue's, the market is that venue's too.
     pub rules: Rules,
+    /// It has the settings of `rialto init`, among them snapshots, packed logs, seals and an admin port.
+    pub founded: Option<Founded>,
 }
 
 impl Setting {
@@ -81,6 +84,7 @@ impl Setting {
             services: false,
             cluster: None,
             rules: Rules::Plain,
+            founded: None,
         }
     }
 }
@@ -288,7 +292,14 @@ pub fn configure_with(
     orders_max: u32,
     tables: &str,
 ) -> Result<(), String> {
-    write(dir, &(text(hot, client, setting, orders_max) + &threads(setting) + tables))
+    let own = text(hot, client, setting, orders_max) + &threads(setting) + tables;
+    let Some(founded) = &setting.founded else { return write(dir, &own) };
+    let operator = |n| {
+        format!("\n[[operator]]\nname = \"OP-{n}\"\nkey = \"{}\"\n", format!("b{n}").repeat(32))
+    };
+    let admin = SocketAddrV4::new(*setting.gateway.ip(), setting.gateway.port() + 2);
+    let admin = format!("\n[admin]\nlisten = \"{admin}\"\n{}{}", operator(1), operator(2));
+    write(dir, &founded.complete(&(own + &admin)))
 }
 
 /// As [`configure`], with the threads of a venue that is told nothing about its CPUs, and the seal that `rialto init` chooses.
@@ -321,8 +332,9 @@ fn threads(setting: &Setting) -> String {
         }
     };
     let idle = if setting.yields { "yield" } else { "spin" };
+    let observe = if setting.founded.is_some() { "" } else { "[observe]\nstages = true\n\n" };
     format!(
-        "\n[observe]\nstages = true\n\n{realtime}\
+        "\n{observe}{realtime}\
          [[thread]]\nagents = [\"ingress\", \"sequencer\", \"engine\", {with_path}\"timer\"]\n\
          cpu = {}\nidle = \"{idle}\"\n{fifo}\n{threads}\
          [[thread]]\nagents = [\"replayer\", \"retransmitter\"]\n\n\
@@ -335,7 +347,15 @@ fn threads(setting: &Setting) -> String {
 fn text(hot: &Path, client: Ipv4Addr, setting: &Setting, orders_max: u32) -> String {
     let Setting { path, sessions, gateway, groups, .. } = setting;
     let repair = repair_server(*gateway);
-    let snapshots = if setting.snapshots { "" } else { "[snapshot]\nevery_seconds = 0\n\n" };
+    let has_snapshots = setting.snapshots || setting.founded.is_some();
+    let snapshots = if has_snapshots { "" } else { "[snapshot]\nevery_seconds = 0\n\n" };
+    let segments = match setting.founded {
+        Some(_) => String::new(),
+        None => {
+            let (mib, count) = (SEGMENT_BYTES >> 20, HOT_BYTES / 2 / SEGMENT_BYTES);
+            format!("segment_mib = {mib}\nhot_segments_max = {count}\n")
+        }
+    };
     let shared_key = setting.cluster.as_ref().map(|_| format!("key = \"{}\"\n", "a1".repeat(32)));
     let (shared_key, mut t) = (shared_key.unwrap_or_default(), String::new());
     let services_key =
@@ -346,13 +366,11 @@ fn text(hot: &Path, client: Ipv4Addr, setting: &Setting, orders_max: u32) -> Str
     let _ = write!(
         t,
         "[venue]\nname = \"RIALTO\"\ndata = \"data\"\nhot = {:?}\ntest_keys = true\n{rules}\n\
-         [capacity]\norders_max = {orders_max}\nsegment_mib = {}\nhot_segments_max = {}\n\n\
+         [capacity]\norders_max = {orders_max}\n{segments}\n\
          [gateway]\nlisten = \"{gateway}\"\n{shared_key}{services_key}\n\
          [feed]\na = \"{}\"\nb = \"{}\"\nrepair = \"{repair}\"\ninterface = \"{}\"\n\n\
          [network]\npath = \"{path}\"\nqueues = \"0-{}\"\n\n{snapshots}",
         hot,
-        SEGMENT_BYTES >> 20,
-        HOT_BYTES / 2 / SEGMENT_BYTES,
         groups[0],
         groups[1],
         gateway.ip(),

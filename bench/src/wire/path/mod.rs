@@ -7,6 +7,7 @@ mod budget;
 mod count;
 mod node;
 mod rig;
+mod threads;
 mod voters;
 
 use std::path::PathBuf;
@@ -52,6 +53,9 @@ pub struct PathArgs {
     #[arg(long, default_value = "1", value_name = "N", conflicts_with = "instructions",
           value_parser = ["1", "3"])]
     voters: String,
+    /// Time each thread that a layout splits the order path into, on the real venue
+    #[arg(long, conflicts_with = "instructions")]
+    threads: bool,
     /// The process that valgrind runs
     #[arg(long, hide = true)]
     counted: bool,
@@ -70,6 +74,8 @@ pub fn run(args: &PathArgs) -> Result<(), String> {
         return count::passes();
     }
     if !args.instructions {
+        let _ = crate::host::pin(None);
+        let time = if args.threads { threads::time } else { time };
         return time(args.orders as usize, args.voters == "3");
     }
     if cfg!(debug_assertions) {
@@ -98,7 +104,6 @@ fn time(orders: usize, is_cluster: bool) -> Result<(), String> {
             ("follower: each of 125 orders", BATCH, Measured::Follower),
         ],
     };
-    let _ = crate::host::pin(None);
     let clock = SystemClock::new();
     let mut rig = Rig::new(Shape { is_cluster, ..Shape::plain(SEGMENT_BYTES) }, |stage| stage)?;
     let mut records = Vec::new();
