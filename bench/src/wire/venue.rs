@@ -123,7 +123,24 @@ impl Venue {
         let mut venue =
             Venue::spawn(&place_of.dir, Some(&place_of.wire.exchange), setting, Stdio::inherit())?;
         venue.wait_ready()?;
+        if setting.founded.is_some() {
+            venue.wait_for_shadow()?;
+        }
         Ok(venue)
+    }
+
+    /// Waits until its shadow, if it has one, gives way to other threads. Before that the shadow touches all its memory, at the
+    /// priority of the threads that prepare and archive the logs. A client on their CPU leaves too little for both.
+    fn wait_for_shadow(&self) -> Result<(), String> {
+        // SAFETY: the call only reads a process's priority.
+        let is_starting = |pid| unsafe { libc::getpriority(libc::PRIO_PROCESS, pid) } == 0;
+        let begun = self.clock.now();
+        while self.status()?.1.snapshot.shadow_pid.is_some_and(is_starting) {
+            if self.clock.now().since(begun) > START_MAX_NS {
+                return Err("the venue's shadow does not start".into());
+            }
+        }
+        Ok(())
     }
 
     /// Starts the venue that was configured in `dir`, on `host` or on this one, and does not wait. It writes to `log`.
