@@ -8,7 +8,7 @@ use crate::config::{Active, Config};
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::Nanos;
 use rialto_control::status::{State, Status, cluster};
-use rialto_store::{day_names, files};
+use rialto_store::{data_dir, day_names, files};
 use std::net::{Ipv4Addr, UdpSocket};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -226,7 +226,7 @@ impl Watcher {
 }
 
 fn newest_file(data: &Path) -> Option<(PathBuf, SystemTime)> {
-    let path = data.join(day_names(&*files(), data).ok()?.pop()?).join("status.json");
+    let path = data.join(day_names(&*files(), data).ok()?.pop()?).join(data_dir::STATUS);
     let modified = path.metadata().ok()?.modified().ok()?;
     Some((path, modified))
 }
@@ -301,7 +301,8 @@ pub(crate) mod tests {
                 serde_json::from_str(include_str!("../../src/control/status/0.1.0.json")).unwrap();
             (status["state"], status["cluster"]) = (json!("running"), json!(view(Some(1), 5)));
             std::fs::create_dir(data.path().join(day)).unwrap();
-            std::fs::write(data.path().join(day).join("status.json"), status.to_string()).unwrap();
+            std::fs::write(data.path().join(day).join(data_dir::STATUS), status.to_string())
+                .unwrap();
         };
         write("2026-03-06");
         let mut watcher = Watcher::new(Arc::default(), data.path());

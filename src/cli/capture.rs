@@ -7,7 +7,7 @@ use rialto_control::status::{State, Status};
 use rialto_net::capture::Switch;
 use rialto_node::say;
 use rialto_node::text::{counted, grouped};
-use rialto_store::{FileStorage, newest_days};
+use rialto_store::{FileStorage, data_dir, newest_days};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::Duration;
@@ -103,7 +103,7 @@ impl Standing {
     fn read(data: &Path) -> anyhow::Result<Standing> {
         let (newest, _) = newest_days(&FileStorage, data)?;
         let day = newest.with_context(|| format!("{}: no venue has run", data.display()))?;
-        let path = day.dir.join("status.json");
+        let path = day.dir.join(data_dir::STATUS);
         let at =
             || format!("cannot read {}: the venue has not been ready on this day", path.display());
         let text = std::fs::read_to_string(&path).with_context(at)?;

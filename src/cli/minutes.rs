@@ -5,9 +5,10 @@
 
 use anyhow::Context;
 use clap::Args;
-use rialto_node::supervisor::minutes::{FILE, Line};
+use rialto_node::supervisor::minutes::Line;
 use rialto_node::text::grouped;
 use rialto_node::voice::print_line;
+use rialto_store::data_dir;
 use serde_json::json;
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -34,7 +35,7 @@ pub struct Arguments {
 }
 
 pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
-    let path = a.dir.join(FILE);
+    let path = a.dir.join(data_dir::MINUTES);
     let text = std::fs::read_to_string(&path).with_context(|| {
         format!("{} cannot be read: is this a day that a venue has served?", path.display())
     })?;

@@ -6,7 +6,7 @@
 use rialto_base::clock::Clock;
 use rialto_base::planted::{self, Bug};
 use rialto_base::types::Nanos;
-use rialto_store::Storage;
+use rialto_store::{Storage, data_dir};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -17,11 +17,6 @@ pub const TOLERANCE_NS: u64 = 5 * SECOND;
 pub const DOUBT_NS: u64 = 300 * SECOND;
 /// A start so long after the last record is doubtful.
 pub const ABSENCE_NS: u64 = 30 * 86_400 * SECOND;
-
-/// In the data directory during a doubt, for the next process: the host's time when it began, and the trusted time, in ns.
-const DOUBT_FILE: &str = "clock.doubt";
-/// The same for a confirmation that the venue has not taken yet: the host's time.
-const CONFIRMED_FILE: &str = "clock.confirmed";
 
 /// The clocks at one moment.
 #[derive(Clone, Copy, Debug)]
@@ -85,7 +80,7 @@ impl Timekeeper {
             Reading { steady: now, host, time: now, last_record, waits: false, is_agreed: false };
         let (clock, data) = (Box::new(clock), data.into());
         let mut state = State { clock, storage, data, last, doubt: None, noted: None };
-        if let [since, time] = state.times_in(DOUBT_FILE)[..] {
+        if let [since, time] = state.times_in(data_dir::CLOCK_DOUBT)[..] {
             state.noted = Some(Nanos(0));
             // After a shorter jump nobody can tell whether the clock has come back meanwhile.
             if (since..since.plus(DOUBT_NS)).contains(&host) && since.0.abs_diff(time.0) > DOUBT_NS
@@ -134,7 +129,10 @@ impl Timekeeper {
     /// An operator says that `host`, the time of the host's clock, is right. The venue of `data` takes that at its next
     /// reading, if it is within [`DOUBT_NS`].
     pub fn confirm(storage: &dyn Storage, data: &Path, host: Nanos) -> std::io::Result<()> {
-        storage.write_durably(&data.join(CONFIRMED_FILE), format!("{}\n", host.0).as_bytes())
+        storage.write_durably(
+            &data.join(data_dir::CLOCK_CONFIRMED),
+            format!("{}\n", host.0).as_bytes(),
+        )
     }
 }
 
@@ -189,11 +187,14 @@ impl State {
     }
 
     fn is_confirmed(&self, host: Nanos) -> bool {
-        self.times_in(CONFIRMED_FILE).iter().any(|&at| (at..at.plus(DOUBT_NS)).contains(&host))
+        self.times_in(data_dir::CLOCK_CONFIRMED)
+            .iter()
+            .any(|&at| (at..at.plus(DOUBT_NS)).contains(&host))
     }
 
     fn take_confirmation(&self, host: Nanos) -> bool {
-        self.is_confirmed(host) && self.storage.unlink(&self.data.join(CONFIRMED_FILE)).is_ok()
+        self.is_confirmed(host)
+            && self.storage.unlink(&self.data.join(data_dir::CLOCK_CONFIRMED)).is_ok()
     }
 
     /// Keeps the file up to date. If the disk refuses that, only the next process lacks the doubt.
@@ -203,11 +204,11 @@ impl State {
             (Some(since), noted) if noted.is_none_or(|at| since.since(at) > DOUBT_NS / 10) => {
                 let [host, time] = [host, time].map(|at| at.0.saturating_sub(steady.since(since)));
                 self.storage.write_durably(
-                    &self.data.join(DOUBT_FILE),
+                    &self.data.join(data_dir::CLOCK_DOUBT),
                     format!("{host} {time}\n").as_bytes(),
                 )
             }
-            (None, Some(_)) => self.storage.unlink(&self.data.join(DOUBT_FILE)),
+            (None, Some(_)) => self.storage.unlink(&self.data.join(data_dir::CLOCK_DOUBT)),
             _ => return,
         };
         self.noted = self.doubt;

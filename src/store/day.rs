@@ -16,7 +16,7 @@ use super::pool::{Hold, Pool};
 use super::segment::{list, sync_dir};
 use super::{
     Archiver, ArchiverOptions, Control, Copied, FileSystem, Log, LogIndex, LogOptions, OpenMode,
-    Recovered, Storage, StorageFile, StoreError, file_name, files, hot,
+    Recovered, Storage, StorageFile, StoreError, data_dir, file_name, files, hot,
 };
 use rialto_base::types::{Nanos, Seq};
 use std::io;
@@ -401,7 +401,7 @@ pub(super) fn make_private_dir(storage: &dyn Storage, dir: &Path) -> Result<(), 
 
 /// Locks the data directory for this process: file `lock`, which also tells the pid.
 fn lock_data(storage: &dyn Storage, data: &Path) -> Result<Box<dyn StorageFile>, StoreError> {
-    let path = data.join("lock");
+    let path = data.join(data_dir::LOCK);
     let io = |operation| {
         let path = path.clone();
         move |error| StoreError::io(operation, &path, error)
@@ -442,7 +442,7 @@ fn begin_log(
 
 /// There when the last run ended with everything in the archive.
 fn sealed_mark(dir: &Path) -> PathBuf {
-    dir.join("sealed")
+    dir.join(data_dir::SEALED)
 }
 
 fn remove_sealed_mark(storage: &dyn Storage, dir: &Path) -> Result<(), StoreError> {

@@ -8,11 +8,9 @@ use super::day::is_day;
 use super::hot;
 use super::segment::list;
 use super::storage::Storage;
-use super::{Control, Day, LogIndex, StoreError};
+use super::{Control, Day, LogIndex, StoreError, data_dir};
 use std::io;
 use std::path::{Path, PathBuf};
-
-const FILE: &str = "ended";
 
 /// A day's directory.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -124,7 +122,7 @@ impl Day {
     ) -> Result<(), StoreError> {
         // Half of a shadow's last snapshot, say: no start will look here again. What stays only takes room.
         let _ = hot::remove_drafts(storage, dir);
-        let path = dir.join(FILE);
+        let path = dir.join(data_dir::ENDED);
         storage
             .write_durably(&path, format!("{state_hash:016x}\n").as_bytes())
             .map_err(|e| StoreError::io("write", &path, e))
@@ -132,7 +130,7 @@ impl Day {
 }
 
 fn read_ended(storage: &dyn Storage, dir: &Path) -> Result<Option<u64>, StoreError> {
-    let path = dir.join(FILE);
+    let path = dir.join(data_dir::ENDED);
     let bytes = match storage.read(&path) {
         Ok(bytes) => bytes,
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),

@@ -8,7 +8,7 @@ use super::day::{make_dir, make_private_dir};
 use super::segment::list;
 use super::{
     Control, DaySpec, FileStorage, FileSystem, LogIndex, LogOptions, Medium, OpenMode, Storage,
-    StorageFile, StoreError, confirmed, file_name,
+    StorageFile, StoreError, confirmed, data_dir, file_name,
 };
 use std::io;
 use std::path::{Path, PathBuf};
@@ -89,7 +89,7 @@ pub(super) fn choose(dir: &Path, spec: &DaySpec) -> Result<PathBuf, StoreError> 
 }
 
 fn note_path(dir: &Path) -> PathBuf {
-    dir.join("hot")
+    dir.join(data_dir::HOT)
 }
 
 pub(super) fn read_note(storage: &dyn Storage, dir: &Path) -> Result<Option<PathBuf>, StoreError> {
@@ -192,8 +192,8 @@ pub(super) fn forget_unwritten(storage: &dyn Storage, dir: &Path) -> Result<(), 
     // A day is served when the archive has its Genesis, not before.
     let Some(known) = confirmed::read(storage, dir, LogIndex::Command)? else { return Ok(()) };
     // A day whose segments are missing is damaged, or lies in parts elsewhere: that is for recovery to say.
-    let had_records =
-        known.seq > 0 || ["sealed", "ended"].iter().any(|name| storage.exists(&dir.join(name)));
+    let had_records = known.seq > 0
+        || [data_dir::SEALED, data_dir::ENDED].iter().any(|name| storage.exists(&dir.join(name)));
     if had_records || has_segments(storage, dir)? {
         return Ok(());
     }

@@ -11,6 +11,8 @@ mod bookmark;
 mod columns;
 mod confirmed;
 mod control;
+#[doc(hidden)]
+pub mod data_dir;
 mod day;
 mod draft;
 mod ended;

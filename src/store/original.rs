@@ -4,14 +4,13 @@
 //! A tool then skips a file that looks unchanged, or writes into the file that is there. So the mark must have changed since the
 //! copy was made: a [`Marker`] replaces it for as long as the data change. A snapshot of the whole disk keeps the mark.
 
-use super::{OpenMode, Storage};
+use super::{OpenMode, Storage, data_dir};
 use rialto_base::agent::Agent;
 use rialto_base::planted::{self, Bug};
 use rialto_base::types::Nanos;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-const FILE: &str = "original";
 /// rsync skips a file of the same length and the same whole second. So each mark is dated back by a time of its own, up to this
 /// many seconds. Its length is fixed: 0.4.0 takes any other content for a copy.
 const AGE_MAX_S: u64 = 86_400;
@@ -23,7 +22,7 @@ pub const RENEW_NS: u64 = 250_000_000;
 /// If `dir` is a copy: a number that differs from copy to copy. A directory without the file is taken as the original.
 #[doc(hidden)]
 pub fn copy_id(storage: &dyn Storage, dir: &Path) -> Option<u64> {
-    let path = dir.join(FILE);
+    let path = dir.join(data_dir::ORIGINAL);
     loop {
         let (birth, noted) = (storage.birth(&path).ok()?, storage.read(&path).ok());
         if noted == Some(text(birth)) || planted::is(Bug::TrustsDisk) {
@@ -40,7 +39,8 @@ pub fn copy_id(storage: &dyn Storage, dir: &Path) -> Option<u64> {
 /// is full, the old mark stays.
 #[doc(hidden)]
 pub fn renew(storage: &dyn Storage, dir: &Path) {
-    let (path, draft) = (dir.join(FILE), dir.join(FILE).with_extension("tmp"));
+    let (path, draft) =
+        (dir.join(data_dir::ORIGINAL), dir.join(data_dir::ORIGINAL).with_extension("tmp"));
     let _ = storage.open(&draft, OpenMode::Create).and_then(|file| {
         let mark = text(storage.birth(&draft)?);
         file.write_all_at(&mark, 0)?;
@@ -54,7 +54,7 @@ pub fn renew(storage: &dyn Storage, dir: &Path) {
 /// Marks `dir` as a copy, because the directory above it is one. Err: the disk does not take the file.
 #[doc(hidden)]
 pub fn mark_as_copy(storage: &dyn Storage, dir: &Path) -> std::io::Result<()> {
-    storage.write_durably(&dir.join(FILE), b"copy\n")
+    storage.write_durably(&dir.join(data_dir::ORIGINAL), b"copy\n")
 }
 
 fn text(birth: u64) -> Vec<u8> {
@@ -112,7 +112,7 @@ mod tests {
         };
         for put_back in [in_place, unless_it_looks_the_same] {
             let (dir, files) = (tempfile::tempdir().unwrap(), crate::files());
-            let (dir, path) = (dir.path(), dir.path().join(FILE));
+            let (dir, path) = (dir.path(), dir.path().join(data_dir::ORIGINAL));
             let mut marker = Marker::new(files.clone(), dir).unwrap();
             marker.duty_cycle(Nanos(1));
             let (old, was) = (fs::read(&path).unwrap(), path.metadata().unwrap());

@@ -6,7 +6,7 @@
 use super::segment::{SEGMENT_HEADER_BYTES, list, read_header};
 use super::{
     Control, Copied, Log, LogIndex, LogOptions, PlainFile, Storage, StoreError, confirmed,
-    file_name, files, hot,
+    data_dir, file_name, files, hot,
 };
 use rialto_base::types::Seq;
 use std::io::Read;
@@ -50,7 +50,8 @@ impl DayView {
 
         let hot = hot::read_note(&*storage, &dir)?;
         let mut control = None;
-        let closed = ["sealed", "ended"].iter().any(|name| storage.exists(&dir.join(name)));
+        let closed =
+            [data_dir::SEALED, data_dir::ENDED].iter().any(|name| storage.exists(&dir.join(name)));
         let mut copied = if closed { Copied::No } else { Copied::Perhaps };
         if let Some(hot) = &hot
             && let Some(page) = Control::open(&*storage, hot, false)?

@@ -3,7 +3,7 @@
 use rialto_base::types::Nanos;
 use rialto_control::config::{Config, spoken};
 use rialto_control::status::{Hours, State, Status};
-use rialto_store::{DayView, Follower};
+use rialto_store::{DayView, Follower, data_dir};
 use std::path::Path;
 
 /// What the exchange does now.
@@ -57,7 +57,7 @@ impl Standing {
         now: Nanos,
     ) -> Standing {
         let lag = follower.lag().unwrap_or_default();
-        let status = day.and_then(|day| Status::read(&data.join(day).join("status.json")).ok());
+        let status = day.and_then(|day| Status::read(&data.join(day).join(data_dir::STATUS)).ok());
         let written = follower.day().filter(|day| day.is_running()).and_then(DayView::control);
         let writer = written.map(|page| page.writer_pid());
         // Between two days the follower has none open.

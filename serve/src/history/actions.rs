@@ -5,6 +5,7 @@
 
 use rialto_base::types::{Price, Symbol};
 use rialto_exchange::closing::{CorporateAction, Handover};
+use rialto_store::data_dir;
 use serde::{Deserialize, Serialize};
 use std::io::Write;
 use std::path::Path;
@@ -23,7 +24,7 @@ struct Written {
 
 /// What the exchange has noted in a day's directory; `None` where it has not, or the file is damaged.
 pub fn closing(dir: &Path) -> Option<Handover> {
-    Handover::decode(&std::fs::read(dir.join("closing")).ok()?).ok()
+    Handover::decode(&std::fs::read(dir.join(data_dir::CLOSING)).ok()?).ok()
 }
 
 /// Writes the file into `dir` if any of `actions` takes effect, and returns when the disk has it.

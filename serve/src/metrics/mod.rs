@@ -30,6 +30,7 @@ use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::Nanos;
 use rialto_control::config::Config;
 use rialto_control::status::Status;
+use rialto_store::data_dir;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -95,7 +96,7 @@ impl Sources {
         if self.live.standing().exchange == ExchangeState::Running
             && let Some(day) = self.live.read(|records| records.day().clone())
         {
-            all.extend(of_file(&self.exchange.data.join(&*day).join("status.json")));
+            all.extend(of_file(&self.exchange.data.join(&*day).join(data_dir::STATUS)));
         }
         all
     }

@@ -16,6 +16,7 @@ use rialto_exchange::closing::CorporateAction;
 use rialto_exchange::event::Barred;
 use rialto_exchange::genesis::Register;
 use rialto_exchange::roster::{Place, Roster};
+use rialto_store::data_dir;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use std::path::Path;
@@ -23,7 +24,7 @@ use std::sync::Arc;
 
 /// The status file of the day that the records have, and its age in ms.
 pub fn status(live: &Live, data: &Path) -> Option<(Status, u64)> {
-    let path = data.join(&*live.read(|records| records.day().clone())?).join("status.json");
+    let path = data.join(&*live.read(|records| records.day().clone())?).join(data_dir::STATUS);
     let age = path.metadata().ok()?.modified().ok()?.elapsed().unwrap_or_default();
     Some((Status::read(&path).ok()?, age.as_millis() as u64))
 }

@@ -17,7 +17,7 @@ use crate::database::{DatabaseError, Health, check_room};
 use crate::digests;
 use rialto_base::types::Seq;
 use rialto_exchange::closing::Closing;
-use rialto_store::{DayView, LogIndex, StoreError};
+use rialto_store::{DayView, LogIndex, StoreError, data_dir};
 use rusqlite::ErrorCode;
 use std::fs::DirBuilder;
 use std::io;
@@ -301,7 +301,7 @@ impl DayReport<'_> {
 
     /// What the exchange closed with; `None` where it has not said it, or the file is damaged.
     fn closing(&self) -> Option<Closing> {
-        let bytes = std::fs::read(self.data.join(self.day).join("closing")).ok()?;
+        let bytes = std::fs::read(self.data.join(self.day).join(data_dir::CLOSING)).ok()?;
         Closing::decode(&bytes).ok()
     }
 

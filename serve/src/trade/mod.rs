@@ -70,6 +70,7 @@ use reasons::halt_reason;
 use refusals::no_account;
 use rialto_base::clock::SystemClock;
 use rialto_base::types::*;
+use rialto_store::data_dir;
 use rustix::fs::{FlockOperation, flock};
 use statements::{Statements, statement_routes};
 use std::fs::File;
@@ -139,7 +140,7 @@ pub fn start(
 
 /// Two processes with the same sessions would take them from each other.
 fn lock(config: &Config) -> anyhow::Result<File> {
-    let path = config.data.join("lock");
+    let path = config.data.join(data_dir::LOCK);
     let file = File::options().create(true).append(true).open(&path);
     let file = file.with_context(|| format!("{}: cannot be opened", path.display()))?;
     if flock(&file, FlockOperation::NonBlockingLockExclusive).is_err() {

@@ -7,7 +7,7 @@ use rialto_node::text::grouped;
 use rialto_replay::applier::read_genesis;
 use rialto_replay::chain::{Hasher, Progress, Seal, SealState};
 use rialto_replay::guard::Voids;
-use rialto_store::{DayView, FoundDay, LogIndex, Record, Storage};
+use rialto_store::{DayView, FoundDay, LogIndex, Record, Storage, data_dir};
 use serde::{Deserialize, Serialize};
 use std::path::Path;
 use std::sync::Arc;
@@ -37,7 +37,8 @@ impl DayEnd {
     pub fn of(storage: &Arc<dyn Storage>, dir: &Path) -> Option<DayEnd> {
         let view = DayView::open_in(storage.clone(), dir).ok()?;
         let last = view.last(LogIndex::Command).ok().and_then(|last| DayEnd::at(&view, last));
-        let whole = last.map(|end| DayEnd { has_ended: storage.exists(&dir.join("ended")), ..end });
+        let whole =
+            last.map(|end| DayEnd { has_ended: storage.exists(&dir.join(data_dir::ENDED)), ..end });
         whole.or_else(|| DayEnd::at(&view, Seq(1)))
     }
 

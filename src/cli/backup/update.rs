@@ -18,7 +18,9 @@ use rialto_node::day::{check_home, is_in_use};
 use rialto_node::say;
 use rialto_node::text::with_causes;
 use rialto_replay::chain::{PUBLIC_KEYS_FILE, hex, parse_public_keys};
-use rialto_store::{FileStorage, FoundDay, LogIndex, Storage, all_days, day_names, files};
+use rialto_store::{
+    FileStorage, FoundDay, LogIndex, Storage, all_days, data_dir, day_names, files,
+};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::io::Write;
@@ -29,18 +31,19 @@ use std::time::Duration;
 
 /// Files that describe a process or a machine, and would be wrong after a restore.
 const LOCAL: [&str; 9] = [
-    "lock",
-    "hot",
-    "status.json",
-    "raft",
-    "force",
-    "incomplete",
-    "original",
-    "clock.doubt",
-    "clock.confirmed",
+    data_dir::LOCK,
+    data_dir::HOT,
+    data_dir::STATUS,
+    data_dir::RAFT,
+    data_dir::FORCE,
+    data_dir::INCOMPLETE,
+    data_dir::ORIGINAL,
+    data_dir::CLOCK_DOUBT,
+    data_dir::CLOCK_CONFIRMED,
 ];
 /// How the names of a day's files begin that the venue itself removes. Any other file that it lacks stays in the backup.
-const PASSING: [&str; 4] = ["snapshot-", "sealed", "memory", "crash"];
+const PASSING: [&str; 4] =
+    [data_dir::SNAPSHOT_PREFIX, data_dir::SEALED, data_dir::MEMORY, data_dir::CRASH];
 /// Where a configuration goes that cannot replace the backup's earlier one yet.
 pub(super) const PENDING_CONFIG: &str = "config-pending/";
 /// Where a backup has the readings of the clock.
@@ -283,7 +286,8 @@ impl Update {
     ) -> anyhow::Result<()> {
         let name = format!("data/{}", day.date);
         // Notes and snapshots, then events, then commands: none of them then names a record that the copy lacks.
-        let is_late = |file: &str| day.ended.is_none() && ["ended", "sealed"].contains(&file);
+        let is_late =
+            |file: &str| day.ended.is_none() && [data_dir::ENDED, data_dir::SEALED].contains(&file);
         self.stage_dir(part, &name, &day.dir, |file| !file.ends_with(".seg") && !is_late(file))?;
         for log in ["event-", "command-"] {
             self.stage_dir(part, &name, &day.dir, |file| file.starts_with(log))?;

@@ -12,7 +12,7 @@ use rialto_node::day::{Loss, last_time};
 use rialto_node::say;
 use rialto_node::text::grouped;
 use rialto_node::topology::{Joining, hot_place};
-use rialto_store::{files, newest_days};
+use rialto_store::{data_dir, files, newest_days};
 use std::time::Duration;
 
 pub(super) fn run(
@@ -41,7 +41,7 @@ pub(super) fn run(
     }
     let place = home::place(&storage, data)?;
     let survivor = match identity.survivor(&*storage, data, &hot_place(config))? {
-        None => identity.survivor(&*storage, data, &data.join("hot"))?,
+        None => identity.survivor(&*storage, data, &data.join(data_dir::HOT))?,
         found => found,
     };
     let force = match view.force(id, (&identity, survivor, place), cluster.clock.wall()) {

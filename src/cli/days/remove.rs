@@ -16,18 +16,13 @@ use rialto_node::day::last_time;
 use rialto_node::say;
 use rialto_node::text::counted;
 use rialto_node::timekeeper::Timekeeper;
-use rialto_store::{DayView, LogIndex, files};
+use rialto_store::{DayView, LogIndex, data_dir, files};
 use std::fs::File;
 use std::io::{ErrorKind, Write};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 const DAY_NS: u64 = 86_400_000_000_000;
-/// End of the name that a day has while it is removed.
-const REMOVED: &str = ".removed";
-/// In the data directory, a line for each day that was removed: its name, the id of its command log, and its last command. So a
-/// backup whose newest day is gone can still tell that the venue continues it.
-const REMOVED_DAYS: &str = "removed";
 
 #[derive(Args, Debug)]
 pub struct Arguments {
@@ -192,27 +187,28 @@ fn services_in(place: &Path) -> anyhow::Result<Vec<Service>> {
 fn remove(data: &Path, day: &FoundDay) -> anyhow::Result<()> {
     ensure!(day.state.is_over(), "day {} is {}", day.name, day.state.text());
     note_removal(data, day);
-    let going = data.join(format!("{}{REMOVED}", day.name));
+    let going = data.join(format!("{}{}", day.name, data_dir::BEING_REMOVED));
     let cannot = || format!("cannot remove {}", day.dir.display());
     std::fs::rename(&day.dir, &going).with_context(cannot)?;
     std::fs::remove_dir_all(&going).with_context(cannot)
 }
 
-/// Adds `day` to the file [`REMOVED_DAYS`], unless its log cannot be read. Only a backup reads that file, so a full disk must not
-/// keep the day.
+/// Adds a line to the file of removed days: the name of `day`, the id of its command log, and its last command. So a backup whose
+/// newest day is gone can still tell that the venue continues it. Only a backup reads that file, so neither a full disk nor a log
+/// that cannot be read keeps the day.
 fn note_removal(data: &Path, day: &FoundDay) {
     let Ok(view) = DayView::open(&day.dir) else { return };
     let Ok(last) = view.last(LogIndex::Command) else { return };
     let log_id = view.log(LogIndex::Command).options().log_id;
     let line = format!("{} {log_id:016x} {}\n", day.name, last.0);
-    let file = File::options().append(true).create(true).open(data.join(REMOVED_DAYS));
+    let file = File::options().append(true).create(true).open(data.join(data_dir::REMOVED_DAYS));
     let noted =
         file.and_then(|mut file| file.write_all(line.as_bytes()).and_then(|()| file.sync_all()));
     if let Err(error) = noted {
         eprintln!(
             "warning: {} cannot be written: {error}. If day {} is the newest one of a backup, that backup will need a new \
              directory",
-            data.join(REMOVED_DAYS).display(),
+            data.join(data_dir::REMOVED_DAYS).display(),
             day.name
         );
     }
@@ -220,7 +216,7 @@ fn note_removal(data: &Path, day: &FoundDay) {
 
 /// True if `days remove` has removed the day `name` from `data`, with this id of its command log and at least so many commands.
 pub fn was_removed(data: &Path, name: &str, log_id: u64, commands: u64) -> bool {
-    let text = std::fs::read_to_string(data.join(REMOVED_DAYS)).unwrap_or_default();
+    let text = std::fs::read_to_string(data.join(data_dir::REMOVED_DAYS)).unwrap_or_default();
     let head = format!("{name} {log_id:016x} ");
     text.lines()
         .filter_map(|line| line.strip_prefix(&head)?.parse().ok())
@@ -232,7 +228,7 @@ pub fn complete(data: &Path) -> anyhow::Result<()> {
     let cannot = || format!("cannot list {}", data.display());
     for entry in std::fs::read_dir(data).with_context(cannot)? {
         let name = entry.with_context(cannot)?.file_name().to_string_lossy().into_owned();
-        let day = name.strip_suffix(REMOVED).and_then(|day| day.get(..10));
+        let day = name.strip_suffix(data_dir::BEING_REMOVED).and_then(|day| day.get(..10));
         if day.and_then(date_days).is_some() {
             std::fs::remove_dir_all(data.join(&name))
                 .with_context(|| format!("cannot remove {}", data.join(&name).display()))?;

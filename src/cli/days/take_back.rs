@@ -11,7 +11,7 @@ use rialto_node::day::taken_back;
 use rialto_node::say;
 use rialto_node::text::counted;
 use rialto_node::topology::hot_place;
-use rialto_store::{DayView, FileStorage, LogIndex, OpenMode, Storage, newest_days};
+use rialto_store::{DayView, FileStorage, LogIndex, OpenMode, Storage, data_dir, newest_days};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
@@ -26,7 +26,7 @@ pub fn places_aside(data: &Path, name: &str) -> impl Iterator<Item = PathBuf> + 
 /// Err if a process of this venue has a day open, or is a node of its cluster.
 pub fn refuse_running(config: &Config) -> anyhow::Result<()> {
     let is_locked = FileStorage
-        .open(&config.data.join("lock"), OpenMode::Read)
+        .open(&config.data.join(data_dir::LOCK), OpenMode::Read)
         .is_ok_and(|file| matches!(file.try_lock(), Ok(false)));
     let port = config
         .cluster
@@ -43,7 +43,7 @@ pub fn run(config: &Config, name: &str) -> anyhow::Result<ExitCode> {
     ensure!(day.date == name, "only the newest day can be taken back, and that is {}", day.date);
     // Otherwise a match may be in the command log, or in memory, and in no archived event.
     ensure!(
-        day.dir.join("sealed").exists(),
+        day.dir.join(data_dir::SEALED).exists(),
         "day {name} was not stopped in good order. Start the venue, and stop it"
     );
     let (mut events, mut orders) = (DayView::open(&day.dir)?.log(LogIndex::Event).reader()?, 0);

@@ -14,7 +14,7 @@ use rialto_node::day::{IDENTITIES_FILE, identities_bytes};
 use rialto_node::text::grouped;
 use rialto_replay::replay::{Until, replay, stored_genesis};
 use rialto_replay::tracker::Carryover;
-use rialto_store::{DayView, LogIndex};
+use rialto_store::{DayView, LogIndex, data_dir};
 use std::io::ErrorKind;
 
 /// Says what was compared, or what differs. Cost: reads the whole day; memory as the exchange itself.
@@ -58,7 +58,7 @@ pub fn verify(day: &FoundDay) -> anyhow::Result<String> {
             .is_none_or(|noted| noted == identities_bytes(&carryover.identities())),
         "the file `{IDENTITIES_FILE}` has other orders than the logs. It can be removed"
     );
-    let path = day.dir.join("closing");
+    let path = day.dir.join(data_dir::CLOSING);
     let balances = match std::fs::read(&path) {
         Ok(bytes) => {
             let closing = Handover::decode(&bytes).context("the file `closing` is damaged")?;

@@ -5,6 +5,7 @@ use crate::cli::interrupt::Interrupt;
 use anyhow::{Context, bail};
 use rialto_control::host::wire;
 use rialto_control::status::Status;
+use rialto_store::data_dir;
 use rustix::process::{self, Pid};
 use std::io::{BufRead, BufReader};
 use std::os::fd::RawFd;
@@ -155,7 +156,7 @@ impl Exchange {
 
     /// When it last spoke about itself, and what it says at least as late as that.
     pub fn status(&self) -> anyhow::Result<(SystemTime, Status)> {
-        let path = self.day.join("status.json");
+        let path = self.day.join(data_dir::STATUS);
         let read = || std::io::Result::Ok((path.metadata()?.modified()?, Status::read(&path)?));
         read().with_context(|| format!("cannot read {}", path.display()))
     }

@@ -9,7 +9,7 @@ use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::Nanos;
 use rialto_exchange::act::{Record, Refusal};
 use rialto_net::DATAGRAM_BYTES_MAX;
-use rialto_store::{FileStorage, newest_days};
+use rialto_store::{FileStorage, data_dir, newest_days};
 use std::collections::BTreeSet;
 use std::io::{self, ErrorKind};
 use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4, UdpSocket};
@@ -109,7 +109,7 @@ pub fn running(data: &Path) -> Result<status::Admin, Error> {
     let fail = |why: &str| Error::NoPort(format!("{}: {why}", data.display()));
     let (newest, _) = newest_days(&FileStorage, data).map_err(|e| Error::NoPort(e.to_string()))?;
     let day = newest.ok_or_else(|| fail("no venue has run here. Start it with `rialto run`"))?;
-    let status = Status::read(&day.dir.join("status.json")).map_err(|e| {
+    let status = Status::read(&day.dir.join(data_dir::STATUS)).map_err(|e| {
         fail(&format!("status.json, which has the admin port, cannot be read: {e}"))
     })?;
     if !matches!(status.state, status::State::Running | status::State::Over | status::State::Ended)

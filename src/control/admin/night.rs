@@ -12,15 +12,13 @@ use rialto_exchange::act::{Deed, FirmName, Record, Refusal};
 use rialto_exchange::closing::Closing;
 use rialto_exchange::event::Acted;
 use rialto_net::{Port, UdpPort};
-use rialto_store::{FileStorage, Storage, StoreError, newest_days};
+use rialto_store::{FileStorage, Storage, StoreError, data_dir, newest_days};
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
-const FILE: &str = "night";
-
 /// The blocks that were given after the end of the day in `dir`, oldest first. Err: the file is damaged or cannot be read.
 pub fn blocks(storage: &dyn Storage, dir: &Path) -> Result<Vec<Record>, StoreError> {
-    let path = dir.join(FILE);
+    let path = dir.join(data_dir::NIGHT);
     let bytes = match storage.read(&path) {
         Err(error) if error.kind() == ErrorKind::NotFound => Vec::new(),
         read => read.map_err(|error| StoreError::io("read", &path, error))?,
@@ -60,7 +58,7 @@ pub(super) fn take(
     if all.iter().all(|earlier| earlier.deed != deed) {
         all.push(Record::new(acted, deed, wish.why));
         let bytes = Vec::from_iter(all.iter().flat_map(Record::bytes));
-        storage.write_durably(&dir.join(FILE), &bytes).or(Err(Denial::NotStored))?;
+        storage.write_durably(&dir.join(data_dir::NIGHT), &bytes).or(Err(Denial::NotStored))?;
     }
     Ok(Page::default())
 }
@@ -89,7 +87,7 @@ impl Night {
             admin.listen
         };
         let closing = FileStorage
-            .read(&dir.join("closing"))
+            .read(&dir.join(data_dir::CLOSING))
             .ok()
             .and_then(|bytes| Closing::decode(&bytes).ok());
         let added = closing.iter().flat_map(|closing| &closing.acts).filter_map(|act| {

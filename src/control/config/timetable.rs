@@ -4,12 +4,13 @@
 //! local midnight.
 
 use super::{Calendar, Config, DayEnd, Schedule, Zone, date_days, date_text};
+use rialto_store::data_dir;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// Its name.
-pub const HOURS_FILE: &str = "hours.json";
+pub const HOURS_FILE: &str = data_dir::HOURS;
 
 #[derive(Serialize, Deserialize)]
 struct Timetable {

@@ -19,8 +19,6 @@ use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{Ordering, compiler_fence};
 
-/// Name of the file, in the root of the hot tier or in the data directory.
-pub(super) const NAME: &str = "raft";
 const MAGIC: [u8; 8] = *b"RIALTOR1";
 /// Each copy of the state has a page of its own: a torn write damages one at most.
 const STATE_BYTES: usize = 4_096;

@@ -2,23 +2,18 @@
 //!
 //! Formats: `cluster.md`. Every write is durable when it returns.
 
-use super::file::{self, Survivor, seal, unseal};
+use super::file::{Survivor, seal, unseal};
 use super::group::Group;
 use super::place::{DayState, Place, day_number};
 use rialto_base::types::Nanos;
 use rialto_exchange::layout;
 use rialto_exchange::layout::Field;
-use rialto_store::{DayView, FoundDay, LogIndex, Storage, StoreError, newest_days, original};
+use rialto_store::{
+    DayView, FoundDay, LogIndex, Storage, StoreError, data_dir, newest_days, original,
+};
 use std::io::ErrorKind;
 use std::path::Path;
 use std::sync::Arc;
-
-/// Name of the identity in the data directory, and of the mark in a day's directory.
-const CLUSTER: &str = "cluster";
-const FORCE: &str = "force";
-const PREVIOUS: &str = "previous";
-const DIVERGED: &str = "diverged";
-const INCOMPLETE: &str = "incomplete";
 
 layout! {
     /// What a node still knows after it has lost its Raft file.
@@ -80,17 +75,17 @@ pub(super) fn remove(storage: &dyn Storage, dir: &Path, name: &str) -> Result<()
 
 /// Removes the Raft file of a node that does not run, from its data directory and its hot root.
 pub fn forget(storage: &dyn Storage, data: &Path, hot: &Path) -> Result<(), StoreError> {
-    [data, hot].into_iter().try_for_each(|dir| remove(storage, dir, file::NAME))
+    [data, hot].into_iter().try_for_each(|dir| remove(storage, dir, data_dir::RAFT))
 }
 
 impl Identity {
     /// That of the data directory `data`; `None` if it was never part of a cluster.
     pub fn read(storage: &dyn Storage, data: &Path) -> Result<Option<Identity>, StoreError> {
-        read(storage, &data.join(CLUSTER))
+        read(storage, &data.join(data_dir::CLUSTER))
     }
 
     pub(super) fn write(self, storage: &dyn Storage, data: &Path) -> Result<(), StoreError> {
-        write(storage, &data.join(CLUSTER), self)
+        write(storage, &data.join(data_dir::CLUSTER), self)
     }
 
     /// The node's Raft file; `None` if it is lost. `hot` is the root of the hot tier. A file there counts only in the
@@ -103,7 +98,7 @@ impl Identity {
     ) -> Result<Option<Survivor>, StoreError> {
         let is_current = self.hot == root_checksum(storage, hot);
         for (dir, is_durable) in [(hot, false), (data, true)] {
-            let path = dir.join(file::NAME);
+            let path = dir.join(data_dir::RAFT);
             let found =
                 Survivor::read(storage, &path).map_err(|e| StoreError::io("read", &path, e))?;
             let counts = |found: &Survivor| {
@@ -125,7 +120,7 @@ impl Identity {
 impl Force {
     /// True while a request waits in the data directory `data`. One system call.
     pub fn waits(storage: &dyn Storage, data: &Path) -> bool {
-        storage.exists(&data.join(FORCE))
+        storage.exists(&data.join(data_dir::FORCE))
     }
 
     /// A request counts for so long. Later the other voters may have returned and traded on.
@@ -137,7 +132,7 @@ impl Force {
         data: &Path,
         wall: Nanos,
     ) -> Result<Option<Force>, StoreError> {
-        let path = data.join(FORCE);
+        let path = data.join(data_dir::FORCE);
         match read::<Force>(storage, &path)? {
             Some(force) if wall.0.abs_diff(force.time.0) > Force::MINUTES * 60_000_000_000 => {
                 Force::remove(storage, data)?;
@@ -151,11 +146,11 @@ impl Force {
 
     /// Leaves the request for the node. A node that runs starts again to follow it.
     pub fn write(self, storage: &dyn Storage, data: &Path) -> Result<(), StoreError> {
-        write(storage, &data.join(FORCE), self)
+        write(storage, &data.join(data_dir::FORCE), self)
     }
 
     pub(super) fn remove(storage: &dyn Storage, data: &Path) -> Result<(), StoreError> {
-        remove(storage, data, FORCE)
+        remove(storage, data, data_dir::FORCE)
     }
 }
 
@@ -181,7 +176,7 @@ impl Mark {
 
     /// The mark of the day in `dir`; `None` for a day of one machine.
     pub fn read(storage: &dyn Storage, dir: &Path) -> Result<Option<Mark>, StoreError> {
-        let path = dir.join(CLUSTER);
+        let path = dir.join(data_dir::CLUSTER);
         let why = "it must contain `begins`, `begun` or `given up`";
         match storage.read(&path) {
             Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
@@ -196,14 +191,14 @@ impl Mark {
 
     /// Marks the day in `dir`.
     pub fn write(self, storage: &dyn Storage, dir: &Path) -> Result<(), StoreError> {
-        let path = dir.join(CLUSTER);
+        let path = dir.join(data_dir::CLUSTER);
         storage.write_durably(&path, self.text()).map_err(|e| StoreError::io("write", &path, e))
     }
 }
 
 /// Notes in the day's directory `dir` where the day before it ended.
 pub fn write_previous(storage: &dyn Storage, dir: &Path, end: Place) -> Result<(), StoreError> {
-    write(storage, &dir.join(PREVIOUS), end)
+    write(storage, &dir.join(data_dir::PREVIOUS), end)
 }
 
 /// What [`write_previous`] has noted; `None` for a day of one machine.
@@ -211,17 +206,17 @@ pub(crate) fn read_previous(
     storage: &dyn Storage,
     dir: &Path,
 ) -> Result<Option<Place>, StoreError> {
-    read(storage, &dir.join(PREVIOUS))
+    read(storage, &dir.join(data_dir::PREVIOUS))
 }
 
 /// Notes why the node's state cannot be trusted. Its snapshots may be wrong too, so a restart would not correct it.
 pub(super) fn note_diverged(storage: &dyn Storage, data: &Path, why: &str) -> std::io::Result<()> {
-    storage.write_durably(&data.join(DIVERGED), format!("{why}\n").as_bytes())
+    storage.write_durably(&data.join(data_dir::DIVERGED), format!("{why}\n").as_bytes())
 }
 
 /// Err: the node has stopped for good, and no operator has acted since; or the note cannot be read.
 pub fn refuse_diverged(storage: &dyn Storage, data: &Path) -> Result<(), StoreError> {
-    let path = data.join(DIVERGED);
+    let path = data.join(data_dir::DIVERGED);
     match storage.read(&path) {
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(()),
         Err(error) => Err(StoreError::io("read", &path, error)),
@@ -234,7 +229,7 @@ pub fn refuse_diverged(storage: &dyn Storage, data: &Path) -> Result<(), StoreEr
 /// True if the data directory `data` was empty, restored or copied, and its node has not caught up as a voter since. The node may
 /// have led a day that no disk has any more.
 pub(super) fn is_incomplete(storage: &dyn Storage, data: &Path) -> bool {
-    storage.exists(&data.join(INCOMPLETE))
+    storage.exists(&data.join(data_dir::INCOMPLETE))
 }
 
 /// Notes whether the data directory `data` may lack days that its node has served.
@@ -244,9 +239,9 @@ pub fn set_incomplete(
     is_incomplete: bool,
 ) -> Result<(), StoreError> {
     if !is_incomplete {
-        return remove(storage, data, INCOMPLETE);
+        return remove(storage, data, data_dir::INCOMPLETE);
     }
-    let path = data.join(INCOMPLETE);
+    let path = data.join(data_dir::INCOMPLETE);
     storage.write_durably(&path, b"").map_err(|error| StoreError::io("write", &path, error))
 }
 
@@ -262,7 +257,7 @@ pub fn remove_unserved(storage: &dyn Storage, dir: &Path) -> Result<(), StoreErr
         return Ok(());
     }
     let mut names = storage.list(dir).map_err(|e| StoreError::io("list", dir, e))?;
-    names.sort_by_key(|name| name == CLUSTER);
+    names.sort_by_key(|name| name == data_dir::CLUSTER);
     for name in names {
         remove(storage, dir, &name.to_string_lossy())?;
     }

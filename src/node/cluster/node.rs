@@ -15,7 +15,7 @@ use rialto_base::limits::Limit;
 use rialto_control::config::{ClusterConfig, Config, Durability, RAFT_FILE_BYTES};
 use rialto_exchange::rules::CORE_VERSION;
 use rialto_net::AnyPort;
-use rialto_store::{Storage, StoreError, original};
+use rialto_store::{Storage, StoreError, data_dir, original};
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
@@ -152,18 +152,18 @@ pub fn open(
     // A node whose disk is full must still start. The peer stores a newer group when it can.
     if stored.is_none_or(|stored| stored.hot != identity.hot) {
         // A file that the new root has from earlier must not count.
-        home::remove(files, hot, file::NAME)?;
+        home::remove(files, hot, data_dir::RAFT)?;
         identity.write(files, data)?;
     }
     let kept = stored.filter(|stored| stored.hot == identity.hot).unwrap_or(identity);
 
     let syncs = config.durability == Durability::Disk;
     let (dir, other) = if syncs { (data, hot) } else { (hot, data) };
-    let path = dir.join(file::NAME);
+    let path = dir.join(data_dir::RAFT);
     let file = RaftFile::create(files, &path, content, syncs);
     let file = file.map_err(|error| StoreError::io("create", &path, error))?;
     // The other file is out of date as soon as this node confirms anything.
-    home::remove(files, other, file::NAME)?;
+    home::remove(files, other, data_dir::RAFT)?;
     Force::remove(files, data)?;
     // Only now does no file say any more that the node has forgotten nothing.
     original::renew(files, data);

@@ -8,7 +8,7 @@ use super::report::{Instruction, Report};
 use super::settings::{Edit, Settings};
 use rialto_base::types::{Nanos, Seq};
 use rialto_control::config::{ClusterConfig, Config};
-use rialto_store::{Storage, StorageFile, original};
+use rialto_store::{Storage, StorageFile, data_dir, original};
 use std::io;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
@@ -205,6 +205,6 @@ impl Shared {
         let Some((file, len)) = &self.in_memory else { return Ok(()) };
         let mut bytes = vec![0; *len];
         file.read_exact_at(&mut bytes, 0)?;
-        self.storage.write_secretly(&self.data.join(file::NAME), &bytes)
+        self.storage.write_secretly(&self.data.join(data_dir::RAFT), &bytes)
     }
 }

@@ -12,7 +12,7 @@ use crate::cluster::{Group, Place};
 use rialto_base::types::*;
 use rialto_control::config::{Config, DayEnd, date_text};
 use rialto_exchange::genesis::Genesis;
-use rialto_store::{FoundDay, Storage, StoreError, day_names, newest_days};
+use rialto_store::{FoundDay, Storage, StoreError, data_dir, day_names, newest_days};
 use std::path::{Path, PathBuf};
 
 /// The end of a day is in the log so long after its hour at the latest, whatever stands still.
@@ -23,9 +23,6 @@ const END_LATE_NS: u64 = 60_000_000_000;
 const UNENDED_DAYS: u64 = 3;
 
 const DAY_NS: u64 = 24 * 3_600 * 1_000_000_000;
-
-/// Ends the name of the directory of a day that was taken back.
-pub(crate) const TAKEN_BACK: &str = ".taken-back";
 
 /// What a venue does now.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -126,7 +123,7 @@ pub fn next_day(config: &Config, storage: &dyn Storage, now: Nanos) -> Result<Ne
 
 /// Where the day `name` lies in the data directory `data` after it was taken back.
 pub fn taken_back(data: &Path, name: &str) -> PathBuf {
-    data.join(format!("{name}{TAKEN_BACK}"))
+    data.join(format!("{name}{}", data_dir::TAKEN_BACK))
 }
 
 /// As [`by_the_hours`]. The names of a day that was taken back are not used again.

@@ -12,12 +12,10 @@ use rialto_exchange::event::{Event, EventSink};
 use rialto_replay::applier::{Applier, NoExchange, Step, read_genesis};
 use rialto_replay::replay::ReplayError;
 use rialto_replay::snapshot::{self, Loaded};
-use rialto_store::{DayView, FoundDay, Log, LogIndex, Reader, Storage, StoreError};
+use rialto_store::{DayView, FoundDay, Log, LogIndex, Reader, Storage, StoreError, data_dir};
 use std::io::ErrorKind;
 use std::path::Path;
 use std::sync::Arc;
-
-pub(super) const FILE: &str = "closing";
 
 /// Writes the file. On return it is on the disk.
 pub(crate) fn write(
@@ -25,7 +23,7 @@ pub(crate) fn write(
     dir: &Path,
     closing: &Handover,
 ) -> Result<(), StoreError> {
-    let path = dir.join(FILE);
+    let path = dir.join(data_dir::CLOSING);
     storage
         .write_durably(&path, &closing.encode())
         .map_err(|error| StoreError::io("write", &path, error))
@@ -33,12 +31,12 @@ pub(crate) fn write(
 
 /// True when the day in `dir` has the file: it is over, or was given up.
 pub(crate) fn is_written(storage: &dyn Storage, dir: &Path) -> bool {
-    storage.exists(&dir.join(FILE))
+    storage.exists(&dir.join(data_dir::CLOSING))
 }
 
 /// What the file says; `None` without one, or when it is damaged: the log says the same.
 pub(crate) fn read(storage: &dyn Storage, dir: &Path) -> Result<Option<Handover>, StoreError> {
-    let path = dir.join(FILE);
+    let path = dir.join(data_dir::CLOSING);
     let bytes = match storage.read(&path) {
         Ok(bytes) => bytes,
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),

@@ -8,11 +8,9 @@
 use super::plan::DayPlan;
 use crate::StartError;
 use rialto_control::config::Config;
-use rialto_store::{Storage, StoreError};
+use rialto_store::{Storage, StoreError, data_dir};
 use std::io::ErrorKind;
 use std::path::Path;
-
-const FILE: &str = "incarnation";
 
 /// The letter that agrees to giving up the day of this plan, in `dir`: the one behind all that agree to
 /// nothing.
@@ -38,7 +36,7 @@ pub(crate) fn note_left_over(
         return Ok(None);
     }
     if read(storage, dir)?.is_none_or(|seen| seen < letter) {
-        let path = dir.join(FILE);
+        let path = dir.join(data_dir::INCARNATION);
         storage
             .write_durably(&path, &[letter, b'\n'])
             .map_err(|error| StoreError::io("write", &path, error))?;
@@ -47,7 +45,7 @@ pub(crate) fn note_left_over(
 }
 
 fn read(storage: &dyn Storage, dir: &Path) -> Result<Option<u8>, StoreError> {
-    let path = dir.join(FILE);
+    let path = dir.join(data_dir::INCARNATION);
     match storage.read(&path) {
         Ok(bytes) => match bytes[..] {
             [letter @ b'A'..=b'Z', b'\n'] => Ok(Some(letter)),

@@ -12,12 +12,12 @@ use rialto_exchange::identity::Identities;
 use rialto_replay::applier::{NoExchange, read_genesis};
 use rialto_replay::replay::{ReplayError, stored_genesis};
 use rialto_replay::tracker::Carryover;
-use rialto_store::{Day, DayView, FoundDay, Log, LogIndex, Reader, Storage};
+use rialto_store::{Day, DayView, FoundDay, Log, LogIndex, Reader, Storage, data_dir};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 /// Name of the file.
-pub const IDENTITIES_FILE: &str = "identities";
+pub const IDENTITIES_FILE: &str = data_dir::IDENTITIES;
 
 /// The bytes of the file: the list as Genesis has it, and its CRC-32C.
 pub fn identities_bytes(identities: &Identities) -> Vec<u8> {

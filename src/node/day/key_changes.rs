@@ -10,12 +10,10 @@ use rialto_control::config::Config;
 use rialto_exchange::act::Deed;
 use rialto_exchange::closing::{Closing, Lasting};
 use rialto_exchange::genesis::Genesis;
-use rialto_store::{Storage, StoreError};
+use rialto_store::{Storage, StoreError, data_dir};
 use std::collections::BTreeMap;
 use std::io::ErrorKind;
 use std::path::Path;
-
-const FILE: &str = "key_changes";
 
 /// From this time on, the session's configured key had this mark.
 type Change = (Nanos, User, u32);
@@ -43,7 +41,8 @@ pub(super) fn note(
         return Ok(());
     }
     let line = |(time, user, mark): &Change| format!("{}\t{user}\t{mark}\n", time.0);
-    let (text, path) = (changes.iter().map(line).collect::<String>(), dir.join(FILE));
+    let (text, path) =
+        (changes.iter().map(line).collect::<String>(), dir.join(data_dir::KEY_CHANGES));
     storage.write_durably(&path, text.as_bytes()).map_err(|e| StoreError::io("write", &path, e))
 }
 
@@ -70,7 +69,7 @@ pub(super) fn correct(
 }
 
 pub(super) fn read(storage: &dyn Storage, dir: &Path) -> Result<Vec<Change>, StoreError> {
-    let path = dir.join(FILE);
+    let path = dir.join(data_dir::KEY_CHANGES);
     let bytes = match storage.read(&path) {
         Ok(bytes) => bytes,
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(Vec::new()),

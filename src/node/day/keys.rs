@@ -12,14 +12,10 @@ use rialto_exchange::act::{Deed, Record, SERVICES_KEY_NUMBER};
 use rialto_path::gateway::Entropy;
 use rialto_replay::chain::{Key, PUBLIC_KEYS_FILE, parse_public_keys};
 use rialto_replay::guard::parse_hex;
-use rialto_store::{Storage, StoreError, day_names};
+use rialto_store::{Storage, StoreError, data_dir, day_names};
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::ErrorKind;
 use std::path::Path;
-
-const FILE: &str = "gateway.key";
-/// In a day's directory, a line for each common key so far: the time of its first use in ns, a tab, and its mark.
-const HISTORY: &str = "gateway.marks";
 
 /// The key that signs the seals. Without a configured one it is derived from `gateway`, which all nodes share.
 pub(crate) fn audit_key(config: &Config, gateway: &[u8; 32]) -> Key {
@@ -35,7 +31,7 @@ pub(crate) fn gateway_key(
     if let Some(key) = config.gateway.key {
         return Ok(key);
     }
-    let path = config.data.join(FILE);
+    let path = config.data.join(data_dir::GATEWAY_KEY);
     if let Some(key) = read(storage, &path)? {
         return Ok(key);
     }
@@ -69,7 +65,7 @@ pub(super) fn check_stored(
     storage: &dyn Storage,
     data: &Path,
 ) -> Result<(), StoreError> {
-    let path = data.join(FILE);
+    let path = data.join(data_dir::GATEWAY_KEY);
     let Some(key) = read(storage, &path)?.filter(|_| config.gateway.key.is_none()) else {
         return Ok(());
     };
@@ -91,7 +87,7 @@ fn may_have_signed(key: &Key, storage: &dyn Storage, data: &Path) -> bool {
 
 /// True if the venue has served its newest day with the keys of `config`, as far as its data directory says.
 pub(super) fn are_in_use(config: &Config, storage: &dyn Storage) -> bool {
-    let stored = || read(storage, &config.data.join(FILE)).ok().flatten();
+    let stored = || read(storage, &config.data.join(data_dir::GATEWAY_KEY)).ok().flatten();
     let used = history(storage, &config.data).pop();
     let Some(gateway) = config.gateway.key.or_else(stored) else { return used.is_none() };
     used.is_none_or(|(_, mark)| mark == key_mark(User::BLANK, &gateway))
@@ -120,10 +116,11 @@ pub(crate) fn revoked_sessions(config: &Config, acts: &[Record]) -> BTreeSet<Use
     revoked.map(|session| session.spec.user).collect()
 }
 
-/// The lines of [`HISTORY`] in the newest day that has the file. They only explain a fault, so damaged ones are left out.
+/// The lines of [`data_dir::GATEWAY_MARKS`] in the newest day that has the file. They only explain a fault, so damaged ones are left out.
 fn history(storage: &dyn Storage, data: &Path) -> Vec<(Nanos, u32)> {
     let mut days = day_names(storage, data).unwrap_or_default().into_iter().rev();
-    let bytes = days.find_map(|day| storage.read(&data.join(day).join(HISTORY)).ok());
+    let bytes =
+        days.find_map(|day| storage.read(&data.join(day).join(data_dir::GATEWAY_MARKS)).ok());
     let line = |line: &str| {
         let (since, mark) = line.split_once('\t')?;
         Some((Nanos(since.parse().ok()?), mark.parse().ok()?))
@@ -142,13 +139,18 @@ pub(crate) fn note_use(
     let (mut lines, mark) = (history(storage, &config.data), key_mark(User::BLANK, key));
     match lines.last() {
         Some(&(_, last)) if last != mark => lines.push((now, mark)),
-        Some(_) if storage.exists(&dir.join(HISTORY)) => return,
+        Some(_) if storage.exists(&dir.join(data_dir::GATEWAY_MARKS)) => return,
         Some(_) => {}
         None => lines.push((Nanos(0), mark)),
     }
     let lines = Vec::from_iter(lines.iter().map(|(since, mark)| format!("{}\t{mark}\n", since.0)));
-    if let Err(error) = storage.write_durably(&dir.join(HISTORY), lines.concat().as_bytes()) {
-        tracing::warn!("{} cannot be written: {error}", dir.join(HISTORY).display());
+    if let Err(error) =
+        storage.write_durably(&dir.join(data_dir::GATEWAY_MARKS), lines.concat().as_bytes())
+    {
+        tracing::warn!(
+            "{} cannot be written: {error}",
+            dir.join(data_dir::GATEWAY_MARKS).display()
+        );
     }
 }
 
@@ -170,7 +172,7 @@ pub(crate) fn locked_out(config: &Config, storage: &dyn Storage, acts: &[Record]
     if given.is_empty() {
         return faults;
     }
-    let path = config.data.join(FILE);
+    let path = config.data.join(data_dir::GATEWAY_KEY);
     let stored = || parse_hex(String::from_utf8(storage.read(&path).ok()?).ok()?.trim());
     let mark = config.gateway.key.or_else(stored).map(|key| key_mark(User::BLANK, &key));
     let history = history(storage, &config.data);

@@ -11,12 +11,9 @@ use rialto_control::config::Config;
 use rialto_exchange::act::{Deed, Record, Target, Why};
 use rialto_exchange::closing::{Closing, Lasting};
 use rialto_exchange::event::Acted;
-use rialto_store::{FoundDay, Storage, StoreError};
+use rialto_store::{FoundDay, Storage, StoreError, data_dir};
 use std::path::Path;
 use std::sync::Arc;
-
-/// Three letters: the incarnation; `K` if orders are kept; `E` if the day had ended. Otherwise `-`.
-const FILE: &str = "lost";
 
 /// What follows a day after a loss.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -40,7 +37,8 @@ impl Loss {
         let unseen = consent::wanted(storage, &day.dir, &DayPlan::of_name(&day.date))? as u8;
         let before =
             Loss::read(storage, &day.dir, day.ended.is_some())?.map_or(0, |loss| loss.incarnation);
-        let (letter, path) = (self.incarnation.max(unseen).max(before), day.dir.join(FILE));
+        let (letter, path) =
+            (self.incarnation.max(unseen).max(before), day.dir.join(data_dir::LOST));
         if letter > b'Z' {
             return Err(StoreError::NotALog { path, why: "no incarnation follows Z".into() }.into());
         }
@@ -58,7 +56,7 @@ impl Loss {
         dir: &Path,
         has_ended: bool,
     ) -> Result<Option<Loss>, StoreError> {
-        let path = dir.join(FILE);
+        let path = dir.join(data_dir::LOST);
         match storage.read(&path).as_deref() {
             Ok(&[incarnation @ b'B'..=b'Z', keeps, ended, b'\n']) => Ok((!has_ended
                 || ended == b'E')

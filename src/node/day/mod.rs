@@ -68,8 +68,7 @@ use rialto_store::{
 use std::path::Path;
 use std::sync::Arc;
 
-/// In the data directory: where `rialto restore` collects the files until it has all of them.
-pub const RESTORE_STAGE: &str = "restore.partial";
+pub use rialto_store::data_dir::RESTORE_STAGE;
 
 /// The day that a start serves.
 pub struct OpenDay {

@@ -9,7 +9,7 @@ use crate::cluster::home::{self, Identity, Mark};
 use rialto_control::config::Config;
 use rialto_replay::applier::read_genesis;
 use rialto_replay::guard::Voids;
-use rialto_store::{DayView, FoundDay, LogIndex, Storage, StoreError};
+use rialto_store::{DayView, FoundDay, LogIndex, Storage, StoreError, data_dir};
 use std::path::Path;
 use std::sync::Arc;
 
@@ -34,7 +34,7 @@ pub fn check_notes(storage: &dyn Storage, day: &FoundDay, log_id: u64) -> Result
         }
         Some(_) => return Ok(()),
     };
-    Err(StoreError::NotALog { path: dir.join(closing::FILE), why: why.into() }.into())
+    Err(StoreError::NotALog { path: dir.join(data_dir::CLOSING), why: why.into() }.into())
 }
 
 /// Reads the files in `data`, a copy of the data directory of `config`, that belong to no day. Err: one is damaged, or is of

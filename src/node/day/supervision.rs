@@ -3,7 +3,6 @@
 //!
 //! `rialto run` and the simulators call the same code. Must not know threads, or what is printed.
 
-use super::calendar::TAKEN_BACK;
 use super::{Ending, close_sealed_day};
 use crate::cluster::home::Mark;
 use crate::cluster::{DayState, Shared};
@@ -13,7 +12,7 @@ use rialto_base::types::Nanos;
 use rialto_control::config::{Config, DayEnd, date_days};
 use rialto_path::board::{EngineStatus, SessionBoard};
 use rialto_replay::chain::Sealer;
-use rialto_store::{Day, DayView, FoundDay, LogIndex, Storage, StoreError, newest_days};
+use rialto_store::{Day, DayView, FoundDay, LogIndex, Storage, StoreError, data_dir, newest_days};
 use std::path::Path;
 use std::sync::Arc;
 
@@ -43,7 +42,8 @@ fn believed_time(config: &Config, storage: &Arc<dyn Storage>, day: &FoundDay) ->
     let midnight =
         day.date.get(..10).and_then(date_days).map_or(last, |date| config.midnight(date));
     let names = storage.list(&config.data).unwrap_or_default();
-    let mut taken = names.iter().filter_map(|name| name.to_str()?.strip_suffix(TAKEN_BACK));
+    let mut taken =
+        names.iter().filter_map(|name| name.to_str()?.strip_suffix(data_dir::TAKEN_BACK));
     Some(if taken.any(|name| name > day.date.as_str()) { midnight } else { last })
 }
 

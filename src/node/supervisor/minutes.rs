@@ -1,7 +1,5 @@
 //! The lines of `minutes.csv`: `recorder` writes them, and `rialto minutes` reads them.
 
-/// Name of the file in the day's directory.
-pub const FILE: &str = "minutes.csv";
 /// First line of the file.
 pub const HEAD: &str =
     "minute_utc,agent,budget_us,cycles,overruns,p50_ns,p99_ns,p999_ns,longest_ns";

@@ -41,7 +41,7 @@ use rialto_control::host::aside::leave_order_path;
 use rialto_control::host::sandbox::{Sandbox, attempts};
 use rialto_control::practice;
 use rialto_control::status::State;
-use rialto_store::{FileStorage, newest_days};
+use rialto_store::{FileStorage, data_dir, newest_days};
 use status::{scheduling, status, write_status};
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -252,7 +252,7 @@ fn serve(
     stop: &AtomicBool,
 ) -> anyhow::Result<Outcome> {
     let (scheduling, clock) = (scheduling(config, &venue, run.cpus), venue.clock());
-    let file = venue.facts.day.join("status.json");
+    let file = venue.facts.day.join(data_dir::STATUS);
     let mut has_shadow = venue.supervisor.wants_shadow();
     let shadow_seconds = |is_wanted| if is_wanted { config.snapshot_every_seconds } else { 0 };
     run.shadows.keep(&venue.facts.day, shadow_seconds(has_shadow));

@@ -5,13 +5,14 @@
 //! added. On the thread that writes `status.json`, never on one with agents. A file that cannot be written is no
 //! reason to stop trading: the minute is missing.
 
-use crate::supervisor::minutes::{FILE, HEAD, Line};
+use crate::supervisor::minutes::{HEAD, Line};
 use crate::topology::Venue;
 use rialto_base::agent::Duty;
 use rialto_base::counters::Distribution;
 use rialto_base::types::Nanos;
 use rialto_control::config::date_text;
 use rialto_control::status::{Percentiles, Recent};
+use rialto_store::data_dir;
 use std::collections::BTreeMap;
 use std::fs::OpenOptions;
 use std::io::Write;
@@ -86,7 +87,7 @@ impl Recorder {
     /// For a venue that has just started.
     pub fn new(venue: &Venue, now: Nanos) -> Recorder {
         Recorder {
-            path: venue.facts.day.join(FILE),
+            path: venue.facts.day.join(data_dir::MINUTES),
             minute: now.0 / MINUTE_NS,
             known: BTreeMap::new(),
             inside: Period::new(now),

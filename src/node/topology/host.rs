@@ -13,7 +13,7 @@ use rialto_control::host::needs::hot_bytes_min;
 use rialto_net::capture::Capture;
 use rialto_net::{AnyPort, UdpPort};
 use rialto_path::gateway::Entropy;
-use rialto_store::{files, memory_free_bytes};
+use rialto_store::{data_dir, files, memory_free_bytes};
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
@@ -129,7 +129,7 @@ fn shm_place(config: &Config) -> PathBuf {
 /// lies in the data directory, if the configuration allows that: degraded, and told.
 fn auto_hot_tier(config: &Config) -> PathBuf {
     let hot = shm_place(config);
-    if has_room(config, &hot) { hot } else { config.data.join("hot") }
+    if has_room(config, &hot) { hot } else { config.data.join(data_dir::HOT) }
 }
 
 /// Whether the hot tier can lie in `hot`, or a day lies there already. The directory itself stays when its day has ended

@@ -3,13 +3,13 @@
 use super::hex;
 use ed25519_dalek::{Signature, Signer, SigningKey, VerifyingKey};
 use rialto_base::types::parse_hex;
-use rialto_store::{Storage, StoreError};
+use rialto_store::{Storage, StoreError, data_dir};
 use sha2::{Digest, Sha256};
 use std::io::ErrorKind;
 use std::path::Path;
 
 /// In the data directory: each public key that has signed there, one on a line.
-pub const PUBLIC_KEYS_FILE: &str = "audit.pub";
+pub const PUBLIC_KEYS_FILE: &str = data_dir::PUBLIC_KEYS;
 
 /// An Ed25519 public key (RFC 8032, 5.1.5).
 pub type PublicKey = [u8; 32];

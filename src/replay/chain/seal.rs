@@ -4,13 +4,13 @@ use super::keys::is_signed;
 use super::{Key, Progress, PublicKey, hex};
 use rialto_base::types::{Alpha, Seq, parse_hex};
 use rialto_exchange::genesis::{Link, SealFormat};
-use rialto_store::{Storage, StoreError};
+use rialto_store::{Storage, StoreError, data_dir};
 use sha2::{Digest, Sha256};
 use std::io::ErrorKind;
 use std::path::Path;
 
 /// Its name in the day's directory.
-pub const SEAL_FILE: &str = "audit.seal";
+pub const SEAL_FILE: &str = data_dir::AUDIT_SEAL;
 
 /// The first line, before the number of the format.
 const HEAD: &str = "rialto seal ";

@@ -2,7 +2,7 @@
 
 use super::{lines, read_if_there};
 use rialto_base::types::Seq;
-use rialto_store::Storage;
+use rialto_store::{Storage, data_dir};
 use std::io;
 use std::path::{Path, PathBuf};
 
@@ -29,7 +29,7 @@ pub struct Crash {
 
 /// The crash file of a day.
 pub fn path(dir: &Path) -> PathBuf {
-    dir.join("crash")
+    dir.join(data_dir::CRASH)
 }
 
 /// Reads it; `None` when no run has died, or when a later one got past the command.

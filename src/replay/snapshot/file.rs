@@ -5,7 +5,7 @@ use crate::feed_index::FeedIndex;
 use bytes::{Buf, BufMut, TryGetError};
 use rialto_base::limits::Limit;
 use rialto_base::types::*;
-use rialto_store::{LogIndex, OpenMode, Storage};
+use rialto_store::{LogIndex, OpenMode, Storage, data_dir};
 use std::io;
 use std::path::{Path, PathBuf};
 
@@ -16,7 +16,6 @@ const VERSION: u32 = 1;
 pub const KEPT: usize = 3;
 /// Bytes of the header.
 pub(super) const HEADER_BYTES: usize = 160;
-const PREFIX: &str = "snapshot-";
 
 /// What a snapshot file says.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -93,7 +92,7 @@ impl From<TryGetError> for SnapshotError {
 
 /// File name of the snapshot after command `seq`.
 pub fn name_of(seq: Seq) -> String {
-    format!("{PREFIX}{:020}", seq.0)
+    format!("{}{:020}", data_dir::SNAPSHOT_PREFIX, seq.0)
 }
 
 /// Numbers of the snapshots in `dir`, newest first.
@@ -102,7 +101,7 @@ pub fn list(storage: &dyn Storage, dir: &Path) -> io::Result<Vec<Seq>> {
         .list(dir)?
         .iter()
         .filter_map(|name| {
-            let digits = name.to_str()?.strip_prefix(PREFIX)?;
+            let digits = name.to_str()?.strip_prefix(data_dir::SNAPSHOT_PREFIX)?;
             (digits.len() == 20).then(|| digits.parse().ok().map(Seq)).flatten()
         })
         .collect();
