@@ -28,6 +28,7 @@ mod order;
 mod plan;
 mod record;
 mod replay;
+mod restore;
 mod run;
 mod serve;
 mod shadow;
@@ -70,7 +71,7 @@ enum Command {
     Bandwidth(bandwidth::Arguments),
     Days(days::Arguments),
     Backup(backup::Arguments),
-    Restore(backup::restore::Arguments),
+    Restore(restore::Arguments),
     Sim(sim::Arguments),
     Audit(audit::Arguments),
     Shadow(shadow::Arguments),
@@ -113,7 +114,7 @@ pub fn run(arguments: Arguments) -> anyhow::Result<ExitCode> {
         Command::Bandwidth(a) => bandwidth::run(a),
         Command::Days(a) => days::run(a),
         Command::Backup(a) => backup::run(a),
-        Command::Restore(a) => backup::restore::run(a),
+        Command::Restore(a) => restore::run(a),
         Command::Sim(a) => sim::run(a),
         Command::Audit(a) => audit::run(a),
         Command::Void(a) => void::run(a),

@@ -1,8 +1,8 @@
 //! Money and times as people read and type them.
 
-use rialto_base::types::Nanos;
 use rialto_client::broker::Decimal;
-use rialto_control::config::date_text;
+
+pub use rialto_node::text::{time_of_day, utc_text};
 
 /// Price units of 1/10,000 as a decimal; two decimals when the rest is zero.
 pub fn money(value: u64) -> String {
@@ -12,18 +12,6 @@ pub fn money(value: u64) -> String {
 /// As [`money`], with a minus sign below 0.
 pub fn signed_money(value: i64) -> String {
     format!("{}{}", if value < 0 { "-" } else { "" }, money(value.unsigned_abs()))
-}
-
-/// Nanoseconds after midnight -> "09:30:00.000000000".
-pub fn time_of_day(ns: u64) -> String {
-    let s = ns / 1_000_000_000;
-    format!("{:02}:{:02}:{:02}.{:09}", s / 3_600, s / 60 % 60, s % 60, ns % 1_000_000_000)
-}
-
-/// "2026-01-30T14:30:00.000000000Z".
-pub fn utc_text(time: Nanos) -> String {
-    const DAY_NS: u64 = 86_400_000_000_000;
-    format!("{}T{}Z", date_text(time.0 / DAY_NS), time_of_day(time.0 % DAY_NS))
 }
 
 /// "09:30", "09:30:00" or "09:30:00.25" -> nanoseconds after midnight. A day that goes on behind midnight has times

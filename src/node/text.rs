@@ -1,4 +1,7 @@
-//! Errors and counts as operators read them, in alarms and in the answers of commands.
+//! Errors, counts and times as operators read them, in alarms and in the answers of commands.
+
+use rialto_base::types::Nanos;
+use rialto_control::config::date_text;
 
 /// An error and its causes, each once: many errors say in their own text what caused them.
 pub fn with_causes(error: &anyhow::Error) -> String {
@@ -11,6 +14,18 @@ pub fn with_causes(error: &anyhow::Error) -> String {
         last = cause;
     }
     text
+}
+
+/// Nanoseconds after midnight -> "09:30:00.000000000".
+pub fn time_of_day(ns: u64) -> String {
+    let s = ns / 1_000_000_000;
+    format!("{:02}:{:02}:{:02}.{:09}", s / 3_600, s / 60 % 60, s % 60, ns % 1_000_000_000)
+}
+
+/// "2026-01-30T14:30:00.000000000Z".
+pub fn utc_text(time: Nanos) -> String {
+    const DAY_NS: u64 = 86_400_000_000_000;
+    format!("{}T{}Z", date_text(time.0 / DAY_NS), time_of_day(time.0 % DAY_NS))
 }
 
 /// 1234567 -> "1,234,567".

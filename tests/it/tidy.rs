@@ -131,6 +131,7 @@ const WITHOUT_MATCHING: &[&str] = &[
 
 /// Modules and files that are not on the order path and may log. All others may not: a log line allocates and waits.
 const COLD: &[&str] = &[
+    "src/backup",
     "src/cli",
     "src/exchange/examples",
     "src/main.rs",

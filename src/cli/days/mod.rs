@@ -1,28 +1,12 @@
-//! `rialto days`: what the data directory holds, whether it is good, copies of it, and what may go.
-//!
-//! Consumes the data directory; only `remove --yes`, `take-back`, `pack` and `unpack` change a day. Days that an exchange still writes are
-//! read and never touched.
+//! `rialto days`: its arguments, and what it prints. The crate `rialto-backup` does the work, except for the export.
 
-mod chain;
-mod compress;
-mod copy;
 mod export;
-mod found;
-mod pack;
-mod remove;
-pub(super) mod space;
-mod take_back;
-mod verify;
-
-pub(super) use compress::{names, pour};
-pub(super) use copy::{sum, sum_on_disk, sync};
-pub(super) use remove::was_removed;
-pub(super) use take_back::{places_aside, refuse_running};
-pub(super) use verify::conserved;
 
 use anyhow::{Context, bail};
 use clap::{Args, Subcommand};
-use found::FoundDay;
+use rialto_backup::days::found::{self, FoundDay};
+use rialto_backup::days::remove::{self, Removal};
+use rialto_backup::days::{chain, compress, copy, pack, take_back, verify};
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_control::config::Config;
 use rialto_control::host::doctor::size;
@@ -123,7 +107,7 @@ enum Verb {
     ///
     /// Never removes an open day, the newest ended day (the next day needs its balances), or a day that a service of
     /// `rialto serve` has not finished. The age counts from the venue's trusted time.
-    Remove(remove::Arguments),
+    Remove(RemoveArguments),
     /// Tells the venue that this host's clock is right, after a jump or at a start after more than 30 days
     ///
     /// Without it the venue waits for five minutes. In a cluster the time of most voters counts instead.
@@ -135,6 +119,19 @@ enum Verb {
         /// Its name, such as 2027-01-30
         day: String,
     },
+}
+
+#[derive(Args, Debug)]
+struct RemoveArguments {
+    /// Keep the days of the last N days [default: venue.keep_days of the configuration]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=36_500))]
+    older_than: Option<u32>,
+    /// Remove them; without it nothing is changed
+    #[arg(long)]
+    yes: bool,
+    /// The services' data directory [default: serve.data of the configuration and of serve.toml beside it]
+    #[arg(long, value_name = "DIR")]
+    services: Option<PathBuf>,
 }
 
 pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
@@ -166,7 +163,8 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
         }
         Verb::Copy { days, to } => each(&over(&data, &days)?, |day| copy::copy(day, &to)),
         Verb::TakeBack { day } => {
-            take_back::run(&config.context("take-back needs --config in place of --data")?, &day)
+            take_back::run(&config.context("take-back needs --config in place of --data")?, &day)?;
+            Ok(ExitCode::SUCCESS)
         }
         Verb::ConfirmClock => {
             let now = SystemClock::new().wall();
@@ -180,9 +178,11 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
             );
             Ok(ExitCode::SUCCESS)
         }
-        Verb::Remove(a_remove) => {
+        Verb::Remove(RemoveArguments { older_than, yes, services: named }) => {
             let services = || services(config.as_ref(), &a.config);
-            remove::run(&a_remove, &data, services, config.as_ref())
+            let removal = Removal { older_than, yes, services: named };
+            remove::run(&removal, &data, services, config.as_ref())?;
+            Ok(ExitCode::SUCCESS)
         }
     }
 }
@@ -296,4 +296,17 @@ fn each(
 }
 
 #[cfg(test)]
-mod tests;
+mod tests {
+    use crate::cli::Arguments;
+    use clap::Parser;
+
+    #[test]
+    fn nothing_is_removed_without_being_asked() {
+        let parse = |line: &str| Arguments::try_parse_from(line.split(' ')).is_ok();
+        assert!(parse("rialto days") && parse("rialto days remove --older-than 90"));
+        assert!(parse("rialto days --data data verify 2026-01-30"));
+        assert!(
+            !parse("rialto days remove --older-than 0") && !parse("rialto days compress --to x")
+        );
+    }
+}

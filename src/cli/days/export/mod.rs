@@ -6,10 +6,10 @@
 mod moment;
 mod rows;
 
-use super::found::{self, FoundDay};
 use anyhow::{Context, bail, ensure};
 use clap::Args;
 use moment::{Moment, Range};
+use rialto_backup::days::found::{self, FoundDay};
 use rialto_base::types::Nanos;
 use rialto_control::config::{date_days, date_text};
 use rialto_exchange::act::FirmName;

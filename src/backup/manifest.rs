@@ -4,7 +4,7 @@
 //! files get their names. So a backup that is interrupted leaves the one before it complete.
 
 use super::day::DayEnd;
-use crate::cli::days::{pour, space, sum, sum_on_disk, sync};
+use crate::days::{pour, space, sum, sum_on_disk, sync};
 use anyhow::{Context, ensure};
 use rialto_store::{FileStorage, OpenMode, Storage, StorageFile};
 use serde::{Deserialize, Serialize};

@@ -1,4 +1,4 @@
-//! `rialto days take-back`: undoes a day that a wrong clock has begun.
+//! Undoes a day that a wrong clock has begun.
 
 use super::sync;
 use anyhow::{Context, bail, ensure};
@@ -13,7 +13,6 @@ use rialto_node::text::counted;
 use rialto_node::topology::hot_place;
 use rialto_store::{DayView, FileStorage, LogIndex, OpenMode, Storage, data_dir, newest_days};
 use std::path::{Path, PathBuf};
-use std::process::ExitCode;
 
 /// Where the files of the day `name` go when it is taken back: to the first of these that is free. A node may have fetched the day
 /// again from one that still had it. The list has no end.
@@ -37,7 +36,8 @@ pub fn refuse_running(config: &Config) -> anyhow::Result<()> {
     Ok(())
 }
 
-pub fn run(config: &Config, name: &str) -> anyhow::Result<ExitCode> {
+/// Sets the newest day, `name`, aside. Err: the venue runs, or cash or shares have moved in that day. Cost: reads its events.
+pub fn run(config: &Config, name: &str) -> anyhow::Result<()> {
     refuse_running(config)?;
     let day = newest_days(&FileStorage, &config.data)?.0.context("there is no day")?;
     ensure!(day.date == name, "only the newest day can be taken back, and that is {}", day.date);
@@ -82,5 +82,5 @@ pub fn run(config: &Config, name: &str) -> anyhow::Result<ExitCode> {
     if config.cluster.is_some() {
         say!("do the same on every node before you start any of them");
     }
-    Ok(ExitCode::SUCCESS)
+    Ok(())
 }

@@ -2,8 +2,6 @@ use super::compress::{compress, expected};
 use super::copy::copy;
 use super::found::{FoundDay, State, is_itself_a_day};
 use super::remove::{Service, complete, judge};
-use crate::cli::Arguments;
-use clap::Parser;
 use rialto_base::types::Nanos;
 use rialto_control::config::date_days;
 use rialto_node::disk_room;
@@ -217,12 +215,4 @@ fn the_rate_is_that_of_the_last_hours_or_of_a_large_day() {
     fs::File::open(&day.dir).unwrap().set_modified(changed).unwrap();
     let third = disk_room::Watch::default().look(home.path(), end).unwrap().bytes_per_day;
     assert!((100_000..200_000).contains(&third), "{third}");
-}
-
-#[test]
-fn nothing_is_removed_without_being_asked() {
-    let parse = |line: &str| Arguments::try_parse_from(line.split(' ')).is_ok();
-    assert!(parse("rialto days") && parse("rialto days remove --older-than 90"));
-    assert!(parse("rialto days --data data verify 2026-01-30"));
-    assert!(!parse("rialto days remove --older-than 0") && !parse("rialto days compress --to x"));
 }

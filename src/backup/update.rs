@@ -8,7 +8,7 @@ use super::day::{self, DayEnd, Demands};
 use super::listed::Listed;
 use super::manifest::{self, Entry, Manifest, changed, draft_of, stamp, transfer};
 use super::{Progress, SECOND, beside_config, history};
-use crate::cli::days::{names, sum, sum_on_disk};
+use crate::days::{names, sum, sum_on_disk};
 use anyhow::{Context, ensure};
 use rialto_base::clock::Clock;
 use rialto_base::types::Seq;

@@ -1,7 +1,7 @@
 //! Does a venue continue the history that a backup has? The backup may have the only copy of what the venue has lost.
 
 use super::day::DayEnd;
-use crate::cli::days::{places_aside, was_removed};
+use crate::days::{places_aside, was_removed};
 use anyhow::ensure;
 use rialto_exchange::genesis::Link;
 use rialto_node::cluster::home::Identity;

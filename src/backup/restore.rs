@@ -1,15 +1,12 @@
-//! `rialto restore`: puts a backup into an empty data directory, and declares that all after it is lost.
+//! Puts a backup into an empty data directory, and declares that all after it is lost.
 
 use super::manifest::{self, Entry, Manifest, draft_of, transfer};
 use super::update::CLOCK;
 use super::{Progress, beside_config, comparison, end_of, services_dir};
-use crate::cli::days::{refuse_running, sum, sync};
-use crate::cli::today;
+use crate::days::{refuse_running, sum, sync};
 use anyhow::{Context, bail, ensure};
-use clap::Args;
-use rialto_control::config::Config;
+use rialto_control::config::{Config, ConfigError};
 use rialto_control::host::clock_sample;
-use rialto_control::practice;
 use rialto_node::cluster::day_number;
 use rialto_node::day::Loss;
 use rialto_node::day::RESTORE_STAGE;
@@ -19,32 +16,27 @@ use rialto_store::{FileStorage, all_days, day_names, is_day};
 use std::fs::{DirBuilder, File};
 use std::os::unix::fs::{DirBuilderExt, FileExt, MetadataExt};
 use std::path::{Path, PathBuf};
-use std::process::ExitCode;
 
-/// Puts a backup into an empty data directory, and says what is lost
-///
-/// The next start begins a new incarnation with the cash and shares of the backup. A configuration file that is missing
-/// is put back too. One that is there is compared with the backup's, and refused if it is another venue's.
-#[derive(Args, Debug)]
-#[command(after_help = "Examples:
-  rialto restore --from /backup/rialto
-  rialto restore --from /backup/rialto --keep-orders")]
-pub struct Arguments {
-    /// Configuration file
-    #[arg(long, default_value = practice::DEFAULT_PATH)]
-    config: PathBuf,
-    /// Directory that `rialto backup` has written
-    #[arg(long, value_name = "DIR")]
-    from: PathBuf,
-    /// Carry the orders that are good till canceled. The market then begins halted
-    #[arg(long)]
-    keep_orders: bool,
-    /// Use the configuration that is there, also if its name, its keys or its tables do not fit the backup
-    #[arg(long)]
-    keep_config: bool,
+/// What an operator asks of a restore.
+#[derive(Clone, Debug)]
+pub struct Restore {
+    /// The configuration file. If it is missing, that of the backup is put there.
+    pub config: PathBuf,
+    /// The directory of the backup.
+    pub from: PathBuf,
+    /// Carry the orders that are good till canceled.
+    pub keep_orders: bool,
+    /// Use the configuration that is there, also if it does not fit the backup.
+    pub keep_config: bool,
 }
 
-pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
+/// Restores, and prints what is lost. `load` reads the configuration, once its files are there.
+///
+/// Err: the data directory has a day, the venue runs, or the backup is damaged. No day is restored then. Cost: copies all files.
+pub fn restore(
+    a: &Restore,
+    load: impl FnOnce(&Path) -> Result<Config, ConfigError>,
+) -> anyhow::Result<()> {
     let (_lock, manifest) = Manifest::open(&a.from)?;
     let mut manifest = manifest.filter(|found| !found.files.is_empty()).with_context(|| {
         format!(
@@ -94,7 +86,7 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
             }
         }
     }
-    let config = today::load(&a.config)?;
+    let config = load(&a.config)?;
     check(&config, a.keep_orders)?;
     comparison::compare(&config, (&a.from, &manifest), a.keep_config)?;
     let (data, stage, serve) =
@@ -154,7 +146,7 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
             serve.display()
         );
     }
-    Ok(ExitCode::SUCCESS)
+    Ok(())
 }
 
 /// Adds the clock's readings in the backup's file `saved` to the host's file of the same date, which the services may have begun

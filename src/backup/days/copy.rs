@@ -151,6 +151,7 @@ fn copy_file(from: &Path, into: &Path) -> anyhow::Result<()> {
     })
 }
 
+/// Makes the names in `dir` durable.
 pub fn sync(dir: &Path) -> anyhow::Result<()> {
     let synced = File::open(dir).and_then(|dir| dir.sync_all());
     synced.with_context(|| format!("cannot sync {}", dir.display()))

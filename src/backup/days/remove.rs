@@ -7,7 +7,6 @@
 use super::FoundDay;
 use super::found::{State, all};
 use anyhow::{Context, bail, ensure};
-use clap::Args;
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::Nanos;
 use rialto_control::config::{Config, date_days, date_text};
@@ -20,21 +19,18 @@ use rialto_store::{DayView, LogIndex, data_dir, files};
 use std::fs::File;
 use std::io::{ErrorKind, Write};
 use std::path::{Path, PathBuf};
-use std::process::ExitCode;
 
 const DAY_NS: u64 = 86_400_000_000_000;
 
-#[derive(Args, Debug)]
-pub struct Arguments {
-    /// Keep the days of the last N days [default: venue.keep_days of the configuration]
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=36_500))]
-    older_than: Option<u32>,
-    /// Remove them; without it nothing is changed
-    #[arg(long)]
-    yes: bool,
-    /// The services' data directory [default: serve.data of the configuration and of serve.toml beside it]
-    #[arg(long, value_name = "DIR")]
-    services: Option<PathBuf>,
+/// What an operator asks to be removed.
+#[derive(Clone, Debug)]
+pub struct Removal {
+    /// Keep the days of so many last days; `None` = as the configuration says.
+    pub older_than: Option<u32>,
+    /// Without it nothing is changed.
+    pub yes: bool,
+    /// The services' data directory.
+    pub services: Option<PathBuf>,
 }
 
 /// A service and the last day that it has finished; empty = none yet.
@@ -46,13 +42,14 @@ pub struct Service {
     pub day: String,
 }
 
-/// `services` finds the services' data directories; it is not asked when the arguments name one.
+/// Removes the old days of `data`, and prints which stay and why. `services` finds the services' data directories; it is not asked
+/// when the removal names one.
 pub fn run(
-    a: &Arguments,
+    a: &Removal,
     data: &Path,
     services: impl FnOnce() -> anyhow::Result<Vec<PathBuf>>,
     config: Option<&Config>,
-) -> anyhow::Result<ExitCode> {
+) -> anyhow::Result<()> {
     let keep = a.older_than.or(config.map(|config| config.keep_days).filter(|days| *days > 0));
     let Some(keep) = keep else {
         bail!("say how old a day must be: --older-than N, or keep_days = N in [venue]");
@@ -112,7 +109,7 @@ pub fn run(
         (_, true) => say!("removed {sum}"),
         (_, false) => say!("nothing was changed; --yes removes {sum}"),
     }
-    Ok(ExitCode::SUCCESS)
+    Ok(())
 }
 
 /// The time from which the age of `days` in `data` counts; `None` if the host's clock is doubtful and nothing else tells the time.

@@ -7,7 +7,7 @@ use super::beside_config;
 use super::listed::Listed;
 use super::manifest::Manifest;
 use super::update::PENDING_CONFIG;
-use crate::cli::days::sum;
+use crate::days::sum;
 use anyhow::ensure;
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_control::config::{Config, date_days, differing_keys};

@@ -1,4 +1,4 @@
-//! `rialto days pack` and `unpack`: gives the segments of an ended day the other form, one by one and in place.
+//! Gives the segments of an ended day the other form, one by one and in place.
 
 use super::compress::plain;
 use super::{FoundDay, space, sync};
