@@ -1,4 +1,4 @@
-<!-- FIX as rialto speaks it: docs/fix.md. Made of serve/src/gateways/fix/dictionary.rs. -->
+<!-- FIX as rialto speaks it: docs/fix.md. Made of serve/src/protocols/gateways/fix/dictionary.rs. -->
 <fix type='FIX' major='4' minor='4' servicepack='0'>
  <header>
   <field name='BeginString' required='Y'/>

@@ -11,7 +11,7 @@ use rialto_control::config::Config;
 use rialto_exchange::Exchange;
 use rialto_exchange::command::*;
 use rialto_exchange::event::Event;
-use rialto_serve::records::Records;
+use rialto_serve::live::records::Records;
 use std::collections::BTreeMap;
 use std::path::Path;
 

@@ -351,6 +351,9 @@ fn services_use_the_logs_and_the_interfaces_for_clients() {
     assert!(faults.is_empty(), "\n{}", faults.join("\n"));
 }
 
+/// They sort the modules of `serve/` by subject, and are no layers.
+const SERVE_FOLDERS: &[&str] = &["common", "disk", "live", "past", "protocols", "web"];
+
 /// Module of `serve/` -> those of its modules, or parts of them, that it may name. The services share the modules of the
 /// first part and do not name each other, except where a comment gives the reason.
 const SERVE: &[(&str, &[&str])] = &[
@@ -498,11 +501,17 @@ const SERVE: &[(&str, &[&str])] = &[
 fn services_do_not_name_each_other() {
     let mut faults = Vec::new();
     for file in sources_below("serve/src") {
-        let module = module_path(&file);
-        let Some(top) = module.get(1) else { continue }; // lib.rs declares only
+        let mut module = module_path(&file);
+        if module.get(1).is_some_and(|folder| SERVE_FOLDERS.contains(&folder.as_str())) {
+            module.remove(1);
+        }
+        let Some(top) = module.get(1) else { continue }; // lib.rs and the folders declare only
         let row = SERVE.iter().find(|(name, _)| name == top);
         let (_, allowed) = row.unwrap_or_else(|| panic!("module {top} is not in the table"));
-        for named in named_modules(&product_code(&file).replace("rialto_serve::", ""), &module) {
+        let code = SERVE_FOLDERS.iter().fold(product_code(&file), |code, folder| {
+            code.replace(&format!("crate::{folder}::"), "crate::")
+        });
+        for named in named_modules(&code.replace("rialto_serve::", ""), &module) {
             let [layer, other, ..] = &named[..] else { continue };
             let path = named[1..].join("::");
             if layer == "serve"

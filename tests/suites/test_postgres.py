@@ -233,7 +233,7 @@ def test_two_hosts_follow_a_day_with_every_kind_of_row(server):
 
         manual = (REPOSITORY / "docs/postgres.md").read_text().split("```sql\n")[1].split("```")[0]
         assert server.sql(manual, "live") == f"{own.name}|A001|ALPH|2|20.0000"
-        rules = (REPOSITORY / "serve/src/report/surveillance").glob("*.sql")
+        rules = (REPOSITORY / "serve/src/past/report/surveillance").glob("*.sql")
         found = {rule.stem: server.sql(rule.read_text(), "live") for rule in rules}
         # Both sides of the two matches that stand.
         assert found.pop("same-owner").count("|Meyer|") == 4

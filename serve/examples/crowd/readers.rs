@@ -4,7 +4,7 @@ use crate::gathering::Shared;
 use anyhow::{Context, bail};
 use futures_util::{SinkExt, StreamExt};
 use rialto_base::clock::{Clock, SystemClock};
-use rialto_serve::values::Time;
+use rialto_serve::common::values::Time;
 use serde::Deserialize;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};

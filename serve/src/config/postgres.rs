@@ -1,7 +1,7 @@
 //! `[serve.postgres]`: the server that gets the reports. The URL is libpq's, and is never printed: it may hold a password.
 
 use super::TlsConfig;
-use crate::remote::SYSTEM_AUTHORITIES;
+use crate::common::remote::SYSTEM_AUTHORITIES;
 use rialto_control::config::Fault;
 use rialto_control::config::serve::{self, Section};
 use std::path::{Path, PathBuf};

@@ -1,6 +1,6 @@
 //! `[serve.regulation]`: the limits against which reports and metrics judge the clock, the load and members' orders.
 
-use crate::records::ratios::RatioLimits;
+use crate::live::records::ratios::RatioLimits;
 use rialto_control::config::serve::Section;
 use rialto_control::host::kernel_clock::ERROR_US_MAX;
 

@@ -2,10 +2,10 @@
 
 use super::{Selection, Service};
 use crate::config::{Config, Limits};
-use crate::gateways;
 use crate::host;
-use crate::http::{Access, Listener, Tls};
-use crate::snapshots;
+use crate::protocols::gateways;
+use crate::protocols::snapshots;
+use crate::web::http::{Access, Listener, Tls};
 use anyhow::Context;
 use std::net::SocketAddr;
 use tokio::sync::watch;

@@ -2,7 +2,7 @@
 //! same one.
 
 use crate::config::{Config, Reports};
-use crate::database::private_directory;
+use crate::disk::database::private_directory;
 use anyhow::{Context, bail};
 use rustix::fs::{FlockOperation, flock};
 use std::collections::BTreeSet;

@@ -5,7 +5,7 @@
 
 use crate::host::{Host, SECRET_TEXT, ask, order, signed};
 use crate::{Stream, text};
-use rialto_serve::trade;
+use rialto_serve::web::trade;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::sync::Arc;

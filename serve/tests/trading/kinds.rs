@@ -6,7 +6,7 @@ use super::operated::{act, host_with, name};
 use super::text;
 use rialto_base::types::*;
 use rialto_exchange::act::{Deed, Party, Standing};
-use rialto_serve::records::accounts::OrderId;
+use rialto_serve::live::records::accounts::OrderId;
 use serde_json::{Value, json};
 
 const EVERY_KIND: &str = r#"

@@ -16,7 +16,7 @@ use host::{Host, order, signed};
 use rialto_base::testing::MustReplace;
 use rialto_base::types::*;
 use rialto_serve::config::TlsConfig;
-use rialto_serve::records::accounts::{Filter, Which};
+use rialto_serve::live::records::accounts::{Filter, Which};
 use rialto_serve::services;
 use serde_json::{Value, json};
 use std::net::TcpStream;

@@ -1,10 +1,10 @@
 //! The services of a real exchange after a restart: they go on behind their saved records, and still know every order.
 
 use crate::host::{Host, order};
-use rialto_serve::records::Records;
-use rialto_serve::records::tally::Tally;
-use rialto_serve::saved::Saver;
-use rialto_serve::trade;
+use rialto_serve::disk::saved::Saver;
+use rialto_serve::live::records::Records;
+use rialto_serve::live::records::tally::Tally;
+use rialto_serve::web::trade;
 use std::collections::BTreeMap;
 
 /// Orders that the exchange accepted, as the records count them.

@@ -1,0 +1,8 @@
+//! The present day: from the event log to the state that services ask.
+
+pub mod events;
+pub mod driver;
+pub(crate) mod notes;
+pub mod records;
+pub mod follow;
+pub mod node;

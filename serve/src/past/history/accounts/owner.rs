@@ -1,0 +1,52 @@
+//! Whose rows are read, and what the files of a past day call that account.
+
+use crate::common::values::Day;
+use crate::past::history::actions;
+use rialto_base::types::*;
+use rialto_exchange::genesis::{Genesis, Register};
+use rialto_exchange::identity::DayCode;
+use std::path::Path;
+use std::sync::Arc;
+
+/// An account as it is today. It gets the rows of its letters, from the days on which it belonged to its present firm.
+#[derive(Clone, Debug)]
+pub struct Owner {
+    /// Its letters, which are its lasting id.
+    pub account: AccountName,
+    /// Its number, or without one its letters.
+    pub shown: AccountNumber,
+    /// Name of its firm.
+    pub firm: String,
+    /// Users of the services' sessions.
+    pub services: Vec<User>,
+    /// Of today. An order's id has the slot of its session, which files of release 0.2.0 lack.
+    pub genesis: Arc<Genesis>,
+    /// Of today. It has the account's former numbers.
+    pub register: Arc<Register>,
+}
+
+impl Owner {
+    /// What the column `account` has for it on `day`; `None` = it did not exist. For a day that is older than the history of
+    /// names it reads that day's closing file in `exchange`. Without that file, it takes the oldest number that is known.
+    pub(super) fn name_on(&self, day: Day, exchange: &Path) -> Option<AccountNumber> {
+        let (history, name) = (&self.register.history, day.to_string());
+        let day = DayCode::of_name(&name);
+        let mut former = history.former_names.iter().filter(|of| of.account == self.account);
+        let shown = former.find(|of| day < of.until).map_or(self.shown, |of| of.number);
+        // Only an act of today adds an account that the history lacks.
+        let first = match history.since() {
+            Some(since) => Some((since, history.accounts.get(&self.account)?.opened)),
+            None => None,
+        };
+        match first {
+            Some((since, opened)) if day >= since || opened > since => {
+                (day >= opened).then_some(shown)
+            }
+            _ => match actions::closing(&exchange.join(name)) {
+                Some(left) if left.accounts.iter().all(|of| of.name != self.account) => None,
+                Some(left) => Some(left.register.numbers.shown(self.account)),
+                None => Some(shown),
+            },
+        }
+    }
+}

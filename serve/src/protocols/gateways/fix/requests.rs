@@ -1,0 +1,407 @@
+//! What becomes of a client's application message: an OUCH message for the exchange, or an answer of the gateway's own.
+//!
+//! Every request carries its ClOrdID to the exchange, whose log then has it whatever the outcome is. That is how a request is
+//! known when it comes again.
+
+use super::dictionary::not_offered;
+use super::history::History;
+use super::message::{Body, Message};
+use super::repeat::{Recalled, age, checksum, recall};
+use super::reports::{self, Cause};
+use super::status::Subscriptions;
+use super::terms::{self, Scope};
+use super::{Host, Version, descriptions};
+use crate::config::Login;
+use crate::protocols::gateways::report::{Order, Terms, alias};
+use crate::protocols::gateways::{Io, SECOND};
+use rialto_base::types::*;
+use rialto_base::wire::ouch::{self, Inbound, Request};
+use rialto_client::broker::FORWARD_BYTES_MAX;
+use std::collections::{BTreeSet, VecDeque};
+use std::io;
+
+/// Ids of refused requests that a connection remembers.
+const REFUSED_MAX: usize = 10_000;
+
+/// The outcome of [`Desk::take`].
+pub enum Decision {
+    /// It is on its way to the exchange, or the exchange has had it.
+    Forwarded,
+    /// Perhaps none.
+    Answers(Vec<Body>),
+    /// Nothing was done. The message has to be offered again.
+    Waits,
+}
+
+/// Why the gateway refuses a request.
+pub struct Refusal {
+    pub cause: Cause,
+    pub why: String,
+}
+
+impl<T: Into<String>> From<T> for Refusal {
+    fn from(why: T) -> Refusal {
+        Refusal { cause: Cause::Other, why: why.into() }
+    }
+}
+
+impl Refusal {
+    pub fn of(cause: Cause, why: impl Into<String>) -> Refusal {
+        Refusal { cause, why: why.into() }
+    }
+}
+
+/// A request that is on its way to the exchange.
+struct Unanswered {
+    /// Its client sequence there, and its MsgSeqNum.
+    sequence: u64,
+    number: u64,
+    id: ClOrdId,
+    /// Of the order that it changes.
+    chain: Option<u32>,
+    /// Of a new order.
+    entered: Option<(Urn, Terms)>,
+}
+
+/// A message that has passed the dictionary, and what the session knows of it.
+pub struct Asked<'a> {
+    pub message: &'a Message<'a>,
+    pub number: u64,
+    /// The gateway may answer it now.
+    pub is_settled: bool,
+    /// A gateway may have refused it before.
+    pub is_doubtful: bool,
+}
+
+/// An OUCH message, and whether it uses up the next URN.
+struct Ouch {
+    bytes: [u8; FORWARD_BYTES_MAX],
+    length: usize,
+    has_urn: bool,
+    /// Of a new order.
+    terms: Option<Terms>,
+}
+
+impl Ouch {
+    fn new(has_urn: bool, write: impl FnOnce(&mut [u8]) -> usize) -> Ouch {
+        let mut bytes = [0; FORWARD_BYTES_MAX];
+        let length = write(&mut bytes);
+        Ouch { bytes, length, has_urn, terms: None }
+    }
+}
+
+/// The requests of one connection.
+pub struct Desk {
+    version: Version,
+    pub login: Login,
+    pub host: Host,
+    unanswered: VecDeque<Unanswered>,
+    /// With the [`checksum`] of each.
+    refused: BTreeSet<(ClOrdId, u32)>,
+    pub status: Subscriptions,
+}
+
+impl Desk {
+    pub fn new(version: Version, login: Login, host: Host) -> Desk {
+        let (unanswered, refused, status) = Default::default();
+        Desk { version, login, host, unanswered, refused, status }
+    }
+
+    /// `applied`: the client sequence that the log has reached.
+    pub fn forget_answered(&mut self, applied: u64) {
+        let answered = self.unanswered.partition_point(|request| request.sequence <= applied);
+        self.unanswered.drain(..answered);
+    }
+
+    /// Its MsgSeqNum.
+    pub fn oldest_unanswered(&self) -> Option<u64> {
+        self.unanswered.front().map(|request| request.number)
+    }
+
+    fn scope<'a>(&self, io: &Io<'a>) -> Scope<'a> {
+        Scope { venue: io.venue, firm: self.login.firm }
+    }
+
+    /// An error if an order cannot be read.
+    pub fn take(
+        &mut self,
+        asked: &Asked<'_>,
+        history: &mut History,
+        io: &mut Io<'_>,
+    ) -> io::Result<Decision> {
+        let (message, version) = (asked.message, self.version);
+        let reject =
+            |code: u8, why: &str| reports::business_reject(message, asked.number, code, why);
+        Ok(Decision::Answers(match message.kind() {
+            "D" | "F" | "G" | "q" if !self.login.is_drop_copy => {
+                return self.take_change(asked, history, io);
+            }
+            _ if !asked.is_settled => return Ok(Decision::Waits),
+            _ if is_routed(message) => vec![reject(0, NOT_ROUTED)],
+            "e" | "g" => self
+                .status
+                .take(message, io.venue, version)
+                .unwrap_or_else(|(code, why)| vec![reject(code, why)]),
+            _ if self.login.is_drop_copy => {
+                vec![reject(3, "a drop copy takes only requests for trading status")]
+            }
+            "H" => {
+                let order = history.find(message.get(11), message.get(37))?;
+                let order = order
+                    .filter(|order| terms::check_names(message, order, self.scope(io)).is_ok());
+                vec![reports::status(message, order.as_ref(), io, version)]
+            }
+            "AF" => match open_orders(message, history, self.scope(io)) {
+                Ok(orders) => reports::mass_status(message, &orders, io, version),
+                Err(refusal) => vec![reject(0, &refusal.why)],
+            },
+            _ => vec![reject(3, "the venue does not take this type of message")],
+        }))
+    }
+
+    fn take_change(
+        &mut self,
+        asked: &Asked<'_>,
+        history: &mut History,
+        io: &mut Io<'_>,
+    ) -> io::Result<Decision> {
+        let &Asked { message, number, is_settled, .. } = asked;
+        let (client_id, kind) = (message.get(11).unwrap_or_default(), message.kind());
+        let (id, is_known) = (alias(client_id), history.today.knows(client_id));
+        let (named, is_change) = (message.get(41), matches!(kind, "F" | "G"));
+        // A cancel need not wait for the answer to its order, whose URN is known.
+        let under_way = named.filter(|_| is_change).map(alias);
+        let under_way = self.unanswered.iter().find(|other| Some(other.id) == under_way);
+        let mut order = match under_way.map(|other| other.entered) {
+            None if is_change => history.find(named, message.get(37))?,
+            None if is_known => history.today.find(client_id)?,
+            None => None,
+            Some(Some((urn, terms))) if kind == "F" && !is_known => {
+                Some(Order { urn, terms, leaves: 1, ..Order::default() })
+            }
+            Some(_) => return Ok(Decision::Waits),
+        };
+        let account = || terms::named_account(message, self.scope(io));
+        let is_repeat = match recall(message, account, history, io.wall, io.venue.changes.began)? {
+            Recalled::Never => false,
+            Recalled::Repeat(known) => {
+                order = known;
+                true
+            }
+            Recalled::Unsure(_) if !is_settled => return Ok(Decision::Waits),
+            Recalled::Unsure(why) => {
+                return Ok(Decision::Answers(vec![reports::business_reject(
+                    message, number, 0, why,
+                )]));
+            }
+        };
+        let chain = order.as_ref().and_then(|order| order.chain);
+        let is_in_the_way =
+            |other: &Unanswered| other.id == id || chain.is_some() && other.chain == chain;
+        if self.unanswered.iter().any(is_in_the_way) {
+            return Ok(Decision::Waits);
+        } else if message.flag(43) && is_repeat {
+            return Ok(Decision::Forwarded);
+        } else if message.flag(97)
+            && !is_known
+            && !is_repeat
+            && self.refused.contains(&(id, checksum(message)))
+        {
+            return Ok(Decision::Answers(Vec::new()));
+        }
+        let refusal = match is_known || is_repeat {
+            true => Refusal::of(
+                Cause::Repeated,
+                "this ClOrdID was used today, or its order continues from the day before",
+            ),
+            false => match self
+                .check(asked, io)
+                .and_then(|()| self.translate(message, order.as_ref(), io))
+            {
+                Ok(mut ouch) => {
+                    let client_id = LongText::new(client_id).expect("it was checked");
+                    let origin = Origin { client_id, ..Origin::default() };
+                    let length = ouch::put_origin(&mut ouch.bytes, ouch.length, &origin);
+                    let Some(sequence) = io.forward(&ouch.bytes[..length], has_cancel) else {
+                        return Ok(Decision::Waits);
+                    };
+                    let entered = ouch.terms.map(|terms| (Urn(io.window.next_urn), terms));
+                    io.window.next_urn = io.window.next_urn.wrapping_add(ouch.has_urn.into());
+                    self.unanswered.push_back(Unanswered { sequence, number, id, chain, entered });
+                    return Ok(Decision::Forwarded);
+                }
+                Err(refusal) => refusal,
+            },
+        };
+        if !is_settled {
+            return Ok(Decision::Waits);
+        } else if is_repeat {
+            // The status has the order's newest ClOrdID, and the client waits for an answer that names this one.
+            let status = |order: &Order| {
+                let earlier = Some(client_id).filter(|id| **id != order.client_id[..]);
+                reports::status(message, Some(order), io, self.version).with_some(41, earlier)
+            };
+            return Ok(Decision::Answers(order.iter().map(status).collect()));
+        }
+        if self.refused.len() >= REFUSED_MAX {
+            self.refused.clear();
+        }
+        self.refused.insert((id, checksum(message)));
+        Ok(Decision::Answers(vec![reports::refusal(
+            message,
+            order.as_ref(),
+            &refusal,
+            io,
+            self.version,
+        )]))
+    }
+
+    /// What every D, F, G and q must meet.
+    fn check(
+        &self,
+        &Asked { message, is_doubtful, .. }: &Asked<'_>,
+        io: &Io<'_>,
+    ) -> Result<(), Refusal> {
+        let client_id = message.get(11).unwrap_or_default();
+        let is_printable = client_id.bytes().all(|byte| (0x20..0x7f).contains(&byte));
+        let (age, may_trade) =
+            (age(message, 122).unwrap_or(0), matches!(message.kind(), "D" | "G"));
+        match self.login.order_age_seconds {
+            _ if !is_printable
+                || client_id.len() > LongText::BYTES_MAX
+                || client_id.ends_with(' ') =>
+            {
+                Err("ClOrdID must have 1 to 64 printable ASCII characters, and no blank at its end"
+                    .into())
+            }
+            _ if is_routed(message) => Err(NOT_ROUTED.into()),
+            _ if age > io.wall.since(io.venue.changes.began) => {
+                Err("it was first sent before this trading day began".into())
+            }
+            _ if io.venue.is_over => Err(Refusal::of(Cause::Closed, "the trading day has ended")),
+            _ if may_trade && is_doubtful => {
+                Err("it was first sent before this gateway took over, and is stale".into())
+            }
+            Some(seconds) if may_trade && age > seconds * SECOND => Err(Refusal::of(
+                Cause::Stale,
+                format!("it was first sent more than {seconds} s ago"),
+            )),
+            _ if io.window.next_urn == 0 => {
+                Err("the session has sent as many requests as a day allows".into())
+            }
+            _ if message.kind() == "F" => Ok(()),
+            _ => check_offered(message),
+        }
+    }
+
+    /// `order`: the one that an F or a G names.
+    fn translate(
+        &self,
+        message: &Message<'_>,
+        order: Option<&Order>,
+        io: &Io<'_>,
+    ) -> Result<Ouch, Refusal> {
+        let (urn, cl_ord_id) =
+            (Urn(io.window.next_urn), alias(message.get(11).unwrap_or_default()));
+        match (message.kind(), order) {
+            ("D", _) => {
+                let (order, terms) = terms::new_order(message, self.scope(io), io.wall)?;
+                descriptions::check(message, terms.symbol, &self.host, io)?;
+                let ouch = Ouch::new(true, |out| order.id(cl_ord_id).encode(urn, out));
+                Ok(Ouch { terms: Some(terms), ..ouch })
+            }
+            ("q", _) => {
+                let request =
+                    ouch::MassCancel { urn, ..terms::mass_cancel(message, self.scope(io))? };
+                Ok(Ouch::new(true, |out| Request::MassCancel(request).encode(out)))
+            }
+            (_, None) => Err(Refusal::of(
+                Cause::Unknown,
+                "no order of today or of the day before has this OrigClOrdID or OrderID",
+            )),
+            (_, Some(order)) if order.leaves == 0 => {
+                Err(Refusal::of(Cause::TooLate, "the order has ended"))
+            }
+            ("F", Some(order)) => {
+                terms::check_names(message, order, self.scope(io)).map(|()| cancel(order, 0))
+            }
+            (_, Some(order)) => {
+                descriptions::check(message, order.terms.symbol, &self.host, io)?;
+                replace(order, &terms::changed(message, order, self.scope(io))?, urn, cl_ord_id)
+            }
+        }
+    }
+}
+
+const NOT_ROUTED: &str = "the venue routes for nobody: leave out OnBehalfOf and DeliverTo";
+
+fn is_routed(message: &Message<'_>) -> bool {
+    [115, 116, 144, 128, 129, 145].into_iter().any(|tag| message.get(tag).is_some())
+}
+
+fn check_offered(message: &Message<'_>) -> Result<(), Refusal> {
+    not_offered(message).map_or(Ok(()), |(tag, value)| {
+        let value = value.chars().filter(char::is_ascii_graphic).take(20).collect::<String>();
+        Err(format!("the venue does not offer {tag}={value}").into())
+    })
+}
+
+/// What an OrderMassStatusRequest asks for.
+fn open_orders<'a>(
+    message: &Message<'_>,
+    history: &'a History,
+    scope: Scope<'_>,
+) -> Result<Vec<&'a Order>, Refusal> {
+    check_offered(message)?;
+    terms::has_names(message, &Terms::default(), scope)?;
+    if (message.get(585) == Some("1")) != message.get(55).is_some() {
+        return Err("send a Symbol with MassStatusReqType 1, and none with 7".into());
+    }
+    message
+        .get(55)
+        .and_then(Symbol::new)
+        .map_or(Ok(()), |symbol| terms::check_symbol(symbol, scope))?;
+    let is_named = |order: &&Order| {
+        // Side 2 includes short sales, as in a mass cancel.
+        let unmarked = Side::of_order(order.terms.side).map_or(0, Side::letter);
+        let has_names = |side| terms::has_names(message, &Terms { side, ..order.terms }, scope);
+        [order.terms.side, unmarked].into_iter().any(|side| matches!(has_names(side), Ok(true)))
+    };
+    Ok(history.today.open_orders().filter(is_named).collect())
+}
+
+/// `total`: the shares that it has executed today, and those that stay open.
+fn cancel(order: &Order, total: u32) -> Ouch {
+    let cancel = Inbound::Cancel(ouch::Cancel { urn: order.urn, quantity: Quantity(total) });
+    Ouch::new(false, |out| cancel.encode(out))
+}
+
+fn replace(order: &Order, wanted: &Order, urn: Urn, cl_ord_id: ClOrdId) -> Result<Ouch, Refusal> {
+    let Some(total @ 1..) = wanted.quantity.checked_sub(order.earlier) else {
+        return Err("OrderQty leaves no shares for today: cancel the order".into());
+    };
+    let only_reduces =
+        (wanted.price, wanted.tif) == (order.price, order.tif) && wanted.quantity <= order.quantity;
+    if only_reduces || wanted.quantity <= order.quantity - order.leaves {
+        return Ok(cancel(order, total));
+    }
+    let replace = Inbound::Replace(ouch::Replace {
+        old_urn: order.urn,
+        urn,
+        quantity: Quantity(total),
+        price: wanted.price.into(),
+        tif: wanted.tif,
+        display: terms::display(&order.terms),
+        iso: b'N',
+        cl_ord_id,
+    });
+    Ok(Ouch::new(true, |out| {
+        let length = replace.encode(out);
+        ouch::put_keep(out, length)
+    }))
+}
+
+/// True if `input` has an OrderCancelRequest or an OrderMassCancelRequest.
+fn has_cancel(input: &[u8]) -> bool {
+    input.split(|byte| *byte == 1).any(|field| matches!(field, b"35=F" | b"35=q"))
+}

@@ -1,0 +1,201 @@
+//! A client's session over SoupBinTCP: OUCH messages pass through as they are, or a drop copy is sent.
+//!
+//! Consumes bytes, reports and the time; produces bytes and messages for the exchange. Must not know sockets.
+
+use super::report::{Kind, Report};
+use super::reports::Reports;
+use super::venue::Venue;
+use super::{End, Io, MESSAGES_PER_TURN, SECOND, own_pace};
+use crate::common::pace::Pace;
+use rialto_base::types::*;
+use rialto_base::wire::ouch::{self, Notice, Outbound, REPORT_BYTES_MAX, Request};
+use rialto_base::wire::soup::Packet;
+use rialto_client::broker::{FORWARD_BYTES_MAX, is_cancel};
+use rialto_exchange::event::{Event, EventBody};
+use rialto_path::gateway::write_report;
+
+/// The longest packet of a client, with its length.
+pub const PACKET_BYTES_MAX: usize = 256;
+const SILENCE_NS: u64 = 15 * SECOND;
+
+/// The first packet of `input` and its size; `None` while it is not whole. An error says what is wrong with it.
+pub fn read(input: &[u8]) -> Result<Option<(Packet<'_>, usize)>, String> {
+    let size = input.first_chunk().map_or(0, |length| 2 + usize::from(u16::from_be_bytes(*length)));
+    if size > PACKET_BYTES_MAX {
+        return Err(format!("a packet has {size} bytes, and the limit is {PACKET_BYTES_MAX}"));
+    }
+    // The login of version 4.1 has 5 more bytes, for a heartbeat timeout.
+    if let Some([0, 52, b'L', fields @ .., _, _, _, _, _]) = input.get(..54)
+        && let Ok(Some((Packet::LoginRequest(login), _))) =
+            Packet::read(&[&[0, 47, b'L'], fields].concat())
+    {
+        return Ok(Some((Packet::LoginRequest(login), size)));
+    }
+    Packet::read(input)
+        .map_err(|fault| format!("a packet is not one of SoupBinTCP 3.00: {fault:?}"))
+}
+
+/// Adds a packet to `output`.
+pub fn write(packet: Packet<'_>, output: &mut Vec<u8>) {
+    let start = output.len();
+    output.resize(start + packet.size(), 0);
+    packet.encode(&mut output[start..]);
+}
+
+/// The OUCH report that an event is; `None` if it is none. Its length comes with it.
+pub fn report_of(event: &Event, timestamp: u64) -> Option<([u8; REPORT_BYTES_MAX], usize)> {
+    let mut bytes = [0; REPORT_BYTES_MAX];
+    let length = match event.body {
+        // SoupBinTCP has no N, but the later reports must keep their numbers.
+        EventBody::NotApplied(_) => {
+            let (reason, cl_ord_id) = (RejectReason::Other as u16, ClOrdId::BLANK);
+            Outbound::Rejected(ouch::Rejected { timestamp, urn: Urn(0), reason, cl_ord_id })
+                .encode(&mut bytes)
+        }
+        _ => write_report(event, timestamp, &mut bytes)?,
+    };
+    Some((bytes, length))
+}
+
+/// A drop copy's message; `docs/gateways.md` has its table.
+fn copy_of(Report { kind, order, time, user, .. }: &Report, venue: &Venue) -> Vec<u8> {
+    let (Kind::Executed(fill) | Kind::Busted(fill)) = kind else {
+        unreachable!("a drop copy's spool has only executions and busts");
+    };
+    let (timestamp, urn, match_number) = (venue.timestamp(*time), fill.urn, fill.number);
+    let mut report = [0; REPORT_BYTES_MAX];
+    let length = match (kind, fill.quantity, fill.price, fill.liquidity) {
+        (Kind::Executed(_), quantity, price, liquidity) => {
+            let executed =
+                ouch::Executed { timestamp, urn, quantity, price, liquidity, match_number };
+            Outbound::Executed(executed).encode(&mut report)
+        }
+        _ => Notice::Broken(ouch::Broken { timestamp, urn, match_number, reason: b'S' })
+            .encode(&mut report),
+    };
+    let mut client_id = [b' '; LongText::BYTES_MAX];
+    client_id[..order.client_id.len()].copy_from_slice(order.client_id.as_bytes());
+    let fields: [&[u8]; 10] = [
+        &report[..length],
+        &user.0,
+        &order.terms.account.0,
+        &order.terms.symbol.0,
+        &[order.terms.side],
+        &fill.quantity.0.to_be_bytes(),
+        &u64::from(fill.price.0).to_be_bytes(),
+        &fill.fee.to_be_bytes(),
+        &order.leaves.to_be_bytes(),
+        &client_id,
+    ];
+    fields.concat()
+}
+
+/// True for a message that the exchange answers with an OUCH report, or rightly with none. Any other gets N.
+pub fn is_answered(message: &[u8]) -> bool {
+    let mut plain = [0; PACKET_BYTES_MAX];
+    let bare = ouch::split_origin(message, &mut plain).map_or(message, |(_, bare)| bare);
+    let has_urn = ouch::malformed_fields(message).urn.is_some();
+    has_urn || ouch::decode_inbound(bare).is_ok() || Request::decode(bare).is_ok()
+}
+
+/// True for what is passed to the exchange: also a request of OUCH 5.0 that it will refuse, such as a Modify.
+fn is_ouch(message: &[u8]) -> bool {
+    let is_request = message.first().is_some_and(|letter| b"XMCDEQ".contains(letter));
+    message.len() <= FORWARD_BYTES_MAX && (is_request || is_answered(message))
+}
+
+/// True if a whole packet of `input` stops trading: a cancel, a mass cancel, or the end of order entry.
+fn has_cancel(mut input: &[u8]) -> bool {
+    while let Ok(Some((packet, size))) = read(input) {
+        if matches!(packet, Packet::Unsequenced([letter, ..]) if is_cancel(*letter)) {
+            return true;
+        }
+        input = &input[size..];
+    }
+    false
+}
+
+/// See the module's head.
+pub struct Session {
+    /// The next report to send.
+    next: u64,
+    heard: Nanos,
+    said: Nanos,
+    pace: Pace,
+}
+
+impl Session {
+    /// Accepts a login that asks for report `wanted`.
+    pub fn begin(name: SessionName, wanted: u64, last: u64, io: &mut Io<'_>) -> Session {
+        let next = if (1..=last).contains(&wanted) { wanted } else { last + 1 };
+        write(Packet::LoginAccepted { session: name, sequence: next }, io.output);
+        Session { next, heard: io.now, said: io.now, pace: own_pace() }
+    }
+
+    /// Sends some reports and takes some packets. True if there is more to do at once.
+    pub fn turn(&mut self, reports: &mut Reports, io: &mut Io<'_>) -> Result<bool, End> {
+        let before = io.output.len();
+        let until = reports.last().min(self.next + MESSAGES_PER_TURN as u64 - 1);
+        while self.next <= until && io.has_room() {
+            match reports {
+                Reports::Ouch(spool) => write(Packet::Sequenced(spool.get(self.next)?), io.output),
+                Reports::Fix(_) => unreachable!("a login has one protocol"),
+                Reports::Copies(orders) => {
+                    let copy = copy_of(&orders.report(self.next)?, io.venue);
+                    write(Packet::Sequenced(&copy), io.output);
+                }
+            }
+            self.next += 1;
+        }
+        let has_reports = self.next <= reports.last();
+        if io.venue.is_over && !has_reports {
+            write(Packet::EndOfSession, io.output);
+            return Err(End::silent("the day has ended"));
+        }
+        let has_packets = self.take_packets(matches!(reports, Reports::Ouch(_)), io)?;
+        if io.silence_ns(self.heard) > SILENCE_NS {
+            return Err(End::client("the client was silent for 15 s"));
+        }
+        if io.output.len() == before && io.now.since(self.said) >= SECOND {
+            write(Packet::ServerHeartbeat, io.output);
+        }
+        if io.output.len() > before {
+            self.said = io.now;
+        }
+        Ok(has_packets || has_reports && io.has_room())
+    }
+
+    fn take_packets(&mut self, trades: bool, io: &mut Io<'_>) -> Result<bool, End> {
+        for _ in 0..MESSAGES_PER_TURN {
+            let Some((packet, size)) = read(io.input).map_err(End::client)? else {
+                return io.at_end_of_input();
+            };
+            self.heard = io.now;
+            match packet {
+                Packet::Unsequenced(_) if !trades => {
+                    return Err(End::client("a drop copy cannot send orders"));
+                }
+                // Nothing can be answered after the day's last report.
+                Packet::Unsequenced(_) if io.venue.is_over => {}
+                Packet::Unsequenced(message) if !is_ouch(message) => {
+                    return Err(End::client(
+                        "a message is not one of OUCH 5.0 that the venue takes",
+                    ));
+                }
+                Packet::Unsequenced(message) => {
+                    if io.forward(message, has_cancel).is_none() {
+                        return Ok(false);
+                    }
+                }
+                Packet::ClientHeartbeat | Packet::Debug(_) if self.pace.wait_ns(io.now) > 0 => {
+                    return Ok(false);
+                }
+                Packet::ClientHeartbeat | Packet::Debug(_) => self.pace.spend(io.now),
+                Packet::Logout => return Err(End::client("the client has logged out")),
+                _ => return Err(End::client("a client may not send such a packet now")),
+            }
+            io.input = &io.input[size..];
+        }
+        Ok(true)
+    }
+}

@@ -1,0 +1,102 @@
+//! Snapshots of all books for subscribers who join late: GLIMPSE 5.0 over SoupBinTCP.
+//!
+//! In flow order: `maker` follows the event log on a thread of its own and keeps the open orders (`books`); when
+//! somebody has logged in (`joiner`) and waits (`desk`), it makes an `image` of them, which all share who came in the
+//! same moment. Connections have another thread. So neither a million orders nor a slow reader delays other services.
+//! The feeds of best prices and price levels have desks of their own (`desks`); the thread that sends them makes their
+//! images. Must not know `records` or HTTP.
+
+mod books;
+mod desk;
+mod desks;
+mod image;
+mod joiner;
+mod maker;
+#[cfg(test)]
+mod tests;
+
+pub use desk::{Desk, Issuer};
+pub use desks::LevelDesk;
+pub use image::{Image, Packets};
+
+use crate::common::gate::Gate;
+use crate::config::SnapshotsConfig;
+use desks::Desks;
+use std::io;
+use std::net::{SocketAddr, TcpListener};
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+use std::thread::JoinHandle;
+use std::time::Duration;
+use tokio::sync::watch;
+
+/// A bound listener that does not answer yet.
+pub struct Listener {
+    socket: TcpListener,
+    config: SnapshotsConfig,
+}
+
+impl Listener {
+    /// Binds the address of the configuration.
+    pub fn bind(config: &SnapshotsConfig) -> io::Result<Listener> {
+        let socket = TcpListener::bind(config.listen)?;
+        socket.set_nonblocking(true)?;
+        Ok(Listener { socket, config: config.clone() })
+    }
+
+    /// Where it listens; with the port that the kernel chose for port 0.
+    pub fn address(&self) -> io::Result<SocketAddr> {
+        self.socket.local_addr()
+    }
+
+    /// Starts its threads for the exchange whose data directory is `data`; `own`: that of the services. They end soon after
+    /// both stops are set. `levels`: what the feeds answer.
+    pub fn start(
+        self,
+        (data, own): (PathBuf, PathBuf),
+        levels: Vec<LevelDesk>,
+        stop: watch::Receiver<bool>,
+        stop_maker: Arc<AtomicBool>,
+    ) -> io::Result<[JoinHandle<()>; 2]> {
+        let desks = Desks { orders: Arc::default(), levels };
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+        let maker = maker::start(desks.orders.clone(), (data, own), stop_maker)?;
+        let connections = move || {
+            runtime.block_on(accept(self, Arc::new(desks), stop));
+            runtime.shutdown_timeout(Duration::ZERO);
+        };
+        Ok([maker, std::thread::Builder::new().name("snapshots".into()).spawn(connections)?])
+    }
+}
+
+async fn accept(listener: Listener, desks: Arc<Desks>, mut stop: watch::Receiver<bool>) {
+    let Listener { socket, config } = listener;
+    let socket = match tokio::net::TcpListener::from_std(socket) {
+        Ok(socket) => socket,
+        Err(error) => return tracing::error!("snapshots: {error}"),
+    };
+    let config = Arc::new(config);
+    let gate = Arc::new(Gate::new(config.joiners_max, config.joiners_per_address));
+    loop {
+        let accepted = tokio::select! {
+            accepted = socket.accept() => accepted,
+            _ = stop.wait_for(|stop| *stop) => return,
+        };
+        match accepted {
+            Ok((stream, peer)) if desks.admit(peer.ip(), &config) => {
+                let place = gate.enter(peer.ip());
+                tokio::spawn(joiner::serve(stream, place, desks.clone(), config.clone()));
+                // A login that is there already is read before newer connections can take its place.
+                tokio::task::yield_now().await;
+            }
+            // No word to those who may not use it.
+            Ok(_) => {}
+            // Such as too many open files: connections that end make room.
+            Err(error) => {
+                tracing::warn!("snapshots: {error}");
+                tokio::time::sleep(Duration::from_millis(100)).await;
+            }
+        }
+    }
+}

@@ -1,0 +1,299 @@
+//! `POST /v1/prepare` makes the bytes of a request to the admin port, and `POST /v1/send` sends them with the browser's
+//! signature.
+
+use super::guard::hex;
+use super::state::{named, record};
+use super::{Desk, locked};
+use crate::common::values::{Money, Time};
+use crate::web::http::Problem;
+use axum::Json;
+use axum::body::Bytes;
+use axum::extract::State;
+use axum::http::{HeaderMap, StatusCode};
+use rialto_base::clock::Clock;
+use rialto_base::types::{Seq, parse_hex};
+use rialto_control::admin::form::{self, Asked};
+use rialto_control::admin::{Denial, Error, Prepared, Relay, SessionRow, Sweep, Tape, new_id};
+use rialto_control::config::Fault;
+use rialto_exchange::act::{Deed, Limit, Operator, Why};
+use rialto_exchange::event::Shown;
+use rialto_store::DayView;
+use serde::Deserialize;
+use serde_json::{Value, json};
+use std::collections::VecDeque;
+use std::sync::Arc;
+
+/// Requests that wait for their signature at most; the oldest makes room. A browser signs within milliseconds.
+const TICKETS_MAX: usize = 4_096;
+
+pub const UNREAD: &str = "the service has not read the day yet";
+
+/// Prepared requests by their ticket, oldest first. Each is sent once, so a request that somebody has seen is of no use.
+pub type Tickets = VecDeque<(String, Topic, Prepared)>;
+
+/// What a request asks for.
+#[derive(Clone, Copy)]
+pub enum Topic {
+    SignIn,
+    Sessions,
+    Limits,
+    Act,
+}
+
+/// With neither `deed` nor `sessions` it signs in.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Wish {
+    operator: String,
+    deed: Option<form::Fields>,
+    #[serde(default)]
+    why: String,
+    /// Of the act: 16 hexadecimal digits.
+    #[serde(default)]
+    id: String,
+    /// Asks where the sessions have logged in from.
+    #[serde(default)]
+    sessions: bool,
+    /// `next` of the list's last page.
+    #[serde(default)]
+    cursor: u64,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Signed {
+    ticket: String,
+    signature: String,
+}
+
+fn body<'a, T: Deserialize<'a>>(bytes: &'a [u8]) -> Result<T, Problem> {
+    serde_json::from_slice(bytes)
+        .map_err(|error| Problem::bad_request(format!("the body cannot be read: {error}")))
+}
+
+pub async fn prepare(
+    State(desk): State<Arc<Desk>>,
+    headers: HeaderMap,
+    bytes: Bytes,
+) -> Result<Json<Value>, Problem> {
+    let mut wish: Wish = body(&bytes)?;
+    // The name is not repeated: somebody may have typed the key there, and the detail is logged.
+    let operator = Operator::new(&wish.operator).ok_or_else(|| {
+        Problem::bad_request("an operator's name has 1 to 16 characters of A-Z, 0-9 and -")
+    })?;
+    if wish.deed.is_some() || wish.sessions {
+        desk.guard.check_pass(&headers, desk.clock.now())?;
+    }
+    let relay = Relay::of(&desk.exchange).map_err(problem)?;
+    let (fields, reader) = (wish.deed.take(), desk.clone());
+    let read = move || Some(deed_of(&reader, fields?));
+    let deed = tokio::task::spawn_blocking(read).await.map_err(|_| {
+        Problem::new(StatusCode::SERVICE_UNAVAILABLE, "failed", "the service has failed")
+    })?;
+    let (topic, prepared) = match (deed, wish.sessions) {
+        (None, false) => (Topic::SignIn, relay.prepare(operator, None)),
+        (None, true) => (Topic::Sessions, relay.prepare_page(operator, None, wish.cursor)),
+        (Some(_), true) => return Err(Problem::bad_request("give deed or sessions, not both")),
+        (Some(Err(fault)), _) => return Err(Problem::bad_request(fault)),
+        (Some(Ok(Deed::Show { target })), _) => {
+            (Topic::Limits, relay.prepare_page(operator, Some((wish.id()?, target)), wish.cursor))
+        }
+        (Some(Ok(deed)), _) => (Topic::Act, relay.prepare(operator, Some(wish.act(deed)?))),
+    };
+    let prepared = prepared.map_err(problem)?;
+    let ticket = format!("{:016x}", new_id().map_err(problem)?);
+    let answer = json!({"ticket": ticket, "bytes": hex(&prepared.bytes)});
+    let mut tickets = locked(&desk.tickets);
+    if tickets.len() == TICKETS_MAX {
+        tickets.pop_front();
+    }
+    tickets.push_back((ticket, topic, prepared));
+    Ok(Json(answer))
+}
+
+/// The day's matches, as far as the service knows its busts.
+pub fn tape(desk: &Desk) -> Result<Tape, String> {
+    let known =
+        desk.live.read(|records| (records.day().clone(), records.journal().records().to_vec()));
+    let (name, acts) = known.ok_or(UNREAD)?;
+    let day = Relay::of(&desk.exchange).and_then(|relay| relay.day()).map_err(|e| e.to_string())?;
+    let view = DayView::open(&desk.exchange.data.join(&*name)).map_err(|e| e.to_string())?;
+    Tape::new(view, day, acts).map_err(|e| e.to_string())
+}
+
+/// The deed of a form, or a sentence that says what is wrong. For a bust it reads the event log.
+fn deed_of(desk: &Desk, fields: form::Fields) -> Result<Deed, String> {
+    let told = |faults: Vec<_>| Vec::from_iter(faults.iter().map(Fault::to_string)).join(". ");
+    let day = || {
+        let known =
+            desk.live.read(|records| (records.roster().clone(), records.genesis().midnight));
+        Ok::<_, String>((known.ok_or(UNREAD)?, tape(desk)?))
+    };
+    let roster = desk.live.read(|records| records.roster().clone());
+    let names = roster.map(|roster| form::Names::of(&roster)).unwrap_or_default();
+    let (deed, tape) = match form::read(fields, &names).map_err(told)? {
+        Asked::Deed(deed @ Deed::Approve { request, .. }) => {
+            return Ok(approval(desk, request).unwrap_or(deed));
+        }
+        Asked::Deed(deed) => return Ok(deed),
+        Asked::Bust(symbol, number) => {
+            let ((roster, _), tape) = day()?;
+            let found = tape.find(number).map_err(|e| e.to_string())?;
+            // This guards against a mistyped number.
+            if roster.locate(symbol) != Some(found.sides[0].1.locate) {
+                return Err(format!("match {} is not a match in {symbol}", number.0));
+            }
+            (found.bust_in(&roster).ok_or("the service has not read this match yet")?, tape)
+        }
+        Asked::Range(range) => {
+            let ((roster, midnight), tape) = day()?;
+            let locate = roster.locate(range.symbol).ok_or("there is no such symbol")?;
+            let selection = range.select(locate, midnight).map_err(|e| e.to_string())?;
+            (tape.range(&selection).map_err(|e| e.to_string())?.0, tape)
+        }
+    };
+    tape.with_standing(deed).map_err(|e| e.to_string())
+}
+
+/// The approval of a bust, with the price that stands now; `None` for another request.
+fn approval(desk: &Desk, request: Seq) -> Option<Deed> {
+    let asked = desk.live.read(|records| {
+        records.journal().records().iter().rfind(|record| record.acted.number == request).copied()
+    });
+    let asked =
+        asked?.filter(|asked| matches!(asked.deed, Deed::Bust { .. } | Deed::BustRange { .. }))?;
+    tape(desk).ok()?.approval(&asked).ok()
+}
+
+impl Wish {
+    fn id(&self) -> Result<u64, Problem> {
+        let id = parse_hex(&self.id).map(u64::from_be_bytes);
+        id.ok_or_else(|| Problem::bad_request("id: must have 16 hexadecimal digits"))
+    }
+
+    fn act(&self, deed: Deed) -> Result<(u64, Deed, Why), Problem> {
+        let decides = matches!(deed, Deed::Approve { .. } | Deed::Decline { .. });
+        let why = Why::new(self.why.trim()).filter(|why| decides || !why.is_empty()).ok_or_else(
+            || {
+                Problem::bad_request(format!(
+                    "why: must be one line of 1 to {} bytes",
+                    Why::BYTES_MAX
+                ))
+            },
+        )?;
+        Ok((self.id()?, deed, why))
+    }
+}
+
+pub async fn send(State(desk): State<Arc<Desk>>, bytes: Bytes) -> Result<Json<Value>, Problem> {
+    let Signed { ticket, signature } = body(&bytes)?;
+    let signature = parse_hex(&signature)
+        .ok_or_else(|| Problem::bad_request("signature: must have 64 hexadecimal digits"))?;
+    let taken = {
+        let mut tickets = locked(&desk.tickets);
+        tickets.iter().rposition(|(own, ..)| *own == ticket).and_then(|at| tickets.remove(at))
+    };
+    let (_, topic, prepared) = taken.ok_or_else(|| {
+        Problem::new(
+            StatusCode::CONFLICT,
+            "unknown_ticket",
+            "the ticket was used or has expired: prepare the request again",
+        )
+    })?;
+    let sent = tokio::task::spawn_blocking(move || ask(&desk, topic, &prepared, signature)).await;
+    let failed = |_| {
+        Problem::new(StatusCode::SERVICE_UNAVAILABLE, "outcome_unknown", "the service has failed")
+    };
+    sent.map_err(failed)?.map(Json)
+}
+
+/// Blocks until the port has answered, for at most 10 s.
+fn ask(
+    desk: &Desk,
+    topic: Topic,
+    request: &Prepared,
+    signature: [u8; 32],
+) -> Result<Value, Problem> {
+    let mut relay = Relay::of(&desk.exchange).map_err(problem)?;
+    Ok(match topic {
+        Topic::SignIn => {
+            let venue = relay.venue(request, signature).map_err(problem)?;
+            if !venue.member.is_blank() {
+                let detail = "this page shows all firms, so it is for the venue's operators. A risk officer uses `rialto admin`";
+                return Err(Problem::new(StatusCode::FORBIDDEN, "risk_officer", detail));
+            }
+            json!({"pass": desk.passes().pass(desk.clock.now()), "two_people": venue.two_people})
+        }
+        Topic::Sessions => {
+            let (rows, next) = relay.sessions(request, signature).map_err(problem)?;
+            json!({"rows": rows.iter().filter_map(session).collect::<Value>(), "next": next})
+        }
+        Topic::Limits => {
+            let (rows, next) = relay.limits(request, signature).map_err(problem)?;
+            let rows = rows.iter().map(limit).collect::<Option<Value>>();
+            json!({"rows": rows.ok_or_else(|| problem(Error::Unreadable))?, "next": next})
+        }
+        Topic::Act => {
+            let answer = relay.act(request, signature).map_err(problem)?;
+            let numbers =
+                desk.live.read(|records| records.roster().numbers.clone()).unwrap_or_default();
+            json!({
+                "record": record(&answer.record, &numbers),
+                "canceled": match answer.sweep {
+                    Sweep::Canceled(count) => Some(count),
+                    _ => None,
+                },
+                "sequel": answer.outcome_text().map(|text| numbers.in_text(&text)),
+                "is_canceling": answer.sweep == Sweep::Running,
+                "key": answer.key.map(|masked| json!({"masked": hex(&masked), "mask_of": hex(&request.key_mask)})),
+            })
+        }
+    })
+}
+
+/// `None` unless it is logged in.
+fn session(row: &SessionRow) -> Option<Value> {
+    let from = row.address().filter(|_| row.logged_in)?;
+    Some(json!({"user": row.user.text(), "from": from.ip().to_string(), "since": Time(row.since)}))
+}
+
+fn limit(shown: &Shown) -> Option<Value> {
+    if shown.limit == Shown::BALANCE {
+        let symbol = named(shown.symbol);
+        let text = |units: u64| {
+            if symbol.is_some() { json!(units.to_string()) } else { json!(Money(units)) }
+        };
+        let asset = symbol.as_deref().unwrap_or("cash");
+        return Some(json!({"asset": asset, "free": text(shown.venue), "held": text(shown.used)}));
+    }
+    let limit = Limit::from_byte(shown.limit)?;
+    let text = |value: u64| match limit {
+        _ if value == 0 => String::new(),
+        Limit::Restricted => "yes".into(),
+        _ => limit.value_text(value),
+    };
+    Some(json!({
+        "limit": limit.text(),
+        "symbol": named(shown.symbol),
+        "venue": text(shown.venue),
+        "own": text(shown.own),
+        "used": text(shown.used),
+    }))
+}
+
+fn problem(error: Error) -> Problem {
+    let (status, code) = match &error {
+        // Its own text is for the command line.
+        Error::Unknown { why, .. } => {
+            return Problem::new(
+                StatusCode::SERVICE_UNAVAILABLE,
+                "outcome_unknown",
+                why.to_string(),
+            );
+        }
+        Error::Denied(Denial::Key | Denial::Address) => (StatusCode::FORBIDDEN, "denied"),
+        Error::Refused(_) | Error::IdUsed(_) => (StatusCode::CONFLICT, "refused"),
+        _ => (StatusCode::SERVICE_UNAVAILABLE, "no_exchange"),
+    };
+    Problem::new(status, code, error.to_string())
+}

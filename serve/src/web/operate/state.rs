@@ -1,0 +1,310 @@
+//! `GET /v1/state`: the venue as the page shows it, from the records, `status.json` and the trends. What is not known is
+//! null or missing, never 0.
+
+use super::preview;
+use super::trends::Trends;
+use crate::common::values::{Money, Time};
+use crate::live::follow::Live;
+use crate::live::records::market::Call;
+use crate::live::records::{MarketState, Records};
+use rialto_base::types::*;
+use rialto_client::broker::reject_text;
+use rialto_control::admin::short_test_text;
+use rialto_control::status::Status;
+use rialto_exchange::act::{Limit, Outcome, Record};
+use rialto_exchange::closing::CorporateAction;
+use rialto_exchange::event::Barred;
+use rialto_exchange::genesis::Register;
+use rialto_exchange::roster::{Place, Roster};
+use rialto_store::data_dir;
+use serde::Deserialize;
+use serde_json::{Value, json};
+use std::path::Path;
+use std::sync::Arc;
+
+/// The status file of the day that the records have, and its age in ms.
+pub fn status(live: &Live, data: &Path) -> Option<(Status, u64)> {
+    let path = data.join(&*live.read(|records| records.day().clone())?).join(data_dir::STATUS);
+    let age = path.metadata().ok()?.modified().ok()?.elapsed().unwrap_or_default();
+    Some((Status::read(&path).ok()?, age.as_millis() as u64))
+}
+
+/// One act. Texts are plain: the page never makes markup of them.
+pub fn record(Record { acted, deed, why, .. }: &Record, numbers: &AccountNumbers) -> Value {
+    let (outcome, refusal) = match acted.outcome() {
+        Outcome::Done => ("done", None),
+        Outcome::Requested => ("requested", None),
+        Outcome::Declined => ("declined", None),
+        Outcome::Repeated => ("repeated", None),
+        Outcome::Refused(refusal) => ("refused", Some(refusal.text())),
+    };
+    json!({
+        "number": acted.number.0,
+        "time": Time(acted.time),
+        "by": acted.by.text(),
+        "asked_by": named(acted.asked_by),
+        "member": named(acted.member),
+        "deed": numbers.in_text(&deed.to_string()),
+        "why": why.to_string(),
+        "outcome": outcome,
+        "refusal": refusal,
+        "request": (acted.request.0 != 0).then_some(acted.request.0),
+        "lapses": (acted.lapses.0 != 0).then_some(Time(acted.lapses)),
+    })
+}
+
+/// `None` for a blank name.
+pub fn named<const N: usize>(name: Alpha<N>) -> Option<String> {
+    (!name.is_blank()).then(|| name.text())
+}
+
+/// The long lists. Each is complete unless the query says otherwise.
+#[derive(Clone, Copy, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Wanted {
+    /// So many of the newest acts.
+    acts: Option<usize>,
+    /// False leaves out the accounts: there may be 60,000.
+    accounts: Option<bool>,
+}
+
+/// O(names + acts).
+pub fn all(live: &Live, data: &Path, trends: &Trends, wanted: Wanted, now: Nanos) -> Value {
+    let standing = live.standing();
+    // Who is behind does not know what has happened since.
+    let is_current = standing.behind_records == 0;
+    let day = live
+        .read(|records| Day::of(records, wanted, if is_current { now } else { records.time() }));
+    let mut state = day.map_or(json!({}), |day| day.json(trends, wanted));
+    let (status, age) = status(live, data).unzip();
+    let reason = |(count, (code, barred))| {
+        let reason = Barred::from_byte(barred).map_or(reject_text(code), Barred::text);
+        json!({"reason": reason, "code": code, "count": count})
+    };
+    for (key, value) in [
+        ("now", json!(now.0 / 1_000_000)),
+        ("exchange", json!(standing.exchange.text())),
+        ("behind_ms", json!(standing.behind_ms)),
+        ("fault", json!(standing.fault)),
+        ("status", json!(status)),
+        ("status_age_ms", json!(age)),
+        ("latency", json!(trends.latency)),
+        ("recent_seconds", json!(trends.seconds())),
+        (
+            "rejects",
+            json!(trends.reasons().map(|all| all.into_iter().map(reason).collect::<Vec<_>>())),
+        ),
+    ] {
+        state[key] = value;
+    }
+    state
+}
+
+/// How a symbol trades.
+struct Trading {
+    /// As ITCH has it.
+    state: u8,
+    held: bool,
+    last: Option<Price>,
+    previous_close: Option<Price>,
+    volume: u64,
+    call: Option<Call>,
+}
+
+/// What is copied under the lock of the records.
+struct Day {
+    name: Arc<str>,
+    market: MarketState,
+    unserved_ns: Option<u64>,
+    roster: Arc<Roster>,
+    register: Arc<Register>,
+    /// By locate - 1.
+    symbols: Vec<Trading>,
+    /// The level of the breaker that halts the market, unless an operator has halted it too.
+    breaker: Option<u8>,
+    /// By slot.
+    logged_in: Vec<bool>,
+    open_orders: Vec<u32>,
+    /// By slot of the account; empty if the accounts are not wanted.
+    cash: Vec<i64>,
+    acts_total: usize,
+    acts: Vec<Record>,
+    requests: Vec<Record>,
+}
+
+impl Day {
+    fn of(records: &Records, wanted: Wanted, now: Nanos) -> Day {
+        let (tally, journal, symbols) =
+            (&records.tally, records.journal(), records.market.symbols());
+        let mut cash = if wanted.accounts == Some(false) { Vec::new() } else { tally.cash.clone() };
+        if let Some(venue) = records
+            .genesis()
+            .trading
+            .fees
+            .as_ref()
+            .and_then(|fees| cash.get_mut(usize::from(fees.account.0)))
+        {
+            *venue += tally.fees;
+        }
+        Day {
+            cash,
+            name: records.day().clone(),
+            market: records.state(),
+            unserved_ns: tally.knows_outages().then(|| tally.unserved_ns(now)),
+            roster: records.roster().clone(),
+            register: records.register().clone(),
+            symbols: symbols
+                .iter()
+                .map(|s| Trading {
+                    state: s.state,
+                    held: s.held,
+                    last: s.statistics.last,
+                    previous_close: s.statistics.previous_close,
+                    volume: s.statistics.volume,
+                    call: s.auctions.call,
+                })
+                .collect(),
+            breaker: (records.market.halt.is_some() && records.roster().halt.is_none())
+                .then_some(records.market.breaker_level),
+            logged_in: tally.logged_in().to_vec(),
+            open_orders: records.market.open_orders().to_vec(),
+            acts_total: journal.records().len(),
+            acts: journal
+                .records()
+                .iter()
+                .rev()
+                .take(wanted.acts.unwrap_or(usize::MAX))
+                .copied()
+                .collect(),
+            requests: journal.waiting(now).copied().collect(),
+        }
+    }
+
+    fn json(&self, trends: &Trends, wanted: Wanted) -> Value {
+        let (sessions, firms, all) = self.members(trends);
+        json!({
+            "day": &*self.name,
+            "market": match self.market {
+                MarketState::Closed => "closed",
+                MarketState::Open => "open",
+                MarketState::CancelsOnly => "cancels only",
+                MarketState::Halted => "halted",
+                MarketState::Call => "call",
+            },
+            "breaker": self.breaker,
+            "unserved_ms": self.unserved_ns.map(|ns| ns / 1_000_000),
+            "orders_per_second": all.map(|[orders, _]| orders),
+            "rejected": all.map(|[_, rejects]| rejects),
+            "sessions": sessions,
+            "firms": firms,
+            "accounts_total": self.roster.accounts.len(),
+            "accounts": (wanted.accounts != Some(false)).then(|| self.accounts()),
+            "symbols": self.symbols(),
+            "acts_total": self.acts_total,
+            "acts": self.acts.iter().map(|act| record(act, &self.roster.numbers)).collect::<Value>(),
+            "requests": self.requests.iter().map(|act| self.request(act)).collect::<Value>(),
+        })
+    }
+
+    /// A record with its terms.
+    fn request(&self, act: &Record) -> Value {
+        let price_of = |locate: Locate| {
+            let trading = self.symbols.get(usize::from(locate.0) - 1)?;
+            trading.last.or(trading.previous_close)
+        };
+        let mut row = record(act, &self.roster.numbers);
+        row["terms"] = preview::terms(act.deed, &self.roster, price_of);
+        row
+    }
+
+    /// Sessions, firms, and the orders a second and rejects of all.
+    fn members(&self, trends: &Trends) -> (Value, Value, Option<[u64; 2]>) {
+        let Roster { sessions, firms, .. } = &*self.roster;
+        let known = |count: u64| trends.seconds().map(|_| count);
+        let (mut sums, mut all) = (vec![[0; 5]; firms.len()], [0; 2]);
+        let sessions = sessions.iter().enumerate().map(|(slot, session)| {
+            let logged_in = self.logged_in.get(slot) == Some(&true);
+            let open = self.open_orders.get(slot).copied().unwrap_or(0);
+            let [orders, rejects] = trends.of_session(slot).unwrap_or_default();
+            let firm = usize::from(session.spec.firm);
+            let own = [1, logged_in.into(), open.into(), orders, rejects];
+            sums[firm].iter_mut().zip(own).for_each(|(sum, own)| *sum += own);
+            all = [all[0] + orders, all[1] + rejects];
+            json!({
+                "name": session.spec.user.text(),
+                "firm": firms[firm].name.text(),
+                "logged_in": logged_in,
+                "open_orders": open,
+                "orders_per_second": known(orders),
+                "rejects": known(rejects),
+            })
+        });
+        let sessions = sessions.collect();
+        let firms = firms.iter().zip(sums).map(|(firm, [sessions, logged_in, open, orders, rejects])| {
+            json!({
+                "name": firm.name.text(),
+                "blocked": firm.blocked().then_some(if firm.blocks[0] { "the venue" } else { "itself" }),
+                "sessions": sessions,
+                "logged_in": logged_in,
+                "open_orders": open,
+                "open_percent": (open * 100).checked_div(firm.controls.bounds().of(Limit::OpenOrders)),
+                "orders_per_second": known(orders),
+                "rejects": known(rejects),
+            })
+        });
+        (sessions, firms.collect(), trends.seconds().map(|_| all))
+    }
+
+    fn accounts(&self) -> Value {
+        let roster = &self.roster;
+        let rows = roster.accounts.iter().zip(0..=u16::MAX).map(|(account, slot)| {
+            let mut limits = account.controls.bounds().to_string();
+            for (locate, _) in roster.restrictions(Place::Account(AccountSlot(slot))) {
+                limits += &format!(", no {}", roster.listing(locate).spec.symbol);
+            }
+            json!({
+                "name": roster.numbers.shown(account.name).text(),
+                "letters": account.name.text(),
+                "cash": self.cash.get(usize::from(slot)).map(|cash| Money(cash.cast_unsigned())),
+                "firm": roster.firms[usize::from(account.firm)].name.text(),
+                "verified": account.verified,
+                "limits": limits.trim_start_matches(", "),
+            })
+        });
+        rows.collect()
+    }
+
+    fn symbols(&self) -> Value {
+        let rows = self.roster.symbols.iter().zip(&self.symbols).map(
+            |(listing, &Trading { state, held, last, previous_close, volume, call })| {
+                let next_day =
+                    CorporateAction::waiting(listing.spec.symbol, listing.split, listing.dividend);
+                let price = last.or(Some(listing.reference)).filter(|price| price.0 > 0);
+                json!({
+                    "name": listing.spec.symbol.text(),
+                    "company": self.register.companies.get(&listing.spec.symbol),
+                    "state": match state {
+                        b'H' => "halted",
+                        b'P' => "cancels only",
+                        b'Q' if call.is_some_and(|call| call.collars.is_some()) => "pause",
+                        b'Q' => "call",
+                        _ if self.market == MarketState::Closed => "closed",
+                        _ => "trading",
+                    },
+                    "halted": listing.halt.is_some(),
+                    "held": held,
+                    "short_test": short_test_text(listing.short_test),
+                    "last": last.map(Money::from),
+                    "previous_close": previous_close.map(Money::from),
+                    "volume": volume,
+                    "call": call.map(|call| json!({"price": call.price.map(Money::from), "volume": call.paired})),
+                    "price_min": Money::from(listing.spec.price_min),
+                    "price_max": Money::from(listing.spec.price_max),
+                    "next_day": listing.next_day_text().unwrap_or_default(),
+                    "warning": price.and_then(|price| next_day.warning(next_day.adjusted(price), listing.outermost)),
+                })
+            },
+        );
+        rows.collect()
+    }
+}
