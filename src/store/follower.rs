@@ -229,6 +229,14 @@ impl Follower {
         self.day.as_ref()?.published()
     }
 
+    /// Looks at the day's files again, unless an exchange still writes them. [`Follower::next`] does so by itself. A program that
+    /// waits for [`Follower::published`] does not call that, and the day may have ended without this mark.
+    #[doc(hidden)]
+    pub fn refresh(&mut self) -> Result<(), ReadError> {
+        let is_stale = self.day.as_mut().is_some_and(|day| !day.is_served());
+        if is_stale { self.look_again() } else { Ok(()) }
+    }
+
     /// Where it stands: a follower that starts behind it tells what was not told. `None` before the first
     /// day.
     pub fn bookmark(&self) -> Option<Bookmark> {

@@ -296,6 +296,10 @@ impl<S: Service> Driver<S> {
 
     /// Reads one item; false when there is none now.
     pub fn step(&mut self) -> Result<bool, ReplayError> {
+        // Any other mark holds an event for 100 ms at most. This wait ends only when the feed begins, or with its day.
+        if self.held.is_some() && self.follower.published() == Some(Seq(0)) {
+            self.follower.refresh()?;
+        }
         let item = match self.held.take() {
             Some(entry) => Some(Item::Event(entry)),
             None => events::next(&mut self.follower)?,

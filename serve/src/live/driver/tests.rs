@@ -101,6 +101,29 @@ fn a_service_gets_a_command_after_its_public_messages_or_after_100_ms() {
     assert_eq!(ahead_of_feed() - before, (unpublished - published) as u64);
 }
 
+/// A node that catches up ends a day for which its feed has never begun.
+#[test]
+fn no_wait_for_the_feed_outlasts_its_day() {
+    let home = tempfile::tempdir().unwrap();
+    let mut exchange = Written::begin(home.path(), 5, 500);
+    let history = exchange.whole(50);
+    exchange.page().begin_publishing();
+    exchange.write(history);
+    let mut driver = start(home.path());
+    let mut last_after = |polls: u64| {
+        (0..polls).for_each(|_| while driver.read(Nanos(1)) {});
+        driver.service.ends.last().unwrap().0 as usize
+    };
+    assert_eq!(last_after(1), history);
+    let all = exchange.len();
+    exchange.write(all);
+    assert_eq!(last_after(2_000), history, "the venue may still be starting");
+
+    exchange.archive();
+    exchange.lose_memory();
+    assert_eq!(last_after(2_000), all);
+}
+
 #[test]
 fn events_of_unknown_kinds_split_no_command() {
     let home = tempfile::tempdir().unwrap();
