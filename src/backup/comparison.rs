@@ -101,7 +101,8 @@ pub(super) fn cannot_continue(
         return None;
     }
     let (now, date) = (SystemClock::new().wall(), date_days(last.date.get(..10)?)?);
-    let next = config.trading_day(now).0.max(date + u64::from(last.ended.is_some()));
+    // On its own date a day begins again with its own market. Only a later date needs the tables.
+    let next = config.trading_day(now).0.max(date + 1);
     match rehearse_after(config, storage, last, (next, now)) {
         Err(StartError::Carry { cause, .. }) => Some(cause.to_string()),
         _ => None,

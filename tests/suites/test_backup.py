@@ -269,9 +269,11 @@ def test_a_restore_compares_the_configurations(node):
     del node.config["account"][0], node.config["session"][0], node.config["serve"]
     assert "no day can follow the backup" in refusal(node, "restore", "--from", "b") and not node.days()
 
-    # A start that fails makes no last seal.
+    # A start that fails makes no last seal. On its own date the day would begin again with its own accounts.
     assert "warning: no day can follow" in node.rialto("restore", "--from", "b", "--keep-config")
+    today, node.env = node.env, faketime(time.time() + DAY)
     refusal(node, "run")
+    node.env = today
     assert "state open" in (node.days()[0] / "audit.seal").read_text()
     shutil.rmtree(node.directory / "data")
 
@@ -357,6 +359,19 @@ def test_an_error_for_tomorrow_stops_no_command(node):
         assert "the next day does not begin until this is corrected" in process.output()
     assert (node.directory / "b/config/rialto.toml").read_bytes() == good
     assert (node.directory / "b/config-pending/rialto.toml").read_bytes() == node.file().read_bytes()
+
+
+@pytest.mark.parametrize("edit", [{"name": "ALFX"}, {"tick": "0.0l"}])
+def test_a_restored_day_begins_again_whatever_the_tables_say_for_tomorrow(node, edit):
+    node.rialto("admin", "rename", "ALPH", "ALFX")
+    node.config["symbol"][0] |= edit
+    node.rialto("backup", "--to", "b")
+    lose(node)
+    node.rialto("restore", "--from", "b")
+    node.start()
+    until("the market opens", lambda: node.status()["phase"] == "open")
+    trade(node, 1)
+    assert node.days()[-1].name.endswith("-B") and shares(node) == 1011
 
 
 def test_days_are_removed_by_the_trusted_time(node):

@@ -28,6 +28,7 @@ mod link;
 #[doc(hidden)]
 pub mod lists;
 mod macs;
+mod market;
 mod names;
 mod network;
 mod placement;
@@ -512,7 +513,7 @@ impl Config {
         &self.doubts
     }
 
-    /// True if its lists lack entries that have errors. It can continue an open day, and must not begin one.
+    /// True if its lists lack entries that have errors. It can continue a day, also in a new incarnation, and must not begin another.
     pub fn is_partial(&self) -> bool {
         self.is_partial
     }

@@ -8,7 +8,7 @@ use super::acts::ActNotes;
 use super::calendar::next_day;
 use super::loss::Loss;
 use super::names::{self, CreatedText, DayChange};
-use super::plan::DayPlan;
+use super::plan::{DayPlan, is_repeated};
 use super::{changes, closing, identities, key_changes};
 use crate::day::{Next, keys};
 use crate::{CarryError, StartError};
@@ -65,7 +65,7 @@ pub(crate) fn make(
     now: Nanos,
     hash_seed: u64,
 ) -> Result<StoredGenesis, StartError> {
-    if config.is_partial() {
+    if config.is_partial() && !plan.repeats() {
         return Err(StartError::Partial);
     }
     let of = |config: &Config| config.genesis_of(plan.days, now, plan.incarnation, hash_seed);
@@ -76,7 +76,7 @@ pub(crate) fn make(
         {
             loss.apply(storage, closed, &mut left.closing, now)?;
         }
-        let next = continued(config, &**storage, (closed, left), (&plan.name(), of), &mut notes)?;
+        let next = continued(config, storage, (closed, left), (&plan.name(), of), &mut notes)?;
         notes.ended.iter().for_each(|note| tracing::warn!("this act does not apply today: {note}"));
         notes.orders.iter().for_each(|note| tracing::warn!("ended without a report: {note}"));
         notes.warnings.iter().for_each(|warning| tracing::warn!("{warning}"));
@@ -100,7 +100,11 @@ pub(crate) fn make(
         link.transpose()?,
         config.seal_format,
     )?;
-    Ok(stored.with_binding_prevention(&config.binding_prevention).with_fair_use(config.fair_use))
+    let binding = match plan.from.as_ref().filter(|_| plan.repeats()) {
+        Some(closed) => config.with_market_of(&genesis_of(storage, closed)?).binding_prevention,
+        None => config.binding_prevention.clone(),
+    };
+    Ok(stored.with_binding_prevention(&binding).with_fair_use(config.fair_use))
 }
 
 /// A sentence if the day has a price test, and symbols in which no match can start it.
@@ -137,8 +141,8 @@ fn link_to(storage: &dyn Storage, closed: Option<&FoundDay>) -> Result<Link, Sto
 /// configuration.
 fn continued(
     config: &Config,
-    storage: &dyn Storage,
-    (closed, mut left): (&FoundDay, Handover),
+    storage: &Arc<dyn Storage>,
+    (closed, left): (&FoundDay, Handover),
     (name, fresh): (&str, impl Fn(&Config) -> Genesis),
     notes: &mut ActNotes,
 ) -> Result<(Genesis, Register), StartError> {
@@ -153,17 +157,21 @@ fn continued(
         }
         _ => {}
     }
-    // A day that was given up can begin again on its own date. Then splits and dividends wait for the end of that day.
     let days = DayChange { closed: DayCode::of_name(&closed.date), next: DayCode::of_name(name) };
-    if closed.ended.is_none() && days.closed.date == days.next.date {
-        (left.closing.actions, left.closing.adjustments) = (Vec::new(), Vec::new());
-        let unknown = std::mem::take(&mut left.next_names).into_keys();
-        notes.ended.extend(unknown.map(|symbol| {
-            format!("the renaming or delisting of {symbol}: its day was given up. Repeat it")
-        }));
-    }
-    names::next_day(config, with_later_acts(storage, closed, left)?, days, fresh, notes)
-        .map_err(|cause| StartError::Carry { day, cause })
+    let left = with_later_acts(&**storage, closed, left)?;
+    let next = if is_repeated(closed, name) {
+        let own = genesis_of(storage, closed)?;
+        names::same_day(&as_of_day(config, &own), (&own, left), days, fresh, notes)
+    } else {
+        names::next_day(config, left, days, fresh, notes)
+    };
+    next.map_err(|cause| StartError::Carry { day, cause })
+}
+
+/// The Genesis in the log of `day`.
+fn genesis_of(storage: &Arc<dyn Storage>, day: &FoundDay) -> Result<StoredGenesis, StartError> {
+    let view = DayView::open_in(storage.clone(), &day.dir)?;
+    Ok(read_genesis(&mut view.log(LogIndex::Command).reader()?)?.0)
 }
 
 /// `left` with what the other files of `day` add to its acts.
@@ -182,16 +190,16 @@ fn with_later_acts(
 /// closing balances yet, it is judged later, when they are made.
 pub(crate) fn accept(
     config: &Config,
-    storage: &dyn Storage,
+    storage: &Arc<dyn Storage>,
     plan: &DayPlan,
     now: Nanos,
 ) -> Result<(), StartError> {
-    if config.is_partial() {
+    if config.is_partial() && !plan.repeats() {
         return Err(StartError::Partial);
     }
     let of = |config: &Config| config.genesis_of(plan.days, now, plan.incarnation, 0);
     let Some(closed) = &plan.from else { return Ok(of(config).check()?) };
-    let Some(left) = closing::read(storage, &closed.dir)? else { return Ok(()) };
+    let Some(left) = closing::read(&**storage, &closed.dir)? else { return Ok(()) };
     Ok(continued(config, storage, (closed, left), (&plan.name(), of), &mut ActNotes::default())?
         .0
         .check()?)
@@ -215,7 +223,7 @@ pub fn rehearse_after(
 ) -> Result<(), StartError> {
     let of = |config: &Config| config.genesis_of(days, now, b'A', 0);
     let left = closing::of_day(storage, last, false)?;
-    continued(config, &**storage, (last, left), (&date_text(days), of), &mut ActNotes::default())
+    continued(config, storage, (last, left), (&date_text(days), of), &mut ActNotes::default())
         .map(drop)
 }
 

@@ -157,7 +157,7 @@ pub fn open_day(
             let mut anew = plan.anew(config, now, left);
             anew.skip_taken_back(config, &*storage);
             // The last seal is final. A configuration that cannot continue the day may be another venue's, and so may its key.
-            genesis::accept(config, &*storage, &anew, now)?;
+            genesis::accept(config, &storage, &anew, now)?;
             give_up::complete(&given_up, config, clock.clone(), SealState::GivenUp)?;
             tracing::warn!(
                 "{} is closed, as its newest records are lost; {} begins with the balances after \
@@ -208,7 +208,7 @@ fn open_planned(
     before_new_day: &mut dyn FnMut() -> Result<(), StartError>,
 ) -> Result<OpenDay, StartError> {
     if !storage.exists(&config.data.join(plan.name())) {
-        genesis::accept(config, &*storage, &plan, clock.now())?;
+        genesis::accept(config, &storage, &plan, clock.now())?;
         before_new_day()?;
     }
     let now = clock.now();

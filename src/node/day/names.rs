@@ -10,7 +10,9 @@ use crate::CarryError;
 use rialto_base::types::*;
 use rialto_control::config::Config;
 use rialto_exchange::closing::{Closing, Handover};
-use rialto_exchange::genesis::{CompanyId, Genesis, ListingRow, NameHistory, Register};
+use rialto_exchange::genesis::{
+    CompanyId, Genesis, ListingRow, NameHistory, Register, StoredGenesis,
+};
 use rialto_exchange::identity::DayCode;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -40,10 +42,7 @@ pub(crate) fn next_day(
     fresh: impl Fn(&Config) -> Genesis,
     notes: &mut ActNotes,
 ) -> Result<(Genesis, Register), CarryError> {
-    if left.register.history.since().is_none() {
-        left.register.history = begin_history(&left, days.closed);
-    }
-    left.register.history.day = days.next;
+    continue_history(&mut left, days);
     let (closing, known) = left.into_next_day();
     let open = BTreeSet::from_iter(closing.accounts.iter().map(|account| account.name));
     let (named, rows) =
@@ -65,6 +64,37 @@ pub(crate) fn next_day(
     notes.warnings.extend(rows_left_out(&rows, &register.renamed));
     notes.warnings.extend(changed_accounts(&register));
     Ok((genesis, register))
+}
+
+/// As [`next_day`], for the given-up `day` that begins again on its own date. It keeps its market, and no row of `config` counts.
+/// Splits and dividends wait for its new end. Renames and delistings are dropped, because a Genesis cannot hold them.
+pub(crate) fn same_day(
+    config: &Config,
+    (day, mut left): (&StoredGenesis, Handover),
+    days: DayChange,
+    fresh: impl Fn(&Config) -> Genesis,
+    notes: &mut ActNotes,
+) -> Result<(Genesis, Register), CarryError> {
+    continue_history(&mut left, days);
+    let Handover { mut closing, register: known, next_names, .. } = left;
+    (closing.actions, closing.adjustments) = (Vec::new(), Vec::new());
+    notes.ended.extend(next_names.into_keys().map(|symbol| {
+        format!("the renaming or delisting of {symbol}: its day was given up. Repeat it")
+    }));
+    let own = config.with_market_of(day);
+    let genesis = carry(&own, &closing, fresh(&own), notes)?;
+    let mut named = known.clone();
+    named.companies.clone_from(&day.register().companies);
+    let register = next_register(known, &[], &named, &genesis);
+    Ok((genesis, register))
+}
+
+/// Makes the history in `left` that of the next day.
+fn continue_history(left: &mut Handover, days: DayChange) {
+    if left.register.history.since().is_none() {
+        left.register.history = begin_history(left, days.closed);
+    }
+    left.register.history.day = days.next;
 }
 
 /// The history of a day before core version 5. Its closing file does not have the accounts' firms.

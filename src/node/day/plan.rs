@@ -25,6 +25,11 @@ impl DayPlan {
         DayPlan { days, incarnation, from: None, overdue: false }
     }
 
+    /// True if it begins the given-up day `from` again, on that day's own date.
+    pub(crate) fn repeats(&self) -> bool {
+        self.from.as_ref().is_some_and(|from| is_repeated(from, &self.name()))
+    }
+
     /// Name of its directory.
     pub fn name(&self) -> String {
         match self.incarnation {
@@ -32,4 +37,9 @@ impl DayPlan {
             letter => format!("{}-{}", date_text(self.days), letter as char),
         }
     }
+}
+
+/// True if `closed` was given up, and the day `name` has its date.
+pub(super) fn is_repeated(closed: &FoundDay, name: &str) -> bool {
+    closed.ended.is_none() && DayPlan::of_name(&closed.date).days == DayPlan::of_name(name).days
 }

@@ -83,9 +83,11 @@ pub(super) fn join(
         let has_passed = |interval: Duration, since: Nanos| {
             clock.now().0.abs_diff(since.0) >= interval.as_nanos() as u64
         };
-        let step = joining.step_with(config, &clock, |joining, make| match reader.has_failed() {
-            true => Err(StartError::Partial),
-            false => beside_raft(joining, clock, make),
+        let step = joining.step_with(config, &clock, |joining, plan, make| {
+            match reader.has_failed() && !plan.repeats() {
+                true => Err(StartError::Partial),
+                false => beside_raft(joining, clock, make),
+            }
         });
         match step {
             Ok(Joined::Ready) => return Ok(Some(joining)),

@@ -48,7 +48,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// True if the files had an error at the last reading. No day may begin with what an earlier reading gave.
+    /// True if the files had an error at the last reading. No new date may begin with what an earlier reading gave.
     pub(super) fn has_failed(&self) -> bool {
         self.failed.is_some()
     }

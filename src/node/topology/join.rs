@@ -9,7 +9,7 @@ use super::{Assembly, Surroundings, Switch};
 use crate::StartError;
 use crate::cluster::home::{Force, Mark};
 use crate::cluster::{self, DayHead, GENESIS_BYTES_MAX, Member, Peer, Shared, Tuning};
-use crate::day::{self, calendar, genesis};
+use crate::day::{self, DayPlan, calendar, genesis};
 use crate::timekeeper::Timekeeper;
 use rialto_base::agent::Agent;
 use rialto_base::clock::Clock;
@@ -130,7 +130,7 @@ impl Joining {
     /// One cycle of both agents. Err: the next day cannot be made or written. The node goes on, and a later step tries
     /// again. `config` may be newer than the one that the node was opened with.
     pub fn step(&mut self, config: &Config, clock: &impl Clock) -> Result<Joined, StartError> {
-        self.step_with(config, clock, |_, make| make())
+        self.step_with(config, clock, |_, _, make| make())
     }
 
     /// One cycle of both agents, and nothing else. Returns how much work they did.
@@ -138,13 +138,13 @@ impl Joining {
         self.member.duty_cycle(now) + self.peer.duty_cycle(now)
     }
 
-    /// As [`Joining::step`]. If the step needs a Genesis, `run` gets the function that makes it, and may call
+    /// As [`Joining::step`]. If the step needs a Genesis, `run` gets its day and the function that makes it, and may call
     /// [`Joining::cycle`] while that function runs.
     pub(crate) fn step_with(
         &mut self,
         config: &Config,
         clock: &impl Clock,
-        run: impl FnOnce(&mut Joining, Make<'_>) -> Made,
+        run: impl FnOnce(&mut Joining, &DayPlan, Make<'_>) -> Made,
     ) -> Result<Joined, StartError> {
         if self.member.place().is_open() && self.member.new_day().is_none() {
             return Ok(Joined::Ready);
@@ -169,7 +169,7 @@ impl Joining {
         config: &Config,
         clock: &impl Clock,
         done: usize,
-        run: impl FnOnce(&mut Joining, Make<'_>) -> Made,
+        run: impl FnOnce(&mut Joining, &DayPlan, Make<'_>) -> Made,
     ) -> Result<Joined, StartError> {
         if let Some(new) = self.member.new_day() {
             day::write_first_records(config, &self.storage, &self.hot, new, clock)?;
@@ -195,7 +195,7 @@ impl Joining {
         let storage = self.storage.clone();
         let random =
             || storage.random().map_err(|e| StoreError::io("make an id for", &config.data, e));
-        let stored = run(self, &|| genesis::make(config, &storage, &plan, time, random()?))?;
+        let stored = run(self, &plan, &|| genesis::make(config, &storage, &plan, time, random()?))?;
         // Raft may have run meanwhile. Another node may lead now, and may have begun the day.
         let is_same = (self.member.place(), self.member.group()) == (previous, group);
         if !(is_same && self.member.wants_day() && self.member.is_core_known()) {

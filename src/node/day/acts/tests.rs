@@ -1,5 +1,6 @@
 //! Acts from day to day: an exchange, its closing file, and the next Genesis.
 
+mod again;
 mod names;
 mod references;
 

@@ -95,7 +95,7 @@ fn a_node_drops_its_genesis_if_another_one_has_begun_the_day_while_it_was_made()
     cluster.node.is_supervised = false;
     let (clock, mut has_made) = (cluster.clock.clone(), false);
     cluster.until(|cluster| {
-        let step = first.step_with(&config, &clock, |first, make| {
+        let step = first.step_with(&config, &clock, |first, _, make| {
             let made = make();
             cluster.until(|cluster| cluster.machines.iter().any(|other| other.report().serves()));
             cluster.until(|_| {

@@ -108,6 +108,21 @@ fn a_day_behind_one_that_was_given_up_takes_over_from_that_one() {
 }
 
 #[test]
+fn a_day_begins_again_with_its_own_symbols() {
+    let mut world = World::started(&settings());
+    world.lose_power();
+    world.firms.clear();
+    world.configure(&settings().symbol("BETA").set("venue.incarnation", "B"));
+    world.config.symbols.remove(0);
+    world.start().unwrap();
+    let view = rialto_store::DayView::open_in(world.files(), &world.venue().facts.day).unwrap();
+    world.run(10 * MS);
+    let stored = rialto_replay::replay::stored_genesis(&view).unwrap();
+    let symbols = Vec::from_iter(stored.genesis().symbols.iter().map(|spec| spec.symbol.text()));
+    assert_eq!((stored.genesis().incarnation, symbols), (b'B', vec!["ALPH".to_string()]));
+}
+
+#[test]
 fn a_day_is_served_from_when_its_end_was_told_by_all() {
     let cases: [(_, &[&str]); 3] = [
         (AgentName::Publisher, &["the feed", "repair"]),
