@@ -2,7 +2,9 @@
 //!
 //! Consumes the segments of hot tier and archive, the confirmed file and the control page of an
 //! earlier run; produces the place where the writer continues, with nothing but zeros behind it.
-//! Rules: `store.md`, Recovery. Runs in the writing process, before any writer is open.
+//! Rules: `store.md`, Recovery; [`cases`] decides by them. Runs in the writing process, before any writer is open.
+
+mod cases;
 
 use super::confirmed::ConfirmedFile;
 use super::packed::make_plain;
@@ -11,6 +13,7 @@ use super::segment::{SEGMENT_HEADER_BYTES, Segment, file_name, is_zero, list, sy
 use super::target::{clear_marks, vouched};
 use super::window::Window;
 use super::{Damage, Log, LogOptions, Mark, OpenMode, ReadError, Reader, Storage, StoreError};
+use cases::{End, Hot, Source, Start, Tail};
 use rialto_base::planted::{self, Bug};
 use rialto_base::types::{Nanos, Seq};
 use std::ops::Range;
@@ -77,46 +80,39 @@ struct Walk {
 
 /// See [`Log::recover`] and [`Log::recover_from`].
 pub(super) fn recover(log: &Log, wanted: Place) -> Result<Recovered, StoreError> {
-    let mut log = log.clone();
-    let options = Arc::clone(&log.options);
-    let hot = options.hot.clone().expect("a log opened for writing");
+    let options = &*log.options;
+    let hot = options.hot.as_deref().expect("a log opened for writing");
     if let Some(dir) = &options.archive {
         let indices = list(&*options.storage, dir, options.log)?;
-        log.confirmed.fetch_max(vouched(dir, &options, &indices)?, Ordering::AcqRel);
+        log.confirmed.fetch_max(vouched(dir, options, &indices)?, Ordering::AcqRel);
     }
-    // Above what is confirmed a torn group may lie before a record that is whole, and in a doubtful hot
-    // tier a missing page: readers come to it later.
-    let confirmed = wanted.position < log.confirmed.load(Ordering::Acquire);
-    let from = if confirmed && !log.hot_doubtful { wanted } else { Place::START };
-    segments_before(&options, options.split(from.position).0)?;
-    let mut walk = walk(&log, from);
-    if log.hot_doubtful {
-        walk = prefer_archive(&mut log, &hot, from, walk)?;
-    }
-    let walk = walk?;
-    if wanted != Place::START && walk.next_seq <= wanted.seq.0 {
-        // Before anything is cut: there is no such record.
-        return Err(damaged(&log, &walk, wanted.position));
-    }
-    let hot_segments = list(&*options.storage, &hot, options.log)?;
-    let from_archive = hot_segments.is_empty() && walk.next_seq > 1;
+    let trust = if log.hot_doubtful { Hot::Doubtful } else { Hot::Trusted };
+    let from = match cases::start(trust, wanted.position < log.confirmed()) {
+        Start::AtSnapshot => wanted,
+        Start::AtFirst => Place::START,
+    };
+    segments_before(options, options.split(from.position).0)?;
+    let walk = match trust {
+        Hot::Doubtful if options.archive.is_some() => longer_walk(log, hot, from)?,
+        Hot::Doubtful | Hot::Trusted => walk(log, from)?,
+    };
+    assert!(walk.next_seq >= from.seq.0, "a walk only goes forward");
 
-    let (index, offset) = options.split(walk.position);
-    refuse_later_records(&log, index, &walk)?;
-    let mut cleared = false;
-    if let Some(dir) = &options.archive {
-        cleared |= clear_archive(dir, &options, index, offset, Marks::Keep)?;
-    }
-    let why = walk.why.unwrap_or(Damage::Absent);
-    let at_last_record = why == Damage::Absent && is_behind_all_written(&log, walk.position);
-    cleared |= clear_hot(&hot, &options, index, offset, at_last_record)?;
-    let cut = (cleared || why != Damage::Absent).then(|| Cut {
-        at: walk.position,
-        path: place(&options, index),
-        why,
-    });
-
-    confirm(&log, &walk, from_archive)?;
+    let end = End {
+        has_snapshot_record: wanted == Place::START || walk.next_seq > wanted.seq.0,
+        later_segment: later_segment(log, options.split(walk.position).0)?,
+        is_damaged: walk.why.is_some_and(|why| why != Damage::Absent),
+        is_behind_written: is_behind_all_written(log, walk.position),
+    };
+    let from_archive = list(&*options.storage, hot, options.log)?.is_empty() && walk.next_seq > 1;
+    let cut = match cases::tail(end) {
+        Tail::LacksSnapshotRecord => return Err(damaged(log, &walk, wanted.position)),
+        Tail::BeforeSegment(index) => {
+            return Err(damaged(log, &walk, index * options.segment_bytes));
+        }
+        tail @ (Tail::OneRecord | Tail::Torn) => clear_tail(log, hot, &walk, tail)?,
+    };
+    confirm(log, &walk, from_archive)?;
     Ok(Recovered {
         next_seq: Seq(walk.next_seq),
         position: walk.position,
@@ -127,6 +123,25 @@ pub(super) fn recover(log: &Log, wanted: Place) -> Result<Recovered, StoreError>
         cut,
         from_archive,
     })
+}
+
+/// Zeroes both tiers behind `walk`. `None` if they had nothing there.
+fn clear_tail(log: &Log, hot: &Path, walk: &Walk, tail: Tail) -> Result<Option<Cut>, StoreError> {
+    let options = &*log.options;
+    assert!(!is_below_confirmed(log, walk.position), "a confirmed record is never cut");
+    let (index, offset) = options.split(walk.position);
+    let mut had_bytes = false;
+    if let Some(dir) = &options.archive {
+        had_bytes |= clear_archive(dir, options, index, offset, Marks::Keep)?;
+    }
+    had_bytes |= clear_hot(hot, options, index, offset, tail == Tail::OneRecord)?;
+    let why = walk.why.unwrap_or(Damage::Absent);
+    let cut = || Cut { at: walk.position, path: place(options, index), why };
+    Ok((had_bytes || why != Damage::Absent).then(cut))
+}
+
+fn is_below_confirmed(log: &Log, position: u64) -> bool {
+    log.confirmed() > 0 && position < log.options.normal(log.confirmed())
 }
 
 /// See [`Log::cut`].
@@ -204,9 +219,8 @@ fn walk(log: &Log, from: Place) -> Result<Walk, StoreError> {
         let went_back = found == Err(Damage::Term);
         walk.position = log.options.normal(if went_back { position } else { reader.position() });
         walk.why = found.err().or(reader.stopped());
-        let confirmed = log.confirmed.load(Ordering::Acquire);
-        if walk.position < log.options.normal(confirmed) && confirmed > 0 {
-            return Err(damaged(log, &walk, confirmed));
+        if is_below_confirmed(log, walk.position) {
+            return Err(damaged(log, &walk, log.confirmed()));
         }
         return Ok(walk);
     }
@@ -230,31 +244,17 @@ fn place(options: &LogOptions, index: u64) -> PathBuf {
     dirs.find(|p| options.storage.exists(p)).unwrap_or_else(|| name.into())
 }
 
-/// After a reboot a hot tier on a disk (degraded) holds whatever the kernel had written back. The
-/// archive decides unless the hot tier holds more whole records.
-fn prefer_archive(
-    log: &mut Log,
-    hot: &Path,
-    from: Place,
-    with_hot: Result<Walk, StoreError>,
-) -> Result<Result<Walk, StoreError>, StoreError> {
-    if log.options.archive.is_none() {
-        return Ok(with_hot);
-    }
-    let archived = walk(&log.archive_alone(), from);
-    let hot_is_longer = match (&with_hot, &archived) {
-        (Ok(with_hot), Ok(archived)) => with_hot.position > archived.position,
-        // Neither is good: say what is wrong with the one that is closer.
-        (_, Err(_)) => true,
-        (Err(_), Ok(_)) => false,
-    };
-    if hot_is_longer {
-        return Ok(with_hot);
+/// Walks with the doubtful hot tier and without it, and removes the hot segments unless they have more.
+fn longer_walk(log: &Log, hot: &Path, from: Place) -> Result<Walk, StoreError> {
+    let (with_hot, archived) = (walk(log, from), walk(&log.archive_alone(), from));
+    let end = |walk: &Result<Walk, _>| walk.as_ref().ok().map(|walk| walk.position);
+    if cases::source(end(&with_hot), end(&archived)) == Source::WithHot {
+        return with_hot;
     }
     for index in list(&*log.options.storage, hot, log.options.log)?.into_iter().rev() {
         unlink(&*log.options.storage, &hot.join(file_name(log.options.log, index)))?;
     }
-    Ok(archived)
+    archived
 }
 
 /// Segments before `end` are not read, but they have to be there: replay and readers want them.
@@ -274,10 +274,9 @@ fn segments_before(options: &LogOptions, end: u64) -> Result<(), StoreError> {
     }
 }
 
-/// The tail is cut only if it is the tail. The archiver begins a segment when the one before it is
-/// synced whole, and the writer when it has filled it: records in a later segment say that the
-/// earlier one was whole once.
-fn refuse_later_records(log: &Log, index: u64, walk: &Walk) -> Result<(), StoreError> {
+/// A segment behind `index` that begins with a good record. The archiver begins a segment when the one before it is synced
+/// whole, and the writer when it has filled it.
+fn later_segment(log: &Log, index: u64) -> Result<Option<u64>, StoreError> {
     let options = &log.options;
     let begun = |later| -> Result<bool, StoreError> {
         // Pages of a hot tier on a disk came back from a power cut in any order: they say nothing.
@@ -294,11 +293,11 @@ fn refuse_later_records(log: &Log, index: u64, walk: &Walk) -> Result<(), StoreE
     for dir in [&options.hot, &options.archive].into_iter().flatten() {
         for later in list(&*options.storage, dir, options.log)?.into_iter().filter(|&i| i > index) {
             if begun(later)? {
-                return Err(damaged(log, walk, later * options.segment_bytes));
+                return Ok(Some(later));
             }
         }
     }
-    Ok(())
+    Ok(None)
 }
 
 /// True when the memory has lasted since a writer set its mark, and that mark is not behind `position`. The writer then
