@@ -51,6 +51,16 @@ pub(super) const CLOCK: &str = "serve/private/clock";
 /// File times advance in steps of up to 10 ms. A change within the step of a stamp would not show.
 const STAMP_STEP: Duration = Duration::from_millis(20);
 
+/// Marks an error that says nothing against the venue's file: the backup's disk may be full, or may refuse it.
+#[derive(Debug)]
+struct NotCopied;
+
+impl std::fmt::Display for NotCopied {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("a file was not copied")
+    }
+}
+
 /// The files of one part, as the venue has them now. Names are paths in the backup.
 #[derive(Default)]
 struct Part {
@@ -270,7 +280,10 @@ impl Update {
 
     /// Notes that the venue's day `name` is not copied. That is a fault unless the backup has all of that day.
     pub fn pass_over_day(&mut self, name: &str, error: &anyhow::Error) {
-        let fault = format!("the venue's day {name} is not good: {}", self.cause(error));
+        let fault = match error.is::<NotCopied>() {
+            true => format!("day {name}: {}", with_causes(error)),
+            false => format!("the venue's day {name} is not good: {}", self.cause(error)),
+        };
         match self.manifest.days.get(name).is_some_and(|end| end.has_ended) {
             true => say!("warning: {fault}. The backup keeps its own copy"),
             false => self.faults.push(fault),
@@ -514,7 +527,7 @@ impl Update {
             return Ok(());
         }
         let (draft, mode) = (draft_of(&self.dir.join(name)), file.metadata()?.mode() & 0o777);
-        let sum = transfer(&mut file, &draft, 0o600)?;
+        let sum = transfer(&mut file, &draft, 0o600).context(NotCopied)?;
         self.progress.add(name, sum.0);
         let entry =
             Entry { sum, mode, changed: [original, changed(&draft).unwrap_or(0)], stamp: 0 };

@@ -295,6 +295,20 @@ def test_a_backup_refuses_another_history_and_changes_nothing(node):
     assert before == {file: file.read_bytes() for file in backup.rglob("*") if file.is_file()}
 
 
+def test_a_healthy_first_day_is_no_failure(node):
+    said = node.rialto("days", "verify")
+    assert "no day has ended yet" in said and "FAILED" not in said
+
+
+def test_a_full_backup_disk_is_not_blamed_on_the_venue(node):
+    (day,) = node.days()
+    # A hole: longer than any disk, and takes nothing of it.
+    with open(day / "large", "wb") as file:
+        file.truncate(15 << 40)
+    said = refusal(node, "backup", "--to", "b")
+    assert "has no room for it" in said and "not good" not in said
+
+
 def test_a_damaged_old_day_does_not_keep_the_new_one_out(node):
     restart(node, DAY, "(?s)^carried.*^ready")
     node.rialto("backup", "--to", "b")

@@ -238,12 +238,13 @@ fn verify_days(data: &Path, names: &[String], keys: &[String]) -> anyhow::Result
     let unread = if names.is_empty() { found::unreadable(data, &all)? } else { Vec::new() };
     unread.iter().for_each(|(name, why)| say!("{name}: FAILED: {why}"));
     chain.summary().iter().for_each(|line| say!("{line}"));
-    if days.is_empty() {
-        let hint =
-            if all.is_empty() { ": it must be the directory that holds the days" } else { "" };
-        say!("FAILED: no day of {} was checked{hint}", data.display());
+    if all.is_empty() {
+        say!(
+            "FAILED: no day of {} was checked: it must be the directory that holds the days",
+            data.display()
+        );
     }
-    Ok(if days.is_empty() || !unread.is_empty() { ExitCode::FAILURE } else { code })
+    Ok(if all.is_empty() || !unread.is_empty() { ExitCode::FAILURE } else { code })
 }
 
 /// The days of these names.
