@@ -3,7 +3,8 @@
 use super::manifest::{self, Entry, Manifest, draft_of, transfer};
 use super::update::CLOCK;
 use super::{Progress, beside_config, comparison, end_of, services_dir};
-use crate::days::{refuse_running, sum, sync};
+use crate::days::compress::plain;
+use crate::days::{names, refuse_running, sum, sync};
 use anyhow::{Context, bail, ensure};
 use rialto_control::config::{Config, ConfigError};
 use rialto_control::host::clock_sample;
@@ -12,7 +13,7 @@ use rialto_node::day::Loss;
 use rialto_node::day::RESTORE_STAGE;
 use rialto_node::say;
 use rialto_node::topology::hot_place;
-use rialto_store::{FileStorage, all_days, day_names, is_day};
+use rialto_store::{DayView, FileStorage, LogIndex, all_days, day_names, is_day};
 use std::fs::{DirBuilder, File};
 use std::os::unix::fs::{DirBuilderExt, FileExt, MetadataExt};
 use std::path::{Path, PathBuf};
@@ -115,6 +116,9 @@ pub fn restore(
     rialto_node::day::finish_sealed(&rialto_store::files(), &stage)?;
     let days = all_days(&FileStorage, &stage)?;
     let newest = days.last().context("the backup has no day")?;
+    if newest.ended.is_none() {
+        clear_group_marks(&newest.dir)?;
+    }
     let end = end_of(&newest.dir, &newest.date)?;
     let used = set_memory_aside(&config)?.max(manifest.restored_as).max(config.incarnation);
     let letter = Loss { incarnation: used + 1, keeps_orders: a.keep_orders }
@@ -147,6 +151,26 @@ pub fn restore(
         );
     }
     Ok(())
+}
+
+/// Zeroes the group marks of the day in `dir`, which was copied while it grew. They stand behind a segment's records, and so were
+/// read later. A start would take the records that they name for lost. The backup's checksums vouch for the files instead.
+fn clear_group_marks(dir: &Path) -> anyhow::Result<()> {
+    let records_end = DayView::open(dir)?.log(LogIndex::Command).options().segment_bytes;
+    let clear = |path: &Path| {
+        let len = path.metadata()?.len();
+        // A segment is packed only when it is complete.
+        if len <= records_end || plain(path)?.size() != len {
+            return Ok(());
+        }
+        let file = File::options().write(true).open(path)?;
+        file.write_all_at(&vec![0; (len - records_end) as usize], records_end)?;
+        file.sync_data()
+    };
+    let segments = names(dir)?.into_iter().filter(|name| name.ends_with(".seg"));
+    segments.map(|name| dir.join(name)).try_for_each(|path| {
+        clear(&path).with_context(|| format!("cannot write {}", path.display()))
+    })
 }
 
 /// Adds the clock's readings in the backup's file `saved` to the host's file of the same date, which the services may have begun
