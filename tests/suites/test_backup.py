@@ -12,6 +12,8 @@ from harness import Venue, Witnesses, clients, cluster_of, config, faketime, ria
 from harness.checksum import crc32c
 
 DAY = 86_400
+MARKS_BYTES = 8192
+"""Behind an archived segment."""
 
 
 def trade(node, shares):
@@ -293,6 +295,35 @@ def test_a_backup_refuses_another_history_and_changes_nothing(node):
     node.start()
     assert "that this venue lacks" in refusal(node, "backup", "--to", backup)
     assert before == {file: file.read_bytes() for file in backup.rglob("*") if file.is_file()}
+
+
+def test_a_segment_that_grew_while_it_was_copied_is_restored(node):
+    """A copy reads a segment's records first, and its group marks last."""
+    node.rialto("backup", "--to", "b")
+    (day,) = node.days()
+    trade(node, 5)
+    node.rialto("backup", "--to", "later")
+    name = f"data/{day.name}/command-0000000000.seg"
+    copied, later = ((node.directory / to / name).read_bytes() for to in ("b", "later"))
+    copied = copied[:-MARKS_BYTES] + later[-MARKS_BYTES:]
+    (node.directory / "b" / name).write_bytes(copied)
+    manifest = json.loads((node.directory / "b/backup.json").read_text())
+    manifest["files"][name]["sum"][1] = crc32c(copied)
+    del manifest["checksum"]
+    (node.directory / "b/backup.json").write_text(json.dumps(manifest))
+    lose(node)
+    node.rialto("restore", "--from", "b")
+    node.start()
+    assert shares(node) == 1010
+
+
+def test_a_split_that_waits_ends_no_kept_order(node):
+    node.rialto("admin", "split", "ALPH", "2:1")
+    node.rialto("backup", "--to", "b")
+    lose(node)
+    node.rialto("restore", "--from", "b", "--keep-orders")
+    node.start()
+    assert "77 ALPH" in node.rialto("order", "list")
 
 
 def test_a_healthy_first_day_is_no_failure(node):

@@ -180,8 +180,8 @@ fn without_place(closing: &Closing, genesis: &Genesis) -> Vec<String> {
         };
         faults.push(format!(
             "symbol {} is not in the configuration, but account {} holds {shares} shares of \
-             it{others}. Put the symbol back, and use `rialto admin rename` or `delist`. Do not list a new ticker \
-             beside it: that row would create the shares again",
+             it{others}. If you have changed its ticker in the tables, change it back: a second row would create \
+             the shares again. Otherwise put the symbol back. Then use `rialto admin rename` or `delist`",
             symbol.text(),
             account.text()
         ));
@@ -249,8 +249,9 @@ mod tests {
         assert!(told[0].contains("account X000 is not in the configuration"), "{}", told[0]);
         assert!(told[NAMED_MAX].starts_with("and 10 more accounts"), "{}", told[NAMED_MAX]);
         let symbol = "symbol GONE is not in the configuration, but account A001 holds 7 shares of \
-                      it (other holders: 1). Put the symbol back, and use `rialto admin rename` or `delist`. Do not \
-                      list a new ticker beside it: that row would create the shares again";
+                      it (other holders: 1). If you have changed its ticker in the tables, change it back: a second \
+                      row would create the shares again. Otherwise put the symbol back. Then use `rialto admin rename` or \
+                      `delist`";
         assert_eq!(told[NAMED_MAX + 1], symbol);
     }
 }

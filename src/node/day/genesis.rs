@@ -71,6 +71,10 @@ pub(crate) fn make(
     let of = |config: &Config| config.genesis_of(plan.days, now, plan.incarnation, hash_seed);
     let (fresh, register) = if let Some(closed) = &plan.from {
         let (mut left, mut notes) = (closing::of_day(storage, closed, true)?, ActNotes::default());
+        if plan.repeats() {
+            // Splits and dividends wait for the day's new end, so they void no order yet.
+            left.closing.actions.clear();
+        }
         if plan.incarnation > b'A'
             && let Some(loss) = Loss::after(config, &**storage, closed)?
         {
