@@ -94,8 +94,7 @@ impl Preparer {
 
     /// For a thread of its own that sleeps after a cycle without work: every other cycle is one, unless a writer
     /// has no segment ready behind the one that it writes. If the file system has no room for the whole tier, it also
-    /// takes archived segments as soon as they are confirmed: a backlog, or another venue, may need that room. It does
-    /// the same while it is late.
+    /// takes archived segments as soon as they are confirmed: a backlog, or another venue, may need that room.
     pub fn with_rests(mut self) -> Preparer {
         self.rests = true;
         self
@@ -124,7 +123,7 @@ impl Preparer {
             let is_tight = |free_bytes: Option<u64>| {
                 rests && (has_overflowed || free_bytes.is_some_and(|free| free < wanted_bytes))
             };
-            match self.logs[at].step(&self.control, now, rests, is_tight) {
+            match self.logs[at].step(&self.control, now, is_tight) {
                 Ok(done) => steps += done,
                 Err(error) => {
                     self.has_overflowed |= error.is_no_room();
@@ -175,7 +174,6 @@ impl PreparedLog {
         &mut self,
         control: &Control,
         now: Nanos,
-        rests: bool,
         is_tight: impl Fn(Option<u64>) -> bool,
     ) -> Result<usize, StoreError> {
         let Some(pool) = &self.log.pool else { return Ok(0) };
@@ -206,14 +204,12 @@ impl PreparedLog {
                 self.unlink_oldest(control)?;
                 return Ok(steps + 1);
             }
-            let early = next > writing + 1 && (written as u64) < options.segment_bytes / 4;
-            // A thread of its own that is late has too little CPU. New pages cost many times what old ones do.
-            let is_starved = rests && !early;
-            if free && (held == full || patient || is_starved) {
+            if free && (held == full || patient) {
                 self.waits_since = None;
                 self.reuse_oldest(control, next)?;
                 return Ok(steps + 1);
             }
+            let early = next > writing + 1 && (written as u64) < options.segment_bytes / 4;
             let waits = patient && early && options.archive.is_some();
             let since = *self.waits_since.get_or_insert(now);
             if held >= full || (waits && now.since(since) < PATIENCE_NS) {

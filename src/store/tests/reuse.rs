@@ -104,28 +104,6 @@ fn history_stays_hot_so_a_reader_that_lags_costs_no_segment() {
 }
 
 #[test]
-fn a_preparer_that_is_late_takes_old_pages() {
-    let reused_with_turns_every = |records: u64| {
-        let spec = DaySpec { hot_segments_max: 30, ..simulated(1, 64 << 10).1 };
-        let mut store = Fixture::open(&spec).unwrap();
-        store.archiver = store.day.archiver(AT_ONCE).unwrap();
-        let mut preparer = store.archiver.take_preparer().unwrap().with_rests();
-        for seq in 1..=6_000 {
-            store.now += 1_000_000;
-            store.append(seq).unwrap();
-            store.commit();
-            store.archiver.duty_cycle(Nanos(store.now));
-            if seq % records == 0 {
-                (0..records).for_each(|_| _ = preparer.duty_cycle(Nanos(store.now)));
-            }
-        }
-        preparer.counters().reused.get()
-    };
-    assert_eq!(reused_with_turns_every(1), 0);
-    assert!(reused_with_turns_every(700) >= 5);
-}
-
-#[test]
 fn a_file_system_without_room_for_the_whole_tier_keeps_no_history() {
     let with_room = |segments: u64| {
         let (storage, spec) = simulated(1, 64 << 10);
