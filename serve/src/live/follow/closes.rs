@@ -8,7 +8,7 @@ use super::companies::days_before;
 use crate::common::values::Day;
 use crate::live::records::companies::Companies;
 pub(super) use crate::past::history::closes::Closes;
-use crate::past::history::{actions, closes};
+use crate::past::history::{History, actions, closes};
 use rialto_base::types::*;
 use rialto_exchange::closing::CorporateAction;
 use rialto_exchange::genesis::Genesis;
@@ -32,8 +32,11 @@ pub(super) fn before(
     // The newest first, under today's tickers.
     let mut since: Vec<CorporateAction> = Vec::new();
     let mut next = today;
+    // A day that this host lacks may have a newer close than all before it.
+    let lacking = (!missing.is_empty()).then(|| History::of(data, own).lacking(today).ok());
+    let first = lacking.flatten().flatten().map(|lacking| lacking.first);
     for day in days_before(data, own, today).into_iter().rev() {
-        if missing.is_empty() {
+        if missing.is_empty() || Some(day) < first {
             break;
         }
         // The services' files are smaller, and stay when the exchange's day is removed.

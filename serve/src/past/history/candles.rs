@@ -202,7 +202,11 @@ impl History {
                 span.days = *span.days.start()..=Day::LAST;
             }
             let parts = history.parts(&span, &recent, query.newest_first)?;
-            history.read_candles(&query, &recent, parts)
+            history.marked(
+                history.read_candles(&query, &recent, parts)?,
+                (&span, query.newest_first),
+                recent.day,
+            )
         })
         .await
     }

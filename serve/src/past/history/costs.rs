@@ -26,8 +26,14 @@ use std::sync::{Arc, Mutex, PoisonError};
 /// Name of the file, among a day's private ones.
 pub const FILE: &str = "costs.json";
 
-/// Average prices of one account, by symbol.
-pub type Averages = BTreeMap<String, Average>;
+/// Average prices of one account.
+#[derive(Debug, Default)]
+pub struct Averages {
+    /// By symbol.
+    pub known: BTreeMap<String, Average>,
+    /// Shares of the other symbols may have been bought on a day that this host lacks. Otherwise they count at their first price.
+    pub has_gap: bool,
+}
 
 #[derive(Default, Serialize, Deserialize)]
 struct Written {
@@ -146,8 +152,8 @@ pub struct Costs {
     known: Mutex<BTreeMap<AccountName, Known>>,
 }
 
-/// The days and today, each with whether it had the file, and the averages when today begins.
-type Known = (Vec<(Day, bool)>, Arc<Averages>);
+/// The days and today, each with whether it had the file; whether days before them are lacking; and the averages when today begins.
+type Known = ((Vec<(Day, bool)>, bool), Arc<Averages>);
 
 /// What is read of a day's public figures.
 #[derive(Deserialize)]
@@ -162,21 +168,26 @@ impl Costs {
         Costs { data: data.into(), known: Mutex::default() }
     }
 
-    /// The averages after `days`, which ascend, when `today` begins. Blocks.
+    /// The averages after `days`, which ascend, when `today` begins. `gap`: the account may have traded before this day, on days that
+    /// this host lacks. Blocks.
     pub fn after(
         &self,
-        days: Vec<Day>,
+        (days, gap): (Vec<Day>, Option<Day>),
         (today, companies): (Day, &Companies),
         account: AccountName,
     ) -> Result<Arc<Averages>, Problem> {
         // A day of release 0.2.0 may get its file later.
-        let days = days.into_iter().map(|day| (day, self.path(day).exists()));
-        let days: Vec<_> = days.chain([(today, false)]).collect();
+        let days = days
+            .into_iter()
+            .filter(|day| Some(*day) >= gap)
+            .map(|day| (day, self.path(day).exists()));
+        let asked = (Vec::from_iter(days.chain([(today, false)])), gap.is_some());
         let known = || self.known.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some((_, averages)) = known().get(&account).filter(|(of, _)| *of == days) {
+        if let Some((_, averages)) = known().get(&account).filter(|(of, _)| *of == asked) {
             return Ok(averages.clone());
         }
-        let mut averages = Averages::new();
+        let (days, mut averages) =
+            (&asked.0, Averages { has_gap: gap.is_some(), ..Averages::default() });
         for ((day, _), (next, _)) in days.iter().zip(&days[1..]) {
             self.add(*day, account, &mut averages).map_err(unreadable(*day))?;
             if day.date() != next.date() {
@@ -185,10 +196,10 @@ impl Costs {
             let follow = |(symbol, average): (String, Average)| {
                 Some((companies.follow((*day, Symbol::new(&symbol)?), *next)?.text(), average))
             };
-            averages = averages.into_iter().filter_map(follow).collect();
+            averages.known = averages.known.into_iter().filter_map(follow).collect();
         }
         let averages = Arc::new(averages);
-        known().insert(account, (days, averages.clone()));
+        known().insert(account, (asked, averages.clone()));
         Ok(averages)
     }
 
@@ -201,26 +212,28 @@ impl Costs {
             // Release 0.2.0 wrote no such file: all shares count at that day's last prices.
             let path = self.data.join(format!("public/days/{day}/statistics.json"));
             let closes = read::<Vec<Close>>(&path)?.unwrap_or_default().into_iter();
-            averages.extend(closes.filter_map(|c| Some((c.symbol, parse_price(&c.close)?.into()))));
+            averages
+                .known
+                .extend(closes.filter_map(|c| Some((c.symbol, parse_price(&c.close)?.into()))));
             return Ok(());
         };
         let Some(traded) = written.accounts.remove(&account.text()) else {
-            averages.clear(); // the account is newer than this day
+            *averages = Averages::default(); // the account is newer than this day
             return Ok(());
         };
-        for (symbol, price) in written.prices {
-            averages.entry(symbol).or_insert(Price(price).into());
+        for (symbol, price) in written.prices.into_iter().filter(|_| !averages.has_gap) {
+            averages.known.entry(symbol).or_insert(Price(price).into());
         }
         for (symbol, basis) in traded {
-            let evening = basis.average(averages.get(&symbol).copied());
-            averages.extend(evening.map(|average| (symbol, average)));
+            let evening = basis.average(averages.known.get(&symbol).copied());
+            averages.known.extend(evening.map(|average| (symbol, average)));
         }
         Ok(())
     }
 
     fn split(&self, day: Day, averages: &mut Averages) -> anyhow::Result<()> {
         for action in actions::read(&self.data, &day.to_string())? {
-            if let Some(average) = averages.get_mut(&action.symbol.text()) {
+            if let Some(average) = averages.known.get_mut(&action.symbol.text()) {
                 *average = average.split(action.new, action.old);
             }
         }

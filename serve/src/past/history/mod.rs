@@ -14,6 +14,7 @@ mod database;
 mod files;
 mod footer;
 pub mod index;
+pub mod lacking;
 mod parquet;
 mod span;
 mod trades;
@@ -104,7 +105,7 @@ pub struct Found<T> {
     pub rows: Vec<(Day, T)>,
     /// There are more rows behind the last one.
     pub more: bool,
-    /// Rows of today are missing: memory has dropped them, and the store is off.
+    /// Older rows may be missing. Memory has dropped some of today and the store is off, or this host lacks their days.
     pub truncated: bool,
 }
 
@@ -125,6 +126,7 @@ pub struct History {
     pub accounts: accounts::PastAccounts,
     /// What shares have cost.
     pub costs: costs::Costs,
+    lacking: lacking::Known,
 }
 
 impl Default for History {
@@ -134,6 +136,7 @@ impl Default for History {
             readers: Arc::new(Semaphore::new(READERS)),
             accounts: accounts::PastAccounts::default(),
             costs: costs::Costs::default(),
+            lacking: lacking::Known::default(),
         }
     }
 }
@@ -276,6 +279,23 @@ impl History {
             parts.reverse();
         }
         Ok(parts)
+    }
+
+    /// Marks a page of `span` as truncated if it reaches into days that this host lacks. Blocks.
+    fn marked<T>(
+        &self,
+        found: Found<T>,
+        (span, newest_first): (&Span, bool),
+        today: Day,
+    ) -> Result<Found<T>, Problem> {
+        let oldest = found.last_of_more().filter(|_| newest_first).map(|(day, _)| *day);
+        let is_reached = |lacking: lacking::Lacking| {
+            lacking.meets(span) && oldest.is_none_or(|day| day < lacking.first)
+        };
+        Ok(Found {
+            truncated: found.truncated || self.lacking(today)?.is_some_and(is_reached),
+            ..found
+        })
     }
 
     /// A day that is over.

@@ -144,7 +144,14 @@ impl History {
         if *query.span.days.start() >= recent.day && recent.oldest.is_none() {
             return self.read_trades(&query, &recent);
         }
-        self.aside(move |history| history.read_trades(&query, &recent)).await
+        self.aside(move |history| {
+            history.marked(
+                history.read_trades(&query, &recent)?,
+                (&query.span, query.newest_first),
+                recent.day,
+            )
+        })
+        .await
     }
 
     fn read_trades(

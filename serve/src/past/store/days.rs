@@ -15,6 +15,7 @@ use crate::disk::finished;
 use crate::live::events::{self, Entry, Item};
 use crate::live::records::market::Trade;
 use crate::past::history::costs::{self, CostsOfDay};
+use crate::past::history::lacking;
 use crate::past::history::{Parquet, actions, closes, index};
 use anyhow::{Context, bail, ensure};
 use rialto_base::clock::{Clock, SystemClock};
@@ -48,7 +49,11 @@ const PARTS: [(&str, &[&str], &[&str]); 2] = [
         &["trades.parquet", "candles.parquet", MBO, index::SUMMARY],
         &[index::INDEX, ids::COMPANIES],
     ),
-    ("private", &[orders::FILE, costs::FILE], &[actions::FILE, closes::FILE, ids::ACCOUNTS]),
+    (
+        "private",
+        &[orders::FILE, costs::FILE],
+        &[actions::FILE, closes::FILE, ids::ACCOUNTS, lacking::FILE],
+    ),
 ];
 
 /// What the thread works on.
@@ -237,6 +242,7 @@ impl Days {
         orders.finish()?;
         ids::write([&public.path, &private.path], day, stored.register(), &costs.roster)?;
         costs.write(&private.path)?;
+        lacking::Start::of(&stored, times.0).write(&private.path)?;
         if let Some(closing) = actions::closing(&self.exchange.join(day)) {
             actions::write(&private.path, &closing.actions)?;
             closes::write(&private.path, &closes::of(&closing.closing))?;
@@ -450,7 +456,7 @@ mod tests {
         let (costs, day) = (Costs::new(&data), Day::of(DAY).unwrap());
         let average = |today| {
             let today = (Day::of(today).unwrap(), &crate::live::records::tests::listed(&["NEWC"]));
-            costs.after(vec![day], today, account).unwrap()["NEWC"].times(1)
+            costs.after((vec![day], None), today, account).unwrap().known["NEWC"].times(1)
         };
         assert_eq!(["2026-03-09", "2026-03-06-B"].map(average), [5_3000, 10_6000]);
     }

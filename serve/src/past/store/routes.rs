@@ -3,7 +3,7 @@
 use super::dbn::MBO;
 use super::download::{self, Download};
 use super::ids::COMPANIES;
-use super::summary::{Year, add};
+use super::summary::{Year, add, is_in_year};
 use crate::common::values::{Day, Money};
 use crate::config::{Config, DataLevel};
 use crate::live::follow::Live;
@@ -92,6 +92,10 @@ pub struct YearStatistics {
     pub day: String,
     /// Symbols that traded, by name.
     pub statistics: Vec<SymbolYear>,
+    /// Only if true: this host lacks some days of these weeks.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[schema(required = false)]
+    pub truncated: bool,
 }
 
 /// Highest and lowest price of a symbol in 52 weeks.
@@ -211,7 +215,8 @@ pub async fn year(
             low: range.low.0.into(),
             low_day: range.low.1.to_string(),
         });
-        Ok(YearStatistics { day: day.to_string(), statistics: statistics.collect() })
+        let truncated = history.lacking(day)?.is_some_and(|lacking| is_in_year(lacking.first, day));
+        Ok(YearStatistics { day: day.to_string(), statistics: statistics.collect(), truncated })
     };
     history.aside(answer).await.map(Json)
 }

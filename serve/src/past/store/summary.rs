@@ -80,6 +80,11 @@ pub fn add(ranges: &mut Ranges, symbol: &str, (high, low): (Price, Price), day: 
     }
 }
 
+/// True if `day` is one of the 52 weeks up to `today`.
+pub fn is_in_year(day: Day, today: Day) -> bool {
+    day.date() + WEEKS_52 > today.date()
+}
+
 /// The past 52 weeks. They are read again only when there is another set of days, or a new company.
 #[derive(Debug, Default)]
 pub struct Year(Mutex<(Read, Arc<Ranges>)>);
@@ -96,7 +101,7 @@ impl Year {
         (today, companies): (Day, &Companies),
     ) -> Result<Arc<Ranges>, Problem> {
         let mut days = history.past(today)?;
-        days.retain(|(day, _)| day.date() + WEEKS_52 > today.date());
+        days.retain(|(day, _)| is_in_year(*day, today));
         let names =
             (days.iter().map(|(day, _)| *day).chain([today]).collect(), companies.all().len());
         let mut known = self.0.lock().unwrap_or_else(PoisonError::into_inner);

@@ -370,7 +370,7 @@ pub struct Trades {
     pub trades: Vec<TradeInfo>,
     /// `cursor` of the next page; null when this is the last one.
     pub next: Option<String>,
-    /// Only with `store = false`, and then only if true: older rows of today are no longer in memory.
+    /// Only if true: older rows may be missing, because this host lacks their days. With `store = false`: rows of today.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     #[schema(required = false)]
     pub truncated: bool,
@@ -420,7 +420,7 @@ pub struct CandlesAnswer {
     pub candles: Vec<CandleInfo>,
     /// `end` of the request for the older ones; null when there are none.
     pub next: Option<Time>,
-    /// Only with `store = false`, and then only if true: older rows of today are no longer in memory.
+    /// Only if true: older rows may be missing, because this host lacks their days. With `store = false`: rows of today.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     #[schema(required = false)]
     pub truncated: bool,

@@ -304,7 +304,8 @@ pub struct Orders {
     pub orders: Vec<OrderAnswer>,
     /// `cursor` of the next page; null = this is the last one.
     pub next: Option<String>,
-    /// Null, or: the page may lack rows of today before this time. They can be had when the day has ended.
+    /// Null, or: the page may lack rows before this time. Those of today can be had when the day has ended, and another host may have
+    /// those of past days.
     pub incomplete_before: Option<Time>,
 }
 
@@ -383,7 +384,8 @@ pub struct Executions {
     pub executions: Vec<ExecutionAnswer>,
     /// `cursor` of the next page; null = this is the last one.
     pub next: Option<String>,
-    /// Null, or: the page may lack rows of today before this time. They can be had when the day has ended.
+    /// Null, or: the page may lack rows before this time. Those of today can be had when the day has ended, and another host may have
+    /// those of past days.
     pub incomplete_before: Option<Time>,
 }
 

@@ -8,6 +8,7 @@ use crate::common::values::{Day, Time};
 use crate::config::Role;
 use crate::live::records::accounts::*;
 use crate::past::history::accounts::{Cursor, Gathered, More, Owner, Query, Row, too_many_rows};
+use crate::past::history::lacking::Lacking;
 use crate::past::history::not_ready;
 use crate::web::http::Problem;
 use axum::http::StatusCode;
@@ -83,7 +84,9 @@ pub struct Listed<'a, T> {
     names: Names<'a>,
     pub page: Gathered<T>,
     /// The page may lack rows of today before this time: memory has dropped them.
-    pub incomplete_before: Option<Time>,
+    dropped_before: Option<Time>,
+    /// The page reaches into days that this host lacks.
+    lacking: Option<Lacking>,
 }
 
 impl<'a, T> Listed<'a, T> {
@@ -97,9 +100,17 @@ impl<'a, T> Listed<'a, T> {
         answers
     }
 
+    /// The page may lack rows before this time.
+    pub fn incomplete_before(&self) -> Option<Time> {
+        self.dropped_before.or(self.lacking.map(|lacking| Time(lacking.before)))
+    }
+
     /// Refuses a page that may lack rows between its first and its last one. For clients whose answers cannot say so.
     pub fn without_gap(self) -> Result<Self, Problem> {
-        let Some(time) = self.incomplete_before else { return Ok(self) };
+        if let Some(lacking) = self.lacking.filter(|lacking| !lacking.were_removed) {
+            return Err(lacking.refusal());
+        }
+        let Some(time) = self.dropped_before else { return Ok(self) };
         let detail = format!(
             "your account has so many rows today that some before {time} are missing until the day has ended: ask for \
              the time from then on, or for earlier days"
@@ -138,7 +149,7 @@ impl Trading {
         let names = self.read_account(caller, |records, _| self.names(records))?;
         let today = names.today;
         let has_past = source.has_past() && *query.span.days.start() < today;
-        let (mut page, mut incomplete_before) = (Gathered::new(&query), None);
+        let (mut page, mut dropped_before, mut lacking) = (Gathered::new(&query), None, None);
         for is_past in [!query.newest_first, query.newest_first] {
             if page.more.is_some() {
                 break;
@@ -146,17 +157,23 @@ impl Trading {
                 let (owner, query) = (self.owner(caller)?, query.clone());
                 let gathered = self.history.aside(move |history| {
                     let (mut page, days) = (page.clone(), history.past(today)?);
-                    history.accounts.gather(&days, &owner, &query, &mut page).map(|()| page)
+                    history.accounts.gather(&days, &owner, &query, &mut page)?;
+                    let oldest = if query.newest_first { page.next() } else { query.behind };
+                    let is_reached = |lacking: &Lacking| {
+                        lacking.meets(&query.span)
+                            && oldest.is_none_or(|oldest| oldest.day < lacking.first)
+                    };
+                    Ok((page, owner.lacking(history, today)?.filter(is_reached)))
                 });
-                page = gathered.await?;
+                (page, lacking) = gathered.await?;
             } else if !is_past && query.has_day(today) {
-                incomplete_before = self.gather(caller, (source, today), &query, &mut page)?;
+                dropped_before = self.gather(caller, (source, today), &query, &mut page)?;
             }
         }
-        Ok(Listed { names, page, incomplete_before })
+        Ok(Listed { names, page, dropped_before, lacking })
     }
 
-    /// Continues `page` with today's rows. Returns [`Listed::incomplete_before`].
+    /// Continues `page` with today's rows. Returns the time before which memory has dropped some.
     fn gather<S: Source>(
         &self,
         caller: &Caller,
@@ -305,7 +322,8 @@ impl Trading {
         Ok((names.on(day), order))
     }
 
-    fn owner(&self, caller: &Caller) -> Result<Owner, Problem> {
+    /// The caller's account, as the files of past days are asked for it.
+    pub(super) fn owner(&self, caller: &Caller) -> Result<Owner, Problem> {
         self.read_account(caller, |records, account| {
             let genesis = records.genesis().clone();
             let firm =

@@ -111,7 +111,7 @@ async fn list(
     Ok(Json(Orders {
         orders: listed.answers(OrderAnswer::new),
         next: listed.page.next().map(|cursor| cursor.to_string()),
-        incomplete_before: listed.incomplete_before,
+        incomplete_before: listed.incomplete_before(),
     }))
 }
 
@@ -130,7 +130,7 @@ async fn executions(
     Ok(Json(Executions {
         executions: listed.answers(ExecutionAnswer::new),
         next: listed.page.next().map(|cursor| cursor.to_string()),
-        incomplete_before: listed.incomplete_before,
+        incomplete_before: listed.incomplete_before(),
     }))
 }
 

@@ -47,25 +47,33 @@ pub fn worth(symbol: &SymbolRecords) -> Option<Price> {
 }
 
 impl Trading {
-    /// The caller's positions with shares, or with trades today. With the reason, if past days cannot be read now: then
+    /// The caller's positions with shares, or with trades today. With the reason, if past days are lacking or cannot be read now: then
     /// only averages that do not depend on them are known.
     pub(super) async fn positions(
         &self,
         caller: &Caller,
     ) -> Result<(Vec<Valued>, Option<Problem>), Problem> {
-        let (today, companies, name) = self.read_account(caller, |records, account| {
-            (records.today(), records.companies().clone(), account.name)
-        })?;
+        let (today, companies) =
+            self.read(|records| (records.today(), records.companies().clone()))?;
+        let owner = self.owner(caller)?;
         let morning = self.history.aside(move |history| {
             let days = history.past(today)?.into_iter();
             let days = days.map(|(day, has_files)| has_files.then_some(day).ok_or(day));
             let days = days.collect::<Result<Vec<_>, _>>().map_err(not_ready)?;
-            history.costs.after(days, (today, &companies), name)
+            let lacking = owner.lacking(history, today)?.filter(|lacking| !lacking.were_removed);
+            let gap = lacking.map(|lacking| lacking.first);
+            Ok((history.costs.after((days, gap), (today, &companies), owner.account)?, lacking))
         });
         let morning = morning.await;
         self.read_account(caller, |records, account| {
             let morning = if records.today() == today { morning } else { Err(not_ready(today)) };
-            (valued(records, account, morning.as_deref().ok()), morning.err())
+            match morning {
+                Ok((morning, lacking)) => (
+                    valued(records, account, Some(&morning)),
+                    lacking.map(|lacking| lacking.refusal()),
+                ),
+                Err(problem) => (valued(records, account, None), Some(problem)),
+            }
         })
     }
 }
@@ -77,11 +85,12 @@ fn valued(records: &Records, account: &Account, morning: Option<&Averages>) -> V
         let symbol = records.market.symbol(*locate)?;
         let previous_close = symbol.statistics.previous_close;
         let morning = morning.and_then(|averages| {
-            averages.get(&symbol.spec.symbol.text()).copied().or_else(|| {
+            averages.known.get(&symbol.spec.symbol.text()).copied().or_else(|| {
                 // As today's file of costs will have it.
                 let reference = references.binary_search_by_key(locate, |known| known.locate);
                 let reference = reference.ok().map(|index| references[index].price);
-                reference.or(previous_close).or(symbol.statistics.open).map(Average::from)
+                let first = reference.or(previous_close).or(symbol.statistics.open);
+                first.filter(|_| !averages.has_gap).map(Average::from)
             })
         });
         Some(Valued {

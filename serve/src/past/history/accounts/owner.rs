@@ -1,7 +1,9 @@
 //! Whose rows are read, and what the files of a past day call that account.
 
 use crate::common::values::Day;
-use crate::past::history::actions;
+use crate::past::history::lacking::Lacking;
+use crate::past::history::{History, actions};
+use crate::web::http::Problem;
 use rialto_base::types::*;
 use rialto_exchange::genesis::{Genesis, Register};
 use rialto_exchange::identity::DayCode;
@@ -26,6 +28,19 @@ pub struct Owner {
 }
 
 impl Owner {
+    /// [`History::lacking`], unless the account is newer than the days that are lacking. Blocks.
+    pub fn lacking(&self, history: &History, today: Day) -> Result<Option<Lacking>, Problem> {
+        let names = &self.register.history;
+        let opened = match names.accounts.get(&self.account) {
+            // An account of the history's first day may be older.
+            Some(known) => {
+                Day::of(&known.opened.name()).filter(|_| Some(known.opened) > names.since())
+            }
+            None => names.since().map(|_| today),
+        };
+        Ok(history.lacking(today)?.filter(|lacking| opened < Some(lacking.first)))
+    }
+
     /// What the column `account` has for it on `day`; `None` = it did not exist. For a day that is older than the history of
     /// names it reads that day's closing file in `exchange`. Without that file, it takes the oldest number that is known.
     pub(super) fn name_on(&self, day: Day, exchange: &Path) -> Option<AccountNumber> {

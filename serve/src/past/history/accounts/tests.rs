@@ -232,7 +232,7 @@ fn the_average_price_of_the_morning_is_that_of_the_evening_before() {
         &BTreeMap::new(),
     );
     let today = (Day::last_of(day().date() + 1), &**records.companies());
-    let morning = Costs::new(data.path()).after(vec![day()], today, name).unwrap();
+    let morning = Costs::new(data.path()).after((vec![day()], None), today, name).unwrap();
     let account = pair.accounts.account(name).unwrap();
     for (locate, position) in &account.ledger.positions {
         let first = pair.log.iter().find_map(|(_, _, event)| match event.body {
@@ -241,7 +241,7 @@ fn the_average_price_of_the_morning_is_that_of_the_evening_before() {
         });
         let evening = position.basis().average(first.map(Into::into)).unwrap();
         assert_ne!(Some(evening), first.map(Into::into));
-        assert_eq!(morning[&pair.accounts.symbol(*locate).unwrap().symbol.text()], evening);
+        assert_eq!(morning.known[&pair.accounts.symbol(*locate).unwrap().symbol.text()], evening);
     }
 }
 
@@ -265,12 +265,21 @@ fn a_new_account_takes_no_price_from_the_days_before_it() {
         std::fs::write(path, text).unwrap();
         Day::of(name.split('/').nth(2).unwrap()).unwrap()
     });
-    for (account, price) in [("OLD", 1_0000), ("NEW", 3_0000)] {
+    let gap = Some(days[1]);
+    for (account, gap, price) in [
+        ("OLD", None, Some(1_0000)),
+        ("NEW", None, Some(3_0000)),
+        ("OLD", gap, None),
+        ("NEW", gap, Some(3_0000)),
+    ] {
         let morning = Costs::new(data.path()).after(
-            days.into(),
+            (days.into(), gap),
             (Day::last_of(days[2].date() + 1), &crate::live::records::tests::listed(&["ALPH"])),
             AccountName::new(account).unwrap(),
         );
-        assert_eq!(morning.unwrap()["ALPH"], Price(price).into());
+        assert_eq!(
+            morning.unwrap().known.get("ALPH").copied(),
+            price.map(|price| Price(price).into())
+        );
     }
 }
