@@ -177,6 +177,26 @@ pub struct Config {
 impl Config {
     /// Reads and checks a file. Without a file at the default path the built-in example counts.
     pub fn load(path: &Path) -> Result<Config, ConfigError> {
+        Config::load_with(path, ExchangeConfig::load)
+    }
+
+    /// As [`Config::load`], but an error in what only the exchange's next day reads is given to `warn`. It stops nothing today.
+    pub fn load_for_today(path: &Path, warn: impl FnOnce(String)) -> Result<Config, ConfigError> {
+        Config::load_with(path, |path| {
+            ExchangeConfig::load(path).or_else(|error| {
+                let Some(partial) = ExchangeConfig::load_for_commands(path) else {
+                    return Err(error);
+                };
+                warn(format!("the next day does not begin until this is corrected:\n{error}"));
+                Ok(partial)
+            })
+        })
+    }
+
+    fn load_with(
+        path: &Path,
+        exchange: impl FnOnce(&Path) -> Result<ExchangeConfig, ConfigError>,
+    ) -> Result<Config, ConfigError> {
         if path == Path::new(DEFAULT_PATH) && path.symlink_metadata().is_err() {
             let example = Config::parse(path, ExchangeConfig::parse(path, EXAMPLE)?, EXAMPLE)?;
             return Ok(Config { operate: Some(PRACTICE_OPERATE), is_practice: true, ..example });
@@ -184,17 +204,17 @@ impl Config {
         let text = serve::read_text(path)?;
         let values = serve::values_of(path, &text)?;
         let exchange = match values.contains_key("feed") {
-            true => ExchangeConfig::load(path)?,
+            true => exchange(path)?,
             false => check_mode(path).and_then(|()| serve::exchange_part(path, values))?,
         };
         Config::parse(path, exchange, &text)
     }
 
-    /// [`Config::load`] for a running process. A file without any value is an error then: an editor may be writing it.
+    /// [`Config::load_for_today`] for a running process. A file without any value is an error then: an editor may be writing it.
     pub fn reload(path: &Path) -> Result<Config, ConfigError> {
         match serve::read_text(path).and_then(|text| serve::values_of(path, &text)) {
             Ok(values) if values.is_empty() => Err(ConfigError::of_file(path, "is empty".into())),
-            _ => Config::load(path),
+            _ => Config::load_for_today(path, |text| tracing::warn!("reload: {text}")),
         }
     }
 

@@ -74,17 +74,18 @@ fn main() -> ExitCode {
 }
 
 fn run(a: Arguments) -> anyhow::Result<()> {
+    let load_for_today = || Config::load_for_today(&a.config, |text| eprintln!("warning: {text}"));
     if let Some(Command::Surveil { day, rule, sql }) = &a.command {
         if let Some(rule) = sql {
             return Ok(std::io::stdout().write_all(rule.text().1.as_bytes())?);
         }
-        let config = Config::load(&a.config)?;
+        let config = load_for_today()?;
         step_back(&config.exchange);
         let rules = if rule.is_empty() { Rule::value_variants() } else { rule };
         let day = day.as_deref().unwrap_or_default();
         return surveillance::run(&config, day, rules, std::io::stdout(), std::io::stderr());
     }
-    let config = Config::load(&a.config)?;
+    let config = if a.check { Config::load(&a.config)? } else { load_for_today()? };
     let selection = a.only.unwrap_or_default();
     if a.check {
         selection.check(&config)?;

@@ -92,7 +92,7 @@ pub fn run(arguments: Arguments) -> anyhow::Result<ExitCode> {
 }
 
 fn sheet_of(firm: FirmName, path: &Path) -> anyhow::Result<String> {
-    let (config, values) = (Config::load(path)?, sheet::values(path)?);
+    let (config, values) = (super::today::load_file(path)?, sheet::values(path)?);
     let Some(day) = newest_days(&*files(), &config.data)?.0 else {
         return sheet::of(
             &config,
