@@ -16,6 +16,7 @@ mod opening;
 mod parent;
 mod predecessor;
 mod recorder;
+mod room;
 mod services;
 mod status;
 mod telling;
@@ -79,6 +80,8 @@ enum Outcome {
     MemoryGone,
     /// The node of a cluster must open its day again.
     Rejoins,
+    /// The day is over, and a full disk has kept it from being closed.
+    RoomAgain,
 }
 
 /// How often the status file is rewritten.
@@ -161,6 +164,7 @@ pub fn run(options: Options) -> anyhow::Result<ExitCode> {
             Outcome::Stopped => return Ok(ExitCode::SUCCESS),
             Outcome::DayEnded => "for the next day",
             Outcome::Rejoins => "to join the cluster again",
+            Outcome::RoomAgain => "to complete this day",
             Outcome::MemoryGone => "to continue this day; nothing is lost",
         };
         if has_parent {
@@ -352,7 +356,7 @@ fn serve(
             "day {day} is closed, but its end was not completely announced by {untold:?}"
         );
     }
-    let capture = venue.capture();
+    let (capture, was_full) = (venue.capture(), room::is_full(config));
     // A panic of an agent is told with its name; the exit code says so too.
     let archived = if ended { venue.end() } else { venue.stop() };
     if let (Some(counters), Some(wish)) = (capture, &config.capture) {
@@ -375,6 +379,14 @@ fn serve(
         node.leave(!ended || stop.load(Ordering::Acquire))?;
     }
     let archived = archived?;
+    if ended && !archived && (was_full || room::is_full(config)) {
+        room::await_for_end(config, &day, stop);
+        return Ok(if stop.load(Ordering::Acquire) {
+            Outcome::Stopped
+        } else {
+            Outcome::RoomAgain
+        });
+    }
     if ended && !archived {
         anyhow::bail!(
             "day {day} is over, but its archive is incomplete, so the next day cannot begin. \

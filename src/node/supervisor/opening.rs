@@ -4,7 +4,7 @@ use super::link::KeptLink;
 use super::waiting::{
     LOOK, RETRY, Reader, not_as_it_is, not_now, open_night, publish_hours, time_left,
 };
-use super::{Options, STATUS_INTERVAL, load, node};
+use super::{Options, STATUS_INTERVAL, load, node, room};
 use crate::StartError;
 use crate::day::{Next, next_day, rehearse, timekeeper};
 use crate::say;
@@ -113,6 +113,11 @@ pub(super) fn open(
         let joined = match joins.then(|| node::join(options, config, stop, &mut tell)).transpose() {
             Ok(Some(None)) => continue,
             Ok(joined) => joined.flatten(),
+            Err(error) if room::is_the_cause(&error, config) => {
+                tell(room::start_waits(&error));
+                std::thread::sleep(RETRY);
+                continue;
+            }
             Err(error) if waiting && matches!(error.downcast_ref(), Some(StartError::Store(_))) => {
                 tell(not_now(&error));
                 std::thread::sleep(RETRY);
@@ -146,7 +151,14 @@ pub(super) fn open(
                 tell(not_now(&error.into()));
                 std::thread::sleep(RETRY);
             }
-            Err(error) => return Err(error.into()),
+            Err(error) => {
+                let error = error.into();
+                if !room::is_the_cause(&error, config) {
+                    return Err(error);
+                }
+                tell(room::start_waits(&error));
+                std::thread::sleep(RETRY);
+            }
         }
     }
     Ok(None)
