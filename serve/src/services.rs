@@ -27,6 +27,7 @@ use crate::web::trade::{self, Trading};
 use anyhow::Context;
 use axum::middleware::{from_fn, from_fn_with_state};
 use rialto_base::clock::{Clock, SystemClock};
+use rialto_control::status::cluster::Protocols;
 use std::fs::File;
 use std::io;
 use std::net::SocketAddr;
@@ -140,6 +141,7 @@ pub fn start_only(config: &Config, page: Page, selection: &Selection) -> anyhow:
     // From here on an error drops `running`, which ends its threads.
     if trades {
         running.trading = Some(trade::start(config, &running.live, &running.stop_follow)?);
+        node.offer(Protocols::HTTP);
     }
     running.start_gateways(config, bound.gateways, node.clone())?;
     running.start_writers(config, selection).context(THREAD)?;
@@ -171,13 +173,18 @@ impl Running {
         if listeners.is_empty() {
             return Ok(());
         }
-        let addresses =
+        let addresses: Vec<_> =
             listeners.iter().map(|listener| (listener.protocol, listener.address)).collect();
         let tls = self.tls.as_ref().filter(|_| config.tcp.has_tls).map(watch::Sender::subscribe);
         let stops = (self.stop.subscribe(), self.stop_follow.clone());
         match Gateways::start(config, listeners, tls, node, stops) {
             Ok(gateways) => {
                 self.parts.push(Part::gateways(gateways.counts()));
+                let offered = addresses.iter().map(|(protocol, _)| match protocol {
+                    Protocol::Fix => Protocols::FIX,
+                    Protocol::Ouch => Protocols::OUCH,
+                });
+                self.node.offer(offered.collect());
                 self.gateway_addresses = addresses;
                 self.gateways.insert(gateways).configure(config).context(THREAD)
             }

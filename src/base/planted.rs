@@ -108,6 +108,7 @@ bugs! {
         GenerationsOf030: "cluster: generations are ordered by their number, and two of one number ignore each other",
         GenerationsOf040: "cluster: a forced generation wins only against one of its own number",
         TrustsEmptyDisk: "cluster: a generation begins by itself although a voter has lost its days",
+        QuietForEver: "cluster: a leader proposes binding commands while its day has the file `quiet`",
     }
     /// Those that a test must find.
     TESTED {

@@ -37,6 +37,12 @@ pub mod kind {
     pub const MODE: u16 = 11;
     /// An act of an operator. From core version 3 on.
     pub const ACT: u16 = 12;
+
+    /// False for a command that can be lost while the market is closed, because it changes no order, balance or rule.
+    #[inline]
+    pub fn is_binding(kind: u16) -> bool {
+        !matches!(kind, TICK | LOGIN)
+    }
 }
 
 /// The gateway's verdict on a block (session.md 8).

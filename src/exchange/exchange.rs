@@ -386,10 +386,19 @@ impl Exchange {
 
     /// The open orders that are still good on the next day, in the order of their queues. O(`orders_max`), allocates.
     pub fn lasting(&self) -> Vec<Carried> {
+        self.carried_where(order_manager::outlives_day)
+    }
+
+    /// As [`Exchange::lasting`], with the orders whose last date is today.
+    pub(crate) fn lasting_today(&self) -> Vec<Carried> {
+        self.carried_where(order_manager::is_lasting)
+    }
+
+    fn carried_where(&self, is_wanted: fn(&State, u32) -> bool) -> Vec<Carried> {
         let state = &self.state;
         let mut slots =
             if state.aside.lasting > 0 { state.books.by_reference() } else { Vec::new() };
-        slots.retain(|&slot| order_manager::outlives_day(state, slot));
+        slots.retain(|&slot| is_wanted(state, slot));
         slots.sort_by_key(|&slot| state.books.arena.order(slot).rank());
         slots.into_iter().map(|slot| order_manager::carried(state, slot)).collect()
     }
@@ -447,6 +456,7 @@ impl Exchange {
 fn follow_annex(state: &mut State, stored: &StoredGenesis) {
     state.sharing = Sharing::of(stored.has_fair_use());
     state.orders_open_below = state.sharing.open_below(state.orders_max);
+    stored.register().waiting_deeds().for_each(|deed| state.market.roster.apply(&deed));
     stored.binding_prevention().iter().for_each(|&firm| state.wallet.bind_prevention(firm));
 }
 

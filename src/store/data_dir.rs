@@ -53,6 +53,8 @@ pub const IDENTITIES: &str = "identities";
 pub const INCARNATION: &str = "incarnation";
 /// The day was served at level `memory`, so the disk may lack what was acknowledged.
 pub const MEMORY: &str = "memory";
+/// In a cluster: the disk has every binding command that this node has proposed.
+pub const QUIET: &str = "quiet";
 /// An operator has accepted that the day's end is lost. Three letters: the incarnation; `K` if orders are kept; `E` if the day had
 /// ended. Otherwise `-`.
 pub const LOST: &str = "lost";

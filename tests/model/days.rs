@@ -27,6 +27,8 @@ pub struct Days {
     pub all: Vec<Day>,
     /// Commands of an open day that survive a power cut. Its Genesis always does, and so does all of a day that is closed.
     archived: u64,
+    /// The newest day has the file `quiet`.
+    pub is_quiet: bool,
 }
 
 /// Adds a place to a hash.
@@ -40,7 +42,7 @@ impl Hash for Days {
             hash_place(&day.end, hasher);
             day.commands.hash(hasher);
         }
-        (self.all.len(), self.archived).hash(hasher);
+        (self.all.len(), self.archived, self.is_quiet).hash(hasher);
     }
 }
 
@@ -91,7 +93,7 @@ impl Days {
     pub fn begin(&mut self, previous: Place, end: Place) {
         if !self.place().is_open() && self.place().key() == previous.key() {
             self.all.push(Day { end, previous, commands: vec![end.log] });
-            self.archived = 0;
+            (self.archived, self.is_quiet) = (0, false);
         }
     }
 
@@ -121,7 +123,7 @@ impl Days {
             (_, Some(_)) if asked.day == 0 => self.all.clone_from(&source.all),
             (_, Some(day)) if !asked.is_open() && day.previous.key() == asked.key() => {
                 self.all.push(day.clone());
-                self.archived = 0;
+                (self.archived, self.is_quiet) = (0, false);
             }
             // The cluster went from an earlier day straight to a later one.
             (_, Some(day)) if (1..asked.day).contains(&day.previous.day) => return Err(Foreign),

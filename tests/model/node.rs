@@ -130,6 +130,24 @@ impl Node {
         }
     }
 
+    /// True for a voter that lacks nothing, and whose open day has the commands of all its entries.
+    pub fn may_promise(&self) -> bool {
+        let place = self.days.place();
+        let lacks_nothing = !self.is_incomplete && self.state.has_caught_up(&self.applied);
+        lacks_nothing && place.is_open() && place.reaches(&self.last().place) && !self.days.is_quiet
+    }
+
+    /// It archives its commands, and makes the file `quiet`.
+    pub fn promise(&mut self) {
+        self.days.archive();
+        self.days.is_quiet = true;
+    }
+
+    /// It removes that file.
+    pub fn end_quiet(&mut self) {
+        self.days.is_quiet &= planted::is(Bug::QuietForEver);
+    }
+
     /// Its Raft file, for the decisions of `force`.
     pub fn survivor(&self) -> Survivor {
         Survivor::without_bytes(self.state, self.entries.iter().map(|entry| entry.point).collect())
@@ -140,6 +158,7 @@ impl Node {
         if force.with_loss != 0 {
             self.days.close(Place { state: DayState::GivenUp, ..self.days.place() });
         }
+        self.end_quiet();
         let (mut content, origin) = (Ok(self.survivor()), self.next_random(forces));
         (self.draws, self.was_forced) = (self.draws + 1, forces);
         let is_followed =
@@ -183,6 +202,7 @@ impl Node {
             copied: self.is_copy.into(),
             kept: self.kept,
             resumed: self.memory.resumed,
+            quiet: self.days.is_quiet.into(),
             level: if self.serves() { Level::Full } else { Level::NoLeader },
             ..*EMPTY_REPORT
         };
@@ -250,6 +270,9 @@ impl Node {
     pub fn settle(&mut self, begins_day: bool) {
         if let Some(index) = self.state.last_removal(self.id, self.last().index) {
             self.state.commit = self.state.commit.max(index);
+        }
+        if self.is_incomplete {
+            self.end_quiet();
         }
         self.count_confirmations();
         while let Some(entry) = self.next_committed()

@@ -18,6 +18,8 @@ pub struct Limits {
     pub changes_of_voters: u8,
     /// A report, or an answer of Raft, arrives at any later time. Any datagram may be lost in every scenario.
     pub late_datagrams: u8,
+    /// A voter archives its commands, and promises that the day is quiet.
+    pub promises: u8,
     pub restarts: u8,
     /// Of one node. At level `memory` it loses its Raft file.
     pub power_cuts: u8,
@@ -36,6 +38,7 @@ impl Limits {
         full_rings: 0,
         changes_of_voters: 0,
         late_datagrams: 0,
+        promises: 0,
         restarts: 0,
         power_cuts: 0,
         lost_disks: 0,
@@ -55,6 +58,7 @@ impl fmt::Display for Limits {
             ("full rings", self.full_rings),
             ("changes of voters", self.changes_of_voters),
             ("late datagrams", self.late_datagrams),
+            ("promises", self.promises),
             ("restarts", self.restarts),
             ("power cuts", self.power_cuts),
             ("lost disks", self.lost_disks),
@@ -78,6 +82,8 @@ pub enum Begin {
     FirstStart,
     /// Node 1 leads, and all nodes have the open day.
     Day,
+    /// The same, and each voter has the file `quiet`.
+    QuietDay,
     /// The same after that day has ended.
     Night,
 }
@@ -271,6 +277,21 @@ pub const SCENARIOS: &[Scenario] = &[
         ..THREE_VOTERS
     },
     Scenario {
+        name: "quiet-day",
+        begin: Begin::QuietDay,
+        limits: Limits { commands: 1, elections: 1, promises: 1, power_cuts: 3, ..NONE },
+        recovers: true,
+        aim: ("a generation that began by itself serves", serves_later_generation),
+        ..THREE_VOTERS
+    },
+    Scenario {
+        name: "quiet-lost-disk",
+        begin: Begin::QuietDay,
+        limits: Limits { commands: 1, elections: 1, power_cuts: 2, lost_disks: 1, ..NONE },
+        aim: ("a generation that began by itself serves", serves_later_generation),
+        ..THREE_VOTERS
+    },
+    Scenario {
         name: "forced-copy",
         copies: 1,
         limits: Limits { commands: 1, elections: 1, forces: 1, ..NONE },
@@ -318,4 +339,5 @@ pub const SWITCHED_OFF: &[(Bug, &str)] = &[
     (Bug::GenerationsOf040, "generations"),
     (Bug::TrustsDisk, "disk-snapshot"),
     (Bug::TrustsEmptyDisk, "night"),
+    (Bug::QuietForEver, "quiet-day"),
 ];

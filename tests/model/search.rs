@@ -22,6 +22,7 @@ mod raft;
 mod scenarios;
 mod world;
 
+use node::Node;
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::planted::{self, Bug};
 use rialto_node::text::grouped;
@@ -49,9 +50,12 @@ impl Search {
             assert!(first.allows(step), "node 1 leads after the first start");
             first.try_step(step, scenario);
             first = first.at_rest(scenario);
-            if reached == scenario.begin {
+            if reached == scenario.begin || scenario.begin == Begin::QuietDay {
                 break;
             }
+        }
+        for id in (1..=scenario.voters).filter(|_| scenario.begin == Begin::QuietDay) {
+            first.change(id, Node::promise);
         }
         first.left = scenario.limits;
         for id in (1..=scenario.voters).filter(|_| scenario.limits.disk_snapshots > 0) {

@@ -70,6 +70,8 @@ pub enum Step {
     /// A follower writes the day that the cluster has begun.
     WritesDay(u8),
     DropsEntries(u8),
+    /// A voter promises that its day is quiet.
+    Promises(u8),
     // A leader proposes these.
     TakesCommand(u8),
     EndsDay(u8),
@@ -264,7 +266,8 @@ impl World {
                 Step::TakesCommand,
                 Step::EndsDay,
             ];
-            let more = [Step::BeginsDay, Step::Restarts, Step::LosesDisk, Step::IsMoved];
+            let more =
+                [Step::BeginsDay, Step::Promises, Step::Restarts, Step::LosesDisk, Step::IsMoved];
             alone.into_iter().chain(more).for_each(|step| add(step(node)));
             for either in [false, true] {
                 add(Step::LosesPower { node, loses_commands: either });
@@ -320,6 +323,7 @@ impl World {
             Step::DropsEntries(node) => {
                 left.full_rings > 0 && self.node(node).applied != self.node(node).state.base
             }
+            Step::Promises(node) => left.promises > 0 && self.node(node).may_promise(),
             Step::TakesCommand(leader) => left.commands > 0 && proposes(leader, true),
             Step::EndsDay(leader) => left.day_ends > 0 && proposes(leader, true),
             Step::BeginsDay(leader) => proposes(leader, false),
@@ -394,7 +398,14 @@ impl World {
             | Step::BeginsDay(leader)
             | Step::ChangesVoter { leader, .. } => {
                 let (body, place, voters) = self.proposal(leader, step)?;
-                self.change(leader, |node| node.propose(body, place, voters));
+                self.change(leader, |node| {
+                    node.end_quiet();
+                    node.propose(body, place, voters)
+                });
+            }
+            Step::Promises(node) => {
+                spend(&mut self.left.promises)?;
+                self.change(node, Node::promise);
             }
             Step::Restarts(node) => {
                 spend(&mut self.left.restarts)?;

@@ -7,11 +7,12 @@
 use crate::config::{Active, Config};
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::Nanos;
+use rialto_control::status::cluster::{Protocols, Pulse};
 use rialto_control::status::{State, Status, cluster};
 use rialto_store::{data_dir, day_names, files};
 use std::net::{Ipv4Addr, UdpSocket};
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU8, AtomicU64, Ordering};
 use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard};
 use std::thread::JoinHandle;
 use std::time::{Duration, SystemTime};
@@ -54,6 +55,17 @@ pub struct Node {
     seen: RwLock<Seen>,
     /// See [`Node::set_api_keys`]; 0 in a process that takes no orders over HTTP.
     api_keys: AtomicU64,
+    /// See [`Node::offer`].
+    offered: AtomicU8,
+    /// The best of the [`Logins`] so far.
+    logins: AtomicU8,
+}
+
+/// What has become of logins. A later one outweighs an earlier one.
+enum Logins {
+    Untried,
+    Refused,
+    Accepted,
 }
 
 #[derive(Default)]
@@ -81,6 +93,8 @@ impl Node {
             clock: SystemClock::new(),
             seen,
             api_keys: 0.into(),
+            offered: 0.into(),
+            logins: (Logins::Untried as u8).into(),
         }
     }
 
@@ -90,6 +104,39 @@ impl Node {
             config.keys.iter().map(|k| format!("{:?}", (&k.id, &k.secret, k.account, k.role)));
         let digest = keys.fold(1, |sum, key| sum ^ cluster::digest_of(&key));
         self.api_keys.store(digest, Ordering::Relaxed);
+    }
+
+    /// From now on the node is told that this process takes orders over `protocols` if the node leads. That does not hold for a
+    /// host that is active whichever node leads, or never.
+    pub fn offer(&self, protocols: Protocols) {
+        if matches!(self.active, Active::Leader) {
+            self.offered.fetch_or(protocols.0, Ordering::Relaxed);
+        }
+    }
+
+    /// The exchange has accepted the login of a session for orders over HTTP, or has refused its key or address. If it
+    /// has only refused, this host takes no such orders.
+    pub fn note_login(&self, is_accepted: bool) {
+        let logins = if is_accepted { Logins::Accepted } else { Logins::Refused };
+        self.logins.fetch_max(logins as u8, Ordering::Relaxed);
+    }
+
+    /// Answers a status of the node. A datagram may be lost: the next status is answered again.
+    fn answer(&self, pulse: &Pulse) {
+        let [keys, offered] =
+            [self.api_keys.load(Ordering::Relaxed), self.offered.load(Ordering::Relaxed).into()];
+        let is_refused = self.logins.load(Ordering::Relaxed) == Logins::Refused as u8;
+        let refused = if is_refused { Protocols::HTTP } else { Protocols::default() };
+        let protocols = Protocols(offered as u8 & !refused.0);
+        let texts = [
+            (keys != 0).then(|| keys.to_string()),
+            (keys | offered != 0).then(|| protocols.text()),
+        ];
+        for text in texts.into_iter().flatten() {
+            let _ = UdpSocket::bind((Ipv4Addr::LOCALHOST, 0)).and_then(|socket| {
+                socket.send_to(format!("{} {text}", pulse.token).as_bytes(), pulse.to)
+            });
+        }
     }
 
     fn seen(&self) -> RwLockReadGuard<'_, Seen> {
@@ -191,6 +238,8 @@ struct Watcher {
     /// The file of the last look, and its time.
     file: Option<(PathBuf, SystemTime)>,
     looked: Nanos,
+    /// Of the node's last pulse. Each of its processes has another one.
+    token: String,
 }
 
 impl Watcher {
@@ -201,7 +250,7 @@ impl Watcher {
         if let Some(status) = file.as_ref().and_then(|(path, _)| Status::read(path).ok()) {
             node.take(State::Unknown, status.cluster, looked);
         }
-        Watcher { node, data: data.into(), file, looked }
+        Watcher { node, data: data.into(), file, looked, token: String::new() }
     }
 
     fn look(&mut self) {
@@ -210,14 +259,18 @@ impl Watcher {
         if self.file.as_ref() != Some(&file)
             && let Ok(status) = Status::read(&file.0)
         {
-            let keys = self.node.api_keys.load(Ordering::Relaxed);
-            if let Some(pulse) =
-                status.cluster.as_ref().and_then(|node| node.pulse.as_ref()).filter(|_| keys != 0)
-            {
-                // The next status is answered again.
-                let _ = UdpSocket::bind((Ipv4Addr::LOCALHOST, 0)).and_then(|socket| {
-                    socket.send_to(format!("{} {keys}", pulse.token).as_bytes(), pulse.to)
-                });
+            if let Some(pulse) = status.cluster.as_ref().and_then(|node| node.pulse.as_ref()) {
+                // The new process may have other keys. Sessions that are logged in stay so.
+                if std::mem::replace(&mut self.token, pulse.token.clone()) != pulse.token {
+                    let [refused, untried] = [Logins::Refused as u8, Logins::Untried as u8];
+                    let _ = self.node.logins.compare_exchange(
+                        refused,
+                        untried,
+                        Ordering::Relaxed,
+                        Ordering::Relaxed,
+                    );
+                }
+                self.node.answer(pulse);
             }
             self.node.take(status.state, status.cluster, before);
             self.file = Some(file);

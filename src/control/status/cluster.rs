@@ -77,10 +77,44 @@ pub struct Node {
 }
 
 /// How the services of this host tell the node that they run: a datagram with the token, a blank, and a digest of their API keys.
+/// Since 0.6.0 a second one has [`Protocols::text`] in place of the digest.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Pulse {
     pub to: std::net::SocketAddr,
     pub token: String,
+}
+
+/// A set of the protocols over which a host's services take orders: one bit for each.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct Protocols(pub u8);
+
+impl Protocols {
+    pub const HTTP: Protocols = Protocols(1);
+    pub const FIX: Protocols = Protocols(2);
+    /// OUCH over SoupBinTCP.
+    pub const OUCH: Protocols = Protocols(4);
+    pub const EACH: [Protocols; 3] = [Protocols::HTTP, Protocols::FIX, Protocols::OUCH];
+
+    /// True if it has all of `others`.
+    pub fn has(self, others: Protocols) -> bool {
+        self.0 & others.0 == others.0
+    }
+
+    /// As a [`Pulse`] has it, such as `serves 3`.
+    pub fn text(self) -> String {
+        format!("serves {}", self.0)
+    }
+
+    /// The reverse of [`Protocols::text`].
+    pub fn of_text(text: &str) -> Option<Protocols> {
+        text.strip_prefix("serves ")?.parse().ok().map(Protocols)
+    }
+}
+
+impl FromIterator<Protocols> for Protocols {
+    fn from_iter<I: IntoIterator<Item = Protocols>>(sets: I) -> Protocols {
+        Protocols(sets.into_iter().fold(0, |all, set| all | set.0))
+    }
 }
 
 /// A digest by which nodes compare `text`; never 0.

@@ -100,11 +100,12 @@ impl Naive {
         let others =
             self.today.symbols.iter().map(|spec| spec.symbol).filter(move |name| *name != own);
         others.map(|name| {
-            let next = self.done().find_map(|deed| match deed {
-                Deed::Rename { symbol, to } if symbol == name => Some(to),
-                Deed::Delist { symbol, .. } if symbol == name => Some(Symbol::BLANK),
-                _ => None,
-            });
+            let next =
+                self.done().chain(self.waiting.iter().copied()).find_map(|deed| match deed {
+                    Deed::Rename { symbol, to } if symbol == name => Some(to),
+                    Deed::Delist { symbol, .. } if symbol == name => Some(Symbol::BLANK),
+                    _ => None,
+                });
             [name, next.unwrap_or(name)]
         })
     }

@@ -32,7 +32,7 @@ mod view;
 
 use std::collections::{BTreeMap, VecDeque};
 
-use crate::act::{Act, Limit, Record, Target};
+use crate::act::{Act, Deed, Limit, Record, Target};
 use crate::command::{Command, Mode, Phase, SymbolState};
 use crate::day::genesis::{Genesis, GenesisError, StoredGenesis};
 use crate::day::rules::Rules;
@@ -225,6 +225,8 @@ pub struct Naive {
     /// The firms whose prevention is binding.
     binding: Vec<Alpha<4>>,
     fair_use: bool,
+    /// Renames and delistings of an earlier incarnation.
+    waiting: Vec<Deed>,
     /// Times of the command being applied, and of the last Tick, ns.
     now: u64,
     ticked: u64,
@@ -259,7 +261,14 @@ impl Naive {
         let (genesis, firms) = (stored.genesis(), stored.binding_prevention().iter());
         let binding = firms.map(|&firm| genesis.firms[usize::from(firm)]).collect();
         let (genesis_left, fair_use) = (stored.bytes().len(), stored.has_fair_use());
-        Ok(Naive { genesis_left, binding, fair_use, ..Naive::new(genesis)? })
+        let waiting = stored.register().waiting_deeds().collect();
+        Ok(Naive { genesis_left, binding, fair_use, waiting, ..Naive::new(genesis)? })
+    }
+
+    /// The renames and delistings with which the day has begun.
+    #[doc(hidden)]
+    pub fn waiting_deeds(&self) -> &[Deed] {
+        &self.waiting
     }
 
     /// An exchange before its first command. Fails as [`Genesis::check`] does.
@@ -299,6 +308,7 @@ impl Naive {
             turn: 0,
             binding: Vec::new(),
             fair_use: false,
+            waiting: Vec::new(),
             now: 0,
             ticked: 0,
             served: 0,

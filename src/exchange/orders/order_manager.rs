@@ -14,7 +14,7 @@ mod resting;
 pub(crate) mod short_test;
 mod trade;
 
-pub(crate) use carried::{carried, enter_carried, outlives_day};
+pub(crate) use carried::{carried, enter_carried, is_lasting, outlives_day};
 pub(crate) use fill::pair;
 pub(crate) use resting::enter_stop;
 

@@ -462,6 +462,15 @@ impl RaftFile {
         (entry, point.after(term, &entry, self.state.group.origin))
     }
 
+    /// Where the command log ends after the last entry. O(entries not applied).
+    pub fn end(&self) -> Place {
+        let mut point = self.applied;
+        while point.index < self.state.last {
+            point = self.entry_after(&point).1;
+        }
+        point.place
+    }
+
     /// True if reports have named newer voters than its entries do. O(1), and O(entries not applied) during a change.
     pub fn lacks_change_of_voters(&self) -> bool {
         let (voters, mut point) = (self.state.group.voters, self.applied);

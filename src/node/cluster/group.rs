@@ -34,7 +34,7 @@ impl Voters {
     }
 
     /// Their ids.
-    pub fn iter(&self) -> impl Iterator<Item = u8> + use<> {
+    pub fn iter(&self) -> impl Iterator<Item = u8> + Clone + use<> {
         self.ids.into_iter().filter(|id| *id != 0)
     }
 
@@ -124,6 +124,31 @@ impl Group {
             DayState::GivenUp => (previous.day as u8).saturating_add(losses.max(1)),
             DayState::Ended | DayState::Open => b'A' + losses.min(b'Z' - b'A'),
         }
+    }
+
+    /// Where the open day is given up without a loss, if its longest log ends at `newest`. `None`: the `voters` may have told a
+    /// binding command that no disk has, or they may still commit one.
+    pub fn quiet_end<'a>(
+        &self,
+        voters: impl Iterator<Item = &'a Report> + Clone,
+        newest: Place,
+    ) -> Option<Place> {
+        let without_file = voters.clone().filter(|voter| voter.joined == 0).count();
+        // Only a node that has the day can have proposed a command of it.
+        let has_told_nothing = |voter: &Report| {
+            (voter.quiet != 0 || voter.place.day < newest.day)
+                && voter.leader == 0
+                && !voter.serves()
+        };
+        let end = Place { state: DayState::GivenUp, ..newest };
+        let is_quiet =
+            without_file >= self.voters.count().min(2) && { voters }.all(has_told_nothing);
+        (newest.is_open() && is_quiet && end.reaches(&self.start)).then_some(end)
+    }
+
+    /// True if the day that ends at `previous` was given up, and lacks no binding command.
+    pub fn follows_quiet_day(&self, previous: Place) -> bool {
+        previous.state == DayState::GivenUp && self.start == previous && self.after_loss == 0
     }
 
     /// True if the two belong to different clusters, or if two nodes were forced into the same generation.
@@ -346,6 +371,7 @@ pub fn review(
     // A node that has not heard of the last `force` may have what was given up.
     let of_history = others.iter().filter(|other| other.group.forces() >= state.group.forces());
     let start = of_history.fold(own.place, |newest, other| newest.later(other.place));
+    let start = state.group.quiet_end(reports(), start).unwrap_or(start);
     let is_restored = others.iter().chain([own]).any(|node| node.restored != 0);
     // A node may remember the generation, and have none of its days.
     let may_lack = start.is_open() || is_restored || !start.reaches(&state.group.start);

@@ -15,6 +15,7 @@ use super::log::DayLog;
 use super::message;
 use super::node::Tuning;
 use super::place::{Place, day_name};
+use super::quiet::{Quiet, QuietFile};
 use super::report::Report;
 use super::shared::{Shared, Stop};
 use super::voter::{Voter, WINDOW_MAX};
@@ -29,6 +30,7 @@ use rialto_exchange::command::{Command, MessageHead, kind};
 use rialto_net::{AnyPort, BURST, Port};
 use rialto_path::board::EngineStatus;
 use rialto_path::sequencer::inbound::{Commands, Inbound};
+use rialto_path::timer::Schedule;
 use rialto_replay::guard::Voids;
 use rialto_store::Control;
 use std::collections::VecDeque;
@@ -83,6 +85,9 @@ pub struct Member {
     is_incomplete: bool,
     /// Where a restore has declared a loss, while the log ends there.
     restored: Option<Place>,
+    quiet: Quiet,
+    /// The market's hours, if the day may be quiet outside them.
+    quiet_hours: Option<Schedule>,
     /// This node's report, and recent ones of the others, as of the last tick.
     report: Report,
     others: Vec<Report>,
@@ -120,6 +125,8 @@ impl Member {
             files: Vec::new(),
             is_incomplete,
             restored: None,
+            quiet: Quiet::none(),
+            quiet_hours: None,
             report,
             others: Vec::new(),
             ticks: tick::Ticks::new(tuning, random),
@@ -208,6 +215,26 @@ impl Member {
         self.log.open = Some((inbound, day.control.clone()));
         (self.day, self.report.window) = (Some(day), self.link.window());
         self.ticks.begin_again();
+        let Shared { storage, data, quiet, .. } = &*self.shared;
+        let dir = data.join(day_name(self.log.place.day));
+        self.quiet =
+            Quiet::of(quiet.get_or_init(|| QuietFile::new(storage.clone(), dir).into()).clone());
+    }
+
+    /// While the market is closed by these `hours`, the node promises that a power cut takes no binding command. Only for a
+    /// day that no release before 0.6.0 can open: such a release would not take the promise back.
+    pub fn be_quiet_outside(&mut self, hours: Schedule) {
+        self.quiet_hours = Some(hours).filter(|_| !self.voter.file().syncs);
+    }
+
+    /// Comes before each binding proposal. False: the disk has failed, and the node stops.
+    #[cold]
+    fn end_quiet(&mut self) -> bool {
+        let Err(error) = self.quiet.end() else { return true };
+        self.shared
+            .stop_for(Stop::Disk(format!("the day's file `quiet` cannot be removed: {error}")));
+        self.silence();
+        false
     }
 
     /// True for a leader whose log has every entry and nothing else, and whose clocks are right.
@@ -267,6 +294,9 @@ impl Member {
         now: Nanos,
         fill: impl FnOnce(&mut [u8]),
     ) -> bool {
+        if !self.quiet.is_busy() && kind::is_binding(size.0) && self.draft.is_some() {
+            self.end_quiet();
+        }
         let (Some(draft), Some(day)) = (&mut self.draft, &self.day) else { return true };
         if !self.voter.has_room() {
             return false;

@@ -61,6 +61,7 @@ mod node;
 mod path;
 mod peer;
 mod place;
+mod quiet;
 mod report;
 mod settings;
 mod shared;

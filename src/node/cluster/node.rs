@@ -6,7 +6,8 @@ use super::home::{self, Force, Identity};
 use super::link::{Link, digest};
 use super::member::Member;
 use super::peer::Peer;
-use super::place::Place;
+use super::place::{Place, day_name};
+use super::quiet::{Quiet, QuietFile};
 use super::report::Report;
 use super::settings::Settings;
 use super::shared::{Board, Shared};
@@ -147,6 +148,11 @@ pub fn open(
                    forced. Run that command again";
         return Err(StoreError::NotALog { path: data.into(), why: why.into() });
     }
+    let quiet = Arc::new(QuietFile::new(storage.clone(), data.join(day_name(place.day))));
+    if force.is_some() && quiet.exists() {
+        // The node now answers for the commands that a lost leader has proposed.
+        Quiet::of(quiet).end().map_err(|error| StoreError::io("change", data, error))?;
+    }
     identity.group = content.as_ref().map_or_else(|state| state.group, Survivor::group);
     identity.hot = home::root_checksum(files, hot);
     // A node whose disk is full must still start. The peer stores a newer group when it can.
@@ -182,6 +188,7 @@ pub fn open(
         leaves: false.into(),
         storage: storage.clone(),
         data: data.into(),
+        quiet: Default::default(),
         in_memory: (!syncs).then(|| file.handle()),
     });
     let numbers = Arc::new(AtomicU64::new(now.0));

@@ -6,7 +6,7 @@ use super::clocks::{self, Clocks};
 use super::fetch::{Ask, Server};
 use super::group;
 use super::hashes::Hashes;
-use super::home::{Identity, set_incomplete};
+use super::home::{self, Identity, set_incomplete};
 use super::link::{BODY_BYTES_MAX, CONSOLE, Head, Kind, Link, PeerCounters, Refusal, put};
 use super::path::{LONG_EVERY, Path};
 use super::place::Place;
@@ -20,6 +20,7 @@ use rialto_base::limits::Limit;
 use rialto_base::planted::{self, Bug};
 use rialto_base::types::Nanos;
 use rialto_control::config::MEMBERS_MAX;
+use rialto_control::status::cluster::Protocols;
 use rialto_net::Port;
 use rialto_path::board::EngineStatus;
 use rialto_path::publisher::Released;
@@ -56,7 +57,7 @@ pub struct Peer {
     link: Link,
     shared: Arc<Shared>,
     server: Server,
-    /// As it is on the disk.
+    /// These two as they are on the disk.
     identity: Identity,
     is_incomplete: bool,
     engine: Option<Arc<EngineStatus>>,
@@ -86,9 +87,9 @@ impl Peer {
         shared: Arc<Shared>,
         keeper: Timekeeper,
     ) -> Peer {
-        let is_incomplete = shared.lock().is_incomplete;
         Peer {
-            is_incomplete,
+            // The member may have caught up already.
+            is_incomplete: home::is_incomplete(&*shared.storage, &shared.data),
             settings,
             link,
             server: Server::new(shared.storage.clone(), shared.data.clone()),
@@ -194,9 +195,13 @@ impl Peer {
                 (Level::NoLeader, millis(now.since(board.reported)).max(STALLED_MS_MAX + 1));
         }
         let (files, numbers, memory) = (board.files.clone(), board.numbers.clone(), board.memory);
-        let is_incomplete = board.is_incomplete;
+        let (is_incomplete, protocols) = (board.is_incomplete, board.protocols);
         drop(board);
         let voters = others.iter().filter(|other| own.group.voters.has(other.id));
+        if let Some(Protocols(protocols)) = protocols.filter(|_| own.group.voters.has(own.id)) {
+            let offered = voters.clone().fold(0, |all, voter| all | voter.protocols);
+            (own.protocols, own.lacks) = (protocols, offered & !protocols);
+        }
         let unreached = voters.clone().filter(|voter| voter.narrow.contains(&own.id)).count();
         let is_cut_off = unreached > own.group.voters.count().saturating_sub(1) / 2;
         own.long_lost = (is_cut_off && !planted::is(Bug::TrustsHeartbeats)).into();
@@ -238,6 +243,10 @@ impl Peer {
         if let Some(why) = engine.and_then(|engine| self.hashes.compare(engine, &own, &others, now))
         {
             self.shared.stop_for(why);
+        }
+        if let Some(quiet) = self.shared.quiet.get() {
+            // The next exchange tries again, and a leader does not go on without it.
+            let _ = quiet.sync();
         }
         // Before the identity: a founder that loses its power between the two must not look like one that has lost its days.
         if is_incomplete != self.is_incomplete

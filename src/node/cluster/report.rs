@@ -3,6 +3,7 @@
 use super::group::Group;
 use super::place::Place;
 use rialto_base::types::{Nanos, Seq};
+use rialto_control::status::cluster::Protocols;
 use rialto_exchange::layout;
 
 /// An engine that has work and stands still for longer than this is unfit to lead, ms.
@@ -45,7 +46,7 @@ field!(Level: NoLeader, Halted, CancelsOnly, NoSpare, Full);
 
 layout! {
     /// The state of a node. Flags are 0 or 1.
-    pub struct Report: 475, first 337 {
+    pub struct Report: 478, first 337 {
         /// The node.
         0 id: u8,
         /// What it does.
@@ -184,6 +185,12 @@ layout! {
         472 restored: u8,
         /// Appends that may be on their way to it, or from it to one follower; 0 = not known.
         473 window: u16,
+        /// Its disk has every binding command of its day that it has proposed. This field and all later ones are 0 before 0.6.0.
+        475 quiet: u8,
+        /// The [`Protocols`] over which its host takes orders if it leads.
+        476 protocols: u8,
+        /// Those of other voters that its host does not have.
+        477 lacks: u8,
     }
 }
 field!(Report);
@@ -313,6 +320,7 @@ impl Report {
 
     /// What makes it a poor leader, as sentences. They prevent no election, as all voters may have them at once.
     pub fn handicaps(&self) -> impl Iterator<Item = &'static str> {
+        let lacks = |protocol| self.services_stopped == 0 && Protocols(self.lacks).has(protocol);
         let all = [
             (self.long_lost != 0, "its long datagrams reach no majority of the voters"),
             (
@@ -320,6 +328,18 @@ impl Report {
                 "brokers reach the other voters, but not its gateway: check the firewall",
             ),
             (self.services_stopped != 0, "its `rialto serve` has stopped"),
+            (
+                lacks(Protocols::HTTP),
+                "its host takes no orders over HTTP, as other hosts do: start `rialto serve` there, or read its log",
+            ),
+            (
+                lacks(Protocols::FIX),
+                "its host has no gateway for FIX, as other hosts do: start `rialto serve` there, or read its log",
+            ),
+            (
+                lacks(Protocols::OUCH),
+                "its host has no gateway for SoupBinTCP, as other hosts do: start `rialto serve` there, or read its log",
+            ),
             (self.sync_ms > SYNC_MS_MAX, "each sync of its Raft file takes more than 50 ms"),
         ];
         all.into_iter().filter(|(has, _)| *has).map(|(_, text)| text)
@@ -330,6 +350,7 @@ impl Report {
         leader.handicaps().next().is_some()
             && self.handicaps().next().is_none()
             && (leader.sync_ms <= SYNC_MS_MAX || self.sync_ms < SYNC_MS_MAX / 2)
+            && leader.lacks & !self.protocols == 0
             && (leader.services_stopped == 0 || self.api_keys != 0)
     }
 

@@ -4,10 +4,12 @@
 
 use super::file;
 use super::place::{DayState, day_name};
+use super::quiet::QuietFile;
 use super::report::{Instruction, Report};
 use super::settings::{Edit, Settings};
 use rialto_base::types::{Nanos, Seq};
 use rialto_control::config::{ClusterConfig, Config};
+use rialto_control::status::cluster::Protocols;
 use rialto_store::{Storage, StorageFile, data_dir, original};
 use std::io;
 use std::path::PathBuf;
@@ -88,6 +90,8 @@ pub(super) struct Board {
     pub is_incomplete: bool,
     /// From the supervisor, once the services have run: the digest of their API keys, or 0 when they have stopped.
     pub services: Option<u64>,
+    /// From the supervisor: the protocols over which this host takes orders if it leads. `None` while that is not known.
+    pub protocols: Option<Protocols>,
     /// From the peer: the report with all its fields.
     pub whole: Report,
     /// From the peer: recent reports of the other nodes.
@@ -112,6 +116,8 @@ pub struct Shared {
     pub(super) leaves: AtomicBool,
     pub(super) storage: Arc<dyn Storage>,
     pub(super) data: PathBuf,
+    /// The file `quiet`, once the node has a day.
+    pub(super) quiet: OnceLock<Arc<QuietFile>>,
     /// The Raft file and its length, if it is in memory.
     pub(super) in_memory: Option<(Arc<dyn StorageFile>, usize)>,
 }
@@ -140,6 +146,11 @@ impl Shared {
     /// The services beside the node run with this digest of their API keys; `None`: they have stopped.
     pub fn set_services(&self, api_keys: Option<u64>) {
         self.lock().services = Some(api_keys.unwrap_or(0));
+    }
+
+    /// The services beside the node take orders over these protocols if it leads. `None`: that is not known.
+    pub fn set_protocols(&self, protocols: Option<Protocols>) {
+        self.lock().protocols = protocols;
     }
 
     /// The node's report, some 20 ms old.

@@ -101,7 +101,7 @@ impl<'a> View<'a> {
         self.members.iter().find(|report| report.id == id)
     }
 
-    fn voters(&self) -> impl Iterator<Item = &Report> {
+    fn voters(&self) -> impl Iterator<Item = &Report> + Clone {
         let votes =
             |r: &&Report| r.group.origin == self.group.origin && self.group.voters.has(r.id);
         self.members.iter().filter(votes)
@@ -379,16 +379,18 @@ impl<'a> View<'a> {
         if halted < voters.majority() { Err(NoVoid::Halted(halted)) } else { Ok(()) }
     }
 
-    /// True if the voters cannot continue by themselves, because too many have lost their Raft file during a day, or
-    /// one of them also its disk.
+    /// True if the voters cannot continue by themselves, because too many have lost their Raft file during a day that
+    /// was not quiet, or one of them also its disk.
     pub fn needs_force(&self) -> bool {
         let lost = self.voters().filter(|voter| voter.role == Role::Recovering).count();
         let newest = self.members.iter().map(|report| report.place).max_by_key(|place| place.key());
         // Voters that were moved continue by themselves as soon as all of them answer.
         let all_answer = self.voters().count() == self.group.voters.count();
         let is_restored = |node: &Report| node.restored != 0 && (node.copied == 0 || all_answer);
+        let may_lack =
+            |end: Place| end.is_open() && self.group.quiet_end(self.voters(), end).is_none();
         self.leader.is_none()
             && lost >= self.group.voters.count().min(2)
-            && (newest.is_some_and(|place| place.is_open()) || self.members.iter().any(is_restored))
+            && (newest.is_some_and(may_lack) || self.members.iter().any(is_restored))
     }
 }

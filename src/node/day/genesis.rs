@@ -13,13 +13,14 @@ use super::{changes, closing, identities, key_changes};
 use crate::day::{Next, keys};
 use crate::{CarryError, StartError};
 use rialto_base::types::*;
-use rialto_control::config::{Config, date_text};
+use rialto_control::config::Config;
 use rialto_exchange::act::{Deed, Target};
 use rialto_exchange::closing::{Close, Closing, Handover, Lasting};
 use rialto_exchange::genesis::{Genesis, Link, Register, StoredGenesis};
 use rialto_exchange::identity::DayCode;
 use rialto_replay::applier::{NoExchange, read_genesis};
 use rialto_replay::chain::{Seal, SealState};
+use rialto_replay::replay::stored_genesis;
 use rialto_store::{DayView, FoundDay, LogIndex, Storage, StoreError, newest_days};
 use std::borrow::Cow;
 use std::collections::BTreeSet;
@@ -35,7 +36,8 @@ impl OpenDay {
         hash_seed: u64,
     ) -> Result<(StoredGenesis, bool), StartError> {
         let Some((stored, _)) = &self.recovered.genesis else {
-            let stored = make(config, &self.storage, &self.plan, now, hash_seed)?;
+            let stored =
+                make(config, &self.storage, (&self.plan, DayBefore::AsStored), now, hash_seed)?;
             self.recovered.genesis = Some((stored.clone(), Seq(0)));
             return Ok((stored, false));
         };
@@ -57,11 +59,20 @@ pub(super) fn as_of_next_day(config: &Config, left: Handover) -> (Cow<'_, Config
     (config.named_as(&register, |name| names.contains(&name)), closing)
 }
 
+/// What a cluster knows of the last closed day, beside its files.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum DayBefore {
+    /// Nothing. If it was given up, its file `lost` says what becomes of its orders.
+    AsStored,
+    /// It was given up, and lacks no binding command. So its lasting orders are known, and go on.
+    WasQuiet,
+}
+
 /// The Genesis of the new day `plan`, with what the last closed day left.
 pub(crate) fn make(
     config: &Config,
     storage: &Arc<dyn Storage>,
-    plan: &DayPlan,
+    (plan, before): (&DayPlan, DayBefore),
     now: Nanos,
     hash_seed: u64,
 ) -> Result<StoredGenesis, StartError> {
@@ -69,13 +80,20 @@ pub(crate) fn make(
         return Err(StartError::Partial);
     }
     let of = |config: &Config| config.genesis_of(plan.days, now, plan.incarnation, hash_seed);
-    let (fresh, register) = if let Some(closed) = &plan.from {
+    let Continued { genesis: fresh, register, binding } = if let Some(closed) = &plan.from {
         let (mut left, mut notes) = (closing::of_day(storage, closed, true)?, ActNotes::default());
         if plan.repeats() {
-            // Splits and dividends wait for the day's new end, so they void no order yet.
-            left.closing.actions.clear();
+            names::put_off_actions(&mut left);
         }
-        if plan.incarnation > b'A'
+        if before == DayBefore::WasQuiet {
+            assert!(closed.ended.is_none(), "a day whose end has begun is never quiet");
+            left.closing.keep_orders(closing::applied(storage, closed)?.0.exchange());
+            tracing::warn!(
+                "the voters have lost their memory while day {} took no orders. Nothing is lost: day {} continues it",
+                closed.date,
+                plan.name()
+            );
+        } else if plan.incarnation > b'A'
             && let Some(loss) = Loss::after(config, &**storage, closed)?
         {
             loss.apply(storage, closed, &mut left.closing, now)?;
@@ -88,7 +106,7 @@ pub(crate) fn make(
     } else {
         let first = of(config);
         let register = names::first_register(config, &first, DayCode::of_name(&plan.name()));
-        (first, register)
+        Continued { genesis: first, register, binding: config.binding_prevention.clone() }
     };
     if let Some(created) = names::created_text(&fresh, &register) {
         tracing::info!("for day {} the configuration creates {}", plan.name(), created.amounts);
@@ -104,10 +122,6 @@ pub(crate) fn make(
         link.transpose()?,
         config.seal_format,
     )?;
-    let binding = match plan.from.as_ref().filter(|_| plan.repeats()) {
-        Some(closed) => config.with_market_of(&genesis_of(storage, closed)?).binding_prevention,
-        None => config.binding_prevention.clone(),
-    };
     Ok(stored.with_binding_prevention(&binding).with_fair_use(config.fair_use))
 }
 
@@ -141,7 +155,15 @@ fn link_to(storage: &dyn Storage, closed: Option<&FoundDay>) -> Result<Link, Sto
     Ok(Link { day, ..Link::NONE })
 }
 
-/// The Genesis and the register of the day `name`, with `left`, which `closed` has left. `fresh` makes its Genesis of a
+/// What a new day begins with.
+struct Continued {
+    genesis: Genesis,
+    register: Register,
+    /// The firms whose self-match prevention is binding.
+    binding: Vec<Alpha<4>>,
+}
+
+/// The beginning of the day `name`, with `left`, which `closed` has left. `fresh` makes its Genesis of a
 /// configuration.
 fn continued(
     config: &Config,
@@ -149,7 +171,7 @@ fn continued(
     (closed, left): (&FoundDay, Handover),
     (name, fresh): (&str, impl Fn(&Config) -> Genesis),
     notes: &mut ActNotes,
-) -> Result<(Genesis, Register), StartError> {
+) -> Result<Continued, StartError> {
     let day = closed.dir.clone();
     match closed.ended {
         Some(_) if left.close != Close::Over => {
@@ -163,19 +185,18 @@ fn continued(
     }
     let days = DayChange { closed: DayCode::of_name(&closed.date), next: DayCode::of_name(name) };
     let left = with_later_acts(&**storage, closed, left)?;
-    let next = if is_repeated(closed, name) {
-        let own = genesis_of(storage, closed)?;
-        names::same_day(&as_of_day(config, &own), (&own, left), days, fresh, notes)
+    let (next, binding) = if is_repeated(closed, name) {
+        let own = DayView::open_in(storage.clone(), &day)
+            .map_err(Into::into)
+            .and_then(|view| stored_genesis(&view));
+        let own = own.map_err(|cause| StartError::EndedDay { day: day.clone(), cause })?;
+        let market = as_of_day(config, &own).with_market_of(&own);
+        (names::same_day(&market, (&own, left), days, fresh, notes), market.binding_prevention)
     } else {
-        names::next_day(config, left, days, fresh, notes)
+        (names::next_day(config, left, days, fresh, notes), config.binding_prevention.clone())
     };
-    next.map_err(|cause| StartError::Carry { day, cause })
-}
-
-/// The Genesis in the log of `day`.
-fn genesis_of(storage: &Arc<dyn Storage>, day: &FoundDay) -> Result<StoredGenesis, StartError> {
-    let view = DayView::open_in(storage.clone(), &day.dir)?;
-    Ok(read_genesis(&mut view.log(LogIndex::Command).reader()?)?.0)
+    let (genesis, register) = next.map_err(|cause| StartError::Carry { day, cause })?;
+    Ok(Continued { genesis, register, binding })
 }
 
 /// `left` with what the other files of `day` add to its acts.
@@ -205,7 +226,7 @@ pub(crate) fn accept(
     let Some(closed) = &plan.from else { return Ok(of(config).check()?) };
     let Some(left) = closing::read(&**storage, &closed.dir)? else { return Ok(()) };
     Ok(continued(config, storage, (closed, left), (&plan.name(), of), &mut ActNotes::default())?
-        .0
+        .genesis
         .check()?)
 }
 
@@ -225,10 +246,12 @@ pub fn rehearse_after(
     last: &FoundDay,
     (days, now): (u64, Nanos),
 ) -> Result<(), StartError> {
-    let of = |config: &Config| config.genesis_of(days, now, b'A', 0);
-    let left = closing::of_day(storage, last, false)?;
-    continued(config, storage, (last, left), (&date_text(days), of), &mut ActNotes::default())
-        .map(drop)
+    let closed = DayPlan::of_name(&last.date);
+    let incarnation = if closed.days == days { (closed.incarnation + 1).min(b'Z') } else { b'A' };
+    let of = |config: &Config| config.genesis_of(days, now, incarnation, 0);
+    let (left, name) =
+        (closing::of_day(storage, last, false)?, DayPlan { days, incarnation, ..closed }.name());
+    continued(config, storage, (last, left), (&name, of), &mut ActNotes::default()).map(drop)
 }
 
 /// What a configuration would make of the next day.

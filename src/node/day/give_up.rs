@@ -41,6 +41,11 @@ pub(crate) fn complete(
 ) -> Result<(), StartError> {
     let now = clock.now();
     let day = Day::open(spec, now)?;
+    assert!(
+        closing::is_written(day.storage(), day.dir()),
+        "what a day leaves is noted before it is completed"
+    );
+    assert!(state != SealState::Open, "this seal is the last one");
     // Of level `disk` it would be one that lacks nothing.
     let mut recovered = RecoveredDay::open(day, CommitPolicy::Memory, &config.operators, now)?;
     // The balances were noted without a command that killed the exchange, and without those behind it.

@@ -41,6 +41,11 @@ pub(crate) fn write_first_records(
 ) -> Result<(), StartError> {
     let name = day_name(new.head.day);
     let dir = config.data.join(&name);
+    assert!(
+        new.head.previous.day < new.head.day && !new.head.previous.is_open(),
+        "a day follows a closed one"
+    );
+    assert_eq!(new.records.len() as u64, new.head.genesis.0, "its Genesis is whole");
     // The node's newest day is an earlier one, so what has this name is left from a start that failed.
     remove_unserved(config, &**storage, hot, &name)?;
     storage.create_private_dir(&dir).map_err(|error| StoreError::io("create", &dir, error))?;

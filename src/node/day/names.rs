@@ -9,6 +9,7 @@ use super::carry::carry;
 use crate::CarryError;
 use rialto_base::types::*;
 use rialto_control::config::Config;
+use rialto_exchange::act::Deed;
 use rialto_exchange::closing::{Closing, Handover};
 use rialto_exchange::genesis::{
     CompanyId, Genesis, ListingRow, NameHistory, Register, StoredGenesis,
@@ -66,27 +67,48 @@ pub(crate) fn next_day(
     Ok((genesis, register))
 }
 
-/// As [`next_day`], for the given-up `day` that begins again on its own date. It keeps its market, and no row of `config` counts.
-/// Splits and dividends wait for its new end. Renames and delistings are dropped, because a Genesis cannot hold them.
+/// As [`next_day`], for the given-up `day` that begins again on its own date. `market` is the configuration with that day's market.
+/// Splits, dividends, renames and delistings wait for its new end.
 pub(crate) fn same_day(
-    config: &Config,
+    market: &Config,
     (day, mut left): (&StoredGenesis, Handover),
     days: DayChange,
     fresh: impl Fn(&Config) -> Genesis,
     notes: &mut ActNotes,
 ) -> Result<(Genesis, Register), CarryError> {
+    assert!(
+        days.closed.date == days.next.date && days.closed <= days.next,
+        "it is an incarnation of the same date"
+    );
+    put_off_actions(&mut left);
     continue_history(&mut left, days);
-    let Handover { mut closing, register: known, next_names, .. } = left;
-    (closing.actions, closing.adjustments) = (Vec::new(), Vec::new());
-    notes.ended.extend(next_names.into_keys().map(|symbol| {
-        format!("the renaming or delisting of {symbol}: its day was given up. Repeat it")
-    }));
-    let own = config.with_market_of(day);
-    let genesis = carry(&own, &closing, fresh(&own), notes)?;
+    let Handover { closing, register: known, .. } = left;
+    let genesis = carry(market, &closing, fresh(market), notes)?;
     let mut named = known.clone();
     named.companies.clone_from(&day.register().companies);
     let register = next_register(known, &[], &named, &genesis);
+    assert!(register.history.created(&genesis).next().is_none(), "it gives nobody cash or shares");
     Ok((genesis, register))
+}
+
+/// Lets all that `left` has for the next date wait for the end of another incarnation. Splits and dividends are among its acts, and
+/// renames and delistings get into its register. A second call changes nothing.
+pub(super) fn put_off_actions(left: &mut Handover) {
+    for (symbol, next_name) in std::mem::take(&mut left.next_names) {
+        // A delisting pays its own price and the day's dividend as one action.
+        let paid = left
+            .actions
+            .iter()
+            .find(|action| action.symbol == symbol)
+            .map_or(0, |action| action.per_share.0);
+        let dividend = left.acts.iter().find_map(|act| match act.record().deed {
+            Deed::Dividend { symbol: of, per_share } if of == symbol => Some(per_share.0),
+            _ => None,
+        });
+        let payout = Price(paid.saturating_sub(dividend.unwrap_or(0)));
+        left.register.waiting.insert(symbol, (next_name, payout));
+    }
+    (left.closing.actions, left.closing.adjustments) = (Vec::new(), Vec::new());
 }
 
 /// Makes the history in `left` that of the next day.

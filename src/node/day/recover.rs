@@ -83,6 +83,14 @@ impl RecoveredDay {
                 Err(error) => return Err(error.into()),
             }
         }
+        if let Some(loaded) = &snapshot {
+            assert!(covered <= loaded.commands().seq, "a snapshot is only brought forward");
+            assert!(
+                loaded.commands().seq < commands.next_seq,
+                "the log has all commands of its snapshot"
+            );
+            assert!(loaded.events().seq < events.next_seq, "and all events");
+        }
         Ok(RecoveredDay {
             day,
             policy,
@@ -177,7 +185,7 @@ fn checksum_of(commands: &Log, seq: Seq) -> Result<Option<u32>, ReadError> {
 fn recover(day: &Day) -> Result<(Option<Loaded>, Seq, [Recovered; 2]), StartError> {
     let logs = LogIndex::ALL.map(|log| day.log(log).for_snapshots());
     let load = || {
-        let (found, refused) = match genesis_of(&logs[LogIndex::Command as usize]) {
+        let (found, refused) = match readable_genesis(&logs[LogIndex::Command as usize]) {
             Some(genesis) => snapshot::load(logs.each_ref(), &genesis),
             None => (None, Vec::new()),
         };
@@ -206,7 +214,7 @@ fn recover(day: &Day) -> Result<(Option<Loaded>, Seq, [Recovered; 2]), StartErro
 }
 
 /// Genesis as far as it can be read; what is wrong with it, recovery of the whole log tells.
-fn genesis_of(commands: &Log) -> Option<StoredGenesis> {
+fn readable_genesis(commands: &Log) -> Option<StoredGenesis> {
     read_genesis(&mut commands.reader_unbounded().ok()?).ok().map(|(genesis, _)| genesis)
 }
 

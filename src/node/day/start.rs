@@ -140,6 +140,10 @@ impl Node {
         if policy == CommitPolicy::Disk {
             promise::note_disk(day.storage(), day.dir())?;
         }
+        assert!(
+            control.committed(LogIndex::Command).seq >= last,
+            "the engine begins with a whole Genesis"
+        );
         times.note("writers");
 
         let outbound = recover::outbound(

@@ -374,6 +374,9 @@ pub(super) fn assemble_late<C: Clock + Clone + Send + 'static>(
         None => (wiring.place(inbound, links, &mut times)?, None),
         Some(Joining { mut member, mut peer, .. }) => {
             member.attach(inbound, day_links(&links, switch, voids.commands().len()));
+            if genesis.core_version > 5 {
+                member.be_quiet_outside(wiring.options.schedule.clone());
+            }
             let (shared, raft_fd, place) =
                 (member.shared().clone(), member.poll_fd(), member.place());
             let counters = [member.counters(), peer.counters()];
@@ -405,11 +408,13 @@ pub(super) fn assemble_late<C: Clock + Clone + Send + 'static>(
     let admin = admin.map(|parts| parts.service(config, (&day, &engine), &board, switch, key));
     counters.extend(admin.iter().map(|admin| admin.counters() as Arc<dyn CounterSet>));
     let agent = |name, agent: Box<dyn Agent + Send>| PlacedAgent { name, agent, poll_fd: None };
-    let (engine, snapshotter): (Box<dyn Agent + Send>, _) = match snapshotter {
+    let (engine, snapshotter): (Box<dyn Agent + Send>, _) = match snapshotter.zip(cluster.as_ref())
+    {
         None => (Box::new(engine), None),
-        Some(snapshotter) => {
+        Some((snapshotter, cluster)) => {
             counters.push(snapshotter.counters());
-            let (lender, borrower) = loan::lend(engine, snapshotter, switch);
+            let (lender, borrower) =
+                loan::lend(engine, snapshotter, (switch, cluster.shared.clone()));
             (Box::new(lender), Some(borrower))
         }
     };
@@ -593,6 +598,8 @@ fn gateway_config(
 ) -> gateway::GatewayConfig {
     let mut out = gateway::GatewayConfig::new(config.gateway.public, key, genesis.midnight);
     out.services_key = config.services_key;
+    let own = [config.gateway.listen, config.gateway.public].map(|address| *address.ip());
+    out.own_host = own.into_iter().find(|ip| config.cluster.is_some() && !ip.is_unspecified());
     out.epoch = TERM;
     out.packet_bytes = config.link.packet_bytes as u16;
     out.added_need_mac = config.required_macs.by_default;

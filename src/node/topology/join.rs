@@ -9,6 +9,7 @@ use super::{Assembly, Surroundings, Switch};
 use crate::StartError;
 use crate::cluster::home::{Force, Mark};
 use crate::cluster::{self, DayHead, GENESIS_BYTES_MAX, Member, Peer, Shared, Tuning};
+use crate::day::genesis::DayBefore;
 use crate::day::{self, DayPlan, calendar, genesis};
 use crate::timekeeper::Timekeeper;
 use rialto_base::agent::Agent;
@@ -195,7 +196,13 @@ impl Joining {
         let storage = self.storage.clone();
         let random =
             || storage.random().map_err(|e| StoreError::io("make an id for", &config.data, e));
-        let stored = run(self, &plan, &|| genesis::make(config, &storage, &plan, time, random()?))?;
+        let before = if group.follows_quiet_day(previous) {
+            DayBefore::WasQuiet
+        } else {
+            DayBefore::AsStored
+        };
+        let make = || genesis::make(config, &storage, (&plan, before), time, random()?);
+        let stored = run(self, &plan, &make)?;
         // Raft may have run meanwhile. Another node may lead now, and may have begun the day.
         let is_same = (self.member.place(), self.member.group()) == (previous, group);
         if !(is_same && self.member.wants_day() && self.member.is_core_known()) {

@@ -5,6 +5,7 @@
 //! it: there the shadow writes the snapshots.
 
 use super::Switch;
+use crate::cluster::{Shared, Voters};
 use rialto_base::agent::Agent;
 use rialto_base::types::Nanos;
 use rialto_path::board::EngineStatus;
@@ -12,6 +13,17 @@ use rialto_path::engine::Engine;
 use rialto_replay::snapshotter::Snapshotter;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
+
+/// The voters take turns of this length, by the time of the last command. A copy begins in the first half of a turn. So no two
+/// engines stand at once, and one follower is always ready to lead.
+const TURN_NS: u64 = 400_000_000;
+
+/// True if node `own` may begin to copy its state, when its last command has this `time`.
+fn has_turn(own: u8, voters: Voters, time: Nanos) -> bool {
+    let Some(rank) = voters.iter().position(|id| id == own) else { return true };
+    let (turn, within) = (time.0 / TURN_NS, time.0 % TURN_NS);
+    turn % voters.count() as u64 == rank as u64 && within < TURN_NS / 2
+}
 
 /// What both threads share.
 #[derive(Default)]
@@ -36,6 +48,7 @@ pub(super) struct Lender {
 pub struct Borrower {
     snapshotter: Snapshotter,
     status: Arc<EngineStatus>,
+    node: Arc<Shared>,
     loan: Arc<Loan>,
     switch: Switch,
 }
@@ -54,12 +67,12 @@ impl Bar {
 pub(super) fn lend(
     engine: Engine,
     snapshotter: Snapshotter,
-    switch: &Switch,
+    (switch, node): (&Switch, Arc<Shared>),
 ) -> (Lender, Borrower) {
     let (loan, status) = (Arc::<Loan>::default(), engine.status());
     let lender =
         Lender { engine: Some(Box::new(engine)), loan: loan.clone(), switch: switch.clone() };
-    (lender, Borrower { snapshotter, status, loan, switch: switch.clone() })
+    (lender, Borrower { snapshotter, status, node, loan, switch: switch.clone() })
 }
 
 impl Agent for Lender {
@@ -107,7 +120,7 @@ impl Agent for Borrower {
     }
 
     fn duty_cycle(&mut self, now: Nanos) -> usize {
-        let Borrower { snapshotter, status, loan, switch } = self;
+        let Borrower { snapshotter, status, node, loan, switch } = self;
         if switch.is_on() {
             snapshotter.defer(status.applied());
         }
@@ -115,7 +128,11 @@ impl Agent for Borrower {
         let is_due = !switch.is_on()
             && !status.day_ended()
             && !loan.is_barred.load(Ordering::Relaxed)
-            && snapshotter.is_due(status.applied(), now);
+            && snapshotter.is_due(status.applied(), now)
+            && (loan.is_wanted.load(Ordering::Acquire) || {
+                let report = node.report();
+                has_turn(report.id, report.group.voters, status.time())
+            });
         if !is_due {
             loan.is_wanted.store(false, Ordering::Release);
         } else if loan.is_wanted.swap(true, Ordering::AcqRel) {

@@ -27,6 +27,7 @@ pub fn derived_key(gateway_key: &Key, user: &User, number: u64) -> Key {
 pub(super) struct Credentials {
     pub(super) gateway_key: Key,
     services_key: Option<Key>,
+    own_host: Option<Ipv4Addr>,
     terms: Box<[Terms]>,
 }
 
@@ -60,7 +61,12 @@ impl Credentials {
             }
         };
         let terms = config.sessions.iter().map(terms).collect();
-        Credentials { gateway_key, services_key: config.services_key, terms }
+        Credentials {
+            gateway_key,
+            services_key: config.services_key,
+            own_host: config.own_host,
+            terms,
+        }
     }
 
     /// Of a slot that exists; else panics.
@@ -97,6 +103,13 @@ impl Credentials {
         true
     }
 
+    /// True when a login with these `terms` may come from `ip`. One HMAC for an address that only the services may use.
+    pub(super) fn allows(&self, terms: &Terms, ip: Ipv4Addr) -> bool {
+        let is_of_services = |key| services_key(key, &terms.grant.user) == terms.key;
+        terms.allows(ip)
+            || self.own_host == Some(ip) && self.services_key.as_ref().is_some_and(is_of_services)
+    }
+
     /// True when the login was checked against another key or `allow` list than the session has, or lacks the packet MAC that
     /// the session now needs.
     pub(super) fn withdrawn(&self, slot: SessionSlot, login: &LoggedIn) -> bool {
@@ -107,8 +120,8 @@ impl Credentials {
 }
 
 impl Terms {
-    /// True when a login may come from `ip`.
-    pub(super) fn allows(&self, ip: Ipv4Addr) -> bool {
+    /// True when its list has `ip`.
+    fn allows(&self, ip: Ipv4Addr) -> bool {
         let network = |(address, prefix)| Network { address: Ipv4Addr::from(address), prefix };
         match &self.grant.allow {
             Some(allow) => allow.networks().map(network).any(|network| network.contains(ip)),

@@ -65,6 +65,9 @@ pub struct GatewayConfig {
     pub gateway_key: [u8; 32],
     /// The keys of sessions that acts add for the services are derived from it. `None` = nobody can log in as one.
     pub services_key: Option<[u8; 32]>,
+    /// The sessions of the services may also log in from this address, whatever their lists say. So the services of a cluster's new
+    /// machine need no change of the other nodes.
+    pub own_host: Option<Ipv4Addr>,
     /// Tokens stand in the logs, as days of core version 1 have them.
     pub tokens_in_log: bool,
     /// The day's logs keep the origins of orders: from core version 3 on.
@@ -104,6 +107,7 @@ impl GatewayConfig {
             public,
             gateway_key,
             services_key: None,
+            own_host: None,
             tokens_in_log: false,
             long_ids: true,
             acts: true,

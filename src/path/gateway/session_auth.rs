@@ -182,7 +182,7 @@ impl Authenticator {
         let known_flags = FLAG_CANCEL_ON_DISCONNECT | FLAG_PACKET_MAC | FLAG_GIVE_WAY;
         let well_formed = login.version == VERSION && login.flags & !known_flags == 0;
         let terms = slot.map(|slot| self.credentials.of(slot));
-        let allowed = terms.is_some_and(|terms| terms.allows(*from.ip()));
+        let allowed = terms.is_some_and(|terms| self.credentials.allows(terms, *from.ip()));
         // An unknown user costs the same HMAC as a known one: the answer's time tells nothing.
         let nobody = [0; 32];
         let key = terms.map_or(&nobody, |terms| &terms.key);

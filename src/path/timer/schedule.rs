@@ -3,6 +3,7 @@
 use rialto_base::types::Nanos;
 use rialto_exchange::command::Phase;
 use rialto_exchange::genesis::Auctions;
+use std::ops::Range;
 
 /// A late opening call may be this long, even if re-opening calls are shorter, ns.
 const LATE_CALL_NS: u64 = 60_000_000_000;
@@ -38,6 +39,13 @@ impl Schedule {
     pub(super) fn phase_at(&self, wall: Nanos) -> (Nanos, Phase) {
         let begun = self.times().iter().take_while(|(at, _)| *at <= wall);
         begun.last().copied().unwrap_or((Nanos(0), Phase::PreOpen))
+    }
+
+    /// True if the market takes no orders at any of these times. O(phases).
+    pub fn is_closed(&self, during: Range<Nanos>) -> bool {
+        let later = self.times().iter().filter(|(at, _)| during.contains(at));
+        let mut phases = later.copied().chain([self.phase_at(during.start)]);
+        phases.all(|(_, phase)| matches!(phase, Phase::PreOpen | Phase::Closed))
     }
 
     /// When the next phase after `wall` begins.

@@ -3,7 +3,7 @@
 use rialto_base::types::*;
 use rialto_exchange::Naive;
 use rialto_exchange::act::{Deed, Limit, Target};
-use rialto_exchange::genesis::{Carried, Genesis, TOTAL_MAX};
+use rialto_exchange::genesis::{Carried, Genesis, StoredGenesis, TOTAL_MAX};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// One line for each thing.
@@ -15,7 +15,8 @@ type Holdings = Vec<Vec<u128>>;
 /// The deeds in force, oldest first.
 fn deeds(naive: &Naive) -> impl DoubleEndedIterator<Item = Deed> {
     let all = naive.genesis().admin.standing_records().chain(naive.acts().iter().copied());
-    all.filter(|record| record.is_done()).map(|record| record.deed)
+    let done = all.filter(|record| record.is_done()).map(|record| record.deed);
+    naive.waiting_deeds().iter().copied().chain(done)
 }
 
 /// What a symbol is on the next date.
@@ -43,6 +44,11 @@ fn next_listing(naive: &Naive, of: Symbol) -> Listing {
     last.unwrap_or(Listing::Named(of))
 }
 
+/// The ticker of `symbol` on the next date; `None` if it is delisted.
+pub fn next_name(naive: &Naive, symbol: Symbol) -> Option<Symbol> {
+    next_listing(naive, symbol).name()
+}
+
 /// What a day leaves to `next` whose exchange stands so: what orders hold is free then. Only a day that had its
 /// EndOfDay leaves orders.
 pub fn closing((naive, has_ended): (&Naive, bool), next: &Genesis) -> Estate {
@@ -60,14 +66,23 @@ pub fn closing((naive, has_ended): (&Naive, bool), next: &Genesis) -> Estate {
     if is_next_date {
         (1..=today.symbols.len()).for_each(|locate| split_and_pay(naive, locate, &mut holdings));
     }
-    let renamed =
-        |symbol| if is_next_date { next_listing(naive, symbol).name() } else { Some(symbol) };
+    let renamed = |symbol| if is_next_date { next_name(naive, symbol) } else { Some(symbol) };
     let names = Vec::from_iter(today.symbols.iter().map(|spec| renamed(spec.symbol)));
     for row in &mut holdings {
         let mut stays = [true].into_iter().chain(names.iter().map(Option::is_some));
         row.retain(|_| stays.next() == Some(true));
     }
     let mut lines: Estate = names.iter().flatten().map(Symbol::text).collect();
+    for spec in today.symbols.iter().filter(|_| !is_next_date) {
+        lines.extend(match next_listing(naive, spec.symbol) {
+            Listing::Named(name) => {
+                (name != spec.symbol).then(|| format!("{} becomes {name}", spec.symbol))
+            }
+            Listing::Delisted { per_share } => {
+                Some(format!("{} is delisted for {per_share:?}", spec.symbol))
+            }
+        });
+    }
     lines.extend(today.sessions.iter().map(|spec| format!("{spec:?}")));
     let accounts = today.accounts.iter();
     lines
@@ -109,8 +124,9 @@ pub fn closing((naive, has_ended): (&Naive, bool), next: &Genesis) -> Estate {
 }
 
 /// What a day begins with.
-pub fn opening(genesis: &Genesis) -> Option<Estate> {
-    let mut lines = closing((&Naive::new(genesis).ok()?, false), genesis);
+pub fn opening(stored: &StoredGenesis) -> Option<Estate> {
+    let genesis = stored.genesis();
+    let mut lines = closing((&Naive::of_day(stored).ok()?, false), genesis);
     lines.extend(genesis.trading.lasting.carried.iter().map(order_line));
     Some(lines)
 }

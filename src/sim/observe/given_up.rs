@@ -41,7 +41,7 @@ impl GivenUp {
     }
 
     /// The exchange after its last command, and whether there was an EndOfDay.
-    fn read(
+    pub fn read(
         &self,
         open: &dyn Fn(&Path) -> Result<DayView, StoreError>,
     ) -> Result<(Naive, bool), String> {

@@ -352,6 +352,11 @@ impl Ledger {
         made
     }
 
+    /// The whole Genesis, once it is known.
+    pub fn stored(&self) -> Option<&StoredGenesis> {
+        self.models.as_ref().map(|models| models.fast.stored_genesis())
+    }
+
     fn begin(&mut self, view: &DayView, faults: &mut Faults) {
         let made = stored_genesis(view).and_then(|stored| {
             let models =

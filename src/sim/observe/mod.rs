@@ -27,11 +27,11 @@ pub(crate) mod acts;
 mod allowance;
 pub(super) mod bytes;
 mod day;
-mod estate;
+pub(super) mod estate;
 pub(super) mod fairness;
 mod feed;
 mod formula;
-mod given_up;
+pub(super) mod given_up;
 pub(super) mod grants;
 mod hours;
 mod intake;
@@ -502,7 +502,8 @@ impl Observer for Observers {
                     Some(given_up) => given_up.closing(evidence.open, next, faults),
                     None => at.checked_sub(1).and_then(|before| self.days[before].closing(next)),
                 };
-                if let (Some(closing), Some(opening)) = (closing, estate::opening(next))
+                if let (Some(closing), Some(opening)) =
+                    (closing, day.ledger.stored().and_then(estate::opening))
                     && closing != opening
                 {
                     let at = closing.iter().zip(&opening).take_while(|(a, b)| a == b).count();

@@ -116,7 +116,7 @@ impl Records {
 
     /// The same with the day's account numbers and companies. Before the first event.
     pub fn named(mut self, register: Arc<Register>) -> Records {
-        self.accounts.set_numbers(&register.numbers);
+        self.accounts.follow_register(&register);
         Records { register, ..self }
     }
 
@@ -162,7 +162,7 @@ impl Records {
     pub fn watching(mut self, watch: &Watch) -> Records {
         let before =
             std::mem::replace(&mut self.accounts, Accounts::new(&self.genesis, &self.day, watch));
-        self.accounts.set_numbers(&self.register.numbers);
+        self.accounts.follow_register(&self.register);
         self.continuing(before.identities())
     }
 

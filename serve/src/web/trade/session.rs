@@ -321,6 +321,7 @@ impl<P: Port> Session<P> {
         match event {
             BrokerEvent::LoggedIn(login) => {
                 tracing::info!("session {}: logged in", self.desk.user);
+                self.live.node.note_login(true);
                 (self.told, self.new_day, self.name) = (None, false, Some(login.name));
                 self.ended = None;
                 let mut state = self.desk.state();
@@ -349,6 +350,9 @@ impl<P: Port> Session<P> {
             BrokerEvent::Refused { why: RefusedCode::NotLeader, .. } => {}
             BrokerEvent::Refused { why, .. } => {
                 self.desk.state().is_unauthorised = why == RefusedCode::NotAuthorised;
+                if why == RefusedCode::NotAuthorised {
+                    self.live.node.note_login(false);
+                }
                 let why = refusal_text(why);
                 if self.told.replace(why) != Some(why) {
                     tracing::warn!("session {}: login refused: {why}", self.desk.user);

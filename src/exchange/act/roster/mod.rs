@@ -252,9 +252,11 @@ impl Roster {
         roster.numbered(&AccountNumbers::default())
     }
 
-    /// The same with the numbers of the day's register.
+    /// The same with the numbers of the day's register, and the renames and delistings that wait in it.
     pub fn of_day(stored: &StoredGenesis) -> Roster {
-        Roster::of(stored.genesis()).numbered(&stored.register().numbers)
+        let mut roster = Roster::of(stored.genesis()).numbered(&stored.register().numbers);
+        stored.register().waiting_deeds().for_each(|deed| roster.apply(&deed));
+        roster
     }
 
     /// With these account numbers, and room for those that acts add. Allocates.

@@ -44,7 +44,9 @@ pub(super) fn orders(exchange: &Exchange, actions: &[CorporateAction]) -> Vec<Op
         reference: earlier,
         void: changed.contains(&order.symbol),
     };
-    exchange.lasting().into_iter().map(named).collect()
+    // A day that was given up may begin again on its own date. A later one cancels what has expired.
+    let lasting = if exchange.day_over() { exchange.lasting() } else { exchange.lasting_today() };
+    lasting.into_iter().map(named).collect()
 }
 
 impl OpenOrder {

@@ -2,6 +2,7 @@
 
 use super::stored::Reader;
 use super::{GenesisError, NameHistory};
+use crate::act::deeds::Deed;
 use bytes::BufMut;
 use rialto_base::types::*;
 use std::collections::BTreeMap;
@@ -11,6 +12,9 @@ pub const COMPANY_BYTES_MAX: usize = 120;
 
 /// The first byte of a register. The link to the day before, which follows it, begins with a digit or a blank.
 pub(super) const MARK: u8 = 0xFF;
+
+/// The first byte of the list [`Register::waiting`]. It follows the history.
+pub(super) const WAITING_MARK: u8 = 0xFB;
 
 /// Account numbers, companies, and what acts have made of the configuration's symbols. Empty before core version 4.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -24,6 +28,9 @@ pub struct Register {
     pub renamed: BTreeMap<Symbol, Symbol>,
     /// The lasting ids, and the names of earlier days. Empty before core version 5.
     pub history: NameHistory,
+    /// The renames and delistings of an earlier incarnation of this day, which wait for its end. Each symbol has its next name,
+    /// blank if it is delisted, and what the delisting pays for a share. Empty before core version 6.
+    pub waiting: BTreeMap<Symbol, (Symbol, Price)>,
 }
 
 impl Register {
@@ -45,6 +52,31 @@ impl Register {
         if self.history != NameHistory::default() {
             self.history.encode(w);
         }
+        if !self.waiting.is_empty() {
+            w.put_u8(WAITING_MARK);
+            w.put_u16_le(self.waiting.len() as u16);
+            for (symbol, (next_name, payout)) in &self.waiting {
+                w.extend(symbol.0.iter().chain(&next_name.0));
+                w.put_u32_le(payout.0);
+            }
+        }
+    }
+
+    /// Reads the list that begins with [`WAITING_MARK`].
+    pub(super) fn decode_waiting(&mut self, r: &mut Reader<'_>) -> Result<(), GenesisError> {
+        r.take::<1>()?;
+        for _ in 0..r.u16()? {
+            self.waiting.insert(r.field()?, (r.field()?, Price(r.u32()?)));
+        }
+        Ok(())
+    }
+
+    /// [`Register::waiting`] as the deeds that have asked for it.
+    pub fn waiting_deeds(&self) -> impl DoubleEndedIterator<Item = Deed> {
+        self.waiting.iter().map(|(&symbol, &(to, per_share))| match to.is_blank() {
+            true => Deed::Delist { symbol, per_share },
+            false => Deed::Rename { symbol, to },
+        })
     }
 
     pub(super) fn decode(r: &mut Reader<'_>) -> Result<Register, GenesisError> {
@@ -58,6 +90,6 @@ impl Register {
             companies.insert(symbol, String::from_utf8_lossy(&text).into_owned());
         }
         let renamed = (0..r.u16()?).map(|_| Ok((r.field()?, r.field()?))).collect::<Read<_>>()?;
-        Ok(Register { numbers, companies, renamed, history: NameHistory::default() })
+        Ok(Register { numbers, companies, renamed, ..Register::default() })
     }
 }

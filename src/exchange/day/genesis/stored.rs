@@ -257,6 +257,9 @@ impl Genesis {
         if core_version > 4 && r.0.first() == Some(&history::MARK) {
             register.history = NameHistory::decode(&mut r)?;
         }
+        if core_version > 5 && r.0.first() == Some(&register::WAITING_MARK) {
+            register.decode_waiting(&mut r)?;
+        }
         let mut binding = Vec::new();
         if core_version > 4 && r.0.first() == Some(&BINDING_MARK) {
             r.take::<1>()?;
@@ -365,6 +368,9 @@ impl StoredGenesis {
         genesis.check()?;
         if genesis.core_version < 5 {
             register.history = NameHistory::default();
+        }
+        if genesis.core_version < 6 {
+            register.waiting.clear();
         }
         let seal = if link.is_some() && genesis.core_version > 4 { seal } else { SealFormat::One };
         let annex =
@@ -635,6 +641,7 @@ mod tests {
             numbers: [(Alpha(*b"QXRT"), Alpha::new("0012345").unwrap())].into_iter().collect(),
             companies: [(new, "Société A".into())].into(),
             renamed: [(old, new)].into(),
+            waiting: [(new, (Symbol::BLANK, Price(7)))].into(),
         };
         let history = &mut register.history;
         history.day = crate::orders::identity::DayCode::of_name("2026-12-23-B");

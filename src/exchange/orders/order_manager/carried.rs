@@ -8,6 +8,11 @@ use crate::command::GOOD_TILL_CANCELED;
 use crate::day::genesis::Carried;
 use crate::state::market::Call;
 
+/// True when the order in `slot` was entered for more than its day.
+pub(crate) fn is_lasting(state: &State, slot: u32) -> bool {
+    state.books.arena.order(slot).is(kind::LASTING)
+}
+
 /// True when the order in `slot` is still good on the next day.
 pub(crate) fn outlives_day(state: &State, slot: u32) -> bool {
     let order = state.books.arena.order(slot);

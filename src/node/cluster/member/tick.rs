@@ -2,6 +2,7 @@
 //! whether it may ask for votes or must hand over, follows the operator's instructions, and ends the day.
 
 mod health;
+mod quiet_hours;
 mod reporting;
 
 use super::Member;
@@ -96,7 +97,7 @@ impl Member {
                     (whole.clock_error_ms, whole.time_error_ms);
                 (own.clock_unchecked, own.services_stopped) =
                     (whole.clock_unchecked, whole.services_stopped);
-                own.gateway_datagrams = whole.gateway_datagrams;
+                (own.gateway_datagrams, own.lacks) = (whole.gateway_datagrams, whole.lacks);
             }
         }
         if let Some(settings) = self.shared.settings_after(self.ticks.settings) {
@@ -115,6 +116,7 @@ impl Member {
         self.watch_gateway();
         self.voter.commit_last_removal();
         self.voter.make_room(&self.log)?;
+        self.follow_quiet_hours(now);
         self.publish(now);
         self.review_log();
         self.elect(instruction);
@@ -338,7 +340,16 @@ impl Member {
         };
         let turn = self.shared.serving_turn();
         if let Some((id, ids)) = ids {
-            self.voter.propose_change(VoterChange { origin: self.report.group.origin, id, ids });
+            // A voter that leaves takes its promise along. So this one answers for all commands so far, and needs their day.
+            let has_day = self.log.written().day == self.voter.file().end().day
+                && (self.day.is_some() || !self.log.place.is_open());
+            if has_day && self.end_quiet() {
+                self.voter.propose_change(VoterChange {
+                    origin: self.report.group.origin,
+                    id,
+                    ids,
+                });
+            }
         } else if let Some(draft) = &self.draft
             && turn == Some(self.shared.closing_turn.load(Ordering::Acquire))
         {

@@ -188,6 +188,8 @@ fn an_old_voter_whose_lost_day_was_moved_away_returns_as_a_copy() {
     copies[0].kill();
     cluster.machines = copies;
     cluster.until(|c| c.machines[0].report().serves() && c.machines[0].venue.is_some());
+    // With this file it would ask for `force` again after any power cut.
+    cluster.until(|c| !c.files().exists(&c.config.data.join(rialto_store::data_dir::INCOMPLETE)));
     cluster.machines.insert(0, old);
     cluster.until(|cluster| cluster.machines[0].node.stopped.is_some());
     assert!(matches!(cluster.machines[0].node.stopped.take(), Some(Stop::Foreign { .. })));

@@ -53,7 +53,8 @@ fn orders_are_committed_while_both_followers_have_lent_their_engines() {
         }
         were_lent == [true; 2]
     });
-    cluster.run(10 * MS);
+    // The engine goes with its next command, at the latest a Tick.
+    cluster.run(200 * MS);
     let stood = applied(&cluster);
     cluster.trade();
     assert_eq!(applied(&cluster), stood);
@@ -73,4 +74,24 @@ fn an_engine_that_is_in_doubt_gives_no_snapshot() {
     cluster.trade();
     cluster.run(3 * S);
     assert!(newest(&cluster.machines[1]) <= barred_at && barred_at < newest(&cluster.machines[2]));
+}
+
+#[test]
+fn the_followers_take_turns() {
+    let mut cluster = cluster();
+    cluster.until(|cluster| cluster.machines.iter().all(|machine| machine.venue.is_some()));
+    let mut asked = [Vec::new(), Vec::new()];
+    cluster.run_until(20 * S, |cluster| {
+        for (machine, asked) in cluster.machines[1..].iter().zip(&mut asked) {
+            asked.extend(
+                machine.venue().snapshotter.as_ref().unwrap().has_asked().then(|| cluster.now()),
+            );
+        }
+        asked.iter().all(|asked| {
+            asked.first().zip(asked.last()).is_some_and(|(first, last)| last.since(*first) > 3 * S)
+        })
+    });
+    let apart =
+        asked[0].iter().flat_map(|one| asked[1].iter().map(|other| one.0.abs_diff(other.0)));
+    assert!(apart.min().unwrap() >= 100 * MS);
 }

@@ -9,6 +9,7 @@ mod ending;
 mod joined;
 mod loan;
 mod opening;
+mod quiet;
 #[cfg(debug_assertions)] // it needs the poisoned order
 mod void;
 #[allow(dead_code)] // other tests use the rest

@@ -3,7 +3,8 @@
 //! It calls the agents in place of their threads. Must not know clients, or move the clock.
 
 use super::node::StartError;
-use super::node::cluster::{self, Report, Shared, Stop, Tuning};
+use super::node::cluster::home::Mark;
+use super::node::cluster::{self, DayState, Report, Shared, Stop, Tuning};
 use super::node::day::close_sealed_day;
 use super::node::topology::{
     Assembly, Joined, Joining, Ports, Surroundings, Switch, assemble_behind,
@@ -320,8 +321,12 @@ impl Machine {
         if let Some(stop) = shared.stop().cloned() {
             self.node.stopped = Some(stop).filter(|stop| *stop != Stop::Voided);
             self.kill();
+        } else if shared.closed() == Some(DayState::GivenUp) {
+            let Assembly { day, sealer, .. } = self.stop_agents();
+            Mark::GivenUp.write(day.storage(), day.dir()).unwrap();
+            assert!(close_sealed_day(day, None, sealer).unwrap());
         } else if shared.closed().is_some() {
-            self.close_logs(); // also of a day that the cluster has given up
+            self.close_logs();
         }
     }
 }

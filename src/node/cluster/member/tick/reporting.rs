@@ -56,6 +56,7 @@ impl Member {
             applied: place.seq,
             archived: place.seq,
             unavailable_day: self.fetcher.unavailable,
+            quiet: self.quiet.is_promised().into(),
             ..known
         };
         let mut is_excused = false;

@@ -11,7 +11,7 @@ impl Day {
         let next = DayCode { incarnation: closed.incarnation + 1, ..closed };
         let fresh = |config: &Config| config.genesis(Nanos(0), b'A', 1);
         let day = (stored, left);
-        let config = as_of_day(&config, stored);
+        let config = as_of_day(&config, stored).with_market_of(stored);
         let (genesis, register) =
             same_day(&config, day, DayChange { closed, next }, fresh, &mut notes).unwrap();
         Day::of(&genesis, register, notes)
@@ -83,6 +83,23 @@ fn a_rename_of_an_earlier_day_outlives_it() {
     let later = day.again(TEXT).next(TEXT);
     assert_eq!(later.roster().locate(name("ALPH")), None);
     assert_eq!(later.holdings("A1"), day.holdings("A1"));
+}
+
+#[test]
+fn a_rename_and_a_delisting_wait_for_its_new_end() {
+    let (alph, beta) = (name("ALPH"), name("BETA"));
+    let day = Day::first(TEXT).act(&[
+        Deed::Rename { symbol: alph, to: name("ALFX") },
+        Deed::Dividend { symbol: alph, per_share: Price(1_0000) },
+        Deed::Dividend { symbol: beta, per_share: Price(2_0000) },
+        Deed::Delist { symbol: beta, per_share: Price(30_0000) },
+    ]);
+    let again = day.again(TEXT).again(TEXT);
+    assert_eq!(again.holdings("A1"), day.holdings("A1"));
+    let [direct, later] = [day.next(TEXT), again.next(TEXT)];
+    assert!(later.roster().locate(name("ALFX")).is_some() && later.roster().locate(beta).is_none());
+    assert_eq!(later.exchange.genesis(), direct.exchange.genesis());
+    assert!(later.exchange.stored_genesis().register().waiting.is_empty());
 }
 
 #[test]
