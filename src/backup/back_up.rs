@@ -2,7 +2,7 @@
 
 use super::manifest::Manifest;
 use super::update::Update;
-use super::{end_of, history, services_dir};
+use super::{comparison, end_of, history, services_dir};
 use anyhow::{Context, anyhow, ensure};
 use rialto_base::types::Seq;
 use rialto_control::config::Config;
@@ -75,6 +75,13 @@ pub fn back_up(
     let last = update.manifest.days.last_key_value();
     if let Some(end) = last.and_then(|(name, _)| end_of(&to.join("data").join(name), name).ok()) {
         say!("the backup in {} ends with {end}", to.display());
+    }
+    // On its own date a restored day needs no tables. `add_config` has tried those for a later one.
+    if let Some((name, _)) = last.filter(|(_, end)| !end.has_ended && faults.is_empty()) {
+        let day = FoundDay { date: name.clone(), dir: to.join("data").join(name), ended: None };
+        if let Some(why) = comparison::cannot_repeat(config, &day) {
+            faults.push(format!("after a restore, day {name} could not begin again: {why}"));
+        }
     }
     if unarchived > 0 {
         faults.push(format!(

@@ -13,8 +13,9 @@ use rialto_base::clock::{Clock, SystemClock};
 use rialto_control::config::{Config, date_days, differing_keys};
 use rialto_control::practice::EXAMPLE;
 use rialto_node::day::rehearse_after;
+use rialto_node::text::with_causes;
 use rialto_node::{StartError, say};
-use rialto_store::{FoundDay, Storage, newest_days};
+use rialto_store::{FoundDay, Storage, files, newest_days};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -107,4 +108,11 @@ pub(super) fn cannot_continue(
         Err(StartError::Carry { cause, .. }) => Some(cause.to_string()),
         _ => None,
     }
+}
+
+/// Why the open day `last` could not begin again on its own date. Cost: applies its commands behind its last snapshot.
+pub(super) fn cannot_repeat(config: &Config, last: &FoundDay) -> Option<String> {
+    let date = date_days(last.date.get(..10)?)?;
+    let error = rehearse_after(config, &files(), last, (date, config.midnight(date))).err()?;
+    Some(with_causes(&error.into()))
 }

@@ -130,6 +130,8 @@ impl Manifest {
     /// The same, but it keeps its checksum: a list that is damaged, or of an earlier release, must not pass for a checked one.
     pub fn write_unchecked(&self, dir: &Path) -> anyhow::Result<()> {
         let path = dir.join(FILE);
+        // The mode of a draft that an interrupted backup has left would have to be changed, which some shares refuse.
+        let _ = std::fs::remove_file(dir.join(format!("{FILE}.tmp")));
         let written = FileStorage.write_secretly(&path, &serde_json::to_vec(self)?);
         written.with_context(|| format!("cannot write {}", path.display()))
     }

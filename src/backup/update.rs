@@ -3,13 +3,16 @@
 //! The files of a part that have changed are copied to drafts. The part is then judged as it would be with them. Only a good one
 //! replaces what the backup has. So a damaged day of the venue costs the backup nothing, and the other parts still get in.
 
+mod cases;
+
 use super::comparison::{cannot_continue, is_as_saved};
 use super::day::{self, DayEnd, Demands};
 use super::listed::Listed;
 use super::manifest::{self, Entry, Manifest, changed, draft_of, stamp, transfer};
 use super::{Progress, SECOND, beside_config, history};
 use crate::days::{names, sum, sum_on_disk};
-use anyhow::{Context, ensure};
+use anyhow::{Context, bail, ensure};
+use cases::{BadDay, Difference, Fate, Fit, Kind, Saved};
 use rialto_base::clock::Clock;
 use rialto_base::types::Seq;
 use rialto_control::config::Config;
@@ -18,6 +21,7 @@ use rialto_node::day::{check_home, is_in_use};
 use rialto_node::say;
 use rialto_node::text::with_causes;
 use rialto_replay::chain::{PUBLIC_KEYS_FILE, hex, parse_public_keys};
+use rialto_replay::snapshot;
 use rialto_store::{
     FileStorage, FoundDay, LogIndex, Storage, all_days, data_dir, day_names, files,
 };
@@ -30,20 +34,18 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// Files that describe a process or a machine, and would be wrong after a restore.
-const LOCAL: [&str; 9] = [
+const LOCAL: [&str; 10] = [
     data_dir::LOCK,
     data_dir::HOT,
     data_dir::STATUS,
     data_dir::RAFT,
     data_dir::FORCE,
     data_dir::INCOMPLETE,
+    data_dir::QUIET,
     data_dir::ORIGINAL,
     data_dir::CLOCK_DOUBT,
     data_dir::CLOCK_CONFIRMED,
 ];
-/// How the names of a day's files begin that the venue itself removes. Any other file that it lacks stays in the backup.
-const PASSING: [&str; 4] =
-    [data_dir::SNAPSHOT_PREFIX, data_dir::SEALED, data_dir::MEMORY, data_dir::CRASH];
 /// Where a configuration goes that cannot replace the backup's earlier one yet.
 pub(super) const PENDING_CONFIG: &str = "config-pending/";
 /// Where a backup has the readings of the clock.
@@ -150,19 +152,17 @@ impl Update {
         let is_edited = |(name, path): &(String, PathBuf)| {
             path.exists() && !is_as_saved(&self.manifest, name, path)
         };
-        let flaw = match () {
-            _ if !self.manifest.files.contains_key("config/rialto.toml") => None,
-            _ if config.is_partial() => Some("has errors"),
-            _ if !is_in_use(config, &files(), newest) => {
-                Some("has a name or keys that the venue has not used yet")
-            }
-            _ if sources.iter().any(is_edited)
-                && cannot_continue(config, &files(), newest).is_some() =>
-            {
-                Some("has no place for some of the venue's balances")
-            }
-            _ => None,
-        };
+        let has_no_place =
+            || sources.iter().any(is_edited) && cannot_continue(config, &files(), newest).is_some();
+        let flaw =
+            cases::why_pending(self.manifest.files.contains_key("config/rialto.toml"), || {
+                match () {
+                    _ if config.is_partial() => Fit::HasErrors,
+                    _ if !is_in_use(config, &files(), newest) => Fit::NotInUse,
+                    _ if has_no_place() => Fit::NoPlace,
+                    _ => Fit::Good,
+                }
+            });
         let prefix = if flaw.is_some() { PENDING_CONFIG } else { "config/" };
         let mut part = Part::default();
         for (name, path) in sources {
@@ -253,7 +253,7 @@ impl Update {
 
     fn add_day(&mut self, day: &FoundDay, archived: [Seq; 2]) {
         let (mut part, before) = (Part::default(), self.manifest.days.get(&day.date).copied());
-        let judged = self.stage_day(&mut part, day, before).and_then(|()| {
+        let judged = self.stage_day(&mut part, day).and_then(|()| {
             let has_all = |end: &DayEnd| end.command >= archived[LogIndex::Command as usize].0;
             match before.filter(has_all) {
                 Some(end) if part.drafts.is_empty() && part.gone.is_empty() => Ok(end),
@@ -265,38 +265,43 @@ impl Update {
                 self.manifest.days.insert(day.date.clone(), end);
                 self.accept(part);
             }
-            Err(error) => {
-                let has_later = self.manifest.days.keys().any(|other| *other > day.date);
-                if before.is_none() && has_later && self.found_day(&day.date, &part).is_ok() {
-                    // No restore begins with it, and it is better than nothing.
-                    self.accept(part);
-                } else {
-                    self.discard(part);
-                }
-                self.pass_over_day(&day.date, &error);
-            }
+            Err(error) => self.pass_over(&day.date, part, &error),
         }
     }
 
-    /// Notes that the venue's day `name` is not copied. That is a fault unless the backup has all of that day.
+    /// Notes that the venue's day `name` cannot be read. That is a fault unless the backup has all of that day.
     pub fn pass_over_day(&mut self, name: &str, error: &anyhow::Error) {
+        self.pass_over(name, Part::default(), error);
+    }
+
+    /// The copy `part` of the day `name` is not good, because of `error`.
+    fn pass_over(&mut self, name: &str, part: Part, error: &anyhow::Error) {
         let fault = match error.is::<NotCopied>() {
             true => format!("day {name}: {}", with_causes(error)),
             false => format!("the venue's day {name} is not good: {}", self.cause(error)),
         };
-        match self.manifest.days.get(name).is_some_and(|end| end.has_ended) {
-            true => say!("warning: {fault}. The backup keeps its own copy"),
-            false => self.faults.push(fault),
+        let has_later = self.manifest.days.keys().any(|other| other.as_str() > name);
+        let case = cases::bad_day(self.saved(name), has_later, self.found_day(name, &part).is_ok());
+        match case {
+            BadDay::Kept => self.accept(part),
+            BadDay::NotNeeded | BadDay::Discarded => self.discard(part),
+        }
+        match case {
+            BadDay::NotNeeded => say!("warning: {fault}. The backup keeps its own copy"),
+            BadDay::Kept | BadDay::Discarded => self.faults.push(fault),
         }
     }
 
-    /// Fills `part` with the files of `day`, which ends with `before` in the backup.
-    fn stage_day(
-        &mut self,
-        part: &mut Part,
-        day: &FoundDay,
-        before: Option<DayEnd>,
-    ) -> anyhow::Result<()> {
+    fn saved(&self, day: &str) -> Saved {
+        match self.manifest.days.get(day) {
+            None => Saved::Nothing,
+            Some(end) if end.has_ended => Saved::Ended,
+            Some(_) => Saved::Open,
+        }
+    }
+
+    /// Fills `part` with the files of `day` that the backup takes or gives up. Err also if one contradicts the backup's.
+    fn stage_day(&mut self, part: &mut Part, day: &FoundDay) -> anyhow::Result<()> {
         let name = format!("data/{}", day.date);
         // Notes and snapshots, then events, then commands: none of them then names a record that the copy lacks.
         let is_late =
@@ -305,18 +310,35 @@ impl Update {
         for log in ["event-", "command-"] {
             self.stage_dir(part, &name, &day.dir, |file| file.starts_with(log))?;
         }
-        let prefix = format!("{name}/");
-        let is_passing = |name: &String| {
-            PASSING.iter().any(|head| name[prefix.len()..].starts_with(head))
-                || part.present.contains(&format!("{name}.refused"))
-        };
-        let (gone, kept): (BTreeSet<_>, _) =
-            self.missing(part, &prefix).into_iter().partition(is_passing);
-        kept.iter().for_each(|name| say!("warning: the venue lacks {name}. The backup keeps it"));
-        if !before.is_some_and(|end| end.has_ended) {
-            part.gone = gone;
+        let (prefix, saved) = (format!("{name}/"), self.saved(&day.date));
+        let differing = Vec::from_iter(
+            self.missing(part, &prefix).into_iter().chain(part.drafts.keys().cloned()),
+        );
+        for name in differing {
+            let kind = Kind::of(&name[prefix.len()..]);
+            let difference = match part.present.contains(&name) {
+                false => Difference::Gone,
+                true if kind != Kind::Segment && self.has_only_grown(&name)? => Difference::Grown,
+                true => Difference::Changed,
+            };
+            match (cases::fate(saved, kind, difference, self.is_sound(&name, kind)), difference) {
+                (Fate::Follows, Difference::Gone) => _ = part.gone.insert(name),
+                (Fate::Follows, _) => {}
+                (Fate::Stays, _) => self.discard(Part {
+                    drafts: part.drafts.remove_entry(&name).into_iter().collect(),
+                    ..Part::default()
+                }),
+                (Fate::IsMissed, _) => say!("warning: the venue lacks {name}. The backup keeps it"),
+                (Fate::Refutes, _) => bail!("{name} has changed since the day ended"),
+            }
         }
         Ok(())
+    }
+
+    /// True if the backup's file `name` can be used. A snapshot may have been damaged before it was copied.
+    fn is_sound(&self, name: &str, kind: Kind) -> bool {
+        let can_be_read = || snapshot::read(&FileStorage, &self.dir.join(name)).is_ok();
+        !self.damaged.contains(name) && (kind != Kind::Snapshot || can_be_read())
     }
 
     /// The day `name` as it would be with `part`, and its files.
@@ -333,12 +355,6 @@ impl Update {
         before: Option<DayEnd>,
         archived: [Seq; 2],
     ) -> anyhow::Result<DayEnd> {
-        // Segments change their form when they are packed, and each restore declares a loss of its own.
-        let may_change = |name: &str| name.ends_with(".seg") || name.ends_with("/lost");
-        let is_final = before.is_some_and(|end| end.has_ended);
-        for name in part.drafts.keys().filter(|name| is_final && !may_change(name)) {
-            ensure!(self.has_only_grown(name)?, "{name} has changed since the day ended");
-        }
         let first_changed = LogIndex::ALL.map(|log| {
             let head = format!("data/{name}/{}-", log.name());
             let index =
@@ -423,6 +439,14 @@ impl Update {
         }
         std::thread::sleep(STAMP_STEP);
         self.manifest.write(&self.dir)?;
+        let list = self.dir.join(manifest::FILE);
+        if list.metadata().is_ok_and(|meta| meta.mode() & 0o077 != 0) {
+            say!(
+                "warning: the file system of {} ignores modes, so other users can read the backup, and its secret keys. Restrict the \
+                 share itself",
+                self.dir.display()
+            );
+        }
 
         let mut faults = std::mem::take(&mut self.faults);
         let lost = |name| {

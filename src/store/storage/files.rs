@@ -37,9 +37,10 @@ impl Storage for FileStorage {
             OpenMode::Secret => _ = options.write(true).create(true).truncate(true).mode(0o600),
             OpenMode::Keep => _ = options.write(true).create(true).truncate(false),
         }
+        let was_there = mode == OpenMode::Secret && path.exists();
         let file = options.open(path)?;
-        if mode == OpenMode::Secret {
-            // It may have been there with another mode.
+        // It may have been there with another mode. A share that has no modes may refuse to change one.
+        if mode == OpenMode::Secret && was_there {
             file.set_permissions(fs::Permissions::from_mode(0o600))?;
         }
         Ok(Box::new(HostFile(file)))
