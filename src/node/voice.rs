@@ -4,6 +4,7 @@
 //! still, a pipe that nobody empties or a full disk neither stops nor delays the venue, and a terminal that is
 //! closed does not end it. Must not know what is said.
 
+use std::cell::RefCell;
 use std::fs::{File, OpenOptions};
 use std::io::{self, Write};
 use std::mem::MaybeUninit;
@@ -15,6 +16,11 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 /// Where lines go.
 static VOICE: OnceLock<[Stream; 2]> = OnceLock::new();
 static HAS_LOST_OUTPUT: AtomicBool = AtomicBool::new(false);
+
+thread_local! {
+    /// The lines of this thread, while [`collected`] runs.
+    static COLLECTED: RefCell<Option<String>> = const { RefCell::new(None) };
+}
 
 /// One of the two.
 struct Stream {
@@ -74,6 +80,11 @@ macro_rules! say {
 /// Before [`begin`], any other error is reported once, and no further line is written. The command goes on, because it may be half
 /// done. See [`has_lost_output`].
 pub fn print_line(line: std::fmt::Arguments<'_>) {
+    let collect =
+        |lines: &mut Option<String>| lines.as_mut().map(|lines| *lines += &format!("{line}\n"));
+    if COLLECTED.with_borrow_mut(collect).is_some() {
+        return;
+    }
     if VOICE.get().is_some() {
         return Said(0).line(&line.to_string());
     }
@@ -86,6 +97,12 @@ pub fn print_line(line: std::fmt::Arguments<'_>) {
             "rialto: cannot write to standard output: {error}. The command continues without output"
         ));
     }
+}
+
+/// Does `work`, and returns with its result what it has given to [`print_line`] on this thread. None of that is printed.
+pub fn collected<T>(work: impl FnOnce() -> T) -> (T, String) {
+    let before = COLLECTED.replace(Some(String::new()));
+    (work(), COLLECTED.replace(before).unwrap_or_default())
 }
 
 /// True if [`print_line`] has failed, so that the command must not end with exit code 0. Never true after [`begin`].

@@ -18,7 +18,7 @@ impl Default for Traded {
     }
 }
 
-const NAMES: [&str; 22] = [
+const NAMES: [&str; 23] = [
     "executions with fees",
     "opening auctions",
     "closing auctions",
@@ -41,6 +41,7 @@ const NAMES: [&str; 22] = [
     "short sales canceled",
     "self-matches",
     "orders too late",
+    "backups restored",
 ];
 
 impl Traded {

@@ -11,6 +11,7 @@
 //! | `cluster` | those of a cluster, its operator, and the faults that aim at roles |
 
 mod alone;
+mod backups;
 mod chronicle;
 mod clock;
 mod cluster;

@@ -163,6 +163,7 @@ impl Venue for World<'_, Alone> {
     fn count(&self, outcome: &mut Outcome) {
         let traded = self.machines[0].observer.as_ref().map(|observer| observer.traded());
         outcome.tally = Tally { traded: traded.unwrap_or_default(), ..self.tally() };
+        outcome.tally.traded.add("backups restored", self.machines[0].backups.restored);
     }
 }
 

@@ -3,6 +3,7 @@
 //! It is the same for a venue of one machine and for a node of a cluster. This file has its state, and what is due in each round.
 //! Must not know clients, or other machines.
 
+use super::backups::Backups;
 use super::chronicle::Chronicle;
 use super::disk::DiskSeen;
 use super::exchange::Exchange;
@@ -127,6 +128,7 @@ pub(super) struct Machine<'p> {
     /// When archived events are held against the commands again.
     pub explained_at: u64,
     pub snapshots: SnapshotsSeen,
+    pub backups: Backups,
     pub follows: Follows,
     pub followers: Followers,
     pub waits: Waits,
@@ -199,6 +201,7 @@ impl<'p> Machine<'p> {
             cramped_since: None,
             explained_at: plan.start,
             snapshots: SnapshotsSeen::default(),
+            backups: Backups::new(plan),
             follows: Follows::default(),
             followers: Followers::new(plan.seed),
             waits: Waits::default(),

@@ -42,6 +42,7 @@ impl Machine<'_> {
         self.check_waits();
         self.check_snapshots();
         self.void_what_halts();
+        self.try_backup();
         let Some(exchange) = &self.exchange else { return };
         match exchange.status().mode() {
             Mode::Normal => {}
