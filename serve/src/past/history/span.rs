@@ -43,6 +43,12 @@ impl Span {
         Span { days: first.max(*self.days.start())..=last.min(*self.days.end()), ..self }
     }
 
+    /// The part of it on the day that a request names. A name without a letter is a date, and means all its incarnations.
+    pub fn on_named(self, day: Day) -> Span {
+        let is_date = day == Day::first_of(day.date());
+        self.on(day, if is_date { Day::last_of(day.date()) } else { day })
+    }
+
     /// True if `day` is over before the first time, whatever the venue's zone and hours are.
     pub(super) fn begins_long_after(&self, day: Day) -> bool {
         self.times.start / DAY_NS > day.date() + 2

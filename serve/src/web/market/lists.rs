@@ -28,7 +28,7 @@ fn limit(limit: Option<usize>) -> Result<usize, Problem> {
 fn span(day: Option<Day>, start: Option<When>, end: Option<When>) -> Option<Span> {
     let span = Span::between(start, end);
     match day {
-        Some(day) => Some(span.on(day, day)),
+        Some(day) => Some(span.on_named(day)),
         None => start.or(end).map(|_| span),
     }
 }

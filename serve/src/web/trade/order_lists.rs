@@ -63,10 +63,12 @@ impl ListParams {
         // A list of today goes on in its day, also when the next one has begun.
         let implied = (self.start.is_none() && self.end.is_none())
             .then(|| behind.map_or(today, |cursor| cursor.day));
-        let mut span = Span::between(self.start, self.end);
-        if let Some(day) = self.day.or(implied) {
-            span = span.on(day, day);
-        }
+        let span = Span::between(self.start, self.end);
+        let span = match (self.day, implied) {
+            (Some(day), _) => span.on_named(day),
+            (None, Some(day)) => span.on(day, day),
+            (None, None) => span,
+        };
         // Refused orders of a past day may have named any symbol.
         let unlisted = |name| Symbol::new(name).filter(|_| *span.days.start() < today);
         let company = self.symbol.as_deref().map(|name| {
