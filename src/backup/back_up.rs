@@ -76,6 +76,12 @@ pub fn back_up(
     if let Some(end) = last.and_then(|(name, _)| end_of(&to.join("data").join(name), name).ok()) {
         say!("the backup in {} ends with {end}", to.display());
     }
+    for day in history::cut_short(&to.join("data")) {
+        say!(
+            "warning: the backup has only the beginning of day {}, so a restore leaves that day out. In a cluster, back up a node that has it",
+            day.date
+        );
+    }
     // On its own date a restored day needs no tables. `add_config` has tried those for a later one.
     if let Some((name, _)) = last.filter(|(_, end)| !end.has_ended && faults.is_empty()) {
         let day = FoundDay { date: name.clone(), dir: to.join("data").join(name), ended: None };

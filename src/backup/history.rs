@@ -4,12 +4,26 @@ use super::day::DayEnd;
 use crate::days::{places_aside, was_removed};
 use anyhow::ensure;
 use rialto_exchange::genesis::Link;
-use rialto_node::cluster::home::Identity;
+use rialto_node::cluster::home::{Identity, Mark};
 use rialto_replay::applier::read_genesis;
 use rialto_replay::chain::{Seal, SealState};
-use rialto_store::{DayView, FileStorage, FoundDay, LogIndex, files};
+use rialto_store::{DayView, FileStorage, FoundDay, LogIndex, all_days, data_dir, files};
 use std::collections::BTreeMap;
 use std::path::Path;
+
+/// The days in `data` of which a backup has only the beginning: they were copied while they were open, and a later one follows.
+/// A day that was given up is whole. Before 0.3.0 nothing tells the two apart, and such a day counts as whole.
+pub(super) fn cut_short(data: &Path) -> Vec<FoundDay> {
+    let mut days = all_days(&FileStorage, data).unwrap_or_default();
+    days.pop();
+    days.retain(|day| {
+        let seal = Seal::read(&FileStorage, &day.dir).ok().flatten();
+        let was_served = seal.is_some_and(|seal| seal.statement.state == SealState::Open)
+            || matches!(Mark::read(&FileStorage, &day.dir), Ok(Some(Mark::Begun)));
+        was_served && day.ended.is_none() && !day.dir.join(data_dir::CLOSING).exists()
+    });
+    days
+}
 
 /// True if the venue of `data` has taken back the day `name`, which ends with `end` in the backup.
 pub(super) fn is_taken_back(data: &Path, name: &str, end: &DayEnd) -> bool {

@@ -2,7 +2,7 @@
 
 use super::manifest::{self, Entry, Manifest, draft_of, transfer};
 use super::update::CLOCK;
-use super::{Progress, beside_config, comparison, end_of, services_dir};
+use super::{Progress, beside_config, comparison, end_of, history, services_dir};
 use crate::days::compress::plain;
 use crate::days::{names, refuse_running, sum, sync};
 use anyhow::{Context, bail, ensure};
@@ -114,6 +114,11 @@ pub fn restore(
     }
     // The day may have ended while it was copied.
     rialto_node::day::finish_sealed(&rialto_store::files(), &stage)?;
+    // The services say that they lack a day. They would take the beginning of one for all of it.
+    for day in history::cut_short(&stage) {
+        std::fs::remove_dir_all(&day.dir)?;
+        say!("warning: day {} is left out: the backup has only its beginning", day.date);
+    }
     let days = all_days(&FileStorage, &stage)?;
     let newest = days.last().context("the backup has no day")?;
     if newest.ended.is_none() {
@@ -244,7 +249,9 @@ fn tell(config: &Config, letter: char, keeps_orders: bool) {
         true => say!(
             "orders that are good till canceled are kept. The market is halted until `rialto admin resume --market`"
         ),
-        false => say!("all open orders end"),
+        false => say!(
+            "all open orders end. `--keep-orders` would keep those that are good till canceled"
+        ),
     }
     say!(
         "the next start begins incarnation {letter}. If clients have seen that letter since the backup, set venue.incarnation to a later one"

@@ -390,8 +390,10 @@ def test_a_backup_goes_on_after_its_newest_day_was_removed(node):
     for days in (1, 2, 3):
         restart(node, days * DAY, "(?s)^carried.*^ready")
     assert "removed 2 days" in node.rialto("days", "remove", "--older-than", 1, "--yes")
-    node.rialto("backup", "--to", "b")
+    assert "only the beginning" in node.rialto("backup", "--to", "b")
     assert len(list(node.directory.glob("b/data/2*"))) == 3
+    lose(node)
+    assert "is left out" in node.rialto("restore", "--from", "b") and len(node.days()) == 2
 
 
 def test_an_error_for_tomorrow_stops_no_command(node):
