@@ -107,6 +107,11 @@ pub(super) fn add_references(closing: &Closing, genesis: &mut Genesis) {
     let banded: BTreeSet<Locate> = genesis.references.iter().map(|r| r.locate).collect();
     let mut brought: BTreeSet<Symbol> = closing.references.keys().copied().collect();
     brought.extend(closing.actions.iter().map(|action| action.symbol));
+    // A split that waits for the end of another incarnation pays its fractions at this price.
+    brought.extend(closing.acts.iter().filter_map(|act| match act.record().deed {
+        Deed::Split { symbol, .. } | Deed::Dividend { symbol, .. } => Some(symbol),
+        _ => None,
+    }));
     let configured = Price(0);
     let mut records =
         genesis.admin.standing_records().chain(closing.acts.iter().map(Lasting::record));

@@ -5,8 +5,12 @@ use crate::day::names::same_day;
 
 impl Day {
     fn again(&self, text: &str) -> Day {
+        self.again_after(self.closing(), text)
+    }
+
+    fn again_after(&self, left: Handover, text: &str) -> Day {
         let (stored, mut notes) = (self.exchange.stored_genesis(), ActNotes::default());
-        let (config, left) = (config(text), self.closing());
+        let config = config(text);
         let closed = left.register.history.day;
         let next = DayCode { incarnation: closed.incarnation + 1, ..closed };
         let fresh = |config: &Config| config.genesis(Nanos(0), b'A', 1);
@@ -100,6 +104,15 @@ fn a_rename_and_a_delisting_wait_for_its_new_end() {
     assert!(later.roster().locate(name("ALFX")).is_some() && later.roster().locate(beta).is_none());
     assert_eq!(later.exchange.genesis(), direct.exchange.genesis());
     assert!(later.exchange.stored_genesis().register().waiting.is_empty());
+}
+
+#[test]
+fn a_split_that_waits_pays_its_fractions_at_the_last_price_of_the_earlier_incarnation() {
+    let day = Day::first(TEXT).act(&[Deed::Split { symbol: name("BETA"), new: 3, old: 2 }]);
+    let mut left = day.closing();
+    left.closing.symbols[1] = (name("BETA"), Some(Price(30_0000)));
+    let (cash, shares) = day.again_after(left, TEXT).again(TEXT).next(TEXT).holdings("A1");
+    assert_eq!((cash, shares[1]), (day.holdings("A1").0 + 10_0000, (2, 1_501)));
 }
 
 #[test]
