@@ -52,11 +52,14 @@ pub(crate) fn as_of_day<'a>(config: &'a Config, stored: &StoredGenesis) -> Cow<'
     config.named_as(stored.register(), |name| names.contains(&name))
 }
 
-/// The balances that `left` gives to the next day, and `config` under that day's names.
-pub(super) fn as_of_next_day(config: &Config, left: Handover) -> (Cow<'_, Config>, Closing) {
+/// `config` under the names of the next day, and the balances and the register that `left` gives to that day.
+pub(super) fn as_of_next_day(
+    config: &Config,
+    left: Handover,
+) -> (Cow<'_, Config>, Closing, Register) {
     let (closing, register) = left.into_next_day();
     let names = BTreeSet::from_iter(closing.accounts.iter().map(|account| account.name));
-    (config.named_as(&register, |name| names.contains(&name)), closing)
+    (config.named_as(&register, |name| names.contains(&name)), closing, register)
 }
 
 /// What a cluster knows of the last closed day, beside its files.

@@ -12,7 +12,7 @@ use crate::StartError;
 use crate::day::rehearse;
 use rialto_base::types::*;
 use rialto_control::config::{Config, DayEnd};
-use rialto_exchange::genesis::{Genesis, Opening};
+use rialto_exchange::genesis::{Genesis, NameHistory, Opening, StoredGenesis};
 use rialto_replay::applier::{NoExchange, read_genesis};
 use rialto_store::{DayView, LogIndex, Storage};
 use std::collections::{BTreeMap, BTreeSet};
@@ -30,8 +30,9 @@ fn openings(genesis: &Genesis) -> Openings {
 }
 
 /// What a running day ignores.
-pub(crate) fn of_day(config: &Config, genesis: &Genesis) -> Vec<String> {
-    told(config, &openings(genesis), &genesis.symbols.iter().map(|spec| spec.symbol).collect())
+pub(crate) fn of_day(config: &Config, day: &StoredGenesis) -> Vec<String> {
+    let listed = day.genesis().symbols.iter().map(|spec| spec.symbol).collect();
+    told(config, &openings(day.genesis()), &listed, &day.register().history)
 }
 
 /// What a start at `now` would ignore, a sentence each: changes that wait for the next day, where this one has begun, and
@@ -50,7 +51,7 @@ pub fn ignored_values(
             Ok((stored, _)) => {
                 let config = &*as_of_day(config, &stored);
                 let mut notes = changes::of_day(&stored, config);
-                notes.extend(of_day(config, stored.genesis()));
+                notes.extend(of_day(config, &stored));
                 notes.extend(end_passed(config, &plan, now));
                 return Ok(notes);
             }
@@ -60,8 +61,9 @@ pub fn ignored_values(
     }
     rehearse(config, storage, now)?;
     let Some(closed) = &plan.from else { return Ok(Vec::new()) };
-    let next = closing::read(&**storage, &closed.dir)?.map(|left| as_of_next_day(config, left));
-    Ok(next.map_or(Vec::new(), |(config, left)| told(&config, &left.openings, &left.symbols())))
+    let Some(left) = closing::read(&**storage, &closed.dir)? else { return Ok(Vec::new()) };
+    let (config, left, register) = as_of_next_day(config, left);
+    Ok(told(&config, &left.openings, &left.symbols(), &register.history))
 }
 
 /// That the open day has a configured end which has passed: a start is refused if commands came after it. Does not look
@@ -79,19 +81,38 @@ fn end_passed(config: &Config, plan: &DayPlan, now: Nanos) -> Option<String> {
     ))
 }
 
+/// The first ticker of each listed company, by its present one.
+fn first_tickers(history: &NameHistory) -> BTreeMap<Symbol, Symbol> {
+    let mut first = BTreeMap::new();
+    first.extend(history.tickers.iter().rev().map(|ticker| (ticker.company, ticker.symbol)));
+    history.listed().into_iter().map(|(symbol, company)| (symbol, first[&company])).collect()
+}
+
 /// `listed`: the symbols that are not new. Shares of a new one are credited, and `carry` says so.
-fn told(config: &Config, known: &Openings, listed: &BTreeSet<Symbol>) -> Vec<String> {
+fn told(
+    config: &Config,
+    known: &Openings,
+    listed: &BTreeSet<Symbol>,
+    history: &NameHistory,
+) -> Vec<String> {
+    let first_tickers = first_tickers(history);
     let mut notes = Vec::new();
     let mut more = 0;
     for (account, now) in config.accounts.iter().zip(&config.openings) {
         let Some(first) = known.get(&account.name).filter(|first| *first != now) else { continue };
-        let is_listed = |(locate, _): &(Locate, u64)| {
-            listed.contains(&config.symbols[usize::from(locate.0) - 1].symbol)
+        let symbol = |locate: Locate| config.symbols[usize::from(locate.0) - 1].symbol;
+        let has_only_new_tickers = || {
+            let as_first = account.positions.iter().map(|&(locate, shares)| {
+                let now = symbol(locate);
+                (first_tickers.get(&now).unwrap_or(&now).text(), shares)
+            });
+            Opening::checksum(0, BTreeMap::from_iter(as_first)) == first.shares
         };
         // A file may stop naming the holdings with which the venue began.
         let has_other_shares = first.shares != now.shares
             && !account.positions.is_empty()
-            && account.positions.iter().all(is_listed);
+            && account.positions.iter().all(|&(locate, _)| listed.contains(&symbol(locate)))
+            && !has_only_new_tickers();
         if first.cash == now.cash && !has_other_shares {
             continue;
         }

@@ -294,7 +294,7 @@ pub(super) fn assemble_late<C: Clock + Clone + Send + 'static>(
     let (changes, ignored) = {
         let config = crate::day::genesis::as_of_day(config, &stored);
         let changes = configuration_differs.then(|| changes::of_day(&stored, &config));
-        (changes.unwrap_or_default(), ignored::of_day(&config, stored.genesis()))
+        (changes.unwrap_or_default(), ignored::of_day(&config, &stored))
     };
     opened.plan.keep_date(config, stored.genesis(), trusted.now());
     let sealing = (stored.link(), stored.seal_format());

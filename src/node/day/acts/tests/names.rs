@@ -122,6 +122,20 @@ fn a_company_keeps_its_id_also_when_an_older_table_comes_back() {
 }
 
 #[test]
+fn holdings_under_their_new_ticker_are_no_changed_holdings() {
+    let old = with_symbol("GAMA", "")
+        + &account("name = \"A7\"", "ALFA").must_replace("ALPH = 7", "BETA = 3, GAMA = 7");
+    let new = old.must_replace("GAMA", "AAAA");
+    let day = Day::first(&old).act(&[rename("GAMA", "AAAA")]).next(&new);
+    let told = |text: &str| {
+        let stored = day.exchange.stored_genesis();
+        crate::day::ignored::of_day(&as_of_day(&config(text), stored), stored)
+    };
+    assert_eq!(told(&new), [""; 0]);
+    assert_eq!(told(&new.must_replace("AAAA = 7", "AAAA = 8")).len(), 1);
+}
+
+#[test]
 fn the_row_of_a_delisted_company_gives_no_shares_again() {
     for (keys, other, id) in [
         ("company = \"Gamma\"", "company = \"Other\"", 3),
