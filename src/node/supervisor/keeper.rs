@@ -98,9 +98,16 @@ pub fn run(parent: u32, config: Option<PathBuf>) -> anyhow::Result<ExitCode> {
 
 /// What a node's configuration says, if it has changed.
 fn edited(watched: &mut Watched) -> Option<Edit> {
-    let warn = |error: &_| tracing::warn!("the running node cannot take its changed file: {error}");
-    let read = watched.is_edited().then(|| Config::load(watched.config()))?;
-    Edit::of(&read.inspect_err(warn).ok()?)
+    let error = match watched.is_edited().then(|| Config::load(watched.config()))? {
+        Ok(config) => return Edit::of(&config),
+        Err(error) => error,
+    };
+    let partial = Config::load_for_open_day(watched.config());
+    match partial {
+        Some(_) => tracing::warn!("the next day does not begin until this is corrected: {error}"),
+        None => tracing::warn!("the running node cannot take its changed file: {error}"),
+    }
+    Edit::of(&partial?)
 }
 
 /// The venue's end of it.

@@ -132,7 +132,7 @@ pub fn run(options: Options) -> anyhow::Result<ExitCode> {
         && let Err(error) = load(&options)
     {
         tracing::error!(
-            "{error}\nThe open day continues, but a session with an error cannot log in. The next day does not begin until this is corrected"
+            "{error}\nAn open day continues, but a session with an error cannot log in. The next day does not begin until this is corrected"
         );
     }
     if options.probe_sandbox {
@@ -195,11 +195,11 @@ fn load(options: &Options) -> Result<Config, ConfigError> {
     practice::load(&options.config).map(|config| with_arguments(options, config))
 }
 
-/// What is left of a file with errors, if that continues an open day.
+/// What is left of a file with errors, if that continues an open day. A node of a cluster can also get its day from the others.
 fn for_open_day(options: &Options) -> Option<Config> {
     let is_open = |config: &Config| matches!(newest_days(&FileStorage, &config.data), Ok((Some(day), _)) if day.ended.is_none());
     Config::load_for_open_day(&options.config)
-        .filter(is_open)
+        .filter(|config| config.cluster.is_some() || is_open(config))
         .map(|config| with_arguments(options, config))
 }
 
