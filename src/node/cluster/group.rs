@@ -371,6 +371,8 @@ pub fn review(
     // A node that has not heard of the last `force` may have what was given up.
     let of_history = others.iter().filter(|other| other.group.forces() >= state.group.forces());
     let start = of_history.fold(own.place, |newest, other| newest.later(other.place));
+    // `force` has given the day up, and its node has died before it told anybody.
+    let is_loss = start.state == DayState::GivenUp && start != state.group.start;
     let start = state.group.quiet_end(reports(), start).unwrap_or(start);
     let is_restored = others.iter().chain([own]).any(|node| node.restored != 0);
     // A node may remember the generation, and have none of its days.
@@ -379,6 +381,7 @@ pub fn review(
         return None;
     }
     let mut group = state.group.next(random, voters, start);
+    group.after_loss = group.after_loss.max(is_loss.into());
     for (id, report) in group.founders.chunks_exact_mut(8).zip(reports()) {
         id.copy_from_slice(&report.file.to_le_bytes());
     }

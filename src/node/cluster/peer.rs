@@ -198,6 +198,7 @@ impl Peer {
         let (is_incomplete, protocols) = (board.is_incomplete, board.protocols);
         drop(board);
         let voters = others.iter().filter(|other| own.group.voters.has(other.id));
+        own.lacks = 0;
         if let Some(Protocols(protocols)) = protocols.filter(|_| own.group.voters.has(own.id)) {
             let offered = voters.clone().fold(0, |all, voter| all | voter.protocols);
             (own.protocols, own.lacks) = (protocols, offered & !protocols);

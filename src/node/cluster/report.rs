@@ -345,12 +345,14 @@ impl Report {
         all.into_iter().filter(|(has, _)| *has).map(|(_, text)| text)
     }
 
-    /// True if `leader` has a handicap, and this voter is clearly without any.
+    /// True if `leader` has a handicap, and this voter is clearly without any. Protocols do not count if nobody reaches the leader.
     pub(super) fn is_better_than(&self, leader: &Report) -> bool {
+        let is_reached = leader.long_lost == 0 && leader.gateway_deaf == 0;
+        let own = Report { lacks: if is_reached { self.lacks } else { 0 }, ..*self };
         leader.handicaps().next().is_some()
-            && self.handicaps().next().is_none()
+            && own.handicaps().next().is_none()
             && (leader.sync_ms <= SYNC_MS_MAX || self.sync_ms < SYNC_MS_MAX / 2)
-            && leader.lacks & !self.protocols == 0
+            && (!is_reached || leader.lacks & !self.protocols == 0)
             && (leader.services_stopped == 0 || self.api_keys != 0)
     }
 

@@ -292,6 +292,17 @@ fn commands_that_wait_for_their_day_are_answered_once() {
     assert_eq!(confirmed, [Some(65), None, Some(66)]);
 }
 
+#[test]
+fn a_follower_takes_the_part_of_an_append_that_its_ring_has_room_for() {
+    let mut file = file_of_first_day(&MemoryStorage::new(1, Path::new("/memory")), 4);
+    file.append(&message::to_raft(52, 1, &commands(49))); // leaves 13 slots free
+    let (mut voter, mut append) = (Voter::new(2, file), append_after(52));
+    append.entries =
+        (53..69).map(|index| message::to_raft(index, 1, &commands(index - 3))).collect();
+    voter.step(append, &log::DayLog::new(place(3)));
+    assert_eq!(voter.last().1, 64);
+}
+
 /// The file does not know yet that the day has begun, but the voter is about to confirm a command of it.
 #[test]
 fn genesis_stays_for_a_command_that_is_not_stored_yet() {
@@ -416,6 +427,27 @@ fn an_accepted_loss_outlasts_a_generation_that_began_no_day() {
         let Some(Change::Restart(founded)) = change else { panic!() };
         assert_eq!(founded.group.after_loss, skipped);
     }
+}
+
+#[test]
+fn a_day_that_force_has_given_up_never_passes_for_a_quiet_one() {
+    let (group, end) = (group(&[1]), Place { state: DayState::GivenUp, ..place(5) });
+    let was_quiet = |place, quiet| {
+        let own = Report { id: 1, group, place, quiet, ..Report::default() };
+        let change = review(&State::default().emptied(group, 77), &own, &[], (true, 3), 1);
+        let Some(Change::Restart(founded)) = change else { panic!() };
+        founded.group.follows_quiet_day(end)
+    };
+    assert_eq!([was_quiet(place(5), 1), was_quiet(end, 0)], [true, false]);
+}
+
+#[test]
+fn a_leader_that_nobody_reaches_hands_over_also_to_a_host_with_fewer_protocols() {
+    let leader = Report { protocols: 3, ..Report::default() };
+    let follower = Report { protocols: 1, lacks: 2, ..Report::default() };
+    let [deaf, slow] = [Report { gateway_deaf: 1, ..leader }, Report { sync_ms: 90, ..leader }];
+    assert!(follower.is_better_than(&deaf) && !follower.is_better_than(&slow));
+    assert!(leader.is_better_than(&follower) && !deaf.is_better_than(&follower));
 }
 
 #[test]

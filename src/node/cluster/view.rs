@@ -322,6 +322,10 @@ impl<'a> View<'a> {
                 Level::Halted => "halted",
                 Level::CancelsOnly => "cancels-only",
                 Level::NoSpare => "no-spare",
+                // The leader may not have heard that yet.
+                Level::Full if self.voters().any(|voter| voter.role == Role::Recovering) => {
+                    "no-spare"
+                }
                 Level::Full => "full",
             }
             .into(),

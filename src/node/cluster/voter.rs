@@ -166,6 +166,10 @@ impl Voter {
     fn step_guarded(&mut self, mut message: Message, log: &DayLog) {
         let sent = message.entries.len();
         message.entries.truncate(self.file().confirmable(&message.entries, &log.written()));
+        // The leader repeats an append as it was. If a part of it fits, that part fills the ring, which is then compacted.
+        if let room @ 1.. = self.file().room_after(message.index + 1) {
+            message.entries.truncate(room as usize);
+        }
         let (last, floor) = (self.last(), self.state().floor());
         let end = message.index + message.entries.len() as u64;
         self.outlives_leader |= message.msg_type == MessageType::MsgRequestPreVote

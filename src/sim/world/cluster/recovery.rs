@@ -45,7 +45,8 @@ impl World<'_, Cluster> {
         let Some(what) = self.unfinished() else { return Ok(true) };
         let moved = faults_end.max(self.cast.ledger.last_time().0);
         let limit = (faults_end + RECOVERY_NS).min(moved + STANDSTILL_NS);
-        ensure!(self.now < limit, "no progress after the faults ended", "{what}");
+        let reports = || Vec::from_iter(self.machines.iter().filter_map(Machine::report));
+        ensure!(self.now < limit, "no progress after the faults ended", "{what}\n{:?}", reports());
         Ok(false)
     }
 
