@@ -164,7 +164,12 @@ pub(crate) fn next_of_cluster(
             let why = "it is the last incarnation that a day can have".into();
             return Err(StoreError::NotALog { path: given_up.dir, why }.into());
         }
+        let days = plan.days;
         *plan = DayPlan { incarnation, ..plan.clone().anew(config, now, given_up) };
+        // A day that lacks nothing gets its proper end, also on a later date.
+        if group.follows_quiet_day(previous) && days < plan.days {
+            (plan.days, plan.overdue) = (days, true);
+        }
     } else {
         plan.incarnation = plan.incarnation.max(incarnation);
     }

@@ -52,6 +52,17 @@ fn after_the_close_the_cluster_goes_on_by_itself_with_the_orders_that_last() {
 }
 
 #[test]
+fn on_a_later_date_the_quiet_day_gets_its_end_before_the_next_one_begins() {
+    let mut cluster = after_the_close();
+    cluster.machines.iter_mut().for_each(Machine::lose_power);
+    cluster.firms.clear();
+    cluster.clock.advance(86_400 * S);
+    let has = |machine: &Machine, name| machine.files().exists(&machine.day(name));
+    cluster.run_until(90 * S, |cluster| has(&cluster.machines[0], "2025-01-03"));
+    assert!(has(&cluster.machines[0], "2025-01-02-B/ended"));
+}
+
+#[test]
 fn while_the_market_is_open_an_operator_must_accept_the_loss() {
     let mut cluster = before_the_close();
     cluster.run(3 * S / 2);
