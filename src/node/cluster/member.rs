@@ -198,7 +198,9 @@ impl Member {
 
     /// The log ends where a restore has declared a loss. No generation begins there by itself.
     pub fn set_restored(&mut self) {
-        self.restored = Some(self.place()).filter(|end| self.group().start != *end);
+        // The day keeps its declaration also when the node has fetched all that was lost.
+        self.restored =
+            Some(self.place()).filter(|end| self.is_incomplete && self.group().start != *end);
         self.report.restored |= u8::from(self.restored.is_some());
     }
 
