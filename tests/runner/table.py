@@ -177,6 +177,8 @@ GROUPS = {
         Suite("failover", "elections without an operator, full disks, force, sites, a new key: what is lost, and what is not",
               "pytest tests/suites/test_failover*.py", ALONE, 200, programs=SERVICES, debian="nftables faketime curl strace",
               root=True),
+        Suite("week", "five days of three voters from `init`, with their services: machines that are off, replaced or out of disk, power cuts, restores, changes for tomorrow; 2 seeds (--long: and 10 new ones)",
+              "pytest tests/suites/week", seconds=240, programs=SERVICES, debian="faketime", root=True),
         Suite("drills", "full, frozen and lost disks, two exchanges on one directory, a crashed shadow",
               "pytest tests/suites/test_drills.py", seconds=100, debian="e2fsprogs", root=True),
         Suite("overload", "a venue that is behind refuses old orders in every protocol, and applies cancels; the gateways keep to the allowance; a firm that fills a table or floods the gateway is named",
