@@ -112,6 +112,13 @@ fn first_after_gap(
 }
 
 impl History {
+    /// True if [`History::lacking`] finds a gap. `today`: `None` while no day is read; then it looks from the newest past one.
+    pub fn lacks_days(&self, today: Option<Day>) -> Result<bool, Problem> {
+        let newest = || Ok::<_, Problem>(self.past(Day::LAST)?.last().map(|(day, _)| *day));
+        let Some(today) = today.map_or_else(newest, |day| Ok(Some(day)))? else { return Ok(false) };
+        Ok(self.lacking(today)?.is_some())
+    }
+
     /// `None` if this host has all days before `today`, or stores none. Blocks. Cost: lists two directories. For another set
     /// of days it reads a small file of each, and once a day today's Genesis.
     pub fn lacking(&self, today: Day) -> Result<Option<Lacking>, Problem> {

@@ -65,6 +65,10 @@ pub fn router(past: Arc<PastDays>, door: Door) -> OpenApiRouter {
 pub struct DayList {
     /// Newest first.
     pub days: Vec<DayFiles>,
+    /// Only if true: the venue has had earlier days, which this host lacks.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[schema(required = false)]
+    pub truncated: bool,
 }
 
 /// A past day.
@@ -127,6 +131,7 @@ pub async fn days(
     State(past): State<Arc<PastDays>>,
     _: Strict<NoParams>,
 ) -> Result<Json<DayList>, Problem> {
+    let today = past.live.read(|records| records.today());
     let list = move || {
         let files = |day: String| {
             let file = |(name, _): &(&str, _)| {
@@ -136,9 +141,10 @@ pub async fn days(
             DayFiles { files: FILES.iter().filter_map(file).collect(), day }
         };
         let days = day_names(&*disk(), &past.days).unwrap_or_default();
-        DayList { days: days.into_iter().rev().map(files).collect() }
+        let truncated = past.history.lacks_days(today)?;
+        Ok(DayList { days: days.into_iter().rev().map(files).collect(), truncated })
     };
-    aside(list).await.map(Json)
+    aside(list).await?.map(Json)
 }
 
 /// A file of a past day

@@ -84,6 +84,10 @@ struct StatementDays {
     days: Vec<String>,
     /// The files of each day.
     files: Vec<&'static str>,
+    /// Only if true: the venue has had earlier days that this host lacks. It may have no statements of them.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[schema(required = false)]
+    truncated: bool,
 }
 
 fn unreadable(_: io::Error) -> Problem {
@@ -105,7 +109,9 @@ async fn statement_days(
     let statements = &trading.statements;
     let (firm, data) = (trading.firm_of(&caller)?, statements.data.clone());
     let days = statements.aside(move || statement::days(&data)).await.map_err(unreadable)?;
-    Ok(Json(StatementDays { firm, days, files: FILES.into() }))
+    let today = trading.live.read(|records| records.today());
+    let truncated = trading.history.aside(move |history| history.lacks_days(today)).await?;
+    Ok(Json(StatementDays { firm, days, files: FILES.into(), truncated }))
 }
 
 /// One file of the firm's statement of a day
