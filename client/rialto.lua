@@ -56,6 +56,7 @@ local FEED = {
     V = { "BreakerLevels", "locate 1 2 Number, tracking 3 2 Number, timestamp 5 6 Number, level_1 11 8 Number, level_2 19 8 Number, level_3 27 8 Number" },
     W = { "BreakerReached", "locate 1 2 Number, tracking 3 2 Number, timestamp 5 6 Number, level 11 1 Text" },
     Y = { "ShortTest", "locate 1 2 Number, tracking 3 2 Number, timestamp 5 6 Number, symbol 11 8 Text, action 19 1 Text" },
+    K = { "NextAuction", "locate 1 2 Number, tracking 3 2 Number, timestamp 5 6 Number, symbol 11 8 Text, seconds 19 4 Number, qualifier 23 1 Text, price 24 4 Price" },
 }
 local TAGS = {
     [1] = "SecondaryOrdRefNum", [2] = "Firm", [3] = "MinQty", [4] = "CustomerType", [5] = "MaxFloor", [6] = "PriceType", [7] = "PegOffset", [9] = "DiscretionPrice", [10] = "DiscretionPriceType", [11] = "DiscretionPegOffset", [12] = "PostOnly", [13] = "RandomReserves", [14] = "Route", [15] = "ExpireTime", [16] = "TradeNow", [17] = "HandleInst", [18] = "BboWeightIndicator", [22] = "DisplayQuantity", [23] = "DisplayPrice", [24] = "GroupId", [25] = "SharesLocated", [26] = "LocateBroker", [27] = "Side", [28] = "UserRefIndex", [29] = "AiqStrategy", [30] = "AiqGroupId", [200] = "RefusedReplace", [201] = "Origin", [202] = "StopPrice", [203] = "LastDate", [204] = "KeepOld",
@@ -63,7 +64,7 @@ local TAGS = {
 -- generated: end
 
 local HEADER_BYTES, MAC_BYTES, END_OF_SESSION = 20, 8, 0xFFFF
-local TAG_FORMS = { [2] = "Text", [12] = "Text", [27] = "Text", [29] = "Text", [202] = "Price", [204] = "Text" }
+local TAG_FORMS = { [2] = "Text", [12] = "Text", [27] = "Text", [29] = "Text", [30] = "Text", [202] = "Price", [204] = "Text" }
 local ORIGIN_TAG = 201
 
 local rialto = Proto("rialto", "rialto")

@@ -239,13 +239,15 @@ typedef struct rialto_order {
   uint32_t flags;
   // `'B'` buy, `'S'` sell, `'T'` short sale, `'E'` exempt short sale.
   char side;
-  // What is canceled if it meets its own firm: `'N'` nothing, `'W'` newest, `'O'` oldest, `'B'` both, `'D'` decrement.
+  // What is canceled if it meets its own group: `'N'` nothing, `'W'` newest, `'O'` oldest, `'B'` both, `'D'` decrement.
   // 0: the firm's default.
   char self_match;
   // `'A'` agent, `'P'` principal, `'R'` riskless, `'O'` other. 0: principal.
   char capacity;
   // Must be 0.
   char reserved;
+  // Its group for self-match prevention, 1 or 2 characters. NULL: none.
+  const char *self_match_group;
 } rialto_order;
 
 // An open order of the session.

@@ -34,6 +34,7 @@ class _Options(TypedDict, total=False):
     hidden: bool
     post_only: bool
     self_match: Literal["none", "newest", "oldest", "both", "decrement"] | None
+    self_match_group: str | None
     short: Literal["short", "exempt"] | None
     account: str | None
     id: str | None

@@ -18,12 +18,13 @@ public final class Rialto implements AutoCloseable {
     }
 
     @FieldOrder({"size", "symbol", "account", "id", "quantity", "price", "lifetime", "until", "peak", "stop", "flags", "side",
-        "selfMatch", "capacity", "reserved"})
+        "selfMatch", "capacity", "reserved", "selfMatchGroup"})
     public static class Order extends Structure {
         public long size;
         public String symbol, account, id;
         public int quantity, price, lifetime, until, peak, stop, flags;
         public byte side, selfMatch, capacity, reserved;
+        public String selfMatchGroup;
 
         public Order(char side, String symbol, int quantity, int price) {
             this.side = (byte) side;

@@ -44,6 +44,7 @@
    <field name='MinQty' required='N'/>
    <field name='MaxFloor' required='N'/>
    <field name='ExecInst' required='N'/>
+   <field name='SelfMatchPreventionID' required='N'/>
    <field name='SelfMatchPreventionInstruction' required='N'/>
    <field name='Rule80A' required='N'/>
    <field name='OrderCapacity' required='N'/>
@@ -82,6 +83,7 @@
    <field name='MinQty' required='N'/>
    <field name='MaxFloor' required='N'/>
    <field name='ExecInst' required='N'/>
+   <field name='SelfMatchPreventionID' required='N'/>
    <field name='SelfMatchPreventionInstruction' required='N'/>
    <field name='Rule80A' required='N'/>
    <field name='OrderCapacity' required='N'/>
@@ -189,6 +191,7 @@
    <field name='ExpireTime' required='N'/>
    <field name='ExpireDate' required='N'/>
    <field name='MaxFloor' required='N'/>
+   <field name='SelfMatchPreventionID' required='N'/>
    <field name='LastShares' required='N'/>
    <field name='LastPx' required='N'/>
    <field name='Commission' required='N'/>
@@ -470,6 +473,7 @@
   </field>
   <field number='911' name='TotNumReports' type='INT'/>
   <field number='912' name='LastRptRequested' type='BOOLEAN'/>
+  <field number='2362' name='SelfMatchPreventionID' type='STRING'/>
   <field number='2964' name='SelfMatchPreventionInstruction' type='INT'>
    <value enum='0' description='NONE'/>
    <value enum='1' description='CANCEL_INCOMING'/>

@@ -261,6 +261,17 @@ pub type AccountName = Alpha<4>;
 pub type User = Alpha<6>;
 /// Client order id, 14 characters, not checked for uniqueness.
 pub type ClOrdId = Alpha<14>;
+/// A name that a firm gives to orders which must not trade with each other: one or two characters.
+pub type SelfMatchGroup = Alpha<2>;
+
+impl SelfMatchGroup {
+    /// The group that a person writes; `None` unless `text` is one or two characters of printable ASCII, without blanks.
+    pub fn named(text: &str) -> Option<SelfMatchGroup> {
+        Alpha::new(text)
+            .filter(|_| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_graphic()))
+    }
+}
+
 /// MoldUDP64 session name (downstream name, feed session), 10 characters.
 pub type SessionName = Alpha<10>;
 /// Upstream token: 2 characters slot, 8 random, base62.

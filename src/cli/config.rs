@@ -168,6 +168,7 @@ fn check(path: PathBuf) -> anyhow::Result<ExitCode> {
         .chain(config.doubts().iter().cloned())
         .chain(config.calendar_warnings(now))
         .chain(config.pages_warning())
+        .chain(config.unreachable_warnings())
         .chain(config.fair_use_warning().map(Into::into))
         .chain(config.open_repair_note().map(Into::into))
     {

@@ -108,6 +108,11 @@ enum Prevention {
     Decrement,
 }
 
+fn parse_group(text: &str) -> Result<SelfMatchGroup, &'static str> {
+    SelfMatchGroup::named(text)
+        .ok_or("must be 1 or 2 characters of printable ASCII, without blanks")
+}
+
 impl From<Prevention> for SelfMatch {
     fn from(prevention: Prevention) -> SelfMatch {
         match prevention {
@@ -145,10 +150,13 @@ struct OrderArguments {
     /// The order must rest: the exchange cancels it if it would trade at once
     #[arg(long)]
     post_only: bool,
-    /// What happens if the order meets a resting order of the same firm [default: the firm's setting,
+    /// What happens if the order meets a resting order of its own group [default: the firm's setting,
     /// or none]
     #[arg(long = "self", value_enum, value_name = "MODE")]
     prevention: Option<Prevention>,
+    /// Its group for self-match prevention, 1 or 2 characters. Orders of one account are always one group
+    #[arg(long = "group", value_name = "NAME", value_parser = parse_group)]
+    self_match_group: Option<SelfMatchGroup>,
     /// Keep running and print reports until the order is no longer open
     #[arg(long)]
     follow: bool,

@@ -134,9 +134,36 @@ layout! {
         51 cross: u8,
         /// Its tags: [`FLAG_ACCOUNT`], [`FLAG_MIN_QUANTITY`], [`FLAG_POST_ONLY`], [`FLAGS_PREVENTION`].
         52 flags: u8,
-        /// Zero.
+        /// Zero, or what [`Enter::with_group`] writes.
         53 zero: [u8; 3],
     }
+}
+
+impl Enter {
+    /// Its group for self-match prevention (tag 30). Days before core version 6 do not read it.
+    #[inline(always)]
+    pub fn group(&self) -> Option<SelfMatchGroup> {
+        group_in([self.zero[0], self.zero[1]])
+    }
+
+    /// The same order in this group, or in none.
+    #[inline(always)]
+    pub fn with_group(self, group: Option<SelfMatchGroup>) -> Enter {
+        let [first, second] = group_bytes(group);
+        Enter { zero: [first, second, 0], ..self }
+    }
+}
+
+/// A group as commands, events and snapshots have it: zeros for none.
+#[inline(always)]
+pub(crate) fn group_bytes(group: Option<SelfMatchGroup>) -> [u8; 2] {
+    group.map_or([0; 2], |group| group.0)
+}
+
+/// The reverse of [`group_bytes`].
+#[inline(always)]
+pub(crate) fn group_in(bytes: [u8; 2]) -> Option<SelfMatchGroup> {
+    (bytes[0] != 0).then_some(Alpha(bytes))
 }
 
 layout! {

@@ -11,7 +11,7 @@ use super::event::*;
 use super::state::{Agenda, State};
 use crate::act::roster::{Place, Roster};
 use crate::act::{apply as acts, controls, range};
-use crate::auction::{bands, calls};
+use crate::auction::{breakers, calls};
 use crate::book::aside::Aside;
 use crate::book::matching::Books;
 use crate::day::genesis::{
@@ -31,6 +31,7 @@ use crate::state::state_hash;
 use crate::state::unwinding::Unwinding;
 use crate::state::view::{AccountView, LevelView, OrderView, SessionView};
 use rialto_base::planted::{self, Bug};
+use rialto_base::table::Table;
 use rialto_base::types::*;
 
 /// A block this far above the next is dropped without a word. Source: session.md 9.
@@ -113,10 +114,14 @@ impl Exchange {
             calls: Vec::with_capacity(genesis.symbols_max()),
             windows: Vec::with_capacity(genesis.symbols_max()),
             index_references: weights.map(reference).collect(),
+            groups: Table::new(orders_max as usize + 1, Alpha::BLANK),
+            timetables: stored.timetables().clone(),
+            midnight: genesis.midnight,
         };
         state.agenda.busy.reserve_exact(genesis.symbols_max());
         genesis.symbols.iter().for_each(|_| state.add_symbol());
         follow_annex(&mut state, stored);
+        breakers::alert_all(&mut state);
         let mut sessions = Sessions::new(&genesis.sessions, genesis.sessions_max());
         for slot in (0..genesis.accounts.len() as u16).map(AccountSlot) {
             controls::refresh(&mut state, &mut sessions, Place::Account(slot));
@@ -227,6 +232,7 @@ impl Exchange {
             (Day::Running, Command::Mode(mode)) => change_mode(state, &mut out, *mode),
             (Day::Running, Command::Act(bytes)) if out.rules.acts() => {
                 acts::act(state, &mut out, &Act::get(*bytes).expect("any bytes are an act"));
+                breakers::look(state, &mut out);
                 self.journal_view.follow(&state.journal);
             }
             (Day::Running, Command::EndOfDay) => mass::end_day(state, &mut out),
@@ -234,7 +240,10 @@ impl Exchange {
                 if state.market.day == Day::Running {
                     calls::watch_pace(state, &out);
                 }
-                range::tell(state, &mut out);
+                if state.unwinding.is_booked {
+                    range::tell(state, &mut out);
+                    breakers::look(state, &mut out);
+                }
                 mass::go_on(state, &mut out);
             }
             (Day::Before | Day::Ending(_) | Day::Over | Day::Running, _) => {}
@@ -456,7 +465,9 @@ impl Exchange {
 fn follow_annex(state: &mut State, stored: &StoredGenesis) {
     state.sharing = Sharing::of(stored.has_fair_use());
     state.orders_open_below = state.sharing.open_below(state.orders_max);
-    stored.register().waiting_deeds().for_each(|deed| state.market.roster.apply(&deed));
+    stored.register().inherited_deeds().for_each(|deed| state.market.roster.apply(&deed));
+    state.timetables.clone_from(stored.timetables());
+    stored.prevention_by_account().iter().for_each(|&firm| state.wallet.prevent_by_account(firm));
     stored.binding_prevention().iter().for_each(|&firm| state.wallet.bind_prevention(firm));
 }
 
@@ -713,11 +724,13 @@ fn open_day<S: EventSink>(state: &mut State, out: &mut Output<'_, S>) {
         let (lot, symbol) = (row.spec.lot, row.spec.symbol);
         out.public(Directory { locate, zero: [0; 2], lot, symbol });
     }
+    calls::begin_day(state, out);
     for (locate, _) in state.market.symbols() {
         out.public(state.market.trading_action(locate));
     }
     out.public(System { code: b'S', zero: [0; 7] });
-    bands::say_levels(state, out);
+    breakers::say_levels(state, out);
+    calls::say_beginning(state, out);
     for (locate, listing) in state.locates().zip(&state.market.roster.symbols) {
         if state.market.roster.short_test_percent > 0
             || listing.short_test != crate::act::deeds::ShortTest::Off
@@ -829,6 +842,7 @@ fn change_phase<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, phase:
     if phase != before {
         state.agenda.missed_close = (before, phase) == (Phase::PreOpen, Phase::Closed);
         calls::follow_phase(state, out);
+        breakers::look(state, out);
     }
 }
 

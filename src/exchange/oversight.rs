@@ -5,11 +5,16 @@
 //!
 //! This file has the checks that days keep from core version 4 on. Those of version 5 are in its modules: `orders` for single orders
 //! and commands, `prices` for all that follows from a price, and `ranges` for ranges of busts. `places` is for days with fair use.
+//! Version 6 adds checks to the first two, and the modules `breakers`, `groups`, `limits` and `timetables`.
 
+mod breakers;
+mod groups;
+mod limits;
 mod orders;
 mod places;
 mod prices;
 mod ranges;
+mod timetables;
 
 use crate::act::Deed;
 use crate::act::roster::{Place, Roster};
@@ -61,6 +66,20 @@ pub enum Breach {
     RestsOutside,
     /// With fair use: an order rests although its firm held more places than were free, or a firm that held no more is refused.
     UnfairUse,
+    /// The index halts the market although it has not reached that level, or a repair gives back a level that it is at.
+    WrongHalt,
+    /// A match of continuous trading after the index has reached a level that has not halted the market.
+    LateHalt,
+    /// An auction begins while a market order still has the limit that it took from a repaired price.
+    StaleLimit,
+    /// A file or an answer has another close than the price of record.
+    OtherClose,
+    /// Prevention cancels an order that has met none of its group, or lets two of one group trade.
+    WrongGroup,
+    /// A day begins without a hold that the day before had at its end.
+    HoldLost,
+    /// A symbol with a timetable trades continuously, or has an auction at another time.
+    OffTimetable,
 }
 
 impl Breach {
@@ -84,6 +103,13 @@ impl Breach {
             Breach::LongStep => "a command does more than its steps allow",
             Breach::RestsOutside => "an order enters the book outside the day's band",
             Breach::UnfairUse => "a firm gets more or less than its part of a shared table",
+            Breach::WrongHalt => "a breaker's level does not follow the prices that stand",
+            Breach::LateHalt => "a match after the index has reached a level",
+            Breach::StaleLimit => "a waiting order keeps a limit from a repaired price",
+            Breach::OtherClose => "a close that is not the price of record",
+            Breach::WrongGroup => "self-match prevention does not follow the groups",
+            Breach::HoldLost => "a hold ends without an uncross",
+            Breach::OffTimetable => "a symbol trades outside its timetable",
         }
     }
 }
@@ -101,16 +127,29 @@ struct Match {
     is_self_match: bool,
 }
 
-/// The checks of core version 5.
+/// The checks from core version 5 on.
 struct Newer {
     orders: orders::Orders,
     prices: prices::Prices,
     ranges: ranges::Ranges,
+    /// From version 6 on, as is the next one.
+    index: Option<breakers::Index>,
+    limits: Option<limits::Limits>,
+    timetables: timetables::Times,
 }
 
 impl Newer {
     /// `roster` has followed the event.
-    fn on_event(&mut self, event: &Event, roster: &Roster) -> Result<(), Breach> {
+    fn on_event(&mut self, event: &Event, time: Nanos, roster: &Roster) -> Result<(), Breach> {
+        self.timetables.on_event(&event.body, time, roster)?;
+        // These two judge the event by the prices before it.
+        if let Some(index) = self.index.as_mut() {
+            let prices = (&self.prices, self.ranges.is_under_way());
+            index.on_event(&event.body, time, prices)?;
+        }
+        if let Some(limits) = self.limits.as_mut() {
+            limits.on_event(&event.body, &self.prices, roster)?;
+        }
         let is_tested = |locate| self.prices.is_tested(locate, roster);
         let matched = self.orders.on_event(&event.body, roster, is_tested)?;
         self.prices.on_event(event, matched, roster)?;
@@ -194,7 +233,14 @@ impl Oversight {
     /// The same with the rules that only a stored Genesis has.
     pub fn of_day(stored: &StoredGenesis) -> Oversight {
         let places = stored.has_fair_use().then(|| places::Places::new(stored.genesis()));
-        Oversight { places, ..Oversight::new(stored.genesis()) }
+        let mut oversight = Oversight { places, ..Oversight::new(stored.genesis()) };
+        if let Some(newer) = &mut oversight.newer {
+            newer.orders.groups = groups::Groups::of_day(stored);
+            newer.timetables = timetables::Times::of_day(stored);
+            let held = stored.register().held.iter().filter_map(|&it| oversight.roster.locate(it));
+            held.for_each(|locate| newer.prices.hold(locate));
+        }
+        oversight
     }
 
     /// As [`Oversight::new`], with the checks of core version 5 whatever the day's version.
@@ -203,12 +249,16 @@ impl Oversight {
             let holding = move |&(locate, shares)| ((AccountSlot(slot), locate), shares as i64);
             account.positions.iter().map(holding)
         });
+        let is_sixth = genesis.core_version >= 6;
         Oversight {
             roster: Roster::of(genesis),
             newer: Some(Newer {
-                orders: Default::default(),
+                orders: orders::Orders::new(is_sixth),
                 prices: prices::Prices::new(genesis),
                 ranges: ranges::Ranges::new(genesis),
+                index: is_sixth.then(breakers::Index::default),
+                limits: is_sixth.then(limits::Limits::default),
+                timetables: timetables::Times::default(),
             }),
             places: None,
             symbols: BTreeMap::new(),
@@ -236,15 +286,23 @@ impl Oversight {
     pub fn follows(&self, before: &Oversight) -> Result<(), Breach> {
         let both = self.newer.as_ref().zip(before.newer.as_ref());
         both.map_or(Ok(()), |(today, earlier)| {
-            today.prices.follows(&earlier.prices, &before.roster)
+            today.prices.follows(&earlier.prices, &before.roster)?;
+            today.prices.keeps_holds(&earlier.prices, [&before.roster, &self.roster])
         })
+    }
+
+    /// Whether `close`, which a file or an answer has for a symbol, is its price of record now. `None` = it has no close.
+    pub fn check_close(&self, symbol: Symbol, close: Option<Price>) -> Result<(), Breach> {
+        let Some(newer) = &self.newer else { return Ok(()) };
+        let price = self.roster.locate(symbol).map(|locate| newer.prices.record(locate).1);
+        ensure(close == price.filter(|price| price.0 > 0), Breach::OtherClose)
     }
 
     /// The next event, of a command with this time.
     pub fn on_event(&mut self, event: &Event, time: Nanos) -> Result<(), Breach> {
         self.watch(event, time)?;
         self.places.as_mut().map_or(Ok(()), |places| places.on_event(event, &self.roster))?;
-        self.newer.as_mut().map_or(Ok(()), |newer| newer.on_event(event, &self.roster))
+        self.newer.as_mut().map_or(Ok(()), |newer| newer.on_event(event, time, &self.roster))
     }
 
     fn watch(&mut self, event: &Event, time: Nanos) -> Result<(), Breach> {
@@ -304,7 +362,11 @@ impl Oversight {
             |(&locate, it): (&Locate, &Watched)| self.busted.contains(&(locate, it.source.0));
         ensure(self.busted.is_empty() || !self.symbols.iter().any(is_busted), Breach::BustedPrice)?;
         self.places.as_mut().map_or(Ok(()), places::Places::end_command)?;
-        let Some(Newer { orders, prices, .. }) = &mut self.newer else { return Ok(()) };
+        let Some(Newer { orders, prices, index, limits, .. }) = &mut self.newer else {
+            return Ok(());
+        };
+        index.iter_mut().for_each(breakers::Index::end_command);
+        limits.iter_mut().for_each(|limits| limits.end_command(prices, &self.roster));
         orders.end_command(&self.roster).and(prices.end_command(&self.roster))
     }
 

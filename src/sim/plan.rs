@@ -21,7 +21,7 @@ pub use incidents::{Incident, What};
 pub use night::Night;
 pub use settings::config_text;
 pub use speed::Speed;
-use trading::{REFERENCE, firm_keys, market_keys, trading_text};
+use trading::{REFERENCE, firm_keys, market_keys, timetable, trading_text};
 
 use super::{ADMIN, Dice, GATEWAY, GROUP_A, GROUP_B, REPAIR};
 use rialto_base::limits::{Limit, Limits};

@@ -18,7 +18,7 @@ impl Default for Traded {
     }
 }
 
-const NAMES: [&str; 23] = [
+const NAMES: [&str; 25] = [
     "executions with fees",
     "opening auctions",
     "closing auctions",
@@ -42,6 +42,8 @@ const NAMES: [&str; 23] = [
     "self-matches",
     "orders too late",
     "backups restored",
+    "auctions announced",
+    "orders in groups",
 ];
 
 impl Traded {
@@ -99,11 +101,13 @@ impl Traded {
             EventBody::Restated(_) => "stops entered",
             EventBody::Canceled(m) if m.reason == b'T' && m.by == TERMS => "orders timed out",
             EventBody::Conditioned(m) if m.earlier.0 != 0 => "orders carried",
+            EventBody::Conditioned(m) if m.group().is_some() => "orders in groups",
             EventBody::Canceled(m) if m.reason == b'D' => "short sales canceled",
             EventBody::Looked(m) if m.by.is_blank() && m.refusal == 0 => "matches of ranges",
             EventBody::Enacted(m) => match m.deed.open() {
                 Some(Deed::Hold { .. }) => "holds",
                 Some(Deed::PriceOfRecord { .. }) => "prices said",
+                Some(Deed::NextAuction { .. }) => "auctions announced",
                 Some(Deed::ShortTest { test: ShortTest::Started, locate, .. }) if locate.0 > 0 => {
                     "price tests"
                 }

@@ -412,7 +412,8 @@ fn days_with_auctions_fees_and_all_kinds_of_orders_see_everything() {
         a call for a carried order; a restart in an auction; Uncrossing 0007; Combination 0024; NoCall 0014; \
         InCall 0024; Peak 0013; Expiry 000f; StopReached 001d; self-match A; self-match J; self-match O; self-match K; \
         self-match C; PriceOfRecord; a repair makes the test Off; a repair moves collars; \
-        a repair leaves level 0; a repair leaves level 1; part 0; part 38; part 39; D in a step; D in a step later";
+        a repair leaves level 0; a repair leaves level 1; part 0; part 38; part 39; D in a step; D in a step later; \
+        a group; a new limit; NextAuction";
     let refusals = Refusal::ALL.iter().skip_while(|refusal| **refusal != Refusal::NoAuctions);
     let all = said
         .split("; ")

@@ -31,6 +31,7 @@ KINDS = [
     ({"time_in_force": "fok"}, {59: "4"}),
     ({"time_in_force": "on_close"}, {59: "7"}),
     ({"hidden": True}, {111: "0"}),
+    ({"time_in_force": "gtc", "self_match_group": "G"}, {59: "1", 2362: "G"}),
     ({"type": "stop_limit", "stop_price": "PRICE"}, {40: "4", 99: "PRICE"}),
     ({"type": "market", "price": None}, {40: "1", 44: None}),
 ]

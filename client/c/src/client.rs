@@ -281,6 +281,11 @@ impl rialto_order {
                 let found = accounts.find(text(self.account, "account")?);
                 order.account(found.map_or_else(|| name(self.account, "account"), Ok)?)
             };
+            let order = if self.self_match_group.is_null() {
+                order
+            } else {
+                order.self_match_group(name(self.self_match_group, "self_match_group")?)
+            };
             if self.id.is_null() { order } else { order.id(name(self.id, "id")?) }
         };
         order = order

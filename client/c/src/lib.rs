@@ -98,7 +98,7 @@ pub unsafe extern "C" fn rialto_enter(
     // SAFETY: see `rialto_open`.
     unsafe {
         with(client, |client| {
-            let given = read(order, "order")?;
+            let given = read_grown(order, ORDER_FIRST_SIZE, "order")?;
             let order = given.order(&client.accounts)?;
             Ok(client
                 .send(given.flags & RIALTO_MORE == 0, |session| session.enter(&order))?

@@ -115,14 +115,19 @@ pub struct rialto_order {
     pub flags: u32,
     /// `'B'` buy, `'S'` sell, `'T'` short sale, `'E'` exempt short sale.
     pub side: c_char,
-    /// What is canceled if it meets its own firm: `'N'` nothing, `'W'` newest, `'O'` oldest, `'B'` both, `'D'` decrement.
+    /// What is canceled if it meets its own group: `'N'` nothing, `'W'` newest, `'O'` oldest, `'B'` both, `'D'` decrement.
     /// 0: the firm's default.
     pub self_match: c_char,
     /// `'A'` agent, `'P'` principal, `'R'` riskless, `'O'` other. 0: principal.
     pub capacity: c_char,
     /// Must be 0.
     pub reserved: c_char,
+    /// Its group for self-match prevention, 1 or 2 characters. NULL: none.
+    pub self_match_group: *const c_char,
 }
+
+/// Bytes of `rialto_order` in releases 0.4.0 and 0.5.0, where it ended with `reserved`.
+pub(crate) const ORDER_FIRST_SIZE: usize = std::mem::offset_of!(rialto_order, self_match_group);
 
 /// Event: the session is logged in, has delivered the earlier reports of the day, and takes orders.
 pub const RIALTO_READY: u32 = 1;

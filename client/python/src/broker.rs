@@ -84,7 +84,7 @@ impl Broker {
 
     /// Sends a buy, and waits until it is accepted. Without a price it is a market order.
     ///
-    /// Options: tif, good_till, peak, stop, hidden, post_only, self_match, account, id, capacity.
+    /// Options: tif, good_till, peak, stop, hidden, post_only, self_match, self_match_group, account, id, capacity.
     #[pyo3(signature = (symbol, quantity, price=None, **options))]
     fn buy(
         &self,

@@ -186,7 +186,7 @@ pub fn with_options(
         match (key, value.is_none()) {
             (
                 "tif" | "good_till" | "peak" | "stop" | "self_match" | "short" | "account" | "id"
-                | "capacity",
+                | "capacity" | "self_match_group",
                 true,
             ) => {}
             ("tif", _) => tif = Some(word(key, text()?, &LIFETIMES)?),
@@ -196,6 +196,7 @@ pub fn with_options(
             ("hidden", _) => order = order.hidden(flag()?),
             ("post_only", _) => order = order.post_only(flag()?),
             ("self_match", _) => order = order.self_match(word(key, text()?, &SELF_MATCHES)?),
+            ("self_match_group", _) => order = order.self_match_group(name(key, text()?)?),
             ("short", _) => order = order.short(word(key, text()?, &SHORTS)?),
             ("account", _) => order = order.account(account(text()?, accounts)?),
             ("id", _) => order = order.id(name(key, text()?)?),

@@ -92,9 +92,16 @@ impl Order {
         self
     }
 
-    /// What happens when it meets a resting order of its own firm. Without this, the firm's default applies.
+    /// What happens when it meets a resting order of its own group. Without this, the firm's default applies.
     pub fn self_match(mut self, mode: SelfMatch) -> Order {
         self.instructions.self_match = Some(mode);
+        self
+    }
+
+    /// Names its group for self-match prevention, which then also holds against the firm's other accounts' orders of that name. A
+    /// blank name is no group.
+    pub fn self_match_group(mut self, group: SelfMatchGroup) -> Order {
+        self.instructions.group = (!group.is_blank()).then_some(group);
         self
     }
 

@@ -119,6 +119,7 @@ struct Book {
     touched: bool,
     /// The last one since the last auction.
     imbalance: Option<itch::Imbalance>,
+    next_auction: Option<itch::NextAuction>,
 }
 
 impl Book {
@@ -270,6 +271,7 @@ impl BookMirror {
         match notice {
             Notice::Imbalance(imbalance) => book.imbalance = Some(*imbalance),
             Notice::CrossTrade(m) if m.is_auction() => book.imbalance = None,
+            Notice::NextAuction(next) => book.next_auction = Some(*next),
             _ => {}
         }
     }
@@ -400,6 +402,7 @@ impl BookMirror {
             reported: Bbo::default(),
             touched: false,
             imbalance: None,
+            next_auction: None,
         }));
         Ok(())
     }
@@ -520,6 +523,11 @@ impl BookMirror {
     /// What the auction of a symbol's call would be, as the feed said last. `None` outside a call, and in its first second.
     pub fn imbalance(&self, locate: Locate) -> Option<&itch::Imbalance> {
         self.book(locate)?.imbalance.as_ref()
+    }
+
+    /// What the feed has said last of the symbol's next auction. `None` for a symbol that trades continuously. O(1).
+    pub fn next_auction(&self, locate: Locate) -> Option<&itch::NextAuction> {
+        self.book(locate)?.next_auction.as_ref()
     }
 
     /// Prices of a side, best first. Empty for an unknown locate.

@@ -173,7 +173,8 @@ function takeStatistics(rows, states) {
       halt: row.halt, // an operator's: {reason, since}
       held: row.held, // an operator holds the call
       shortTest: row.short_test === "off" ? undefined : row.short_test, // "started" or "continues"
-      call: row.call && { ...row.call, price: units(row.call.price) }, // {auction, price, volume, surplus, surplus_side}
+      call: row.call && { ...row.call, price: units(row.call.price), next: row.next_auction }, // {auction, price, volume, surplus, surplus_side, next}
+      auctionsOnly: row.auctions_only,
     });
   }
   set({ statistics });

@@ -59,7 +59,7 @@ export const ACTS = {
     { label: "Call", title: "Begin a call in", act: "call",
       says: (it) => [`Orders in ${it} are collected and not matched.`, "The call lasts until Uncross, or until the closing auction. Post-only orders are canceled."] },
     { label: "Hold", title: "Hold the call in", act: "hold",
-      says: (it) => [`Orders in ${it} are collected and not matched, until Uncross.`, "This also holds back its opening or closing auction."] },
+      says: (it) => [`Orders in ${it} are collected and not matched, until Uncross.`, "This also holds back its opening or closing auction, and lasts over night."] },
     { label: "Uncross", title: "End the call in", act: "uncross", ends: (row) => row.held && { what: "is held in a call", label: "End the hold" },
       says: (it, _, row) => [`The auction of ${it} takes place at once.`, row?.call ? `As of the last second: ${indicative(row.call)}.` : ""] },
     { label: "Bust", title: "Bust a match in", act: "bust", second: true, typed: true, fields: [{ name: "match", label: "Match number" }],

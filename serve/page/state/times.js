@@ -38,6 +38,8 @@ const date = (at) => new Date(new Date(at).getTime() + shift);
 export const clock = (at) => (at ? formats.clock.format(date(at)) : "");
 /** 14:31:51.9 */
 export const tenths = (at) => (at ? `${clock(at)}.${Math.floor(date(at).getUTCMilliseconds() / 100)}` : "");
+/** "12:00", or "12:00:30" if it has seconds. */
+export const shortClock = (at) => clock(at).replace(/:00$/, "");
 /** An hour of the venue as 16:00, from "16:00:00" or a full time. */
 export const hour = (text) => (text.includes("T") ? formats.minutes.format(date(text)) : text.slice(0, 5));
 /** Fri 18 Dec */

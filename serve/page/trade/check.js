@@ -28,6 +28,8 @@ export function closedBecause(state) {
   if (state.statistics.get(symbol)?.state === "halted") {
     return no(`${symbol} is halted`, " You can cancel orders, not place or change them.");
   }
+  const { auctionsOnly, call } = state.statistics.get(symbol) ?? {};
+  if (auctionsOnly && !call) return no("No more auctions today", ` ${symbol} trades only in auctions. You can cancel open orders.`);
   return null;
 }
 

@@ -3,6 +3,7 @@
 // `ticket.more` is null for a plain order, else {kind, amount, valid, minutes}: `amount` is the stop price or the peak.
 
 import { decimal, shares, typedPrice, typedShares, units } from "../state/numbers.js";
+import { shortClock } from "../state/times.js";
 
 const MINUTES_MAX = 1439;
 const PEAKS_MAX = 50; // an order has at most so many peaks
@@ -58,7 +59,7 @@ export function wrongKind(ticket, count, spec, { call, last } = { call: null, la
   if (!more) return "";
   if (more.kind === "short" && side === "buy") return "For a short sale, choose Sell.";
   if (isForAuction(more.valid) && more.kind) return "An order for an auction must be an ordinary one.";
-  if (more.valid === "on_open" && (!call || call.auction === "closing")) return "On open needs an opening or re-opening call.";
+  if (more.valid === "on_open" && (!call || (call.auction === "closing" && !call.next))) return "On open needs an opening or re-opening call.";
   if (type === "market" && more.kind !== "stop" && (more.kind || force !== more.valid && more.valid !== "day")) return "This kind of order needs a limit price.";
   if (more.kind === "stop") {
     const stop = stopOf(ticket);
@@ -85,7 +86,7 @@ export function kindWords(ticket, call, spec) {
   const stop = changing ? !changing.triggered && units(changing.stop_price) : stopOf(ticket);
   if (stop) return ["Waits unseen", ` for a trade at ${decimal(stop, spec.places)} or ${side === "buy" ? "above" : "below"}, and then enters the market.${lives}`];
   if (isForAuction(force)) return [`Waits unseen for the ${force === "on_close" ? "closing " : ""}auction.`, " What does not trade there is canceled."];
-  if (call) return ["Joins the auction.", ` What does not trade there waits in the book.${lives}`];
+  if (call) return [call.next ? `Joins the auction at ${shortClock(call.next)}.` : "Joins the auction.", ` What does not trade there waits in the book.${lives}`];
   if (ticket.type === "market" || changing || !(more?.kind || lives)) return null;
   const seen = { hidden: ", unseen", iceberg: `, ${more.amount} shares at a time` }[more.kind] ?? "";
   return ["Trades at once as far as it can.", ` The rest waits in the book${seen}.${lives}`];

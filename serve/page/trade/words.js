@@ -1,7 +1,7 @@
 // What the page says about orders, in the exchange's words. Pure functions.
 
 import { average, decimal, shares, units } from "../state/numbers.js";
-import { hour } from "../state/times.js";
+import { hour, shortClock } from "../state/times.js";
 import { conditionWords } from "./kinds.js";
 
 const did = { buy: "Bought", sell: "Sold" };
@@ -20,8 +20,8 @@ export function orderWords(order, count = order.shares) {
 export const executionWords = (execution, count, atLeast) =>
   `${did[execution.side]} ${atLeast ? "at least " : ""}${shares(count)} ${execution.symbol} at ${decimal(units(execution.price))}`;
 
-/** "Opening call": the name of a symbol's call. */
-export const callWords = (call) => ({ opening: "Opening call", reopening: "Re-opening call", closing: "Closing call" })[call.auction] ?? "Call";
+/** "Opening call": the name of a symbol's call. That of a timetable has its time. */
+export const callWords = (call) => call.next ? `Auction at ${shortClock(call.next)}` : ({ opening: "Opening call", reopening: "Re-opening call", closing: "Closing call" })[call.auction] ?? "Call";
 
 /** "48.02" when everything traded at one price, else "48.0245 on average". */
 function paid(order) {

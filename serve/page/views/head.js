@@ -14,7 +14,7 @@ const Figure = ({ name, text }) => html`<div class="figure"><dt>${name}</dt><dd>
 export const Head = memo(({ spec, statistics: s = {}, old, market, delay }) => {
   if (!spec) return html`<section class="head" aria-label="Last price"></section>`;
   const show = (price) => decimal(price, spec.places);
-  const mark = old ? "Old price" : market === "halted" || s.state === "halted" ? "Halted" : s.held ? "Call held" : s.call ? callWords(s.call) : "";
+  const mark = old ? "Old price" : market === "halted" || s.state === "halted" ? "Halted" : s.held ? "Call held" : s.call ? callWords(s.call) : s.auctionsOnly ? "No more auctions today" : "";
   const isLong = (spec.symbol + show(s.price) + (mark || (s.last == null ? "Previous close" : percent(s.percent)))).length > ROOMY;
   const arrow = { up: "▲", down: "▼" }[direction(s.percent)] ?? "";
   return html`<section class="head" aria-label="Last price of ${spec.symbol}">

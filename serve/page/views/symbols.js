@@ -3,6 +3,7 @@
 import { show } from "../market/feed.js";
 import { decimal } from "../state/numbers.js";
 import { set } from "../state/store.js";
+import { shortClock } from "../state/times.js";
 import { haltWords } from "../trade/words.js";
 import { html, useState } from "../vendor/htm-preact.js";
 import { notices } from "./about.js";
@@ -14,7 +15,7 @@ const Row = memo(({ spec, statistics: s = {}, chosen, stop }) => {
   const { symbol, places, company } = spec;
   const told = notices(spec, s.shortTest);
   const halted = s.state === "halted";
-  const change = halted ? "Halted" : s.held ? "Held" : s.call ? "Call" : s.last == null && s.previous != null ? "No trade" : percent(s.percent);
+  const change = halted ? "Halted" : s.held ? "Held" : s.call ? (s.call.next ? `At ${shortClock(s.call.next)}` : "Call") : s.last == null && s.previous != null ? "No trade" : percent(s.percent);
   return html`<button type="button" role="option" data-stop class="symbol" aria-selected=${String(chosen)} tabindex=${stop ? 0 : -1}
     onClick=${() => { set({ panel: null }); show(symbol); }}>
     <span class=${told.length ? "noted" : ""} title=${[company, ...told].filter(Boolean).join("\n")}>${symbol}</span>

@@ -11,6 +11,8 @@ pub struct Regulation {
     pub clock_error_us_max: u32,
     /// Members' messages that the venue can handle in a second.
     pub messages_per_second_max: Option<u32>,
+    /// The same with the venue's reports and feed messages.
+    pub total_messages_per_second_max: Option<u32>,
     /// Of unexecuted orders to transactions.
     pub ratios: RatioLimits,
 }
@@ -21,12 +23,18 @@ pub(super) fn read(serve: &mut Section) -> Regulation {
         s.number_or("clock_error_us_max", ERROR_US_MAX, 1..=1_000_000, "microseconds");
     let mut limit = |key, unit| Some(s.number_or(key, 0, 0..=u32::MAX, unit)).filter(|n| *n > 0);
     let messages_per_second_max = limit("messages_per_second_max", "messages");
+    let total_messages_per_second_max = limit("total_messages_per_second_max", "messages");
     let ratios = RatioLimits {
         by_number: limit("ratio_by_number_max", "orders"),
         by_volume: limit("ratio_by_volume_max", "shares"),
     };
     serve.end_inner(s);
-    Regulation { clock_error_us_max, messages_per_second_max, ratios }
+    Regulation {
+        clock_error_us_max,
+        messages_per_second_max,
+        total_messages_per_second_max,
+        ratios,
+    }
 }
 
 #[cfg(test)]
@@ -38,7 +46,12 @@ mod tests {
     fn only_the_clock_has_a_default() {
         let read = |keys| parse(&format!("[serve.regulation]\n{keys}")).map(|it| it.regulation);
         let ratios = RatioLimits::default();
-        let default = Regulation { clock_error_us_max: 100, messages_per_second_max: None, ratios };
+        let default = Regulation {
+            clock_error_us_max: 100,
+            messages_per_second_max: None,
+            total_messages_per_second_max: None,
+            ratios,
+        };
         assert_eq!(read("ratio_by_number_max = 0"), Ok(default));
         let ratios = read("ratio_by_volume_max = 7").unwrap().ratios;
         assert_eq!(ratios, RatioLimits { by_number: None, by_volume: Some(7) });

@@ -23,7 +23,7 @@ const PIECE_BYTES: usize = 1 << 20;
 const MAGIC: &str = "rialto-serve state";
 /// Version of all states; a file of another version is not used. Raise it when the layout or the meaning of a state
 /// changes.
-const VERSION: &str = "12";
+const VERSION: &str = "13";
 
 /// A state as bytes.
 pub fn encode(state: &impl Serialize) -> Vec<u8> {
@@ -170,9 +170,9 @@ pub(crate) mod tests {
     /// Fails when the state of a fixed day has other bytes than it had when [`VERSION`] was set.
     pub(crate) fn assert_layout(service: &str, state: &[u8]) {
         let known = [
-            ("12", "records", 0x6bd7ce2a),
-            ("12", "books", 0x37096d7b),
-            ("12", "feeds", 0xd8a40fff),
+            ("13", "records", 0x457f3913),
+            ("13", "books", 0x37096d7b),
+            ("13", "feeds", 0x3828202a),
         ];
         let sum = crc32c::crc32c(state);
         assert!(

@@ -55,6 +55,32 @@ fn an_order_says_how_it_may_trade_and_why_it_did_not() {
 }
 
 #[test]
+fn two_accounts_trade_unless_their_orders_name_one_group() {
+    let host = Host::new();
+    let rests =
+        order("rests", "sell", 100, "9.00").must_replace("{", r#"{"self_match_group":"A","#);
+    host.insist("a2", "POST /v1/orders", &rests);
+    let mut left = 100;
+    for (route, id, prevention) in [
+        ("/v1/orders", "client_order_id", ("self_match", "newest")),
+        ("/orders", "client_oid", ("stp", "cn")),
+        ("/v2/orders", "client_order_id", ("self_match", "newest")),
+    ] {
+        let place = |name: &str, group: &str| {
+            let more = json!({ id: format!("{route} {name}"), prevention.0: prevention.1, "self_match_group": group });
+            host.insist("a", &format!("POST {route}"), &new_order(route, &more))
+        };
+        assert_eq!(text(&place("same", "A").1, "self_match_group"), "A");
+        assert_eq!(open(&host, "a2"), json!([["rests", left]]));
+        assert!(text(&place("same", "B").1, "message").contains("belongs to another order"));
+        assert!(text(&place("long", "ABC").1, "message").contains("1 or 2 characters"));
+        assert_eq!(text(&place("other", "B").1, "self_match_group"), "B");
+        left -= 10;
+        assert_eq!(open(&host, "a2"), json!([["rests", left]]));
+    }
+}
+
+#[test]
 fn a_cancel_by_symbol_and_side_leaves_all_other_orders() {
     let host = Host::new();
     host.insist("a2", "POST /v1/orders", &order("neighbour", "buy", 1, "9.00"));

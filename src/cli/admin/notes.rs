@@ -48,7 +48,11 @@ fn ask(client: &mut Client, record: &Record) -> Result<Vec<String>, Error> {
             notes.extend(left_by_repair(client, symbol)?);
             notes
         }
-        (Deed::Price { symbol, .. }, Outcome::Done) => left_by_repair(client, symbol)?,
+        (
+            Deed::Price { symbol, .. }
+            | Deed::SetLimit { target: Target::Symbol(symbol), limit: Limit::Reference, .. },
+            Outcome::Done,
+        ) => left_by_repair(client, symbol)?,
         (Deed::Close {}, Outcome::Done) => {
             let held = client.measures()?.into_iter().flatten().filter(|row| row.held);
             let note = |symbol| {
@@ -71,7 +75,7 @@ fn ask(client: &mut Client, record: &Record) -> Result<Vec<String>, Error> {
         }
         (Deed::Hold { symbol }, Outcome::Done) => vec![format!(
             "`rialto admin uncross {symbol}` ends it: an opening call after the opening, a closing call after the close. \
-             The day's end waits for that only a few minutes, and then there is no auction."
+             The day's end waits for that only a few minutes, and then there is no auction. The hold goes on the next day."
         )],
         (Deed::Resume { .. }, Outcome::Done | Outcome::Refused(Refusal::NotHalted)) => {
             let venue = client.venue()?;

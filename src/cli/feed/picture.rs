@@ -2,7 +2,9 @@
 
 use crate::cli::text::{money, time_of_day};
 use rialto_base::types::*;
-use rialto_base::wire::itch::{AnyMessage, Imbalance, ItchError, Message, Notice, Prefix};
+use rialto_base::wire::itch::{
+    AnyMessage, Imbalance, ItchError, Message, NextAuction, Notice, Prefix,
+};
 use rialto_client::subscriber::{BookMirror, FeedCounters, MirrorListener, Top, Trade, TradeKind};
 use rialto_node::text::grouped;
 use std::collections::VecDeque;
@@ -256,8 +258,15 @@ fn notice_text(notice: Notice) -> String {
             b'1' => format!("Y {} is under the price test for short sales, from today", m.symbol),
             _ => format!("Y {} stays under the price test for short sales", m.symbol),
         },
+        Notice::NextAuction(m) => format!("K {} {}", m.symbol, next_auction_text(&m)),
         other => format!("{other:?}"),
     }
+}
+
+fn next_auction_text(next: &NextAuction) -> String {
+    next.planned().map_or("no auction is planned".into(), |seconds| {
+        format!("next auction at {}", rialto_control::config::clock_text(seconds))
+    })
 }
 
 fn message_text(message: Message) -> String {

@@ -341,6 +341,7 @@ fn conditions_text(m: &Conditioned, midnight: Nanos) -> String {
         (m.expires.0 != 0)
             .then(|| format!("expires at {}", time_of_day(m.expires.since(midnight)))),
         (m.last_date != 0).then(|| format!("last date {}", date_text(m.last_date.into()))),
+        m.group().map(|group| format!("group {group}")),
     ];
     parts.into_iter().flatten().collect::<Vec<_>>().join(", ")
 }

@@ -10,7 +10,7 @@ use super::text::money;
 use anyhow::{Context, anyhow, bail, ensure};
 use clap::Args;
 use rialto_control::config::lists::LISTS;
-use rialto_control::config::{Config, Fault, MEMBERS_MAX};
+use rialto_control::config::{Config, Fault, MEMBERS_MAX, clock_text};
 use rialto_node::say;
 use rialto_node::text::{counted, grouped};
 use std::collections::BTreeSet;
@@ -35,7 +35,7 @@ use tables::Tables;
 pub struct Arguments {
     /// Directory of the new venue
     dir: PathBuf,
-    /// Table with the columns symbol, name, reference
+    /// Table with the columns symbol, name, reference; and auctions for the times of a share that trades only in auctions
     #[arg(long, value_name = "FILE")]
     symbols: Option<PathBuf>,
     /// Table with the columns account, firm, cash
@@ -209,6 +209,14 @@ fn print_totals(config: &Config) {
             .map(|(spec, sum)| format!("  {:>8} {:<13}", spec.symbol, grouped(sum))),
     );
     each.chunks(4).for_each(|line| say!("{}", line.concat().trim_end()));
+    if let Some(first) = config.auction_times.first() {
+        let times = Vec::from_iter(first.seconds.iter().copied().map(clock_text)).join(" ");
+        let symbol = config.symbols[usize::from(first.locate.0) - 1].symbol;
+        say!(
+            "  only in auctions: {}, such as {symbol} at {times}",
+            counted(config.auction_times.len() as u64, "symbol")
+        );
+    }
 }
 
 fn print_next_steps(

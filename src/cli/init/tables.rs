@@ -137,6 +137,8 @@ impl Tables {
                 "tables".into(),
                 Table::from_iter(paths.chain([("ignore".into(), ignore.into())])).into(),
             ),
+            // The venue's real hours judge the timetables later.
+            ("venue".into(), Table::from([("end".into(), "23:59:59".into())]).into()),
             ("auctions".into(), Table::new().into()),
         ]);
         let market = serve::exchange_part(Path::new("rialto.toml"), values.clone());

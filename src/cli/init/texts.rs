@@ -58,6 +58,8 @@ durability = {durability}
 zone = {zone:?}
 {hours}
 matches_max = 1000        # so that no single order holds up the other symbols for long
+self_match = "newest"     # an order that would trade with its own account is canceled,
+self_match_scope = "account"  # but two customers of a broker trade with each other
 # calendar = "days.csv"   # date,open,close. Without it, every day is a trading day
 
 [capacity]

@@ -198,7 +198,13 @@ fn number_text(stored: &str, format: &str) -> Option<String> {
     let format = format.split(';').next().unwrap_or_default();
     let (placeholders, currency) = split_format(format);
     if placeholders.contains(['y', 'd', 'h', 'm', 'Y', 'D']) {
-        return Some("(a date or a time)".into());
+        let part = stored
+            .parse::<f64>()
+            .ok()
+            .filter(|part| (0.0..1.0).contains(part) && placeholders.contains('h'));
+        let time =
+            part.map(|part| rialto_control::config::clock_text((part * 86_400.0).round() as u32));
+        return Some(time.unwrap_or("(a date or a time)".into()));
     }
     let is_percent = placeholders.contains('%');
     let value = stored.parse::<f64>().ok().filter(|value| value.is_finite())?;
@@ -284,6 +290,7 @@ mod tests {
             ("100", "\"$\"#,##0.00_);[Red]\\(\"$\"#,##0.00\\)", "$100"),
             ("0.125", "#,##0.00\\ [$€-407]", "€0.1250"),
             ("7", "0 \"shares held\"", "7"),
+            ("0.66666666666666663", "h:mm AM/PM", "16:00"),
             ("46519", "[$-409]d\\-mmm", "(a date or a time)"),
         ] {
             assert_eq!(number_text(stored, format).as_deref(), Some(text));

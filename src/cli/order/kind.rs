@@ -108,6 +108,7 @@ impl Session {
             .post_only(a.post_only);
         order = account.map_or(order, |account| order.account(account));
         order = a.prevention.map_or(order, |mode| order.self_match(mode.into()));
+        order = a.self_match_group.map_or(order, |group| order.self_match_group(group));
         order = peak.map_or(order, |peak| order.peak(peak.0));
         order = stop.map_or(order, |stop| order.stop(stop));
         if short || exempt {

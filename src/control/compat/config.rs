@@ -181,6 +181,8 @@ pub(super) struct Rest {
     pub locality: Locality,
     pub link: LinkConfig,
     pub binding_prevention: Vec<Alpha<4>>,
+    pub prevention: open::PreventionConfig,
+    pub auction_times: Vec<open::AuctionTimes>,
     pub weights: Vec<(Alpha<4>, u32)>,
     pub fair_use: bool,
     pub names: Names,
@@ -230,6 +232,8 @@ macro_rules! conversions {
                     locality: config.locality,
                     link: config.link,
                     binding_prevention: config.binding_prevention,
+                    prevention: config.prevention,
+                    auction_times: config.auction_times,
                     weights: config.weights,
                     fair_use: config.fair_use,
                     names: config.names,
@@ -250,7 +254,7 @@ macro_rules! conversions {
         impl From<Config> for open::Config {
             fn from(view: Config) -> open::Config {
                 let TradingConfig { rules, opening_seconds, closing_seconds, breakers_until, tiers } = view.trading;
-                let Tiers { tiers, rest: Rest { later, required_macs, locality, link, binding_prevention, weights, fair_use, names, doubts, is_partial }, .. } =
+                let Tiers { tiers, rest: Rest { later, required_macs, locality, link, binding_prevention, prevention, auction_times, weights, fair_use, names, doubts, is_partial }, .. } =
                     tiers;
                 let Later {
                     two_people_keys, second_key, pack, line_interfaces, line_paths, raft_path, wait_max_ms, shadow_on_leader_only,
@@ -271,6 +275,8 @@ macro_rules! conversions {
                     locality,
                     link,
                     binding_prevention,
+                    prevention,
+                    auction_times,
                     weights,
                     fair_use,
                     routes: Routes { line_interfaces, line_paths, raft_path },
@@ -285,7 +291,7 @@ macro_rules! conversions {
             /// True when converting this view gives `config`. Allocates nothing.
             fn shows(&self, config: &open::Config) -> bool {
                 let (own, other) = (&self.trading, &config.trading);
-                let Rest { later, required_macs, locality, link, binding_prevention, weights, fair_use, names, doubts, is_partial } = &own.tiers.rest;
+                let Rest { later, required_macs, locality, link, binding_prevention, prevention, auction_times, weights, fair_use, names, doubts, is_partial } = &own.tiers.rest;
                 $(self.$field == config.$field &&)*
                     own.rules == other.rules
                     && own.opening_seconds == other.opening_seconds
@@ -295,6 +301,7 @@ macro_rules! conversions {
                     && self.standing.iter().map(Deed::pack).eq(config.standing.iter().map(|deed| deed.pack()))
                     && *later == Later::of(config)
                     && (binding_prevention, weights, fair_use) == (&config.binding_prevention, &config.weights, &config.fair_use)
+                    && (prevention, auction_times) == (&config.prevention, &config.auction_times)
                     && (required_macs, locality, link) == (&config.required_macs, &config.locality, &config.link)
                     && (names, doubts, is_partial) == (&config.names, &config.doubts, &config.is_partial)
             }

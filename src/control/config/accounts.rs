@@ -5,8 +5,9 @@
 //! that accounts have shares of.
 
 use super::SessionConfig;
-use super::controls::{deeds_of, read_bounds, read_prevention, read_restricted};
+use super::controls::{deeds_of, read_bounds, read_restricted};
 use super::names::Names;
+use super::prevention::{PreventionConfig, PreventionKeys, read_keys};
 use super::symbols::symbol_name;
 use super::table::{Fault, Section, at_most, decimal, may_be_thousands, money_text, name};
 use super::value::{Table, Value};
@@ -35,6 +36,7 @@ pub(super) struct FirmTables {
     pub(super) names: Vec<Alpha<4>>,
     /// The firms whose prevention is binding.
     pub(super) binding: Vec<Alpha<4>>,
+    pub(super) prevention: PreventionConfig,
     /// The weights other than 1.
     pub(super) weights: Vec<(Alpha<4>, u32)>,
 }
@@ -42,12 +44,13 @@ pub(super) struct FirmTables {
 /// Everything else that the tables say is added to `standing`.
 pub(super) fn read_firms(
     tables: Vec<Table>,
-    symbols: &[SymbolSpec],
+    (symbols, of_venue): (&[SymbolSpec], PreventionKeys),
     standing: &mut Vec<Deed>,
     faults: &mut Faults,
 ) -> FirmTables {
     let locates = locates(symbols);
     let mut firms = FirmTables::default();
+    firms.prevention.venue = of_venue;
     if !at_most(&tables, "firm", u16::MAX as usize, faults) {
         return firms;
     }
@@ -57,7 +60,8 @@ pub(super) fn read_firms(
         let firm = s.alpha("name", None, "the firm");
         let bounds = read_bounds(&mut s).unwrap_or_default();
         let restricted = read_restricted(&mut s, &locates);
-        let prevention = read_prevention(&mut s);
+        let keys = read_keys(&mut s, of_venue);
+        let prevention = keys.map(|keys| keys.mode);
         let is_binding = s.flag("self_match_binding", false);
         if is_binding && prevention == Some(Prevention::None) {
             s.fault(
@@ -70,6 +74,8 @@ pub(super) fn read_firms(
         let prevention = prevention.filter(|asked| *asked != Prevention::None);
         if let Some(firm) = firm {
             firms.binding.extend(is_binding.then_some(firm));
+            let has_other_scope = keys.is_some_and(|keys| keys.by_account != of_venue.by_account);
+            firms.prevention.other_scope.extend(has_other_scope.then_some(firm));
             firms
                 .weights
                 .extend(weight.filter(|weight| *weight != 1).map(|weight| (firm, weight as u32)));

@@ -4,7 +4,8 @@
 //! exchange checks that.
 
 use super::accounts::{BURST_DEFAULT, RATE_DEFAULT};
-use super::controls::{read_bounds, read_prevention};
+use super::controls::read_bounds;
+use super::prevention::read_mode;
 use super::symbols::read_symbol;
 use super::table::{Fault, Section, may_be_thousands};
 use super::value::Table;
@@ -26,7 +27,7 @@ pub enum Addition {
 }
 
 /// Keys of the configuration that no deed has, and what to do instead.
-const ELSEWHERE: [(&str, &str); 8] = [
+const ELSEWHERE: [(&str, &str); 10] = [
     (
         "require_mac",
         "an added session follows gateway.require_mac. To differ, add a [[session]] to the configuration for the next day",
@@ -48,6 +49,14 @@ const ELSEWHERE: [(&str, &str); 8] = [
     (
         "key",
         "the exchange makes the key of an added session, and shows it once. To use a key of your own, add a [[session]] to the configuration for the next day",
+    ),
+    (
+        "auctions",
+        "an added symbol trades continuously. For a timetable, put it into the configuration for the next day",
+    ),
+    (
+        "self_match_scope",
+        "an added firm has venue.self_match_scope. To differ, put it into the configuration for the next day",
     ),
     (
         "ticks",
@@ -84,7 +93,7 @@ pub fn added(kind: Addition, name: &str, mut keys: Table) -> Result<Deed, Vec<Fa
 
 fn firm(s: &mut Section) -> Option<Deed> {
     let (firm, bounds) = (s.alpha("name", None, "the firm"), read_bounds(s));
-    let prevention = read_prevention(s);
+    let prevention = read_mode(s, Prevention::None);
     Some(Deed::AddFirm { firm: firm?, bounds: bounds?, prevention: prevention? })
 }
 
@@ -152,7 +161,7 @@ const RATE_MAX: u64 = 10_000_000;
 pub fn prevention(text: &str) -> Result<Prevention, Fault> {
     let (mut s, mut faults) =
         (Section::new("", [("self_match".into(), text.into())].into()), Vec::new());
-    let read = read_prevention(&mut s);
+    let read = read_mode(&mut s, Prevention::None);
     s.finish(&mut faults);
     // A value that is not read has its fault.
     read.ok_or_else(|| faults.remove(0))

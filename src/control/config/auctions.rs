@@ -1,5 +1,6 @@
 //! `[auctions]` -> the calls of a day, their times, and the moving bands.
 
+use super::auction_times::check_times;
 use super::hours::{DAY_S, Hours, SECOND_NS};
 use super::symbols::Symbols;
 use super::table::{Fault, Section, decimal};
@@ -48,11 +49,15 @@ pub(super) fn read_auctions(
         }
         trading.rules.pauses = pauses;
     }
+    let reopening_seconds = reopening.unwrap_or(0) as u32;
+    let auctions = Auctions { reopening_seconds, spread_ms, extensions_max };
     if let Some(hours) = hours {
         check_calls(&mut s, hours, opening, closing);
+        for (index, times) in &symbols.timetables {
+            check_times((*index, &times.seconds), hours, &auctions, faults);
+        }
     }
-    let reopening_seconds = reopening.unwrap_or(0) as u32;
-    trading.rules.auctions = Some(Auctions { reopening_seconds, spread_ms, extensions_max });
+    trading.rules.auctions = Some(auctions);
     (trading.opening_seconds, trading.closing_seconds) = (opening, closing);
     s.finish(faults);
 }

@@ -99,11 +99,7 @@ impl Config {
                 let before = u64::from((close + DAY_S - until) % DAY_S);
                 Nanos(closes.0.saturating_sub(before * SECOND_NS))
             }
-            // A day that passes midnight has its late hours on the evening before its date.
-            _ if times.begins < self.midnight(days) && until >= self.day.begin => {
-                self.instant(days.saturating_sub(1), until)
-            }
-            _ => self.instant(days, until),
+            _ => self.instant_in_day(days, until),
         }
     }
 }

@@ -7,7 +7,7 @@ use super::symbols::symbol_name;
 use super::table::Section;
 use super::{Config, SessionConfig};
 use rialto_base::types::*;
-use rialto_exchange::act::{Bounds, Deed, Limit, Prevention, Record, Target, WHOLE};
+use rialto_exchange::act::{Bounds, Deed, Limit, Record, Target, WHOLE};
 use rialto_exchange::genesis::*;
 use std::collections::BTreeMap;
 
@@ -55,15 +55,6 @@ pub(super) fn read_bounds(s: &mut Section) -> Option<Bounds> {
 pub(super) fn read_restricted(s: &mut Section, locates: &BTreeMap<Symbol, Locate>) -> Vec<Symbol> {
     let allowed = "must be a list of symbols of this file, such as [\"ALPH\"]";
     s.list("restricted", allowed, |text| symbol_name(text).filter(|s| locates.contains_key(s)))
-}
-
-/// A firm's `self_match`.
-pub(super) fn read_prevention(s: &mut Section) -> Option<Prevention> {
-    let names: Vec<String> = Prevention::ALL.iter().map(|p| format!("{:?}", p.text())).collect();
-    let allowed = format!("must be one of {}", names.join(", "));
-    s.text_with("self_match", Some(Prevention::None), &allowed, |text| {
-        Prevention::ALL.iter().copied().find(|prevention| prevention.text() == text)
-    })
 }
 
 /// The deeds that give a firm or an account these limits and restrictions.

@@ -5,6 +5,7 @@
 
 use super::{Config, DayEnd, civil_date, symbols};
 use rialto_base::types::{Nanos, Price, Symbol};
+use rialto_exchange::act::{Deed, Limit, Target, WHOLE};
 use rialto_exchange::genesis::{CORE_VERSION, Genesis, GenesisError, ladders, pages_needed};
 
 impl Config {
@@ -71,6 +72,49 @@ impl Config {
             "the band of {symbol} needs capacity.price_pages_max = {pages}. With {most}, orders inside it can be rejected \
              for want of a page, most likely in a call"
         ))
+    }
+
+    /// A sentence for the price test, and one for the breakers, if the bands of the day keep prices from falling far enough to start
+    /// them. O(symbols).
+    pub fn unreachable_warnings(&self) -> Vec<String> {
+        let percent = |units: u32| format!("{}%", f64::from(units) / 10_000.0);
+        let test = self.standing.iter().find_map(|deed| match *deed {
+            Deed::SetLimit { target: Target::Market, limit: Limit::Band, value, .. } => {
+                u32::try_from(value).ok()
+            }
+            _ => None,
+        });
+        let test = test.and_then(|test| {
+            let mut narrow = self.bands.iter().filter(|band| (1..test).contains(&band.percent));
+            let first = narrow.next()?;
+            let (symbol, more) = (self.symbols[usize::from(first.locate.0) - 1].symbol, narrow.count());
+            let others = if more == 0 { String::new() } else { format!(". The same holds for {more} more") };
+            Some(format!(
+                "the price test (venue.short_test_percent) starts after a fall of {}, but the band of {symbol} lets it fall only {}{others}",
+                percent(test),
+                percent(first.percent)
+            ))
+        });
+        let breakers = self.trading.rules.breakers.as_ref().and_then(|breakers| {
+            let (mut index, mut lost) = (0, 0);
+            for (locate, shares) in &breakers.weights {
+                let band = &self.bands[self.bands.binary_search_by_key(locate, |band| band.locate).ok()?];
+                let value = u128::from(*shares) * u128::from(band.reference.0);
+                index += value;
+                lost += value * u128::from(if band.percent == 0 { WHOLE } else { band.percent.min(WHOLE) });
+            }
+            let fall = lost.checked_div(index)? as u32;
+            let level = breakers.percents.iter().position(|&level| level > fall)?;
+            Some(format!(
+                "level {} of the breakers needs a fall of {}, but the bands (band_percent) let the index fall only {}",
+                level + 1,
+                percent(breakers.percents[level]),
+                percent(fall)
+            ))
+        });
+        let advice =
+            |warning| format!("{warning}. It cannot start unless an operator widens a band");
+        test.into_iter().chain(breakers).map(advice).collect()
     }
 
     /// A sentence if one of several firms can fill the tables that all need.

@@ -129,7 +129,14 @@ impl Config {
         ahead_ns(self.zone.as_ref(), self.zone_offset_minutes.into(), now)
     }
 
-    pub(super) fn instant(&self, days: u64, seconds: u32) -> Nanos {
+    /// A time of day within the trading day `days`. One that passes midnight has its late hours on the evening before its date.
+    pub(super) fn instant_in_day(&self, days: u64, seconds: u32) -> Nanos {
+        let is_evening =
+            self.open_day_times(days).begins < self.midnight(days) && seconds >= self.day.begin;
+        self.instant(days.saturating_sub(is_evening.into()), seconds)
+    }
+
+    fn instant(&self, days: u64, seconds: u32) -> Nanos {
         if let Some(zone) = &self.zone {
             let (year, month, day, _) = civil_date(days + u64::from(seconds / DAY_S));
             return zone.instant((year, month, day), seconds % DAY_S);

@@ -34,6 +34,13 @@ impl Config {
         config.take_symbols(day, symbols, &self.bands_of(day));
         let binding = stored.binding_prevention().iter();
         config.binding_prevention = binding.map(|&firm| day.firms[usize::from(firm)]).collect();
+        let by_account = BTreeSet::from_iter(stored.prevention_by_account().iter().copied());
+        let differs =
+            |(at, _): &(u16, _)| by_account.contains(at) != self.prevention.venue.by_account;
+        config.prevention.other_scope =
+            (0..).zip(&day.firms).filter(differs).map(|(_, firm)| *firm).collect();
+        // The day has them as instants: see `StoredGenesis::timetables`.
+        config.auction_times.clear();
 
         // These rules name symbols and accounts by their places.
         let (rules, of_day) = (&mut config.trading.rules, &day.trading);

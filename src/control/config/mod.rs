@@ -9,6 +9,7 @@ mod accounts;
 mod added;
 mod address;
 mod admin;
+mod auction_times;
 mod auctions;
 mod breakers;
 mod calendar;
@@ -33,6 +34,7 @@ mod names;
 mod network;
 mod placement;
 mod ports;
+mod prevention;
 mod read;
 #[cfg(feature = "cli")]
 #[doc(hidden)]
@@ -55,6 +57,7 @@ mod zone;
 pub use added::{Addition, added, limit_value, prevention};
 pub use address::{AddressError, parse_address};
 pub use admin::{AdminConfig, OperatorConfig, reachable};
+pub use auction_times::{AuctionTimes, clock_text};
 pub use calendar::Calendar;
 pub use cluster::{
     ClusterConfig, Failover, MEMBERS_MAX, MemberConfig, RAFT_FILE_BYTES, VOTERS_MAX,
@@ -75,6 +78,7 @@ pub use macs::RequiredMacs;
 pub(crate) use names::Names;
 pub use placement::{AgentName, Idle, Locality, ThreadConfig};
 pub use ports::{SERVE_PUBLIC, SERVE_TRADE, overlap};
+pub use prevention::{PreventionConfig, PreventionKeys};
 pub use read::HOST_STATE;
 pub use sizing::Sizing;
 pub use snapshots::{SnapshotUser, SnapshotsConfig};
@@ -416,6 +420,8 @@ pub struct Config {
     pub shadow_on_leader_only: bool,
     /// The firms with `self_match_binding`.
     pub binding_prevention: Vec<Alpha<4>>,
+    /// The venue's defaults for self-match prevention, and each firm's scope.
+    pub prevention: PreventionConfig,
     /// The firms whose `weight` is not 1: their parts of an overloaded venue.
     pub weights: Vec<(Alpha<4>, u32)>,
     /// The audit chain.
@@ -444,6 +450,8 @@ pub struct Config {
     pub tick_ranges: Vec<TickRange>,
     /// Reference prices and the price bands around them, by locate.
     pub bands: Vec<BandConfig>,
+    /// The symbols that trade only in auctions, by locate.
+    pub auction_times: Vec<AuctionTimes>,
     /// Order types, auctions, breakers and fees.
     pub trading: TradingConfig,
     /// Firms.

@@ -189,6 +189,7 @@ impl Config {
         };
         self.tick_ranges.retain_mut(|range| follow(&mut range.locate));
         self.bands.retain_mut(|band| follow(&mut band.locate));
+        self.auction_times.retain_mut(|times| follow(&mut times.locate));
         self.accounts
             .iter_mut()
             .for_each(|account| account.positions.retain_mut(|held| follow(&mut held.0)));

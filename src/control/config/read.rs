@@ -10,6 +10,7 @@ use super::fees::read_fees;
 use super::hours::{Hours, read_hours};
 use super::placement::{Layout, read_threads};
 use super::ports::UsedPorts;
+use super::prevention::{PreventionKeys, read_keys};
 use super::symbols::{Symbols, read_symbols};
 use super::table::{Fault, Section, directory};
 use super::trading::read_orders;
@@ -239,10 +240,11 @@ fn read_root(path: &Path, table: Table, purpose: Purpose, faults: &mut Faults) -
         read_breakers(breakers, market, &mut trading, faults);
     }
     let mut standing: Vec<Deed> = venue.iter().flat_map(|venue| venue.market.clone()).collect();
-    let FirmTables { names: mut firms, binding: binding_prevention, weights } =
-        read_firms(firms, &symbols.specs, &mut standing, faults);
+    let defaults = venue.as_ref().map(|venue| venue.prevention).unwrap_or_default();
+    let FirmTables { names: mut firms, binding: binding_prevention, prevention, weights } =
+        read_firms(firms, (&symbols.specs, defaults), &mut standing, faults);
     let by_name = Firms::new(&firms);
-    let Symbols { specs: symbols, ranges: tick_ranges, bands, companies, .. } = symbols;
+    let Symbols { specs: symbols, ranges: tick_ranges, bands, companies, timetables, .. } = symbols;
     let (mut names, mut doubts) = (Names::default(), Vec::new());
     names.register.companies = companies;
     if let Some((firm, _)) = weights.first().filter(|_| reads_gateway && wait_max_ms.is_none()) {
@@ -339,9 +341,11 @@ fn read_root(path: &Path, table: Table, purpose: Purpose, faults: &mut Faults) -
         symbols,
         tick_ranges,
         bands,
+        auction_times: timetables.into_iter().map(|(_, times)| times).collect(),
         trading,
         firms,
         binding_prevention,
+        prevention,
         weights,
         accounts,
         openings,
@@ -368,6 +372,7 @@ struct Venue {
     durability: Durability,
     hours: Hours,
     market: Vec<Deed>,
+    prevention: PreventionKeys,
 }
 
 fn read_venue(base: &Path, table: Table, faults: &mut Faults) -> Option<Venue> {
@@ -395,6 +400,7 @@ fn read_venue(base: &Path, table: Table, faults: &mut Faults) -> Option<Venue> {
     let degraded_allowed = s.flag("degraded", false);
     let keep_days = s.number("keep_days", Some(0), 0..=36_500, "days, 0 = for ever");
     let market = read_market(&mut s);
+    let prevention = read_keys(&mut s, PreventionKeys::default());
     let test_keys = s.flag("test_keys", false);
     let hours = read_hours(&mut s, base);
     s.finish(faults);
@@ -409,6 +415,7 @@ fn read_venue(base: &Path, table: Table, faults: &mut Faults) -> Option<Venue> {
         durability: durability?,
         hours: hours?,
         market,
+        prevention: prevention?,
     })
 }
 

@@ -3,6 +3,7 @@
 //! Consumes tables; produces what Genesis needs of each symbol, and the rule by which a day's band is made from the last
 //! price of the day before. Must not know days.
 
+use super::auction_times::{AuctionTimes, read_times};
 use super::auctions::read_pause;
 use super::table::{Fault, Section, at_most};
 use super::value::Table;
@@ -40,6 +41,8 @@ pub(super) struct Symbols {
     pub(super) bands: Vec<BandConfig>,
     /// Their own `pause_percent`.
     pub(super) pauses: Vec<(Locate, u32)>,
+    /// Each with the index of its table.
+    pub(super) timetables: Vec<(usize, AuctionTimes)>,
     pub(super) companies: BTreeMap<Symbol, String>,
 }
 
@@ -88,6 +91,7 @@ pub(super) fn read_symbols(
                 "needs the table [auctions]: a pause ends with an auction",
             );
         }
+        let seconds = read_times(&mut s, has_auctions);
         if let Some((spec, ranges, band)) = read {
             if !taken.insert(spec.symbol) {
                 s.fault(
@@ -100,6 +104,9 @@ pub(super) fn read_symbols(
             symbols.companies.extend(company.map(|company| (spec.symbol, company)));
             symbols.ranges.extend(ranges);
             symbols.bands.extend(band);
+            symbols
+                .timetables
+                .extend((!seconds.is_empty()).then_some((i, AuctionTimes { locate, seconds })));
             symbols.pauses.extend(pause.map(|percent| (locate, percent)));
         }
         s.finish(faults);

@@ -7,8 +7,7 @@ use super::bust::Bust;
 use super::roster::Place;
 use super::*;
 use super::{controls, range, repair};
-use crate::auction::bands;
-use crate::auction::calls;
+use crate::auction::{breakers, calls, timetable};
 use crate::command::{Mode, Phase};
 use crate::event::*;
 use crate::orders::order_manager::short_test;
@@ -203,6 +202,11 @@ fn is_possible<S: EventSink>(
         {
             (false, Refusal::NoAuctions)
         }
+        Deed::Hold { symbol } | Deed::Uncross { symbol }
+            if state.has_closed(locate(state, symbol)) =>
+        {
+            (false, Refusal::NoCall)
+        }
         Deed::Call { .. } if state.market.phase != Phase::Open => (false, Refusal::NotOpen),
         Deed::Uncross { symbol }
             if state.market.phase != Phase::Open && !is_closing(state, symbol) =>
@@ -269,6 +273,12 @@ pub(crate) fn follow(state: &mut State, sessions: &mut Sessions, deed: &Deed) {
         }
         Deed::AddFirm { firm, .. } | Deed::SetPrevention { firm, .. } => Target::Firm(firm),
         Deed::Verify { account, .. } => Target::Account(account),
+        Deed::SetLimit {
+            target: target @ Target::Symbol(symbol), limit: Limit::Reference, ..
+        } => {
+            breakers::take_reference(state, locate(state, symbol));
+            target
+        }
         Deed::Halt { target, .. }
         | Deed::Resume { target }
         | Deed::SetLimit { target, .. }
@@ -301,17 +311,18 @@ fn perform<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, record: &Re
             out.public(Directory { locate, zero: [0; 2], lot, symbol });
             calls::set(state, out, locate, calls::of_phase(state, out, locate));
         }
-        Deed::SetLimit {
-            target: Target::Symbol(symbol), limit: Limit::Reference, value, ..
-        } => {
-            repair::move_band(state, out, locate(state, symbol), Price(value as u32));
+        Deed::SetLimit { target: Target::Symbol(symbol), limit: Limit::Reference, .. } => {
+            repair::follow_reference(state, out, locate(state, symbol));
         }
         Deed::Call { symbol } => {
             calls::set(state, out, locate(state, symbol), Call::open(b'H'));
             steps::of_symbol(state, out, locate(state, symbol));
         }
         Deed::Hold { symbol } => match locate(state, symbol) {
-            locate if state.call(locate).stage != Stage::None => state.call_mut(locate).ends = HELD,
+            locate if state.call(locate).stage != Stage::None => {
+                state.call_mut(locate).ends = HELD;
+                timetable::say_next(state, out, locate);
+            }
             locate => {
                 let cross = if state.market.phase == Phase::PreOpen { b'O' } else { b'H' };
                 calls::set(state, out, locate, Call::until(cross, HELD));
@@ -322,9 +333,13 @@ fn perform<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, record: &Re
             repair::set_price(state, out, locate(state, symbol), (source, price));
         }
         Deed::Uncross { symbol } => {
-            let call = state.call_mut(locate(state, symbol));
+            let locate = locate(state, symbol);
+            if state.has_timetable(locate) {
+                state.call_mut(locate).cross = timetable::cross_at(state, locate, out.time());
+            }
+            let call = state.call_mut(locate);
             (call.stage, call.ends, call.passed) = (Stage::Due, NO_END, Price(0));
-            steps::of_symbol(state, out, locate(state, symbol));
+            steps::of_symbol(state, out, locate);
         }
         Deed::ShortTest { symbol, test, .. } => {
             short_test::set(state, out, locate(state, symbol), test);
@@ -332,7 +347,7 @@ fn perform<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, record: &Re
                 steps::of_symbol(state, out, locate(state, symbol));
             }
         }
-        Deed::Breaker { level } => bands::reach(state, out, level, false),
+        Deed::Breaker { level } => breakers::reach(state, out, level, false),
         Deed::Bust { .. } => bust(state, &record.deed).perform(state, out),
         Deed::AddSession { user, .. } => {
             out.report(session(state, user), false, SessionMark { code: b'S', zero: [0; 7] });

@@ -221,6 +221,13 @@ impl Display for Deed {
             Deed::PriceOfRecord { symbol, price: at, .. } => {
                 write!(f, "The price of record of {symbol} is {}", price(at))
             }
+            Deed::NextAuction { symbol, at: Nanos(0), .. } => {
+                write!(f, "{symbol} has no next auction")
+            }
+            Deed::NextAuction { symbol, seconds, .. } => {
+                let [hour, minute, second] = [seconds / 3_600, seconds / 60 % 60, seconds % 60];
+                write!(f, "The next auction of {symbol} is at {hour:02}:{minute:02}:{second:02}")
+            }
             Deed::Approve { request, .. } => write!(f, "Approve request {}", request.0),
             Deed::Decline { request } => write!(f, "Decline request {}", request.0),
             Deed::Show { target } => write!(f, "Show the limits of {target}"),
@@ -264,6 +271,7 @@ impl Deed {
             Deed::Price { symbol, .. } | Deed::PriceOfRecord { symbol, .. } => {
                 ("price", Target::Symbol(symbol))
             }
+            Deed::NextAuction { symbol, .. } => ("next-auction", Target::Symbol(symbol)),
             Deed::ShortTest { symbol, .. } => ("short-test", Target::Symbol(symbol)),
             Deed::Show { target } => ("show", target),
             // Only where there is no such request: otherwise the record has the request's deed.

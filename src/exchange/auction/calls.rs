@@ -3,7 +3,10 @@
 //! Consumes phases, halts, pauses, acts and the time of Ticks; changes each symbol's [`Call`] and says so on the feed. The
 //! table stands in `trading.md`. `steps` makes the auction. O(1) for each symbol.
 
-use super::price::{Clearing, is_crossed};
+use super::ends::{shortly_after, soon};
+use super::price::{Clearing, has_two_parties, is_crossed};
+use super::timetable;
+use crate::act::deeds::Deed;
 use crate::book::aside::Queue;
 use crate::command::{Mode, Phase};
 use crate::day::genesis::FAILOVER_NS;
@@ -12,26 +15,15 @@ use crate::orders::agenda;
 use crate::state::State;
 use crate::state::market::{Call, HELD, LAPSED, NO_END, Stage};
 use crate::state::output::Output;
+use rialto_base::planted::{self, Bug};
 use rialto_base::types::*;
 
 const NANOS_PER_SECOND: u64 = 1_000_000_000;
 
-/// `seconds` from now, or when members have had their time after an outage if that is later; plus a random part.
-fn after<S: EventSink>(state: &State, out: &Output<'_, S>, locate: Locate, seconds: u32) -> Nanos {
-    let delay = state.trading.auctions.map(|rules| rules.delay(state.seed, out.command(), locate));
-    let time = out.time().plus(u64::from(seconds) * NANOS_PER_SECOND);
-    time.max(state.agenda.usable).plus(delay.unwrap_or(0))
-}
-
-/// The end of a call whose time has come.
-fn soon<S: EventSink>(state: &State, out: &Output<'_, S>, locate: Locate) -> Nanos {
-    after(state, out, locate, 0)
-}
-
 /// The end of a re-opening call that begins now; `None` = the day has no such calls.
 fn reopening<S: EventSink>(state: &State, out: &Output<'_, S>, locate: Locate) -> Option<Nanos> {
     let seconds = state.trading.auctions.map(|rules| rules.reopening_seconds).filter(|&s| s > 0)?;
-    Some(after(state, out, locate, seconds))
+    Some(shortly_after(state, out, locate, out.time().plus(u64::from(seconds) * NANOS_PER_SECOND)))
 }
 
 /// Gives a symbol this call, and says its state.
@@ -44,6 +36,32 @@ pub(crate) fn set<S: EventSink>(
     *state.call_mut(locate) = call;
     agenda::refresh(state, locate);
     out.public(state.market.trading_action(locate));
+}
+
+/// Begins the calls with which the day begins: by a timetable, and by a hold of the day before. It says nothing.
+pub(crate) fn begin_day<S: EventSink>(state: &mut State, out: &Output<'_, S>) {
+    for locate in state.locates() {
+        let call = match (state.has_timetable(locate), state.market.roster.listing(locate).held) {
+            (false, false) => continue,
+            (false, true) => Call::until(b'O', HELD),
+            (true, is_held) => match timetable::first_call(state, out, locate) {
+                call if is_held && call.ends != LAPSED => Call { ends: HELD, ..call },
+                call => call,
+            },
+        };
+        *state.call_mut(locate) = call;
+        agenda::refresh(state, locate);
+    }
+}
+
+/// Says what [`begin_day`] has done, beyond the symbols' states.
+pub(crate) fn say_beginning<S: EventSink>(state: &State, out: &mut Output<'_, S>) {
+    for (locate, listing) in state.locates().zip(&state.market.roster.symbols) {
+        if listing.held {
+            out.note(Enacted { deed: Deed::Hold { symbol: listing.spec.symbol }.pack() });
+        }
+        timetable::say_next(state, out, locate);
+    }
 }
 
 /// The call that the phase gives a symbol that has none.
@@ -66,6 +84,9 @@ pub(crate) fn after_auction<S: EventSink>(
     out: &Output<'_, S>,
     locate: Locate,
 ) -> Call {
+    if state.has_timetable(locate) && !planted::is(Bug::AuctionEndsTimetable) {
+        return timetable::after_auction(state, out, locate);
+    }
     match is_crossed(state, locate) {
         true => in_phase(state, out, locate, Call::until(b'C', LAPSED)),
         false => of_phase(state, out, locate),
@@ -74,6 +95,9 @@ pub(crate) fn after_auction<S: EventSink>(
 
 /// What the phase makes of a call that takes orders.
 fn in_phase<S: EventSink>(state: &State, out: &Output<'_, S>, locate: Locate, call: Call) -> Call {
+    if state.has_timetable(locate) {
+        return timetable::in_phase(state, out, locate, call);
+    }
     let (market, soon) = (&state.market, soon(state, out, locate));
     let (cross, ends) = match (market.phase, call.cross) {
         (Phase::OpeningCall, b'C') => (b'O', NO_END),
@@ -86,16 +110,16 @@ fn in_phase<S: EventSink>(state: &State, out: &Output<'_, S>, locate: Locate, ca
         (Phase::Closed, _) => (b'C', if market.roster.closed { out.time() } else { soon }),
         (Phase::Open | Phase::PreOpen, cross) => (cross, call.ends),
     };
-    let mut next = Call { cross, ends, ..call };
-    if cross == b'C' && call.cross != b'C' && state.rules.collars_every_call() {
-        (next.passed, next.extensions) = (Price(0), 0);
-    }
+    let becomes_closing = cross == b'C' && state.rules.collars_every_call();
+    let mut next = Call { cross, ends, ..if becomes_closing { call.closing() } else { call } };
     if state.rules.usable_calls() {
         let is_unusable = market.symbol(locate).halted || state.agenda.missed_close;
+        let is_held = market.roster.listing(locate).held && state.rules.holds_last();
         next.ends = match call.ends {
             _ if market.phase == Phase::Closed && (is_unusable || call.ends == LAPSED) => LAPSED,
             HELD if state.rules.close_keeps_collars() => HELD,
             _ if market.roster.closed => ends,
+            LAPSED if is_held && market.phase != Phase::PreOpen => HELD,
             LAPSED => ends,
             promised => ends.max(promised),
         };
@@ -211,7 +235,11 @@ pub(crate) fn postpone<S: EventSink>(
 ) -> bool {
     let (call, market) = (Call { stage: Stage::Collecting, ..*state.call(locate) }, &state.market);
     let own = if call.cross == b'C' { Phase::Closed } else { Phase::Open };
-    let may_begin = market.phase == own
+    let is_its_phase = match state.has_timetable(locate) {
+        true => timetable::phase_admits(state, call.cross),
+        false => market.phase == own,
+    };
+    let may_begin = is_its_phase
         && market.mode == Mode::Normal
         && !market.symbol(locate).halted
         && call.ends <= out.time();
@@ -253,9 +281,13 @@ pub(crate) fn extend<S: EventSink>(
     };
     let is_pause = call.cross == b'H' && state.call(locate).passed.0 > 0;
     let [buys, sells] = clearing.market.map(|shares| is_pause && shares > clearing.volume());
-    if buys || clearing.price.is_some_and(|price| price > call.upper) {
+    let outside = clearing.price.filter(|&price| {
+        !(call.lower..=call.upper).contains(&price)
+            && (!state.rules.own_orders_never_pause() || has_two_parties(state, locate, price))
+    });
+    if buys || outside.is_some_and(|price| price > call.upper) {
         call.upper = state.around(locate, call.upper).1;
-    } else if sells || clearing.price.is_some_and(|price| price < call.lower) {
+    } else if sells || outside.is_some_and(|price| price < call.lower) {
         call.lower = state.around(locate, call.lower).0;
     } else {
         return false;
@@ -291,17 +323,23 @@ fn say_collars<S: EventSink>(state: &State, out: &mut Output<'_, S>, locate: Loc
 
 /// At a Tick: finds the auctions that are due, and in a new second asks the other calls for their imbalance.
 pub(crate) fn tick(state: &mut State, now: Nanos, is_new_second: bool) {
-    let market = &state.market;
-    let may_end =
-        market.mode == Mode::Normal && matches!(market.phase, Phase::Open | Phase::Closed);
+    let (mode, phase) = (state.market.mode, state.market.phase);
     let mut after = Locate(0);
     while let Some(locate) = state.agenda.due.next(after, Nanos(0)) {
         after = locate;
         if state.call(locate).stage != Stage::Collecting || state.market.symbol(locate).halted {
             continue;
         }
+        let is_its_phase = if state.has_timetable(locate) {
+            if timetable::cross_at(state, locate, now) == b'C' {
+                *state.call_mut(locate) = state.call(locate).closing();
+            }
+            timetable::phase_admits(state, state.call(locate).cross)
+        } else {
+            matches!(phase, Phase::Open | Phase::Closed)
+        };
         let call = state.call_mut(locate);
-        if may_end && call.ends != NO_END && call.ends <= now {
+        if is_its_phase && mode == Mode::Normal && call.ends != NO_END && call.ends <= now {
             call.stage = Stage::Due;
         } else {
             call.asked |= is_new_second;

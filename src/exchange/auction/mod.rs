@@ -1,8 +1,11 @@
 //! When continuous matching stops, and how it begins again. The rules are in `trading.md`.
 //!
-//! `bands` watches the moving band and the market's breakers. `calls` begins and ends a symbol's call. `price` finds the price of
-//! its auction.
+//! `bands` watches a symbol's moving band, and `breakers` the market's index. `calls` begins and ends a symbol's call, and
+//! `timetable` the calls of a symbol that trades only in auctions. `ends` draws their ends. `price` finds the price of an auction.
 
 pub(crate) mod bands;
+pub(crate) mod breakers;
 pub(crate) mod calls;
+mod ends;
 pub(crate) mod price;
+pub(crate) mod timetable;

@@ -3,7 +3,9 @@
 //! Demand falls with the price and supply rises, so each of the four steps in `trading.md` is a binary search. The sums
 //! come from the book and the sets beside it: O(log prices x log orders), however many orders are crossed. Changes nothing.
 
+use crate::book::arena::kind;
 use crate::book::aside::{Queue, by_price};
+use crate::orders::groups::is_one_party;
 use crate::orders::risk::first_resting;
 use crate::state::State;
 use rialto_base::types::*;
@@ -26,19 +28,67 @@ impl Clearing {
     }
 }
 
+/// Matches that [`has_two_parties`] looks at, at most.
+const LOOKED_AT_MAX: u32 = 10_000;
+
+/// Lower for the order that trades first: by limit, then market orders first and hidden ones last, then by rank.
+#[inline]
+fn priority(state: &State, slot: u32) -> (u64, bool, bool, u32) {
+    let order = state.books.arena.order(slot);
+    let limit = by_price(order.side, order.level);
+    (limit, !order.is(kind::MARKET), order.is(kind::HIDDEN), order.rank())
+}
+
+/// The sets beside the book whose orders take part in an auction with this cross.
+fn queues(cross: u8) -> impl Iterator<Item = Queue> {
+    Queue::of_auction(cross).iter().copied().chain([Queue::Hidden])
+}
+
 /// The slot of the order of `side` that trades first in an auction with this cross.
 pub(crate) fn first(state: &State, locate: Locate, side: Side, cross: u8) -> Option<u32> {
-    let queues = Queue::of_auction(cross).iter().chain(&[Queue::Hidden]);
-    let aside = queues.filter_map(|&queue| {
-        let class = 1 + u8::from(queue == Queue::Hidden) - u8::from(queue.is_market());
-        Some((state.aside.first(locate, side, queue)?, class))
-    });
-    let shown = state.book(locate).first(side).map(|slot| (slot, 1));
-    let priority = |&(slot, class): &(u32, u8)| {
-        let order = state.books.arena.order(slot);
-        (by_price(side, order.level), class, order.rank())
-    };
-    aside.chain(shown).min_by_key(priority).map(|(slot, _)| slot)
+    let aside = queues(cross).filter_map(|queue| state.aside.first(locate, side, queue));
+    aside.chain(state.book(locate).first(side)).min_by_key(|&slot| priority(state, slot))
+}
+
+/// The slots of the orders of `side` in the order in which they would trade in a symbol's auction.
+fn in_turn(state: &State, locate: Locate, side: Side) -> impl Iterator<Item = u32> {
+    let mut shown = state.book(locate).slots(&state.books.arena, side);
+    // The next order of the book, and then of each set.
+    let mut heads = [None; 6];
+    heads[0] = shown.next();
+    for (head, queue) in heads[1..].iter_mut().zip(queues(state.call(locate).cross)) {
+        *head = state.aside.first(locate, side, queue);
+    }
+    std::iter::from_fn(move || {
+        let all = heads.iter().enumerate().filter_map(|(at, head)| Some((at, (*head)?)));
+        let (at, slot) = all.min_by_key(|&(_, slot)| priority(state, slot))?;
+        heads[at] = if at == 0 { shown.next() } else { state.aside.queued.after(slot) };
+        Some(slot)
+    })
+}
+
+/// True when a symbol's auction at `price` would make a match that is not within one party. Also true if it would make more than
+/// [`LOOKED_AT_MAX`] matches. It stops at the first such match, which is nearly always the first of all.
+pub(crate) fn has_two_parties(state: &State, locate: Locate, price: Price) -> bool {
+    let order = |slot| state.books.arena.order(slot);
+    let mut sides = [Side::Buy, Side::Sell].map(|side| in_turn(state, locate, side));
+    // The two orders that trade next, and the shares that they have left.
+    let (mut slots, mut left) = ([0; 2], [0; 2]);
+    for _ in 0..=LOOKED_AT_MAX {
+        for side in (0..2).filter(move |&side| left[side] == 0) {
+            let Some(slot) = sides[side].next() else { return false };
+            (slots[side], left[side]) = (slot, order(slot).shares().0);
+        }
+        if !(order(slots[1]).price..=order(slots[0]).price).contains(&price) {
+            return false;
+        }
+        if !is_one_party(state, slots) {
+            return true;
+        }
+        let shares = left[0].min(left[1]);
+        left = left.map(|left| left - shares);
+    }
+    true
 }
 
 /// True when a shown or hidden bid is not below such an offer.

@@ -40,6 +40,8 @@ pub(crate) mod kind {
 
 /// The bits of an order's options that have the number of its [`ShortMark`].
 pub(crate) const OPTIONS_MARK: u8 = 3;
+/// Among an order's options: it names a group for self-match prevention, which `State::groups` has.
+pub(crate) const OPTION_GROUPED: u8 = 1 << 7;
 
 /// One order: 64 bytes, one cache line.
 #[repr(C, align(64))]

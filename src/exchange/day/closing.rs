@@ -21,6 +21,7 @@ pub use orders::OpenOrder;
 use super::genesis::{Opening, TRANSFERS_KEPT, Volume};
 use crate::Exchange;
 use crate::act::{Limit, Target};
+use rialto_base::planted::{self, Bug};
 use rialto_base::types::*;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
@@ -100,7 +101,12 @@ impl Closing {
     pub fn of(exchange: &Exchange, command: Seq) -> Closing {
         let (genesis, roster) = (exchange.genesis(), exchange.roster());
         let names: Vec<Symbol> = roster.symbols.iter().map(|listing| listing.spec.symbol).collect();
-        let prices = (1u16..).map(|locate| exchange.last_price(Locate(locate)));
+        let is_lost = |locate| {
+            planted::is(Bug::CloseIgnoresOperator)
+                && exchange.state.market.symbol(locate).source.0 == 0
+        };
+        let prices =
+            (1u16..).map(Locate).map(|at| exchange.last_price(at).filter(|_| !is_lost(at)));
         let accounts = (0u16..).zip(&roster.accounts).filter_map(|(slot, account)| {
             let view = exchange.account(AccountSlot(slot))?;
             let shares = view.positions.iter();

@@ -10,6 +10,7 @@ mod history;
 mod lasting;
 mod register;
 mod stored;
+mod timetables;
 mod trading;
 
 pub use super::rules::CORE_VERSION;
@@ -22,6 +23,7 @@ pub use history::{CompanyId, Created, FormerName, KnownAccount, ListingRow, Name
 pub use lasting::{Carried, LASTING_MAX, LastingOrders};
 pub use register::{COMPANY_BYTES_MAX, Register};
 pub use stored::{GenesisReader, Link, SealFormat, StoredGenesis, begun_by};
+pub use timetables::Timetables;
 pub use trading::{Trading, Volume};
 
 use super::rules::Rules;

@@ -219,6 +219,43 @@ impl Rules {
         self.at_least(5) && !planted::is(Bug::StopOutsideBand)
     }
 
+    /// A level of the breakers stays used after a repair if later prices have reached it. Before, only the prices of its first
+    /// moment counted, so a bust could halt the market a second time.
+    pub(crate) fn confirms_levels(self) -> bool {
+        self.at_least(6) && !planted::is(Bug::BustHaltsAgain)
+    }
+
+    /// An act that sets a reference price is a repair for the breakers and the price test. Before, the index kept the price of Genesis.
+    pub(crate) fn repairs_references(self) -> bool {
+        self.at_least(6) && !planted::is(Bug::IndexKeepsReference)
+    }
+
+    /// A repair gives market orders for an auction a new limit. Before, they kept the one that came from the wrong price.
+    pub(crate) fn repairs_limits(self) -> bool {
+        self.at_least(6) && !planted::is(Bug::RepairKeepsLimits)
+    }
+
+    /// An order may name a group for self-match prevention. Before, those bytes were not read.
+    #[doc(hidden)]
+    pub fn has_groups(self) -> bool {
+        self.at_least(6)
+    }
+
+    /// Two orders of one account begin no pause and no extension. Before, that held only for an immediate order.
+    pub(crate) fn own_orders_never_pause(self) -> bool {
+        self.at_least(6) && !planted::is(Bug::OwnOrdersPause)
+    }
+
+    /// A breaker halts the market in the command that reaches its level. Before, it did so at the next Tick.
+    pub(crate) fn halts_at_once(self) -> bool {
+        self.at_least(6) && !planted::is(Bug::BreakerWaitsForTick)
+    }
+
+    /// Only `Uncross` ends a hold. Before, the end of the day did too.
+    pub(crate) fn holds_last(self) -> bool {
+        self.at_least(6) && !planted::is(Bug::HoldEndsAtNight)
+    }
+
     /// False when a day that has issued so many references has no further one. From version 4 on every reference fits
     /// the 63 bits that databases have for it.
     #[inline(always)]

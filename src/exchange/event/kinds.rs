@@ -3,13 +3,13 @@
 //! `trading.md` says when each is made.
 
 use super::{Accepted, Event, EventBody, Executed, Replaced};
-use crate::command::Conditions;
+use crate::command::{Conditions, group_in};
 use crate::day::rules::Rules;
 use rialto_base::types::*;
 
 layout! {
     /// What Accepted or Replaced, which follows, does not say of its order. For readers of the log. It also comes before
-    /// the Restated of a market stop whose limit a collar has changed.
+    /// the Restated of a market stop whose limit a collar has changed, and alone when a repair changes an order's limit.
     pub struct Conditioned: 48 {
         /// Reference.
         0 order_ref: OrderRef,
@@ -29,8 +29,15 @@ layout! {
         40 urn: Urn,
         /// Its session.
         44 session: SessionSlot,
-        /// Zero.
+        /// Zero, or its [`Conditioned::group`].
         46 zero: [u8; 2],
+    }
+}
+
+impl Conditioned {
+    /// The order's group for self-match prevention. From core version 6 on.
+    pub fn group(&self) -> Option<SelfMatchGroup> {
+        group_in(self.zero)
     }
 }
 
@@ -107,11 +114,15 @@ impl Conditions {
     }
 
     /// The `until` of an iceberg or a stop, for which [`Accepted`] has no field: its low 16 bits for the `zero` of the
-    /// event's head, and its 17th bit for the highest one of [`Accepted::zero`].
-    pub(crate) fn second_echo(&self, rules: Rules) -> ([u8; 2], u8) {
+    /// event's head, and its 17th bit for the highest one of [`Accepted::zero`]. Any other order has its `group` there.
+    pub(crate) fn second_echo(&self, group: Option<SelfMatchGroup>, rules: Rules) -> ([u8; 2], u8) {
         let is_second = rules.echoes_all() && (self.peak.0 != 0 || self.stop.0 != 0);
-        let [low, middle, high, _] = if is_second { self.until.to_le_bytes() } else { [0; 4] };
-        ([low, middle], high << 7)
+        let [low, middle, high, _] = self.until.to_le_bytes();
+        match group {
+            _ if is_second && self.until != 0 => ([low, middle], high << 7),
+            Some(group) => (group.0, Accepted::ECHOES_GROUP),
+            None => ([0; 2], 0),
+        }
     }
 }
 
@@ -139,6 +150,9 @@ impl Replaced {
 }
 
 impl Accepted {
+    /// The bit of `zero` for [`Event::echoed_group`].
+    const ECHOES_GROUP: u8 = 1 << 6;
+
     /// The mark of a short sale. Its number stands in the two lowest bits of `zero`.
     #[inline(always)]
     pub fn short_mark(&self) -> Option<ShortMark> {
@@ -166,7 +180,18 @@ impl Event {
     pub fn echoed(&self) -> Conditions {
         let EventBody::Accepted(m) = &self.body else { return Conditions::NONE };
         let (first, [low, middle]) = (m.echoed(), self.head.zero);
+        if m.zero & Accepted::ECHOES_GROUP != 0 {
+            return first;
+        }
         let second = u32::from_le_bytes([low, middle, m.zero >> 7, 0]);
         Conditions { until: first.until | second, ..first }
+    }
+
+    /// The group of an accepted order; `None` for any other event. An iceberg or a stop with an `until` has no room for
+    /// it. [`Conditioned::group`] has that of every order.
+    #[inline(always)]
+    pub fn echoed_group(&self) -> Option<SelfMatchGroup> {
+        let EventBody::Accepted(m) = &self.body else { return None };
+        (m.zero & Accepted::ECHOES_GROUP != 0).then_some(Alpha(self.head.zero))
     }
 }

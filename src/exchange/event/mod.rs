@@ -553,7 +553,13 @@ macro_rules! events {
             /// All fields, secrets included. Allocates.
             #[doc(hidden)]
             pub fn fields(&self) -> crate::layout::Fields {
-                match self { $( EventBody::$name(b) => b.fields(), )* }
+                let mut fields = match self { $( EventBody::$name(b) => b.fields(), )* };
+                // It stands in bytes that earlier releases have as `zero`.
+                if let EventBody::Conditioned(m) = self {
+                    let value = m.group().map(crate::layout::Field::value);
+                    fields.values.extend(value.map(|value| ("self_match_group", value)));
+                }
+                fields
             }
 
             /// Calls `with` on the bytes of the record, `long` as in [`Rules::long_records`], padded with zeros to whole

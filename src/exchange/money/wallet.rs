@@ -98,6 +98,8 @@ pub(crate) struct Firm {
     pub(crate) prevention: Prevention,
     /// No order and no risk officer can turn `prevention` off.
     pub(crate) is_binding: bool,
+    /// Its prevention holds only within an account or a named group.
+    pub(crate) is_by_account: bool,
     /// The roster restricts a symbol for it.
     pub(crate) restricted: bool,
     /// All 0 in a day without fees.
@@ -116,6 +118,7 @@ impl Firm {
             caps: Bounds::default().into(),
             prevention: Prevention::None,
             is_binding: false,
+            is_by_account: false,
             restricted: false,
             rates,
             highest_rate: rates.highest(),
@@ -316,6 +319,11 @@ impl Wallet {
     /// Makes the prevention of a firm of ours binding.
     pub(crate) fn bind_prevention(&mut self, firm: u16) {
         self.firms[firm as usize].is_binding = true;
+    }
+
+    /// Lets the prevention of a firm of ours, or of a spare place, hold only within an account or a named group.
+    pub(crate) fn prevent_by_account(&mut self, firm: u16) {
+        self.firms[firm as usize].is_by_account = true;
     }
 
     /// True when the prevention of a firm of ours is binding.

@@ -52,7 +52,7 @@ impl Naive {
             .open()
             .filter(|deed| self.genesis.core_version >= 4 || deed.is_released())
         {
-            None | Some(Deed::PriceOfRecord { .. }) => {
+            None | Some(Deed::PriceOfRecord { .. } | Deed::NextAuction { .. }) => {
                 return self.say(looked(Refusal::Unreadable as u8));
             }
             Some(deed @ Deed::Show { target }) => {
@@ -364,7 +364,7 @@ impl Naive {
                     let locate = self.locate(symbol).expect("it is known");
                     self.make_band(locate);
                     if limit == Limit::Reference {
-                        self.move_band(locate, value as u32);
+                        self.repair_reference(locate, value as u32);
                     }
                 }
             }

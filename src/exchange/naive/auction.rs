@@ -11,6 +11,8 @@ use rialto_base::types::*;
 
 /// Prices that are tried one by one at most. A book may have 2^25.
 const TRIED_MAX: u32 = 2_048;
+/// Matches of one party with itself that extend no call, at most.
+const OWN_MAX: u32 = 10_000;
 
 /// What an auction would be.
 #[derive(Default)]
@@ -26,6 +28,11 @@ pub(super) struct Outcome {
 /// Lower for the better limit.
 fn by_limit(order: &Order) -> i64 {
     i64::from(order.price.0) * if order.side == Side::Buy { -1 } else { 1 }
+}
+
+/// Lower for the order that trades first.
+fn turn(order: &Order) -> (i64, bool, bool, OrderRef) {
+    (by_limit(order), !order.market, order.hidden, order.rank)
 }
 
 impl Naive {
@@ -171,8 +178,10 @@ impl Naive {
     pub(super) fn fix_price(&mut self, locate: Locate) {
         let (call, (low, high)) = (*self.call_mut(locate), self.day_band(locate));
         self.call_mut(locate).stage = Stage::Collecting;
-        let is_its_phase =
-            self.phase == if call.cross == b'C' { Phase::Closed } else { Phase::Open };
+        let is_its_phase = match self.has_timetable(locate) {
+            true => self.phase_admits_auction(locate),
+            false => self.phase == if call.cross == b'C' { Phase::Closed } else { Phase::Open },
+        };
         let trades = self.mode == Mode::Normal && self.halt_of(locate).is_none();
         if self.rules.auctions_wait() && !(is_its_phase && trades && call.end <= Some(self.now)) {
             return self.change_call(locate);
@@ -193,12 +202,38 @@ impl Naive {
         }
     }
 
+    /// True when a prevention would stop the match of these two, whichever came later.
+    fn is_prevented(&self, buy: &Order, sell: &Order) -> bool {
+        self.is_self_match(buy, sell) || self.is_self_match(sell, buy)
+    }
+
+    /// True when an auction at `price` would have a match of two accounts that no prevention would stop, or very many matches.
+    pub(super) fn has_two_parties(&self, locate: Locate, price: u32) -> bool {
+        let [mut buys, mut sells] = [Side::Buy, Side::Sell].map(|side| {
+            let mut orders = Vec::from_iter(self.taking_part(locate, side).map(|(_, o)| *o));
+            orders.retain(|o| Self::is_within(side, o.price.0, price));
+            orders.sort_by_key(|o| std::cmp::Reverse(turn(o)));
+            orders
+        });
+        let mut matches = 0;
+        while let Some((buy, sell)) = buys.last_mut().zip(sells.last_mut()) {
+            matches += 1;
+            if matches > OWN_MAX || !(buy.account == sell.account || self.is_prevented(buy, sell)) {
+                return true;
+            }
+            let shares = buy.open.min(sell.open);
+            (buy.open, sell.open) = (buy.open - shares, sell.open - shares);
+            buys.pop_if(|buy| buy.open == 0);
+            sells.pop_if(|sell| sell.open == 0);
+        }
+        false
+    }
+
     /// Makes the next match, or says Crossed.
     pub(super) fn match_next(&mut self, locate: Locate, price: Option<u32>, volume: u64) {
         let first = |side| {
             let all = self.taking_part(locate, side);
-            let (&order_ref, order) =
-                all.min_by_key(|(_, o)| (by_limit(o), !o.market, o.hidden, o.rank))?;
+            let (&order_ref, order) = all.min_by_key(|(_, o)| turn(o))?;
             Self::is_within(side, order.price.0, price?).then_some((order_ref, *order))
         };
         let (Some(buy), Some(sell), Some(at)) = (first(Side::Buy), first(Side::Sell), price) else {
@@ -212,8 +247,9 @@ impl Naive {
             let (open, executed) = (order.open - quantity, order.executed + quantity);
             (order_ref, Order { open, executed, shown: order.shown.min(open), ..order }, liquidity)
         });
-        let is_self_match =
-            self.is_self_match(&buy.1, &sell.1) || self.is_self_match(&sell.1, &buy.1);
+        let is_far = self.collars(locate).is_some_and(|it| at < it.lower.0 || at > it.upper.0);
+        let is_alone = buy.1.account == sell.1.account && self.rules.own_orders_never_pause();
+        let is_self_match = self.is_prevented(&buy.1, &sell.1) || (is_alone && is_far);
         self.settle(sides, (at, quantity), is_self_match);
         self.call_mut(locate).has_price |= !is_self_match;
         if self.rules.price_of_record() && !is_self_match {
@@ -282,7 +318,7 @@ impl Naive {
         if let Some((&order_ref, _)) = first {
             return self.cancel_resting(order_ref, Cause::by_terms(b'I'));
         }
-        if !self.is_crossed(locate) {
+        if !self.is_crossed(locate) && !self.has_timetable(locate) {
             self.market_mut(locate).call = None;
             self.begin_by_phase(locate);
             return self.say_state(locate);
@@ -290,11 +326,14 @@ impl Naive {
         let (low, high) = self.day_band(locate);
         for (side, outside) in [(Side::Buy, high.saturating_add(1)..u32::MAX), (Side::Sell, 0..low)]
         {
-            if let Some(best) = self.best_price(locate, side).filter(|best| outside.contains(best))
-            {
+            let best = self.best_price(locate, side).filter(|_| self.is_crossed(locate));
+            if let Some(best) = best.filter(|best| outside.contains(best)) {
                 return self
                     .cancel_resting(self.levels_of(locate, side)[&best][0], Cause::by_terms(b'K'));
             }
+        }
+        if self.has_timetable(locate) {
+            return self.follow_timetable(locate);
         }
         self.begin_call(locate, b'C', None);
         self.call_mut(locate).lapsed = true;

@@ -1,44 +1,12 @@
-//! Moving bands with their pauses and collars, and the breakers of the whole market.
+//! Moving bands with their pauses and collars.
 
 use super::auction::Outcome;
 use super::{Naive, SECOND};
-use crate::act::{Target, WHOLE};
-use crate::command::Phase;
-use crate::event::{BreakerLevels, BreakerReached, Collars, TradingAction};
+use crate::event::{Collars, TradingAction};
 use rialto_base::types::*;
 
 /// Parts of a window.
 const PARTS: u64 = 10;
-/// The index when the day begins, in 1/100,000,000.
-const INDEX_FIRST: u64 = 1_000 * 100_000_000;
-
-/// What the breakers have done today.
-#[derive(Clone, Default)]
-pub(super) struct Breaker {
-    /// The highest level reached, and when.
-    pub level: u8,
-    pub since: u64,
-    /// Its halt goes on.
-    pub halts: bool,
-    /// Each time that a level was reached, oldest first.
-    pub reached: Vec<Reached>,
-}
-
-/// A level of the breakers was reached.
-#[derive(Clone)]
-pub(super) struct Reached {
-    pub level: u8,
-    pub time: u64,
-    /// Match and price of record of each symbol at that time, by locate - 1. `None` = an operator has asked for it.
-    pub prices: Option<Vec<(u64, u32)>>,
-}
-
-impl Breaker {
-    /// The reason of its halt on the feed.
-    pub(super) fn code(&self) -> Option<Alpha<4>> {
-        self.halts.then_some(Alpha([b'M', b'W', b'C', b'0' + self.level]))
-    }
-}
 
 impl Naive {
     /// The prices that lie a symbol's `pause_percent` around `middle`.
@@ -135,6 +103,10 @@ impl Naive {
             return false;
         }
         let Outcome { price, volume, markets, .. } = *outcome;
+        let counts = |&price: &u32| {
+            !self.rules.own_orders_never_pause() || self.has_two_parties(locate, price)
+        };
+        let price = price.filter(counts);
         let [buys, sells] =
             if call.cross == b'H' && call.collars.is_some() { markets } else { [0; 2] };
         if price.is_some_and(|price| price > collars.upper.0) || buys > volume {
@@ -153,64 +125,5 @@ impl Naive {
         }
         self.say(collars);
         true
-    }
-
-    pub(super) fn say_breaker_levels(&mut self) {
-        let Some(breakers) = &self.genesis.trading.breakers else { return };
-        if breakers.weights.is_empty() {
-            return;
-        }
-        let value = |percent| INDEX_FIRST * u64::from(WHOLE - percent) / u64::from(WHOLE);
-        let [first, second, third] = breakers.percents.map(value);
-        self.say(BreakerLevels { first, second, third });
-    }
-
-    /// True when the halt of a level 1 or 2 that was reached at `since` has had its time.
-    pub(super) fn is_halt_over(&self, since: u64) -> bool {
-        let breakers = self.genesis.trading.breakers.as_ref().expect("a day with breakers");
-        self.now >= since + u64::from(breakers.halt_seconds) * SECOND
-    }
-
-    /// The highest level that the index reaches at `time` with these prices; 0 = none.
-    pub(super) fn level_at(&self, prices: &[(u64, u32)], time: u64) -> u8 {
-        let breakers = self.genesis.trading.breakers.as_ref().expect("a day with breakers");
-        let (mut index, mut base) = (0, 0);
-        for &(locate, weight) in &breakers.weights {
-            let reference =
-                self.genesis.references.iter().find(|reference| reference.locate == locate);
-            let (reference, last) =
-                (reference.expect("Genesis was checked").price.0, prices[locate.0 as usize - 1].1);
-            index += u128::from(weight) * u128::from(if last == 0 { reference } else { last });
-            base += u128::from(weight) * u128::from(reference);
-        }
-        let is_late = breakers.until.0 != 0 && time >= breakers.until.0;
-        let is_reached = |level: &u8| {
-            let left = u128::from(WHOLE - breakers.percents[usize::from(*level) - 1]);
-            base > 0 && index * u128::from(WHOLE) <= base * left && (*level == 3 || !is_late)
-        };
-        (1..=3).rfind(is_reached).unwrap_or(0)
-    }
-
-    /// At a Tick: ends a breaker's halt, and begins one.
-    pub(super) fn watch_index(&mut self) {
-        if self.genesis.trading.breakers.is_none() {
-            return;
-        }
-        if self.breaker.halts && self.breaker.level < 3 && self.is_halt_over(self.breaker.since) {
-            self.breaker.halts = false;
-            self.announce_halt(Target::Market);
-        }
-        let prices = Vec::from_iter(self.locates().map(|locate| self.priced(locate)));
-        let level = self.level_at(&prices, self.now);
-        if level > self.breaker.level && self.phase == Phase::Open && !self.is_booked {
-            self.reach_level(level, Some(prices));
-        }
-    }
-
-    pub(super) fn reach_level(&mut self, level: u8, prices: Option<Vec<(u64, u32)>>) {
-        (self.breaker.level, self.breaker.since, self.breaker.halts) = (level, self.now, true);
-        self.breaker.reached.push(Reached { level, time: self.now, prices });
-        self.say(BreakerReached { level, zero: [0; 7] });
-        self.announce_halt(Target::Market);
     }
 }

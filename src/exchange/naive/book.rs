@@ -51,7 +51,18 @@ impl Naive {
         let default = self.controls.preventions.get(&firm).copied();
         let is_allowed = |asked: &_| *asked != Prevention::None || !self.binding.contains(&firm);
         let asked = Prevention::of_flags(taker.flags).filter(is_allowed).or(default);
-        asked.filter(|_| self.firm_of_account(maker.account) == firm).unwrap_or(Prevention::None)
+        asked.filter(|_| self.are_one_group(taker, maker)).unwrap_or(Prevention::None)
+    }
+
+    fn are_one_group(&self, a: &Order, b: &Order) -> bool {
+        let firm = self.today.accounts[a.account.0 as usize].firm;
+        if firm != self.today.accounts[b.account.0 as usize].firm {
+            return false;
+        }
+        let both_name = a.group.is_some() && b.group.is_some();
+        let is_binding = self.binding.contains(&self.firm_of_account(a.account));
+        let is_whole_firm = !self.by_account.contains(&firm) && (is_binding || !both_name);
+        is_whole_firm || a.account == b.account || (both_name && a.group == b.group)
     }
 
     /// True when a prevention of the firm, or of the first order, would stop their match.
@@ -286,9 +297,10 @@ impl Naive {
                 return Some(Cause::by_terms(b'K'));
             }
             if void.is_none() && may_pause && !fill_or_kill && (price < low || price > high) {
-                let stays = taker.rests() && !taker.market;
+                let may_pause =
+                    taker.rests() && !taker.market && !self.rules.own_orders_never_pause();
                 let is_free =
-                    self.rules.knows_self_matches() && !stays && maker.account == taker.account;
+                    self.rules.knows_self_matches() && !may_pause && maker.account == taker.account;
                 if is_free || self.is_self_match(taker, &maker) {
                     return Some(Cause::by_terms(b'K'));
                 }

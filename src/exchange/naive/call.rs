@@ -54,6 +54,7 @@ enum Work {
     Expire(OrderRef),
     Forbidden(OrderRef),
     Queue(OrderRef),
+    Relimit,
     PostOnly(OrderRef),
     Imbalance,
     Price,
@@ -86,12 +87,12 @@ impl Naive {
     }
 
     /// `time`, but not before members have had their time after an outage; plus the random part.
-    fn shortly_after(&self, locate: Locate, time: u64) -> u64 {
+    pub(super) fn shortly_after(&self, locate: Locate, time: u64) -> u64 {
         let auctions = self.genesis.trading.auctions.expect("a day with calls");
         time.max(self.usable) + auctions.delay(self.genesis.hash_seed, self.seq, locate)
     }
 
-    fn soon(&self, locate: Locate) -> u64 {
+    pub(super) fn soon(&self, locate: Locate) -> u64 {
         self.shortly_after(locate, self.now)
     }
 
@@ -104,12 +105,12 @@ impl Naive {
     }
 
     /// When a closing call ends once the market is closed.
-    fn closing_end(&self, locate: Locate) -> u64 {
+    pub(super) fn closing_end(&self, locate: Locate) -> u64 {
         if self.controls.closed { self.now } else { self.soon(locate) }
     }
 
     /// True when members cannot have used a closing call of this symbol.
-    fn has_no_close(&self, locate: Locate) -> bool {
+    pub(super) fn has_no_close(&self, locate: Locate) -> bool {
         let is_missed = self.changed == (Phase::PreOpen, Phase::Closed);
         self.rules.usable_calls() && (is_missed || self.halt_of(locate).is_some())
     }
@@ -174,7 +175,12 @@ impl Naive {
 
     /// What the phase makes of a call.
     pub(super) fn change_call(&mut self, locate: Locate) {
+        if self.has_timetable(locate) {
+            return self.change_timed_call(locate);
+        }
         let Call { cross, end, lapsed, .. } = *self.call_mut(locate);
+        let is_held = self.market(locate).is_held && self.rules.holds_last();
+        let end = if is_held { Some(u64::MAX) } else { end };
         let changed = match (self.phase, cross) {
             (Phase::OpeningCall, b'C') => (b'O', None),
             (Phase::OpeningCall, _) => (cross, None),
@@ -217,7 +223,9 @@ impl Naive {
         match (&mut self.market_mut(locate).call, phase) {
             (None, Phase::Open) => self.begin_call(locate, b'H', Some(later)),
             (Some(call), Phase::Open) => call.end = call.end.map(|end| end.max(later)),
-            (Some(call), Phase::OpeningCall | Phase::ClosingCall) if usable_calls => {
+            (Some(call), Phase::OpeningCall | Phase::ClosingCall)
+                if usable_calls && !call.lapsed =>
+            {
                 call.end = call.end.max(Some(later));
             }
             _ => {}
@@ -231,9 +239,11 @@ impl Naive {
     }
 
     pub(super) fn hold_by_act(&mut self, locate: Locate) {
+        self.market_mut(locate).is_held = true;
         if self.call(locate).is_some() {
             let call = self.call_mut(locate);
-            return (call.end, call.lapsed) = (Some(u64::MAX), false);
+            (call.end, call.lapsed) = (Some(u64::MAX), false);
+            return self.say_next_auction(locate);
         }
         self.begin_call(
             locate,
@@ -245,6 +255,10 @@ impl Naive {
     }
 
     pub(super) fn uncross_by_act(&mut self, locate: Locate) {
+        self.market_mut(locate).is_held = false;
+        if self.has_timetable(locate) {
+            self.call_mut(locate).cross = if self.is_time_to_close(locate) { b'C' } else { b'H' };
+        }
         let call = self.call_mut(locate);
         (call.stage, call.end, call.collars) = (Stage::Due, None, None);
         self.step_one(locate);
@@ -252,8 +266,6 @@ impl Naive {
 
     /// At a Tick: finds the auctions that are due, and at the first one of a second asks for the imbalances.
     pub(super) fn watch_calls(&mut self, is_first: bool) {
-        let may_end =
-            self.mode == Mode::Normal && matches!(self.phase, Phase::Open | Phase::Closed);
         for locate in self.locates() {
             if self.call(locate).is_none()
                 || self.is_uncrossing(locate)
@@ -261,7 +273,14 @@ impl Naive {
             {
                 continue;
             }
-            let now = self.now;
+            if self.has_timetable(locate) && self.is_time_to_close(locate) {
+                self.close_next(locate);
+            }
+            let is_its_phase = match self.has_timetable(locate) {
+                true => self.phase_admits_auction(locate),
+                false => matches!(self.phase, Phase::Open | Phase::Closed),
+            };
+            let (may_end, now) = (is_its_phase && self.mode == Mode::Normal, self.now);
             let call = self.call_mut(locate);
             if may_end && call.end.is_some_and(|end| end <= now) {
                 call.stage = Stage::Due;
@@ -286,10 +305,11 @@ impl Naive {
         Some(*unqueued.min_by_key(|(_, order)| (order.side.index(), nearest(order)))?.0)
     }
 
-    /// True while a symbol takes no order because of its auction or its stops.
+    /// True while a symbol takes no order because of its auction, its stops or its timetable.
     pub(super) fn is_busy(&self, locate: Locate) -> bool {
         let stops_wait = || self.call(locate).is_none() && self.next_stop(locate).is_some();
         self.is_uncrossing(locate)
+            || self.has_closed(locate)
             || self.next_unqueued(locate).is_some()
             || (self.rules.stops_first() && stops_wait())
     }
@@ -309,6 +329,9 @@ impl Naive {
         }
         if let Some(order_ref) = self.next_unqueued(locate) {
             return Some(Work::Queue(order_ref));
+        }
+        if has_no_price && self.market(locate).stale.is_some() {
+            return Some(Work::Relimit);
         }
         let stop = self.next_stop(locate).map(Work::Stop);
         let Some(call) = call else {
@@ -359,6 +382,7 @@ impl Naive {
                 }
                 Work::Expire(order_ref) => self.cancel_resting(order_ref, Cause::by_terms(b'T')),
                 Work::PostOnly(order_ref) => self.cancel_resting(order_ref, Cause::by_terms(b'G')),
+                Work::Relimit => self.relimit_next(locate),
                 Work::Imbalance => self.say_imbalance(locate),
                 Work::Price => self.fix_price(locate),
                 Work::Match { price, volume } => self.match_next(locate, price, volume),
@@ -367,12 +391,16 @@ impl Naive {
             }
             units = units.saturating_sub(match work {
                 Work::Imbalance | Work::Price => PRICE_UNITS,
-                Work::Forbidden(_) | Work::Queue(_) => SETS_UNITS,
+                Work::Forbidden(_) | Work::Queue(_) | Work::Relimit => SETS_UNITS,
                 Work::Stop(_) if self.rules.steps_count_work() => {
                     SETS_UNITS + (self.out.len() - events) as u32
                 }
                 _ => 1,
             });
+            let call = self.market(locate).call;
+            if units == 0 || !call.is_some_and(|it| matches!(it.stage, Stage::Matching { .. })) {
+                self.halt_at_once();
+            }
         }
         units
     }

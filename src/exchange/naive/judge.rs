@@ -243,7 +243,7 @@ impl Naive {
                 refuse_if(range.first.0 > range.last.0 || range.count == 0, BadValue)
             }
             Deed::BustPart { .. } => Err(NoRequest),
-            Deed::PriceOfRecord { .. } => Err(Unreadable),
+            Deed::PriceOfRecord { .. } | Deed::NextAuction { .. } => Err(Unreadable),
             Deed::Bust { symbol, price, quantity, buyer, seller, .. } => {
                 self.check_known(Target::Symbol(symbol))?;
                 for party in [buyer, seller] {
@@ -329,6 +329,7 @@ impl Naive {
             Deed::Call { symbol } | Deed::Uncross { symbol } | Deed::Hold { symbol } => {
                 let locate = self.locate(symbol).expect("it is known");
                 refuse_if(self.genesis.trading.auctions.is_none(), NoAuctions)?;
+                refuse_if(self.has_closed(locate) && !matches!(deed, Deed::Call { .. }), NoCall)?;
                 let is_closing = self.phase == Phase::Closed
                     && self.market(locate).call.is_some_and(|call| !call.lapsed)
                     && (!self.controls.closed || self.rules.close_keeps_collars())

@@ -74,8 +74,8 @@ impl Naive {
             return barred(RejectReason::OrderType, Barred::Combination);
         }
         let call = self.call(order.locate);
-        if way != Way::Replace && b"OH".contains(&order.cross) && !matches!(call, Some(b'O' | b'H'))
-        {
+        let has_call = matches!(call, Some(b'O' | b'H')) || self.has_timetable(order.locate);
+        if way != Way::Replace && b"OH".contains(&order.cross) && !has_call {
             return Err(No { reason: 0x0014, barred: Some(Barred::NoCall) });
         }
         if way != Way::Carried && call.is_some() && (post_only || !order.rests()) {
@@ -114,7 +114,7 @@ impl Naive {
 
     /// Says what Accepted or Replaced will not, unless the order is an ordinary one.
     pub(super) fn say_conditions(&mut self, order: &Order, earlier: OrderRef) {
-        if !order.is_plain() || ![TIF_DAY, TIF_IOC].contains(&order.tif) {
+        if !order.is_plain() || ![TIF_DAY, TIF_IOC].contains(&order.tif) || order.group.is_some() {
             self.say(Conditioned {
                 order_ref: order.rank,
                 earlier,
@@ -125,7 +125,7 @@ impl Naive {
                 limit: order.price,
                 urn: order.urn,
                 session: order.session,
-                zero: [0; 2],
+                zero: order.group.map_or([0; 2], |group| group.0),
             });
         }
     }
@@ -222,7 +222,13 @@ impl Naive {
             };
             let conditions =
                 Conditions { peak: Quantity(o.peak), stop: Price(o.stop), until: o.last_date };
-            Carried { session: o.session, order, conditions, earlier, void: false }
+            Carried {
+                session: o.session,
+                order: order.with_group(o.group),
+                conditions,
+                earlier,
+                void: false,
+            }
         };
         refs.into_iter().map(carried).collect()
     }

@@ -14,6 +14,7 @@ mod act;
 mod auction;
 mod band;
 mod book;
+mod breakers;
 mod call;
 mod controls;
 mod judge;
@@ -26,6 +27,7 @@ mod repair;
 mod session;
 mod short_test;
 mod sweep;
+mod timetable;
 #[cfg(test)]
 mod tests;
 mod view;
@@ -34,7 +36,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 use crate::act::{Act, Deed, Limit, Record, Target};
 use crate::command::{Command, Mode, Phase, SymbolState};
-use crate::day::genesis::{Genesis, GenesisError, StoredGenesis};
+use crate::day::genesis::{Genesis, GenesisError, StoredGenesis, Timetables};
 use crate::day::rules::Rules;
 use crate::event::*;
 use crate::state::state_hash;
@@ -77,6 +79,8 @@ struct Order {
     cross: u8,
     /// Its flags, of which those for post-only and prevention count; 0 in a day without them.
     flags: u8,
+    /// For self-match prevention.
+    group: Option<SelfMatchGroup>,
     cl_ord_id: ClOrdId,
     tif: u8,
     market: bool,
@@ -128,6 +132,9 @@ struct Market {
     middle: u32,
     /// The matches of the window: number of the part, and price.
     window: Vec<(u64, u32)>,
+    /// From `Hold` until `Uncross`.
+    is_held: bool,
+    stale: Option<repair::Stale>,
 }
 
 /// What an account owns; how much of it is held follows from its open orders.
@@ -216,7 +223,7 @@ pub struct Naive {
     books: Vec<[Levels; 2]>,
     /// By locate - 1.
     markets: Vec<Market>,
-    breaker: band::Breaker,
+    breaker: breakers::Breaker,
     /// The matches of the range of busts that is under way, and whether their cash and shares have gone back.
     parts: VecDeque<range::Part>,
     is_booked: bool,
@@ -224,6 +231,9 @@ pub struct Naive {
     turn: u16,
     /// The firms whose prevention is binding.
     binding: Vec<Alpha<4>>,
+    /// The indexes of those whose prevention holds by account.
+    by_account: Vec<u16>,
+    timetables: Timetables,
     fair_use: bool,
     /// Renames and delistings of an earlier incarnation.
     waiting: Vec<Deed>,
@@ -262,7 +272,21 @@ impl Naive {
         let binding = firms.map(|&firm| genesis.firms[usize::from(firm)]).collect();
         let (genesis_left, fair_use) = (stored.bytes().len(), stored.has_fair_use());
         let waiting = stored.register().waiting_deeds().collect();
-        Ok(Naive { genesis_left, binding, fair_use, waiting, ..Naive::new(genesis)? })
+        let by_account = stored.prevention_by_account().to_vec();
+        let timetables = Timetables::clone(stored.timetables());
+        let mut naive = Naive {
+            genesis_left,
+            binding,
+            by_account,
+            timetables,
+            fair_use,
+            waiting,
+            ..Naive::new(genesis)?
+        };
+        for (market, spec) in naive.markets.iter_mut().zip(&genesis.symbols) {
+            market.is_held = stored.register().held.contains(&spec.symbol);
+        }
+        Ok(naive)
     }
 
     /// The renames and delistings with which the day has begun.
@@ -302,11 +326,13 @@ impl Naive {
             received: Nanos(0),
             books: vec![Default::default(); symbols],
             markets: vec![Market::default(); symbols],
-            breaker: band::Breaker::default(),
+            breaker: breakers::Breaker::default(),
             parts: VecDeque::new(),
             is_booked: false,
             turn: 0,
             binding: Vec::new(),
+            by_account: Vec::new(),
+            timetables: Timetables::default(),
             fair_use: false,
             waiting: Vec::new(),
             now: 0,
@@ -386,6 +412,7 @@ impl Naive {
             (Day::Running, Command::Mode(mode)) => self.on_mode(*mode),
             (Day::Running, Command::Act(bytes)) if self.rules.acts() => {
                 self.on_act(&Act::get(*bytes).expect("any bytes are an act"), time);
+                self.halt_at_once();
             }
             (Day::Running | Day::Ending, Command::Continue) => self.on_continue(),
             (Day::Running, Command::EndOfDay) => self.on_end_of_day(),
@@ -425,9 +452,16 @@ impl Naive {
             let locate = Locate(i as u16 + 1);
             self.say(Directory { locate, zero: [0; 2], lot: spec.lot, symbol: spec.symbol });
         }
+        self.locates().for_each(|locate| self.begin_first_call(locate));
         self.locates().for_each(|locate| self.say_state(locate));
         self.say(System { code: b'S', zero: [0; 7] });
         self.say_breaker_levels();
+        for locate in self.locates() {
+            if self.market(locate).is_held {
+                self.say(Enacted { deed: Deed::Hold { symbol: self.symbol(locate) }.pack() });
+            }
+            self.say_next_auction(locate);
+        }
         self.say_short_tests();
         for slot in self.slots() {
             self.report(slot, SessionMark { code: b'S', zero: [0; 7] });
@@ -468,6 +502,7 @@ impl Naive {
         if phase != before {
             self.changed = (before, phase);
             self.follow_phase();
+            self.halt_at_once();
         }
     }
 

@@ -69,7 +69,7 @@ impl Naive {
         on_book: bool,
     ) {
         let (echo, min_quantity) = with.echo().unwrap_or((0, m.min_quantity));
-        let (until, until_high) = with.second_echo(self.rules);
+        let (until, until_high) = with.second_echo(order.group, self.rules);
         self.report(
             order.session,
             Accepted {
@@ -126,6 +126,9 @@ impl Naive {
         if self.halt_of(locate).is_some() {
             return Err(R::Halted.into());
         }
+        if self.has_closed(locate) {
+            return Err(R::DestinationClosed.into());
+        }
         if self.is_busy(locate) { barred(R::Halted, Barred::Uncrossing) } else { Ok(()) }
     }
 
@@ -156,6 +159,7 @@ impl Naive {
             capacity: m.capacity,
             cross: m.cross,
             flags: if self.rules.acts() { m.flags } else { 0 },
+            group: m.group().filter(|_| self.rules.has_groups()),
             cl_ord_id: m.cl_ord_id,
             tif: m.tif,
             market: m.price == u64::from(Price::MARKET.0),
@@ -243,15 +247,7 @@ impl Naive {
         let (low, high) = (spec.price_min.0, spec.price_max.0);
         if order.is_for_auction() {
             let last = self.price_of(order.locate);
-            let is_near = self.rules.market_orders_in_calls()
-                && self.of_symbol(order.locate, Limit::Band) == 0;
-            return Ok(Pricing::Market(match order.side {
-                Side::Buy if is_near && last != 0 => {
-                    high.min(last.saturating_add(spec.protection.max(last / 5)))
-                }
-                Side::Buy => high,
-                Side::Sell => low,
-            }));
+            return Ok(Pricing::Market(self.reach_in_auction(order.locate, order.side, last)));
         }
         let from = match order.stop {
             0 if order.tif != TIF_IOC => return Err(RejectReason::Price),
@@ -263,6 +259,27 @@ impl Naive {
             Side::Buy => from.saturating_add(spec.protection).min(high),
             Side::Sell => from.saturating_sub(spec.protection).max(low),
         }))
+    }
+
+    /// How far a market order for an auction may trade if the symbol's price is `last`.
+    fn reach_in_auction(&self, locate: Locate, side: Side, last: u32) -> u32 {
+        let spec = self.spec(locate);
+        let is_near =
+            self.rules.market_orders_in_calls() && self.of_symbol(locate, Limit::Band) == 0;
+        match side {
+            Side::Buy if is_near && last != 0 => {
+                spec.price_max.0.min(last.saturating_add(spec.protection.max(last / 5)))
+            }
+            Side::Buy => spec.price_max.0,
+            Side::Sell => spec.price_min.0,
+        }
+    }
+
+    /// The same as a price of the book.
+    pub(super) fn limit_for_auction(&self, locate: Locate, side: Side, last: u32) -> u32 {
+        let (lowest, highest) = self.book_prices[locate.0 as usize - 1];
+        let reach = self.reach_in_auction(locate, side, last).clamp(lowest, highest);
+        self.valid_around(locate, reach)[side.index()]
     }
 
     /// Checks 10b and 10c.
@@ -367,10 +384,12 @@ impl Naive {
     fn work_and_step(&mut self, order: Order, fill_or_kill: bool, on_book: bool) {
         let (locate, before) = (order.locate, (self.matches, self.call(order.locate)));
         self.work(order.rank, order, fill_or_kill, on_book);
+        let has_moved = before != (self.matches, self.call(locate));
+        self.halt_at_once();
         let has_work = self.call(locate).is_some()
             || self.next_stop(locate).is_some()
             || (self.rules.steps_count_work() && self.has_unshown_shorts(locate));
-        if before != (self.matches, self.call(locate)) && has_work {
+        if has_moved && has_work {
             self.step_one(locate);
         }
     }

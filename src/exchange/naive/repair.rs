@@ -1,10 +1,20 @@
-//! Repairs: what follows a bust or an operator's price.
+//! Repairs: what follows a bust, an operator's price, or a new reference price.
 
-use super::Naive;
 use super::call::Stage;
-use crate::act::{Deed, Target};
-use crate::event::{BreakerReached, Collars, Enacted, NO_SESSION};
+use super::{Cause, Naive, Order};
+use crate::act::{Deed, Limit, Target};
+use crate::event::{CanceledBy, Collars, Enacted, NO_SESSION};
 use rialto_base::types::*;
+
+/// The market orders for an auction that a repair has still to correct.
+#[derive(Clone, Copy)]
+pub(super) struct Stale {
+    /// The buys with a limit from, to.
+    buys: (u32, u32),
+    /// Their new limit, and that of all sells.
+    buy: u32,
+    sell: Option<u32>,
+}
 
 impl Naive {
     /// The match that has the price of record, and that price; 0 = none.
@@ -37,14 +47,15 @@ impl Naive {
     }
 
     pub(super) fn price_by_act(&mut self, locate: Locate, price: u32) {
-        let wrong = self.priced(locate);
+        let (wrong, taken) = (self.priced(locate), self.price_of(locate));
         self.set_price(locate, 0, price);
         self.move_band(locate, price);
         if self.rules.repairs_reach() {
             self.say_price(locate);
             self.reprice_fall(locate, wrong, price);
-            self.judge_levels(locate, |used| used == wrong && wrong.1 != 0, (0, price));
+            self.correct_index(locate, |used| used == wrong && wrong.1 != 0, (0, price));
         }
+        self.repair_limits(locate, taken);
     }
 
     /// `standing`: the price without the `busted` match. `before`: the price of record before the bust.
@@ -60,40 +71,76 @@ impl Naive {
                 self.say_price(locate);
             }
             self.bust_in_fall(locate, busted);
-            self.judge_levels(locate, |used| used.0 == busted.0, standing);
+            self.correct_index(locate, |used| used.0 == busted.0, standing);
         }
+        self.repair_limits(locate, busted.1);
     }
 
-    /// Goes through the day's breakers again, with `right` in place of a price that `is_wrong`.
-    fn judge_levels(
-        &mut self,
-        locate: Locate,
-        is_wrong: impl Fn((u64, u32)) -> bool,
-        right: (u64, u32),
-    ) {
-        let (mut level, mut since) = (0, None);
-        for mut reached in std::mem::take(&mut self.breaker.reached) {
-            // A symbol that was added later has no price there.
-            if let Some(prices) = &mut reached.prices
-                && prices.get(locate.0 as usize - 1).is_some_and(|&price| is_wrong(price))
-            {
-                prices[locate.0 as usize - 1] = right;
-                reached.level = reached.level.min(self.level_at(prices, reached.time));
+    /// An act has set the reference price.
+    pub(super) fn repair_reference(&mut self, locate: Locate, reference: u32) {
+        self.move_band(locate, reference);
+        if self.rules.repairs_references() {
+            self.rebase_fall(locate, reference);
+            self.judge_levels();
+        }
+        let [buy, sell] = [Side::Buy, Side::Sell]
+            .map(|side| self.limit_for_auction(locate, side, self.price_of(locate)));
+        self.note_stale(locate, Stale { buys: (0, u32::MAX), buy, sell: Some(sell) });
+    }
+
+    /// The market buys that have taken their limit from the price `wrong` need a new one.
+    fn repair_limits(&mut self, locate: Locate, wrong: u32) {
+        let [taken, buy] = [wrong, self.price_of(locate)]
+            .map(|price| self.limit_for_auction(locate, Side::Buy, price));
+        let (buys, sell) =
+            self.market(locate).stale.map_or(((taken, taken), None), |it| (it.buys, it.sell));
+        self.note_stale(locate, Stale { buys: (buys.0.min(taken), buys.1.max(taken)), buy, sell });
+    }
+
+    fn note_stale(&mut self, locate: Locate, stale: Stale) {
+        let names_order = self.rules.repairs_limits() && self.first_stale(locate, stale).is_some();
+        self.market_mut(locate).stale = names_order.then_some(stale);
+    }
+
+    /// The next order that needs a new limit, and that limit.
+    fn first_stale(&self, locate: Locate, stale: Stale) -> Option<(OrderRef, u32)> {
+        let waiting = self.orders.iter().filter(|(_, o)| o.locate == locate && o.market);
+        let all = waiting.filter(|(_, o)| o.is_for_auction()).filter_map(|(&order_ref, o)| {
+            let (right, by_limit) = match o.side {
+                Side::Buy if !(stale.buys.0..=stale.buys.1).contains(&o.price.0) => return None,
+                Side::Buy => (stale.buy, u32::MAX - o.price.0),
+                Side::Sell => (stale.sell?, o.price.0),
+            };
+            let turn = (o.side.index(), o.cross == b'C', by_limit, order_ref);
+            (right != o.price.0).then_some((turn, right))
+        });
+        all.min().map(|((.., order_ref), right)| (order_ref, right))
+    }
+
+    /// Gives one order its new limit, or finds that none is left.
+    pub(super) fn relimit_next(&mut self, locate: Locate) {
+        let stale = self.market(locate).stale.expect("it has this work");
+        let Some((order_ref, right)) = self.first_stale(locate, stale) else {
+            return self.market_mut(locate).stale = None;
+        };
+        let old = self.orders[&order_ref];
+        let order = Order { price: Price(right), ..old };
+        let owners =
+            [self.account_target(old.account), Target::Firm(self.firm_of_account(old.account))];
+        let is_too_large = owners.into_iter().any(|owner| {
+            u64::from(right) * u64::from(old.open)
+                > self.controls.limit(owner, Limit::OrderNotional)
+        });
+        let lacks_cash = old.side == Side::Buy
+            && self.cash_free(old.account, Some(order_ref)) < self.cash_held(&order);
+        let refused = match (right > old.price.0, is_too_large, lacks_cash) {
+            (true, true, _) => RejectReason::MaxNotional as u16,
+            (true, _, true) => RejectReason::AggregateExposure as u16,
+            _ => {
+                self.orders.insert(order_ref, order);
+                return self.say_conditions(&order, OrderRef(0));
             }
-            if reached.level > level {
-                (level, since) = (reached.level, Some(reached.time));
-                self.breaker.reached.push(reached);
-            }
-        }
-        if level == self.breaker.level {
-            return;
-        }
-        let halted = self.breaker.halts;
-        self.breaker.halts &= since.is_some_and(|since| !self.is_halt_over(since));
-        (self.breaker.level, self.breaker.since) = (level, since.unwrap_or(0));
-        self.say(BreakerReached { level, zero: [0; 7] });
-        if halted {
-            self.announce_halt(Target::Market);
-        }
+        };
+        self.cancel_resting(order_ref, Cause { reason: b'S', by: CanceledBy::Operator, refused });
     }
 }

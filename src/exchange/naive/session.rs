@@ -392,6 +392,7 @@ impl Naive {
 
     pub(super) fn on_continue(&mut self) {
         self.tell_busts();
+        self.halt_at_once();
         if self.day == Day::Ending {
             if self.is_any_uncrossing() {
                 self.step_all();

@@ -120,6 +120,14 @@ impl Naive {
         }
     }
 
+    /// An act has set the reference price.
+    pub(super) fn rebase_fall(&mut self, locate: Locate, reference: u32) {
+        let fall = self.market(locate).fall.as_ref();
+        if fall.is_some_and(|fall| !fall.prices.iter().any(|&it| self.has_fallen(reference, it))) {
+            self.undo_fall(locate);
+        }
+    }
+
     fn undo_fall(&mut self, locate: Locate) {
         let fall = self.market_mut(locate).fall.take().expect("it has one");
         if self.market(locate).short_test == ShortTest::Started {

@@ -17,6 +17,7 @@ pub const STEP_ORDERS: u32 = 256;
 pub(crate) enum Work {
     Expire,
     QueueStop,
+    Relimit,
     CancelShort,
     CancelPostOnly,
     SayImbalance,
@@ -36,11 +37,13 @@ pub(crate) fn next_work(state: &State, locate: Locate) -> Option<Work> {
         queues.has_doomed(Doomed::UnshownShort)
             && market.roster.listing(locate).short_test != ShortTest::Off
     };
+    let has_stale_limits = || market.stale_limits[usize::from(locate.0) - 1].buy.0 > 0;
     match call.stage {
         stage if stage <= Stage::Due && has_expired() => Some(Work::Expire),
         // An auction that has its price keeps its orders.
         stage if stage != Stage::Matching && has_forbidden() => Some(Work::CancelShort),
         _ if queues.has_reached_stops() => Some(Work::QueueStop),
+        stage if stage <= Stage::Due && has_stale_limits() => Some(Work::Relimit),
         Stage::None => {
             let trades = market.phase == Phase::Open && market.mode == Mode::Normal;
             let enters = !queues.triggered.is_empty() && trades && !market.symbol(locate).halted;
@@ -63,6 +66,7 @@ pub(crate) fn refresh(state: &mut State, locate: Locate) {
     let stops_wait = stage == Stage::None && !queues.triggered.is_empty();
     let refuses = stage >= Stage::Due
         || queues.has_reached_stops()
+        || state.has_closed(locate)
         || (stops_wait && state.rules.stops_first());
     state.agenda.due.advance(locate, state.due_at(locate));
     let (row, agenda) =

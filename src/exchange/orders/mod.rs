@@ -1,6 +1,6 @@
 //! The life of an order: accepted or refused, matched, replaced, canceled.
 //!
-//! `order_manager` takes a message from its `session`, asks `risk` and `room`, and makes the matches and the events. `order_index` finds an
+//! `order_manager` takes a message from its `session`, asks `risk`, `room` and `groups`, and makes the matches and the events. `order_index` finds an
 //! order by its client's reference, and [`identity`] is its name outside the exchange. [`ahead`] prefetches for coming commands.
 //!
 //! Long work is done in bounded steps, so that other orders come between them: [`mass`] and `sweep` cancel many orders, and `steps`
@@ -8,6 +8,7 @@
 
 pub(crate) mod agenda;
 pub mod ahead;
+pub(crate) mod groups;
 #[cfg_attr(not(clippy), doc(hidden))]
 pub mod identity;
 pub mod mass;

@@ -10,6 +10,7 @@
 mod carried;
 mod fill;
 mod fill_or_kill;
+pub(crate) mod relimit;
 mod resting;
 pub(crate) mod short_test;
 mod trade;
@@ -19,10 +20,11 @@ pub(crate) use fill::pair;
 pub(crate) use resting::enter_stop;
 
 use super::risk::{self, Arrival, Limit, Shape, Terms, barred};
-use crate::book::arena::{OPTIONS_MARK, Order, kind, order_ref};
+use crate::book::arena::{OPTION_GROUPED, OPTIONS_MARK, Order, kind, order_ref};
 use crate::book::aside::Extra;
 use crate::command::{
-    Cancel, Conditions, Enter, FLAG_ACCOUNT, FLAG_POST_ONLY, FLAGS_OPTIONS, KEEP_OLD, Mode, Replace,
+    Cancel, Conditions, Enter, FLAG_ACCOUNT, FLAG_POST_ONLY, FLAGS_OPTIONS, KEEP_OLD, Mode,
+    Replace, group_bytes,
 };
 use crate::day::rules::Rules;
 use crate::event::*;
@@ -47,7 +49,7 @@ struct Incoming {
     urn: Urn,
     capacity: u8,
     cross: u8,
-    /// Its flags, as far as they are [`FLAGS_OPTIONS`], and [`OPTION_LARGE`].
+    /// Its flags, as far as they are [`FLAGS_OPTIONS`], [`OPTION_LARGE`] and [`OPTION_GROUPED`].
     options: u8,
     /// Executed in the chain before it.
     executed: Quantity,
@@ -210,12 +212,11 @@ fn is_on_book(terms: &Terms, shape: &Shape) -> bool {
 fn say_conditions<S: EventSink>(
     out: &mut Output<'_, S>,
     (session, urn, order_ref): (SessionSlot, Urn, OrderRef),
-    (terms, shape, earlier): (&Terms, &Shape, OrderRef),
+    (limit, shape, earlier): (Price, &Shape, OrderRef),
 ) {
-    if shape.is(!kind::POSTED) {
-        let (Extra { expires, last_date, peak, stop, .. }, limit) =
-            (shape.extra, terms.limit.price());
-        let zero = [0; 2];
+    if shape.is(!kind::POSTED) || shape.group.is_some() {
+        let Extra { expires, last_date, peak, stop, .. } = shape.extra;
+        let zero = group_bytes(shape.group);
         out.note(Conditioned {
             order_ref,
             earlier,
@@ -231,10 +232,14 @@ fn say_conditions<S: EventSink>(
     }
 }
 
-/// The options of an order with these `flags`.
+/// The options of the new order in `slot`, which has these `flags`. Keeps its group.
 #[inline(always)]
-fn options(flags: u8, terms: &Terms) -> u8 {
-    flags & FLAGS_OPTIONS | terms.mark | if terms.is_large { OPTION_LARGE } else { 0 }
+fn take_options(state: &mut State, slot: u32, flags: u8, (terms, shape): (&Terms, &Shape)) -> u8 {
+    let options =
+        flags & FLAGS_OPTIONS | terms.mark | if terms.is_large { OPTION_LARGE } else { 0 };
+    let Some(group) = shape.group else { return options };
+    state.groups[slot as usize] = group;
+    options | OPTION_GROUPED
 }
 
 /// The side letter with which `order` came.
@@ -261,13 +266,18 @@ fn accept<S: EventSink>(
     conditions: Option<&Conditions>,
     earlier: OrderRef,
 ) -> Incoming {
-    let options = options(m.flags, &terms);
     let slot = state.books.arena.take().expect("capacity was checked");
+    let options = take_options(state, slot, m.flags, (&terms, shape));
     let reference = state.books.next_reference();
     let on_book = is_on_book(&terms, shape);
-    say_conditions(out, (session, m.urn, order_ref(reference, slot)), (&terms, shape, earlier));
+    say_conditions(
+        out,
+        (session, m.urn, order_ref(reference, slot)),
+        (terms.limit.price(), shape, earlier),
+    );
     let (echo, min_quantity) = conditions.and_then(Conditions::echo).unwrap_or((0, m.min_quantity));
-    let (until, until_high) = conditions.map_or(([0; 2], 0), |of| of.second_echo(out.rules));
+    let (until, until_high) =
+        conditions.map_or(([0; 2], 0), |of| of.second_echo(shape.group, out.rules));
     let accepted = Accepted {
         order_ref: order_ref(reference, slot),
         urn: m.urn,
@@ -382,7 +392,10 @@ pub(crate) fn replace<S: EventSink>(
         return None;
     }
     let new = Enter { side: old.side.letter(), ..as_new(state, &old, m) };
-    match old.kind == 0 && old.options & OPTIONS_MARK == 0 && risk::is_ordinary(&new) {
+    match old.kind == 0
+        && old.options & (OPTIONS_MARK | OPTION_GROUPED) == 0
+        && risk::is_ordinary(&new)
+    {
         true => replace_order(state, out, (old_slot, &old.ordinary()), m, &new, None),
         false => replace_any(state, out, old_slot, m),
     }
@@ -420,7 +433,8 @@ fn replace_any<S: EventSink>(
 ) -> Moved {
     let old = *state.books.arena.order(slot);
     let Extra { peak, stop, .. } = state.aside.extra(slot, &old);
-    let (new, conditions) = (as_new(state, &old, m), Conditions { peak, stop, until: 0 });
+    let new = as_new(state, &old, m).with_group(state.group(slot, old.options));
+    let conditions = Conditions { peak, stop, until: 0 };
     replace_order(state, out, (slot, &old), m, &new, Some(&conditions))
 }
 
@@ -505,12 +519,16 @@ fn accept_replace<S: EventSink>(
     shape: &Shape,
 ) -> Incoming {
     let (session, was_plain) = (old.session, old.is_plain());
-    let options = options(old.options, &terms);
     out.sessions.row_mut(session).last_urn = m.urn;
     let slot = state.books.arena.take().expect("the old order's slot is free");
+    let options = take_options(state, slot, old.options, (&terms, shape));
     let reference = state.books.next_reference();
     let on_book = was_plain && is_on_book(&terms, shape);
-    say_conditions(out, (session, m.urn, order_ref(reference, slot)), (&terms, shape, OrderRef(0)));
+    say_conditions(
+        out,
+        (session, m.urn, order_ref(reference, slot)),
+        (terms.limit.price(), shape, OrderRef(0)),
+    );
     let symbol = state.market.symbol(terms.locate).spec.symbol;
     let replaced = Replaced {
         old_ref: old.order_ref(old_slot),

@@ -22,7 +22,7 @@ use crate::event::Barred;
 use crate::money::wallet::needs;
 use crate::places::SharedTable;
 use crate::state::State;
-use crate::state::market::{Call, LAPSED, Stage};
+use crate::state::market::{LAPSED, Stage};
 use RejectReason as R;
 use rialto_base::types::*;
 
@@ -96,10 +96,11 @@ pub(crate) struct Shape {
     /// Bits of [`kind`].
     pub(crate) kind: u16,
     pub(crate) extra: Extra,
+    pub(crate) group: Option<SelfMatchGroup>,
 }
 
 impl Shape {
-    pub(crate) const PLAIN: Shape = Shape { kind: 0, extra: Extra::NONE };
+    pub(crate) const PLAIN: Shape = Shape { kind: 0, extra: Extra::NONE, group: None };
 
     pub(crate) fn is(&self, kinds: u16) -> bool {
         self.kind & kinds != 0
@@ -154,15 +155,17 @@ fn not_offered(code: RejectCode, rules: Rules) -> RejectCode {
     if rules.standard_codes() { code } else { R::OrderType.into() }
 }
 
-/// True when an order without conditions has no kind, and can fail no check of `kinds`.
+/// True when an order without conditions has no kind and no group, and can fail no check of `kinds`.
 #[inline(always)]
 pub(crate) fn is_ordinary(m: &Enter) -> bool {
     // These four letters are neighbours in memory, so three of them take one comparison.
     let letters = u32::from_le_bytes([m.display, m.capacity, m.iso, m.cross]);
+    // The same for the flags and the first byte of the group.
+    let tags = u16::from_le_bytes([m.flags, m.zero[0]]);
     letters & !0xFF00 == u32::from_le_bytes(*b"Y\0NN")
         && matches!(m.capacity, b'A' | b'P' | b'R' | b'O')
         && matches!(m.tif, DAY | IOC)
-        && m.flags & FLAG_POST_ONLY == 0
+        && tags & u16::from_le_bytes([FLAG_POST_ONLY, 0xFF]) == 0
         && Side::from_letter(m.side).is_some()
 }
 
@@ -214,8 +217,19 @@ pub(crate) fn check_entry(
     let locate = locate.ok_or(R::Symbol)?;
     let symbol = state.market.symbol(locate);
     ensure(!symbol.halted, R::Halted)?;
-    ensure(!symbol.is_busy, barred(R::Halted, Barred::Uncrossing))?;
+    if symbol.is_busy {
+        return Err(why_busy(state, locate));
+    }
     Ok(locate)
+}
+
+#[cold]
+#[inline(never)]
+fn why_busy(state: &State, locate: Locate) -> RejectCode {
+    match state.has_closed(locate) {
+        true => R::DestinationClosed.into(),
+        false => barred(R::Halted, Barred::Uncrossing),
+    }
 }
 
 /// Checks 4 to 14. `conditions`: `None` for an order that [`is_ordinary`]. Where that is a constant, the compiler leaves
@@ -239,6 +253,7 @@ pub(crate) fn check_order(
     let (spec, in_call, mut shape) = (&symbol.spec, symbol.stage != Stage::None, Shape::PLAIN);
     if let Some(conditions) = conditions {
         shape.kind = kinds::check_offered(state, m, conditions, old, rules)?;
+        shape.group = m.group().filter(|_| rules.has_groups());
     }
     ensure((1..QUANTITY_END).contains(&m.quantity.0), R::Quantity)?;
     // Most lots are 1: spare the division.
@@ -253,7 +268,7 @@ pub(crate) fn check_order(
         ensure(whole, not_offered(RejectCode::MIN_QUANTITY, rules))?;
     }
     if conditions.is_some() {
-        kinds::check_combination(state.call(locate), m, shape.kind, old.is_none(), rules)?;
+        kinds::check_combination(state, locate, m, shape.kind, old.is_none(), rules)?;
     }
     let day = m.tif != IOC || shape.is(kind::AUCTION);
     if in_call {
@@ -281,7 +296,11 @@ pub(crate) fn check_order(
         check_price(book, band, m.price)?
     } else if shape.is(kind::STOP | kind::AUCTION) {
         shape.kind |= kind::MARKET;
-        let from = if shape.is(kind::STOP) { stop } else { auction_end(state, locate, side) };
+        let from = if shape.is(kind::STOP) {
+            stop
+        } else {
+            auction_end(state, locate, side, state.market.price(locate))
+        };
         protection(book, spec, side, from)
     } else {
         ensure(m.tif == IOC, R::Price)?;
@@ -446,9 +465,16 @@ fn may_be_odd(
     state.rules.sells_odd_lots() && (has_its_rest(before) || seller.is_some_and(sells_rest))
 }
 
+/// The limit that a market order for an auction would get now, if the symbol's price were `last`.
+pub(crate) fn auction_limit(state: &State, locate: Locate, side: Side, last: Price) -> Price {
+    let (spec, book) = (&state.market.symbol(locate).spec, state.book(locate));
+    let limit = protection(book, spec, side, auction_end(state, locate, side, last));
+    book.price(book.nearest(limit.level().expect("it has a protection price")))
+}
+
 /// The price from which the protection of a market order for an auction counts.
-fn auction_end(state: &State, locate: Locate, side: Side) -> Price {
-    let (listing, Price(last)) = (state.market.roster.listing(locate), state.market.price(locate));
+fn auction_end(state: &State, locate: Locate, side: Side, Price(last): Price) -> Price {
+    let listing = state.market.roster.listing(locate);
     match side {
         Side::Buy if listing.band == 0 && last > 0 && state.rules.market_orders_in_calls() => {
             Price(last + (last / AUCTION_REACH).saturating_sub(listing.spec.protection))
@@ -499,6 +525,21 @@ fn check_money(state: &State, terms: &Terms, old: Option<&Order>) -> Result<(), 
     let freed = old.map_or(0, |old| needs(side, old.held, old.shares()));
     let enough = wallet.free(account, locate, side) + freed >= needs(side, held, quantity);
     ensure(enough, R::AggregateExposure)
+}
+
+/// Checks 12b and 13, and the firm's limit of an order's amount, for the resting `order` with the higher limit `price`.
+pub(crate) fn check_higher_limit(
+    state: &State,
+    order: &Order,
+    price: Price,
+) -> Result<(), RejectCode> {
+    let (Order { account, locate, side, .. }, wallet) = (*order, &state.wallet);
+    let most =
+        wallet.caps(account).order_notional.min(wallet.firm_row(account).caps.order_notional);
+    ensure(price.times(order.shares()).0 <= most, R::MaxNotional)?;
+    let [before, after] =
+        [order.held, state.held(account, price)].map(|held| needs(side, held, order.shares()));
+    ensure(wallet.free(account, locate, side) + before >= after, R::AggregateExposure)
 }
 
 /// The shares that count against the day once `quantity` has taken the place of `old`. `before` includes those of `old`,

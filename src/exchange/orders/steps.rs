@@ -1,12 +1,12 @@
-//! Steps: the work of a symbol that may be too much for one command. Auctions, triggered stops, expiry, forbidden short sales.
+//! Steps: the work of a symbol that may be too much for one command. Auctions, triggered stops, expiry, forbidden short sales,
+//! limits that a repair corrects.
 //!
 //! `agenda` says what a symbol has to do. The units stand in `trading.md`.
 
 use super::agenda::{STEP_ORDERS, Work, next_work, note_wanted, refresh};
-use super::order_manager::{self, EXPIRED, Moved, cancel_all, short_test};
-use crate::auction::bands;
-use crate::auction::calls;
+use super::order_manager::{self, EXPIRED, Moved, cancel_all, relimit, short_test};
 use crate::auction::price as auction;
+use crate::auction::{bands, breakers, calls, timetable};
 use crate::book::aside::{Doomed, Queue};
 use crate::command::Mode;
 use crate::event::*;
@@ -29,7 +29,7 @@ pub(crate) fn tick<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, is_
         state.agenda.served = out.time();
     }
     bands::tick(state, before, out.time());
-    bands::watch_index(state, out);
+    breakers::tick(state, out);
     if state.agenda.calls > 0 {
         calls::tick(state, out.time(), is_new_second);
     }
@@ -76,15 +76,17 @@ pub(crate) fn of_symbol<S: EventSink>(state: &mut State, out: &mut Output<'_, S>
     }
 }
 
-/// One step for the symbol that an order has moved: it may have triggered stops, begun a call, or started the price test.
+/// One step for the symbol that an order has moved: it may have triggered stops, begun a call, or started the price test. A
+/// breaker comes before that.
 #[inline(always)]
 pub(crate) fn after_order<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, moved: Moved) {
-    if let Some(locate) = moved
-        && let queues = state.aside.of(locate)
-        && (state.market.symbol(locate).stage != Stage::None
-            || !queues.triggered.is_empty()
-            || queues.has_reached_stops()
-            || queues.has_doomed(Doomed::UnshownShort))
+    let Some(locate) = moved else { return };
+    breakers::after_match(state, out, locate);
+    let queues = state.aside.of(locate);
+    if state.market.symbol(locate).stage != Stage::None
+        || !queues.triggered.is_empty()
+        || queues.has_reached_stops()
+        || queues.has_doomed(Doomed::UnshownShort)
     {
         of_symbol(state, &mut out.lend(), locate);
     }
@@ -102,6 +104,7 @@ fn work<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, locate: Locate
                 cancel_all(state, out, slot, EXPIRED);
             }
             Work::QueueStop => state.aside.queue_stop(&state.books.arena, locate),
+            Work::Relimit => relimit::next(state, out, locate),
             Work::CancelShort => {
                 let slot = aside.first_doomed(locate, Doomed::UnshownShort).expect("it has work");
                 cancel_all(state, out, slot, short_test::FORBIDDEN);
@@ -121,11 +124,15 @@ fn work<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, locate: Locate
         }
         *units = units.saturating_sub(match work {
             Work::SayImbalance | Work::FindPrice => PRICE_UNITS,
-            Work::QueueStop | Work::CancelShort => SETS_UNITS,
+            Work::QueueStop | Work::CancelShort | Work::Relimit => SETS_UNITS,
             // Each of its matches and cancels has events, more of them for an iceberg.
             Work::EnterStop if state.rules.steps_count_work() => SETS_UNITS + out.events() - events,
             _ => 1,
         });
+        // The matches of an auction stay together as far as the step allows.
+        if *units == 0 || state.call(locate).stage != Stage::Matching {
+            breakers::after_match(state, out, locate);
+        }
     }
     refresh(state, locate);
 }
@@ -232,5 +239,6 @@ fn cancel_left<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, locate:
         cancel_all(state, out, slot, order_manager::BEYOND_PROTECTION);
     } else {
         calls::set(state, out, locate, calls::after_auction(state, out, locate));
+        timetable::say_next(state, out, locate);
     }
 }

@@ -1,9 +1,10 @@
 //! Oversight of single orders and commands: the day's band, short sales, a firm's own orders, and the work of one command.
 
+use super::groups::{Groups, Owner, firm};
 use super::{Breach, Match, ensure};
 use crate::act::Prevention;
 use crate::act::roster::Roster;
-use crate::event::{Conditioned, EventBody, Executed};
+use crate::event::{Canceled, CanceledBy, Conditioned, EventBody, Executed};
 use crate::orders::mass::STEP_ORDERS;
 use rialto_base::types::*;
 use std::collections::BTreeMap;
@@ -13,14 +14,17 @@ use std::collections::BTreeMap;
 struct Order {
     locate: Locate,
     side: Side,
-    account: AccountSlot,
+    owner: Owner,
     limit: Price,
     is_short: bool,
     is_hidden: bool,
     /// It is no stop that waits, and not for an auction.
     is_in_book: bool,
-    /// It asks for a prevention itself.
-    prevents: bool,
+    /// The letter of the auction that it waits for, or `N`.
+    cross: u8,
+    is_market: bool,
+    /// The prevention that it asks for itself.
+    asked: Option<Prevention>,
 }
 
 /// What the command that is being read has done.
@@ -30,33 +34,46 @@ struct Command {
     in_hand: Option<(OrderRef, u32)>,
     /// The next Rested is an iceberg's new peak.
     renews: bool,
+    /// Prevention has just taken shares off a resting order.
+    has_prevented: bool,
     /// Matches and cancels.
     work: u32,
     /// It opens the day or busts a match. Neither is done in steps.
     is_unbounded: bool,
 }
 
-/// Each event costs O(log orders). A pause, and a short sale that rests after a match, cost O(orders).
+/// Each event costs O(log orders). A pause, a prevention, and a short sale that rests after a match cost O(orders). An extension
+/// costs O(buys x sells) at most.
 #[derive(Default)]
 pub(super) struct Orders {
+    /// From core version 6 on an account's own orders begin no pause and no extension.
+    is_sixth: bool,
+    pub(super) groups: Groups,
     open: BTreeMap<OrderRef, Order>,
     conditioned: Option<Conditioned>,
     first_side: Option<(Executed, Option<Order>)>,
     command: Command,
 }
 
-fn firm(roster: &Roster, account: AccountSlot) -> u16 {
-    roster.accounts[usize::from(account.0)].firm
-}
-
-/// True when the two are of one firm, and a prevention of that firm or of `incoming` would stop their match.
-fn is_prevented(roster: &Roster, incoming: &Order, resting: &Order) -> bool {
-    let own = firm(roster, incoming.account);
-    own == firm(roster, resting.account)
-        && (incoming.prevents || roster.firms[usize::from(own)].prevention != Prevention::None)
-}
-
 impl Orders {
+    pub(super) fn new(is_sixth: bool) -> Orders {
+        Orders { is_sixth, ..Orders::default() }
+    }
+
+    /// True when the two are of one group, and a prevention of their firm or of `incoming` would stop their match.
+    fn is_prevented(&self, roster: &Roster, incoming: &Order, resting: &Order) -> bool {
+        let of_firm = roster.firms[usize::from(firm(roster, incoming.owner.0))].prevention;
+        let prevents = |mode| mode != Prevention::None;
+        (incoming.asked.is_some_and(prevents) || prevents(of_firm))
+            && self.groups.are_one(roster, incoming.owner, resting.owner)
+    }
+
+    /// True when their match would show no interest but that of one owner.
+    fn is_one_party(&self, roster: &Roster, incoming: &Order, resting: &Order) -> bool {
+        self.is_prevented(roster, incoming, resting)
+            || (self.is_sixth && incoming.owner.0 == resting.owner.0)
+    }
+
     /// The next event. Returns the match that it completes. `is_tested`: a symbol is under the price test.
     pub(super) fn on_event(
         &mut self,
@@ -67,26 +84,35 @@ impl Orders {
         match *event {
             EventBody::System(m) if m.code == b'O' => self.command.is_unbounded = true,
             EventBody::Broken(_) => self.command.is_unbounded = true,
-            EventBody::Conditioned(m) => self.conditioned = Some(m),
+            EventBody::Conditioned(m) => {
+                // A repair gives an order that waits for an auction another limit.
+                self.open.entry(m.order_ref).and_modify(|order| order.limit = m.limit);
+                self.conditioned = Some(m);
+            }
+            EventBody::Collars(m) if m.extension > 0 && self.is_sixth => {
+                ensure(self.may_extend(roster, m.locate), Breach::SelfMatch)?;
+            }
             EventBody::Accepted(m) => {
                 let order = Order {
                     locate: m.locate,
                     side: m.side,
-                    account: m.account,
+                    owner: (m.account, None),
                     limit: m.price,
                     is_short: m.short_mark() == Some(ShortMark::Short),
                     is_hidden: m.display == b'N',
                     is_in_book: m.cross == b'N',
-                    prevents: Prevention::of_flags(m.flags)
-                        .is_some_and(|it| it != Prevention::None),
+                    cross: m.cross,
+                    is_market: m.price == Price::MARKET,
+                    asked: Prevention::of_flags(m.flags),
                 };
                 self.take_in_hand(m.order_ref, order);
             }
             EventBody::Replaced(m) => {
                 let Some(old) = self.open.remove(&m.old_ref) else { return Ok(None) };
+                let (is_in_book, is_market) = (m.cross == b'N', m.price == Price::MARKET);
                 self.take_in_hand(
                     m.order_ref,
-                    Order { limit: m.price, is_in_book: m.cross == b'N', ..old },
+                    Order { limit: m.price, is_in_book, is_market, ..old },
                 );
             }
             EventBody::Restated(m) if m.reason == b'R' => self.command.renews = true,
@@ -96,6 +122,9 @@ impl Orders {
             }
             EventBody::Canceled(m) => {
                 self.command.work += 1;
+                if m.by == CanceledBy::Prevention as u8 {
+                    self.on_prevented(&m, roster)?;
+                }
                 self.leave(m.order_ref, m.leaves);
             }
             EventBody::Rested(m) if !std::mem::take(&mut self.command.renews) => {
@@ -115,6 +144,7 @@ impl Orders {
     fn take_in_hand(&mut self, reference: OrderRef, mut order: Order) {
         if let Some(terms) = self.conditioned.take().filter(|terms| terms.order_ref == reference) {
             (order.limit, order.is_in_book) = (terms.limit, order.is_in_book && terms.stop.0 == 0);
+            order.owner.1 = terms.group();
         }
         self.open.insert(reference, order);
         self.command.in_hand = Some((reference, 0));
@@ -149,9 +179,39 @@ impl Orders {
                 Breach::ShortSale,
             )?;
         }
-        let is_self_match = is_prevented(roster, &order, &other)
-            || (m.in_auction() && is_prevented(roster, &other, &order));
+        let is_prevented = self.is_prevented(roster, &order, &other);
+        let may_decline = !self.groups.is_binding(firm(roster, order.owner.0));
+        let has_declined = may_decline && order.asked == Some(Prevention::None);
+        ensure(!is_prevented || m.in_auction() || has_declined, Breach::WrongGroup)?;
+        // Whether a match of one account lies outside the collars is for `prices` to judge.
+        let is_alone = self.is_sixth && order.owner.0 == other.owner.0 && m.is_self_match();
+        let is_self_match = is_prevented
+            || (m.in_auction() && (is_alone || self.is_prevented(roster, &other, &order)));
         Ok(Some(Match { sides: [first, m], is_self_match }))
+    }
+
+    /// Prevention takes shares off a resting order only for one of its group, and off the order in hand only if it can meet one.
+    fn on_prevented(&mut self, m: &Canceled, roster: &Roster) -> Result<(), Breach> {
+        let is_in_hand =
+            self.command.in_hand.is_some_and(|(reference, _)| reference == m.order_ref);
+        let has_prevented = std::mem::replace(&mut self.command.has_prevented, !is_in_hand);
+        let Some((order, mut others)) = self.meeting() else { return Ok(()) };
+        let is_own = |other: &Order| self.groups.are_one(roster, order.owner, other.owner);
+        let has_cause = match is_in_hand {
+            true => has_prevented || others.any(is_own),
+            false => self.open.get(&m.order_ref).is_some_and(is_own),
+        };
+        ensure(has_cause, Breach::WrongGroup)
+    }
+
+    /// True when a symbol's call has a market order, or orders of two parties that cross.
+    fn may_extend(&self, roster: &Roster, locate: Locate) -> bool {
+        let in_call = |it: &&Order| it.locate == locate && (it.is_in_book || it.cross != b'N');
+        let of = |side| self.open.values().filter(in_call).filter(move |it| it.side == side);
+        let are_two = |a, b| !self.is_one_party(roster, a, b) && !self.is_one_party(roster, b, a);
+        self.open.values().filter(in_call).any(|order| order.is_market && order.cross != b'N')
+            || of(Side::Buy)
+                .any(|buy| of(Side::Sell).any(|sell| buy.limit >= sell.limit && are_two(buy, sell)))
     }
 
     /// The order in hand, and the orders in the book that it can meet.
@@ -170,12 +230,14 @@ impl Orders {
             })
     }
 
-    /// True when a prevention would stop the order in hand at each order of the best price.
+    /// True when the order in hand is one party with each order of the best price.
     fn meets_only_itself(&self, roster: &Roster) -> bool {
         self.meeting().is_some_and(|(order, others)| {
             let limits = others.clone().map(|other| other.limit);
             let best = if order.side == Side::Buy { limits.min() } else { limits.max() };
-            others.filter(|it| Some(it.limit) == best).all(|it| is_prevented(roster, order, it))
+            others
+                .filter(|it| Some(it.limit) == best)
+                .all(|it| self.is_one_party(roster, order, it))
         })
     }
 

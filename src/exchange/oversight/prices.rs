@@ -61,7 +61,10 @@ struct Reached {
 pub(super) struct Prices {
     pauses: Pauses,
     breakers: Breakers,
-    /// Those of Genesis.
+    /// From core version 6 on holds last, references are corrected, and later prices confirm a level.
+    is_sixth: bool,
+    has_auctions: bool,
+    /// The prices from which the index starts.
     references: BTreeMap<Locate, Price>,
     /// The symbols that begin a day with a price test without a reference price.
     untested: BTreeSet<Symbol>,
@@ -72,8 +75,9 @@ pub(super) struct Prices {
     reached: Option<Reached>,
     /// Of the command that is being read: the symbols whose price it has touched, with the breach if the feed is left wrong.
     touched: BTreeMap<Locate, Breach>,
-    has_act: bool,
-    has_bust: bool,
+    /// An operator has declared a level of the breakers.
+    is_declared: bool,
+    has_repair: bool,
 }
 
 impl Prices {
@@ -84,6 +88,8 @@ impl Prices {
         let mut prices = Prices {
             pauses: genesis.trading.pauses.clone(),
             breakers: genesis.trading.breakers.clone().unwrap_or_default(),
+            is_sixth: genesis.core_version >= 6,
+            has_auctions: genesis.trading.auctions.is_some(),
             references: genesis.references.iter().map(|it| (it.locate, it.price)).collect(),
             untested: untested.map(|listing| listing.spec.symbol).collect(),
             is_over: false,
@@ -91,8 +97,8 @@ impl Prices {
             level: 0,
             reached: None,
             touched: BTreeMap::new(),
-            has_act: false,
-            has_bust: false,
+            is_declared: false,
+            has_repair: false,
         };
         for (locate, listing) in (1..).map(Locate).zip(&roster.symbols) {
             prices.symbol(locate).restart_band(listing.reference, false);
@@ -114,15 +120,57 @@ impl Prices {
         )
     }
 
+    /// Each symbol that was held at the end of the day `before` is held now. `rosters`: that day's last one, and today's.
+    pub(super) fn keeps_holds(&self, before: &Prices, rosters: [&Roster; 2]) -> Result<(), Breach> {
+        let held = before.symbols.iter().filter(|(_, it)| it.is_held && before.is_sixth);
+        let name = |at| match rosters[0].listing(at) {
+            listing if before.is_over => listing.next_name,
+            listing => listing.spec.symbol,
+        };
+        let mut listed = held.filter_map(|(&at, _)| rosters[1].locate(name(at)));
+        let may_hold = self.is_sixth && self.has_auctions;
+        ensure(!may_hold || listed.all(|at| self.symbols[&at].is_held), Breach::HoldLost)
+    }
+
+    /// The symbol begins the day in a hold.
+    pub(super) fn hold(&mut self, locate: Locate) {
+        self.symbol(locate).is_held = true;
+    }
+
+    /// A symbol's price of record with its match; zeros = it has none.
+    pub(super) fn record(&self, locate: Locate) -> (u64, Price) {
+        self.symbols.get(&locate).map(|symbol| symbol.record).unwrap_or_default()
+    }
+
+    /// The level of the breakers that the index reaches at `time` with the prices of record; 0 = none.
+    pub(super) fn level(&self, time: Nanos) -> u8 {
+        let price = |locate| Some(self.record(locate).1).filter(|price| price.0 > 0);
+        let is_late = self.breakers.until.0 != 0 && time >= self.breakers.until;
+        let levels = if is_late { 3..=3 } else { 1..=3 };
+        levels.rev().find(|&level| self.reaches(level, |_, at| price(at))).unwrap_or(0)
+    }
+
+    /// True when the index is at `level` with these prices, by the place of a weight and its symbol. `None` = the reference price.
+    fn reaches(&self, level: u8, price: impl Fn(usize, Locate) -> Option<Price>) -> bool {
+        let (mut index, mut start) = (0, 0);
+        for (at, &(locate, weight)) in self.breakers.weights.iter().enumerate() {
+            let reference = self.references[&locate];
+            index += u128::from(weight) * u128::from(price(at, locate).unwrap_or(reference).0);
+            start += u128::from(weight) * u128::from(reference.0);
+        }
+        let percent = self.breakers.percents[usize::from(level) - 1];
+        start > 0 && index * u128::from(WHOLE) <= start * u128::from(WHOLE - percent)
+    }
+
     /// True from the match that starts the price test.
     pub(super) fn is_tested(&self, locate: Locate, roster: &Roster) -> bool {
         roster.listing(locate).short_test != ShortTest::Off
             || self.symbols.get(&locate).is_some_and(|it| it.must_start)
     }
 
-    /// A phase of trading begins. A held call that had lapsed gets an end then, and no event says so.
+    /// A phase of trading begins. In older days a held call that had lapsed gets an end then, and no event says so.
     pub(super) fn on_phase(&mut self) {
-        self.symbols.values_mut().for_each(|symbol| symbol.is_held = false);
+        self.symbols.values_mut().for_each(|symbol| symbol.is_held &= self.is_sixth);
     }
 
     /// The next event, and the match that it completes. `roster` has followed it.
@@ -134,18 +182,14 @@ impl Prices {
     ) -> Result<(), Breach> {
         match event.body {
             EventBody::System(m) => self.is_over = m.code == b'C',
-            EventBody::Acted(_) => self.has_act = true,
             EventBody::Enacted(m) => {
                 m.deed.open().into_iter().for_each(|deed| self.on_deed(deed, roster))
             }
             EventBody::Broken(m) => self.on_broken(&m),
-            EventBody::TradingAction(m) if m.state == b'T' => {
-                self.symbol(m.locate).is_uncrossed = false
-            }
             EventBody::Collars(m) if m.reference.0 > 0 => return self.on_collars(&m, roster),
             EventBody::Crossed(m) => {
                 let symbol = self.symbol(m.locate);
-                symbol.in_auction = false;
+                (symbol.in_auction, symbol.is_uncrossed) = (false, false);
                 if m.volume > 0 {
                     symbol.printed = m.price;
                     if std::mem::take(&mut symbol.auction_has_price) && symbol.record.1 == m.price {
@@ -157,7 +201,7 @@ impl Prices {
             EventBody::BreakerReached(m) => {
                 let record = |weight: &(Locate, u32)| self.symbols[&weight.0].record;
                 let prices = self.breakers.weights.iter().map(record).collect();
-                let by_index = m.level > self.level && !self.has_act;
+                let by_index = m.level > self.level && !self.is_declared;
                 (self.level, self.reached) =
                     (m.level, by_index.then_some(Reached { level: m.level, prices }));
             }
@@ -167,6 +211,7 @@ impl Prices {
     }
 
     fn on_deed(&mut self, deed: Deed, roster: &Roster) {
+        self.is_declared |= matches!(deed, Deed::Breaker { .. });
         let Some(Target::Symbol(name)) = deed.subject().1 else { return };
         let Some(locate) = roster.locate(name) else { return };
         let (reference, symbol) =
@@ -186,6 +231,10 @@ impl Prices {
             Deed::PriceOfRecord { price, .. } => symbol.printed = price,
             Deed::SetLimit { limit: Limit::Reference, .. } | Deed::AddSymbol { .. } => {
                 symbol.restart_band(reference, true);
+                if self.is_sixth && reference.0 > 0 {
+                    self.references.insert(locate, reference);
+                    self.has_repair = true;
+                }
             }
             Deed::Hold { .. } => symbol.is_held = true,
             Deed::Uncross { .. } => (symbol.is_held, symbol.is_uncrossed) = (false, true),
@@ -199,7 +248,7 @@ impl Prices {
     }
 
     fn on_broken(&mut self, m: &Broken) {
-        self.has_bust = true;
+        self.has_repair = true;
         let (symbol, number) = (self.symbol(m.locate), m.match_number.0);
         // Tests also send busts that are made up.
         if symbol.matches.get(&number) == Some(&m.price) {
@@ -242,6 +291,9 @@ impl Prices {
             let collars = band.and_then(|band| join(symbol.collars, band));
             let breach = if symbol.was_repaired { Breach::Unrepaired } else { Breach::Uncollared };
             ensure(m.liquidity != b'C' || symbol.is_uncrossed || is_inside(collars), breach)?;
+            let is_alone = self.is_sixth && matched.sides[0].account == matched.sides[1].account;
+            let may_set_price = !is_alone || symbol.is_uncrossed || is_inside(collars);
+            ensure(matched.is_self_match || may_set_price, Breach::SelfMatch)?;
         }
         symbol.matches.insert(number, price);
         if !m.in_auction() {
@@ -268,7 +320,7 @@ impl Prices {
     }
 
     pub(super) fn end_command(&mut self, roster: &Roster) -> Result<(), Breach> {
-        self.has_act = false;
+        self.is_declared = false;
         for (locate, breach) in std::mem::take(&mut self.touched) {
             let symbol = &self.symbols[&locate];
             if symbol.in_auction {
@@ -280,26 +332,21 @@ impl Prices {
             let is_on = roster.listing(locate).short_test == ShortTest::Started;
             ensure(!(has_no_ground && is_on), Breach::Unrepaired)?;
         }
-        let reached = self.reached.as_ref().filter(|_| std::mem::take(&mut self.has_bust));
+        let reached = self.reached.as_ref().filter(|_| std::mem::take(&mut self.has_repair));
         ensure(reached.is_none_or(|reached| self.may_stand(reached)), Breach::Unrepaired)
     }
 
-    /// True when the index is at this level with the lowest price that could have taken the place of each busted one.
+    /// True when the index is at this level with the lowest price that could have taken the place of each busted one. From core
+    /// version 6 on any later price could have done so.
     fn may_stand(&self, reached: &Reached) -> bool {
-        let (mut index, mut start) = (0, 0);
-        for (&(locate, weight), &(source, price)) in
-            self.breakers.weights.iter().zip(&reached.prices)
-        {
-            let (symbol, reference) = (&self.symbols[&locate], self.references[&locate]);
-            let stood = match source == 0 || symbol.matches.contains_key(&source) {
+        self.reaches(reached.level, |at, locate| {
+            let ((source, price), symbol) = (reached.prices[at], &self.symbols[&locate]);
+            let stands = source == 0 || symbol.matches.contains_key(&source);
+            let stood = match stands && !self.is_sixth {
                 true if price.0 > 0 => price,
-                _ => symbol.matches.values().copied().fold(reference, Price::min),
+                _ => symbol.matches.values().copied().fold(self.references[&locate], Price::min),
             };
-            let lowest = symbol.lowest_of_operators.map_or(stood, |set| set.min(stood));
-            index += u128::from(weight) * u128::from(lowest.0);
-            start += u128::from(weight) * u128::from(reference.0);
-        }
-        let percent = self.breakers.percents[usize::from(reached.level) - 1];
-        index * u128::from(WHOLE) <= start * u128::from(WHOLE - percent)
+            Some(symbol.lowest_of_operators.map_or(stood, |set| set.min(stood)))
+        })
     }
 }

@@ -82,6 +82,11 @@ impl Ranges {
         }
     }
 
+    /// True from the act of a range until its last match has gone back, or one is refused.
+    pub(super) fn is_under_way(&self) -> bool {
+        self.under_way.is_some()
+    }
+
     fn book(&mut self, m: &Fill, sign: i128) {
         for (holding, gain) in gains(m, self.venue) {
             *self.owned.entry(holding).or_default() += sign * gain;

@@ -6,10 +6,12 @@
 mod band;
 mod call;
 mod fall;
+mod stale;
 
-pub(crate) use band::{Breaker, Cause, PARTS, Window};
+pub(crate) use band::{Breaker, Cause, PARTS, Priced, Window, Witnesses};
 pub(crate) use call::{Call, HELD, LAPSED, NO_END, Stage};
 pub(crate) use fall::Fall;
+pub(crate) use stale::StaleLimits;
 
 use crate::act::deeds::{Deed, ShortTest, WHOLE};
 use crate::act::roster::Roster;
@@ -41,11 +43,14 @@ pub(crate) struct SymbolRow {
     pub(crate) source: MatchNumber,
     /// A match at or below this price starts the price test for short sales, or counts for its [`Fall`]; 0 = none does.
     pub(crate) test_price: Price,
+    /// While no price of record is below this, the index has reached no further level. It may be too high, which only costs a
+    /// look. So it is no part of the state.
+    pub(crate) index_alert: Price,
     /// By itself or with the market.
     pub(crate) halted: bool,
     /// Of its call; `agenda::refresh` copies it.
     pub(crate) stage: Stage,
-    /// Its auction runs or its triggered stops wait, so it takes no order; `agenda::refresh` sets it.
+    /// Its auction runs, its triggered stops wait, or its timetable is over. So it takes no order; `agenda::refresh` sets it.
     pub(crate) is_busy: bool,
 }
 
@@ -79,8 +84,13 @@ pub(crate) struct Market {
     pub(crate) breaker: Breaker,
     /// By level - 1. None is reached in days without `Rules::repairs_reach`.
     pub(crate) causes: [Cause; 3],
+    pub(crate) witnesses: Witnesses,
     /// By locate - 1.
     falls: Vec<Fall>,
+    /// By locate - 1: the lowest price that its fall has counted, or 0.
+    pub(crate) fall_lows: Vec<Price>,
+    /// By locate - 1.
+    pub(crate) stale_limits: Vec<StaleLimits>,
     /// By locate, from 0: the auction that runs has made a match that is no self-match. From core version 5 on.
     pub(crate) auction_has_price: Vec<bool>,
     /// The last match of the incoming order has made the price test due. False between two commands.
@@ -104,7 +114,10 @@ impl Market {
             roster: Roster::of_day(stored),
             breaker: Breaker::NONE,
             causes: std::array::from_fn(|_| Cause::none(weights)),
+            witnesses: Witnesses::none(weights),
             falls: vec![Fall::NONE; genesis.symbols_max()],
+            fall_lows: vec![Price(0); genesis.symbols_max()],
+            stale_limits: vec![StaleLimits::NONE; genesis.symbols_max()],
             auction_has_price: vec![false; genesis.symbols_max()],
             starts_test: false,
         };
@@ -115,12 +128,11 @@ impl Market {
     /// Copies what the roster says of a symbol into its row; the next locate gets a row.
     pub(crate) fn refresh(&mut self, locate: Locate) {
         let (listing, halted) = (self.roster.listing(locate), self.halt_of(locate).is_some());
-        let (spec, percent) = (listing.spec, self.roster.short_test_percent);
-        let fallen = u64::from(listing.reference.0) * u64::from(WHOLE - percent) / u64::from(WHOLE);
-        let may_start = percent > 0 && listing.short_test != ShortTest::Started;
+        let spec = listing.spec;
         let test_price = match self.fall(locate) {
             Fall { matches: 1.., threshold, .. } => threshold,
-            _ => Price(if may_start { fallen as u32 } else { 0 }),
+            _ if listing.short_test == ShortTest::Started => Price(0),
+            _ => self.test_threshold(locate),
         };
         match self.symbol_mut(locate) {
             Some(row) => (row.spec, row.halted, row.test_price) = (spec, halted, test_price),
@@ -131,12 +143,21 @@ impl Market {
                     last,
                     source,
                     test_price,
+                    index_alert: Price(0),
                     halted,
                     stage,
                     is_busy,
                 });
             }
         }
+    }
+
+    /// The highest price that is far enough below the reference price of a symbol of ours to start the price test; 0 = none is.
+    pub(crate) fn test_threshold(&self, locate: Locate) -> Price {
+        let (reference, percent) =
+            (self.roster.listing(locate).reference, self.roster.short_test_percent);
+        let fallen = u64::from(reference.0) * u64::from(WHOLE - percent) / u64::from(WHOLE);
+        Price(if percent > 0 { fallen as u32 } else { 0 })
     }
 
     fn halt_of(&self, locate: Locate) -> Option<Alpha<4>> {
@@ -210,6 +231,9 @@ impl Market {
     /// Gives a symbol of ours this fall.
     pub(crate) fn set_fall(&mut self, locate: Locate, fall: Fall) {
         self.falls[usize::from(locate.0) - 1] = fall;
+        if fall.matches == 0 {
+            self.fall_lows[usize::from(locate.0) - 1] = Price(0);
+        }
         self.refresh(locate);
     }
 

@@ -14,7 +14,7 @@ use crate::day::genesis::{Capacities, Room, SPARE_PAGES_MAX, SymbolSpec, Trading
 use crate::money::wallet::Wallet;
 use crate::orders::order_index::OrderIndex;
 use crate::state::unwinding::{Part, Unwinding};
-use rialto_base::types::Price;
+use rialto_base::types::{Price, SelfMatchGroup};
 
 impl Capacities {
     /// Bytes of an open order; its entries in the index come on top.
@@ -39,7 +39,7 @@ impl Capacities {
         let books = books.map(|(ladder, s)| {
             OrderBook::bytes(&ladder, s.price_min, s.price_max, self.price_pages_max)
         });
-        (self.orders_max as u64 + 1) * Self::ORDER_BYTES
+        (self.orders_max as u64 + 1) * (Self::ORDER_BYTES + size_of::<SelfMatchGroup>() as u64)
             + OrderIndex::bytes(sessions, self.orders_max)
             + books.sum::<u64>()
     }

@@ -20,20 +20,23 @@ pub mod view;
 
 use super::act::Journal;
 use super::command::Mode;
+use crate::book::arena::OPTION_GROUPED;
 use crate::book::aside::Aside;
 use crate::book::matching::Books;
 use crate::book::order_book::OrderBook;
-use crate::day::genesis::Trading;
+use crate::day::genesis::{Timetables, Trading};
 use crate::day::rules::Rules;
 use crate::money::wallet::Wallet;
 use crate::orders::order_index::OrderIndex;
 use crate::orders::sweep_queue::Sweeps;
 use crate::places::Sharing;
 use crate::state::due::{Due, NEVER};
-use crate::state::market::{Call, Market, Stage, Window};
+use crate::state::market::{Call, LAPSED, Market, Stage, Window};
 use crate::state::unwinding::Unwinding;
 use rialto_base::planted::{self, Bug};
+use rialto_base::table::Table;
 use rialto_base::types::*;
+use std::sync::Arc;
 
 /// What the symbols have to do, in sums.
 #[derive(Default)]
@@ -94,6 +97,11 @@ pub(crate) struct State {
     pub(crate) windows: Vec<Window>,
     /// The prices with which the symbols of the index began the day.
     pub(crate) index_references: Vec<Price>,
+    /// By slot; only an order with [`OPTION_GROUPED`] has an entry. An order's own line has no room for it.
+    pub(crate) groups: Table<SelfMatchGroup>,
+    pub(crate) timetables: Arc<Timetables>,
+    /// That of Genesis.
+    pub(crate) midnight: Nanos,
 }
 
 impl State {
@@ -143,6 +151,23 @@ impl State {
             Stage::None => self.aside.first_expiry(locate).unwrap_or(NEVER),
             _ => Nanos(0),
         }
+    }
+
+    /// The group of the order in `slot`, which has these options.
+    #[inline(always)]
+    pub(crate) fn group(&self, slot: u32, options: u8) -> Option<SelfMatchGroup> {
+        (options & OPTION_GROUPED != 0).then(|| self.groups[slot as usize])
+    }
+
+    /// True when a symbol trades only in auctions.
+    pub(crate) fn has_timetable(&self, locate: Locate) -> bool {
+        !self.timetables.of(locate).is_empty()
+    }
+
+    /// True when a symbol of ours has a timetable, and no further auction today.
+    #[inline]
+    pub(crate) fn has_closed(&self, locate: Locate) -> bool {
+        self.call(locate).ends == LAPSED && self.has_timetable(locate)
     }
 
     /// True while mass cancels wait.

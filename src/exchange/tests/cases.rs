@@ -10,7 +10,7 @@ use super::acts::name;
 use super::trading::genesis;
 use super::*;
 use crate::day::closing::Closing;
-use crate::day::genesis::{Breakers, Genesis, Pauses, Reference};
+use crate::day::genesis::{Breakers, Genesis, Pauses, Reference, Timetables};
 use crate::money::fees::{Fees, Schedule};
 use std::collections::BTreeMap;
 
@@ -53,7 +53,11 @@ fn line(urn: usize, order: &str, in_auction: bool) -> String {
             Some(_) => option.into(),
             None => {
                 let all = [("hidden", "display=N"), ("ioc", "tif=3"), ("post", "post=1")];
-                let mut all = all.into_iter().chain([("open", "cross=O"), ("close", "cross=C")]);
+                let mut all = all.into_iter().chain([
+                    ("open", "cross=O"),
+                    ("close", "cross=C"),
+                    ("second", "account=A2"),
+                ]);
                 match all.find(|(word, _)| *word == option) {
                     Some((_, text)) => text.into(),
                     None => format!("tif=3 min={}", (option == "fok").then_some(shares).unwrap()),
@@ -200,7 +204,7 @@ fn the_rule_book_is_right_about_fees() {
 fn bust_of(case: &Case, matches: &[[Executed; 2]], at: usize) -> Deed {
     let Executed { match_number: number, price, quantity, .. } = matches[at][0];
     let [buyer, seller] = matches[at].map(|Executed { fee, urn, account, .. }| {
-        let user = name(if account.0 == 0 { "ALFA01" } else { "BETA01" });
+        let user = name(if account.0 < 2 { "ALFA01" } else { "BETA01" });
         Party {
             fee,
             urn,
@@ -342,6 +346,31 @@ fn the_rule_book_is_right_about_one_firm() {
     run_steps(&genesis, "| case | steps | trades | price of record | test today | state |");
 }
 
+/// The venue of the section "Groups".
+pub(super) fn grouping() -> StoredGenesis {
+    let mut genesis = meeting_rules();
+    let prevention = Deed::SetPrevention { firm: name("ALFA"), prevention: Prevention::Newest };
+    genesis.admin.add_standing([Record::configured(prevention)]);
+    StoredGenesis::new(&genesis).unwrap().with_prevention_by_account(|_| true)
+}
+
+#[test]
+fn the_rule_book_is_right_about_groups() {
+    run_steps_of_day(&grouping(), "| case | steps | trades | price of record | left |");
+}
+
+/// The venue of the section "Shares that trade only in auctions".
+pub(super) fn with_timetable() -> StoredGenesis {
+    let mut timetables = Timetables::default();
+    timetables.set(Locate(1), [20, 40, 60].map(|seconds| Nanos(seconds * 1_000_000_000)));
+    StoredGenesis::new(&meeting_rules()).unwrap().with_timetables(timetables).unwrap()
+}
+
+#[test]
+fn the_rule_book_is_right_about_timetables() {
+    run_steps_of_day(&with_timetable(), "| case | steps | auctions | left | price of record |");
+}
+
 #[test]
 fn after_a_promise_of_regular_ticks_no_late_command_ends_a_call() {
     let has_auction = |steps: &str| {
@@ -366,12 +395,33 @@ fn the_rule_book_is_right_about_the_price_test() {
     run_steps(&genesis, "| case | steps | trades | left | test today | test on the next day |");
 }
 
+/// Cross, second, volume and price of each auction with a match.
+fn auctions(case: &Case) -> Vec<String> {
+    let all =
+        case.history.iter().flat_map(|(time, events)| events.iter().map(move |it| (time, it)));
+    let text = |(time, event): (&Nanos, &Event)| match event.body {
+        EventBody::Crossed(m) if m.volume > 0 => {
+            let (cross, second) = (char::from(m.cross), time.0 / 1_000_000_000);
+            Some(format!("{cross}{second}:{}@{}", m.volume, cents(m.price)))
+        }
+        _ => None,
+    };
+    all.filter_map(text).collect()
+}
+
+fn cents(Price(price): Price) -> String {
+    format!("{}.{:02}", price / 10_000, price % 10_000 / 100)
+}
+
 /// Runs the table with this head. Its columns behind "steps" are results.
 fn run_steps(genesis: &Genesis, head: &str) {
+    run_steps_of_day(&StoredGenesis::new(genesis).unwrap(), head);
+}
+
+fn run_steps_of_day(stored: &StoredGenesis, head: &str) {
     for row in table(head) {
-        let (mut case, mut urn, mut events) = (Case::open(genesis), 0, Vec::new());
+        let (mut case, mut urn, mut events) = (Case::open_day(stored), 0, Vec::new());
         row["steps"].split(' ').for_each(|word| step(&mut case, &mut urn, word, &mut events));
-        let cents = |Price(price)| format!("{}.{:02}", price / 10_000, price % 10_000 / 100);
         let trade = |[buy, sell]: [Executed; 2]| {
             format!("{}/{}:{}@{}", buy.urn.0, sell.urn.0, buy.quantity.0, cents(buy.price))
         };
@@ -400,6 +450,7 @@ fn run_steps(genesis: &Genesis, head: &str) {
             ("state", vec![state.into()]),
             ("trades", matches(&events).into_iter().map(trade).collect()),
             ("left", left.collect()),
+            ("auctions", auctions(&case)),
             ("price of record", Vec::from_iter(case.exchange.last_price(Locate(1)).map(cents))),
             ("test today", on(case.exchange.roster().listing(Locate(1)).short_test)),
         ];

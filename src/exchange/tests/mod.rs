@@ -5,6 +5,7 @@ mod cases;
 mod day;
 mod keep;
 mod members;
+mod market;
 mod orders;
 mod origins;
 mod oversight;
@@ -21,7 +22,7 @@ use super::Exchange;
 use super::command::Command;
 use super::event::{Event, EventBody, Executed};
 use super::fixture;
-use crate::day::genesis::Genesis;
+use crate::day::genesis::{Genesis, StoredGenesis};
 use rialto_base::types::*;
 
 /// One exchange under test.
@@ -69,6 +70,11 @@ impl Case {
         case
     }
 
+    /// Market open, for a day with the rules that only a stored Genesis has.
+    fn open_day(stored: &StoredGenesis) -> Case {
+        Case::open_with(stored.genesis(), stored.bytes())
+    }
+
     /// Applies one command and checks the whole state.
     pub(super) fn apply(&mut self, command: &Command<'_>) -> Vec<Event> {
         self.seq += 1;
@@ -82,7 +88,11 @@ impl Case {
         for (index, event) in (0u32..).zip(&events) {
             assert_eq!((event.head.command, event.head.index), (Seq(self.seq), index));
             assert_eq!(event.head.previous, 0);
-            assert!(event.head.zero == [0; 2] || event.echoed().until != 0);
+            assert!(
+                event.head.zero == [0; 2]
+                    || event.echoed().until != 0
+                    || event.echoed_group().is_some()
+            );
         }
         events
     }

@@ -1,8 +1,9 @@
 //! Each check of oversight finds the fault that an older core version had, and the same fault as a planted bug.
 
-use super::cases::{meeting_rules, repairing, step};
+use super::cases::{grouping, meeting_rules, repairing, step, with_timetable};
 use super::*;
-use crate::day::genesis::CORE_VERSION;
+use crate::day::closing::{Closing, Handover};
+use crate::day::genesis::{CORE_VERSION, Register};
 use crate::oversight::{Breach, Oversight};
 use rialto_base::planted::Bug::{self, *};
 
@@ -48,10 +49,10 @@ const FAULTS_OF_4: [(Breach, Bug, &str); 16] = [
     (
         Breach::Unrepaired,
         RepairKeepsCollars,
-        "S10@10.00 B10@10.00 S10@8.00 B10@8.00 reference=12 wait=11",
+        "S10@10.00 B10@10.00 S10@8.00 B10@8.00/other reference=12 wait=11",
     ),
     (Breach::Uncollared, CloseWithoutCollars, "hold B10@10.00 S10@10.00 close wait=1"),
-    (Breach::Uncollared, CloseWithoutCollars, "B10@0.50 S10@0.50 close wait=1"),
+    (Breach::Uncollared, CloseWithoutCollars, "B10@0.50/other S10@0.50 close wait=1"),
     (Breach::RangeSum, RangeByMatch, "S10@10.00 B10@10.00/other B10@10.10 S10@10.10/other range=2"),
     (
         Breach::ShortSale,
@@ -61,7 +62,7 @@ const FAULTS_OF_4: [(Breach, Bug, &str); 16] = [
     (
         Breach::ShortSale,
         TestAfterOrder,
-        "call S10@9.10 B10@9.10 uncross B10@9.00 B10@8.00 T20@8.00",
+        "call S10@9.10 B10@9.10 uncross B10@9.00 B10@8.00/other T20@8.00",
     ),
     (Breach::SelfMatch, SelfMatchSetsPrice, "prevent opening B10@9.60 S10@9.60 open wait=1"),
     (Breach::SelfMatch, SelfMatchSetsPrice, "prevent B10@5.00 S10@5.00/self-match=none"),
@@ -74,6 +75,112 @@ const FAULTS_OF_4: [(Breach, Bug, &str); 16] = [
     ),
     (Breach::RestsOutside, StopOutsideBand, "S10@9.10/stop=9.80 bottom=9.45 B10@9.80 S10@9.80"),
 ];
+
+/// The same for core version 6, each with its venue.
+#[allow(clippy::type_complexity)]
+const FAULTS_OF_5: [(Breach, Bug, fn() -> StoredGenesis, &str); 13] = [
+    (
+        Breach::WrongHalt,
+        BustHaltsAgain,
+        breaking,
+        "call S10@8.00 B10@8.00 uncross wait=912 S10@7.90 B10@7.90 bust=1",
+    ),
+    (Breach::WrongHalt, IndexKeepsReference, breaking, "reference=5 S10@5.00 B10@5.00 wait=1"),
+    (
+        Breach::Unrepaired,
+        IndexKeepsReference,
+        breaking,
+        "call S10@5.00 B10@5.00 uncross wait=1 reference=5",
+    ),
+    (
+        Breach::StaleLimit,
+        RepairKeepsLimits,
+        breaking,
+        "S10@9.60 B10@9.60 B10@M/close price=12.00 continue closed wait=1",
+    ),
+    (
+        Breach::StaleLimit,
+        RepairKeepsLimits,
+        breaking,
+        "reference=1 B10@M/close reference=10 continue closed wait=1",
+    ),
+    (Breach::WrongGroup, PreventionIgnoresGroups, grouping, "S10@10.00 B10@10.00/second"),
+    (
+        Breach::WrongGroup,
+        PreventionIgnoresGroups,
+        grouping,
+        "S10@10.00/group=A B10@10.00/second/group=B/self-match=oldest",
+    ),
+    (
+        Breach::SelfMatch,
+        PreventionIgnoresGroups,
+        grouping,
+        "call S10@10.00 B10@10.00/second uncross",
+    ),
+    (Breach::SelfMatch, OwnOrdersPause, breaking, "B10@5.00 S10@5.00"),
+    (Breach::SelfMatch, OwnOrdersPause, breaking, "opening B10@5.00 S10@5.00 open wait=1"),
+    (Breach::LateHalt, BreakerWaitsForTick, breaking, "price=8.10 B20@8.00 S10@8.00 S10@8.00"),
+    (
+        Breach::LateHalt,
+        BreakerWaitsForTick,
+        breaking,
+        "price=8.10 B20@8.00 S10@M/stop=8.00 S10@8.00",
+    ),
+    (Breach::OffTimetable, AuctionEndsTimetable, with_timetable, "wait=21"),
+];
+
+fn breaking() -> StoredGenesis {
+    StoredGenesis::new(&repairing()).unwrap()
+}
+
+/// Runs the steps on `day`, and lets oversight of `promised` watch them.
+fn watch(
+    day: &StoredGenesis,
+    promised: &StoredGenesis,
+    steps: &str,
+) -> (Case, Result<Oversight, Breach>) {
+    let (mut case, mut urn, mut events) = (Case::open_day(day), 0, Vec::new());
+    for word in steps.split(' ') {
+        case.is_unchecked = word.len() > 7 && word.starts_with("wait=");
+        step(&mut case, &mut urn, word, &mut events);
+    }
+    let mut oversight = Oversight::of_day(promised);
+    let found = case.history.iter().try_for_each(|(time, events)| {
+        events.iter().try_for_each(|event| oversight.on_event(event, *time))?;
+        oversight.end_command()
+    });
+    (case, found.map(|()| oversight))
+}
+
+fn of_version_5(day: &StoredGenesis) -> StoredGenesis {
+    StoredGenesis::new(&Genesis { core_version: 5, ..day.genesis().clone() }).unwrap()
+}
+
+#[test]
+fn finds_the_faults_of_core_version_5_and_none_in_the_present_rules() {
+    for (breach, _, venue, steps) in FAULTS_OF_5 {
+        let found = |day| watch(&day, &venue(), steps).1.err();
+        assert_eq!([of_version_5(&venue()), venue()].map(found), [Some(breach), None], "{steps}");
+    }
+}
+
+/// What oversight says of the closing file of `day`, and of the day that begins with it.
+fn over_night(day: &StoredGenesis) -> [Result<(), Breach>; 2] {
+    let (mut case, watched) = watch(day, &breaking(), "S10@10.00 B10@10.00 price=9.80 hold");
+    let watched = watched.unwrap();
+    case.run("end");
+    let (symbol, close) = Closing::of(&case.exchange, Seq(0)).symbols[0];
+    let left = Handover::decode(&Handover::of(&case.exchange, Seq(0)).encode()).unwrap();
+    let register: Register = left.into_next_day().1;
+    let next = StoredGenesis::continuing(&repairing(), Default::default(), register, None).unwrap();
+    [watched.check_close(symbol, close), Oversight::of_day(&next).follows(&watched)]
+}
+
+#[test]
+fn finds_that_core_version_5_ends_a_hold_at_night() {
+    assert_eq!(over_night(&of_version_5(&breaking())), [Ok(()), Err(Breach::HoldLost)]);
+    assert_eq!(over_night(&breaking()), [Ok(()), Ok(())]);
+}
 
 /// The first breach that these steps cause in the venue of `genesis`.
 fn first_breach(
@@ -142,5 +249,14 @@ fn finds_each_planted_bug() {
             missed.extend((found != Some(breach)).then_some((bug, steps, found)));
         }
     }
+    for (breach, bug, venue, steps) in FAULTS_OF_5 {
+        rialto_base::planted::plant(Some(bug));
+        let found = watch(&venue(), &venue(), steps).1.err();
+        missed.extend((found != Some(breach)).then_some((bug, steps, found)));
+    }
     assert!(missed.is_empty(), "{missed:#?}");
+    rialto_base::planted::plant(Some(CloseIgnoresOperator));
+    assert_eq!(over_night(&breaking()), [Err(Breach::OtherClose), Ok(())]);
+    rialto_base::planted::plant(Some(HoldEndsAtNight));
+    assert_eq!(over_night(&breaking()), [Ok(()), Err(Breach::HoldLost)]);
 }

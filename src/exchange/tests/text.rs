@@ -121,29 +121,32 @@ pub(super) fn parse(line: &str, clients: &mut [(u64, u32)]) -> Command<'static> 
 
 fn parse_body(words: &Words<'_>) -> MessageBody {
     match words.at(1) {
-        "O" => MessageBody::Enter(Enter {
-            urn: Urn(words.number(2) as u32),
-            side: words.at(3).as_bytes()[0],
-            quantity: Quantity(words.number(4) as u32),
-            symbol: Symbol::new(words.at(5)).expect("a symbol"),
-            price: words.number(6),
-            account: words.name("account"),
-            min_quantity: Quantity(words.value("min", 0) as u32),
-            cl_ord_id: words.name("id"),
-            tif: words.letter("tif", b'0'),
-            display: words.letter("display", b'Y'),
-            capacity: words.letter("capacity", b'A'),
-            iso: words.letter("iso", b'N'),
-            cross: words.letter("cross", b'N'),
-            flags: words.key("account").map_or(0, |_| FLAG_ACCOUNT)
-                | words.key("min").map_or(0, |_| FLAG_MIN_QUANTITY)
-                | words.key("post").map_or(0, |_| FLAG_POST_ONLY)
-                | Prevention::ALL
-                    .iter()
-                    .find(|p| Some(p.text()) == words.key("self"))
-                    .map_or(0, |p| p.flags()),
-            zero: [0; 3],
-        }),
+        "O" => MessageBody::Enter(
+            Enter {
+                urn: Urn(words.number(2) as u32),
+                side: words.at(3).as_bytes()[0],
+                quantity: Quantity(words.number(4) as u32),
+                symbol: Symbol::new(words.at(5)).expect("a symbol"),
+                price: words.number(6),
+                account: words.name("account"),
+                min_quantity: Quantity(words.value("min", 0) as u32),
+                cl_ord_id: words.name("id"),
+                tif: words.letter("tif", b'0'),
+                display: words.letter("display", b'Y'),
+                capacity: words.letter("capacity", b'A'),
+                iso: words.letter("iso", b'N'),
+                cross: words.letter("cross", b'N'),
+                flags: words.key("account").map_or(0, |_| FLAG_ACCOUNT)
+                    | words.key("min").map_or(0, |_| FLAG_MIN_QUANTITY)
+                    | words.key("post").map_or(0, |_| FLAG_POST_ONLY)
+                    | Prevention::ALL
+                        .iter()
+                        .find(|p| Some(p.text()) == words.key("self"))
+                        .map_or(0, |p| p.flags()),
+                zero: [0; 3],
+            }
+            .with_group(words.key("group").map(|_| words.name("group"))),
+        ),
         "U" => MessageBody::Replace(Replace {
             old_urn: Urn(words.number(2) as u32),
             urn: Urn(words.number(3) as u32),

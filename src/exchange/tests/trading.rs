@@ -231,8 +231,9 @@ fn a_breaker_halts_the_market_once_for_each_level() {
     genesis.trading.breakers =
         Some(Breakers { percents, halt_seconds: 60, until: Nanos(0), weights });
     let mut case = Case::open(&genesis);
-    case.all(&["2 O 1 S 1 AAPL 93000", "0 O 1 B 1 AAPL 93000"]);
-    assert_eq!(case.after(1), ["BreakerReached 1", "Trading AAPL H", "Trading LOTS H"]);
+    case.all(&["2 O 1 S 1 AAPL 93000"]);
+    let events = case.bodies("0 O 1 B 1 AAPL 93000");
+    assert_eq!(events[3..], ["BreakerReached 1", "Trading AAPL H", "Trading LOTS H"]);
     assert_eq!(case.verdict("0 O 2 B 10 LOTS 50000"), Some((7, 0)));
     assert_eq!(case.after(60)[..2], ["Trading AAPL Q", "Trading LOTS Q"]);
     assert_eq!(count(&case.after(11), "Breaker"), 0);

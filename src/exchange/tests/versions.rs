@@ -67,7 +67,7 @@ fn records_of_the_first_version_keep_their_length() {
 #[test]
 fn clocks_and_snapshots_are_those_of_the_days_version() {
     let mut saved = Vec::new();
-    for (version, seconds, layout) in [(1, 0, 1), (4, 2, 3), (CORE_VERSION, 2, 4)] {
+    for (version, seconds, layout) in [(1, 0, 1), (4, 2, 3), (CORE_VERSION, 2, 5)] {
         let mut exchange = Exchange::new(&genesis(version)).unwrap();
         let bytes = genesis(version).encode();
         let mut events: Vec<Event> = Vec::new();
@@ -86,5 +86,5 @@ fn clocks_and_snapshots_are_those_of_the_days_version() {
     let [(old, _), _, (_, new_bytes)] = &saved[..] else { panic!("three days") };
     assert!(saved.iter().all(|(genesis, bytes)| Exchange::restore(genesis, bytes).is_ok()));
     let error = Exchange::restore(old, new_bytes).err();
-    assert_eq!(error, Some(snapshot::RestoreError::Version(4)));
+    assert_eq!(error, Some(snapshot::RestoreError::Version(5)));
 }

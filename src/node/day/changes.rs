@@ -4,10 +4,12 @@
 //! Consumes the configuration and the day's Genesis; produces sentences for an operator. Must not know agents.
 
 use rialto_base::types::*;
-use rialto_control::config::Config;
+use rialto_control::config::{Config, DayEnd};
 use rialto_exchange::act::{Limit, Target};
 use rialto_exchange::closing::Setting;
-use rialto_exchange::genesis::{Breakers, Genesis, Limits, StoredGenesis, SymbolSpec, Trading};
+use rialto_exchange::genesis::{
+    Breakers, Genesis, Limits, StoredGenesis, SymbolSpec, Timetables, Trading,
+};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Names in one list at most.
@@ -23,6 +25,15 @@ pub(crate) fn of_day(stored: &StoredGenesis, config: &Config) -> Vec<String> {
     {
         told.push("self_match_binding has changed since this day began. That applies from the next day on".into());
     }
+    let tables = [
+        ("self_match_scope", has_other_scopes(stored, config)),
+        ("a symbol's timetable", has_other_timetables(stored, config)),
+    ];
+    for (what, _) in tables.into_iter().filter(|(_, differs)| *differs && !config.is_partial()) {
+        told.push(format!(
+            "{what} has changed since this day began. That applies from the next day on"
+        ));
+    }
     if !config.is_partial() && stored.has_fair_use() != config.fair_use {
         told.push(
             "capacity.fair_use has changed since this day began. That applies from the next day on"
@@ -30,6 +41,29 @@ pub(crate) fn of_day(stored: &StoredGenesis, config: &Config) -> Vec<String> {
         );
     }
     told
+}
+
+fn has_other_scopes(stored: &StoredGenesis, config: &Config) -> bool {
+    let by_account = stored.prevention_by_account();
+    let differs = |(at, firm): (u16, &Alpha<4>)| {
+        by_account.binary_search(&at).is_ok() != config.prevention.is_by_account(Some(*firm))
+    };
+    (0..).zip(&stored.genesis().firms).any(differs)
+}
+
+/// Of trial days only the distances between the times are compared, as Genesis does not say when such a day began.
+fn has_other_timetables(stored: &StoredGenesis, config: &Config) -> bool {
+    let (today, is_trial) = (stored.timetables(), matches!(config.day.end, DayEnd::After(_)));
+    let date = today.all().next().map_or(0, |(_, times)| config.date_at(times[0]));
+    let by_symbol = |timetables: &Timetables, symbols: &[SymbolSpec]| {
+        BTreeMap::from_iter(timetables.all().map(|(locate, times)| {
+            let first = if is_trial { times[0] } else { Nanos(0) };
+            let times = Vec::from_iter(times.iter().map(|time| time.since(first)));
+            (symbols[usize::from(locate.0) - 1].symbol, times)
+        }))
+    };
+    by_symbol(today, &stored.genesis().symbols)
+        != by_symbol(&config.timetables(date, Nanos(0)), &config.symbols)
 }
 
 /// [`of_day`], as far as the values of Genesis show it.

@@ -13,10 +13,10 @@ use super::{changes, closing, identities, key_changes};
 use crate::day::{Next, keys};
 use crate::{CarryError, StartError};
 use rialto_base::types::*;
-use rialto_control::config::Config;
+use rialto_control::config::{Config, PreventionConfig};
 use rialto_exchange::act::{Deed, Target};
 use rialto_exchange::closing::{Close, Closing, Handover, Lasting};
-use rialto_exchange::genesis::{Genesis, Link, Register, StoredGenesis};
+use rialto_exchange::genesis::{Genesis, Link, Register, StoredGenesis, Timetables};
 use rialto_exchange::identity::DayCode;
 use rialto_replay::applier::{NoExchange, read_genesis};
 use rialto_replay::chain::{Seal, SealState};
@@ -83,19 +83,26 @@ pub(crate) fn make(
         return Err(StartError::Partial);
     }
     let of = |config: &Config| config.genesis_of(plan.days, now, plan.incarnation, hash_seed);
-    let Continued { genesis: fresh, register, binding } = if let Some(closed) = &plan.from {
+    let Continued { genesis: fresh, register, market } = if let Some(closed) = &plan.from {
         let (mut left, mut notes) = (closing::of_day(storage, closed, true)?, ActNotes::default());
         if plan.repeats() {
             names::put_off_actions(&mut left);
         }
         if before == DayBefore::WasQuiet {
             assert!(closed.ended.is_none(), "a day whose end has begun is never quiet");
-            left.closing.keep_orders(closing::applied(storage, closed)?.0.exchange());
+            let (applier, _) = closing::applied(storage, closed)?;
+            left.closing.keep_orders(applier.exchange());
             tracing::warn!(
-                "the voters have lost their memory while day {} took no orders. Nothing is lost: day {} continues it",
+                "the voters have lost their memory while day {} took no orders. No order, trade or act is lost: day {} continues it",
                 closed.date,
                 plan.name()
             );
+            for request in applier.exchange().acts().waiting(now) {
+                let (number, by, deed) = (request.acted.number.0, request.acted.by, request.deed);
+                tracing::warn!(
+                    "request {number} of {by} has ended without its second person. Make it again: {deed}"
+                );
+            }
         } else if plan.incarnation > b'A'
             && let Some(loss) = Loss::after(config, &**storage, closed)?
         {
@@ -109,7 +116,7 @@ pub(crate) fn make(
     } else {
         let first = of(config);
         let register = names::first_register(config, &first, DayCode::of_name(&plan.name()));
-        Continued { genesis: first, register, binding: config.binding_prevention.clone() }
+        Continued { genesis: first, register, market: Market::of(config) }
     };
     if let Some(created) = names::created_text(&fresh, &register) {
         tracing::info!("for day {} the configuration creates {}", plan.name(), created.amounts);
@@ -125,7 +132,23 @@ pub(crate) fn make(
         link.transpose()?,
         config.seal_format,
     )?;
-    Ok(stored.with_binding_prevention(&binding).with_fair_use(config.fair_use))
+    let timetables = match market.timetables {
+        Some(kept) => kept,
+        None if config.auction_times.is_empty() => Timetables::default(),
+        None => as_of_day(config, &stored).timetables(plan.days, now),
+    };
+    let stored = stored.with_binding_prevention(&market.binding).with_fair_use(config.fair_use);
+    let stored = stored.with_prevention_by_account(|firm| market.prevention.is_by_account(firm));
+    Ok(stored.with_timetables(from_midnight(&timetables, fresh.midnight))?)
+}
+
+/// A trial day that begins again after midnight counts its times from that midnight. Earlier auctions are over in any case.
+fn from_midnight(timetables: &Timetables, midnight: Nanos) -> Timetables {
+    let mut moved = Timetables::default();
+    for (locate, times) in timetables.all() {
+        moved.set(locate, times.iter().map(|time| midnight.max(*time)));
+    }
+    moved
 }
 
 /// A sentence if the day has a price test, and symbols in which no match can start it.
@@ -162,8 +185,23 @@ fn link_to(storage: &dyn Storage, closed: Option<&FoundDay>) -> Result<Link, Sto
 struct Continued {
     genesis: Genesis,
     register: Register,
+    market: Market,
+}
+
+/// What the tables of a configuration say, and [`Genesis`] has no field for.
+struct Market {
     /// The firms whose self-match prevention is binding.
     binding: Vec<Alpha<4>>,
+    prevention: PreventionConfig,
+    /// Those that a day keeps when it begins again; `None` = the configuration's.
+    timetables: Option<Timetables>,
+}
+
+impl Market {
+    fn of(config: &Config) -> Market {
+        let (binding, prevention) = (config.binding_prevention.clone(), config.prevention.clone());
+        Market { binding, prevention, timetables: None }
+    }
 }
 
 /// The beginning of the day `name`, with `left`, which `closed` has left. `fresh` makes its Genesis of a
@@ -188,18 +226,24 @@ fn continued(
     }
     let days = DayChange { closed: DayCode::of_name(&closed.date), next: DayCode::of_name(name) };
     let left = with_later_acts(&**storage, closed, left)?;
-    let (next, binding) = if is_repeated(closed, name) {
+    let (next, market) = if is_repeated(closed, name) {
         let own = DayView::open_in(storage.clone(), &day)
             .map_err(Into::into)
             .and_then(|view| stored_genesis(&view));
         let own = own.map_err(|cause| StartError::EndedDay { day: day.clone(), cause })?;
         let market = as_of_day(config, &own).with_market_of(&own);
-        (names::same_day(&market, (&own, left), days, fresh, notes), market.binding_prevention)
+        let has_auctions = market.trading.rules.auctions.is_some();
+        let timetables =
+            Some(if has_auctions { (**own.timetables()).clone() } else { Timetables::default() });
+        (
+            names::same_day(&market, (&own, left), days, fresh, notes),
+            Market { timetables, ..Market::of(&market) },
+        )
     } else {
-        (names::next_day(config, left, days, fresh, notes), config.binding_prevention.clone())
+        (names::next_day(config, left, days, fresh, notes), Market::of(config))
     };
     let (genesis, register) = next.map_err(|cause| StartError::Carry { day, cause })?;
-    Ok(Continued { genesis, register, binding })
+    Ok(Continued { genesis, register, market })
 }
 
 /// `left` with what the other files of `day` add to its acts.

@@ -6,28 +6,21 @@
 
 use super::calendar::{Next, next_day};
 use super::genesis::{as_of_day, as_of_next_day};
+use super::openings::{Openings, after_delisting, checksum_as_first, first_tickers, openings};
 use super::plan::DayPlan;
 use super::{changes, closing};
 use crate::StartError;
 use crate::day::rehearse;
 use rialto_base::types::*;
 use rialto_control::config::{Config, DayEnd};
-use rialto_exchange::genesis::{Genesis, NameHistory, Opening, StoredGenesis};
+use rialto_exchange::genesis::{NameHistory, StoredGenesis};
 use rialto_replay::applier::{NoExchange, read_genesis};
 use rialto_store::{DayView, LogIndex, Storage};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// Accounts that are named at most.
 const NAMED_MAX: usize = 10;
-
-/// What each account opened with, where it is known.
-type Openings = BTreeMap<AccountName, Opening>;
-
-fn openings(genesis: &Genesis) -> Openings {
-    let names = genesis.accounts.iter().map(|account| account.name);
-    names.zip(genesis.openings.iter().copied()).collect()
-}
 
 /// What a running day ignores.
 pub(crate) fn of_day(config: &Config, day: &StoredGenesis) -> Vec<String> {
@@ -62,7 +55,11 @@ pub fn ignored_values(
     rehearse(config, storage, now)?;
     let Some(closed) = &plan.from else { return Ok(Vec::new()) };
     let Some(left) = closing::read(&**storage, &closed.dir)? else { return Ok(Vec::new()) };
-    let (config, left, register) = as_of_next_day(config, left);
+    let delists = left.next_names.values().any(|name| name.is_blank());
+    let (config, mut left, register) = as_of_next_day(config, left);
+    if delists {
+        left.openings = after_delisting(&config, &left.openings, &register.history);
+    }
     Ok(told(&config, &left.openings, &left.symbols(), &register.history))
 }
 
@@ -81,13 +78,6 @@ fn end_passed(config: &Config, plan: &DayPlan, now: Nanos) -> Option<String> {
     ))
 }
 
-/// The first ticker of each listed company, by its present one.
-fn first_tickers(history: &NameHistory) -> BTreeMap<Symbol, Symbol> {
-    let mut first = BTreeMap::new();
-    first.extend(history.tickers.iter().rev().map(|ticker| (ticker.company, ticker.symbol)));
-    history.listed().into_iter().map(|(symbol, company)| (symbol, first[&company])).collect()
-}
-
 /// `listed`: the symbols that are not new. Shares of a new one are credited, and `carry` says so.
 fn told(
     config: &Config,
@@ -101,13 +91,8 @@ fn told(
     for (account, now) in config.accounts.iter().zip(&config.openings) {
         let Some(first) = known.get(&account.name).filter(|first| *first != now) else { continue };
         let symbol = |locate: Locate| config.symbols[usize::from(locate.0) - 1].symbol;
-        let has_only_new_tickers = || {
-            let as_first = account.positions.iter().map(|&(locate, shares)| {
-                let now = symbol(locate);
-                (first_tickers.get(&now).unwrap_or(&now).text(), shares)
-            });
-            Opening::checksum(0, BTreeMap::from_iter(as_first)) == first.shares
-        };
+        let has_only_new_tickers =
+            || checksum_as_first(config, account, &first_tickers) == first.shares;
         // A file may stop naming the holdings with which the venue began.
         let has_other_shares = first.shares != now.shares
             && !account.positions.is_empty()

@@ -28,6 +28,7 @@ pub(crate) mod ignored;
 mod joined;
 mod key_changes;
 mod names;
+mod openings;
 pub(crate) mod loss;
 mod plan;
 pub(crate) mod promise;

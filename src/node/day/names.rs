@@ -6,6 +6,7 @@
 
 use super::acts::ActNotes;
 use super::carry::carry;
+use super::openings::{after_delisting, openings};
 use crate::CarryError;
 use rialto_base::types::*;
 use rialto_control::config::Config;
@@ -44,6 +45,7 @@ pub(crate) fn next_day(
     notes: &mut ActNotes,
 ) -> Result<(Genesis, Register), CarryError> {
     continue_history(&mut left, days);
+    let delists = left.next_names.values().any(|name| name.is_blank());
     let (closing, known) = left.into_next_day();
     let open = BTreeSet::from_iter(closing.accounts.iter().map(|account| account.name));
     let (named, rows) =
@@ -51,7 +53,7 @@ pub(crate) fn next_day(
     let mut faults = rows_of_other_companies(&known.history, &rows, &named.register().renamed);
     let mut genesis = fresh(&named);
     let withheld = withhold(&known.history, (&rows, named.register()), &closing, &mut genesis);
-    let genesis = match carry(&named, &closing, genesis, notes) {
+    let mut genesis = match carry(&named, &closing, genesis, notes) {
         Ok(genesis) if faults.is_empty() => genesis,
         Ok(_) => return Err(CarryError::NoPlace(faults)),
         Err(CarryError::NoPlace(more)) => {
@@ -61,9 +63,16 @@ pub(crate) fn next_day(
         Err(other) => return Err(other),
     };
     let register = next_register(known, &rows, named.register(), &genesis);
+    if delists {
+        let rebased = after_delisting(&named, &openings(&genesis), &register.history);
+        for (opening, account) in genesis.openings.iter_mut().zip(&genesis.accounts) {
+            *opening = rebased[&account.name];
+        }
+    }
     notes.warnings.extend(withheld);
     notes.warnings.extend(rows_left_out(&rows, &register.renamed));
     notes.warnings.extend(changed_accounts(&register));
+    notes.warnings.extend(holds_that_end(&register, &genesis));
     Ok((genesis, register))
 }
 
@@ -138,7 +147,7 @@ fn next_register(
     named: &Register,
     genesis: &Genesis,
 ) -> Register {
-    let Register { numbers, mut history, .. } = known;
+    let Register { numbers, mut history, mut held, repriced, .. } = known;
     let symbols = BTreeSet::from_iter(genesis.symbols.iter().map(|spec| spec.symbol));
     let (listed, mut present) = (history.listed(), history.present_tickers());
     for (_, company) in listed.iter().filter(|(symbol, _)| !symbols.contains(symbol)) {
@@ -170,7 +179,8 @@ fn next_register(
         history.set_account(name, firm, [numbers.shown(name), named.numbers.shown(name)]);
     }
     let mut register = named.clone();
-    register.history = history;
+    held.retain(|symbol| symbols.contains(symbol));
+    (register.history, register.held, register.repriced) = (history, held, repriced);
     register
 }
 
@@ -274,6 +284,14 @@ fn rows_left_out(rows: &[ListingRow], renamed: &BTreeMap<Symbol, Symbol>) -> Opt
     some_of(left_out).map(|all| {
         format!("the rows of these former tickers list nothing, and can be removed: {all}")
     })
+}
+
+/// A sentence if symbols are held, and the day has no auctions to hold them for.
+fn holds_that_end(register: &Register, genesis: &Genesis) -> Option<String> {
+    let held = some_of(&register.held).filter(|_| genesis.trading.auctions.is_none())?;
+    Some(format!(
+        "without the table [auctions], these held symbols trade again: {held}. To prevent that, use `rialto admin halt`"
+    ))
 }
 
 /// A sentence if open accounts get another number or firm today.

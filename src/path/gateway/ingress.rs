@@ -22,6 +22,7 @@ use super::pending::Pending;
 use super::refusals::Refusals;
 use super::session_auth::Authenticator;
 use super::throttle::{Bucket, Throttle};
+use super::translate::Offered;
 use crate::board::{Binding, SessionBoard};
 use crate::sequencer::Commands;
 use arrival::Arrivals;
@@ -108,8 +109,7 @@ struct IngressState<C> {
     tokens_in_log: bool,
     /// [`GatewayConfig::long_ids`].
     long_ids: bool,
-    /// [`GatewayConfig::conditions`].
-    conditions: bool,
+    offered: Offered,
     /// Which tags and messages the day takes.
     defaults: Defaults,
     epoch: u32,
@@ -179,7 +179,7 @@ impl<P: Port, C: Commands> Ingress<P, C> {
             auth: Authenticator::new(config),
             tokens_in_log: config.tokens_in_log,
             long_ids: config.long_ids,
-            conditions: config.conditions,
+            offered: Offered { conditions: config.conditions, groups: config.groups },
             defaults: config.defaults(),
             epoch: config.epoch,
             sessions: sessions.collect(),

@@ -76,6 +76,8 @@ pub struct GatewayConfig {
     pub acts: bool,
     /// The day has rules of `trading.md`. Else a tag with a peak, a stop price or an expiry makes an order malformed.
     pub conditions: bool,
+    /// The day has groups for self-match prevention: from core version 6 on. Else a tag with a group makes an order malformed.
+    pub groups: bool,
     /// A new order is refused if it would wait longer, ns (session.md 18). `None` = never; it must be that before core version 5.
     pub wait_max_ns: Option<u64>,
     /// The weights by which firms share an overloaded venue, by name. A firm that is not here has 1.
@@ -112,6 +114,7 @@ impl GatewayConfig {
             long_ids: true,
             acts: true,
             conditions: true,
+            groups: true,
             wait_max_ns: None,
             weights: Vec::new(),
             added_need_mac: false,

@@ -17,6 +17,13 @@ const ORDER_BYTES_MAX: usize = 128;
 /// The bits of the flags of Accepted that need tags of [`Instructions`].
 const INSTRUCTIONS: u8 = command::FLAG_POST_ONLY | command::FLAGS_PREVENTION | FLAGS_ECHO;
 
+/// Which tags of [`Instructions`] a day takes, besides those that every day from core version 3 on does. See `GatewayConfig`.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Offered {
+    pub conditions: bool,
+    pub groups: bool,
+}
+
 /// Calls `then` with what a well-formed O, U, X or Q says (session.md 8, 10); `None` for any other block, and for one with an
 /// origin, instructions or tag 204. Each kind of message has its own call of `then`.
 #[inline(always)]
@@ -52,13 +59,13 @@ pub(super) fn with_body<R>(
     .ok()
 }
 
-/// What any block says, and whether it is well-formed. `conditions`: see `GatewayConfig`.
+/// What any block says, and whether it is well-formed.
 pub(super) fn body_of(
     block: &[u8],
     defaults: Defaults,
-    conditions: bool,
+    offered: Offered,
 ) -> (Verdict, MessageBody) {
-    let later = || (defaults == Defaults::OfFirm).then(|| later_body(block, conditions)).flatten();
+    let later = || (defaults == Defaults::OfFirm).then(|| later_body(block, offered)).flatten();
     match with_body(block, defaults, |body| body).or_else(later) {
         Some(body) => (Verdict::Ok, body),
         None => {
@@ -76,11 +83,14 @@ pub(super) fn body_of(
 
 /// What a block says that only days from core version 3 on take: a request, an order with instructions, or a replace that
 /// keeps the old order.
-fn later_body(block: &[u8], offered: bool) -> Option<MessageBody> {
+fn later_body(block: &[u8], offered: Offered) -> Option<MessageBody> {
     let mut bytes = [0; ORDER_BYTES_MAX];
     if let Some((instructions, plain)) = ouch::split_instructions(block, &mut bytes) {
         let Ok(Inbound::Enter(m)) = ouch::decode_inbound(plain) else { return None };
-        let order = enter(&m);
+        if instructions.group.is_some() && !offered.groups {
+            return None;
+        }
+        let order = enter(&m).with_group(instructions.group);
         let order = command::Enter { flags: order.flags | flags_of(instructions), ..order };
         let conditions = Conditions {
             peak: instructions.peak.unwrap_or(Quantity(0)),
@@ -90,7 +100,7 @@ fn later_body(block: &[u8], offered: bool) -> Option<MessageBody> {
         if conditions == Conditions::NONE {
             return Some(MessageBody::Enter(order));
         }
-        return offered.then_some(MessageBody::EnterWith(order, conditions));
+        return offered.conditions.then_some(MessageBody::EnterWith(order, conditions));
     }
     if let Some(plain) = ouch::split_keep(block, &mut bytes) {
         let body = with_body(plain, Defaults::OfFirm, |body| body)?;
@@ -135,7 +145,7 @@ fn flags_of(instructions: Instructions) -> u8 {
 #[inline(never)]
 fn put_instructions(
     [flags, tif]: [u8; 2],
-    mark: Option<ShortMark>,
+    (mark, group): (Option<ShortMark>, Option<SelfMatchGroup>),
     echoed: Conditions,
     out: &mut [u8],
     len: usize,
@@ -151,7 +161,7 @@ fn put_instructions(
     instructions.peak = (echoed.peak.0 != 0).then_some(echoed.peak);
     instructions.stop = (echoed.stop.0 != 0).then_some(echoed.stop);
     instructions.good_till = GoodTill::new(tif, echoed.until);
-    instructions.short = mark;
+    (instructions.short, instructions.group) = (mark, group);
     instructions.put(out, len)
 }
 
@@ -161,11 +171,11 @@ fn put_instructions(
 pub(super) fn body_and_origin_of(
     block: &[u8],
     defaults: Defaults,
-    conditions: bool,
+    offered: Offered,
 ) -> Option<(Verdict, MessageBody, Origin)> {
     let mut bytes = [0; mold::BLOCK_BYTES_MAX];
     let (origin, plain) = ouch::split_origin(block, &mut bytes)?;
-    let (verdict, body) = body_of(plain, defaults, conditions);
+    let (verdict, body) = body_of(plain, defaults, offered);
     Some((verdict, body, origin))
 }
 
@@ -313,7 +323,8 @@ pub fn encode_report(event: &Event, report: &Outbound, out: &mut [u8]) -> usize 
     match &event.body {
         EventBody::Canceled(m) if m.refused != 0 => ouch::put_refused_replace(out, len, m.refused),
         EventBody::Accepted(m) if m.flags & INSTRUCTIONS | m.zero != 0 => {
-            put_instructions([m.flags, m.tif], m.short_mark(), event.echoed(), out, len)
+            let names = (m.short_mark(), event.echoed_group());
+            put_instructions([m.flags, m.tif], names, event.echoed(), out, len)
         }
         EventBody::Replaced(m) if m.zero[0] != 0 => {
             let mark = ShortMark::from_number(m.zero[0]);
@@ -382,7 +393,9 @@ pub fn write_report(event: &Event, timestamp: u64, out: &mut [u8]) -> Option<usi
 mod tests {
     use super::*;
 
-    /// Days of core version 1 refuse what they always refused.
+    const ALL: Offered = Offered { conditions: true, groups: true };
+
+    /// Earlier days refuse what they always refused.
     #[test]
     fn an_option_that_states_the_default_is_refused_on_old_days() {
         let order = ouch::Enter {
@@ -402,8 +415,22 @@ mod tests {
         let mut bytes = [0; ouch::INBOUND_BYTES_MAX];
         let length = Inbound::Enter(order).encode(&mut bytes);
         let post_only = [&bytes[..length - 2], &[0, 3, 2, 12, b'N']].concat();
-        assert_eq!(body_of(&post_only, Defaults::Ignored, true).0, Verdict::Ok);
-        assert_ne!(body_of(&post_only, Defaults::Refused, true).0, Verdict::Ok);
+        assert_eq!(body_of(&post_only, Defaults::Ignored, ALL).0, Verdict::Ok);
+        assert_ne!(body_of(&post_only, Defaults::Refused, ALL).0, Verdict::Ok);
+
+        // A day that cannot keep to a group must not take the order without it.
+        let before_groups = Offered { groups: false, ..ALL };
+        let group = |name: &[u8; 2], offered| {
+            let block = [&bytes[..length - 2], &[0, 4, 3, 30], name].concat();
+            match body_of(&block, Defaults::OfFirm, offered) {
+                (Verdict::Ok, MessageBody::Enter(order)) => Some(order.group()),
+                _ => None,
+            }
+        };
+        assert_eq!(group(b"A ", ALL), Some(SelfMatchGroup::new("A")));
+        assert_eq!(group(b"A ", before_groups), None);
+        assert_eq!(group(b"  ", before_groups), Some(None));
+        assert_eq!([b" A", b"\0\0", b"A\xff"].map(|name| group(name, ALL)), [None; 3]);
     }
 
     #[test]
@@ -424,7 +451,7 @@ mod tests {
         };
         let mut block = [0; ouch::INBOUND_BYTES_MAX];
         let len = Inbound::Enter(sent).encode(&mut block);
-        let (verdict, body) = body_of(&block[..len], Defaults::OfFirm, true);
+        let (verdict, body) = body_of(&block[..len], Defaults::OfFirm, ALL);
         assert_eq!(verdict, Verdict::Ok);
         let MessageBody::Enter(got) = body else { panic!("{body:?}") };
         assert_eq!((got.urn, got.price, got.quantity), (Urn(7), 0x1_0000_0001, Quantity(100)));
@@ -444,7 +471,7 @@ mod tests {
             (b"U\0\0\0\x01\0\0\0\x02", b'U', Some(2)),
         ];
         for (block, letter, urn) in cases {
-            let (verdict, body) = body_of(block, Defaults::OfFirm, true);
+            let (verdict, body) = body_of(block, Defaults::OfFirm, ALL);
             assert_eq!(verdict, Verdict::Malformed);
             let MessageBody::Unparsed(unparsed) = body else { panic!("{body:?}") };
             assert_eq!(unparsed.letter, letter, "{block:?}");

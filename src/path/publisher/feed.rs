@@ -4,7 +4,7 @@
 //! of the event log, so publisher and repair say the same bytes under the same number, today and
 //! after a failover. Must not know packets, sockets or clocks.
 
-use rialto_base::types::{Locate, MatchNumber, Nanos, OrderRef, Quantity};
+use rialto_base::types::{Locate, MatchNumber, Nanos, OrderRef, Price, Quantity};
 use rialto_base::wire::itch::{self, AnyMessage, Message, Notice, Prefix};
 use rialto_exchange::act::Deed;
 use rialto_exchange::event::{Event, EventBody};
@@ -185,6 +185,15 @@ pub(super) fn rare(event: &Event, time: Nanos, midnight: Nanos) -> Option<AnyMes
                 match_number: MatchNumber(0),
                 cross: itch::CrossTrade::PRICE_OF_RECORD,
             }),
+            Deed::NextAuction { symbol, at, seconds, locate } => {
+                Notice::NextAuction(itch::NextAuction {
+                    prefix: prefix(locate),
+                    symbol,
+                    seconds,
+                    qualifier: if at.0 == 0 { b'C' } else { b'A' },
+                    price: Price(0),
+                })
+            }
             _ => return None,
         },
         _ => return None,

@@ -208,6 +208,8 @@ pub struct Order {
     pub earlier: Option<OrderRef>,
     /// When it entered, if it is a stop that was triggered.
     pub triggered: Option<Nanos>,
+    /// The group that it names for self-match prevention.
+    pub group: Option<SelfMatchGroup>,
 }
 
 impl Order {
@@ -260,6 +262,7 @@ impl Order {
             last_date: None,
             earlier: None,
             triggered: None,
+            group: None,
         }
     }
 
@@ -272,8 +275,8 @@ impl Order {
             Step::Triggered => self.triggered = Some(time),
             Step::Executed(ref fill) => self.execute(fill),
             Step::Canceled { leaves, reason, by, refused } => {
-                // From `Carry` on no replace was refused: the order itself does not fit any more.
-                let is_of_replace = refused != 0 && by < CanceledBy::Carry as u8;
+                // After a repair, and from `Carry` on, no replace was refused: the order itself does not fit any more.
+                let is_of_replace = refused != 0 && by < CanceledBy::Operator as u8;
                 (self.canceled_by, self.refused) = (by, refused);
                 self.cancel(leaves, reason);
                 if is_of_replace {
@@ -338,6 +341,7 @@ impl Order {
             busted: self.busted,
             busted_notional: self.busted_notional,
             flags: self.flags,
+            group: self.group,
             client_id: if new.client_id.is_empty() { self.client_id } else { new.client_id },
             terms: Terms { shares, lifetime, ..new.terms },
             shares,

@@ -33,6 +33,8 @@ pub struct Preface {
     #[serde(with = "long_text")]
     key: LongText,
     conditioned: Option<(OrderRef, Conditions)>,
+    /// Of the order that `conditioned` names.
+    group: Option<SelfMatchGroup>,
 }
 
 /// Reads the steps of one day. Each method is O(1), or O(log carried orders) for such an order.
@@ -66,7 +68,9 @@ impl Steps {
                 preface.request = Some(Request { about, letter, urn, quantity, id });
             }
             EventBody::KeyName(m) => preface.key = m.text,
-            EventBody::Conditioned(m) => preface.conditioned = Some((m.order_ref, m.into())),
+            EventBody::Conditioned(m) => {
+                (preface.conditioned, preface.group) = (Some((m.order_ref, m.into())), m.group());
+            }
             _ => {}
         }
         let urn = match &event.body {
@@ -160,6 +164,7 @@ impl Steps {
             expires: conditions.expires,
             last_date: conditions.last_date,
             earlier: conditions.earlier,
+            group: conditioned.and(self.preface.group),
             ..self.sent(at, OrderKey { session, urn: m.urn }, terms)
         };
         if let Some(known) = self.identity(&order) {

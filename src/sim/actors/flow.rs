@@ -31,11 +31,13 @@ pub enum Wish {
     Switch(Option<AccountName>, bool),
 }
 
-/// Post-only, a self-match prevention, both or neither.
+/// Post-only, a self-match prevention and a group, each now and then.
 pub(crate) fn instructions(dice: &mut Dice) -> Instructions {
     use SelfMatch::*;
     let self_match = dice.pick(&[None, Newest, Oldest, Both, Decrement]);
-    Instructions::new(dice.percent(10), dice.percent(40).then_some(self_match))
+    let mut how = Instructions::new(dice.percent(10), dice.percent(40).then_some(self_match));
+    how.group = dice.percent(25).then_some(dice.pick(&[Alpha(*b"A "), Alpha(*b"B2")]));
+    how
 }
 
 /// A broker's taste.

@@ -102,6 +102,11 @@ pub fn report(event: &Event, since: u64) -> Option<Vec<u8>> {
             if let Some(at) = usize::from(m.flags >> 3 & 7).checked_sub(1) {
                 tags = tags.u8(2).u8(29).u8(PREVENTIONS[at]);
             }
+            // The head has the group, or else a second condition.
+            let has_group = m.zero & 64 != 0;
+            if has_group {
+                tags = tags.u8(3).u8(30).text(Alpha(event.head.zero));
+            }
             tags = match echo {
                 1 => tags.u8(5).u8(5).u32(value),
                 2 => tags.u8(9).u8(202).u64(value.into()),
@@ -109,6 +114,7 @@ pub fn report(event: &Event, since: u64) -> Option<Vec<u8>> {
             };
             let second =
                 u32::from(u16::from_le_bytes(event.head.zero)) + u32::from(m.zero / 128) * 65_536;
+            let second = if has_group { 0 } else { second };
             tags = match (if echo == 3 { value } else { second }, m.tif) {
                 (0, _) => tags,
                 (seconds, b'6') => tags.u8(5).u8(15).u32(seconds),
@@ -119,7 +125,7 @@ pub fn report(event: &Event, since: u64) -> Option<Vec<u8>> {
             };
             let mut out = start(b'A')
                 .u32(m.urn.0)
-                .u8([m.side as u8, b'T', b'E'][usize::from(m.zero % 128)])
+                .u8([m.side as u8, b'T', b'E'][usize::from(m.zero % 64)])
                 .u32(m.quantity.0)
                 .text(m.symbol)
                 .u64(m.price.0 as u64)
@@ -299,6 +305,10 @@ pub fn message(event: &Event, since: u64) -> Option<Vec<u8>> {
             }
             Deed::PriceOfRecord { symbol, price, locate } => {
                 start(b'Q', locate).u64(0).text(symbol).u32(price.0).u64(0).u8(b'P')
+            }
+            Deed::NextAuction { symbol, seconds, locate, .. } => {
+                let qualifier = if seconds == 0 { b'C' } else { b'A' };
+                start(b'K', locate).text(symbol).u32(seconds).u8(qualifier).u32(0)
             }
             _ => return None,
         },

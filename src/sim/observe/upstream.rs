@@ -458,7 +458,7 @@ fn read(block: &[u8], has_trading: bool) -> (bool, MessageBody) {
                 account: tags.account.unwrap_or(Alpha::BLANK),
                 min_quantity: Quantity(tags.minimum.unwrap_or(0)),
                 flags: tags.flags,
-                zero: [0; 3],
+                zero: [tags.group[0], tags.group[1], 0],
             },
         ),
         b'U' => MessageBody::Replace(command::Replace {
@@ -503,6 +503,7 @@ struct Tags {
     flags: u8,
     side: u8,
     keep: u8,
+    group: [u8; 2],
     conditions: Conditions,
     /// The one that its seconds or its date need.
     time_in_force: Option<u8>,
@@ -511,8 +512,16 @@ struct Tags {
 /// `None` when the appendage is not one that a message with this letter takes.
 fn tags(rest: &[u8], letter: u8, has_trading: bool) -> Option<Tags> {
     let (account, minimum, time_in_force, conditions) = (None, None, None, Conditions::NONE);
-    let mut found =
-        Tags { account, minimum, flags: 0, side: 0, keep: 0, conditions, time_in_force };
+    let mut found = Tags {
+        account,
+        minimum,
+        flags: 0,
+        side: 0,
+        keep: 0,
+        group: [0; 2],
+        conditions,
+        time_in_force,
+    };
     let mut numbers = Vec::new();
     let word =
         |value: &[u8]| value.try_into().ok().map(u32::from_be_bytes).filter(|&word| word != 0);
@@ -540,6 +549,8 @@ fn tags(rest: &[u8], letter: u8, has_trading: bool) -> Option<Tags> {
                 found.flags |=
                     (PREVENTIONS.iter().position(|known| known == asked)? as u8 + 1) << 3;
             }
+            (b'O', [30, b' ', b' ']) => {}
+            (b'O', &[30, first @ 33..127, second @ 32..127]) => found.group = [first, second],
             (b'O', [5, value @ ..]) if has_trading => {
                 found.conditions.peak = Quantity(word(value)?)
             }

@@ -1,7 +1,7 @@
 //! The cluster that a seed draws: its nodes, the configuration of each, and its incidents.
 
 use super::settings::{ROOM_FOR_ACTS, admin_text, hex, threads};
-use super::trading::{REFERENCE, firm_keys, market_keys, plain_text, trading_text};
+use super::trading::{REFERENCE, firm_keys, market_keys, plain_text, timetable, trading_text};
 use super::{Feature, Features, Incident, MS, Night, SECOND, What, keys};
 use crate::{Dice, GROUP_A, GROUP_B, user};
 use rialto_control::config::{AgentName, Config, Durability, Failover};
@@ -203,6 +203,11 @@ impl ClusterPlan {
         let idle_symbols = keys::idle_symbols(features);
         let room = if self.acts { ROOM_FOR_ACTS } else { "" };
         let reference = if self.trading { REFERENCE } else { "" };
+        let timetable = match self.night {
+            None if self.trading && has_hours => timetable(self.seed, "09:30", 2..=59),
+            None if self.trading => timetable(self.seed, "00:00", 1..=*trial_day_seconds),
+            _ => String::new(),
+        };
         let market = if self.trading { market_keys(self.seed) } else { String::new() };
         let fair_use = keys::fair_use(self.seed);
         let admin = |id| self.acts.then(|| SocketAddrV4::new(host(id), 9_003));
@@ -237,7 +242,7 @@ impl ClusterPlan {
             name = "{SYMBOL}"
             tick = "0.01"
             price_max = "200.00"
-            {reference}
+            {reference}{timetable}
             [cluster]
             node = {id}
             key = "{cluster_key}"

@@ -3,7 +3,7 @@
 use super::trading::plain_text;
 use super::{
     Feature, Features, MS, NetworkFaults, Night, ORDERS_MIN, Plan, REFERENCE, Reduction, Speed,
-    firm_keys, keys, limits, market_keys, trading_text,
+    firm_keys, keys, limits, market_keys, timetable, trading_text,
 };
 use crate::{ADMIN, Dice, GATEWAY, GROUP_A, GROUP_B, REPAIR, user};
 use rialto_base::types::parse_price;
@@ -117,6 +117,8 @@ pub fn config_text(plan: &Plan, incarnation: u8) -> String {
     let disk = plan.durability == Durability::Disk;
     let durability = if disk { "disk" } else { "memory" };
     let trial = dice.between(3, 8);
+    // Of the minute in which a market with hours opens: until then it is open.
+    let mut last_second = 59;
     let open = match (plan.has(Feature::Roll), plan.has(Feature::Schedule)) {
         (true, _) => {
             // Long enough to be told the end every second; in a few, until the feed has said its own for 30 s.
@@ -132,8 +134,9 @@ pub fn config_text(plan: &Plan, incarnation: u8) -> String {
                 if plan.start % DAY_NS == START { ("09:30:02", 0) } else { ("09:29:59", 3) };
             let mut dice = Dice::new(plan.seed, "close");
             let second = dice.between(6, 14) - sooner;
-            let close =
-                if dice.percent(50) { format!("09:30:{second:02}") } else { "22:00:00".into() };
+            let closes_soon = dice.percent(50);
+            last_second = if closes_soon { second } else { last_second };
+            let close = if closes_soon { format!("09:30:{second:02}") } else { "22:00:00".into() };
             format!("open = \"{open}\"\nclose = \"{close}\"")
         }
         (false, false) => "open = \"immediate\"".into(),
@@ -201,6 +204,13 @@ pub fn config_text(plan: &Plan, incarnation: u8) -> String {
             "[[symbol]]\nname = \"SYM{symbol}\"\nlot = {lot}\n{ticks}\n\
              price_max = \"{price_max}\"\nprotection = \"{protection}\"\n{band}"
         );
+        if symbol == plan.symbols - 1 && plan.has(Feature::Trading) && plan.night.is_none() {
+            text += &match (plan.has(Feature::Roll), plan.has(Feature::Schedule)) {
+                (true, _) => timetable(plan.seed, "00:00", 1..=trial),
+                (false, true) => timetable(plan.seed, "09:30", 2..=last_second),
+                (false, false) => String::new(),
+            };
+        }
         if symbol == 0 {
             text += &keys::idle_symbols(plan.features);
         }

@@ -3,11 +3,12 @@
 use super::Features;
 use crate::Dice;
 use std::fmt::Write;
+use std::ops::RangeInclusive;
 
 /// Line of each `[[symbol]]` of the index.
 pub(crate) const REFERENCE: &str = "reference = 10\n";
 
-/// Keys of `[venue]`: mostly a price test that a few ticks start, and often a low `matches_max`.
+/// Keys of `[venue]`: mostly a price test that a few ticks start, often a low `matches_max`, and often prevention by account.
 pub(crate) fn market_keys(seed: u64) -> String {
     let mut dice = Dice::new(seed, "market keys");
     let test = dice.pick(&[
@@ -16,7 +17,22 @@ pub(crate) fn market_keys(seed: u64) -> String {
         "short_test_percent = 0.3\n",
         "short_test_percent = 1\n",
     ]);
-    format!("{test}{}", dice.pick(&["", "", "matches_max = 3\n", "matches_max = 40\n"]))
+    let matches = dice.pick(&["", "", "matches_max = 3\n", "matches_max = 40\n"]);
+    let scope = "self_match_scope = \"account\"\n";
+    let as_founded = "self_match = \"newest\"\nself_match_scope = \"account\"\n";
+    format!("{test}{matches}{}", dice.pick(&["", "", scope, as_founded]))
+}
+
+/// Key of one `[[symbol]]`: in some seeds a timetable. `minute`, such as `09:30`, and `seconds` say which times it may have.
+pub(crate) fn timetable(seed: u64, minute: &str, seconds: RangeInclusive<u64>) -> String {
+    let mut dice = Dice::new(seed, "timetable");
+    let percent = dice.pick(&[0, 0, 0, 50, 100]);
+    let times =
+        seconds.filter(|_| dice.percent(percent)).map(|second| format!("{minute}:{second:02}"));
+    match Vec::from_iter(times) {
+        times if times.is_empty() => String::new(),
+        times => format!("auctions = {times:?}\n"),
+    }
 }
 
 /// Keys of one `[[firm]]`: often a prevention, which may be binding.

@@ -330,3 +330,24 @@ fn itch_price_test() {
         }),
     );
 }
+
+#[test]
+fn itch_next_auction() {
+    check_notice(
+        "### K: next auction",
+        &[
+            (0, "prefix", "4b 0102 0304 2dd6aa18c000"),
+            (11, "symbol", "4141504c20202020"),
+            (19, "seconds", "0000a8c0"),
+            (23, "qualifier", "41"),
+            (24, "price", "00000000"),
+        ],
+        itch::Notice::NextAuction(itch::NextAuction {
+            prefix: PREFIX,
+            symbol: alpha("AAPL"),
+            seconds: 12 * 3_600,
+            qualifier: b'A',
+            price: Price(0),
+        }),
+    );
+}

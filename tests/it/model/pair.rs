@@ -6,12 +6,15 @@ use std::fmt::{self, Debug, Write};
 
 use rialto::broker::{RejectWords, reject_text};
 use rialto::exchange::act::open::{Act, Deed, MatchRange, Party, Standing};
+use rialto::exchange::closing::Closing;
 use rialto::exchange::command::{COMMAND_BYTES_MAX, Command, MessageBody, Phase};
 use rialto::exchange::event::{Barred, CanceledBy, Event, EventBody, Executed};
-use rialto::exchange::genesis::{Genesis, StoredGenesis};
+use rialto::exchange::genesis::{Genesis, Register, StoredGenesis, Timetables};
 use rialto::exchange::{Exchange, Naive};
 use rialto::sim::oversight::Oversight;
 use rialto::types::*;
+
+use super::source::{Source, Xorshift};
 
 /// The fast exchange and its model.
 pub struct Pair {
@@ -65,10 +68,15 @@ impl Pair {
     pub fn with_rules(genesis: &Genesis, has_fair_use: bool, note: String) -> Pair {
         // On a third of the days the first firm's prevention is binding.
         let binding = &genesis.firms[..usize::from(genesis.hash_seed % 3 == 1)];
-        let stored = StoredGenesis::new(genesis)
+        let (register, timetables) =
+            if note.is_empty() { Default::default() } else { calls(genesis) };
+        let stored = StoredGenesis::continuing(genesis, Default::default(), register, None)
             .expect("a consistent genesis")
             .with_binding_prevention(binding)
-            .with_fair_use(has_fair_use);
+            .with_prevention_by_account(|_| !note.is_empty() && genesis.hash_seed % 5 < 2)
+            .with_fair_use(has_fair_use)
+            .with_timetables(timetables)
+            .expect("timetables that fit");
         let mut pair = Pair {
             fast: Exchange::of_day(&stored).expect("a consistent genesis"),
             naive: Naive::of_day(&stored).expect("a consistent genesis"),
@@ -217,6 +225,11 @@ impl Pair {
             let found = self.fast_events.iter().try_for_each(watch);
             assert_eq!(found.and(self.oversight.end_command()), Ok(()), "{}", place());
         }
+        if command == Command::EndOfDay {
+            let closes = Closing::of(&self.fast, seq).symbols;
+            let check = |(symbol, close)| self.oversight.check_close(symbol, close);
+            assert_eq!(closes.into_iter().try_for_each(check), Ok(()), "{}", place());
+        }
         self.remember();
         self.run_along(seq, time, &command, void);
     }
@@ -315,6 +328,23 @@ impl Pair {
             assert_eq!(fast.session(slot), naive.session(slot), "session\n{}", self.note);
         }
     }
+}
+
+/// The holds and timetables with which a drawn day begins. They follow from its seed.
+fn calls(genesis: &Genesis) -> (Register, Timetables) {
+    let (mut register, mut timetables) = (Register::default(), Timetables::default());
+    let mut source = Xorshift::new(genesis.hash_seed);
+    let may_have = genesis.core_version >= 6 && genesis.trading.auctions.is_some();
+    for (locate, spec) in (1..).map(Locate).zip(&genesis.symbols).filter(|_| may_have) {
+        register.held.extend(source.once_in(8).then_some(spec.symbol));
+        if source.once_in(3) {
+            let (count, gap_ms) =
+                (source.pick(&[40, 1, 3, 200]), source.pick(&[3_000, 400, 20_000]));
+            timetables
+                .set(locate, (1..=count).map(|n| genesis.midnight.plus(n * gap_ms * 1_000_000)));
+        }
+    }
+    (register, timetables)
 }
 
 /// The name of an enum's variant.
@@ -420,13 +450,15 @@ fn says_of_trading(body: &EventBody, command: &Command<'_>) -> Option<String> {
             "not carried: unknown".into()
         }
         EventBody::Conditioned(e) if e.earlier.0 != 0 => "carried".into(),
+        EventBody::Conditioned(e) if e.group().is_some() => "a group".into(),
+        EventBody::Conditioned(_) if command.message().is_none() => "a new limit".into(),
         EventBody::Restated(e) => format!("Restated {}{later}", e.reason as char),
         EventBody::Traded(e) => format!("Traded {}", e.liquidity as char),
         EventBody::Crossed(e) if e.volume == 0 => "Crossed without volume".into(),
         EventBody::Crossed(e) => format!("Crossed {}{later}", e.cross as char),
         EventBody::Imbalance(e) => format!("Imbalance {}", e.direction as char),
         EventBody::Collars(e) => format!("extension {}", e.extension),
-        EventBody::BreakerReached(e) if *command == Command::Tick => {
+        EventBody::BreakerReached(e) if !matches!(command, Command::Act(_)) => {
             format!("index at level {}", e.level)
         }
         EventBody::Lacking(e) => {

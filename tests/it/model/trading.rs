@@ -1,6 +1,8 @@
 //! Draws what the rules of `trading.md` add to a flow: kinds of orders, phases, passing time, acts, and crowds.
 
-use rialto::exchange::act::open::{Act, Deed, MatchRange, Prevention, Standing, Target, Why};
+use rialto::exchange::act::open::{
+    Act, Deed, Limit, MatchRange, Prevention, Standing, Target, Why,
+};
 use rialto::exchange::command::*;
 use rialto::exchange::genesis::SymbolSpec;
 use rialto::types::*;
@@ -60,6 +62,9 @@ impl Habits {
 
     /// Perhaps makes an order one of a special kind, or of several that may not fit together.
     pub fn shape(&self, pair: &Pair, source: &mut impl Source, mut m: Enter) -> MessageBody {
+        if source.once_in(4) {
+            m = m.with_group(Some(Alpha(source.pick(&[*b"A ", *b"B2"]))));
+        }
         if source.below(100) + self.special < 100 {
             return MessageBody::Enter(m);
         }
@@ -158,7 +163,14 @@ pub fn act(pair: &mut Pair, lapse_seconds: u32, deed: impl Into<Deed>) {
 fn deed(pair: &Pair, source: &mut impl Source) -> Deed {
     let symbol = source.pick(&pair.naive.today().symbols).symbol;
     let symbol = mostly(source, symbol, &[symbol, Alpha::BLANK]);
-    match source.below(31) {
+    match source.below(33) {
+        31 | 32 => {
+            let spec = source.pick(&pair.naive.today().symbols);
+            let middle = spec.price_min.0.midpoint(spec.price_max.0);
+            let value = source.pick(&[middle, middle - middle / 100, middle + middle / 100]).into();
+            let (target, limit) = (Target::Symbol(spec.symbol), Limit::Reference);
+            Deed::SetLimit { target, limit, value, own: false }
+        }
         30 => {
             let firm = source.pick(&pair.naive.today().firms);
             Deed::SetPrevention { firm, prevention: source.pick(Prevention::ALL) }

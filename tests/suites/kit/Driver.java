@@ -21,6 +21,7 @@ public class Driver {
                 order.stop = at.applyAsInt(8);
                 order.flags = at.applyAsInt(9);
                 order.selfMatch = (byte) at.applyAsInt(10);
+                order.selfMatchGroup = order.selfMatch == 0 ? null : "KT";
                 int urn = rialto.enter(order);
                 System.out.print(await(urn, "AJ") ? urn : 0);
             }

@@ -77,6 +77,7 @@ int main(int count, char **argument) {
         rialto_order o = {.size = sizeof o, .symbol = symbol, .side = 'B', .quantity = 1, .price = 100, .lifetime = RIALTO_IMMEDIATE};
         uint32_t a, b, c;
         if (sscanf(line, "order %8s %c %u %u %u %u %u %u %u %hhd", symbol, &o.side, &o.quantity, &o.price, &o.lifetime, &o.until, &o.peak, &o.stop, &o.flags, &o.self_match) == 10) {
+            o.self_match_group = o.self_match ? "KT" : NULL;
             await(rialto_enter(client, &o), "AJ", 1000);
             printf("%u", event.letter == 'A' ? event.urn : 0);
         } else if (sscanf(line, "replace %u %u %u", &a, &b, &c) == 3) {

@@ -26,6 +26,7 @@ def order(symbol, side, *numbers):
         "hidden": bool(flags & 1),
         "post_only": bool(flags & 2),
         "self_match": "newest" if self_match else None,
+        "self_match_group": "KT" if self_match else None,
         "short": "short" if side == "T" else None,
     }
     try:

@@ -49,7 +49,7 @@ impl Driver {
                 });
                 order = ShortMark::from_letter(side).map_or(order, |mark| order.short(mark));
                 order = SelfMatch::from_letter(number(10) as u8)
-                    .map_or(order, |mode| order.self_match(mode));
+                    .map_or(order, |mode| order.self_match(mode).self_match_group(Alpha(*b"KT")));
                 order = if number(7) > 0 { order.peak(number(7)) } else { order };
                 order = if number(8) > 0 { order.stop(Price(number(8))) } else { order };
                 let date = gregorian::days_of(

@@ -2,7 +2,7 @@
 
 | command | answer |
 |---|---|
-| order SYMBOL SIDE QUANTITY PRICE LIFETIME UNTIL PEAK STOP FLAGS SELF_MATCH | its reference, or 0 if it is rejected |
+| order SYMBOL SIDE QUANTITY PRICE LIFETIME UNTIL PEAK STOP FLAGS SELF_MATCH | its reference, or 0 if it is rejected. With SELF_MATCH it is in the group KT |
 | replace URN OPEN PRICE; cancel URN; opening SYMBOL SHARES | nothing |
 | chase SYMBOL | buys 100 at 10.00, and at the first execution moves what that leaves open to 10.01; nothing |
 | symbols SYMBOL | its lot and its trading state |
@@ -175,6 +175,8 @@ def test_each_client_agrees_with_the_exchange_through_loss_a_bust_a_failover_a_r
         for it in drivers:
             trade_each_kind(it, other)
             it.agrees(leader, -15, 12)
+            log = rialto("log", leader.days()[-1], "--log", "event")
+            assert log.count("self_match_group") == drivers.index(it) + 1
             bust = (
                 "admin",
                 "bust",

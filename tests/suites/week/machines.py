@@ -66,12 +66,14 @@ class Machine:
 class Site:
     """The whole venue. All its programs have one clock, which only a restart of all of them moves."""
 
-    def __init__(self, venue: Venue, hosts: list[Host], undo: ExitStack) -> None:
+    def __init__(self, venue: Venue, hosts: list[Host], undo: ExitStack, auctions: str = "") -> None:
+        """`auctions`: the timetable of BETA."""
         self.venue, self.undo = venue, undo
         *self.spare_hosts, self.clients = hosts
         own = [self.spare_hosts.pop(0) for _ in range(3)]
         tables = {
-            "symbols": ["symbol,name,reference"] + [f"{name},Company {name},10.00" for name in SYMBOLS],
+            "symbols": ["symbol,name,reference,auctions"]
+            + [f"{name},Company {name},10.00,{auctions if name == 'BETA' else ''}" for name in SYMBOLS],
             "accounts": ["account,firm,cash"] + [f"{number},{firm},1000000" for firm, number in ACCOUNTS.items()],
             "holdings": ["account,symbol,shares"]
             + [f"{number},{name},{SHARES}" for number in ACCOUNTS.values() for name in SYMBOLS],

@@ -212,7 +212,9 @@ impl Records {
                 b'M' => self.open = false,
                 b'C' => {
                     self.over = true;
-                    self.market.end_holds(seq);
+                    if self.genesis.core_version < 6 {
+                        self.market.end_holds(seq);
+                    }
                 }
                 _ => {}
             }

@@ -4,6 +4,7 @@
 //! the exchange has used, and a row for each firm and symbol that had an order.
 
 use rialto_base::types::*;
+use rialto_exchange::command::FLAG_POST_ONLY;
 use rialto_exchange::event::{Canceled, CanceledBy, Event, EventBody};
 use rialto_exchange::genesis::Genesis;
 use rialto_exchange::roster::Roster;
@@ -82,6 +83,7 @@ struct Open {
     shares: Quantity,
     has_executed: bool,
     is_immediate: bool,
+    is_post_only: bool,
     /// The command that has entered it.
     entered: Seq,
 }
@@ -93,20 +95,35 @@ pub struct Ratios {
     orders: Slots<Open>,
     /// The last order that came from the day before. No message of today has entered it.
     carried: OrderRef,
+    /// By session: the symbol of its last event about an order.
+    last_symbols: Vec<Option<Locate>>,
 }
 
 impl Ratios {
     /// Before the day's first event.
     pub fn new(genesis: &Genesis) -> Ratios {
         let orders = Slots::new(genesis.capacities.orders_max);
-        Ratios { counts: BTreeMap::new(), orders, carried: OrderRef(0) }
+        Ratios {
+            counts: BTreeMap::new(),
+            orders,
+            carried: OrderRef(0),
+            last_symbols: vec![None; genesis.sessions_max()],
+        }
     }
 
     /// Takes the next event. O(log pairs).
     pub fn apply(&mut self, event: &Event, roster: &Roster) {
-        let Some((locate, more)) = self.count(event, roster) else { return };
-        let session = roster.sessions.get(usize::from(event.head.session.0));
-        let Some(session) = session else { return };
+        let slot = usize::from(event.head.session.0);
+        let counted = self.count(event, roster);
+        let (Some((locate, more)), Some(session)) = (counted, roster.sessions.get(slot)) else {
+            return;
+        };
+        if let Some(last) = self.last_symbols.get_mut(slot) {
+            *last = Some(locate);
+        }
+        if more == Counts::default() {
+            return;
+        }
         let sums = self.counts.entry(Pair { firm: session.spec.firm, locate }).or_default();
         sums.orders += more.orders;
         sums.order_shares += more.order_shares;
@@ -124,10 +141,11 @@ impl Ratios {
         let sent =
             |orders, shares: u64| Counts { orders, order_shares: shares, ..Counts::default() };
         let command = event.head.command;
-        let open = |shares, time_in_force| Open {
+        let open = |shares, time_in_force, is_post_only| Open {
             shares,
             has_executed: false,
             is_immediate: time_in_force == IMMEDIATE,
+            is_post_only,
             entered: command,
         };
         match &event.body {
@@ -136,12 +154,19 @@ impl Ratios {
                 None
             }
             EventBody::Accepted(m) => {
-                self.orders.put(m.order_ref, open(m.quantity, m.tif));
-                (m.order_ref != self.carried).then(|| (m.locate, sent(1, m.quantity.0.into())))
+                let order = open(m.quantity, m.tif, m.flags & FLAG_POST_ONLY != 0);
+                let is_carried = m.order_ref == self.carried;
+                self.orders.put(
+                    m.order_ref,
+                    if is_carried { Open { entered: Seq(0), ..order } } else { order },
+                );
+                Some((m.locate, if is_carried { sent(0, 0) } else { sent(1, m.quantity.0.into()) }))
             }
             EventBody::Replaced(m) => {
-                let old = self.orders.get(m.old_ref).map_or(0, |old| old.shares.0);
-                self.orders.put(m.order_ref, open(m.quantity, m.tif));
+                let old = self.orders.get(m.old_ref);
+                let (old, is_post_only) =
+                    old.map_or((0, false), |old| (old.shares.0, old.is_post_only));
+                self.orders.put(m.order_ref, open(m.quantity, m.tif, is_post_only));
                 Some((m.locate, sent(2, u64::from(old) + u64::from(m.quantity.0))))
             }
             EventBody::Rejected(m) if m.is_order() => {
@@ -150,15 +175,24 @@ impl Ratios {
             EventBody::Canceled(m) => {
                 let order = self.orders.get_mut(m.order_ref)?;
                 order.shares = m.leaves;
-                let orders = weight(m, order, command)?;
-                Some((m.locate, sent(orders, m.decrement.0.into())))
+                let counts =
+                    weight(m, order, command).map(|orders| sent(orders, m.decrement.0.into()));
+                Some((m.locate, counts.unwrap_or_default()))
             }
             EventBody::Executed(m) => {
                 let order = self.orders.get_mut(m.order_ref)?;
                 order.shares = m.leaves;
+                if m.is_self_match() {
+                    return Some((m.locate, Counts::default()));
+                }
                 let transactions = u64::from(!std::mem::replace(&mut order.has_executed, true));
                 let executed_shares = m.quantity.0.into();
                 Some((m.locate, Counts { transactions, executed_shares, ..Counts::default() }))
+            }
+            // A message that has changed nothing. The log names no symbol, and the order is mostly the one that has just ended.
+            EventBody::Applied(_) | EventBody::CancelRefused(_) => {
+                let last = self.last_symbols.get(usize::from(event.head.session.0))?;
+                Some(((*last)?, sent(1, 0)))
             }
             _ => None,
         }
@@ -171,8 +205,8 @@ fn weight(m: &Canceled, order: &Open, command: Seq) -> Option<u64> {
     // Days of core version 1 do not say who has canceled.
     let is_members = is_by(CanceledBy::Client) || m.by == 0 && m.reason == CancelReason::User as u8;
     // Only on entry: what an auction leaves is canceled later, and does not count.
-    let by_terms = order.entered == command
-        && (m.reason == CancelCode::POST_ONLY.0 || order.is_immediate && m.leaves.0 == 0);
+    let by_terms =
+        order.entered == command && (order.is_post_only || order.is_immediate) && m.leaves.0 == 0;
     if is_members && m.refused != 0 || is_by(CanceledBy::Throttle) {
         // The message was a replace.
         Some(2)

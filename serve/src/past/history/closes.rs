@@ -1,7 +1,6 @@
 //! A day's closing prices, as a small file that stays when the exchange's day is removed.
 //!
-//! A closing price is the last price of record. It differs from the close of the daily candle if an operator has set a price,
-//! or if the last trade was a self-match.
+//! A closing price is the last price of record. The daily candles have it too, but only for the symbols that have traded.
 
 use super::{costs, index};
 use anyhow::Context;

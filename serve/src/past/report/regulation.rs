@@ -5,13 +5,18 @@ use super::form::{Decimal, Draft};
 use super::reading::Reading;
 use crate::common::values::Time;
 use crate::config::Regulation;
+use crate::live::records::load::Traffic;
 use crate::live::records::ratios::RatioLimits;
 use std::io;
 use std::path::Path;
 
 /// The files, each with its header line.
 pub const FILES: [(&str, &str); 2] = [
-    ("load.csv", "day,messages,busiest_second,busiest_messages,capacity,result"),
+    (
+        "load.csv",
+        "day,messages,busiest_second,busiest_messages,capacity,result,outputs,\
+         total_busiest_second,total_busiest_messages,total_capacity,total_result",
+    ),
     (
         "ratios.csv",
         "day,firm,symbol,company_id,orders,transactions,by_number,by_number_max,order_shares,executed_shares,\
@@ -21,28 +26,31 @@ pub const FILES: [(&str, &str); 2] = [
 
 /// Writes both files, after the last batch of `reading`. O(rows log rows).
 pub fn write(dir: &Path, day: &str, reading: &Reading, limits: &Regulation) -> io::Result<()> {
-    write_load(dir, day, reading, limits.messages_per_second_max)?;
+    write_load(dir, day, reading, limits)?;
     write_ratios(dir, day, reading, limits.ratios)
 }
 
-fn write_load(dir: &Path, day: &str, reading: &Reading, capacity: Option<u32>) -> io::Result<()> {
-    let (load, busiest) = (reading.load(), reading.load().busiest());
-    let messages = busiest.map_or(0, |second| second.messages);
+fn write_load(dir: &Path, day: &str, reading: &Reading, limits: &Regulation) -> io::Result<()> {
+    let (inputs, total) = (&reading.load().inputs, &reading.load().total);
+    let mut line = vec![day.into(), inputs.messages().to_string()];
+    line.extend(busiest_columns(inputs, limits.messages_per_second_max));
+    line.push((total.messages() - inputs.messages()).to_string());
+    line.extend(busiest_columns(total, limits.total_messages_per_second_max));
+    let mut out = Draft::new(dir, FILES[0].0, FILES[0].1)?;
+    out.line(&line)?;
+    out.finish()
+}
+
+/// The busiest second, its messages, the capacity, and the result.
+fn busiest_columns(traffic: &Traffic, capacity: Option<u32>) -> [String; 4] {
+    let messages = traffic.busiest().map_or(0, |second| second.messages);
     let result = capacity.map(u64::from).map(|capacity| match messages {
         _ if messages > capacity => "above capacity",
         _ if 2 * messages >= capacity => "half reached",
         _ => "good",
     });
-    let mut out = Draft::new(dir, FILES[0].0, FILES[0].1)?;
-    out.line(&[
-        day.into(),
-        load.messages().to_string(),
-        text(busiest.map(|second| Time(second.begins))),
-        messages.to_string(),
-        text(capacity),
-        text(result),
-    ])?;
-    out.finish()
+    let second = traffic.busiest().map(|second| Time(second.begins));
+    [text(second), messages.to_string(), text(capacity), text(result)]
 }
 
 fn write_ratios(dir: &Path, day: &str, reading: &Reading, limits: RatioLimits) -> io::Result<()> {

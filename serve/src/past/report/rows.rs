@@ -154,6 +154,9 @@ columns!(Order, "orders" by "seq", |it|
     since 7 {
         busted_before: Number = some(it.of.busted_before),
     }
+    since 8 {
+        self_match_group: Word = it.of.group.map(Name::from).as_ref(),
+    }
 );
 
 /// A row of `executions`: one side of a match.

@@ -17,10 +17,10 @@ pub const WITH_FEES: u8 = 4;
 pub const WITH_SETTLEMENT: u8 = 5;
 /// The same for the ids of orders over several days. Release 0.4.0 ends here.
 pub const WITH_FIRST_IDS: u8 = 6;
-/// The same for the files with lasting ids, those for regulators, and an order's busts of earlier days.
+/// The same for the files with lasting ids, those for regulators, and an order's busts of earlier days. Release 0.5.0 ends here.
 pub const WITH_LASTING_IDS: u8 = 7;
 /// Steps of this release.
-pub const STEPS: u8 = 7;
+pub const STEPS: u8 = 8;
 
 /// Is made when the tables have their rows, which costs less than keeping it up to date.
 pub const INDEX: &str = "CREATE UNIQUE INDEX IF NOT EXISTS order_by_reference ON orders (reference) \

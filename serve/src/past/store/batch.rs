@@ -1,6 +1,6 @@
 //! Trades that were read and not written yet, and what they add to the candles.
 
-use crate::live::records::market::{Candle, Resolution, Trade};
+use crate::live::records::market::{Candle, CloseCorrections, Resolution, Trade};
 use rialto_base::types::*;
 use rialto_exchange::event::{Event, EventBody};
 use rialto_exchange::genesis::Genesis;
@@ -12,13 +12,18 @@ pub struct DayNames {
     symbols: Vec<String>,
     /// The last midnight before the day began, in the venue's zone.
     pub midnight: Nanos,
+    corrections: CloseCorrections,
 }
 
 impl DayNames {
     /// Of a day.
     pub fn new(genesis: &Genesis) -> DayNames {
         let symbols = genesis.symbols.iter().map(|spec| spec.symbol.text()).collect();
-        DayNames { symbols, midnight: genesis.midnight }
+        DayNames {
+            symbols,
+            midnight: genesis.midnight,
+            corrections: CloseCorrections::new(genesis),
+        }
     }
 
     /// Names a known locate, or the next one.
@@ -61,6 +66,8 @@ pub struct Batch {
     pub trades: Vec<(Locate, Trade)>,
     /// Of these trades or of earlier ones, each with its event.
     pub busts: Vec<(Seq, Locate, MatchNumber)>,
+    /// Corrected closes, each with its event.
+    pub closes: Vec<(Seq, Locate, Price)>,
     /// Of these trades alone, by length, symbol and start.
     pub candles: BTreeMap<(Resolution, Locate, Nanos), Candle>,
     /// Time of the newest event, also of those that are no trade.
@@ -69,15 +76,16 @@ pub struct Batch {
 
 impl Batch {
     /// Takes the next event of a day.
-    pub fn take(&mut self, seq: Seq, time: Nanos, event: &Event, midnight: Nanos) {
+    pub fn take(&mut self, seq: Seq, time: Nanos, event: &Event, names: &DayNames) {
         self.time = time;
         if let EventBody::Directory(e) = &event.body {
             self.symbols.push((seq, e.locate, e.symbol));
         }
         self.busts.extend(bust_of(event).map(|(locate, number)| (seq, locate, number)));
+        self.closes.extend(names.corrections.of(event).map(|(locate, close)| (seq, locate, close)));
         if let Some((locate, trade)) = Trade::of(seq, time, event) {
             self.trades.push((locate, trade));
-            self.add_to_candles(locate, &trade, midnight);
+            self.add_to_candles(locate, &trade, names.midnight);
         }
     }
 
@@ -98,6 +106,7 @@ impl Batch {
         self.symbols.clear();
         self.trades.clear();
         self.busts.clear();
+        self.closes.clear();
         self.candles.clear();
     }
 }

@@ -302,7 +302,7 @@ fn read(
 }
 
 /// `busted`: match numbers.
-fn put_on_tape(
+pub(super) fn put_on_tape(
     tape: &mut Tape,
     busted: &BTreeSet<u64>,
     seq: Seq,
@@ -312,6 +312,7 @@ fn put_on_tape(
     if let EventBody::Directory(e) = &event.body {
         tape.list(e.locate, e.symbol);
     }
+    tape.follow(event);
     let Some((locate, trade)) = Trade::of(seq, time, event) else { return Ok(()) };
     tape.take(locate, &Trade { busted: busted.contains(&trade.match_number.0), ..trade })
 }

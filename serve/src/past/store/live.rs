@@ -152,7 +152,7 @@ impl Writing<'_> {
                     if let EventBody::Directory(e) = &event.body {
                         self.names.list(e.locate, e.symbol.text());
                     }
-                    self.batch.take(seq, time, &event, self.names.midnight);
+                    self.batch.take(seq, time, &event, &self.names);
                 }
             }
             Item::Begins { day, next } => {
@@ -345,7 +345,7 @@ mod tests {
         let mut writing = live.open(0).unwrap();
         (0..200).for_each(|_| _ = writing.step().unwrap());
         writing.write(false).unwrap();
-        let older = "DROP TABLE symbols; DROP VIEW trades_text; ALTER TABLE trades DROP auction; \
+        let older = "DROP TABLE close_corrections; DROP TABLE symbols; DROP VIEW trades_text; ALTER TABLE trades DROP auction; \
                      ALTER TABLE trades DROP busted; PRAGMA user_version = 3";
         writing.writer.execute_batch(older).unwrap();
         drop(writing);

@@ -114,6 +114,9 @@ columns!(OrderRow<'_>, "orders" by "symbol, seq", |it|
         busted_before: Number = it.accepted.and_then(|order| some(order.busted_before)),
         amount_before: Money = it.amount_before(),
     }
+    since 5 {
+        self_match_group: Word = it.accepted.and_then(|order| order.group).map(Name::from).as_ref(),
+    }
 );
 
 /// The file.

@@ -12,12 +12,13 @@ use rusqlite::{Transaction, TransactionBehavior, params};
 use std::collections::BTreeSet;
 
 /// Each release adds steps at the end.
-pub const STEPS: [&str; 5] = [
+pub const STEPS: [&str; 6] = [
     include_str!("tables.sql"),
     include_str!("views.sql"),
     include_str!("by_symbol.sql"),
     include_str!("symbols.sql"),
     include_str!("busts.sql"),
+    include_str!("closes.sql"),
 ];
 
 /// Events whose trades are removed at once: some 10 ms.
@@ -89,8 +90,13 @@ pub fn write(
         write_trades(transaction, names, batch, &mark.day)?;
         write_candles(transaction, names, batch, &mark.day)?;
         let busted: BTreeSet<_> = batch.busts.iter().map(|(_, of, _)| names.symbol(*of)).collect();
-        for symbol in busted {
+        for symbol in &busted {
             remake_candles(transaction, names, &mark.day, Some(symbol))?;
+        }
+        let corrected =
+            BTreeSet::from_iter(batch.closes.iter().map(|(_, of, _)| names.symbol(*of)));
+        for symbol in corrected.union(&busted) {
+            correct_close(transaction, &mark.day, symbol)?;
         }
         note(transaction, mark, batch.time, ended)
     })
@@ -133,7 +139,27 @@ fn write_trades(
             "UPDATE trades SET busted = ?4 WHERE day = ?1 AND symbol = ?2 AND match_number = ?3";
         transaction.execute(sql, params![day, names.symbol(*locate), int(number.0), int(seq.0)])?;
     }
+    for (seq, locate, price) in &batch.closes {
+        let sql = "INSERT OR REPLACE INTO close_corrections (day, symbol, seq, price) VALUES (?1, ?2, ?3, ?4)";
+        transaction.prepare_cached(sql)?.execute(params![
+            day,
+            names.symbol(*locate),
+            int(seq.0),
+            price.0
+        ])?;
+    }
     Ok(())
+}
+
+/// Gives the day's candle of a symbol its newest correction, unless a later trade stands. O(busted trades behind that one).
+fn correct_close(transaction: &Transaction<'_>, day: &str, symbol: &str) -> rusqlite::Result<()> {
+    let mut update = transaction.prepare_cached(
+        "UPDATE candles SET close = newest.price
+         FROM (SELECT seq, price FROM close_corrections WHERE day = ?1 AND symbol = ?2 ORDER BY seq DESC LIMIT 1) AS newest
+         WHERE day = ?1 AND seconds = 86400 AND symbol = ?2 AND newest.seq >
+             (SELECT seq FROM trades WHERE day = ?1 AND symbol = ?2 AND busted IS NULL ORDER BY seq DESC LIMIT 1)",
+    )?;
+    update.execute([day, symbol]).map(drop)
 }
 
 /// Makes the candles of a symbol, or of all, again from the trades that stand. Returns the time of the last one.
@@ -233,13 +259,18 @@ pub fn take_back(
         let day = &mark.day;
         write_symbols(transaction, batch, day)?;
         write_trades(transaction, names, batch, day)?;
-        for table in ["symbols", "trades"] {
+        for table in ["symbols", "trades", "close_corrections"] {
             let sql = format!("DELETE FROM {table} WHERE day = ?1 AND seq > ?2");
             transaction.execute(&sql, params![day, int(mark.seq.0)])?;
         }
         let sql = "UPDATE trades SET busted = NULL WHERE day = ?1 AND busted > ?2";
         transaction.execute(sql, params![day, int(mark.seq.0)])?;
         let time = remake_candles(transaction, names, day, None)?;
+        let mut corrected =
+            transaction.prepare("SELECT DISTINCT symbol FROM close_corrections WHERE day = ?1")?;
+        for symbol in corrected.query_map([day], |row| row.get::<_, String>(0))? {
+            correct_close(transaction, day, &symbol?)?;
+        }
         transaction.execute("UPDATE days SET time = 0 WHERE day = ?1", [day])?;
         note(transaction, mark, time, false)
     })
@@ -275,6 +306,7 @@ pub fn remove_part(writer: &mut Writer, day: &str) -> Result<bool, DatabaseError
             return Ok(false);
         }
         transaction.execute("DELETE FROM candles WHERE day = ?1", [day])?;
+        transaction.execute("DELETE FROM close_corrections WHERE day = ?1", [day])?;
         transaction.execute("DELETE FROM symbols WHERE day = ?1", [day])?;
         transaction.execute("DELETE FROM days WHERE day = ?1", [day])?;
         Ok(true)

@@ -2,8 +2,11 @@
 
 use super::table::Table;
 use crate::common::columns::{Name, Row, columns};
-use crate::live::records::market::{Candle, Cross, Resolution, Statistics, Trade};
+use crate::live::records::market::{
+    Candle, CloseCorrections, Cross, Resolution, Statistics, Trade,
+};
 use rialto_base::types::*;
+use rialto_exchange::event::Event;
 use rialto_exchange::genesis::Genesis;
 use std::path::Path;
 
@@ -50,7 +53,7 @@ const LONG_GROUP_ROWS: usize = 8_192;
 /// One symbol.
 struct Traded {
     name: Name,
-    /// The candles that are not over.
+    /// The candles that are not over, by resolution. The day's is the last.
     candles: Vec<Option<Candle>>,
     /// Long candles that are over.
     long: Vec<(Resolution, Candle)>,
@@ -73,6 +76,7 @@ pub struct Tape {
     trades: Table,
     candles: Table,
     midnight: Nanos,
+    corrections: CloseCorrections,
     symbols: Vec<Traded>,
 }
 
@@ -83,6 +87,7 @@ impl Tape {
             trades: Table::create(dir, day, &TradeRow::TABLE)?,
             candles: Table::create(dir, day, &CandleRow::TABLE)?,
             midnight: genesis.midnight,
+            corrections: CloseCorrections::new(genesis),
             symbols: genesis.symbols.iter().map(|spec| Traded::new(spec.symbol)).collect(),
         })
     }
@@ -119,6 +124,16 @@ impl Tape {
             }
         }
         Ok(())
+    }
+
+    /// Takes each event. It may correct a symbol's close.
+    pub fn follow(&mut self, event: &Event) {
+        if let Some((locate, close)) = self.corrections.of(event)
+            && let Some(symbol) = self.symbols.get_mut(usize::from(locate.0).wrapping_sub(1))
+            && let Some(Some(day)) = symbol.candles.last_mut()
+        {
+            (day.close, symbol.statistics.last) = (close, Some(close));
+        }
     }
 
     /// Completes the files, and returns the figures of the symbols that traded.

@@ -41,7 +41,7 @@ fn mark(seq: Seq) -> Bookmark {
 fn batch(names: &DayNames, part: &[(Seq, Nanos, Event)]) -> Batch {
     let mut batch = Batch::default();
     for (seq, time, event) in part {
-        batch.take(*seq, *time, event, names.midnight);
+        batch.take(*seq, *time, event, names);
     }
     batch
 }
@@ -90,12 +90,33 @@ fn tables_are_the_same_however_the_day_was_read() {
 }
 
 #[test]
+fn tables_and_files_have_the_official_close() {
+    for (day, cents) in Day::with_corrected_closes() {
+        let (dir, close) = (tempfile::tempdir().unwrap(), Price(cents * 100));
+        for events in [1, day.log.len()] {
+            let mut writer =
+                Writer::open(&dir.path().join(format!("{events}.db")), &tables::STEPS).unwrap();
+            day.log.chunks(events).for_each(|part| write(&mut writer, &day, part));
+            let query = "SELECT close FROM candles WHERE seconds = 86400";
+            assert_eq!(writer.query_row(query, [], |row| row.get(0)).map(Price), Ok(close));
+        }
+        let mut tape = super::tape::Tape::create(dir.path(), NAME, day.exchange.genesis()).unwrap();
+        let busts = day.log.iter().filter_map(|(.., event)| super::batch::bust_of(event));
+        let busted = busts.map(|(_, number)| number.0).collect();
+        for (seq, time, event) in &day.log {
+            super::days::put_on_tape(&mut tape, &busted, *seq, *time, event).unwrap();
+        }
+        assert_eq!(tape.finish().unwrap()[0].1.last, Some(close));
+    }
+}
+
+#[test]
 fn a_candle_that_release_0_2_began_goes_on_without_a_turnover() {
     let (dir, day) = (tempfile::tempdir().unwrap(), day());
     let (path, (morning, rest)) = (dir.path().join("a.db"), day.log.split_at(day.log.len() / 2));
     let mut writer = Writer::open(&path, &tables::STEPS).unwrap();
     write(&mut writer, &day, morning);
-    let old = "DROP TABLE symbols; DROP INDEX trades_by_symbol; ALTER TABLE candles DROP turnover; \
+    let old = "DROP TABLE close_corrections; DROP TABLE symbols; DROP INDEX trades_by_symbol; ALTER TABLE candles DROP turnover; \
                DROP VIEW trades_text; ALTER TABLE trades DROP auction; ALTER TABLE trades DROP busted; PRAGMA user_version = 2";
     writer.execute_batch(old).unwrap();
     drop(writer);

@@ -4,7 +4,7 @@
 //! those that ended, a last time. Looks at no clock, so the same events always give the same candles.
 
 use crate::live::records::market::{Candle, Candles, RESOLUTIONS, Resolution, Trade};
-use rialto_base::types::{Locate, MatchNumber, Nanos};
+use rialto_base::types::{Locate, MatchNumber, Nanos, Price, Seq};
 use rialto_exchange::event::Broken;
 use serde::{Deserialize, Serialize};
 
@@ -119,6 +119,16 @@ impl Bars {
         }
         symbol.open = [true; RESOLUTIONS.len()];
         if !std::mem::replace(&mut symbol.traded, true) {
+            self.traded.push(locate);
+        }
+    }
+
+    /// Gives a symbol's candle of the day this close, by the event `seq`. O(1).
+    pub fn correct_close(&mut self, seq: Seq, locate: Locate, close: Price) {
+        let Some(symbol) = self.symbols.get_mut(usize::from(locate.0).wrapping_sub(1)) else {
+            return;
+        };
+        if symbol.candles.set_close(seq, close) && !std::mem::replace(&mut symbol.traded, true) {
             self.traded.push(locate);
         }
     }

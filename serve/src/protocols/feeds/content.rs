@@ -8,7 +8,7 @@ mod state;
 
 use super::bars::{Bars, Due};
 use crate::live::events::Entry;
-use crate::live::records::market::{Book, Orders, Trade};
+use crate::live::records::market::{Book, CloseCorrections, Orders, Trade};
 use rialto_base::types::*;
 use rialto_base::wire::levels::{TradingState, aggregated, bbo, candle};
 use rialto_base::wire::{itch, levels};
@@ -59,6 +59,7 @@ pub struct Content {
     /// By symbol.
     stated: Vec<Stated>,
     bars: Bars,
+    corrections: CloseCorrections,
     /// The last command, and its time.
     command: Seq,
     time: Nanos,
@@ -85,6 +86,7 @@ impl Content {
             system: None,
             stated: vec![Stated::default(); symbols],
             bars: Bars::new(symbols, genesis.midnight),
+            corrections: CloseCorrections::new(genesis),
             command: Seq(0),
             time: Nanos(0),
             touched: Vec::new(),
@@ -111,7 +113,7 @@ impl Content {
     }
 
     fn apply(&mut self, seq: Seq, time: Nanos, event: &Event) {
-        let Content { orders, books, bars, touched, .. } = self;
+        let Content { orders, books, bars, corrections, touched, .. } = self;
         orders.apply(event, |change| {
             let index = usize::from(change.locate.0).checked_sub(1);
             let Some(book) = index.and_then(|index| books.get_mut(index)) else { return };
@@ -125,6 +127,8 @@ impl Content {
             && event.head.feed != 0
         {
             bars.bust(broken);
+        } else if let Some((locate, close)) = corrections.of(event) {
+            bars.correct_close(seq, locate, close);
         }
     }
 

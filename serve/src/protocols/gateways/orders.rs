@@ -142,7 +142,7 @@ impl Orders {
     pub fn open(files: Files, is_drop_copy: bool, saved: Saved) -> Option<Orders> {
         let (mut index, mut count) = (Index::default(), 0);
         let reports = Spool::open(files.today.with_extension("reports"), saved.reports, |record| {
-            if let Some(report) = decode(record) {
+            if let Some(report) = Report::of_record(record) {
                 count += 1;
                 index.take(&report, Some(count), is_drop_copy);
             }
@@ -152,7 +152,8 @@ impl Orders {
             return None;
         }
         let mut open = BTreeMap::new();
-        for order in saved.open {
+        for mut order in saved.open {
+            order.shown.terms.group = order.tracked.group;
             let key = (order.shown.session, order.shown.urn);
             if let Some(chain) = order.shown.chain {
                 // A drop copy has no report of a replace.
@@ -202,7 +203,8 @@ impl Orders {
 
     /// The report of a number from 1 to [`Orders::last`]. An error if its file cannot be read.
     pub fn report(&mut self, number: u64) -> io::Result<Report> {
-        decode(self.reports.get(number)?).ok_or_else(|| io::Error::other("a report is damaged"))
+        Report::of_record(self.reports.get(number)?)
+            .ok_or_else(|| io::Error::other("a report is damaged"))
     }
 
     /// True if the exchange has had a request with this id today.
@@ -290,7 +292,7 @@ impl Orders {
             if report.order.urn != Urn(0) {
                 report.order.chain.get_or_insert(self.index.chains.len() as u32);
             }
-            self.reports.push(&encode(&report));
+            self.reports.push(&report.record());
             number = Some(self.reports.last() as u32);
         }
         if report.order.tif == b'1' && self.notes_lasting {

@@ -5,6 +5,7 @@
 //! These types are the format of the spools, which a later release reads for seven days. So a report has a copy of the tracker's
 //! figures, and not the tracker's order.
 
+use crate::disk::saved::{decode, encode};
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use rialto_base::types::*;
@@ -30,6 +31,9 @@ pub struct Terms {
     pub expires: Nanos,
     /// Days since 1970.
     pub last_date: u32,
+    /// For self-match prevention. Released spools have no place for it here: see [`Report::record`].
+    #[serde(skip)]
+    pub group: Option<SelfMatchGroup>,
 }
 
 /// Why an order has no open shares, if they were not all executed.
@@ -177,6 +181,20 @@ pub struct Report {
 }
 
 impl Report {
+    /// As a spool has it. An order's group follows the fields that earlier releases wrote.
+    pub fn record(&self) -> Vec<u8> {
+        self.order.terms.group.map_or_else(|| encode(self), |group| encode(&(self, group)))
+    }
+
+    /// Reads a [`Report::record`]; `None` if it is damaged.
+    pub fn of_record(record: &[u8]) -> Option<Report> {
+        decode(record).or_else(|| {
+            let (mut report, group): (Report, SelfMatchGroup) = decode(record)?;
+            report.order.terms.group = Some(group);
+            Some(report)
+        })
+    }
+
     /// True for an execution or a bust.
     pub fn is_fill(&self) -> bool {
         matches!(self.kind, Kind::Executed(_) | Kind::Busted(_))

@@ -58,7 +58,7 @@ pub struct Books {
     pub rows: Slots<Row>,
     /// Number of the feed's next message.
     pub next: u64,
-    /// The last V and W, the last Y of each symbol, and the last I and J of each call, by locate and letter.
+    /// The last V and W, the last Y and K of each symbol, and the last I and J of each call, by locate and letter.
     pub notices: BTreeMap<(Locate, u8), Vec<u8>>,
 }
 
@@ -124,6 +124,7 @@ impl Books {
             | Notice::Collars(_)
             | Notice::BreakerLevels(_)
             | Notice::BreakerReached(_)
+            | Notice::NextAuction(_)
             | Notice::ShortTest(_) => {
                 let mut bytes = vec![0; notice.size()];
                 notice.encode(&mut bytes);

@@ -237,7 +237,7 @@ pub struct SymbolStatistics {
     /// from the trading day before, and ends with this one.
     #[schema(example = "off")]
     pub short_test: &'static str,
-    /// Price of the last trade.
+    /// The price of record: that of the last trade, unless that was a self-match or an operator has set a price.
     pub last: Option<Money>,
     /// `last` less `previous_close`.
     #[schema(example = "-0.25")]
@@ -270,6 +270,12 @@ pub struct SymbolStatistics {
     /// Only during a call. `bid` may then be above `ask`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub call: Option<CallInfo>,
+    /// Only for a symbol that trades only in auctions: true.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub auctions_only: Option<bool>,
+    /// Only for such a symbol, while an auction is planned: its earliest time. It may come some seconds later, or be extended.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub next_auction: Option<Time>,
     /// Only after an opening auction with trades: its price.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub opening_price: Option<Money>,
@@ -281,7 +287,7 @@ pub struct SymbolStatistics {
 /// What the auction of a call would be now. It changes once a second at most.
 #[derive(Clone, Copy, Debug, Serialize, ToSchema)]
 pub struct CallInfo {
-    /// `opening`, `reopening` or `closing`; null for up to a second after the call has begun.
+    /// `opening`, `closing`, or `reopening` for any auction in between; null for up to a second after the call has begun.
     pub auction: Option<&'static str>,
     /// The indicative price; null when nothing would trade.
     pub price: Option<Money>,

@@ -1,7 +1,7 @@
 //! A symbol's figures: copied under the records' lock, told outside of it.
 
 use super::answers::{CallInfo, HaltInfo, SymbolStatistics, state_text};
-use crate::common::values::Money;
+use crate::common::values::{Money, Time};
 use crate::live::records::market::{Auctions, Halt, Level, Statistics, SymbolRecords};
 use rialto_base::types::{Notional, Price, Side, Symbol};
 use rialto_control::admin::short_test_text;
@@ -82,6 +82,8 @@ impl From<Figures> for SymbolStatistics {
             ask: ask.map(|(price, _)| price.into()),
             ask_shares: ask.map(|(_, level)| level.shares),
             call: figures.auctions.call.map(CallInfo::from),
+            auctions_only: figures.auctions.has_timetable.then_some(true),
+            next_auction: figures.auctions.next.map(Time),
             opening_price: money(figures.auctions.opening),
             closing_price: money(figures.auctions.closing),
         }

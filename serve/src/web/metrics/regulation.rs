@@ -35,7 +35,7 @@ pub fn clock(standing: &Standing, limit_us: u32) -> [Family; 5] {
 
 /// Those of the newest day. O(pairs of a firm and a symbol that had an order).
 pub fn day(records: &Records, limits: &Regulation) -> Vec<Family> {
-    let busiest = records.load.busiest().map_or(0, |second| second.messages);
+    let busiest = records.load.inputs.busiest().map_or(0, |second| second.messages);
     let help = "Members' messages in the busiest second of this day";
     let mut all = vec![
         Family::gauge("rialto_day_busiest_second_messages", help).value(Some(busiest as f64)),
@@ -117,7 +117,7 @@ mod tests {
     fn without_limits_nothing_is_judged() {
         let records = Day::of_all_kinds(1, Vec::new()).records;
         let text = written(day(&records, &CONFIG.regulation));
-        let busiest = records.load.busiest().unwrap().messages;
+        let busiest = records.load.inputs.busiest().unwrap().messages;
         has(&text, &format!("rialto_day_busiest_second_messages {busiest}.0"));
         assert!(text.contains("\nrialto_order_ratio_highest{by=\"volume\"} "));
         assert!(

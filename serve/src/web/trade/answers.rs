@@ -184,6 +184,9 @@ pub struct OrderAnswer {
     pub post_only: bool,
     /// The self-match prevention that it asked for; null = that of its firm.
     pub self_match: Option<&'static str>,
+    /// Only if it names a group for self-match prevention: that name.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub self_match_group: Option<String>,
     /// A stable word for `reason`, such as `requested`, `self_match`, `post_only` or `operator`.
     pub reason_code: Option<&'static str>,
     /// Of a stop order.
@@ -278,6 +281,7 @@ impl OrderAnswer {
             capacity: Capacity::of_letter(order.capacity).map(Capacity::text),
             post_only: order.post_only(),
             self_match: order.prevention().map(Prevention::text),
+            self_match_group: order.group.map(|group| group.text()),
             reason_code: reasons::code_of_order(order),
             stop_price: (stop.0 != 0).then(|| stop.into()),
             triggered: order.triggered.is_some(),

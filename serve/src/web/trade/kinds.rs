@@ -84,6 +84,11 @@ pub fn has_short_sales(records: &Records) -> bool {
     records.genesis().core_version >= 4
 }
 
+/// True when the day takes groups for self-match prevention. An older one rejects such an order as malformed.
+pub fn has_groups(records: &Records) -> bool {
+    records.genesis().core_version >= 6
+}
+
 /// The time in force of an order for the auction of the symbol's call; `None` = the symbol is in no call.
 pub fn lifetime_in_call(records: &Records, terms: &Terms) -> Option<Lifetime> {
     let symbol = records.market.symbol(records.accounts.locate(terms.symbol)?)?;

@@ -6,7 +6,7 @@ use super::client_ids::inner_id;
 use super::desk::{Ask, Outcome};
 use super::entry::has_controls;
 use super::keys::Caller;
-use super::kinds::{has_short_sales, instruct, lifetime_in_call};
+use super::kinds::{has_groups, has_short_sales, instruct, lifetime_in_call};
 use super::lasting::Marks;
 use super::reasons::{self, Wish};
 use super::refusals::{Refusal, conflict, do_not_repeat, never, not_today, past_day, unknown};
@@ -67,6 +67,9 @@ impl Trading {
         let desk = self.desk(caller)?;
         if instructions != Instructions::default() && self.live.read(has_controls) == Some(false) {
             return Err(not_today("post_only and self-match prevention", "0.3").into());
+        }
+        if instructions.group.is_some() && self.live.read(has_groups) == Some(false) {
+            return Err(not_today("self_match_group", "0.6").into());
         }
         if terms.short.is_some() && self.live.read(has_short_sales) == Some(false) {
             return Err(not_today("short", "0.4").into());

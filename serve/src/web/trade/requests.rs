@@ -69,6 +69,11 @@ pub struct NewOrderRequest {
     #[serde(default)]
     #[schema(example = "newest", pattern = "^(none|newest|oldest|both|decrement)$")]
     pub self_match: Option<String>,
+    /// Its group for self-match prevention, 1 or 2 characters. Orders of your firm that name the same group do not trade with each
+    /// other. Orders of one account are always one group.
+    #[serde(default)]
+    #[schema(pattern = "^[!-~]{1,2}$")]
+    pub self_match_group: Option<String>,
     /// Of `stop` and `stop_limit`, as text.
     #[serde(default)]
     #[schema(pattern = "^[0-9]+([.][0-9]+)?$")]
@@ -125,7 +130,15 @@ impl NewOrderRequest {
                 "self_match must be \"none\", \"newest\", \"oldest\", \"both\" or \"decrement\"";
             found.map(|(_, mode)| *mode).ok_or_else(|| Problem::bad_request(detail))
         };
-        Ok(Instructions::new(post_only, self.self_match.as_deref().map(mode).transpose()?))
+        let group = |text| {
+            let detail =
+                "self_match_group must be 1 or 2 characters of printable ASCII, without blanks";
+            SelfMatchGroup::named(text).ok_or_else(|| Problem::bad_request(detail))
+        };
+        let mut instructions =
+            Instructions::new(post_only, self.self_match.as_deref().map(mode).transpose()?);
+        instructions.group = self.self_match_group.as_deref().map(group).transpose()?;
+        Ok(instructions)
     }
 
     /// What `time_in_force`, `seconds` and `last_date` say together.
@@ -159,6 +172,7 @@ impl NewOrderRequest {
         let asked = (self.post_only == Some(true), self.self_match.as_deref());
         order.status == Status::Rejected
             || asked == (order.post_only(), order.prevention().map(Prevention::text))
+                && self.self_match_group == order.group.map(|group| group.text())
     }
 
     /// True for a market order that names no time in force: in a call it is one for the auction.

@@ -41,5 +41,7 @@ itch_messages! {
         BreakerReached,
         /// The price test for short sales begins or ends.
         ShortTest,
+        /// When a symbol that trades only in auctions has its next one.
+        NextAuction,
     }
 }

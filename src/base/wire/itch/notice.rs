@@ -1,4 +1,4 @@
-//! The messages of ITCH 5.0 that change no book: P Q B I J V W Y.
+//! The messages of ITCH 5.0 that change no book: P Q B I J V W Y K.
 //!
 //! They are a type of their own, because programs match on every variant of [`Message`]. [`Message::decode`] calls them
 //! unknown; [`AnyMessage::decode`] reads both kinds.
@@ -158,6 +158,29 @@ message! {
     }
 }
 
+message! {
+    /// When a symbol that trades only in auctions has its next one (K). The standard uses this message for an IPO's first auction.
+    pub struct NextAuction(b'K'): 28 {
+        /// Locate, tracking, time.
+        1 prefix: Prefix,
+        /// Symbol.
+        11 symbol: Symbol,
+        /// The earliest time of the auction, in seconds since the midnight of the timestamps; 0 with the qualifier `C`.
+        19 seconds: u32,
+        /// `A`: the auction is expected then. `C`: none is planned, because the last one is over or an operator holds the symbol.
+        23 qualifier: u8,
+        /// Always 0. [`Imbalance`] has the indicative price.
+        24 price: Price,
+    }
+}
+
+impl NextAuction {
+    /// The earliest time of the auction, in seconds since the midnight of the timestamps; `None` = none is planned.
+    pub fn planned(&self) -> Option<u32> {
+        (self.qualifier == b'A').then_some(self.seconds)
+    }
+}
+
 itch_messages! {
     inline(never)
     /// A message of the feed that changes no book.
@@ -179,6 +202,8 @@ itch_messages! {
         BreakerReached,
         /// Y.
         ShortTest,
+        /// K.
+        NextAuction,
     }
 }
 

@@ -1,4 +1,4 @@
-//! What makes an order more than a plain one: its tags 5, 12, 15, 29, 202 and 203, and the letters that go with them.
+//! What makes an order more than a plain one: its tags 5, 12, 15, 29, 30, 202 and 203, and the letters that go with them.
 //!
 //! [`Appendage`](super::Appendage) has no place for the tags. So they are added behind a message that is encoded, and taken
 //! out of a block before that is decoded: an order without them runs no code of this module.
@@ -6,20 +6,22 @@
 use super::appendage::{AIQ_STRATEGY, POST_ONLY, put_tag, tags};
 use super::inbound::{ENTER_LETTERS, ENTER_SIDE, REPLACE_LETTERS, order_bytes};
 use super::outbound::{ACCEPTED_BYTES, ACCEPTED_LETTERS, REPORT_SIDES};
-use crate::types::{Price, Quantity, ShortMark, gregorian};
+use crate::types::{Alpha, Price, Quantity, SelfMatchGroup, ShortMark, gregorian};
 
 /// Bytes that [`Instructions::put`] adds at most.
-pub const INSTRUCTIONS_BYTES_MAX: usize = 3 + 3 + 6 + 10 + 6;
+pub const INSTRUCTIONS_BYTES_MAX: usize = 3 + 3 + 4 + 6 + 10 + 6;
 
 const MAX_FLOOR: u8 = 5;
 const EXPIRE_TIME: u8 = 15;
+const AIQ_GROUP: u8 = 30;
 /// The venue's own, as is the next one.
 pub(crate) const STOP_PRICE: u8 = 202;
 pub(crate) const LAST_DATE: u8 = 203;
 /// The tags of [`Instructions`].
-const NUMBERS: [u8; 6] = [POST_ONLY, AIQ_STRATEGY, MAX_FLOOR, EXPIRE_TIME, STOP_PRICE, LAST_DATE];
+const NUMBERS: [u8; 7] =
+    [POST_ONLY, AIQ_STRATEGY, AIQ_GROUP, MAX_FLOOR, EXPIRE_TIME, STOP_PRICE, LAST_DATE];
 
-/// What happens when an incoming order meets a resting order of its own firm: the value of tag 29.
+/// What happens when an incoming order meets a resting order of its own group: the value of tag 29.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum SelfMatch {
@@ -142,6 +144,8 @@ pub struct Instructions {
     pub good_till: Option<GoodTill>,
     /// Takes the place of a sell's side letter. A buy ignores it.
     pub short: Option<ShortMark>,
+    /// Tag 30: self-match prevention holds between the firm's orders that name the same group, also across accounts.
+    pub group: Option<SelfMatchGroup>,
 }
 
 impl Instructions {
@@ -174,6 +178,9 @@ impl Instructions {
         if let Some(self_match) = self.self_match {
             tag(AIQ_STRATEGY, &[self_match.letter()]);
         }
+        if let Some(group) = self.group {
+            tag(AIQ_GROUP, &group.0);
+        }
         if let Some(peak) = self.peak {
             tag(MAX_FLOOR, &peak.0.to_be_bytes());
         }
@@ -192,7 +199,8 @@ impl Instructions {
         len
     }
 
-    /// What an Accepted repeats. On a day of core version 3 an iceberg or a stop lacks its seconds or date.
+    /// What an Accepted repeats. On a day of core version 3 an iceberg or a stop lacks its seconds or date. Later one that
+    /// has them lacks its group.
     /// `block` is a report as it came; the default for every other report. O(tags).
     pub fn of_accepted(block: &[u8]) -> Instructions {
         if block.first() != Some(&b'A') {
@@ -228,7 +236,10 @@ impl Instructions {
         let word = || value.try_into().ok().map(u32::from_be_bytes).filter(|&word| word != 0);
         match (number, value) {
             (POST_ONLY, b"P") => self.post_only = true,
-            (POST_ONLY, b"N") | (AIQ_STRATEGY, b"*") => {}
+            (POST_ONLY, b"N") | (AIQ_STRATEGY, b"*") | (AIQ_GROUP, b"  ") => {}
+            (AIQ_GROUP, &[first @ b'!'..=b'~', second @ b' '..=b'~']) => {
+                self.group = Some(Alpha([first, second]));
+            }
             (AIQ_STRATEGY, &[letter]) => self.self_match = Some(SelfMatch::from_letter(letter)?),
             (MAX_FLOOR, _) => self.peak = Some(Quantity(word()?)),
             (STOP_PRICE, _) => {

@@ -49,7 +49,7 @@ pub const LISTS: [List; 4] = [
         key: "symbols",
         first: "symbol",
         required: &[],
-        texts: &["name"],
+        texts: &["name", "auctions"],
         numbers: &[
             "reference",
             "band_percent",
@@ -67,6 +67,7 @@ pub const LISTS: [List; 4] = [
                 "company|company_name|security_name|name_of_company|issuer_name|issuer|security",
             ),
             ("reference", "reference_price|price|closing_price|last_price|previous_close"),
+            ("auctions", "auction_times|timetable"),
         ],
         has_limits: false,
     },
@@ -74,7 +75,7 @@ pub const LISTS: [List; 4] = [
         key: "firms",
         first: "firm",
         required: &[],
-        texts: &["restricted", "self_match", "self_match_binding"],
+        texts: &["restricted", "self_match", "self_match_scope", "self_match_binding"],
         numbers: &["weight"],
         other_names: &[("firm", FIRM)],
         has_limits: true,
@@ -222,6 +223,14 @@ impl List {
                 column,
                 Vec::from_iter(large().split([' ', ',', ';']).filter(|one| !one.is_empty())).into(),
             ),
+            ("auctions", small) => {
+                let joined = small.replace(" am", "am").replace(" pm", "pm");
+                (
+                    column,
+                    Vec::from_iter(joined.split([' ', ',', ';']).filter(|one| !one.is_empty()))
+                        .into(),
+                )
+            }
             ("verified" | "self_match_binding", "true" | "yes" | "1") => (column, true.into()),
             ("verified" | "self_match_binding", "false" | "no" | "0") => (column, false.into()),
             (_, small) => (column, small.into()),

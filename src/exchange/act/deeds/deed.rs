@@ -300,7 +300,7 @@ deeds! {
         /// The price of record if this match has the present one.
         standing: Standing,
     }
-    /// Takes the end off a symbol's call, or begins one without an end. It lasts through all phases until `Uncross`.
+    /// Takes the end off a symbol's call, or begins one without an end. It lasts until `Uncross`, also over night.
     28 Hold {
         /// The symbol.
         symbol: Symbol,
@@ -368,6 +368,18 @@ deeds! {
         symbol: Symbol,
         /// In 1/10,000; 0 = the symbol has none.
         price: Price,
+        /// Of the symbol.
+        locate: Locate,
+    }
+    /// Tells the feed when a symbol with a timetable has its next auction. Only the exchange says this deed, without a record.
+    /// As an act it is unreadable.
+    36 NextAuction {
+        /// The symbol.
+        symbol: Symbol,
+        /// The time of the timetable, without the random part; 0 = the day has no further auction, or the symbol is held.
+        at: Nanos,
+        /// The same in seconds since the midnight of the feed's timestamps.
+        seconds: u32,
         /// Of the symbol.
         locate: Locate,
     }
@@ -465,7 +477,7 @@ impl Deed {
 
     /// True when a day with these rules reads it as an act.
     pub(crate) fn is_act(&self, rules: Rules) -> bool {
-        !matches!(self, Deed::PriceOfRecord { .. })
+        !matches!(self, Deed::PriceOfRecord { .. } | Deed::NextAuction { .. })
             && (rules.price_of_record() || self.is_released())
     }
 

@@ -182,7 +182,7 @@ impl Roster {
                 ensure(test != ShortTest::Continues, BadValue)
             }
             Deed::BustPart { .. } => Err(NoRequest),
-            Deed::PriceOfRecord { .. } => Err(Unreadable),
+            Deed::PriceOfRecord { .. } | Deed::NextAuction { .. } => Err(Unreadable),
             Deed::Call { symbol } | Deed::Uncross { symbol } | Deed::Hold { symbol } => {
                 self.place(Target::Symbol(symbol)).map(drop)
             }

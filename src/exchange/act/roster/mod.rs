@@ -38,8 +38,8 @@ pub struct Listing {
     pub next_name: Symbol,
     /// Cash for each share when it is delisted.
     pub payout: Price,
-    /// From [`Deed::Hold`] until [`Deed::Uncross`]. No day begins with a hold.
-    held: bool,
+    /// From [`Deed::Hold`] until [`Deed::Uncross`].
+    pub(crate) held: bool,
     ladder: Ladder,
 }
 
@@ -252,10 +252,10 @@ impl Roster {
         roster.numbered(&AccountNumbers::default())
     }
 
-    /// The same with the numbers of the day's register, and the renames and delistings that wait in it.
+    /// The same with the numbers of the day's register, and the renames, delistings and holds that wait in it.
     pub fn of_day(stored: &StoredGenesis) -> Roster {
         let mut roster = Roster::of(stored.genesis()).numbered(&stored.register().numbers);
-        stored.register().waiting_deeds().for_each(|deed| roster.apply(&deed));
+        stored.register().inherited_deeds().for_each(|deed| roster.apply(&deed));
         roster
     }
 
@@ -465,6 +465,7 @@ impl Roster {
             | Deed::BustRange { .. }
             | Deed::BustPart { .. }
             | Deed::PriceOfRecord { .. }
+            | Deed::NextAuction { .. }
             | Deed::Withdraw { .. }
             | Deed::Cancel { .. }
             | Deed::Disconnect { .. }

@@ -73,11 +73,12 @@ impl Setting {
             | Deed::Uncross { .. }
             | Deed::Breaker { .. }
             | Deed::Bust { .. }
-            | Deed::Hold { .. }
             | Deed::BustRange { .. }
             | Deed::BustPart { .. }
             | Deed::PriceOfRecord { .. }
+            | Deed::NextAuction { .. }
             // The closing file has these in other lines.
+            | Deed::Hold { .. }
             | Deed::Price { .. }
             | Deed::ShortTest { .. }
             | Deed::Rename { .. }

@@ -1,13 +1,13 @@
 //! The whole closing file: the balances, and the names for which the released [`Closing`] has no field.
 //!
-//! Consumes the exchange at its close; produces the lines `number`, `renamed` and `next`, those of the history, and the balances
+//! Consumes the exchange at its close; produces the lines `number`, `renamed`, `next`, `held` and `repriced`, those of the history, and the balances
 //! under the next day's names. Must not know the next configuration.
 
-use super::{Closing, ClosingError, Lasting, history};
+use super::{Closing, ClosingError, Lasting, history, orders};
 use crate::Exchange;
 use crate::day::genesis::Register;
 use rialto_base::types::*;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// All that a day leaves to the next one.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -39,11 +39,15 @@ impl Handover {
         let names = roster.symbols.iter().map(|listing| (listing.spec.symbol, listing.next_name));
         let next_names =
             names.filter(|&(old, new)| old != new && (!new.is_blank() || is_paid(old)));
+        let held = roster.symbols.iter().filter(|it| it.held && exchange.rules().holds_last());
+        let repriced = orders::passes_repriced_on(exchange).then(|| orders::repriced(exchange));
         Handover {
             register: Register {
                 numbers: roster.numbers.clone(),
                 renamed,
                 history,
+                held: held.map(|listing| listing.spec.symbol).collect(),
+                repriced: repriced.unwrap_or_default(),
                 ..Register::default()
             },
             next_names: next_names.collect(),
@@ -59,6 +63,10 @@ impl Handover {
         for (kind, names) in [("renamed", &self.register.renamed), ("next", &self.next_names)] {
             lines.extend(names.iter().map(|(old, new)| format!("{kind}\t{old}\t{new}\n")));
         }
+        let Register { held, repriced, .. } = &self.register;
+        for (kind, symbols) in [("held", held), ("repriced", repriced)] {
+            lines.extend(symbols.iter().map(|symbol| format!("{kind}\t{symbol}\n")));
+        }
         self.closing.encode_with(&(lines + &history::lines(&self.register.history)))
     }
 
@@ -68,14 +76,21 @@ impl Handover {
         let text = String::from_utf8_lossy(bytes);
         let (numbers, renamed) = (pairs(&text, "number\t")?, pairs(&text, "renamed\t")?);
         let history = history::read(&text)?;
-        let register = Register { numbers, renamed, history, ..Register::default() };
+        let (held, repriced) = (symbols(&text, "held\t")?, symbols(&text, "repriced\t")?);
+        let register =
+            Register { numbers, renamed, history, held, repriced, ..Register::default() };
         Ok(Handover { closing, register, next_names: pairs(&text, "next\t")? })
     }
 
     /// Balances and register under the next day's names. The holders of a delisted symbol have its cash and none of its
-    /// shares. Orders in a renamed symbol are void. The history has the new tickers from its `day` on. O(accounts x symbols).
+    /// shares. Orders in a renamed or repriced symbol are void. The history has the new tickers from its `day` on. O(accounts x symbols).
     pub fn into_next_day(self) -> (Closing, Register) {
         let Handover { mut closing, mut register, next_names } = self;
+        let repriced = std::mem::take(&mut register.repriced);
+        closing
+            .orders
+            .iter_mut()
+            .for_each(|open| open.void |= repriced.contains(&open.order.symbol));
         if next_names.is_empty() {
             return (closing, register);
         }
@@ -108,6 +123,7 @@ impl Handover {
             open.void |= next_names.contains_key(&open.order.symbol);
             rename(&mut open.order.symbol);
         }
+        register.held = register.held.iter().copied().filter_map(next).collect();
         let listed = register.history.listed();
         for (old, new) in &next_names {
             listed.get(old).into_iter().for_each(|id| register.history.set_ticker(*id, *new));
@@ -119,6 +135,18 @@ impl Handover {
     }
 }
 
+/// The number and the rest of each line that begins with `kind`.
+fn lines_of<'a>(text: &'a str, kind: &'a str) -> impl Iterator<Item = (usize, &'a str)> {
+    (1..)
+        .zip(text.lines())
+        .filter_map(move |(number, line)| Some((number, line.strip_prefix(kind)?)))
+}
+
+/// The symbol of each line that begins with `kind`.
+fn symbols(text: &str, kind: &str) -> Result<BTreeSet<Symbol>, ClosingError> {
+    lines_of(text, kind).map(|(at, rest)| Symbol::new(rest).ok_or(ClosingError::Line(at))).collect()
+}
+
 /// The two names of each line that begins with `kind`.
 fn pairs<const A: usize, const B: usize, T: FromIterator<(Alpha<A>, Alpha<B>)>>(
     text: &str,
@@ -126,8 +154,7 @@ fn pairs<const A: usize, const B: usize, T: FromIterator<(Alpha<A>, Alpha<B>)>>(
 ) -> Result<T, ClosingError> {
     let pair =
         |rest: &str| rest.split_once('\t').and_then(|(a, b)| Alpha::new(a).zip(Alpha::new(b)));
-    let own = (1..)
-        .zip(text.lines())
-        .filter_map(|(number, line)| Some((number, line.strip_prefix(kind)?)));
-    own.map(|(number, rest)| pair(rest).ok_or(ClosingError::Line(number))).collect()
+    lines_of(text, kind)
+        .map(|(number, rest)| pair(rest).ok_or(ClosingError::Line(number)))
+        .collect()
 }

@@ -26,8 +26,8 @@ pub struct OpenOrder {
     pub void: bool,
 }
 
-/// In queue order. O(acts + open orders).
-pub(super) fn orders(exchange: &Exchange, actions: &[CorporateAction]) -> Vec<OpenOrder> {
+/// The symbols whose reference price an operator has set on this date. O(acts).
+pub(super) fn repriced(exchange: &Exchange) -> BTreeSet<Symbol> {
     let done = exchange.acts().records().iter().filter(|record| record.is_done());
     let repriced = done.filter_map(|record| match record.deed {
         Deed::SetLimit { target: Target::Symbol(symbol), limit: Limit::Reference, .. } => {
@@ -35,8 +35,19 @@ pub(super) fn orders(exchange: &Exchange, actions: &[CorporateAction]) -> Vec<Op
         }
         _ => None,
     });
-    let adjusted = actions.iter().filter(|action| action.done).map(|action| action.symbol);
-    let changed: BTreeSet<Symbol> = repriced.chain(adjusted).collect();
+    repriced.chain(exchange.stored_genesis().register().repriced.iter().copied()).collect()
+}
+
+/// True when [`repriced`] goes into the register, because the day may begin again on its own date.
+pub(super) fn passes_repriced_on(exchange: &Exchange) -> bool {
+    !exchange.day_over() && exchange.rules().at_least(6)
+}
+
+/// In queue order. O(acts + open orders).
+pub(super) fn orders(exchange: &Exchange, actions: &[CorporateAction]) -> Vec<OpenOrder> {
+    let mut changed =
+        if passes_repriced_on(exchange) { BTreeSet::new() } else { repriced(exchange) };
+    changed.extend(actions.iter().filter(|action| action.done).map(|action| action.symbol));
     let named = |Carried { session, order, conditions, earlier, .. }| OpenOrder {
         user: exchange.roster().sessions[usize::from(session.0)].spec.user,
         order,

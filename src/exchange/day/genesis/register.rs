@@ -5,7 +5,7 @@ use super::{GenesisError, NameHistory};
 use crate::act::deeds::Deed;
 use bytes::BufMut;
 use rialto_base::types::*;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Bytes of a company's name at most.
 pub const COMPANY_BYTES_MAX: usize = 120;
@@ -15,6 +15,8 @@ pub(super) const MARK: u8 = 0xFF;
 
 /// The first byte of the list [`Register::waiting`]. It follows the history.
 pub(super) const WAITING_MARK: u8 = 0xFB;
+/// The first bytes of [`Register::held`] and of [`Register::repriced`], which follow that list.
+pub(super) const SET_MARKS: [u8; 2] = [0xFA, 0xF9];
 
 /// Account numbers, companies, and what acts have made of the configuration's symbols. Empty before core version 4.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -31,6 +33,11 @@ pub struct Register {
     /// The renames and delistings of an earlier incarnation of this day, which wait for its end. Each symbol has its next name,
     /// blank if it is delisted, and what the delisting pays for a share. Empty before core version 6.
     pub waiting: BTreeMap<Symbol, (Symbol, Price)>,
+    /// The symbols that begin the day held in a call. Empty before core version 6, and in a day without auctions.
+    pub held: BTreeSet<Symbol>,
+    /// The symbols whose reference price an earlier incarnation of this day has set. Their lasting orders end with the day.
+    /// Empty before core version 6.
+    pub repriced: BTreeSet<Symbol>,
 }
 
 impl Register {
@@ -60,6 +67,23 @@ impl Register {
                 w.put_u32_le(payout.0);
             }
         }
+        for (mark, symbols) in SET_MARKS.into_iter().zip([&self.held, &self.repriced]) {
+            if !symbols.is_empty() {
+                w.put_u8(mark);
+                w.put_u16_le(symbols.len() as u16);
+                symbols.iter().for_each(|symbol| w.put_slice(&symbol.0));
+            }
+        }
+    }
+
+    /// Reads the sets that begin with [`SET_MARKS`], as far as they are there.
+    pub(super) fn decode_sets(&mut self, r: &mut Reader<'_>) -> Result<(), GenesisError> {
+        for (mark, symbols) in SET_MARKS.into_iter().zip([&mut self.held, &mut self.repriced]) {
+            if r.take_mark(mark) {
+                *symbols = (0..r.u16()?).map(|_| r.field()).collect::<Result<_, _>>()?;
+            }
+        }
+        Ok(())
     }
 
     /// Reads the list that begins with [`WAITING_MARK`].
@@ -77,6 +101,11 @@ impl Register {
             true => Deed::Delist { symbol, per_share },
             false => Deed::Rename { symbol, to },
         })
+    }
+
+    /// [`Register::waiting_deeds`], and a hold for each of [`Register::held`].
+    pub fn inherited_deeds(&self) -> impl Iterator<Item = Deed> {
+        self.waiting_deeds().chain(self.held.iter().map(|&symbol| Deed::Hold { symbol }))
     }
 
     pub(super) fn decode(r: &mut Reader<'_>) -> Result<Register, GenesisError> {

@@ -16,6 +16,8 @@ const PREFIX_BYTES: usize = 16;
 const BINDING_MARK: u8 = 0xFD;
 /// The byte of a day with fair use. It follows that list.
 const FAIR_USE_MARK: u8 = 0xFC;
+/// The first byte of the list of firms whose prevention holds by account. It follows that byte, and the timetables follow it.
+const BY_ACCOUNT_MARK: u8 = 0xF8;
 
 /// The day before, in the audit chain (`docs/audit.md`). `apply` does not read it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -59,7 +61,16 @@ impl Genesis {
     }
 
     fn encode_with(&self, annex: &Annex) -> Vec<u8> {
-        let Annex { identities, register, binding, has_fair_use, link, seal } = annex;
+        let Annex {
+            identities,
+            register,
+            binding,
+            has_fair_use,
+            by_account,
+            timetables,
+            link,
+            seal,
+        } = annex;
         let mut w = Vec::new();
         w.put_u16_le(self.core_version);
         let long = self.core_version > 1;
@@ -126,7 +137,8 @@ impl Genesis {
                 w.put_u32_le(opening.shares);
             }
             let has_register = **register != Register::default();
-            let has_marks = has_register || !binding.is_empty() || *has_fair_use;
+            let has_marks =
+                has_register || !binding.is_empty() || *has_fair_use || !by_account.is_empty();
             let has_trading = self.trading.any() || has_marks || link.is_some();
             if has_trading || self.admin != Administration::default() {
                 self.admin.encode(&mut w);
@@ -140,13 +152,13 @@ impl Genesis {
             if has_register {
                 register.encode(&mut w);
             }
-            if !binding.is_empty() {
-                w.put_u8(BINDING_MARK);
-                w.put_u16_le(binding.len() as u16);
-                binding.iter().for_each(|&firm| w.put_u16_le(firm));
-            }
+            put_firms(&mut w, BINDING_MARK, binding);
             if *has_fair_use {
                 w.put_u8(FAIR_USE_MARK);
+            }
+            put_firms(&mut w, BY_ACCOUNT_MARK, by_account);
+            if !timetables.is_empty() {
+                timetables.encode(&mut w);
             }
             if let Some(link) = link {
                 w.put_slice(&link.day.0);
@@ -260,18 +272,19 @@ impl Genesis {
         if core_version > 5 && r.0.first() == Some(&register::WAITING_MARK) {
             register.decode_waiting(&mut r)?;
         }
-        let mut binding = Vec::new();
-        if core_version > 4 && r.0.first() == Some(&BINDING_MARK) {
-            r.take::<1>()?;
-            binding = (0..r.u16()?).map(|_| r.u16()).collect::<Result<_, _>>()?;
+        if core_version > 5 {
+            register.decode_sets(&mut r)?;
         }
+        let binding = if core_version > 4 { r.firms(BINDING_MARK)? } else { Vec::new() };
         if binding.iter().any(|&firm| usize::from(firm) >= firms.len()) {
             return Err(GenesisError::Inconsistent("a binding prevention of an unknown firm"));
         }
-        let has_fair_use = core_version > 5 && r.0.first() == Some(&FAIR_USE_MARK);
-        if has_fair_use {
-            r.take::<1>()?;
-        }
+        let has_fair_use = core_version > 5 && r.take_mark(FAIR_USE_MARK);
+        let by_account = if core_version > 5 { r.firms(BY_ACCOUNT_MARK)? } else { Vec::new() };
+        let timetables = match core_version > 5 && r.0.first() == Some(&timetables::MARK) {
+            true => Timetables::decode(&mut r)?,
+            false => Timetables::default(),
+        };
         let link = match core_version > 2 && r.0.has_remaining() {
             true => Some(Link { day: Alpha(r.take()?), digest: r.take()? }),
             false => None,
@@ -305,8 +318,34 @@ impl Genesis {
             trading,
         };
         genesis.check()?;
-        let register = Arc::new(register);
-        Ok((genesis, Annex { identities, register, binding, has_fair_use, link, seal }))
+        timetables.check(&genesis)?;
+        if by_account.iter().any(|&firm| usize::from(firm) >= genesis.firms_max()) {
+            return Err(GenesisError::Inconsistent("a prevention by account of an unknown firm"));
+        }
+        if !register.held.is_empty() && genesis.trading.auctions.is_none() {
+            return Err(GenesisError::Inconsistent("a hold in a day without auctions"));
+        }
+        let (register, timetables) = (Arc::new(register), Arc::new(timetables));
+        let annex = Annex {
+            identities,
+            register,
+            binding,
+            has_fair_use,
+            by_account,
+            timetables,
+            link,
+            seal,
+        };
+        Ok((genesis, annex))
+    }
+}
+
+/// Writes a list of firms' indexes behind its mark. An empty one is left out.
+fn put_firms(w: &mut Vec<u8>, mark: u8, firms: &[u16]) {
+    if !firms.is_empty() {
+        w.put_u8(mark);
+        w.put_u16_le(firms.len() as u16);
+        firms.iter().for_each(|&firm| w.put_u16_le(firm));
     }
 }
 
@@ -330,6 +369,9 @@ struct Annex {
     /// Indexes of firms.
     binding: Vec<u16>,
     has_fair_use: bool,
+    /// Indexes of firms, also of the spare places.
+    by_account: Vec<u16>,
+    timetables: Arc<Timetables>,
     link: Option<Link>,
     seal: SealFormat,
 }
@@ -371,6 +413,10 @@ impl StoredGenesis {
         }
         if genesis.core_version < 6 {
             register.waiting.clear();
+            register.repriced.clear();
+        }
+        if genesis.core_version < 6 || genesis.trading.auctions.is_none() {
+            register.held.clear();
         }
         let seal = if link.is_some() && genesis.core_version > 4 { seal } else { SealFormat::One };
         let annex =
@@ -405,6 +451,42 @@ impl StoredGenesis {
     /// True after [`StoredGenesis::with_fair_use`].
     pub fn has_fair_use(&self) -> bool {
         self.0.annex.has_fair_use
+    }
+
+    /// The same day, in which the self-match prevention of the `chosen` firms holds only within an account or a named group.
+    /// `chosen` gets `None` for a firm that an act may add. It has no effect before core version 6. O(bytes of Genesis).
+    pub fn with_prevention_by_account(
+        self,
+        chosen: impl Fn(Option<Alpha<4>>) -> bool,
+    ) -> StoredGenesis {
+        let genesis = self.genesis();
+        let is_chosen = |&firm: &u16| chosen(genesis.firms.get(usize::from(firm)).copied());
+        let firms = if genesis.core_version > 5 { genesis.firms_max() as u16 } else { 0 };
+        let by_account = Vec::from_iter((0..firms).filter(is_chosen));
+        if by_account == self.0.annex.by_account {
+            return self;
+        }
+        self.with_annex(|annex| annex.by_account = by_account)
+    }
+
+    /// The indexes of the firms that [`StoredGenesis::with_prevention_by_account`] has chosen, rising.
+    pub fn prevention_by_account(&self) -> &[u16] {
+        &self.0.annex.by_account
+    }
+
+    /// The same day, in which these symbols trade only in auctions. Errors if there are any, and the day has no auctions, is
+    /// older than core version 6, or lacks one of them. O(bytes of Genesis).
+    pub fn with_timetables(self, timetables: Timetables) -> Result<StoredGenesis, GenesisError> {
+        timetables.check(self.genesis())?;
+        if timetables == **self.timetables() {
+            return Ok(self);
+        }
+        Ok(self.with_annex(|annex| annex.timetables = Arc::new(timetables)))
+    }
+
+    /// Those of [`StoredGenesis::with_timetables`].
+    pub fn timetables(&self) -> &Arc<Timetables> {
+        &self.0.annex.timetables
     }
 
     /// Copies the values only if another owner shares them.
@@ -520,6 +602,15 @@ impl Reader<'_> {
         let (bytes, rest) = self.0.split_at_checked(T::SIZE).ok_or(GenesisError::Length)?;
         self.0 = rest;
         T::get(bytes).ok_or(GenesisError::Inconsistent("a value that does not exist"))
+    }
+    /// Takes the next byte if it is `mark`.
+    pub(super) fn take_mark(&mut self, mark: u8) -> bool {
+        self.0.strip_prefix(&[mark]).map(|rest| self.0 = rest).is_some()
+    }
+    /// What [`put_firms`] has written with this mark.
+    fn firms(&mut self, mark: u8) -> Result<Vec<u16>, GenesisError> {
+        let count = if self.take_mark(mark) { self.u16()? } else { 0 };
+        (0..count).map(|_| self.u16()).collect()
     }
     pub(super) fn u16(&mut self) -> Result<u16, GenesisError> {
         Ok(self.0.try_get_u16_le()?)
@@ -642,6 +733,8 @@ mod tests {
             companies: [(new, "Société A".into())].into(),
             renamed: [(old, new)].into(),
             waiting: [(new, (Symbol::BLANK, Price(7)))].into(),
+            held: [old].into(),
+            repriced: [old, new].into(),
         };
         let history = &mut register.history;
         history.day = crate::orders::identity::DayCode::of_name("2026-12-23-B");
@@ -652,9 +745,20 @@ mod tests {
             history.set_account(Alpha(*b"QXRT"), Alpha(firm), [Alpha::new("0012345").unwrap(); 2]);
         }
         for link in [None, Some(Link::NONE)] {
+            let mut genesis = sample();
+            genesis.trading.auctions =
+                Some(Auctions { reopening_seconds: 1, spread_ms: 0, extensions_max: 0 });
+            let mut timetables = Timetables::default();
+            timetables.set(Locate(1), [9, 5, 9].map(|ns| genesis.midnight.plus(ns)));
             let stored =
-                StoredGenesis::continuing(&sample(), Identities::default(), register.clone(), link);
-            let stored = stored.unwrap();
+                StoredGenesis::continuing(&genesis, Identities::default(), register.clone(), link);
+            let stored = stored.unwrap().with_prevention_by_account(|firm| firm.is_none());
+            let stored = stored.with_timetables(timetables).unwrap();
+            assert_eq!(
+                (&**stored.register(), stored.prevention_by_account()),
+                (&register, &[1, 2][..])
+            );
+            assert_eq!(stored.timetables().of(Locate(1)).len(), 2);
             assert_eq!(GenesisReader::default().push(stored.bytes()), Ok(Some(stored)));
         }
     }

@@ -41,7 +41,7 @@ pub(crate) fn carried(state: &State, slot: u32) -> Carried {
     let peak = if planted::is(Bug::CarriedShowsAll) { Quantity(0) } else { extra.peak };
     Carried {
         session: order.session,
-        order: as_new(state, order, &again),
+        order: as_new(state, order, &again).with_group(state.group(slot, order.options)),
         conditions: Conditions {
             peak,
             stop: if waits { extra.stop } else { Price(0) },
@@ -103,8 +103,9 @@ pub(crate) fn enter_carried<S: EventSink>(
         lacks: None,
     };
     let Conditions { peak, stop, until: last_date } = conditions;
-    let shape =
-        Shape { kind: kind::LASTING, extra: Extra { peak, stop, last_date, ..Extra::NONE } };
+    let extra = Extra { peak, stop, last_date, ..Extra::NONE };
+    let group = m.group().filter(|_| out.rules.has_groups());
+    let shape = Shape { kind: kind::LASTING, extra, group };
     let incoming = accept(state, out, session, &m, (terms, &shape), Some(&conditions), earlier);
     state.wallet.accept(account, locate, quantity);
     let cause = Cause { refused, ..Cause::new(CancelReason::System, CanceledBy::Carry) };

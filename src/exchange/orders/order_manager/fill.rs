@@ -3,9 +3,9 @@
 //! For `trade` and for auctions. The rules stand in `trading.md`. O(1) for ordinary orders, else O(log orders).
 
 use super::*;
-use crate::act::deeds::Prevention;
-use crate::auction::bands;
+use crate::auction::{bands, calls};
 use crate::money::fees::Fees;
+use crate::orders::groups::would_be_prevented;
 
 /// One side of a match.
 struct Fill {
@@ -235,7 +235,8 @@ pub(crate) fn pair<S: EventSink>(
     liquidity: u8,
 ) -> Quantity {
     let [buy, sell] = slots.map(|slot| *state.books.arena.order(slot));
-    let is_self_match = out.rules.knows_self_matches() && would_be_prevented(state, [&buy, &sell]);
+    let is_self_match = (out.rules.knows_self_matches() && would_be_prevented(state, slots))
+        || (buy.account == sell.account && is_beyond_collars(state, buy.locate, price));
     let head = head(out, &buy, (buy.shares().min(sell.shares()), price, liquidity), is_self_match);
     // The second order is read anew: it may stand beside the first one in its session's list.
     let [bought, sold] = slots.map(|slot| {
@@ -253,10 +254,9 @@ pub(crate) fn pair<S: EventSink>(
     head.quantity
 }
 
-/// True when two orders are of one firm, and that firm or one of them has a prevention.
-fn would_be_prevented(state: &State, orders: [&Order; 2]) -> bool {
-    let firm = state.wallet.firm_row(orders[0].account);
-    let mut preventions = orders.into_iter().map(|order| firm.prevention_of(order.options));
-    state.wallet.firm(orders[0].account) == state.wallet.firm(orders[1].account)
-        && (firm.prevention != Prevention::None || preventions.any(|it| it != Prevention::None))
+/// True when a match of one account with itself at `price` has caused no extension. Then it must not set the price either.
+#[cold]
+fn is_beyond_collars(state: &State, locate: Locate, price: Price) -> bool {
+    let call = calls::with_collars(state, locate).filter(|_| state.rules.own_orders_never_pause());
+    call.is_some_and(|call| !(call.lower..=call.upper).contains(&price))
 }

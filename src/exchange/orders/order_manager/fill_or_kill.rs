@@ -7,6 +7,7 @@ use super::super::risk::{accepts, first_resting};
 use super::*;
 use crate::act::deeds::Prevention;
 use crate::book::aside::{Doomed, Queue};
+use crate::orders::groups::{Owner, are_one_group};
 
 /// Resting orders and peaks that the walk counts at most, unless `matches_max` is lower. An order that is killed takes nothing
 /// from the book, so without this a client could make the exchange walk through a deep book again and again.
@@ -16,8 +17,9 @@ const COUNTED_MAX: u64 = 10_000;
 #[derive(Clone, Copy)]
 pub(super) struct Meeting {
     pub(super) prevention: Prevention,
-    /// A match with its own firm is prevented, or a self-match.
+    /// A match within its group is prevented, or a self-match.
     pub(super) knows_own: bool,
+    pub(super) owner: Owner,
     /// `matches_max`; `u64::MAX` without one.
     pub(super) most: u64,
     pub(super) now: Nanos,
@@ -125,15 +127,15 @@ impl Walk<'_> {
     }
 
     fn meet(&self, slot: u32, resting: &Order) -> Met {
-        let (wallet, Meeting { prevention, knows_own, now, .. }) =
-            (&self.state.wallet, *self.meeting);
-        if self.state.aside.has_expired(slot, resting, now)
+        let (state, Meeting { prevention, knows_own, owner, now, .. }) =
+            (self.state, *self.meeting);
+        if state.aside.has_expired(slot, resting, now)
             || (self.is_tested && resting.is_unshown_short())
         {
             return Met::CancelsIt;
         }
         match prevention {
-            _ if !knows_own || wallet.firm(resting.account) != wallet.firm(self.terms.account) => {
+            _ if !knows_own || !are_one_group(state, owner, Owner::of_resting(state, slot)) => {
                 Met::Trades { is_self_match: false }
             }
             Prevention::None => Met::Trades { is_self_match: true },

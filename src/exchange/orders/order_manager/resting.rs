@@ -240,7 +240,8 @@ pub(crate) fn enter_stop<S: EventSink>(state: &mut State, out: &mut Output<'_, S
     }
     let day = !is_market || (protects && has_page);
     let extra = Extra { stop: Price(0), triggered: 0, ..state.aside.extra(slot, &order) };
-    let shape = Shape { kind: order.kind & !(kind::STOP | kind::MARKET) | kind::ENTERED, extra };
+    let entered = order.kind & !(kind::STOP | kind::MARKET) | kind::ENTERED;
+    let shape = Shape { kind: entered, extra, group: state.group(slot, order.options) };
     state.wallet.release(&order, quantity, true);
     uncount(state, slot, &order, quantity);
     state.aside.remove(slot, &order);
@@ -268,7 +269,7 @@ pub(crate) fn enter_stop<S: EventSink>(state: &mut State, out: &mut Output<'_, S
     let terms = risk::test_short_sale(state, terms, if is_market { kind::MARKET } else { 0 });
     let Order { reference, session, urn, capacity, cross, options, executed, .. } = order;
     if price != order.price {
-        say_conditions(out, (session, urn, order.order_ref(slot)), (&terms, &shape, OrderRef(0)));
+        say_conditions(out, (session, urn, order.order_ref(slot)), (price, &shape, OrderRef(0)));
     }
     restate(out, slot, &Order { rank, ..order }, b'T');
     let mut incoming =

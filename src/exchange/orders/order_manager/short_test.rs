@@ -80,6 +80,8 @@ fn count(
         matches => Fall { matches: matches + 1, price: Price(0), ..fall },
     };
     state.market.set_fall(locate, fall);
+    let lowest = &mut state.market.fall_lows[usize::from(locate.0) - 1];
+    *lowest = if lowest.0 == 0 { price } else { price.min(*lowest) };
     is_due(state, locate)
 }
 
@@ -149,6 +151,17 @@ pub(crate) fn follow_price<S: EventSink>(
     let fall = state.market.fall(locate);
     if fall.has(wrong) && fall.price == wrong.1 && state.market.symbol(locate).last > fall.threshold
     {
+        take_back(state, out, locate);
+    }
+}
+
+/// Follows a new reference price. A test is taken back if none of its matches is far enough below that price.
+pub(crate) fn follow_reference<S: EventSink>(
+    state: &mut State,
+    out: &mut Output<'_, S>,
+    locate: Locate,
+) {
+    if state.market.fall_lows[usize::from(locate.0) - 1] > state.market.test_threshold(locate) {
         take_back(state, out, locate);
     }
 }

@@ -9,6 +9,7 @@ use super::fill_or_kill::{self, Meeting};
 use super::*;
 use crate::act::deeds::Prevention;
 use crate::auction::calls;
+use crate::orders::groups::{Owner, are_one_group};
 
 const PREVENTED: Cause =
     Cause { reason: CancelCode::SELF_MATCH, by: CanceledBy::Prevention, refused: None };
@@ -91,7 +92,8 @@ fn meet<S: EventSink>(
         most => most.into(),
     };
     if fill_or_kill {
-        let meeting = Meeting { prevention, knows_own, most, now: out.time() };
+        let owner = owner_of(state, incoming);
+        let meeting = Meeting { prevention, knows_own, owner, most, now: out.time() };
         if !fill_or_kill::fills(state, &incoming.terms, level, &meeting) {
             return (left, End::Canceled(IMMEDIATE));
         }
@@ -102,7 +104,9 @@ fn meet<S: EventSink>(
         && let resting = state.books.arena.order(slot)
         && accepts(side, level, resting)
     {
-        let is_own = knows_own && state.wallet.firm(resting.account) == state.wallet.firm(account);
+        let is_own = knows_own
+            && state.wallet.firm(resting.account) == state.wallet.firm(account)
+            && meets_own_group(state, incoming, slot);
         let is_far = state.window(locate).excludes(resting.price) && !fill_or_kill;
         let mut void = None;
         if is_far || resting.is(kind::TIMED | kind::HIDDEN) {
@@ -176,8 +180,9 @@ fn obstacle(
         let is_first = (price > high) == (side == Side::Buy);
         return Some(if is_first { Obstacle::Void(BEYOND_PROTECTION) } else { Obstacle::Band });
     }
-    // An immediate order would not even take part in the auction that it asks for.
-    let is_free = !terms.day && resting.account == terms.account;
+    // The account could cancel both orders in the call, and so would pause the symbol for free.
+    let is_free =
+        resting.account == terms.account && (!terms.day || state.rules.own_orders_never_pause());
     let (low, high) = state.moving_band(locate)?;
     match own {
         Some(Prevention::None) => Some(Obstacle::Band),
@@ -187,7 +192,7 @@ fn obstacle(
     }
 }
 
-/// An order with `left` open shares has met the order of its own firm in `slot`. Returns the shares with which it goes on;
+/// An order with `left` open shares has met the order of its own group in `slot`. Returns the shares with which it goes on;
 /// `None` = it is to be canceled.
 #[cold]
 #[inline(never)]
@@ -217,4 +222,15 @@ fn prevent<S: EventSink>(
         (Quantity(left.0 - smaller.0), incoming.dropped(smaller, PREVENTED, out.received));
     out.report(incoming.session, false, Canceled { leaves, ..canceled });
     Some(leaves)
+}
+
+fn owner_of(state: &State, incoming: &Incoming) -> Owner {
+    Owner::of(state, incoming.terms.account, (incoming.slot, incoming.options))
+}
+
+/// True when a prevention would hold between an incoming order and the resting one in `slot`.
+#[cold]
+#[inline(never)]
+fn meets_own_group(state: &State, incoming: &Incoming, slot: u32) -> bool {
+    are_one_group(state, owner_of(state, incoming), Owner::of_resting(state, slot))
 }

@@ -52,7 +52,8 @@ pub(super) fn check_offered(
 
 /// Checks 9b and 9c: the bits of `kind` go together, and an order for an auction has one to wait for.
 pub(super) fn check_combination(
-    call: &Call,
+    state: &State,
+    locate: Locate,
     m: &Enter,
     kind: u16,
     is_new: bool,
@@ -75,8 +76,11 @@ pub(super) fn check_combination(
         [Conflict::Auction, Conflict::Immediate, Conflict::TwoKinds, Conflict::PostOnlyStop];
     let excluded = excluded.into_iter().any(|conflict| asked.has(conflict));
     ensure(!excluded, barred(R::OrderType, Barred::Combination))?;
-    let in_call = call.stage != Stage::None;
-    let has_call = !is(kind::AUCTION) || m.cross == b'C' || (in_call && call.cross != b'C');
+    let call = state.call(locate);
+    // With a timetable these letters mean the next auction, also if that is the last one.
+    let reopens =
+        || call.stage != Stage::None && (call.cross != b'C' || state.has_timetable(locate));
+    let has_call = !is(kind::AUCTION) || m.cross == b'C' || reopens();
     ensure(has_call || !is_new, barred(RejectCode::CROSS, Barred::NoCall))
 }
 

@@ -1,4 +1,4 @@
-//! The moving band of a symbol and the breakers of the market, as state and snapshots keep them. `bands` has the rules.
+//! The moving band of a symbol and the breakers of the market, as state and snapshots keep them. `bands` and `breakers` have the rules.
 
 use rialto_base::types::*;
 
@@ -58,6 +58,9 @@ impl Breaker {
     }
 }
 
+/// A price with the match that has it; the number is 0 for an operator's price. Zeros = no price.
+pub(crate) type Priced = (MatchNumber, Price);
+
 /// Why one level of the breakers counts as reached, so that a repair can judge it again.
 #[derive(Clone, Default)]
 pub(crate) struct Cause {
@@ -66,7 +69,7 @@ pub(crate) struct Cause {
     /// By the index, not by an operator.
     pub(crate) by_index: bool,
     /// For each weight of the index, the symbol's price of record at that time, with its match.
-    pub(crate) prices: Vec<(MatchNumber, Price)>,
+    pub(crate) prices: Vec<Priced>,
 }
 
 impl Cause {
@@ -77,5 +80,31 @@ impl Cause {
 
     pub(crate) fn is_reached(&self) -> bool {
         self.time.0 != 0
+    }
+}
+
+/// Prices that the index had at Ticks while it was at a level, one for each weight. They can confirm a level whose [`Cause`] a
+/// repair has removed.
+#[derive(Default)]
+pub(crate) struct Witnesses {
+    /// Those with the lowest index.
+    pub(crate) lowest: Vec<Priced>,
+    /// By level - 1: the last ones that reached it.
+    pub(crate) latest: [Vec<Priced>; 3],
+}
+
+impl Witnesses {
+    /// Without any price. Allocates.
+    pub(crate) fn none(weights: usize) -> Witnesses {
+        let none = || vec![Priced::default(); weights];
+        Witnesses { lowest: none(), latest: [none(), none(), none()] }
+    }
+
+    pub(crate) fn all(&self) -> impl Iterator<Item = &Vec<Priced>> {
+        [&self.lowest].into_iter().chain(&self.latest)
+    }
+
+    pub(crate) fn all_mut(&mut self) -> impl Iterator<Item = &mut Vec<Priced>> {
+        [&mut self.lowest].into_iter().chain(&mut self.latest)
     }
 }

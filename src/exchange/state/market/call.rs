@@ -89,6 +89,14 @@ impl Call {
         Call { stage: Stage::Collecting, cross, ends, ..Call::NONE }
     }
 
+    /// The same as a closing call. One that was none begins its collars anew.
+    pub(crate) fn closing(self) -> Call {
+        match self.cross {
+            b'C' => self,
+            _ => Call { cross: b'C', passed: Price(0), extensions: 0, ..self },
+        }
+    }
+
     /// A call without an end.
     pub(crate) fn open(cross: u8) -> Call {
         Call::until(cross, NO_END)

@@ -15,21 +15,23 @@ mod kinds;
 mod mass;
 mod repairs;
 
+use super::State;
 use super::market::Day;
 use super::state_hash::fold;
 use crate::Exchange;
-use crate::book::arena::Order;
+use crate::command::group_bytes;
 use crate::day::genesis::GenesisError;
 use crate::day::rules::Rules;
 use bytes::{BufMut, TryGetError};
 
 /// Version of the newest layout. A day keeps the layout of its core version, so that the release before
 /// this one can still read the snapshots of a day that it began.
-pub const VERSION: u32 = 4;
+pub const VERSION: u32 = 5;
 
 /// Version of the layout of days with these rules.
 fn layout(rules: Rules) -> u32 {
-    let steps = [rules.long_snapshots(), rules.price_of_record(), rules.at_least(5)];
+    let steps =
+        [rules.long_snapshots(), rules.price_of_record(), rules.at_least(5), rules.at_least(6)];
     1 + steps.into_iter().map(u32::from).sum::<u32>()
 }
 
@@ -179,7 +181,7 @@ impl Exchange {
         for (at, &slot) in orders.iter().enumerate() {
             // In this order the slots are far apart, and each would be a wait for memory.
             state.books.arena.soon(orders.get(at + DISTANCE).copied().unwrap_or(slot));
-            put_order(out, slot, state.books.arena.order(slot), self.rules);
+            put_order(out, state, slot);
         }
         for &slot in listed {
             out.put_u32_le(slot);
@@ -201,7 +203,8 @@ fn split_free(free: &[u32], slots: u32) -> (&[u32], u32) {
     (&free[..listed], fresh)
 }
 
-fn put_order(out: &mut Vec<u8>, slot: u32, order: &Order, rules: Rules) {
+fn put_order(out: &mut Vec<u8>, state: &State, slot: u32) {
+    let order = state.books.arena.order(slot);
     let mut bytes = [0; ORDER_BYTES];
     let mut rest = &mut bytes[..];
     rest.put_u32_le(slot);
@@ -216,6 +219,7 @@ fn put_order(out: &mut Vec<u8>, slot: u32, order: &Order, rules: Rules) {
     rest.put_u8(order.side.letter());
     rest.put_u8(order.capacity);
     rest.put_u8(order.cross);
-    rest.put_u8(if rules.acts() { order.options } else { 0 });
+    rest.put_u8(if state.rules.acts() { order.options } else { 0 });
+    rest.put_slice(&group_bytes(state.group(slot, order.options)));
     out.extend_from_slice(&bytes);
 }

@@ -6,6 +6,8 @@
 //! | 34 per symbol | [`Fall`]; whether its running auction has set a price; for buys and for sells, the key up to which stops are reached and not queued |
 //! | 9, and 12 per weight, three times | for each level of the breakers: when it was reached, whether by the index, and the match and price of each symbol |
 //! | 1, 4, and 69 each | the range of busts: whether it is booked, and each [`Part`] |
+//! | 20 per symbol | from core version 6 on: the lowest price of its fall; [`StaleLimits`] |
+//! | 12 per weight, four times | from core version 6 on: the witnesses of the index, the lowest one first |
 
 use super::RestoreError::{self, Inconsistent};
 use super::calls::get;
@@ -13,7 +15,7 @@ use crate::Exchange;
 use crate::act::range;
 use crate::layout::put;
 use crate::state::State;
-use crate::state::market::Fall;
+use crate::state::market::{Fall, StaleLimits};
 use crate::state::unwinding::Part;
 use rialto_base::types::*;
 
@@ -36,6 +38,33 @@ pub(super) fn write(state: &State, out: &mut Vec<u8>) {
     put(out, state.unwinding.is_booked);
     put(out, state.unwinding.parts.len() as u32);
     state.unwinding.parts.iter().for_each(|&part| put(out, part));
+    if !state.rules.at_least(6) {
+        return;
+    }
+    for at in 0..state.calls.len() {
+        put(out, state.market.fall_lows[at]);
+        put(out, state.market.stale_limits[at]);
+    }
+    for &(source, price) in state.market.witnesses.all().flatten() {
+        put(out, source);
+        put(out, price);
+    }
+}
+
+/// Reads what core version 6 adds. False if it does not fit the rest.
+fn read_later(bytes: &mut &[u8], state: &mut State) -> Result<bool, RestoreError> {
+    let mut sound = true;
+    for (at, locate) in state.locates().enumerate() {
+        let (lowest, stale): (Price, StaleLimits) = (get(bytes)?, get(bytes)?);
+        let is_limit = |price: Price| price.0 == 0 || state.book(locate).level_of(price).is_some();
+        sound &= (lowest.0 > 0) == (state.market.fall(locate).matches > 0);
+        sound &= is_limit(stale.buy) && is_limit(stale.sell) && stale.high <= Price::MAX;
+        (state.market.fall_lows[at], state.market.stale_limits[at]) = (lowest, stale);
+    }
+    for price in state.market.witnesses.all_mut().flatten() {
+        *price = (get(bytes)?, get(bytes)?);
+    }
+    Ok(sound)
 }
 
 /// Reads this part into an exchange that has its symbols and its journal.
@@ -65,6 +94,9 @@ pub(super) fn read(bytes: &mut &[u8], exchange: &mut Exchange) -> Result<(), Res
     for _ in 0..count {
         let part: Part = get(bytes)?;
         sound &= range::restore(state, part, is_booked);
+    }
+    if state.rules.at_least(6) {
+        sound &= read_later(bytes, state)?;
     }
     if sound && (count > 0 || !is_booked) {
         Ok(())

@@ -6,8 +6,8 @@ use super::RestoreError::{Damaged, Inconsistent, Length};
 use super::*;
 use crate::Exchange;
 use crate::auction::price as auction;
-use crate::book::arena::{NONE, OPTIONS_MARK, Order, kind};
-use crate::command::{FLAGS_OPTIONS, Mode, Phase};
+use crate::book::arena::{NONE, OPTION_GROUPED, OPTIONS_MARK, Order, kind};
+use crate::command::{FLAGS_OPTIONS, Mode, Phase, group_in};
 use crate::day::genesis::{StoredGenesis, TOTAL_MAX};
 use crate::orders::agenda;
 use crate::orders::order_manager::OPTION_LARGE;
@@ -306,7 +306,7 @@ fn read_orders(
     for _ in 0..head.orders {
         let slot = bytes.try_get_u32_le()?;
         name(slot)?;
-        let mut order = read_order(bytes, exchange)?;
+        let mut order = read_order(bytes, slot, exchange)?;
         let own = kept.next_if(|kept| kept.slot == slot);
         own.map_or(Ok(()), |own| own.apply(&exchange.state, &mut order))?;
         if order.reference <= last || order.rank() > head.references {
@@ -343,7 +343,12 @@ fn read_orders(
     if crossed { Err(Inconsistent("a book is crossed")) } else { Ok(()) }
 }
 
-fn read_order(bytes: &mut &[u8], exchange: &Exchange) -> Result<Order, RestoreError> {
+/// Also keeps its group.
+fn read_order(
+    bytes: &mut &[u8],
+    slot: u32,
+    exchange: &mut Exchange,
+) -> Result<Order, RestoreError> {
     let reference = bytes.try_get_u32_le()?;
     let price = Price(bytes.try_get_u32_le()?);
     let open = Quantity(bytes.try_get_u32_le()?);
@@ -358,9 +363,13 @@ fn read_order(bytes: &mut &[u8], exchange: &Exchange) -> Result<Order, RestoreEr
     let known = if exchange.rules.acts() { FLAGS_OPTIONS | OPTION_LARGE } else { 0 };
     let mark = ShortMark::from_number(options & OPTIONS_MARK);
     let mark = mark.filter(|_| side == Side::Sell && exchange.rules.short_sales());
-    if options & !known != mark.map_or(0, |mark| mark as u8) || bytes.try_get_u16_le()? != 0 {
+    let last = [bytes.try_get_u8()?, bytes.try_get_u8()?];
+    let group = group_in(last).filter(|_| exchange.rules.has_groups());
+    let others = mark.map_or(0, |mark| mark as u8) | group.map_or(0, |_| OPTION_GROUPED);
+    if options & !known != others || last != group_bytes(group) {
         return Err(Inconsistent("an order's last bytes"));
     }
+    exchange.state.groups[slot as usize] = Alpha(last);
     let row = exchange.sessions.get(session).ok_or(Inconsistent("session of an order"))?;
     let firm = exchange.roster().accounts.get(account.0 as usize).map(|a| a.firm);
     let book = exchange.state.books.book(locate).ok_or(Inconsistent("symbol of an order"))?;

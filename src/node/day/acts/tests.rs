@@ -491,6 +491,38 @@ fn a_delisted_symbol_is_paid_for_and_stays_away() {
 }
 
 #[test]
+fn the_holdings_of_a_delisted_symbol_may_leave_the_tables_without_a_warning() {
+    let holding =
+        |held: &str| TEXT.must_replace("shares = 1001", &format!("positions = {{ {held} }}"));
+    let (before, after) = (holding("ALPH = 5, BETA = 7"), holding("BETA = 7"));
+    let delisted =
+        Day::first(&before).act(&[Deed::Delist { symbol: name("ALPH"), per_share: Price(1) }]);
+    let ignored = |day: &Day, text: &str| {
+        let (config, stored) = (config(text), day.exchange.stored_genesis());
+        crate::day::ignored::of_day(&as_of_day(&config, stored), stored).len()
+    };
+    for day in [delisted.next(&after), delisted.next(&before), delisted.next(&before).next(&after)]
+    {
+        assert_eq!(
+            [&before, &after, &holding("BETA = 8")].map(|text| ignored(&day, text)),
+            [0, 0, 1]
+        );
+    }
+}
+
+#[test]
+fn a_hold_lasts_over_night_and_follows_a_rename() {
+    let text = format!("{TEXT}[auctions]\n");
+    let day = Day::first(&text).act(&[Deed::Hold { symbol: name("ALPH") }, rename("ALPH", "ALP2")]);
+    let is_held = |day: &Day| day.roster().listing(Locate(1)).is_held(b'Q');
+    let later = day.next(&text).next(&text);
+    assert!(is_held(&later) && later.roster().locate(name("ALP2")) == Some(Locate(1)));
+    let without_auctions = later.next(TEXT);
+    assert!(!is_held(&without_auctions));
+    assert!(without_auctions.notes.warnings.iter().any(|note| note.contains("trade again: ALP2")));
+}
+
+#[test]
 fn the_letters_of_a_number_never_change() {
     let first_letters = |number| AccountNumbers::free_name(name(&format!("{number}")), |_| false);
     let mut seen = BTreeMap::new();

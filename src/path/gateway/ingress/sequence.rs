@@ -246,10 +246,10 @@ impl<C: Commands> IngressState<C> {
         let is_only_given_up = given_up.is_some() && !is_late;
         let (block, is_late) = given_up.map_or((block, is_late), |order| (order, true));
         let defaults = self.defaults;
-        let (mut verdict, mut body) = body_of(block, defaults, self.conditions);
+        let (mut verdict, mut body) = body_of(block, defaults, self.offered);
         let mut origin = None;
         if verdict == Verdict::Malformed
-            && let Some(found) = body_and_origin_of(block, defaults, self.conditions)
+            && let Some(found) = body_and_origin_of(block, defaults, self.offered)
         {
             // The logs of an older day have no place for it. The order is the same without it.
             (verdict, body, origin) = (found.0, found.1, self.long_ids.then_some(found.2));

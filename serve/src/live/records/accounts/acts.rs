@@ -67,7 +67,7 @@ impl Accounts {
     pub(in crate::live::records) fn follow_register(&mut self, register: &Register) {
         let roster = Arc::make_mut(&mut self.roster);
         roster.numbers = register.numbers.clone();
-        register.waiting_deeds().for_each(|deed| roster.apply(&deed));
+        register.inherited_deeds().for_each(|deed| roster.apply(&deed));
     }
 
     /// Applies a deed to the roster, and begins to watch what it adds.

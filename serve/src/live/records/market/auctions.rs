@@ -68,6 +68,10 @@ pub struct Auctions {
     pub closing: Option<Price>,
     /// The exchange's price of record. In a day of 0.3.0 a bust does not change it.
     pub last_match: Option<Price>,
+    /// It has a timetable, and never trades continuously.
+    pub has_timetable: bool,
+    /// The next time of that timetable; `None` = no auction is planned.
+    pub next: Option<Nanos>,
     /// The symbol has closed, with or without a price.
     is_closed: bool,
     /// Event of the newest change of call, opening or closing price.
@@ -81,7 +85,7 @@ impl Auctions {
         match *event {
             EventBody::System(e) if e.code == b'Q' => self.is_closed = false,
             EventBody::System(e) if e.code == b'C' || e.code == b'M' && self.call.is_none() => {
-                (self.call, self.is_closed) = (None, true)
+                (self.call, self.next, self.is_closed) = (None, None, true)
             }
             EventBody::TradingAction(e) if e.state == b'Q' => _ = self.call(),
             EventBody::TradingAction(e) if e.state == b'T' => self.call = None,
@@ -115,6 +119,14 @@ impl Auctions {
         self.closing = self.last_match.filter(|_| self.is_closed);
         if (self.call, self.opening, self.closing) != before {
             self.changed = seq;
+        }
+    }
+
+    /// The feed has said the next time of the symbol's timetable. Its call for that auction runs from now on.
+    pub(super) fn plan(&mut self, seq: Seq, next: Option<Nanos>) {
+        (self.has_timetable, self.next, self.changed) = (true, next, seq);
+        if next.is_some() {
+            self.call();
         }
     }
 

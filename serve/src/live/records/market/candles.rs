@@ -66,7 +66,7 @@ pub struct Candle {
     pub high: Price,
     /// Lowest.
     pub low: Price,
-    /// Last.
+    /// Last. That of the day's candle is the price of record, which an operator may have set outside `low` and `high`.
     pub close: Price,
     /// Matches.
     pub trades: u32,
@@ -153,6 +153,12 @@ impl Candles {
     /// First moment of the candle with this time.
     pub(super) fn start(&self, resolution: Resolution, time: Nanos) -> Nanos {
         resolution.start(time, self.midnight)
+    }
+
+    /// Gives the day's candle this close, by the event `seq`. False if there is no such candle, or it has this close.
+    pub fn set_close(&mut self, seq: Seq, close: Price) -> bool {
+        let day = self.of_mut(Resolution::DAY).last_mut().filter(|day| day.close != close);
+        day.map(|day| (day.close, day.changed) = (close, seq)).is_some()
     }
 
     /// Takes the next trade. O(1).

@@ -7,6 +7,7 @@ mod auctions;
 mod book;
 mod busts;
 mod candles;
+mod closes;
 mod listing;
 mod orders;
 mod ring;
@@ -16,6 +17,7 @@ mod trades;
 pub use auctions::{Auctions, Call, Cross};
 pub use book::{Book, Level};
 pub use candles::{Candle, Candles, RESOLUTIONS, Resolution};
+pub use closes::CloseCorrections;
 pub use listing::Listing;
 pub use orders::{Change, ChangeKind, Orders};
 pub use ring::Ring;
@@ -70,7 +72,7 @@ pub struct SymbolRecords {
     pub state: u8,
     /// Its own halt, or else that of the market.
     pub halt: Option<Halt>,
-    /// An operator holds it in a call. False once the day has ended.
+    /// An operator holds it in a call. Before core version 6, that ends with the day.
     pub held: bool,
     /// Whether it is under the price test for short sales.
     #[serde(with = "SavedShortTest")]
@@ -107,6 +109,13 @@ impl SymbolRecords {
         let ring = self.candles.of(resolution);
         let kept = || ring.iter().map(|candle| u64::from(candle.trades)).sum();
         (ring.is_full() || !self.busts.is_empty()) && self.statistics.trades > kept()
+    }
+
+    /// Gives the day's candle the price of record as its close: see [`CloseCorrections`].
+    fn follow_close(&mut self, seq: Seq) {
+        if let Some(close) = self.statistics.last.or(self.statistics.previous_close) {
+            self.candles.set_close(seq, close);
+        }
     }
 
     /// Event of the newest change of state, call, last price or best prices.
@@ -335,20 +344,28 @@ impl Market {
                 let last = symbol.statistics.last;
                 symbol.statistics.add(&trade);
                 match e.is_self_match() {
-                    true => symbol.statistics.last = last,
+                    true => {
+                        symbol.statistics.last = last;
+                        symbol.follow_close(seq);
+                    }
                     false => symbol.auctions.last_match = Some(e.price),
                 }
             }
-            EventBody::Enacted(e) => {
-                if let Some(Deed::Price { symbol, price, .. }) = e.deed.open()
-                    && let Some(symbol) =
-                        roster.locate(symbol).and_then(|locate| self.symbol_mut(locate))
-                {
+            EventBody::Enacted(e) => match e.deed.open() {
+                Some(Deed::Price { symbol, price, .. }) => {
+                    let symbol = roster.locate(symbol).and_then(|locate| self.symbol_mut(locate));
+                    let Some(symbol) = symbol else { return };
                     let price = (price.0 > 0).then_some(price);
                     (symbol.statistics.last, symbol.statistics.changed) = (price, seq);
                     symbol.auctions.set_price(seq, price);
+                    symbol.follow_close(seq);
                 }
-            }
+                Some(Deed::NextAuction { at, locate, .. }) => {
+                    let Some(symbol) = self.symbol_mut(locate) else { return };
+                    symbol.auctions.plan(seq, (at.0 > 0).then_some(at));
+                }
+                _ => {}
+            },
             EventBody::Broken(e) if event.head.feed != 0 => {
                 let matched = self.match_times.of(e.match_number);
                 if let Some((symbol, matched)) = self.symbol_mut(e.locate).zip(matched) {

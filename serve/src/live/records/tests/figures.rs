@@ -3,7 +3,7 @@
 use super::acts::name;
 use super::*;
 use crate::live::records::ratios::{Counts, RatioLimits};
-use rialto_exchange::act::{Deed, Target};
+use rialto_exchange::act::{Deed, Prevention, Target};
 
 const SECOND: u64 = 1_000_000_000;
 /// The session whose firm is counted, and one of another firm.
@@ -28,6 +28,10 @@ enum Step {
         urn: u32,
         keep: u32,
     },
+    /// The firm gets a default prevention.
+    Prevents,
+    /// The order declines that.
+    SellsToItself(u32),
     OperatorCancels,
     End,
 }
@@ -81,6 +85,18 @@ impl Day {
                 let sell = self.order_in_first(OTHER, b'S', shares);
                 return self.send(OTHER, MessageBody::Enter(sell));
             }
+            Prevents => {
+                self.act(
+                    Deed::SetPrevention { firm: name("ALFA"), prevention: Prevention::Newest },
+                    "",
+                );
+                return;
+            }
+            SellsToItself(shares) => MessageBody::Enter(Enter {
+                side: b'S',
+                flags: Prevention::None.flags(),
+                ..buy(shares)
+            }),
             OperatorCancels => {
                 self.act(Deed::Cancel { target: Target::Firm(name("ALFA")) }, "");
                 return self.finish_cancels();
@@ -106,10 +122,14 @@ fn counts([orders, order_shares, transactions, executed_shares]: [u64; 4]) -> Co
 #[test]
 fn orders_count_as_the_annex_says() {
     let replace = |shares, price| Replaces { urn: 1, shares, price };
-    let cases: [(&[Step], [u64; 4]); 13] = [
+    let cases: [(&[Step], [u64; 4]); 17] = [
         (&[Buy(10), End], [1, 10, 0, 0]),
         (&[Buy(10), OperatorCancels], [1, 10, 0, 0]),
-        (&[Buy(10), Cancels { urn: 1, keep: 0 }, Cancels { urn: 1, keep: 0 }], [2, 20, 0, 0]),
+        (&[Buy(10), Cancels { urn: 1, keep: 0 }, Cancels { urn: 1, keep: 0 }], [3, 20, 0, 0]),
+        (
+            &[Buy(10), OtherSells(10), Cancels { urn: 1, keep: 0 }, replace(20, 99_000)],
+            [3, 10, 1, 10],
+        ),
         (&[Buy(10), Cancels { urn: 1, keep: 6 }, replace(20, 99_000)], [4, 40, 0, 0]),
         (&[Buy(10), replace(20, 0)], [3, 20, 0, 0]),
         (&[Buy(10), OtherSells(3), OtherSells(4)], [1, 10, 1, 7]),
@@ -120,6 +140,9 @@ fn orders_count_as_the_annex_says() {
         (&[PostOnly(10)], [1, 10, 0, 0]),
         (&[OtherSells(4), PostOnly(10)], [2, 20, 0, 0]),
         (&[Bad(10)], [1, 10, 0, 0]),
+        (&[Prevents, Buy(10), SellsToItself(10)], [2, 20, 0, 0]),
+        (&[Prevents, SellsToItself(10), Buy(10)], [2, 20, 0, 0]),
+        (&[Prevents, SellsToItself(10), Immediate(10)], [3, 30, 0, 0]),
     ];
     for (steps, expected) in cases {
         let mut day = Day::with_room(1, &[]);
@@ -162,13 +185,17 @@ fn each_message_counts_once_whatever_becomes_of_it() {
     let day = Day::of_all_kinds(1, Vec::new());
     let sent: u64 = day.next_block.iter().map(|next| next - 1).sum();
     assert!(sent > 100);
-    assert_eq!(day.records.load.messages(), sent);
+    assert_eq!(day.records.load.inputs.messages(), sent);
+    let numbers = day.log.iter().flat_map(|(.., event)| [event.head.report, event.head.feed]);
+    let outputs = numbers.filter(|number| *number != 0).count() as u64;
+    assert!(outputs > sent);
+    assert_eq!(day.records.load.total.messages(), sent + outputs);
 }
 
 #[test]
 fn the_busiest_second_is_the_first_whole_one_with_the_most_messages() {
     let mut day = Day::with_room(1, &[]);
-    assert_eq!(day.records.load.busiest(), None);
+    assert_eq!(day.records.load.inputs.busiest(), None);
     let begin = day.time;
     for ms in [998, 999, 1_000, 1_500, 1_999, 2_000, 2_001, 2_002] {
         day.time = begin + ms * SECOND / 1_000;
@@ -176,6 +203,6 @@ fn the_busiest_second_is_the_first_whole_one_with_the_most_messages() {
         day.next_block[OWN] += 2;
         day.play(Cancels { urn: 7, keep: 0 });
     }
-    let busiest = day.records.load.busiest().unwrap();
+    let busiest = day.records.load.inputs.busiest().unwrap();
     assert_eq!((busiest.begins.0 - begin, busiest.messages), (SECOND, 3));
 }

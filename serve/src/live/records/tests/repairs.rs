@@ -3,7 +3,7 @@
 use super::acts::name;
 use super::*;
 use crate::live::records::accounts::Ledger;
-use crate::live::records::market::SymbolRecords;
+use crate::live::records::market::{Resolution, SymbolRecords};
 use rialto_exchange::act::{Act, Deed, MatchRange, Party, Prevention, Standing, Why};
 use rialto_exchange::genesis::{Breakers, Reference, Room};
 
@@ -73,6 +73,67 @@ impl Day {
 
     fn second_ledger(&self) -> &Ledger {
         &self.records.accounts.account(self.exchange.genesis().accounts[1].name).unwrap().ledger
+    }
+}
+
+impl Day {
+    /// Days whose last trade that stands is not at the official close, each with that close in cents.
+    pub(crate) fn with_corrected_closes() -> Vec<(Day, u32)> {
+        let played = |play: fn(&mut Day)| {
+            let mut day = day();
+            day.act(Deed::SetPrevention { firm: name("ALFA"), prevention: Prevention::Newest }, "");
+            play(&mut day);
+            day
+        };
+        let corrected = played(|day| {
+            day.cross([1, 0], 950);
+            day.set_price(980);
+        });
+        let with_itself = played(|day| {
+            day.cross([1, 0], 990);
+            day.cross([0, 0], 500);
+        });
+        let only_with_itself = played(|day| _ = day.cross([0, 0], 500));
+        let traded_on = played(|day| {
+            day.cross([1, 0], 950);
+            day.set_price(980);
+            day.cross([1, 0], 970);
+        });
+        let busted = played(|day| {
+            day.cross([1, 0], 950);
+            day.set_price(980);
+            let [buyer, seller] = day.cross([0, 0], 500);
+            let (number, price, quantity) = (MatchNumber(2), Price(5_0000), Quantity(1));
+            let standing = Standing::NONE;
+            day.act(
+                Deed::Bust {
+                    symbol: name("ALPH"),
+                    number,
+                    price,
+                    quantity,
+                    buyer,
+                    seller,
+                    standing,
+                },
+                "",
+            );
+            assert_eq!(day.first_symbol().statistics.trades, 1);
+        });
+        vec![
+            (corrected, 980),
+            (with_itself, 990),
+            (only_with_itself, 1_000),
+            (traded_on, 970),
+            (busted, 980),
+        ]
+    }
+}
+
+#[test]
+fn the_days_candle_closes_at_the_price_of_record() {
+    for (day, cents) in Day::with_corrected_closes() {
+        let candle = day.first_symbol().candles.of(Resolution::DAY).last().unwrap();
+        assert_eq!(candle.close, Price(cents * 100));
     }
 }
 

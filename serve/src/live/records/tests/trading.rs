@@ -431,7 +431,7 @@ fn measures(day: &Day) -> (bool, ShortTest) {
 }
 
 #[test]
-fn a_hold_lasts_until_uncross_or_the_end_of_the_day() {
+fn a_hold_lasts_until_uncross() {
     let mut day = Day::offering_all(1, Vec::new());
     day.apply(&Command::Phase(Phase::Open));
     let symbol = day.exchange.genesis().symbols[0].symbol;
@@ -456,7 +456,7 @@ fn a_hold_lasts_until_uncross_or_the_end_of_the_day() {
     while !day.records.is_over() {
         day.apply(&Command::Continue);
     }
-    assert!(!measures(&day).0);
+    assert!(measures(&day).0);
 }
 
 #[test]

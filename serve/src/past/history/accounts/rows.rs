@@ -81,7 +81,7 @@ const NUMBERS: [&str; 20] = [
     "busted_before",
     "amount_before",
 ];
-const TEXTS: [&str; 24] = [
+const TEXTS: [&str; 25] = [
     "event",
     "firm",
     "session",
@@ -106,6 +106,7 @@ const TEXTS: [&str; 24] = [
     "earlier_order_id",
     "reason_code",
     "replace_refused_code",
+    "self_match_group",
 ];
 
 /// The rows of a group that belong to `owner`, in their order. `name`: what the day calls the account. Blocks.
@@ -179,6 +180,7 @@ fn row(
         continues,
         reason_code,
         refused_code,
+        group,
     ] = texts;
     if firm != owner.firm {
         return Ok(None);
@@ -242,6 +244,7 @@ fn row(
         let prevention = Prevention::ALL.iter().find(|known| known.text() == self_match);
         order.flags =
             prevention.map_or(0, |known| known.flags()) | post_only.map_or(0, |_| FLAG_POST_ONLY);
+        order.group = SelfMatchGroup::named(group);
         order.barred = match cause_code {
             Some(code) => code.try_into()?,
             None if cause == OLD_CAUSE.0 => OLD_CAUSE.1 as u8,

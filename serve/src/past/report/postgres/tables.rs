@@ -15,7 +15,8 @@ use std::pin::pin;
 use tokio_postgres::Transaction;
 
 /// Of the schema. Each has the columns that report.db has after so many steps.
-const VERSIONS: [u8; 4] = [0, schema::WITH_SETTLEMENT, schema::WITH_FIRST_IDS, schema::STEPS];
+const VERSIONS: [u8; 5] =
+    [0, schema::WITH_SETTLEMENT, schema::WITH_FIRST_IDS, schema::WITH_LASTING_IDS, schema::STEPS];
 const VERSION: usize = VERSIONS.len() - 1;
 /// Tables of the report's CSV files with these names. Only the first one has a key.
 const FILES: [&str; 9] = [

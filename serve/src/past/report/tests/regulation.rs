@@ -8,7 +8,7 @@ use crate::live::records::ratios::RatioLimits;
 fn the_figures_agree_with_orders_and_executions() {
     let home = tempfile::tempdir().unwrap();
     let random = store_day(home.path(), DAY, RandomDay::of_all_kinds(1, Vec::new()));
-    let busiest = random.records.load.busiest().unwrap().messages as u32;
+    let busiest = random.records.load.inputs.busiest().unwrap().messages as u32;
     let data = home.path().join("data");
     let mut config = Config { data: home.path().into(), ..CONFIG.clone() };
     config.regulation.ratios = RatioLimits { by_number: Some(3), by_volume: None };

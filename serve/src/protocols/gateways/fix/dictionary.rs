@@ -112,6 +112,7 @@ const FIELDS: &[(u32, &str, &str, &str)] = &[
     (851, "LastLiquidityInd", "INT", "1=ADDED 2=REMOVED"),
     (911, "TotNumReports", "INT", ""),
     (912, "LastRptRequested", "BOOLEAN", ""),
+    (2362, "SelfMatchPreventionID", "STRING", ""),
     (2964, "SelfMatchPreventionInstruction", "INT", "0=NONE 1=CANCEL_INCOMING 2=CANCEL_RESTING 3=CANCEL_BOTH 4=DECREMENT"),
 ];
 
@@ -138,9 +139,9 @@ const GROUP: (u32, u32) = (386, 336);
 /// Type, name and tags of what a client may send.
 #[rustfmt::skip]
 const REQUESTS: &[(&str, &str, Tags)] = &[
-    ("D", "NewOrderSingle", Tags(&[11, 55, 54, 40], &[38, 44, 59, 60, 21, 1, 99, 126, 432, 110, 111, 18, 2964, 47, 528, 167, 114, 58, 386])),
+    ("D", "NewOrderSingle", Tags(&[11, 55, 54, 40], &[38, 44, 59, 60, 21, 1, 99, 126, 432, 110, 111, 18, 2362, 2964, 47, 528, 167, 114, 58, 386])),
     ("F", "OrderCancelRequest", Tags(&[11], &[41, 55, 54, 38, 60, 37, 1, 58])),
-    ("G", "OrderCancelReplaceRequest", Tags(&[11], &[41, 55, 54, 40, 38, 44, 59, 60, 21, 37, 1, 99, 126, 432, 110, 111, 18, 2964, 47, 528, 167, 114, 58])),
+    ("G", "OrderCancelReplaceRequest", Tags(&[11], &[41, 55, 54, 40, 38, 44, 59, 60, 21, 37, 1, 99, 126, 432, 110, 111, 18, 2362, 2964, 47, 528, 167, 114, 58])),
     ("H", "OrderStatusRequest", Tags(&[], &[11, 55, 54, 37, 1, 790])),
     ("AF", "OrderMassStatusRequest", Tags(&[584, 585], &[55, 54, 1])),
     ("q", "OrderMassCancelRequest", Tags(&[11, 530], &[55, 54, 1, 60, 58])),

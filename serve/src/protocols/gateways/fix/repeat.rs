@@ -93,7 +93,9 @@ pub fn recall(
 pub fn checksum(message: &Message<'_>) -> u32 {
     let tags = [41, 1, 55, 54, 38, 40, 44, 99, 59, 126, 432, 110, 111, 18, 2964, 47, 528, 114];
     let terms = tags.map(|tag| message.get(tag).unwrap_or_default());
-    crc32c::crc32c(format!("{}{terms:?}", message.kind()).as_bytes())
+    // Last, and without brackets: the checksums that earlier releases have stored stay right.
+    let group = message.get(2362).unwrap_or_default();
+    crc32c::crc32c(format!("{}{terms:?}{group}", message.kind()).as_bytes())
 }
 
 /// How long before its SendingTime the time in `tag` is, ns. So the client's clock may be wrong.

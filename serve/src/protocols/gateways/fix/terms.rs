@@ -160,6 +160,11 @@ fn overlay(message: &Message<'_>, mut order: Order) -> Result<Order, Refusal> {
     terms.is_post_only |= message.get(18).is_some();
     terms.self_match =
         message.number(2964).map_or(terms.self_match, |value| b"NWOBD"[value as usize]);
+    if let Some(name) = message.get(2362) {
+        let why =
+            "SelfMatchPreventionID must be 1 or 2 characters of printable ASCII, without blanks";
+        terms.group = Some(SelfMatchGroup::named(name).ok_or(why)?);
+    }
     terms.capacity = match (message.get(47), message.get(528)) {
         (Some(one), Some(other)) if one != other => {
             return Err("Rule80A and OrderCapacity differ".into());
@@ -253,6 +258,7 @@ pub fn new_order(
         Instructions::new(terms.is_post_only, SelfMatch::from_letter(terms.self_match));
     instructions.cross =
         [Cross::Open, Cross::Close].into_iter().find(|cross| *cross as u8 == terms.cross);
+    instructions.group = terms.group;
     instructions.peak = (terms.peak != 0).then_some(Quantity(terms.peak));
     instructions.stop = (terms.stop != 0).then_some(Price(terms.stop));
     let until = match (tif, terms.expires.since(wall).div_ceil(SECOND)) {

@@ -244,6 +244,7 @@ fn terms_of(order: &tracker::Order, venue: &Venue) -> Terms {
         stop: kind.stop.0,
         expires: order.expires.unwrap_or_default(),
         last_date: order.last_date.unwrap_or_default(),
+        group: order.group,
     }
 }
 

@@ -65,6 +65,7 @@ pub fn order_json(order: &Order, answer: OrderAnswer) -> Value {
         "legs": null,
         "post_only": answer.post_only,
         "self_match": answer.self_match,
+        "self_match_group": answer.self_match_group,
         "reason": answer.reason_code,
     })
 }

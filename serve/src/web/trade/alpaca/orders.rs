@@ -36,6 +36,7 @@ pub struct NewOrder {
     capacity: Option<String>,
     post_only: Option<bool>,
     self_match: Option<String>,
+    self_match_group: Option<String>,
     #[serde(flatten)]
     others: OtherFields,
 }
@@ -87,6 +88,7 @@ impl NewOrder {
             capacity: self.capacity,
             post_only: self.post_only,
             self_match: self.self_match,
+            self_match_group: self.self_match_group,
             stop_price,
             ..NewOrderRequest::default()
         })

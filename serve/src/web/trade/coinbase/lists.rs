@@ -66,6 +66,7 @@ pub fn order_json(order: &Order, answer: &OrderAnswer) -> Value {
         "time_in_force": time_in_force,
         "post_only": answer.post_only,
         "stp": STP.iter().find(|(_, word)| Some(*word) == answer.self_match).map(|(stp, _)| stp),
+        "self_match_group": answer.self_match_group,
         "reject_reason": answer.reason_code.filter(|_| order.status == Status::Rejected),
         "cancel_reason": answer.reason_code.filter(|_| order.status != Status::Rejected),
         "created_at": answer.created,

@@ -37,6 +37,7 @@ pub struct NewOrder {
     capacity: Option<String>,
     post_only: Option<bool>,
     stp: Option<String>,
+    self_match_group: Option<String>,
     funds: Option<Value>,
     #[serde(flatten)]
     others: OtherFields,
@@ -131,6 +132,7 @@ impl NewOrder {
             capacity: self.capacity,
             post_only: self.post_only,
             self_match: self.stp.map(self_match).transpose()?,
+            self_match_group: self.self_match_group,
             stop_price,
             peak: peak.map(|peak| u32::try_from(peak).unwrap_or(u32::MAX)),
             seconds,

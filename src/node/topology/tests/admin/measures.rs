@@ -2,6 +2,7 @@
 
 use super::busts::trade;
 use super::*;
+use rialto_control::admin::MeasureRow;
 use rialto_exchange::act::ShortTest::{self, Continues, Off, Started};
 
 fn with_measures() -> Settings {
@@ -19,12 +20,17 @@ fn done(b: &Bench, id: u64, deed: Deed) -> u64 {
     record.acted.number.0
 }
 
+/// In place of an act: the symbol is held since an earlier day.
+const EARLIER: u64 = u64::MAX;
+
 /// Of each row: symbol, the act that holds it, its test, and the act that has started the test.
 fn check(b: &Bench, expected: &[(&str, u64, ShortTest, u64)]) {
     let rows = b.client(ANNA).measures().unwrap().unwrap();
-    assert!(rows.iter().all(|row| row.held == (row.hold_act.0 > 0)), "{rows:?}");
+    let holds =
+        |row: &MeasureRow| if row.held && row.hold_act.0 == 0 { EARLIER } else { row.hold_act.0 };
+    assert!(rows.iter().all(|row| row.held == (holds(row) > 0)), "{rows:?}");
     let found =
-        rows.iter().map(|row| (row.symbol, row.hold_act.0, row.short_test, row.short_test_act.0));
+        rows.iter().map(|row| (row.symbol, holds(row), row.short_test, row.short_test_act.0));
     let expected =
         expected.iter().map(|&(symbol, hold, test, act)| (name(symbol), hold, test, act));
     assert_eq!(Vec::from_iter(found), Vec::from_iter(expected));
@@ -73,7 +79,7 @@ fn a_price_test_that_a_match_starts_has_no_act() {
 }
 
 #[test]
-fn the_night_ends_a_hold_and_the_price_test_follows_a_rename() {
+fn a_hold_and_the_price_test_follow_a_rename() {
     let (b, symbol) = (started(), name("ALPH"));
     let hold = done(&b, 1, Deed::Hold { symbol });
     let start = done(&b, 2, Deed::short_test(symbol, true));
@@ -81,9 +87,11 @@ fn the_night_ends_a_hold_and_the_price_test_follows_a_rename() {
     assert!(b.act(BERT, 1, approve(request.acted.number)).record.is_done());
     check_lasts(&b, &[("ALPH", hold, Started, start)]);
     b.world().next_day();
-    check_lasts(&b, &[("ALFX", 0, Continues, 0)]);
+    check_lasts(&b, &[("ALFX", EARLIER, Continues, 0)]);
     b.world().next_day();
-    check(&b, &[]);
+    check(&b, &[("ALFX", EARLIER, Off, 0)]);
+    done(&b, 4, Deed::Uncross { symbol: name("ALFX") });
+    check_lasts(&b, &[]);
 }
 
 #[test]
