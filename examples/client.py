@@ -36,7 +36,7 @@ CANCELED = {
     "K": "no more shares within the order's protection price or the band",
     "Z": "by the exchange (session ended, replace above the rate, or limit of matches)",
     "S": "by an operator of the venue, or by the firm's risk officer",
-    "Q": "self-match prevention: it met an order of the same firm",
+    "Q": "self-match prevention: it met an order of its own account or group",
     "G": "it is post-only, and would have traded at once",
     "T": "its time in force is over: the day has ended",
     "E": "the day is over",

@@ -549,7 +549,7 @@ def test_the_answer_to_a_repair_or_a_close_says_what_is_left_to_do():
         assert "ALPH is still under the price test" in notes("price ALPH 8.50")
         assert "price test" not in notes("bust 1")
         desk.act("breaker 1")
-        assert "A breaker still halts the market" in notes("price ALPH 10.00")
+        assert "A breaker halts the market" in notes("price ALPH 10.00")
         desk.act("resume --market")
         assert notes("price ALPH 10.01") == ""
         desk.act("hold ALPH")

@@ -111,13 +111,8 @@ unsafe fn size_field_grown<T>(
     check_size(*size, first_size, what)
 }
 
-/// Copies the caller's structure. Fields of a later release must be 0, because they could not be obeyed.
-pub(crate) unsafe fn read<T: Copy>(given: *const T, what: &str) -> Result<T, Error> {
-    // SAFETY: the caller's.
-    unsafe { read_grown(given, size_of::<T>(), what) }
-}
-
-/// [`read`] for a structure that had `first_size` bytes in an earlier release. Fields that the caller lacks become 0.
+/// Copies the caller's structure, which had `first_size` bytes in an earlier release. Fields that the caller lacks
+/// become 0. Fields of a later release must be 0, because they could not be obeyed.
 #[inline]
 pub(crate) unsafe fn read_grown<T: Copy>(
     given: *const T,
@@ -215,7 +210,7 @@ mod tests {
         // SAFETY: the array has more bytes than its first word states.
         unsafe {
             assert_eq!(read_grown(&raw const earlier, 16, "it").unwrap(), [16, 7, 0]);
-            assert!(read(&raw const earlier, "it").is_err());
+            assert!(read_grown(&raw const earlier, 24, "it").is_err());
         }
     }
 
@@ -225,9 +220,10 @@ mod tests {
         let old = |words: &mut [usize]| words.as_mut_ptr().cast::<[usize; 2]>();
         // SAFETY: each array has as many bytes as its first word states.
         unsafe {
-            assert_eq!(read(old(&mut later), "it").unwrap(), [24, 7]);
+            assert_eq!(read_grown(old(&mut later), 16, "it").unwrap(), [24, 7]);
             later[2] = 1;
-            assert!(read(old(&mut later), "it").is_err() && read(old(&mut unset), "it").is_err());
+            assert!(read_grown(old(&mut later), 16, "it").is_err());
+            assert!(read_grown(old(&mut unset), 16, "it").is_err());
             write(old(&mut later), 24, [24, 8]);
         }
         assert_eq!(later, [24, 8, 0]);

@@ -95,7 +95,7 @@ export const ACTS = {
     cancel, ...limits(...MEMBER_LIMITS), restrict,
     { label: "Self-match", title: "Set self-match prevention of", act: "self_match", fields: [choice("mode", "Mode", ...MODES)],
       says: (it, { mode }) => [`New orders of ${it} that name no mode get "${mode}".`, "Open orders keep theirs."] },
-    add("It needs an account and a session to trade.", ...optional("none", ...MEMBER_LIMITS), choice("self_match", "self_match", ...MODES))],
+    add("It needs an account and a session to trade.", ...optional("none", ...MEMBER_LIMITS), choice("self_match", "self_match", ["", "as the venue"], ...MODES))],
   account: [
     { label: "Deposit", title: "Deposit to", act: "deposit", second: true, typed: true, fields: TRANSFER,
       says: (it, v) => [`This adds ${moved(v)} to ${it}.`, "A second transfer with this id changes nothing."] },

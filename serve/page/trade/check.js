@@ -46,7 +46,7 @@ export function judge(state) {
   const count = typedShares(ticket.shares);
   const figures = state.statistics.get(symbol);
   const call = figures?.call;
-  const limit = market ? marketLimit(ticket, call, spec, state.delay ? null : best) : typedPrice(ticket.price);
+  const limit = market ? marketLimit(ticket, figures, spec, state.delay ? null : best) : typedPrice(ticket.price);
   const priceWrong = market ? "" : wrongPrice(ticket.price, limit, spec);
   const net = limit == null ? null : Math.max(limit + (buying ? 1 : -1) * feeOfShare(state.fees, limit), 0);
   const cost = limit != null && count > 0 ? value(net, count) : null;
@@ -78,13 +78,19 @@ function resources(state, buying, old) {
   return { limits, left, available: buying ? (cash == null ? null : cash + freed) : owned };
 }
 
-/** Market orders trade up to this price: the best or the stop price moved by the symbol's protection; in an auction, the band's end. */
-function marketLimit(ticket, call, spec, best) {
+/** Market orders trade up to this price: the best or the stop price moved by the symbol's protection; for an auction see `auctionLimit`. */
+function marketLimit(ticket, figures, spec, best) {
   const buying = ticket.side === "buy";
-  if (forceOf(ticket, call).startsWith("on_")) return buying ? spec.priceMax : spec.priceMin;
+  if (forceOf(ticket, figures?.call).startsWith("on_")) return buying ? auctionLimit(spec, figures?.price) : spec.priceMin;
   const from = ticket.more?.kind === "stop" ? stopOf(ticket) : best;
   if (from == null || spec.protection == null) return null;
   return Math.max(from + (buying ? spec.protection : -spec.protection), 0);
+}
+
+/** The limit of a market buy for an auction: the band's top. Without a band, the last price plus a fifth or plus the protection. */
+function auctionLimit(spec, last) {
+  if (!spec.lacksBand || last == null) return spec.priceMax;
+  return Math.min(last + Math.max(Math.floor(last / 5), spec.protection), spec.priceMax);
 }
 
 function wrongShares(text, count, spec, buying, cost, { available }) {

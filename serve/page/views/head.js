@@ -28,6 +28,7 @@ export const Head = memo(({ spec, statistics: s = {}, old, market, delay }) => {
         ${s.call && html`<${Figure} name="Indicative price" text=${show(s.call.price) || "None"} />
           <${Figure} name="Indicative volume" text=${shares(s.call.volume)} />
           <${Figure} name="Surplus" text=${s.call.surplus ? `${shares(s.call.surplus)} to ${s.call.surplus_side}` : "None"} />`}
+        ${s.auctionsOnly && s.last != null && html`<${Figure} name="Change" text=${percent(s.percent)} />`}
         <${Figure} name="High" text=${show(s.high)} />
         <${Figure} name="Low" text=${show(s.low)} />
         <${Figure} name="Volume" text=${shares(s.volume)} />

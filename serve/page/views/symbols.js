@@ -3,7 +3,6 @@
 import { show } from "../market/feed.js";
 import { decimal } from "../state/numbers.js";
 import { set } from "../state/store.js";
-import { shortClock } from "../state/times.js";
 import { haltWords } from "../trade/words.js";
 import { html, useState } from "../vendor/htm-preact.js";
 import { notices } from "./about.js";
@@ -15,13 +14,14 @@ const Row = memo(({ spec, statistics: s = {}, chosen, stop }) => {
   const { symbol, places, company } = spec;
   const told = notices(spec, s.shortTest);
   const halted = s.state === "halted";
-  const change = halted ? "Halted" : s.held ? "Held" : s.call ? (s.call.next ? `At ${shortClock(s.call.next)}` : "Call") : s.last == null && s.previous != null ? "No trade" : percent(s.percent);
+  const isCall = s.call && !s.auctionsOnly; // a symbol with a timetable is in one all day
+  const change = halted ? "Halted" : s.held ? "Held" : isCall ? "Call" : s.last == null && s.previous != null ? "No trade" : percent(s.percent);
   return html`<button type="button" role="option" data-stop class="symbol" aria-selected=${String(chosen)} tabindex=${stop ? 0 : -1}
     onClick=${() => { set({ panel: null }); show(symbol); }}>
     <span class=${told.length ? "noted" : ""} title=${[company, ...told].filter(Boolean).join("\n")}>${symbol}</span>
     ${company && html`<span class="company narrow">${company}</span>`}
     <span class="last">${decimal(s.price, places)}</span>
-    <span class="change ${halted || s.held || s.call ? "halted" : direction(s.percent)}" title=${haltWords(s.halt).trim()}>${change}</span>
+    <span class="change ${halted || s.held || isCall ? "halted" : direction(s.percent)}" title=${haltWords(s.halt).trim()}>${change}</span>
   </button>`;
 });
 

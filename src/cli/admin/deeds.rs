@@ -103,9 +103,6 @@ fn addition(add: &Add, console: &mut Console) -> anyhow::Result<Deed> {
     if matches!(add, Add::Account(new) if new.unverified) {
         keys.insert("verified".into(), false.into());
     }
-    if let Some(venue) = console.venue.as_ref().filter(|_| kind == Addition::Firm) {
-        keys.entry("self_match".into()).or_insert(venue.prevention.venue.mode.text().into());
-    }
     if kind == Addition::Account && is_number(name) {
         console.read_names()?;
     } else if matches!(keys.get("account"), Some(Value::String(text)) if is_number(text)) {

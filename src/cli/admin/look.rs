@@ -157,7 +157,7 @@ fn list_halts(client: &mut Client, form: Form) -> Result<(), Error> {
     };
     for row in &symbols {
         let (held, measure) = (measures.held(row.symbol), measures.of(row.symbol));
-        if row.call != 0 || held == Some(true) {
+        if matches!(row.call, b'P' | b'Q') || held == Some(true) {
             let act = measure.map_or(Seq(0), |measure| measure.hold_act);
             halts.push(with_act(call_row(row, held), act)?);
         }
@@ -204,6 +204,7 @@ fn state(row: &SymbolRow) -> &'static str {
         _ if row.halted => "halted",
         b'P' => "pause",
         b'Q' => "call",
+        b'A' => "auctions",
         _ => "normal",
     }
 }

@@ -178,7 +178,10 @@ impl Console {
             id,
             config: common.config.clone(),
             matches: None,
-            names: Names::default(),
+            names: Names {
+                prevention: venue.as_ref().map(|venue| venue.prevention.venue.mode),
+                ..Names::default()
+            },
             has_numbers: false,
             venue,
         })

@@ -4,12 +4,23 @@ use super::Console;
 use rialto_base::types::*;
 use rialto_control::admin::{Client, Error};
 use rialto_control::practice;
-use rialto_exchange::act::{Deed, Limit, Outcome, Record, Refusal, ShortTest, Target};
+use rialto_exchange::act::{Deed, Limit, Outcome, Prevention, Record, Refusal, ShortTest, Target};
 
 /// Sentences for the answer. A question that fails changes nothing about the act, so it becomes a note too.
 pub fn of(console: &mut Console, record: &Record) -> Vec<String> {
     let mut notes = ask(&mut console.client, record)
         .unwrap_or_else(|error| vec![format!("Its effects were not checked: {error}")]);
+    if let (
+        Deed::AddFirm { firm, prevention: Prevention::None, .. },
+        Outcome::Done | Outcome::Requested,
+    ) = (record.deed, record.acted.outcome())
+        && console.names.prevention.is_none()
+    {
+        notes.push(format!(
+            "{firm} has no self-match prevention: without the configuration, venue.self_match is not known. \
+             `rialto admin limit --firm {firm} --self-match MODE` sets one."
+        ));
+    }
     if let (Deed::Split { symbol, new, old }, Outcome::Done | Outcome::Requested) =
         (record.deed, record.acted.outcome())
         && new != old
@@ -98,7 +109,7 @@ fn left_by_repair(client: &mut Client, symbol: Symbol) -> Result<Vec<String>, Er
         format!("{symbol} is still under the price test. `rialto admin short-test {symbol} --end` ends that.")
     }));
     if client.symbols()?.iter().any(|row| row.breaker > 0) {
-        notes.push("A breaker still halts the market.".into());
+        notes.push("A breaker halts the market, also with this price.".into());
     }
     Ok(notes)
 }

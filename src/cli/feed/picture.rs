@@ -145,6 +145,9 @@ pub(super) fn book(
     if let Some(imbalance) = mirror.imbalance(locate) {
         let _ = writeln!(text, "{}", imbalance_text(imbalance));
     }
+    if let Some(next) = mirror.next_auction(locate) {
+        let _ = writeln!(text, "{}", next_auction_text(next));
+    }
     for line in &tape.lines {
         let _ = writeln!(text, "{line}");
     }
@@ -185,6 +188,9 @@ fn imbalance_text(m: &Imbalance) -> String {
         b'S' => format!(", {surplus} more to sell"),
         _ => String::new(),
     };
+    if m.near_price.0 == 0 {
+        return format!("{auction}: no price yet{left}");
+    }
     format!("{auction}: {} would trade at {}{left}", grouped(m.paired), price_text(m.near_price))
 }
 

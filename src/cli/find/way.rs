@@ -318,6 +318,12 @@ fn cause(canceled: &Canceled) -> String {
         Some((Carry, _)) if canceled.refused != 0 => {
             format!("because the order does not fit this day: {}", reject_text(canceled.refused))
         }
+        Some((Operator, _)) if canceled.refused != 0 => {
+            format!(
+                "because an operator's repair of a price has raised its limit: {}",
+                reject_text(canceled.refused)
+            )
+        }
         Some((Capacity, _)) if canceled.refused > RejectReason::ProcessingError as u16 => {
             format!("because there was {}", reject_text(canceled.refused))
         }

@@ -105,7 +105,7 @@ impl Details {
             OTHER if !kinds.is_empty() => format!("this venue does not offer {kinds}"),
             CROSS if cross.is_some() => "this venue has no auctions".into(),
             FUNDS if cross.is_some() => format!(
-                "{}. A market buy for an auction needs the cash for the highest price of the symbol's band, or without a band for a fifth above the last price; with a limit it needs less",
+                "{}. A market buy for an auction needs the cash for the highest price of the symbol's band, or without a band for the last price plus a fifth, or plus the symbol's protection if that is more; with a limit it needs less",
                 reject_text(reason)
             ),
             // Their other causes need a kind of order, and are added below.

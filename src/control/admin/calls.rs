@@ -6,13 +6,15 @@ use super::wire::Sequel;
 use rialto_base::types::*;
 use rialto_exchange::act::{Deed, Outcome, Record, Refusal};
 use rialto_exchange::event::{EventBody, TradingAction};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// See the module's head.
 #[derive(Default)]
 pub(super) struct Trading {
     /// The last TradingAction of each symbol, and whether its call follows a pause.
     states: BTreeMap<Symbol, (TradingAction, bool)>,
+    /// The symbols that trade only in auctions.
+    pub timetabled: BTreeSet<Symbol>,
     /// The acts whose auctions run.
     uncrossing: BTreeMap<Symbol, Seq>,
     /// By act; only of acts since this process began.
@@ -87,6 +89,7 @@ impl Trading {
         };
         let call = match (state, paused) {
             (b'Q', true) => b'P',
+            (b'Q', false) if self.timetabled.contains(&symbol) => b'A',
             (b'Q', false) => b'Q',
             _ => 0,
         };

@@ -5,7 +5,7 @@
 use super::tape::{Selection, time_of};
 use crate::config::{self, Addition, Fault, Table, Value};
 use rialto_base::types::*;
-use rialto_exchange::act::{Deed, Limit, Standing, Target};
+use rialto_exchange::act::{Deed, Limit, Prevention, Standing, Target};
 use rialto_exchange::roster::Roster;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
@@ -56,6 +56,8 @@ pub struct Names {
     pub numbers: AccountNumbers,
     /// The names of all accounts and firms. A new number gets other letters.
     pub taken: BTreeSet<AccountName>,
+    /// `venue.self_match`, for a new firm that names none; `None` = it is not known.
+    pub prevention: Option<Prevention>,
 }
 
 impl Names {
@@ -66,7 +68,7 @@ impl Names {
             .iter()
             .map(|account| account.name)
             .chain(roster.firms.iter().map(|firm| firm.name));
-        Names { numbers: roster.numbers.clone(), taken: taken.collect() }
+        Names { numbers: roster.numbers.clone(), taken: taken.collect(), prevention: None }
     }
 
     /// The account that the field `key` names by its number or its letters.
@@ -81,6 +83,9 @@ impl Names {
             keys.get_mut("account").filter(|_| kind == Addition::Session)
         {
             *text = self.account("account", text).map_err(|fault| vec![fault])?.text();
+        }
+        if let Some(prevention) = self.prevention.filter(|_| kind == Addition::Firm) {
+            keys.entry("self_match".into()).or_insert(prevention.text().into());
         }
         if kind != Addition::Account || name.len() <= 4 {
             return config::added(kind, name, keys);

@@ -59,7 +59,7 @@ layout! {
         24 halt_code: Alpha<4>,
         /// It is halted, by itself or with the market. Unless a breaker did it, `Client::halts` says by whom and why.
         28 halted: bool,
-        /// `Q`: it is in a call. `P`: in the call that follows a pause. 0: in none, or it takes no orders.
+        /// `Q`: it is in a call. `P`: in the call that follows a pause. `A`: it trades only in auctions. 0: in none, or it takes no orders.
         29 call: u8,
         /// The level of the breaker that halts it; 0 if none does, or an operator has halted it too.
         30 breaker: u8,

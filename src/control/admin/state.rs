@@ -7,7 +7,7 @@ use super::rows::{AccountRow, FirmRow, MeasureRow, NumberRow, Page, SessionRow, 
 use rialto_base::types::*;
 use rialto_exchange::act::*;
 use rialto_exchange::event::{EventBody, Looked, Shown, TradingAction};
-use rialto_exchange::genesis::Genesis;
+use rialto_exchange::genesis::{Genesis, Timetables};
 use rialto_exchange::roster::{Place, Roster};
 use rialto_path::board::SessionBoard;
 use rialto_path::gateway::Rate;
@@ -75,6 +75,13 @@ impl State {
                 .is_some_and(|at| roster.listing(at).short_test == ShortTest::Started)
         });
         state
+    }
+
+    /// The same for a day with these timetables.
+    pub fn with_timetables(mut self, timetables: &Timetables) -> State {
+        self.trading.timetabled =
+            timetables.all().map(|(locate, _)| self.roster.listing(locate).spec.symbol).collect();
+        self
     }
 
     fn note(&mut self, record: &Record) {

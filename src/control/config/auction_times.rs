@@ -85,6 +85,12 @@ pub(super) fn check_times(
         let [first, last] = [first, last].map(clock_text);
         fault(time, format!("must be between {first} and {last} ({limits})"));
     }
+    if times[0] == hours.day.begin {
+        fault(
+            times[0],
+            "must be later than the beginning of the day, so that orders can come first".into(),
+        );
+    }
     for pair in times.windows(2) {
         let gap_ms = (since_first(pair[1]) - since_first(pair[0])) * 1_000;
         if gap_ms == 0 {
@@ -181,6 +187,7 @@ mod tests {
                 "more than 5000 ms (auctions.random_ms) after 10:00",
             ),
             (daily, r#""10:00""#, "in a list"),
+            ("end = \"23:00\"", r#"["00:00"]"#, "later than the beginning of the day"),
             ("", r#"["10:00"]"#, "needs days that end"),
             ("trial_day_seconds = 60", r#"["10:00"]"#, "count from the start of each day"),
         ] {

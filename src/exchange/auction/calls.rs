@@ -338,11 +338,12 @@ pub(crate) fn tick(state: &mut State, now: Nanos, is_new_second: bool) {
         } else {
             matches!(phase, Phase::Open | Phase::Closed)
         };
+        let is_asked = is_new_second && !state.has_closed(locate);
         let call = state.call_mut(locate);
         if is_its_phase && mode == Mode::Normal && call.ends != NO_END && call.ends <= now {
             call.stage = Stage::Due;
         } else {
-            call.asked |= is_new_second;
+            call.asked |= is_asked;
         }
         agenda::refresh(state, locate);
     }

@@ -281,11 +281,12 @@ impl Naive {
                 false => matches!(self.phase, Phase::Open | Phase::Closed),
             };
             let (may_end, now) = (is_its_phase && self.mode == Mode::Normal, self.now);
+            let is_asked = is_first && !self.has_closed(locate);
             let call = self.call_mut(locate);
             if may_end && call.end.is_some_and(|end| end <= now) {
                 call.stage = Stage::Due;
             } else {
-                call.asked |= is_first;
+                call.asked |= is_asked;
             }
         }
     }

@@ -126,6 +126,19 @@ impl Naive {
         if fall.is_some_and(|fall| !fall.prices.iter().any(|&it| self.has_fallen(reference, it))) {
             self.undo_fall(locate);
         }
+        let ((first, price), market) = (self.priced(locate), self.market(locate));
+        let (before, call) = (market.short_test, market.call);
+        if market.fall.is_none()
+            && before != ShortTest::Started
+            && first > 0
+            && self.has_fallen(reference, price)
+        {
+            self.market_mut(locate).fall =
+                Some(Fall { first, reference, prices: vec![price], busted: 0, before });
+            if !call.is_some_and(|call| matches!(call.stage, super::call::Stage::Matching { .. })) {
+                self.start_short_test(locate);
+            }
+        }
     }
 
     fn undo_fall(&mut self, locate: Locate) {

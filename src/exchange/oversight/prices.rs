@@ -33,6 +33,7 @@ struct Watched {
     /// That beginning was a repair.
     was_repaired: bool,
     is_held: bool,
+    began_held: bool,
     is_uncrossed: bool,
     /// An auction has made a match, and has not said Crossed.
     in_auction: bool,
@@ -120,7 +121,7 @@ impl Prices {
         )
     }
 
-    /// Each symbol that was held at the end of the day `before` is held now. `rosters`: that day's last one, and today's.
+    /// Each symbol that was held at the end of the day `before` has begun this day held. `rosters`: that day's last one, and today's.
     pub(super) fn keeps_holds(&self, before: &Prices, rosters: [&Roster; 2]) -> Result<(), Breach> {
         let held = before.symbols.iter().filter(|(_, it)| it.is_held && before.is_sixth);
         let name = |at| match rosters[0].listing(at) {
@@ -129,12 +130,13 @@ impl Prices {
         };
         let mut listed = held.filter_map(|(&at, _)| rosters[1].locate(name(at)));
         let may_hold = self.is_sixth && self.has_auctions;
-        ensure(!may_hold || listed.all(|at| self.symbols[&at].is_held), Breach::HoldLost)
+        ensure(!may_hold || listed.all(|at| self.symbols[&at].began_held), Breach::HoldLost)
     }
 
     /// The symbol begins the day in a hold.
     pub(super) fn hold(&mut self, locate: Locate) {
-        self.symbol(locate).is_held = true;
+        let symbol = self.symbol(locate);
+        (symbol.is_held, symbol.began_held) = (true, true);
     }
 
     /// A symbol's price of record with its match; zeros = it has none.

@@ -68,7 +68,8 @@ impl Parts {
             exchange.acts(),
             exchange.trading_states(),
             status.applied(),
-        );
+        )
+        .with_timetables(exchange.stored_genesis().timetables());
         // What is signed for a copy of the day must not hold for the original.
         let copy =
             original::copy_id(day.storage(), day.dir()).map_or(0, |id| (id ^ id >> 32) << 32);

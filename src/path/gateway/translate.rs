@@ -10,7 +10,7 @@ use rialto_base::wire::ouch::{
 };
 use rialto_exchange::act::Prevention;
 use rialto_exchange::command::{self, Conditions, MessageBody, Unparsed, Verdict};
-use rialto_exchange::event::{Event, EventBody, FLAGS_ECHO};
+use rialto_exchange::event::{CanceledBy, Event, EventBody, FLAGS_ECHO};
 
 /// More than an order with every tag that is allowed, but its origin.
 const ORDER_BYTES_MAX: usize = 128;
@@ -321,7 +321,10 @@ pub fn report_of(event: &Event, timestamp: u64) -> Option<Outbound> {
 pub fn encode_report(event: &Event, report: &Outbound, out: &mut [u8]) -> usize {
     let len = report.encode(out);
     match &event.body {
-        EventBody::Canceled(m) if m.refused != 0 => ouch::put_refused_replace(out, len, m.refused),
+        // A repair's cancel has a reason too, but clients would take it for that of a replace.
+        EventBody::Canceled(m) if m.refused != 0 && m.by != CanceledBy::Operator as u8 => {
+            ouch::put_refused_replace(out, len, m.refused)
+        }
         EventBody::Accepted(m) if m.flags & INSTRUCTIONS | m.zero != 0 => {
             let names = (m.short_mark(), event.echoed_group());
             put_instructions([m.flags, m.tif], names, event.echoed(), out, len)

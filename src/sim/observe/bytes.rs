@@ -161,6 +161,7 @@ pub fn report(event: &Event, since: u64) -> Option<Vec<u8>> {
             let out = start(b'C').u32(m.urn.0).u32(m.decrement.0).u8(m.reason);
             match m.refused {
                 0 => out,
+                _ if m.reason == b'S' => out,
                 reason => out.u16(4).u8(3).u8(200).u16(reason),
             }
         }

@@ -312,7 +312,9 @@ impl Public {
     pub fn follows(&self, before: &Public) -> Checked {
         let both = self.oversight.as_ref().zip(before.oversight.as_ref());
         let checked = both.map_or(Ok(()), |(today, before)| today.follows(before));
-        checked.map_err(|breach| (breach.text(), "a last close is no reference price".into()))
+        checked.map_err(|breach| {
+            (breach.text(), "the day has not taken that over from the one before".into())
+        })
     }
 
     /// The price of an open order as it was entered: of a market order not its limit.

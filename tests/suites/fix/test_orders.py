@@ -309,7 +309,19 @@ def test_a_replace_that_trades(venue, alfa, change):
 
 @pytest.mark.parametrize(
     "kind",
-    ["59=0", "59=1", "59=6 126={time}", "59=6 432={date}", "111=10", "111=0", "18=6", "40=4 99=11", "40=B", "2964=3", "2362=G1"],
+    [
+        "59=0",
+        "59=1",
+        "59=6 126={time}",
+        "59=6 432={date}",
+        "111=10",
+        "111=0",
+        "18=6",
+        "40=4 99=11",
+        "40=B",
+        "2964=3",
+        "2362=G1",
+    ],
 )
 def test_a_replace_keeps_the_kind_of_an_order(alfa, kind):
     kind = kind.format(time=timestamp(3600), date=timestamp(5 * 86_400)[:8])

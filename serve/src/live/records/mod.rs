@@ -244,7 +244,11 @@ impl Records {
         self.accounts.apply(seq, time, event);
         self.load.apply(time, event);
         self.ratios.apply(event, self.accounts.roster());
-        if matches!(event.body, EventBody::System(_) | EventBody::TradingAction(_)) {
+        let changes_states = match &event.body {
+            EventBody::Enacted(e) => matches!(e.deed.open(), Some(Deed::NextAuction { .. })),
+            body => matches!(body, EventBody::System(_) | EventBody::TradingAction(_)),
+        };
+        if changes_states {
             self.judge(time);
         }
     }

@@ -148,6 +148,8 @@ pub struct SymbolInfo {
     pub price_min: Money,
     /// Highest limit price.
     pub price_max: Money,
+    /// True if those two are the ends of a band around the day's reference price.
+    pub has_band: bool,
     /// Market orders trade at most this far from the best opposite price.
     pub protection: Money,
     /// Price steps.
@@ -529,6 +531,7 @@ impl SymbolInfo {
             lot: spec.lot,
             price_min: spec.price_min.into(),
             price_max: spec.price_max.into(),
+            has_band: state.has_band,
             protection: Money(spec.protection.into()),
             ticks: if ticks.is_empty() { one() } else { ticks },
             state: state_text(state.itch),

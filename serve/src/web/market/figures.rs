@@ -16,6 +16,8 @@ pub struct SymbolState {
     pub halt: Option<Halt>,
     /// An operator holds it in a call.
     pub held: bool,
+    /// It has a band around a reference price.
+    pub has_band: bool,
     /// Whether it is under the price test for short sales.
     pub short_test: ShortTest,
 }
@@ -26,6 +28,7 @@ impl From<&SymbolRecords> for SymbolState {
             itch: symbol.state,
             halt: symbol.halt.clone(),
             held: symbol.held,
+            has_band: symbol.has_band,
             short_test: symbol.short_test,
         }
     }

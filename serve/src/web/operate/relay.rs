@@ -130,7 +130,8 @@ fn deed_of(desk: &Desk, fields: form::Fields) -> Result<Deed, String> {
         Ok::<_, String>((known.ok_or(UNREAD)?, tape(desk)?))
     };
     let roster = desk.live.read(|records| records.roster().clone());
-    let names = roster.map(|roster| form::Names::of(&roster)).unwrap_or_default();
+    let mut names = roster.map(|roster| form::Names::of(&roster)).unwrap_or_default();
+    names.prevention = Some(desk.exchange.prevention.venue.mode);
     let (deed, tape) = match form::read(fields, &names).map_err(told)? {
         Asked::Deed(deed @ Deed::Approve { request, .. }) => {
             return Ok(approval(desk, request).unwrap_or(deed));

@@ -222,7 +222,7 @@ pub fn cancel_text(reason: u8) -> &'static str {
         b'K' => "no more shares within the order's protection price or the band",
         b'Z' => "by the exchange (session ended, replace above the rate, or limit of matches)",
         b'S' => "by an operator of the venue, or by the firm's risk officer",
-        b'Q' => "self-match prevention: it met an order of the same firm",
+        b'Q' => "self-match prevention: it met an order of its own account or group",
         b'G' => "it is post-only, and would have traded at once",
         b'D' => {
             "the price test forbids this short sale: it must be a shown limit order above the best bid; without a bid or in a call, above the last price"

@@ -227,8 +227,10 @@ impl List {
                 let joined = small.replace(" am", "am").replace(" pm", "pm");
                 (
                     column,
-                    Vec::from_iter(joined.split([' ', ',', ';']).filter(|one| !one.is_empty()))
-                        .into(),
+                    Vec::from_iter(
+                        joined.split([' ', ',', ';']).filter(|one| !matches!(*one, "" | "-")),
+                    )
+                    .into(),
                 )
             }
             ("verified" | "self_match_binding", "true" | "yes" | "1") => (column, true.into()),

@@ -155,7 +155,8 @@ pub(crate) fn follow_price<S: EventSink>(
     }
 }
 
-/// Follows a new reference price. A test is taken back if none of its matches is far enough below that price.
+/// Follows a new reference price. A test is taken back if none of its matches is far enough below that price. It starts if
+/// the match that has the price of record is.
 pub(crate) fn follow_reference<S: EventSink>(
     state: &mut State,
     out: &mut Output<'_, S>,
@@ -163,6 +164,15 @@ pub(crate) fn follow_reference<S: EventSink>(
 ) {
     if state.market.fall_lows[usize::from(locate.0) - 1] > state.market.test_threshold(locate) {
         take_back(state, out, locate);
+    }
+    let row = state.market.symbol(locate);
+    let matched = (row.source, row.last);
+    let is_due = matched.0.0 > 0
+        && state.market.fall(locate).matches == 0
+        && watch(state, locate, matched, false);
+    // An auction that makes its matches starts it when it has made them.
+    if is_due && state.call(locate).stage != Stage::Matching {
+        start(state, out, locate);
     }
 }
 

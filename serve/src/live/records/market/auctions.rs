@@ -72,6 +72,8 @@ pub struct Auctions {
     pub has_timetable: bool,
     /// The next time of that timetable; `None` = no auction is planned.
     pub next: Option<Nanos>,
+    /// Its timetable has no further auction today. The feed still has the state of a call for it.
+    is_over: bool,
     /// The symbol has closed, with or without a price.
     is_closed: bool,
     /// Event of the newest change of call, opening or closing price.
@@ -83,6 +85,7 @@ impl Auctions {
     pub(super) fn apply(&mut self, seq: Seq, event: &EventBody) {
         let before = (self.call, self.opening, self.closing);
         match *event {
+            _ if self.is_over => {}
             EventBody::System(e) if e.code == b'Q' => self.is_closed = false,
             EventBody::System(e) if e.code == b'C' || e.code == b'M' && self.call.is_none() => {
                 (self.call, self.next, self.is_closed) = (None, None, true)
@@ -122,10 +125,13 @@ impl Auctions {
         }
     }
 
-    /// The feed has said the next time of the symbol's timetable. Its call for that auction runs from now on.
-    pub(super) fn plan(&mut self, seq: Seq, next: Option<Nanos>) {
+    /// The feed has said the next time of the symbol's timetable. Without one the symbol has closed, unless it `is_held`.
+    pub(super) fn plan(&mut self, seq: Seq, next: Option<Nanos>, is_held: bool) {
         (self.has_timetable, self.next, self.changed) = (true, next, seq);
-        if next.is_some() {
+        self.is_over = next.is_none() && !is_held;
+        if self.is_over {
+            (self.call, self.is_closed, self.closing) = (None, true, self.last_match);
+        } else {
             self.call();
         }
     }

@@ -25,11 +25,16 @@ impl CloseCorrections {
         }
     }
 
+    /// The reference price with which a symbol has begun the day.
+    pub fn reference(&self, locate: Locate) -> Option<Price> {
+        self.references.get(&locate).copied()
+    }
+
     /// The close that `event` gives a symbol until its next trade. `None` for any other event, and if the symbol is left without a
     /// price of record and has no reference price. O(log symbols).
     pub fn of(&self, event: &Event) -> Option<(Locate, Price)> {
         let EventBody::Enacted(enacted) = &event.body else { return None };
         let Deed::PriceOfRecord { price, locate, .. } = enacted.deed.open()? else { return None };
-        Some((locate, if price.0 > 0 { price } else { *self.references.get(&locate)? }))
+        Some((locate, if price.0 > 0 { price } else { self.reference(locate)? }))
     }
 }

@@ -26,10 +26,10 @@ pub use trades::Trade;
 
 use busts::MatchTimes;
 use rialto_base::types::*;
-use rialto_exchange::act::{Deed, Record, ShortTest, Target};
+use rialto_exchange::act::{Deed, Limit, Record, ShortTest, Target};
 use rialto_exchange::event::{Event, EventBody, TradingAction};
 use rialto_exchange::genesis::{Genesis, SymbolSpec};
-use rialto_exchange::roster::Roster;
+use rialto_exchange::roster::{self, Roster};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
@@ -68,6 +68,8 @@ enum SavedShortTest {
 pub struct SymbolRecords {
     /// Its name and rules, with the band of now.
     pub spec: SymbolSpec,
+    /// The ends of `spec` are those of a band around a reference price.
+    pub has_band: bool,
     /// Trading state as ITCH has it: `T` trading, `Q` in a call, `P` cancels only, `H` halted.
     pub state: u8,
     /// Its own halt, or else that of the market.
@@ -112,8 +114,8 @@ impl SymbolRecords {
     }
 
     /// Gives the day's candle the price of record as its close: see [`CloseCorrections`].
-    fn follow_close(&mut self, seq: Seq) {
-        if let Some(close) = self.statistics.last.or(self.statistics.previous_close) {
+    fn follow_close(&mut self, seq: Seq, reference: Option<Price>) {
+        if let Some(close) = self.statistics.last.or(reference) {
             self.candles.set_close(seq, close);
         }
     }
@@ -134,6 +136,9 @@ pub struct Market {
     /// Open orders by session, also hidden ones: for operators only.
     open: Vec<u32>,
     match_times: MatchTimes,
+    corrections: CloseCorrections,
+    /// The symbol of a hold after which the feed has not said a next auction yet.
+    last_hold: Option<Locate>,
     /// The highest level of the circuit breakers that the day has reached, and no repair has taken back; 0 = none.
     pub breaker_level: u8,
     /// True while `halt` is that of a circuit breaker: it may end without an act.
@@ -162,6 +167,8 @@ impl Market {
             orders: Orders::new(genesis.capacities.orders_max),
             open: vec![0; genesis.sessions_max()],
             match_times: MatchTimes::default(),
+            corrections: CloseCorrections::new(genesis),
+            last_hold: None,
             breaker_level: 0,
             breaker_halts: false,
             halt: None,
@@ -174,17 +181,19 @@ impl Market {
         let references: BTreeMap<Locate, _> = references.collect();
         for (listing, locate) in roster.symbols.iter().zip((1..).map(Locate)) {
             let reference = references.get(&locate).map(|reference| reference.price);
-            market.add(listing.spec, reference.or(closes.get(&listing.spec.symbol).copied()));
+            market.add(listing, reference.or(closes.get(&listing.spec.symbol).copied()));
             market.follow_measures(Seq(0), listing.spec.symbol, roster);
         }
         genesis.admin.standing_records().for_each(|record| market.enact(Seq(0), &record, roster));
         market
     }
 
-    fn add(&mut self, spec: SymbolSpec, previous_close: Option<Price>) {
+    fn add(&mut self, listing: &roster::Listing, previous_close: Option<Price>) {
+        let spec = listing.spec;
         let share = |full: usize| full * FULL_RINGS / self.shares.max(FULL_RINGS);
         self.symbols.push(SymbolRecords {
             spec,
+            has_band: listing.band > 0,
             state: b'T',
             halt: self.halt.clone(),
             held: false,
@@ -214,10 +223,17 @@ impl Market {
                 let Some(locate) = roster.locate(symbol) else { return };
                 let listing = roster.listing(locate);
                 if usize::from(locate.0) > self.symbols.len() {
-                    self.add(listing.spec, Some(listing.reference).filter(|price| price.0 > 0));
+                    self.add(listing, Some(listing.reference).filter(|price| price.0 > 0));
                 }
                 if let Some(symbol) = self.symbol_mut(locate) {
-                    (symbol.spec, symbol.stated) = (listing.spec, seq);
+                    (symbol.spec, symbol.has_band, symbol.stated) =
+                        (listing.spec, listing.band > 0, seq);
+                    let is_reference =
+                        matches!(record.deed, Deed::SetLimit { limit: Limit::Reference, .. });
+                    // An act of an earlier day is in Genesis, and the close since then has replaced it.
+                    if is_reference && seq.0 > 0 && listing.reference.0 > 0 {
+                        symbol.statistics.previous_close = Some(listing.reference);
+                    }
                 }
                 self.listed = seq;
             }
@@ -296,9 +312,10 @@ impl Market {
         self.symbols.iter().all(|symbol| symbol.state == first).then_some(first)
     }
 
-    /// True when some symbols are in a call, and all others are halted. O(symbols).
+    /// True when some symbols are in a call, and all others are halted. Those with a timetable do not count. O(symbols).
     pub(super) fn is_in_call(&self) -> bool {
-        let mut states = self.symbols.iter().map(|symbol| symbol.state);
+        let continuous = self.symbols.iter().filter(|symbol| !symbol.auctions.has_timetable);
+        let mut states = continuous.map(|symbol| symbol.state);
         states.clone().all(|state| state != b'T') && states.any(|state| state == b'Q')
     }
 
@@ -338,6 +355,7 @@ impl Market {
             EventBody::Executed(e) if e.is_first() => {
                 let trade = Trade::new(seq, time, e);
                 self.match_times.add(&trade);
+                let reference = self.corrections.reference(e.locate);
                 let Some(symbol) = self.symbol_mut(e.locate) else { return };
                 symbol.trades.push(trade);
                 symbol.candles.add(&trade);
@@ -346,23 +364,27 @@ impl Market {
                 match e.is_self_match() {
                     true => {
                         symbol.statistics.last = last;
-                        symbol.follow_close(seq);
+                        symbol.follow_close(seq, reference);
                     }
                     false => symbol.auctions.last_match = Some(e.price),
                 }
             }
             EventBody::Enacted(e) => match e.deed.open() {
                 Some(Deed::Price { symbol, price, .. }) => {
-                    let symbol = roster.locate(symbol).and_then(|locate| self.symbol_mut(locate));
-                    let Some(symbol) = symbol else { return };
+                    let Some(locate) = roster.locate(symbol) else { return };
+                    let reference = self.corrections.reference(locate);
+                    let Some(symbol) = self.symbol_mut(locate) else { return };
                     let price = (price.0 > 0).then_some(price);
                     (symbol.statistics.last, symbol.statistics.changed) = (price, seq);
                     symbol.auctions.set_price(seq, price);
-                    symbol.follow_close(seq);
+                    symbol.follow_close(seq, reference);
                 }
+                Some(Deed::Hold { symbol }) => self.last_hold = roster.locate(symbol),
+                Some(Deed::Uncross { .. }) => self.last_hold = None,
                 Some(Deed::NextAuction { at, locate, .. }) => {
+                    let follows_hold = std::mem::take(&mut self.last_hold) == Some(locate);
                     let Some(symbol) = self.symbol_mut(locate) else { return };
-                    symbol.auctions.plan(seq, (at.0 > 0).then_some(at));
+                    symbol.auctions.plan(seq, (at.0 > 0).then_some(at), follows_hold);
                 }
                 _ => {}
             },

@@ -4,7 +4,9 @@ use super::acts::name;
 use super::*;
 use crate::live::records::accounts::Ledger;
 use crate::live::records::market::{Resolution, SymbolRecords};
-use rialto_exchange::act::{Act, Deed, MatchRange, Party, Prevention, Standing, Why};
+use rialto_exchange::act::{
+    Act, Deed, Limit, MatchRange, Party, Prevention, Standing, Target, Why,
+};
 use rialto_exchange::genesis::{Breakers, Reference, Room};
 
 /// An open market whose index is its first symbol, at 10.00. The second account has none of its shares.
@@ -127,6 +129,14 @@ impl Day {
             (busted, 980),
         ]
     }
+}
+
+#[test]
+fn a_corrected_reference_price_is_the_previous_close() {
+    let mut day = day();
+    let (target, limit) = (Target::Symbol(name("ALPH")), Limit::Reference);
+    day.act(Deed::SetLimit { target, limit, value: 15_0000, own: false }, "");
+    assert_eq!(day.first_symbol().statistics.previous_close, Some(Price(15_0000)));
 }
 
 #[test]

@@ -97,6 +97,7 @@ fn in_memory(genesis: &Genesis, trades: &[(Locate, Trade)]) -> SymbolRecords {
         state: b'T',
         halt: None,
         held: false,
+        has_band: false,
         short_test: Default::default(),
         stated: Seq(0),
         book: Book::new(1),

@@ -323,6 +323,7 @@ mod tests {
             state: b'T',
             halt: None,
             held: false,
+            has_band: false,
             short_test: Default::default(),
             stated: Seq(0),
             book: Book::new(1),
