@@ -18,7 +18,8 @@
 // Error: the host refused a socket, or AF_XDP.
 #define RIALTO_HOST -2
 
-// Error: the session takes no message now, the books are not current, or the client is that of the parent process.
+// Error: the session takes no message now, the position or the books may be wrong, or the client is that of the parent
+// process.
 #define RIALTO_NOT_READY -3
 
 // Error: too many messages wait for an answer, or an order is beyond the session's allowance. Poll, and try again.
@@ -124,6 +125,12 @@
 // been missing for that long, or it is damaged.
 #define RIALTO_FEED_STALE 15
 
+// Event: reports have been missing for 3 s. Orders and positions may be wrong, so call `rialto_cancel_all`.
+#define RIALTO_REPORTS_MISSING 16
+
+// Event: follows each `RIALTO_REPORTS_MISSING`, when the session has all reports of the present day.
+#define RIALTO_REPORTS_COMPLETE 17
+
 // A session, a feed, or both.
 typedef struct rialto_client rialto_client;
 
@@ -161,6 +168,16 @@ typedef struct rialto_config {
   // The addresses from which the venue sends the feed, with commas between them. NULL: those of the sheet; else any, or
   // for a group in 232.0.0.0/8 the hosts of `repair`.
   const char *sources;
+  // The shortest wait before an unanswered message is repeated. 0: 5 ms.
+  uint64_t resend_after_ns;
+  // The longest such wait. 0: 1 s.
+  uint64_t resend_max_ns;
+  // How many messages may wait for an answer: a power of two up to 65,536. 0: 1,024.
+  uint32_t window;
+  // Each datagram also repeats so many earlier messages that have no answer. For networks that lose packets.
+  uint16_t repeat_previous;
+  // The exchange ends the session after this silence, from 1,000 to 15,000. 0: 5,000.
+  uint16_t dead_time_ms;
 } rialto_config;
 
 // The bytes of a message of the feed.
@@ -383,7 +400,12 @@ int rialto_login(struct rialto_client *client);
 // which can be more.
 int64_t rialto_get_orders(struct rialto_client *client, struct rialto_open_order *orders, size_t item_size, size_t capacity);
 
-// Stores the position in a symbol. Returns 0.
+// Returns 0 if the position in a symbol is the exchange's figure, but for reports that are on their way. Otherwise it fails
+// with `RIALTO_NOT_READY`, and `rialto_error` says why: the session is not logged in, or reports are missing.
+int rialto_check_position(struct rialto_client *client, const char *symbol);
+
+// Stores the position in a symbol. Returns 0. It fails with `RIALTO_NOT_READY` between `RIALTO_REPORTS_MISSING` and
+// `RIALTO_REPORTS_COMPLETE`. Without a login it gives the last known figure: see `rialto_check_position`.
 int rialto_get_position(struct rialto_client *client, const char *symbol, struct rialto_position *position);
 
 // Stores how much the session may send now. Returns 0.

@@ -20,8 +20,11 @@ __version__: str
 
 class Error(Exception): ...
 class LoginRefused(Error): ...
+class NotApplied(Error): ...
+class NotOpen(Error): ...
 class NotReady(Error): ...
 class Overrun(Error): ...
+class WindowFull(Error): ...
 
 class Rejected(Error):
     reason: int
@@ -40,6 +43,13 @@ class _Options(TypedDict, total=False):
     id: str | None
     capacity: Literal["agency", "principal", "riskless"] | None
 
+class _Tuning(TypedDict, total=False):
+    resend_after_ns: int | None
+    resend_max_ns: int | None
+    window: int | None
+    repeat_previous: int | None
+    dead_time_ms: int | None
+
 @final
 class Broker:
     def __new__(
@@ -51,6 +61,7 @@ class Broker:
         timeout: float | None = 10.0,
         cancel_on_disconnect: bool = False,
         packet_mac: bool = False,
+        **tuning: Unpack[_Tuning],
     ) -> Self: ...
     @staticmethod
     def from_sheet(
@@ -59,6 +70,7 @@ class Broker:
         timeout: float | None = 10.0,
         cancel_on_disconnect: bool = False,
         packet_mac: bool = False,
+        **tuning: Unpack[_Tuning],
     ) -> Broker: ...
     def buy(self, symbol: str, quantity: int, price: _Price | None = None, **options: Unpack[_Options]) -> Order: ...
     def sell(self, symbol: str, quantity: int, price: _Price | None = None, **options: Unpack[_Options]) -> Order: ...

@@ -19,6 +19,9 @@ use std::net::{Ipv4Addr, SocketAddrV4};
 const ORDERS: usize = 10_000;
 /// The same for the executions of a day: 40 MB.
 const EXECUTIONS: usize = 1_000_000;
+/// A gap in the reports is told when it has not moved for this long: as long as a feed may have one.
+const GAP_NS: u64 = 3_000_000_000;
+const REPORTS_MISSING: &str = "reports are missing, and have not come again yet";
 
 /// One user's orders at the exchange, through losses, failovers and nights.
 ///
@@ -56,6 +59,10 @@ struct Standing {
     /// Set when a day has ended without its last reports: the symbols whose opening shares were set since.
     set_after_gap: Option<BTreeSet<Symbol>>,
     logs_in: bool,
+    /// The first missing report, and since when it is that one.
+    gap: Option<(u64, Nanos)>,
+    /// Between [`Event::ReportsMissing`] and [`Event::ReportsComplete`].
+    is_blind: bool,
 }
 
 impl Session<UdpPort> {
@@ -88,6 +95,8 @@ impl<P: Port> Session<P> {
             has_last_report: false,
             set_after_gap: None,
             logs_in: true,
+            gap: None,
+            is_blind: false,
         };
         Ok(Session { broker, owner: Owner::default(), state })
     }
@@ -106,6 +115,16 @@ impl<P: Port> Session<P> {
         });
         if has_ended && state.logs_in {
             broker.login_by_itself();
+        }
+        if broker.is_caught_up() {
+            state.gap = None;
+            if std::mem::take(&mut state.is_blind) {
+                on_event(Event::ReportsComplete);
+            }
+        } else if state.has_lasting_gap(broker, now)
+            && !std::mem::replace(&mut state.is_blind, true)
+        {
+            on_event(Event::ReportsMissing);
         }
         if state.owes_ready && broker.is_caught_up() && broker.is_bound() {
             (state.owes_ready, state.not_ready) = (false, None);
@@ -297,9 +316,18 @@ impl<P: Port> Session<P> {
             }
             _ if state.is_displaced => "another program has logged in as this user",
             _ if self.has_all_reports() || !(state.logs_in || state.left_in_doubt) => return Ok(()),
-            _ if broker.has_binding() => "reports are missing, and have not come again yet",
+            _ if broker.has_binding() => REPORTS_MISSING,
             _ => "the session is not logged in, so reports may be missing",
         }))
+    }
+
+    /// `Ok` except between [`Event::ReportsMissing`] and [`Event::ReportsComplete`]. Unlike [`Session::check_position`], it
+    /// does not fail for a login, or for a report that is repeated at once. O(1).
+    ///
+    /// # Errors
+    /// [`Error::NotReady`].
+    pub fn check_reports(&self) -> Result<(), Error> {
+        if self.state.is_blind { Err(Error::NotReady(REPORTS_MISSING)) } else { Ok(()) }
     }
 
     /// True while it is logged in and has caught up, and at night.
@@ -327,6 +355,13 @@ impl<P: Port> Session<P> {
 }
 
 impl Standing {
+    /// For a broker that has not caught up. Time without a login does not count: another event tells of that.
+    fn has_lasting_gap<P: Port>(&mut self, broker: &Broker<P>, now: Nanos) -> bool {
+        let first = broker.next_report();
+        self.gap.take_if(|gap| gap.0 != first || !broker.has_binding());
+        now.since(self.gap.get_or_insert((first, now)).1) >= GAP_NS
+    }
+
     fn take(&mut self, event: BrokerEvent, block: &[u8]) -> Option<Event> {
         Some(match event {
             BrokerEvent::Report { number, report } => {

@@ -30,6 +30,41 @@ pub fn session(gateways: &str, user: &str, key: &str) -> Result<BrokerConfig, Er
     Ok(BrokerConfig::new(user, key, addresses("gateways", gateways)?))
 }
 
+/// The numbers of a session that every language can set. Each is the field of [`BrokerConfig`] with its name, and `None`
+/// leaves that as it is.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+#[non_exhaustive]
+pub struct Tuning {
+    /// The shortest wait before a repeat.
+    pub resend_after_ns: Option<u64>,
+    /// The longest wait before a repeat.
+    pub resend_max_ns: Option<u64>,
+    /// Messages that may wait for an answer.
+    pub window: Option<u64>,
+    /// Earlier messages in each datagram.
+    pub repeat_previous: Option<u64>,
+    /// The session timeout that is asked for.
+    pub dead_time_ms: Option<u64>,
+}
+
+impl Tuning {
+    /// Sets the numbers in `config`, and checks all of it.
+    pub fn apply(&self, config: &mut BrokerConfig) -> Result<(), Error> {
+        fn set<T: TryFrom<u64>>(name: &str, place: &mut T, to: Option<u64>) -> Result<(), Error> {
+            let Some(to) = to else { return Ok(()) };
+            *place =
+                to.try_into().map_err(|_| Error::Invalid(format!("{name} {to}: too large")))?;
+            Ok(())
+        }
+        set("resend_after_ns", &mut config.resend_after_ns, self.resend_after_ns)?;
+        set("resend_max_ns", &mut config.resend_max_ns, self.resend_max_ns)?;
+        set("window", &mut config.window, self.window)?;
+        set("repeat_previous", &mut config.repeat_previous, self.repeat_previous)?;
+        set("dead_time_ms", &mut config.dead_time_ms, self.dead_time_ms)?;
+        Ok(config.check()?)
+    }
+}
+
 /// Where a feed is. `a` and `b` are `group:port`. `repair` is `host:port` of each node, with commas between them. Without
 /// `interface`, an address of this host, the groups are joined on the one that leads to the first repair server.
 pub fn feed(

@@ -6,14 +6,19 @@ import java.util.*;
 /** librialto through JNA, on 64-bit Linux. rialto.h explains each field and function. One thread may use it at a time. */
 public final class Rialto implements AutoCloseable {
     public static final int READY = 1, REPORT = 2, NOT_APPLIED = 3, IN_DOUBT = 4, LOGIN_REFUSED = 5, DISCONNECTED = 6,
-        DISPLACED = 7, END_OF_DAY = 8, NEW_SESSION = 9, FEED_MESSAGE = 10, FEED_DAMAGED = 12, FEED_CURRENT = 14, FEED_STALE = 15;
+        DISPLACED = 7, END_OF_DAY = 8, NEW_SESSION = 9, FEED_MESSAGE = 10, FEED_NEW_SESSION = 11, FEED_DAMAGED = 12,
+        FEED_END_OF_DAY = 13, FEED_CURRENT = 14, FEED_STALE = 15, REPORTS_MISSING = 16, REPORTS_COMPLETE = 17;
     public static final long CANCEL_ON_DISCONNECT = 1, PACKET_MAC = 2, DROP_UNSETTLED = 4;
-    public static final int MARKET = 0x7FFFFFFF, IMMEDIATE = 1, NOT_READY = -3;
+    public static final int MARKET = 0x7FFFFFFF, HIDDEN = 1, POST_ONLY = 2, MORE = 4;
+    public static final int DAY = 0, IMMEDIATE = 1, FILL_OR_KILL = 2, SECONDS = 3, TILL_CANCELED = 4, ON_OPEN = 5, ON_CLOSE = 6;
+    public static final int INVALID = -1, HOST = -2, NOT_READY = -3, WINDOW_FULL = -4, NOT_OPEN = -5, TIMEOUT = -6, INTERNAL = -7;
 
     @FieldOrder({"size", "gateways", "user", "key", "feedA", "feedB", "repair", "snapshots", "interfaceAddress", "path", "flags",
-        "interfaceA", "interfaceB", "sheet", "sources"})
+        "interfaceA", "interfaceB", "sheet", "sources", "resendAfterNs", "resendMaxNs", "window", "repeatPrevious", "deadTimeMs"})
     public static class Config extends Structure {
-        public long size, flags;
+        public long size, flags, resendAfterNs, resendMaxNs;
+        public int window;
+        public short repeatPrevious, deadTimeMs;
         public String gateways, user, key, feedA, feedB, repair, snapshots, interfaceAddress, path, interfaceA, interfaceB, sheet, sources;
     }
 
@@ -79,6 +84,7 @@ public final class Rialto implements AutoCloseable {
     private static native long rialto_cancel_all(Pointer client, String symbol);
     private static native long rialto_get_orders(Pointer client, Pointer orders, long itemSize, long capacity);
     private static native int rialto_get_position(Pointer client, String symbol, long[] position);
+    private static native int rialto_check_position(Pointer client, String symbol);
     private static native int rialto_get_allowance(Pointer client, Pointer allowance);
     private static native int rialto_set_opening(Pointer client, String symbol, long shares);
     private static native long rialto_get_book(Pointer client, String symbol, byte side, Pointer levels, long itemSize, long depth);
@@ -130,6 +136,10 @@ public final class Rialto implements AutoCloseable {
 
     public void setOpening(String symbol, long shares) { check(rialto_set_opening(client, symbol, shares)); }
 
+    /** Fails with NOT_READY and the reason if the position may be wrong. */
+    public void checkPosition(String symbol) { check(rialto_check_position(client, symbol)); }
+
+    /** Fails with NOT_READY between REPORTS_MISSING and REPORTS_COMPLETE. */
     public long shares(String symbol) {
         long[] position = {5 * Long.BYTES, 0, 0, 0, 0};
         check(rialto_get_position(client, symbol, position));

@@ -7,6 +7,7 @@ use ::rialto_client::broker::Sent;
 use ::rialto_client::clock::SystemClock;
 use ::rialto_client::net::xdp::{ClientPorts, Errand};
 use ::rialto_client::net::{AnyPort, Port, UdpPort, facing};
+use ::rialto_client::settings::Tuning;
 use ::rialto_client::subscriber::{FeedHandler, FeedOptions};
 use ::rialto_client::wire::ouch::SelfMatch;
 use ::rialto_client::wire::session::RefusedCode;
@@ -15,6 +16,10 @@ use std::collections::VecDeque;
 
 /// Events for which memory is reserved. One poll can bring more, during a replay or a repair.
 const EVENTS: usize = 8_192;
+/// While so many events wait, the feed is not read. What its sockets drop meanwhile comes by repair.
+const FEED_BACKLOG: usize = 1_024;
+/// While events wait, the network is polled once in this time, and not for each of them.
+const BACKLOG_POLL_NS: u64 = 100_000;
 /// Longest sleep, and the time between two duty cycles of AF_XDP's errand.
 const MILLISECOND: u64 = 1_000_000;
 /// How long a logoff is waited for.
@@ -30,6 +35,7 @@ pub struct rialto_client {
     pub(crate) fds: Vec<c_int>,
     parking: Parking,
     events: VecDeque<Item>,
+    polled: Nanos,
     pub(crate) last: Option<Item>,
     /// `rialto_get_orders` was called since the last poll, so the caller has seen what the waiting events do.
     pub(crate) has_listed_orders: bool,
@@ -57,6 +63,7 @@ impl rialto_client {
         };
         if [given.gateways, given.user, given.key, given.sheet].iter().any(|it| !it.is_null())
             || given.flags != 0
+            || given.tuning() != Tuning::default()
         {
             let it = config.insert(settings::session(
                 setting(given.gateways, "gateways")?,
@@ -67,7 +74,7 @@ impl rialto_client {
             it.packet_mac = given.flags & RIALTO_PACKET_MAC != 0
                 || sheet.as_ref().is_some_and(Sheet::requires_mac);
             it.keep_unsettled = given.flags & RIALTO_DROP_UNSETTLED == 0;
-            it.check()?;
+            given.tuning().apply(it)?;
         }
         if [
             given.feed_a,
@@ -157,6 +164,7 @@ impl rialto_client {
             fds,
             parking,
             events,
+            polled: Nanos(0),
             last: None,
             has_listed_orders: false,
             has_panicked: false,
@@ -207,6 +215,7 @@ impl rialto_client {
     }
 
     fn poll(&mut self, now: Nanos) -> usize {
+        self.polled = now;
         let rialto_client { session, feed, errand, clock, events, .. } = self;
         let mut work = session.as_mut().map_or(0, |session| {
             session.poll(now, |event| {
@@ -218,6 +227,7 @@ impl rialto_client {
         });
         work += feed
             .as_mut()
+            .filter(|_| events.len() < FEED_BACKLOG)
             .map_or(0, |feed| feed.poll(now, |event| events.push_back(Item::Feed(event))));
         // Not before an event, unless events have kept it waiting for long.
         if let Some((errand, due)) = errand
@@ -232,6 +242,14 @@ impl rialto_client {
     /// The next event, if one comes within `timeout_ns`.
     pub(crate) fn next(&mut self, timeout_ns: u64) -> Option<&Item> {
         self.has_listed_orders = false;
+        if !self.events.is_empty() {
+            let now = self.clock.now();
+            if now.since(self.polled) >= BACKLOG_POLL_NS {
+                self.poll(now);
+            } else if let Some(session) = &mut self.session {
+                session.flush(now);
+            }
+        }
         let mut end = None;
         while self.events.is_empty() {
             let now = self.clock.now();
@@ -260,6 +278,19 @@ impl rialto_client {
             self.next(MILLISECOND);
         }
         Ok(())
+    }
+}
+
+impl rialto_config {
+    fn tuning(&self) -> Tuning {
+        let given = |value: u64| (value != 0).then_some(value);
+        let mut it = Tuning::default();
+        it.resend_after_ns = given(self.resend_after_ns);
+        it.resend_max_ns = given(self.resend_max_ns);
+        it.window = given(self.window.into());
+        it.repeat_previous = given(self.repeat_previous.into());
+        it.dead_time_ms = given(self.dead_time_ms.into());
+        it
     }
 }
 

@@ -58,6 +58,8 @@ impl Item {
             Item::Session(Event::NewSession { is_complete }) => {
                 bare(RIALTO_NEW_SESSION, if *is_complete { 0 } else { b'?' })
             }
+            Item::Session(Event::ReportsMissing) => bare(RIALTO_REPORTS_MISSING, 0),
+            Item::Session(Event::ReportsComplete) => bare(RIALTO_REPORTS_COMPLETE, 0),
             Item::Feed(FeedEvent::Message(update)) => message(update),
             Item::Feed(FeedEvent::NewSession) => bare(RIALTO_FEED_NEW_SESSION, 0),
             Item::Feed(FeedEvent::Damaged) => bare(RIALTO_FEED_DAMAGED, 0),

@@ -209,7 +209,22 @@ pub unsafe extern "C" fn rialto_get_orders(
     }
 }
 
-/// Stores the position in a symbol. Returns 0.
+/// Returns 0 if the position in a symbol is the exchange's figure, but for reports that are on their way. Otherwise it fails
+/// with `RIALTO_NOT_READY`, and `rialto_error` says why: the session is not logged in, or reports are missing.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn rialto_check_position(
+    client: *mut rialto_client,
+    symbol: *const c_char,
+) -> c_int {
+    // SAFETY: see `rialto_open`.
+    unsafe {
+        with(client, |client| client.session()?.check_position(name(symbol, "symbol")?).map(|()| 0))
+            as c_int
+    }
+}
+
+/// Stores the position in a symbol. Returns 0. It fails with `RIALTO_NOT_READY` between `RIALTO_REPORTS_MISSING` and
+/// `RIALTO_REPORTS_COMPLETE`. Without a login it gives the last known figure: see `rialto_check_position`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn rialto_get_position(
     client: *mut rialto_client,
@@ -221,6 +236,7 @@ pub unsafe extern "C" fn rialto_get_position(
         with(client, |client| {
             let (symbol, size, session) =
                 (name(symbol, "symbol")?, size_field(position, "position")?, client.session()?);
+            session.check_reports()?;
             let (shares, today) = (session.shares(symbol), session.orders().position(symbol));
             let cash = today.cash().clamp(i64::MIN.into(), i64::MAX.into()) as i64;
             write(

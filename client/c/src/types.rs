@@ -6,7 +6,8 @@ use std::ffi::{c_char, c_int};
 pub const RIALTO_INVALID: c_int = -1;
 /// Error: the host refused a socket, or AF_XDP.
 pub const RIALTO_HOST: c_int = -2;
-/// Error: the session takes no message now, the books are not current, or the client is that of the parent process.
+/// Error: the session takes no message now, the position or the books may be wrong, or the client is that of the parent
+/// process.
 pub const RIALTO_NOT_READY: c_int = -3;
 /// Error: too many messages wait for an answer, or an order is beyond the session's allowance. Poll, and try again.
 pub const RIALTO_WINDOW_FULL: c_int = -4;
@@ -60,6 +61,16 @@ pub struct rialto_config {
     /// The addresses from which the venue sends the feed, with commas between them. NULL: those of the sheet; else any, or
     /// for a group in 232.0.0.0/8 the hosts of `repair`.
     pub sources: *const c_char,
+    /// The shortest wait before an unanswered message is repeated. 0: 5 ms.
+    pub resend_after_ns: u64,
+    /// The longest such wait. 0: 1 s.
+    pub resend_max_ns: u64,
+    /// How many messages may wait for an answer: a power of two up to 65,536. 0: 1,024.
+    pub window: u32,
+    /// Each datagram also repeats so many earlier messages that have no answer. For networks that lose packets.
+    pub repeat_previous: u16,
+    /// The exchange ends the session after this silence, from 1,000 to 15,000. 0: 5,000.
+    pub dead_time_ms: u16,
 }
 
 /// The price of a market order.
@@ -163,6 +174,10 @@ pub const RIALTO_FEED_CURRENT: u32 = 14;
 /// Event: the books may be wrong, so cancel the quotes that rest on them. The feed has been silent for 3 s, or messages have
 /// been missing for that long, or it is damaged.
 pub const RIALTO_FEED_STALE: u32 = 15;
+/// Event: reports have been missing for 3 s. Orders and positions may be wrong, so call `rialto_cancel_all`.
+pub const RIALTO_REPORTS_MISSING: u32 = 16;
+/// Event: follows each `RIALTO_REPORTS_MISSING`, when the session has all reports of the present day.
+pub const RIALTO_REPORTS_COMPLETE: u32 = 17;
 
 /// What has happened. A field that does not apply is 0. Pass over a `kind` or a `letter` that you do not know.
 #[repr(C)]

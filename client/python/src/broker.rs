@@ -42,7 +42,7 @@ impl Broker {
 #[pymethods]
 impl Broker {
     #[new]
-    #[pyo3(signature = (gateways, user, key, *, timeout=10.0, cancel_on_disconnect=false, packet_mac=false))]
+    #[pyo3(signature = (gateways, user, key, *, timeout=10.0, cancel_on_disconnect=false, packet_mac=false, **tuning))]
     fn new(
         gateways: &Value<'_>,
         user: &str,
@@ -50,11 +50,14 @@ impl Broker {
         timeout: Option<f64>,
         cancel_on_disconnect: bool,
         packet_mac: bool,
+        tuning: Option<&Bound<'_, PyDict>>,
     ) -> PyResult<Broker> {
         let (list, options) = (values::addresses(gateways)?, crate::options(timeout)?);
+        let tuning = values::tuning(tuning)?;
         waiting(gateways.py(), || {
             let mut config = settings::session(&list, user, key)?;
             (config.cancel_on_disconnect, config.packet_mac) = (cancel_on_disconnect, packet_mac);
+            tuning.apply(&mut config)?;
             Ok(Broker(
                 Arc::new(blocking::Broker::connect_with(config, options)?),
                 AccountNumbers::default(),
@@ -64,20 +67,22 @@ impl Broker {
 
     /// Logs in with a member's sheet. Orders can then name an account by its number.
     #[staticmethod]
-    #[pyo3(signature = (path, *, timeout=10.0, cancel_on_disconnect=false, packet_mac=false))]
+    #[pyo3(signature = (path, *, timeout=10.0, cancel_on_disconnect=false, packet_mac=false, **tuning))]
     fn from_sheet(
         py: Python<'_>,
         path: std::path::PathBuf,
         timeout: Option<f64>,
         cancel_on_disconnect: bool,
         packet_mac: bool,
+        tuning: Option<&Bound<'_, PyDict>>,
     ) -> PyResult<Broker> {
-        let options = crate::options(timeout)?;
+        let (options, tuning) = (crate::options(timeout)?, values::tuning(tuning)?);
         waiting(py, || {
             let sheet = Sheet::read(path)?;
             let mut config = sheet.session()?;
             config.cancel_on_disconnect = cancel_on_disconnect;
             config.packet_mac |= packet_mac;
+            tuning.apply(&mut config)?;
             Ok(Broker(Arc::new(blocking::Broker::connect_with(config, options)?), sheet.accounts))
         })
     }

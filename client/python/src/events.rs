@@ -113,6 +113,8 @@ impl From<SessionEvent> for Event {
             SessionEvent::NewSession { is_complete: true } => "new_day",
             SessionEvent::NewSession { .. } => "new_day_after_gap",
             SessionEvent::LoggedOff => "logged_off",
+            SessionEvent::ReportsMissing => "reports_missing",
+            SessionEvent::ReportsComplete => "reports_complete",
             _ => "other",
         };
         Event { kind: kind.into(), text: event.to_string() }

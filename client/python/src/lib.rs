@@ -35,6 +35,19 @@ create_exception!(
     Error,
     "Reports or messages were dropped, because they were not read in time."
 );
+create_exception!(
+    rialto,
+    WindowFull,
+    Error,
+    "Too many messages wait for an answer, or the allowance is used up. Nothing was sent."
+);
+create_exception!(rialto, NotOpen, Error, "The order is not open any more.");
+create_exception!(
+    rialto,
+    NotApplied,
+    Error,
+    "The message had no effect, and never will. It can be sent again."
+);
 
 fn exception(py: Python<'_>, error: impl Into<ClientError>) -> PyErr {
     let error = error.into();
@@ -46,6 +59,9 @@ fn exception(py: Python<'_>, error: impl Into<ClientError>) -> PyErr {
         ClientError::Interrupted => PyErr::fetch(py),
         ClientError::LoginRefused(_) => LoginRefused::new_err(text),
         ClientError::NotReady(_) => NotReady::new_err(text),
+        ClientError::WindowFull => WindowFull::new_err(text),
+        ClientError::NotOpen(_) => NotOpen::new_err(text),
+        ClientError::NotApplied(_) => NotApplied::new_err(text),
         ClientError::Overrun(_) => Overrun::new_err(text),
         ClientError::Rejected(reason) | ClientError::ReplaceRefused(reason) => {
             let rejected = Rejected::new_err(text);
@@ -90,7 +106,7 @@ fn options(timeout: Option<f64>) -> PyResult<Options> {
 mod rialto {
     #[pymodule_export]
     use super::{
-        Error, LoginRefused, NotReady, Overrun, Rejected,
+        Error, LoginRefused, NotApplied, NotOpen, NotReady, Overrun, Rejected, WindowFull,
         broker::{Allowance, Broker, Order, Position},
         events::{Event, Report},
         feed::{Book, Feed, Level, Listing, Message},

@@ -5,6 +5,7 @@ use pyo3::prelude::*;
 use pyo3::sync::PyOnceLock;
 use pyo3::types::{PyDict, PyType};
 use rialto_client::broker::Decimal;
+use rialto_client::settings::Tuning;
 use rialto_client::types::*;
 use rialto_client::wire::ouch::SelfMatch;
 use rialto_client::{Lifetime, Order};
@@ -211,4 +212,23 @@ pub fn with_options(
         | (Some(Lifetime::TillCanceled), Some(it @ Lifetime::Date(_))) => Ok(order.lifetime(it)),
         _ => Err(PyValueError::new_err("good_till: leave out tif")),
     }
+}
+
+/// The keywords of a `Broker` that are numbers of its session.
+pub fn tuning(given: Option<&Bound<'_, PyDict>>) -> PyResult<Tuning> {
+    let mut it = Tuning::default();
+    for (key, value) in given.into_iter().flatten() {
+        let key = key.extract::<String>()?;
+        let place = match key.as_str() {
+            "resend_after_ns" => &mut it.resend_after_ns,
+            "resend_max_ns" => &mut it.resend_max_ns,
+            "window" => &mut it.window,
+            "repeat_previous" => &mut it.repeat_previous,
+            "dead_time_ms" => &mut it.dead_time_ms,
+            _ => return Err(PyTypeError::new_err(format!("a Broker has no option '{key}'"))),
+        };
+        let wrong = |_| PyValueError::new_err(format!("{key}: must be a whole number, 0 or more"));
+        *place = value.extract().map_err(wrong)?;
+    }
+    Ok(it)
 }

@@ -18,8 +18,8 @@ const REQUEST_COUNT_MAX: u64 = 1_024;
 const RETRY_NS: u64 = 5_000_000;
 /// Longest wait between requests for the same report.
 const RETRY_NS_MAX: u64 = 160_000_000;
-/// Requests without progress after which what was merely said is doubted and dropped: a real tail
-/// is announced again by the next heartbeat, within a second.
+/// Requests without progress after which only the latest announcement is believed. Each heartbeat
+/// repeats a real tail, and replaces a forged one.
 const TRIES_MAX: u32 = 12;
 /// What was said counts for one to two of these and is then dropped, unless nothing was said since: the
 /// exchange never says less than before. Twice the longest pause between its heartbeats, so that each
@@ -54,6 +54,8 @@ pub(super) struct Reports {
     said: u64,
     /// The same of the span before.
     said_before: u64,
+    /// The next number that was announced last, 0 = none.
+    said_last: u64,
     /// Begin of this span.
     said_from: Nanos,
     /// The exchange's next number was said in this span, other than by a report, which may be old.
@@ -78,6 +80,7 @@ impl Reports {
             firm: 1,
             said: 0,
             said_before: 0,
+            said_last: 0,
             said_from: Nanos(0),
             heard: false,
             early: vec![empty; EARLY_SLOTS].into_boxed_slice(),
@@ -116,7 +119,7 @@ impl Reports {
     /// A new binding: an earlier request is void, and its A says what the exchange's next number is.
     pub fn rebind(&mut self) {
         self.firm = self.next;
-        self.forget_said();
+        (self.said, self.said_before, self.said_last) = (0, 0, 0);
         self.ask_again();
     }
 
@@ -135,6 +138,7 @@ impl Reports {
     /// Somebody says that the exchange's next report number is `next`.
     pub fn announce(&mut self, next: u64) {
         self.said = self.said.max(next);
+        self.said_last = next;
         self.heard = true;
     }
 
@@ -144,10 +148,6 @@ impl Reports {
             true => self.confirm(next),
             false => self.announce(next),
         }
-    }
-
-    fn forget_said(&mut self) {
-        (self.said, self.said_before) = (0, 0);
     }
 
     /// Drops what was said long ago and not since. A session that is never idle makes progress all the
@@ -234,8 +234,8 @@ impl Reports {
             return None;
         }
         if self.tries >= TRIES_MAX && self.firm < self.known() {
-            self.forget_said();
-            self.said = self.highest_kept().unwrap_or(0);
+            self.said = self.highest_kept().unwrap_or(0).max(self.said_last);
+            self.said_before = 0;
             self.tries = 0;
             self.asked = 0;
             return None;
@@ -384,6 +384,7 @@ mod tests {
     fn a_number_nobody_can_deliver_is_forgotten() {
         let mut reports = Reports::new();
         reports.announce(u64::MAX);
+        reports.announce(1);
         let mut now = 0;
         while reports.missing() > 0 {
             reports.request(Nanos(now));
@@ -394,10 +395,24 @@ mod tests {
     }
 
     #[test]
+    fn a_tail_that_never_comes_is_missing_at_every_moment() {
+        let mut reports = Reports::new();
+        for ms in 0..20_000u64 {
+            // Two of three heartbeats are lost.
+            if ms % 3_000 == 0 {
+                reports.announce(4);
+            }
+            reports.request(Nanos(ms * 1_000_000));
+            assert_eq!(reports.missing(), 3, "after {ms} ms");
+        }
+    }
+
+    #[test]
     fn what_is_firm_is_asked_for_until_it_is_here() {
         let mut reports = Reports::new();
         reports.confirm(4);
         reports.announce(9);
+        reports.announce(4);
         for ms in 0..10_000 {
             reports.request(Nanos(ms * 1_000_000));
             assert!(reports.missing() >= 3);

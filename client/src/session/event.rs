@@ -35,6 +35,11 @@ pub enum Event {
     },
     /// The exchange has answered [`Session::logoff`].
     LoggedOff,
+    /// The session knows of reports that it lacks, and none of them has come for 3 s. Its orders and positions may be wrong,
+    /// so cancel your orders. It asks for the reports again and again.
+    ReportsMissing,
+    /// Follows each `ReportsMissing`, when the session has all reports of the present day.
+    ReportsComplete,
 }
 
 /// A report, with what the session knows about it.
@@ -147,6 +152,8 @@ impl fmt::Display for Event {
                 "a new session has begun, and the last reports of the old one are missing"
             }
             Event::LoggedOff => "logged off",
+            Event::ReportsMissing => "reports are missing: orders and positions may be wrong",
+            Event::ReportsComplete => "no report is missing any more",
         };
         f.write_str(text)
     }

@@ -2,6 +2,7 @@
 
 import os
 import sys
+from contextlib import contextmanager
 from pathlib import Path
 
 import pytest
@@ -35,3 +36,20 @@ def node():
     with Venue(config.example()) as venue:
         venue.nodes[0].start()
         yield venue.nodes[0]
+
+
+@pytest.fixture
+def reports_dropped():
+    """While it is entered, the user ALFA01 gets its heartbeats, but no report."""
+
+    @contextmanager
+    def dropped():
+        # Behind UDP's 8 bytes comes the downstream name, which begins with the user. A heartbeat has 20 bytes.
+        rule = f"udp sport 9001 udp length > 28 @th,64,48 0x{b'ALFA01'.hex()} drop"
+        run("nft", f"table ip reports {{ chain in {{ type filter hook input priority 0; {rule}; }}; }}")
+        try:
+            yield
+        finally:
+            run("nft", "delete table ip reports")
+
+    return dropped

@@ -303,6 +303,17 @@ def test_c_tells_of_a_fork_a_lost_login_and_the_kind_of_an_open_order(node, tmp_
     assert run(tmp_path / "rules") == "passed\n"
 
 
+def test_c_keeps_its_session_while_events_wait_and_tells_of_missing_reports(node, reports_dropped, tmp_path):
+    flags = run("pkg-config", "--cflags", "--libs", "rialto").split()
+    run("cc", "-Wall", "-Wextra", "-Werror", "-o", tmp_path / "it", REPOSITORY / "tests/suites/kit/pressed.c", *flags)
+    with subprocess.Popen([tmp_path / "it"], stdout=subprocess.PIPE, text=True) as engine:
+        assert engine.stdout.readline() == "quoted\n"
+        with reports_dropped():
+            node.rialto("order", "sell", "ALPH", 100, "10.00", "--user", "BRVO01")
+            assert engine.stdout.readline() == "blind\n"
+        assert (engine.stdout.readline(), engine.wait()) == ("100\n", 0)
+
+
 def test_the_first_order_of_each_language(programs, node):
     said = {user: run(*programs[user][1]) for user in ("PYTHON", "RUST", "C", "JAVA")}
     assert said["PYTHON"].startswith("40\nBook(bids=[], asks=[Level(price=Decimal('10.00'), shares=60, orders=1)])"), (

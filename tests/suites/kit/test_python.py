@@ -38,6 +38,10 @@ def test_each_failure_has_its_exception(alfa):
         (ValueError, "only one of iceberg, hidden", lambda: alfa.buy("ALPH", 9, 10, peak=1, hidden=True)),
         (ValueError, "only a sell", lambda: alfa.buy("ALPH", 1, 10, short="short")),
         (ValueError, "symbol", lambda: alfa.cancel_all("")),
+        (TypeError, "no option 'repeat'", lambda: rialto.Broker(GATEWAY, "ALFA02", "02" * 32, repeat=2)),
+        (ValueError, "window 3", lambda: rialto.Broker(GATEWAY, "ALFA02", "02" * 32, window=3)),
+        (ValueError, "too large", lambda: rialto.Broker(GATEWAY, "ALFA02", "02" * 32, dead_time_ms=70_000)),
+        (rialto.NotOpen, "not open", lambda: alfa.buy("ALPH", 1, 10).cancel().replace(2)),
         (rialto.Rejected, "unknown symbol", lambda: alfa.buy("NONE", 1, 10)),
         (rialto.Rejected, "old order is canceled", lambda: alfa.buy("ALPH", 1, 10).replace(1, "10.001")),
         (TimeoutError, "still has 1 open", lambda: alfa.buy("ALPH", 1, 10).wait(0.01)),
@@ -199,6 +203,19 @@ def test_a_position_that_may_be_wrong_is_an_error(alfa, node):
     assert alfa.position("ALPH").shares == 100
     alfa.close()
     assert alfa.position("ALPH").shares == 100
+
+
+def test_missing_reports_are_told(node, reports_dropped):
+    with rialto.Broker(GATEWAY, "ALFA01", "01" * 32, timeout=2, repeat_previous=2, dead_time_ms=15_000) as alfa:
+        alfa.buy("ALPH", 100, "10.00")
+        with reports_dropped():
+            node.rialto("order", "sell", "ALPH", 100, "10.00", "--user", "BRVO01")
+            assert "reports_missing" in (it.kind for it in alfa.events(60))
+            with pytest.raises(TimeoutError, match="reports are missing"):
+                alfa.position("ALPH")
+        events = alfa.events(60)
+        assert [next(events).kind, next(events).kind] == ["executed", "reports_complete"]
+        assert alfa.position("ALPH").shares == 100
 
 
 def test_closing_does_not_make_a_doubtful_position_right(node):
