@@ -1,8 +1,9 @@
-"""Leads a trading engine through eleven steps on a venue of its own, and judges it from that venue's logs.
+"""Leads a trading engine through fourteen steps on a venue of its own, and judges it from that venue's logs.
 
     python3 examples/certify.py --out result -- ./engine --its options
 
-The engine must quote ALPH as BRVO01, with the addresses and the key of the practice venue. Without a command, start it by
+The engine must quote ALPH as BRVO01, with the addresses and the key of the practice venue. Whenever its position or its
+open orders change, it prints a line such as `state ALPH position -99 open 3:100 4:1`. Without a command, start it by
 hand. The script needs `rialto` in the PATH, and no root. docs/certify.md explains each step.
 
 Exit code: 0 passed, 1 failed, 2 the test could not be run.
@@ -10,30 +11,39 @@ Exit code: 0 passed, 1 failed, 2 the test could not be run.
 
 import argparse
 import hashlib
+import itertools
 import json
+import os
+import random
 import re
 import select
 import shlex
 import shutil
 import socket
+import struct
 import subprocess
 import sys
 import threading
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from datetime import datetime, timezone
 from pathlib import Path
 
 LINES = {("239.192.0.11", 9201): ("239.192.0.1", 9101), ("239.192.0.12", 9202): ("239.192.0.2", 9102)}
 """Where this venue sends each line of its feed, and where the engine listens."""
-REFUSING_SECONDS = 3
-"""How long a halt and a throttle last."""
+GATEWAY, PUBLIC = ("127.0.0.1", 9011), ("127.0.0.1", 9001)
+"""Where this venue takes orders, and where the engine sends them."""
+WATCH_SECONDS = 3
+"""How long the script watches a quiet market, a halt, a low allowance and a silent feed."""
+LOSS_SECONDS = 0.3
+"""How long the engine's messages are lost. It is well below the shortest session timeout."""
+INTERPRETERS = r"(python|pypy|java|node|ruby|perl|dotnet|cargo|env|(ba|da|z)?sh)[\d.]*"
 
 CONFIGURATION = """\
 venue = { name = "RIALTO", data = "data", hot = "hot", degraded = true, open = "immediate", test_keys = true }
 capacity = { orders_max = 200000, price_pages_max = 64, segment_mib = 4 }
-gateway = { listen = "127.0.0.1:9001" }
+gateway = { listen = "127.0.0.1:9011", public = "127.0.0.1:9001", wait_max_ms = 1000 }
 feed = { interface = "127.0.0.1", a = "239.192.0.11:9201", b = "239.192.0.12:9202", repair = "127.0.0.1:9103" }
 orders = { icebergs = true, hidden = true, stops = true, good_till = true }
 admin = { listen = "127.0.0.1:0", two_people = false }
@@ -66,6 +76,8 @@ class Record:
 
     command: int
     """The number of its command in the log."""
+    time: float
+    """That of its command, in seconds since midnight."""
     kind: str
     text: str
 
@@ -76,7 +88,91 @@ class Record:
         return found[1]
 
 
-class Relay(threading.Thread):
+@dataclass(frozen=True)
+class State:
+    """What the engine has in ALPH."""
+
+    position: int
+    orders: frozenset[tuple[int, int]]
+    """The reference and the open shares of each."""
+
+    def __str__(self) -> str:
+        return f"position {self.position} open" + "".join(f" {urn}:{shares}" for urn, shares in sorted(self.orders))
+
+
+@dataclass
+class Loss:
+    """The loss of the engine's next message of a kind."""
+
+    letters: bytes
+    """The kind, by its types in OUCH."""
+    number: int = 0
+    """The message's number, once it has been sent."""
+    began: float = 0
+    is_over: bool = False
+
+    def let_pass(self, datagram: bytes) -> bytes:
+        """Drops all messages for `LOSS_SECONDS`. Then it lets a later message, if there is one, overtake the lost one."""
+        name, first, count = struct.unpack_from(">10sQH", datagram)
+        if self.is_over or first == 0 or count in (0, 0xFFFF) or len(datagram) == 20:
+            return datagram
+        starts = [20]
+        for _ in range(count):
+            starts.append(starts[-1] + 2 + int.from_bytes(datagram[starts[-1] : starts[-1] + 2], "big"))
+        kinds = [datagram[start + 2 : start + 3] or b"?" for start in starts[:-1]]
+        if not self.number:
+            self.number = next((number for number, kind in enumerate(kinds, first) if kind in self.letters), 0)
+            self.began = time.monotonic()
+        if not self.number:
+            return datagram
+        if time.monotonic() - self.began < LOSS_SECONDS:
+            return b""
+        self.is_over = True
+        lost, has_mac = self.number + 1 - first, starts[-1] != len(datagram)
+        if has_mac or lost != 1 or count == 1:
+            return datagram
+        return struct.pack(">10sQH", name, first + 1, count - 1) + datagram[starts[1] :]
+
+
+class OrderRelay(threading.Thread):
+    """Passes datagrams between the members and the venue. It can lose the engine's messages and its reports."""
+
+    def __init__(self) -> None:
+        super().__init__(daemon=True)
+        self.loss: Loss | None = None
+        self.drops_reports = False
+        self.public = socket.socket(type=socket.SOCK_DGRAM)
+        self.public.bind(PUBLIC)
+        self.members: dict[socket.socket, tuple[str, int]] = {}
+        """Each member has a socket of its own towards the venue."""
+        self.engine: tuple[str, int] | None = None
+
+    def to_venue(self, datagram: bytes, member: tuple[str, int]) -> None:
+        if member not in self.members.values():
+            self.members[socket.socket(type=socket.SOCK_DGRAM)] = member
+        if datagram[22:23] == b"L" and datagram[26:32] == b"BRVO01":
+            self.engine = member
+        if (loss := self.loss) and member == self.engine and len(datagram) >= 20:
+            datagram = loss.let_pass(datagram)
+        if datagram:
+            next(own for own, it in self.members.items() if it == member).sendto(datagram, GATEWAY)
+
+    def to_member(self, datagram: bytes, member: tuple[str, int]) -> None:
+        name, _, count = struct.unpack_from(">10sQH", datagram)
+        if not (self.drops_reports and name.startswith(b"BRVO01") and count not in (0, 0xFFFF)):
+            self.public.sendto(datagram, member)
+
+    def run(self) -> None:
+        while True:
+            for ready in select.select([self.public, *self.members], [], [])[0]:
+                datagram, source = ready.recvfrom(65_536)
+                if ready is self.public:
+                    self.to_venue(datagram, source)
+                else:
+                    self.to_member(datagram, self.members[ready])
+
+
+class FeedRelay(threading.Thread):
     """Passes the feed on to the engine, unless `is_cut`."""
 
     def __init__(self) -> None:
@@ -133,32 +229,50 @@ class Venue:
 
     def records(self, after: int = 0) -> list[Record]:
         """What the logs have of the engine behind a command."""
-        found = []
+        found, times = [], {}
         for day in sorted((self.directory / "data").glob("2*")):
             for line in self.rialto("log", day.absolute(), "--no-ticks").splitlines():
+                if parts := re.match(r" *(\d+) +(\d+):(\d+):([\d.]+) ", line):
+                    times[parts[1]] = int(parts[2]) * 3600 + int(parts[3]) * 60 + float(parts[4])
                 if parts := (
                     re.match(r" *(\d+) +\S+ +session 0 generation \d+ client \d+ verdict \d+ (\w+)(.*)", line)
                     or re.match(r" *(\d+) +\S+ +(Login) session 0( .*)", line)
                     or re.search(r" of command (\d+) report 0/\d+ (?:feed \d+ )?(\w+)(.*)", line)
                 ):
-                    found.append(Record(int(parts[1]), parts[2], parts[3]))
+                    found.append(Record(int(parts[1]), times.get(parts[1], 0), parts[2], parts[3]))
         return [record for record in found if record.command > after]
 
     def last_command(self) -> int:
         """That of the engine's last record."""
         return max((record.command for record in self.records()), default=0)
 
-    def open_orders(self) -> dict[str, tuple[Record, int]]:
-        """The engine's, by reference: the report that began each, and its open shares."""
+    def history(self) -> Iterator[tuple[Record, int, dict[str, tuple[Record, int]]]]:
+        """Each record, with the engine's position and its open orders afterwards."""
         orders: dict[str, tuple[Record, int]] = {}
+        bought: dict[tuple[str, str], int] = {}
         for record in self.records():
             if record.kind == "Replaced":
                 orders.pop(record["old_urn"], None)
             if record.kind in ("Accepted", "Replaced"):
                 orders[record["urn"]] = record, int(record["quantity"])
+            elif record.kind == "Broken":
+                bought.pop((record["match_number"], record["urn"]), None)
             elif record.kind in ("Executed", "Canceled") and record["urn"] in orders:
-                orders[record["urn"]] = orders[record["urn"]][0], int(record["leaves"])
-        return {urn: order for urn, order in orders.items() if order[1]}
+                begun = orders[record["urn"]][0]
+                orders[record["urn"]] = begun, int(record["leaves"])
+                if record.kind == "Executed":
+                    sign = 1 if begun["side"] == "Buy" else -1
+                    bought[record["match_number"], record["urn"]] = sign * int(record["quantity"])
+            orders = {urn: order for urn, order in orders.items() if order[1]}
+            yield record, sum(bought.values()), dict(orders)
+
+    def open_orders(self) -> dict[str, tuple[Record, int]]:
+        """The engine's, by reference: the report that began each, and its open shares."""
+        return [{}, *(orders for _, _, orders in self.history())][-1]
+
+    def state(self) -> State:
+        *_, (_, position, orders) = self.history()
+        return State(position, frozenset((int(urn), order[1]) for urn, order in orders.items()))
 
     def counter(self, agent: str, name: str) -> int:
         """As of the venue's last `status.json`, which it writes each second."""
@@ -176,9 +290,12 @@ class Venue:
 class Certification:
     """Each step returns its evidence, or raises `Failed`."""
 
-    def __init__(self, venue: Venue, relay: Relay, seconds: float) -> None:
-        self.venue, self.relay, self.seconds = venue, relay, seconds
-        self.fill: Record | None = None
+    def __init__(self, venue: Venue, output: Path, seconds: float) -> None:
+        self.venue, self.output, self.seconds = venue, output, seconds
+        self.feed, self.orders = FeedRelay(), OrderRelay()
+        self.fills: list[Record] = []
+        self.feed.start()
+        self.orders.start()
 
     def until(self, what: str, holds: Callable[[], object]) -> None:
         deadline = time.monotonic() + self.seconds
@@ -200,86 +317,187 @@ class Certification:
         time.sleep(2)
         return len(self.venue.open_orders())
 
+    def statements(self) -> list[State]:
+        """Those that the engine has printed."""
+        text = self.output.read_text(errors="replace") if self.output.exists() else ""
+        return [
+            State(int(position), frozenset((int(urn), int(left)) for urn, left in re.findall(r"(\d+):(\d+)", orders)))
+            for position, orders in re.findall(r"\bstate ALPH position (-?\d+) open((?: \d+:\d+)*) *\n", text)
+        ]
+
+    def await_statement(self) -> str:
+        """Waits until the engine states what the venue's log has. It may change its orders while the log is read."""
+        deadline = time.monotonic() + self.seconds
+        while True:
+            before = max(len(self.statements()) - 1, 0)
+            true, stated = self.venue.state(), self.statements()
+            if true in stated[before:]:
+                return f"it states `{true}`, as the log has it"
+            if time.monotonic() > deadline:
+                said = f"states `{stated[-1]}`" if stated else "has printed no line `state ALPH position N open ...`"
+                raise Failed(f"after {self.seconds:g} s, the engine {said}, and the log has `{true}`")
+            time.sleep(0.2)
+
+    def trade(self) -> Record:
+        """Trades with the engine's best order, on each side in turn. One share of it stays open."""
+
+        def sides() -> list[list[tuple[Record, int]]]:
+            orders = [order for order in self.venue.open_orders().values() if order[1] > 1]
+            return [its for side in ("Buy", "Sell") if (its := [it for it in orders if it[0]["side"] == side])]
+
+        begun = self.venue.last_command()
+        deadline = time.monotonic() + self.seconds
+        # An engine that moves its orders can be gone when the other member's order arrives.
+        while not (executed := [it for it in self.venue.records(begun) if it.kind == "Executed"]):
+            if time.monotonic() > deadline:
+                raise Failed(f"after {self.seconds:g} s, the engine has no open order of two shares or more")
+            if quoted := sides():
+                orders = quoted[len(self.fills) % len(quoted)]
+                best, verb = (max, "sell") if orders[0][0]["side"] == "Buy" else (min, "buy")
+                order, shares = best(orders, key=lambda it: float(it[0]["price"]))
+                self.venue.rialto("order", verb, "ALPH", shares - 1, order["price"], "--tif", "ioc", "--user", "ALFA01")
+            time.sleep(0.2)
+        self.fills.append(executed[0])
+        return executed[0]
+
     def entry(self) -> str:
         accepted = self.await_record(0, "Accepted")
         return f"command {accepted.command}: an order is accepted; {self.await_orders()} are open"
 
     def partial_fill(self) -> str:
-        orders = [order for order in self.venue.open_orders().values() if order[1] > 1]
-        if not orders:
-            raise Failed("the engine has no open order of two shares or more")
-        side = orders[0][0]["side"]
-        best = max if side == "Buy" else min
-        order, shares = best((it for it in orders if it[0]["side"] == side), key=lambda it: float(it[0]["price"]))
-        begun, verb = self.venue.last_command(), "sell" if side == "Buy" else "buy"
-        self.venue.rialto("order", verb, "ALPH", shares - 1, order["price"], "--tif", "ioc", "--user", "ALFA01")
-        executed = self.await_record(begun, "Executed")
-        self.fill = executed
-        return f"command {executed.command}: {executed['quantity']} shares execute, and {executed['leaves']} stay open"
+        fill = self.trade()
+        return f"command {fill.command}: {fill['quantity']} shares execute; {self.await_statement()}"
 
     def change(self) -> str:
-        if not self.fill:
-            raise Failed("there was no execution to react to")
-        record = self.await_record(self.fill.command, "Replaced", "Accepted")
-        return f"command {record.command}: {record.kind} after the execution"
+        """A timer hits a tenth of its own period four times in a row once in 10,000 tests."""
+        time.sleep(WATCH_SECONDS)
+        limit, slowest = 0.0, 0.0
+        for _ in range(4):
+            time.sleep(random.uniform(0.5, 1.5))
+            fill = self.trade()
+            if not limit:
+                sent = [it.time for it in self.venue.records() if it.kind in ("Enter", "Replace")]
+                began = fill.time - WATCH_SECONDS
+                times = [began, *(at for at in sent if began < at < fill.time), fill.time]
+                limit = max(later - earlier for earlier, later in itertools.pairwise(times)) / 10
+            reaction = self.await_record(fill.command, "Enter", "Replace")
+            slowest = max(slowest, reaction.time - fill.time)
+            if slowest > limit:
+                raise Failed(
+                    f"command {reaction.command} comes {slowest * 1000:.0f} ms after an execution. That can be a timer: "
+                    f"in a quiet market the engine sends nothing for {limit * 10_000:.0f} ms"
+                )
+        return f"it answers four executions within {slowest * 1000:.1f} ms, and may take {limit * 1000:.1f} ms"
 
     def bust(self) -> str:
-        if not self.fill:
+        if not self.fills:
             raise Failed("there was no execution to bust")
-        act = self.venue.act(f"bust {self.fill['match_number']}")
+        act = self.venue.act(f"bust {self.fills[-1]['match_number']}")
         self.await_record(act - 1, "Broken")
         # An engine that has stopped at the report does not notice this.
-        entered = self.await_record(self.venue.act("cancel --firm BRVO"), "Accepted")
-        return f"command {act}: the match is busted; command {entered.command}: the engine still enters orders"
+        self.await_record(self.venue.act("cancel --firm BRVO"), "Accepted")
+        return f"command {act}: the match is busted, and the engine goes on; {self.await_statement()}"
 
-    def refuse(self, begin: str, end: str, per_second_max: int) -> str:
-        """Takes the engine's orders away while the venue refuses new ones. At most so many may be refused a second."""
+    def lost_order(self) -> str:
+        before = self.await_orders()
+        most = max(len(orders) for _, _, orders in self.venue.history())
+        self.orders.loss = loss = Loss(b"O")
+        try:
+            act = self.venue.act("cancel --firm BRVO")
+            self.until("the engine has not sent an order again", lambda: loss.is_over)
+        finally:
+            self.orders.loss = None
+        self.until(f"the engine has not its {before} orders again", lambda: len(self.venue.open_orders()) >= before)
         self.await_orders()
-        dropped, began = self.venue.dropped(), time.monotonic()
-        begun = self.venue.act(begin)
-        self.venue.act("cancel --firm BRVO")
-        time.sleep(REFUSING_SECONDS)
-        ended = self.venue.act(end)
-        seconds = time.monotonic() - began
+        count = max(len(orders) for record, _, orders in self.venue.history() if record.command > act)
+        if count > most:
+            raise Failed(f"the engine has had {count} open orders after command {act}, and at most {most} before")
+        return f"message {loss.number} is lost, and no order is doubled; {self.await_statement()}"
+
+    def lost_report(self) -> str:
         self.await_orders()
-        dropped = self.venue.dropped() - dropped
-        rejected = sum(it.kind == "Rejected" and it.command < ended for it in self.venue.records(begun))
-        evidence = (
-            f"commands {begun} to {ended}, {seconds:.0f} s: orders rejected {rejected}, datagrams dropped {dropped}"
-        )
-        if rejected + dropped > per_second_max * seconds:
-            raise Failed(evidence)
-        return f"{evidence}; the orders are back afterwards"
+        self.orders.drops_reports = True
+        try:
+            fill = self.trade()
+            self.until("the engine still has open orders without its reports", lambda: not self.venue.open_orders())
+        finally:
+            self.orders.drops_reports = False
+        self.await_orders()
+        return f"the reports from command {fill.command} on are lost, and it cancels; then {self.await_statement()}"
 
     def halt(self) -> str:
-        return self.refuse("halt ALPH", "resume ALPH", per_second_max=10)
+        self.await_orders()
+        begun = self.venue.act("halt ALPH")
+        try:
+            # The time that the engine has to read the halt in the feed.
+            time.sleep(1)
+            act = self.venue.act("cancel --firm BRVO")
+            time.sleep(WATCH_SECONDS)
+            sent = [record for record in self.venue.records(act) if record.kind in ("Enter", "Replace")]
+        finally:
+            ended = self.venue.act("resume ALPH")
+        if sent:
+            raise Failed(f"command {sent[0].command}: the engine sends an order in the halt, {len(sent)} in all")
+        return f"commands {begun} to {ended}: it sends no order; {self.await_orders()} are open afterwards"
 
-    def throttle(self) -> str:
-        return self.refuse("limit BRVO01 --rate 1 --burst 1", "limit BRVO01 --rate 5000 --burst 500", per_second_max=5)
+    def allowance(self) -> str:
+        before, dropped = self.await_orders(), self.venue.dropped()
+        begun = self.venue.act("limit BRVO01 --rate 1 --burst 2")
+        try:
+            # The venue tells the allowance at least every second.
+            time.sleep(1.5)
+            act = self.venue.act("cancel --firm BRVO")
+            for _ in range(WATCH_SECONDS * 4):
+                time.sleep(0.25)
+                self.venue.act("cancel --firm BRVO")
+            rejected = sum(record.kind == "Rejected" for record in self.venue.records(act))
+        finally:
+            ended = self.venue.act("limit BRVO01 --rate 5000 --burst 500")
+        self.until(f"the engine has not its {before} orders again", lambda: len(self.venue.open_orders()) >= before)
+        self.await_orders()
+        dropped = self.venue.dropped() - dropped
+        evidence = f"commands {begun} to {ended}: orders rejected {rejected}, datagrams dropped {dropped}"
+        # A datagram that is delayed can make the next one look too early, but only once.
+        if rejected + dropped > 1:
+            raise Failed(evidence)
+        return f"{evidence}; the orders are back afterwards"
 
     def feed_loss(self) -> str:
         self.await_orders()
         requests = self.venue.repair_requests()
-        self.relay.is_cut = True
+        self.feed.is_cut = True
         self.venue.rialto("order", "buy", "BETA", 1, "1.00", "--user", "ALFA01")
         time.sleep(0.3)
-        self.relay.is_cut = False
+        self.feed.is_cut = False
         self.until("the engine has not asked for the lost message", lambda: self.venue.repair_requests() > requests)
         return f"a message is lost on both lines, and the engine asks for it; {self.await_orders()} orders are open"
 
     def feed_silence(self) -> str:
         self.await_orders()
-        self.relay.is_cut = True
+        self.feed.is_cut = True
         try:
             self.until("the engine still has open orders without a feed", lambda: not self.venue.open_orders())
             emptied = self.venue.last_command()
-            time.sleep(REFUSING_SECONDS)
+            time.sleep(WATCH_SECONDS)
             if blind := [record for record in self.venue.records(emptied) if record.kind == "Enter"]:
                 raise Failed(f"command {blind[0].command}: the engine enters an order without a feed")
         finally:
-            self.relay.is_cut = False
+            self.feed.is_cut = False
         self.await_orders()
         return f"command {emptied}: its last order is gone, and it enters none until the feed is back"
+
+    def lost_cancel(self) -> str:
+        self.await_orders()
+        self.orders.loss = loss = Loss(b"XC")
+        self.feed.is_cut = True
+        try:
+            self.until("the engine has not canceled without a feed", lambda: loss.number)
+            self.until(f"an order is open, as message {loss.number} was lost", lambda: not self.venue.open_orders())
+            stated = self.await_statement()
+        finally:
+            self.orders.loss, self.feed.is_cut = None, False
+        self.await_orders()
+        return f"message {loss.number} is lost, and all its orders go; {stated}"
 
     def cancel(self) -> str:
         record = self.await_record(0, "Cancel", "MassCancel")
@@ -292,7 +510,8 @@ class Certification:
         if count > before:
             raise Failed(f"the engine has {count} open orders, and had {before} before command {after}")
         entered = self.await_record(self.venue.act("cancel --firm BRVO"), "Accepted")
-        return f"it has {count} open orders, and had {before}; command {entered.command}: it still enters orders"
+        stated = self.await_statement()
+        return f"it has {count} open orders, and had {before}; command {entered.command}: it enters another; {stated}"
 
     def logged_in(self) -> list[str]:
         sessions = json.loads(self.venue.rialto("admin", "who", "--json"))["sessions"]
@@ -314,36 +533,62 @@ class Certification:
         self.venue.start()
         return f"the venue was killed after command {last}; {self.comes_back(before, last)}"
 
-    STEPS = entry, partial_fill, change, bust, halt, throttle, feed_loss, feed_silence, cancel, disconnect, restart
+    STEPS = (
+        entry,
+        partial_fill,
+        change,
+        bust,
+        lost_order,
+        lost_report,
+        halt,
+        allowance,
+        feed_loss,
+        feed_silence,
+        lost_cancel,
+        cancel,
+        disconnect,
+        restart,
+    )
 
 
-def describe(engine: list[str]) -> str:
-    """The engine's command, and the checksum of its program."""
-    if not engine:
-        return "started by hand"
-    program = shutil.which(engine[0])
-    if not program:
-        raise Broken(f"{engine[0]}: there is no such program")
-    return f"{shlex.join(engine)}\n         SHA-256 of {engine[0]}: {hashlib.sha256(Path(program).read_bytes()).hexdigest()}"
+def checksum(path: Path) -> str:
+    """Of a directory it is that of the lines which `sha256sum` prints for its files, in the order of their names."""
+    if path.is_dir():
+        names = sorted(str(file.relative_to(path)) for file in path.rglob("*") if file.is_file())
+        return hashlib.sha256("".join(f"{checksum(path / name)}  {name}\n" for name in names).encode()).hexdigest()
+    return hashlib.sha256(path.read_bytes()).hexdigest()
 
 
-def certify(directory: Path, engine: list[str], seconds: float) -> bool:
+def describe(engine: list[str], named: list[Path]) -> str:
+    """The engine's command, and the checksums of its program, of the files in its command, and of the named ones."""
+    files = [Path(part) for word in engine[1:] for part in re.split("[=:]", word) if os.path.isfile(part)] + named
+    if engine:
+        program = shutil.which(engine[0])
+        if not program:
+            raise Broken(f"{engine[0]}: there is no such program")
+        if not files and re.fullmatch(INTERPRETERS, Path(program).name):
+            raise Broken(f"{engine[0]} is not the engine itself: name the engine's files with --file")
+        files.insert(0, Path(program))
+    lines = [shlex.join(engine) or "started by hand", *(f"SHA-256 of {file}: {checksum(file)}" for file in files)]
+    return "\n         ".join(lines if files else [*lines, "not identified: no --file was given"])
+
+
+def certify(directory: Path, engine: list[str], seconds: float, files: list[Path], fails_fast: bool) -> bool:
     """Runs all steps, and writes the result. Returns True if all have passed."""
-    began, described = datetime.now(timezone.utc), describe(engine)  # noqa: UP017 (Python 3.10)
+    began, described = datetime.now(timezone.utc), describe(engine, files)  # noqa: UP017 (Python 3.10)
     directory.mkdir(parents=True)
-    venue, relay, process = Venue(directory), Relay(), None
+    venue, output, process = Venue(directory), directory / "engine.txt", None
     lines = [f"date:    {began:%Y-%m-%d %H:%M} UTC", f"venue:   {venue.rialto('--version').strip()}"]
     lines += [f"engine:  {described}", f"time to react: {seconds:g} s", ""]
     failed = []
     try:
-        relay.start()
+        certification = Certification(venue, output, seconds)
         venue.start()
         if engine:
-            with (directory / "engine.txt").open("wb") as output:
-                process = subprocess.Popen(engine, stdout=output, stderr=output)
+            with output.open("wb") as file:
+                process = subprocess.Popen(engine, stdout=file, stderr=file)
         else:
-            input("The venue is ready. Start the engine, and press Enter. ")
-        certification = Certification(venue, relay, seconds)
+            input(f"The venue is ready. Start the engine with its output in {output}, and press Enter. ")
         for step in Certification.STEPS:
             name = step.__name__.replace("_", " ")
             try:
@@ -353,7 +598,7 @@ def certify(directory: Path, engine: list[str], seconds: float) -> bool:
                 ended = " The engine has ended." if process and process.poll() is not None else ""
                 lines.append(f"FAILED  {name}: {why}.{ended}")
             print(lines[-1], flush=True)
-            if "entry" in failed or (process and process.poll() is not None and failed):
+            if failed and (fails_fast or "entry" in failed or (process and process.poll() is not None)):
                 lines.append("The later steps were not run.")
                 break
     finally:
@@ -374,10 +619,14 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--out", type=Path, required=True, help="a new directory for the result and the venue's logs")
     parser.add_argument("--seconds", type=float, default=10, help="the engine's time to react (default: 10)")
+    parser.add_argument(
+        "--file", type=Path, action="append", default=[], help="a further file or directory of the engine"
+    )
+    parser.add_argument("--fail-fast", action="store_true", help="end at the first step that fails")
     parser.add_argument("engine", nargs="*", help="the engine's command, behind --")
     given = parser.parse_args()
     try:
-        return 0 if certify(given.out, given.engine, given.seconds) else 1
+        return 0 if certify(given.out, given.engine, given.seconds, given.file, given.fail_fast) else 1
     except (Broken, OSError) as why:
         print(f"The test could not be run: {why}", file=sys.stderr)
         return 2

@@ -1,5 +1,5 @@
 // A market maker in C++. It quotes both sides around the last trade, and leans against its position. It has no quotes while
-// its books may be wrong. Ctrl-C ends it, and the exchange then cancels its quotes.
+// its books or its position may be wrong, and sends none in a halt. Ctrl-C ends it, and the exchange then cancels its quotes.
 //
 //     c++ examples/market_maker.cpp $(pkg-config --cflags --libs rialto)
 //     ./a.out [SYMBOL [GATEWAYS USER KEY_FILE [FEED_A FEED_B REPAIR]]]
@@ -16,6 +16,7 @@
 #include <memory>
 #include <stdexcept>
 #include <string>
+#include <vector>
 
 namespace {
 
@@ -27,6 +28,22 @@ volatile std::sig_atomic_t stops = 0;
 int64_t check(int64_t result) {
     if (result < 0) throw std::runtime_error(rialto_error());
     return result;
+}
+
+// False if the session takes no such message now.
+bool is_sent(int64_t result) {
+    if (result == RIALTO_NOT_READY || result == RIALTO_NOT_OPEN || result == RIALTO_WINDOW_FULL) return false;
+    return check(result), true;
+}
+
+// The position and the open orders, as the certification reads them.
+std::string state(rialto_client *client, const std::string &symbol, int64_t shares) {
+    std::vector<rialto_open_order> orders(check(rialto_get_orders(client, nullptr, sizeof(rialto_open_order), 0)));
+    check(rialto_get_orders(client, orders.data(), sizeof(rialto_open_order), orders.size()));
+    std::string line = "state " + symbol + " position " + std::to_string(shares) + " open";
+    for (const rialto_open_order &order : orders)
+        if (order.symbol == symbol) line += " " + std::to_string(order.urn) + ":" + std::to_string(order.open);
+    return line;
 }
 
 // One side's order. It has one message under way at most.
@@ -47,12 +64,10 @@ struct Quote {
         }
     }
 
-    // A cancel that the exchange refuses, as during an auction, is sent again.
+    // A cancel that is lost, or that the exchange refuses as during an auction, is sent again.
     void withdraw(rialto_client *client) {
         if (awaited != 0 || urn == 0 || Clock::now() < not_before) return;
-        int64_t sent = rialto_cancel(client, urn, 0);
-        if (sent != RIALTO_NOT_READY && sent != RIALTO_NOT_OPEN) check(sent);
-        not_before = Clock::now() + std::chrono::seconds(1);
+        if (is_sent(rialto_cancel(client, urn, 0))) not_before = Clock::now() + std::chrono::seconds(1);
     }
 
     void move(rialto_client *client, const char *symbol, uint32_t wanted) {
@@ -61,7 +76,7 @@ struct Quote {
         order.size = sizeof order;
         order.side = side, order.symbol = symbol, order.quantity = SIZE, order.price = wanted, order.self_match = 'O';
         int64_t sent = urn != 0 ? rialto_replace(client, urn, SIZE, wanted) : rialto_enter(client, &order);
-        if (sent != RIALTO_NOT_READY && sent != RIALTO_NOT_OPEN) awaited = check(sent);
+        if (is_sent(sent)) awaited = sent;
     }
 };
 
@@ -82,7 +97,7 @@ void run(int count, char **arguments) {
 
     Quote quotes[] = {{'B'}, {'S'}};
     int64_t mid = FIRST_MID;
-    bool is_ready = false, has_feed = false;
+    bool is_ready = false, has_feed = false, is_halted = false, has_news = false;
     rialto_event event{};
     event.size = sizeof event;
     while (!stops) {
@@ -90,24 +105,28 @@ void run(int count, char **arguments) {
         for (uint32_t wait_us = 1000; check(rialto_poll(client, &event, wait_us)) > 0; wait_us = 0) {
             if (event.kind == RIALTO_DISPLACED) throw std::runtime_error("another program has logged in as this user");
             if (event.kind == RIALTO_READY) check(rialto_cancel_all(client, symbol.c_str()));  // of a login that it took over
+            if (event.kind == RIALTO_REPORTS_MISSING) is_sent(rialto_cancel_all(client, symbol.c_str()));
             is_ready |= event.kind == RIALTO_READY;
             if (event.kind == RIALTO_FEED_CURRENT || event.kind == RIALTO_FEED_STALE) has_feed = event.kind == RIALTO_FEED_CURRENT;
             if (event.kind == RIALTO_FEED_MESSAGE) {
                 if (event.symbol == symbol && event.match_number != 0 && event.price != 0) mid = event.price;
+                if (event.symbol == symbol && event.letter == 'H') is_halted = event.code == 'H' || event.code == 'P';
             } else if (is_ready || event.kind != RIALTO_REPORT) {
                 char line[300];
                 check(rialto_event_text(client, line, sizeof line));
                 std::puts(line), std::fflush(stdout);
                 for (Quote &quote : quotes) quote.on(event);
+                has_news = true;
             }
-        }
-        if (!has_feed) {
-            for (Quote &quote : quotes) quote.withdraw(client);
-            continue;
         }
         rialto_position position{};
         position.size = sizeof position;
-        check(rialto_get_position(client, symbol.c_str(), &position));
+        if (rialto_get_position(client, symbol.c_str(), &position) == RIALTO_NOT_READY) continue;  // reports are missing
+        if (has_news) std::puts(state(client, symbol, position.shares).c_str()), std::fflush(stdout);
+        has_news = false;
+        if (!has_feed)
+            for (Quote &quote : quotes) quote.withdraw(client);
+        if (!has_feed || is_halted) continue;
         const int64_t centre = (mid / TICK - position.shares / SIZE) * TICK;
         if (position.shares + SIZE <= POSITION_MAX) quotes[0].move(client, symbol.c_str(), std::max(centre - HALF_SPREAD, TICK));
         if (position.shares - SIZE >= -POSITION_MAX) quotes[1].move(client, symbol.c_str(), std::max(centre + HALF_SPREAD, 2 * TICK));

@@ -6,7 +6,7 @@
 //! What to look at: quotes move by replace, one message at a time, and never to a price at which
 //! the two would trade with each other; the position is bounded by not quoting the side that would
 //! enlarge it; cancel on disconnect is asked for, so that a crash leaves no quotes behind; while the
-//! feed is silent there are no quotes.
+//! feed is silent or reports are missing there are no quotes, and in a halt no new ones.
 
 mod common;
 
@@ -74,6 +74,9 @@ fn main() {
         [Side::Buy, Side::Sell].map(|side| Quote { side, pending: None, pause_until: Nanos(0) });
     let mut refused = None;
     let mut traded = 0;
+    let mut has_news = false;
+    // When the session last had all its reports. `None` if it has canceled its quotes since.
+    let mut caught_up = None;
     loop {
         let now = clock.now();
         market.poll(now);
@@ -86,6 +89,7 @@ fn main() {
         }
         let work = broker.poll_with_bytes(now, |event, block| {
             tell(&event);
+            has_news = true;
             match event {
                 BrokerEvent::Report { report, .. } => match own.apply_block(block) {
                     Some(Change::Executed { .. }) => {
@@ -121,14 +125,24 @@ fn main() {
             }
         });
         tell_silence(&broker, &mut waits_since, now);
+        if broker.is_caught_up() {
+            caught_up = Some(now);
+            if std::mem::take(&mut has_news) {
+                state(&own, settings.symbol);
+            }
+        } else if caught_up.is_some_and(|then| now.since(then) >= 3_000_000_000)
+            && broker.mass_cancel(&OrderFilter::default()).is_ok()
+        {
+            caught_up = None;
+        }
         if end.is_some_and(|end| now >= end) {
             broker.logoff(); // and the exchange cancels the quotes, also without an answer
             wait_for_logoff(&mut leaves_since, now);
         } else if broker.is_bound() && broker.is_caught_up() {
             for quote in &mut quotes {
                 // Nothing until the last message is settled: both prices must be known.
-                if broker.unsettled() == 0 {
-                    let middle = (!market.is_stale(now)).then_some(middle);
+                let middle = (!market.is_stale(now)).then_some(middle);
+                if broker.unsettled() == 0 && !(middle.is_some() && market.is_halted()) {
                     keep_quoted(quote, &settings, middle, &own, &mut broker, now);
                 }
             }
@@ -138,6 +152,13 @@ fn main() {
             std::thread::sleep(Duration::from_micros(100));
         }
     }
+}
+
+/// Prints the position and the open orders, as the certification reads them.
+fn state(own: &OwnOrders, symbol: Symbol) {
+    let orders = own.live().filter(|order| order.symbol == symbol);
+    let open: String = orders.map(|order| format!(" {}:{}", order.urn.0, order.open.0)).collect();
+    say!("state {} position {} open{open}", symbol.text(), own.position(symbol).net());
 }
 
 /// Sends what brings one side's order to where it should be, if anything is missing. Without a `middle` there should be none.

@@ -231,6 +231,12 @@ impl Market {
         self.known_until.is_some_and(|known| now.since(known) >= 3_000_000_000)
     }
 
+    /// True while the feed says that the symbol takes no orders.
+    pub fn is_halted(&self) -> bool {
+        let mut symbols = self.books.symbols();
+        symbols.any(|(_, it)| it.symbol == self.trades.symbol && matches!(it.state, b'H' | b'P'))
+    }
+
     pub fn has_feed(&self) -> bool {
         self.feed.is_some()
     }
