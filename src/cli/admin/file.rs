@@ -252,6 +252,7 @@ fn approve(rows: &[Row], console: &mut Console, skipped: &mut Skipped) -> anyhow
     ensure!(venue.two_people && !rest.is_empty(), "no act of this table needs a second person");
     let (mut approved, mut until) =
         (0, venue.time.plus(u64::from(venue.request_seconds) * 1_000_000_000));
+    let mut is_told = console.json;
     while let Some(next) = rest.first() {
         let now = console.client.venue()?.time;
         let place = |request: Record| {
@@ -265,6 +266,13 @@ fn approve(rows: &[Row], console: &mut Console, skipped: &mut Skipped) -> anyhow
                 "line {}: no other operator has asked for it. {approved} acts were approved",
                 next.line
             );
+            if approved == 0 && !std::mem::replace(&mut is_told, true) {
+                eprintln!(
+                    "waiting: no request of this table is open. Its acts are done already, or another operator has yet to run \
+                     `rialto admin apply` with it. This command gives up after {} s",
+                    venue.request_seconds
+                );
+            }
             std::thread::sleep(POLL);
             continue;
         };
