@@ -8,7 +8,7 @@ import json
 import os
 import random
 from collections import Counter
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from decimal import Decimal
 
 import pyarrow.parquet
@@ -364,3 +364,29 @@ def test_history_stays_with_its_owner_and_money_exists_once(seed):
         check_statements(game, days)
         check_accounts(game)
         check_files(game, days)
+
+
+def test_the_past_of_a_renamed_firm_follows_it():
+    with Venue() as venue:
+        game = Play(venue, seed=1)
+        game.trade()
+        first, account = game.day, game.accounts[0]
+        for row in game.node.config["firm"]:
+            row["name"] = row["name"].replace("ALFA", "NEW")
+        for row in game.node.config["session"]:
+            row["firm"] = row["firm"].replace("ALFA", "NEW")
+        for one in game.accounts:
+            one.firm = one.firm.replace("ALFA", "NEW")
+        game.trades = [replace(one, firms=tuple(it.replace("ALFA", "NEW") for it in one.firms)) for one in game.trades]
+        assert any("NEW" in one.firms for one in game.trades)
+        game.next_day()
+        second = game.day
+        game.next_day()
+        check_accounts(game)
+
+        def rows(day, file):
+            return list(csv.DictReader(game.api(account).download(f"/v1/statements/{day}/{file}").splitlines()))
+
+        until("the reports", lambda: game.api(account).get("/v1/statements")["days"] == [first, second])
+        assert [row["firm"] for row in rows(first, "cash.csv")] == ["ALFA"] * 3
+        assert sum(Decimal(row["cash"] or 0) for row in rows(second, "changes.csv")) == 0

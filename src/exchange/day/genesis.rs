@@ -19,7 +19,9 @@ pub use admin::{
 };
 pub(crate) use calls::FAILOVER_NS;
 pub use calls::{Auctions, Breakers, Pauses};
-pub use history::{CompanyId, Created, FormerName, KnownAccount, ListingRow, NameHistory, Ticker};
+pub use history::{
+    CompanyId, Created, FormerName, KnownAccount, ListingRow, NameHistory, RenamedFirm, Ticker,
+};
 pub use lasting::{Carried, LASTING_MAX, LastingOrders};
 pub use register::{COMPANY_BYTES_MAX, Register};
 pub use stored::{GenesisReader, Link, SealFormat, StoredGenesis, begun_by};

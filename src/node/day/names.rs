@@ -13,7 +13,7 @@ use rialto_control::config::Config;
 use rialto_exchange::act::Deed;
 use rialto_exchange::closing::{Closing, Handover};
 use rialto_exchange::genesis::{
-    CompanyId, Genesis, ListingRow, NameHistory, Register, StoredGenesis,
+    CompanyId, Genesis, ListingRow, NameHistory, Register, RenamedFirm, StoredGenesis,
 };
 use rialto_exchange::identity::DayCode;
 use std::collections::{BTreeMap, BTreeSet};
@@ -62,7 +62,9 @@ pub(crate) fn next_day(
         }
         Err(other) => return Err(other),
     };
-    let register = next_register(known, &rows, named.register(), &genesis);
+    let renamed = renamed_firms(&known.history, &open, &genesis);
+    let mut register = next_register(known, &rows, named.register(), &genesis);
+    register.history.renamed_firms.extend(renamed);
     if delists {
         let rebased = after_delisting(&named, &openings(&genesis), &register.history);
         for (opening, account) in genesis.openings.iter_mut().zip(&genesis.accounts) {
@@ -72,6 +74,7 @@ pub(crate) fn next_day(
     notes.warnings.extend(withheld);
     notes.warnings.extend(rows_left_out(&rows, &register.renamed));
     notes.warnings.extend(changed_accounts(&register));
+    notes.warnings.extend(renamed_today(&register.history).filter(|_| genesis.core_version > 5));
     notes.warnings.extend(holds_that_end(&register, &genesis));
     Ok((genesis, register))
 }
@@ -182,6 +185,29 @@ fn next_register(
     held.retain(|symbol| symbols.contains(symbol));
     (register.history, register.held, register.repriced) = (history, held, repriced);
     register
+}
+
+/// The firms that have only changed their name: `genesis` lacks the old one, and gives all its accounts to a firm that had none and
+/// gets no other firm's. Anything less is a move of accounts, which must not show their new firm the records of the old one.
+/// `history` still has the firms of the day before, and `open` has the accounts of that day.
+fn renamed_firms(
+    history: &NameHistory,
+    open: &BTreeSet<AccountName>,
+    genesis: &Genesis,
+) -> Vec<RenamedFirm> {
+    let today = genesis.accounts.iter().map(|of| (of.name, genesis.firms[usize::from(of.firm)]));
+    let today = BTreeMap::from_iter(today);
+    let moves = open.iter().filter_map(|account| {
+        Some((history.accounts.get(account)?.firm, today.get(account).copied()))
+    });
+    let moves = BTreeSet::from_iter(moves);
+    let gone = moves.iter().filter(|(old, _)| !old.is_blank() && !genesis.firms.contains(old));
+    let renamed = gone.filter_map(|&(old, new)| {
+        let mut others = moves.iter().filter(|&&other| other != (old, new));
+        let is_alone = others.all(|&(from, to)| from != old && Some(from) != new && to != new);
+        is_alone.then_some(RenamedFirm { old, new: new?, from: history.day })
+    });
+    renamed.collect()
 }
 
 /// A sentence for each row that seems to be of another company than the one that it would stand for.
@@ -308,6 +334,14 @@ fn changed_accounts(register: &Register) -> Option<String> {
     });
     some_of(changed)
         .map(|all| format!("accounts get another number or firm, with all that they hold: {all}"))
+}
+
+/// A sentence if firms get another name today.
+fn renamed_today(history: &NameHistory) -> Option<String> {
+    let today = history.renamed_firms.iter().filter(|renamed| renamed.from == history.day);
+    some_of(today.map(|renamed| format!("{} becomes {}", renamed.old, renamed.new))).map(|all| {
+        format!("firms get another name, and their API keys still read the earlier days: {all}")
+    })
 }
 
 /// What a configuration creates, in words.

@@ -79,8 +79,8 @@ fn head_if_newer(dir: &Path, file: &str) -> io::Result<Option<&'static str>> {
 /// One file of a statement, while it is read.
 pub struct Statement {
     file: csv::Reader<Box<dyn Read + Send>>,
-    /// The firm's name, and the same as `executions.csv` writes it.
-    firm: [String; 2],
+    /// The firm's names, and the same as `executions.csv` writes them.
+    firm: Vec<String>,
     firm_column: usize,
     /// The columns that the firm gets.
     columns: Vec<usize>,
@@ -89,9 +89,14 @@ pub struct Statement {
 }
 
 impl Statement {
-    /// Opens `file` of `day` for `firm`. `None`: the day has no complete report, the file is none of [`FILES`], or
+    /// Opens `file` of `day` for the firm with these `names`. `None`: the day has no complete report, the file is none of [`FILES`], or
     /// it is the settlement of a report of release 0.2.0.
-    pub fn open(own: &Path, day: &str, file: &str, firm: &str) -> io::Result<Option<Statement>> {
+    pub fn open(
+        own: &Path,
+        day: &str,
+        file: &str,
+        names: &[String],
+    ) -> io::Result<Option<Statement>> {
         if !FILES.contains(&file) || !is_day(day) {
             return Ok(None);
         }
@@ -115,7 +120,7 @@ impl Statement {
         let firm_column = head.iter().position(|name| name == b"firm");
         Ok(Some(Statement {
             file,
-            firm: [firm.into(), plain(firm)],
+            firm: names.iter().flat_map(|name| [name.clone(), plain(name)]).collect(),
             firm_column: firm_column
                 .ok_or_else(|| io::Error::other("a report has no column firm"))?,
             columns: (0..head.len()).filter(|at| !OF_OTHERS.contains(&&head[*at])).collect(),
@@ -154,7 +159,7 @@ mod tests {
     use super::*;
 
     fn read(own: &Path, file: &str, firm: &str) -> io::Result<String> {
-        let mut statement = Statement::open(own, DAY, file, firm)?.expect("a report");
+        let mut statement = Statement::open(own, DAY, file, &[firm.into()])?.expect("a report");
         let pieces = std::iter::from_fn(|| statement.next_piece().transpose());
         Ok(String::from_utf8(pieces.collect::<io::Result<Vec<_>>>()?.concat()).unwrap())
     }
@@ -189,7 +194,7 @@ mod tests {
             assert_eq!(read(own, file, "NONE").unwrap().lines().count(), 1, "{file}");
         }
         let is_there =
-            |day: &str, file: &str| Statement::open(own, day, file, &firms[0]).unwrap().is_some();
+            |day: &str, file: &str| Statement::open(own, day, file, &firms[..1]).unwrap().is_some();
         assert!(
             !is_there(DAY, "acts.csv") && !is_there(DAY, SUMMARY) && !is_there(DAY, "report.db")
         );

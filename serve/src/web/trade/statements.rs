@@ -1,7 +1,8 @@
 //! Statements: a firm's own executions, positions and cash of a day that has ended.
 //!
 //! Consumes the reports' files, on a thread aside and one piece at a time; produces CSV. Needs neither the exchange nor
-//! the day's records, except for an account that an operator has added: only they say whose it is.
+//! the day's records, except for an account that an operator has added: only they say whose it is. They also have the
+//! former names of a firm.
 
 use super::Trading;
 use super::keys::Caller;
@@ -17,6 +18,8 @@ use axum::response::{IntoResponse, Response};
 use axum::{Extension, Json};
 use futures_util::stream;
 use rialto_base::types::AccountName;
+use rialto_exchange::act::FirmName;
+use rialto_exchange::identity::DayCode;
 use serde::Serialize;
 use std::collections::BTreeSet;
 use std::io;
@@ -57,7 +60,7 @@ impl Statements {
 
 impl Trading {
     /// The firm whose statements the caller may have.
-    fn firm_of(&self, caller: &Caller) -> Result<String, Problem> {
+    fn firm_of(&self, caller: &Caller) -> Result<FirmName, Problem> {
         if !caller.firm_statements {
             let detail = "a statement has all accounts of a firm, and this API key is for one: ask the operator of \
                           this service for a key with firm_statements = true";
@@ -66,7 +69,19 @@ impl Trading {
         if !self.must_be_of_firm(caller)? && !self.statements.listed.contains(&caller.account) {
             return Err(self.read(|records| no_account(records, caller.account))?);
         }
-        Ok(caller.firm.text())
+        Ok(caller.firm)
+    }
+
+    /// What the report of `day` calls `firm`. On the first day with a new name, `changes.csv` has both names.
+    fn names_on(&self, firm: FirmName, day: &str) -> Vec<String> {
+        let names = self.live.read(|records| {
+            let (history, day) = (&records.register().history, DayCode::of_name(day));
+            let name = history.firm_on(firm, day);
+            let renamed = history.renamed_firms.iter();
+            let own = renamed.filter(|it| it.from == day && Some(it.new) == name);
+            name.into_iter().chain(own.map(|it| it.old)).map(|name| name.text()).collect()
+        });
+        names.unwrap_or_else(|| vec![firm.text()])
     }
 }
 
@@ -111,7 +126,7 @@ async fn statement_days(
     let days = statements.aside(move || statement::days(&data)).await.map_err(unreadable)?;
     let today = trading.live.read(|records| records.today());
     let truncated = trading.history.aside(move |history| history.lacks_days(today)).await?;
-    Ok(Json(StatementDays { firm, days, files: FILES.into(), truncated }))
+    Ok(Json(StatementDays { firm: firm.text(), days, files: FILES.into(), truncated }))
 }
 
 /// One file of the firm's statement of a day
@@ -136,7 +151,8 @@ async fn statement_file(
     let (firm, data) = (trading.firm_of(&caller)?, statements.data.clone());
     // A path that is no text names no statement.
     let (day, file) = path.map(|path| path.0).unwrap_or_default();
-    let opened = statements.aside(move || Statement::open(&data, &day, &file, &firm)).await;
+    let names = trading.names_on(firm, &day);
+    let opened = statements.aside(move || Statement::open(&data, &day, &file, &names)).await;
     let opened = opened.map_err(unreadable)?.ok_or_else(|| {
         let detail = "there is no such statement. A day has one soon after its end; GET /v1/statements lists days and \
                       files. Reports of release 0.2.0 have no settlement.csv";

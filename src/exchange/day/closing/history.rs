@@ -1,7 +1,9 @@
 //! The history of names as lines of the closing file. Layout: `exchange.md`, Closing balances.
 
 use super::ClosingError;
-use crate::day::genesis::{CompanyId, FormerName, KnownAccount, ListingRow, NameHistory, Ticker};
+use crate::day::genesis::{
+    CompanyId, FormerName, KnownAccount, ListingRow, NameHistory, RenamedFirm, Ticker,
+};
 use crate::orders::identity::DayCode;
 use rialto_base::types::Alpha;
 
@@ -22,6 +24,9 @@ pub(super) fn lines(history: &NameHistory) -> String {
     }));
     lines.extend(history.rows.iter().map(|(ListingRow { symbol, mark }, company)| {
         format!("row\t{symbol}\t{mark:08x}\t{}\n", company.0)
+    }));
+    lines.extend(history.renamed_firms.iter().map(|RenamedFirm { old, new, from }| {
+        format!("renamed_firm\t{old}\t{new}\t{}\n", from.name())
     }));
     lines
 }
@@ -60,6 +65,11 @@ fn take(history: &mut NameHistory, line: &str) -> Option<()> {
             let (symbol, mark) = (Alpha::new(next()?)?, u32::from_str_radix(next()?, 16).ok()?);
             history.rows.insert(ListingRow { symbol, mark }, CompanyId(next()?.parse().ok()?));
         }
+        "renamed_firm" => history.renamed_firms.push(RenamedFirm {
+            old: Alpha::new(next()?)?,
+            new: Alpha::new(next()?)?,
+            from: DayCode::of_name(next()?),
+        }),
         _ => {}
     }
     Some(())

@@ -13,6 +13,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// The first byte of the history. The link to the day before, which follows it, begins with a digit or a blank.
 pub(super) const MARK: u8 = 0xFE;
+/// The first byte of [`NameHistory::renamed_firms`], which follows the rest of the history unless it is empty.
+const FIRMS_MARK: u8 = 0xF6;
 
 /// A company's lasting id. Ids count from 1, and none is given out again.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -56,6 +58,17 @@ pub struct FormerName {
     pub until: DayCode,
 }
 
+/// A firm that the configuration has given another name.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct RenamedFirm {
+    /// Its name until then.
+    pub old: FirmName,
+    /// Its name since.
+    pub new: FirmName,
+    /// The first day with the new name.
+    pub from: DayCode,
+}
+
 /// A row of the configuration's symbols, as later days recognise it.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct ListingRow {
@@ -90,6 +103,8 @@ pub struct NameHistory {
     pub former_names: Vec<FormerName>,
     /// Each row that a day has used, and the company that it stood for last.
     pub rows: BTreeMap<ListingRow, CompanyId>,
+    /// Oldest first. Empty before core version 6.
+    pub renamed_firms: Vec<RenamedFirm>,
 }
 
 impl NameHistory {
@@ -141,6 +156,17 @@ impl NameHistory {
             let until = self.day;
             self.former_names.push(FormerName { account, number: before, firm: former, until });
         }
+    }
+
+    /// What the firm that is called `firm` now was called on `day`. `None` = on that day the name belonged to a firm that has
+    /// another one now. O(renamed firms).
+    pub fn firm_on(&self, firm: FirmName, day: DayCode) -> Option<FirmName> {
+        let mut later = self.renamed_firms.iter().rev().take_while(|renamed| renamed.from > day);
+        later.try_fold(firm, |name, renamed| match name {
+            _ if name == renamed.new => Some(renamed.old),
+            _ if name == renamed.old => None,
+            _ => Some(name),
+        })
     }
 
     /// True if a day has used a row with this ticker.
@@ -209,6 +235,14 @@ impl NameHistory {
             w.put_u32_le(row.mark);
             w.put_u32_le(company.0);
         }
+        if !self.renamed_firms.is_empty() {
+            w.put_u8(FIRMS_MARK);
+            w.put_u32_le(self.renamed_firms.len() as u32);
+            for renamed in &self.renamed_firms {
+                w.extend(renamed.old.0.iter().chain(&renamed.new.0));
+                put_day(w, renamed.from);
+            }
+        }
     }
 
     pub(super) fn decode(r: &mut Reader<'_>) -> Result<NameHistory, GenesisError> {
@@ -232,6 +266,12 @@ impl NameHistory {
         for _ in 0..r.u32()? {
             let row = ListingRow { symbol: r.field()?, mark: r.u32()? };
             history.rows.insert(row, CompanyId(r.u32()?));
+        }
+        if r.take_mark(FIRMS_MARK) {
+            for _ in 0..r.u32()? {
+                let (old, new) = (r.field()?, r.field()?);
+                history.renamed_firms.push(RenamedFirm { old, new, from: day(r)? });
+            }
         }
         Ok(history)
     }

@@ -414,6 +414,7 @@ impl StoredGenesis {
         if genesis.core_version < 6 {
             register.waiting.clear();
             register.repriced.clear();
+            register.history.renamed_firms.clear();
         }
         if genesis.core_version < 6 || genesis.trading.auctions.is_none() {
             register.held.clear();
@@ -744,6 +745,8 @@ mod tests {
         for firm in [*b"ALFA", *b"BRVO"] {
             history.set_account(Alpha(*b"QXRT"), Alpha(firm), [Alpha::new("0012345").unwrap(); 2]);
         }
+        let (old, new, from) = (Alpha(*b"BRVO"), Alpha(*b"CHLO"), history.day);
+        history.renamed_firms.push(crate::genesis::RenamedFirm { old, new, from });
         for link in [None, Some(Link::NONE)] {
             let mut genesis = sample();
             genesis.trading.auctions =

@@ -5,7 +5,7 @@
 //! requests.
 
 use super::super::Parquet;
-use super::Owner;
+use super::owner::{Called, Owner};
 use super::rows::{self, Open};
 use crate::live::records::accounts::*;
 use rialto_base::types::*;
@@ -17,7 +17,7 @@ use std::ops::RangeInclusive;
 pub(super) struct Part {
     group: usize,
     /// What the day calls the account.
-    name: AccountNumber,
+    name: Called,
     /// Their number.
     pub rows: usize,
     pub seqs: RangeInclusive<Seq>,
@@ -72,7 +72,7 @@ impl Part {
 #[derive(Clone, Debug, Default)]
 pub(super) struct Index {
     /// What the day calls the account; `None` = it did not exist.
-    name: Option<AccountNumber>,
+    name: Option<Called>,
     /// Oldest first.
     pub parts: Vec<Part>,
     /// Row groups that were read.
@@ -89,7 +89,7 @@ pub(super) struct Index {
 
 impl Index {
     /// Before the first row group, for the account that the day calls `name`.
-    pub fn new(name: Option<AccountNumber>) -> Index {
+    pub fn new(name: Option<Called>) -> Index {
         Index { name, ..Index::default() }
     }
 

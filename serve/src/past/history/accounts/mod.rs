@@ -220,7 +220,7 @@ impl PastAccounts {
             kept.index.clone()
         });
         let mut index =
-            known.unwrap_or_else(|| Arc::new(Index::new(owner.name_on(day, &self.exchange))));
+            known.unwrap_or_else(|| Arc::new(Index::new(owner.called_on(day, &self.exchange))));
         let is_due = |index: &Index| !index.is_complete(file) && index.weight() <= WEIGHT_MAX;
         if is_due(&index) {
             // So that it is not copied.

@@ -5,12 +5,21 @@ use crate::past::history::lacking::Lacking;
 use crate::past::history::{History, actions};
 use crate::web::http::Problem;
 use rialto_base::types::*;
+use rialto_exchange::act::FirmName;
 use rialto_exchange::genesis::{Genesis, Register};
 use rialto_exchange::identity::DayCode;
 use std::path::Path;
 use std::sync::Arc;
 
-/// An account as it is today. It gets the rows of its letters, from the days on which it belonged to its present firm.
+/// What the files of a day call an account and its firm.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Called {
+    pub account: AccountNumber,
+    pub firm: FirmName,
+}
+
+/// An account as it is today. It gets the rows of its letters, from the days on which it belonged to its present firm, also under
+/// a former name of that firm.
 #[derive(Clone, Debug)]
 pub struct Owner {
     /// Its letters, which are its lasting id.
@@ -41,9 +50,16 @@ impl Owner {
         Ok(history.lacking(today)?.filter(|lacking| opened < Some(lacking.first)))
     }
 
+    /// `None` = the account or its firm did not exist on `day`. `exchange`: the exchange's data directory.
+    pub(super) fn called_on(&self, day: Day, exchange: &Path) -> Option<Called> {
+        let (firm, code) = (FirmName::new(&self.firm)?, DayCode::of_name(&day.to_string()));
+        let firm = self.register.history.firm_on(firm, code)?;
+        Some(Called { account: self.name_on(day, exchange)?, firm })
+    }
+
     /// What the column `account` has for it on `day`; `None` = it did not exist. For a day that is older than the history of
     /// names it reads that day's closing file in `exchange`. Without that file, it takes the oldest number that is known.
-    pub(super) fn name_on(&self, day: Day, exchange: &Path) -> Option<AccountNumber> {
+    fn name_on(&self, day: Day, exchange: &Path) -> Option<AccountNumber> {
         let (history, name) = (&self.register.history, day.to_string());
         let day = DayCode::of_name(&name);
         let mut former = history.former_names.iter().filter(|of| of.account == self.account);

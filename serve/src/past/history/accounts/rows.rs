@@ -1,7 +1,7 @@
 //! The rows of one account in a row group of `orders.parquet`, and what they do to its orders.
 
 use super::super::Parquet;
-use super::Owner;
+use super::owner::{Called, Owner};
 use crate::live::records::accounts::*;
 use anyhow::{Context, bail};
 use parquet::data_type::ByteArray;
@@ -109,12 +109,13 @@ const TEXTS: [&str; 25] = [
     "self_match_group",
 ];
 
-/// The rows of a group that belong to `owner`, in their order. `name`: what the day calls the account. Blocks.
+/// The rows of a group that belong to `owner`, in their order. Blocks.
 pub(super) fn read(
     file: &Parquet,
     group: usize,
-    (owner, name): (&Owner, AccountNumber),
+    (owner, called): (&Owner, Called),
 ) -> anyhow::Result<Vec<Row>> {
+    let (name, firm) = (called.account, called.firm.text());
     let mut own = file.find(group, "account", &name.text())?;
     // It may have got its number on a day that is not known.
     if own.is_empty() && name.text() != owner.account.text() {
@@ -128,8 +129,8 @@ pub(super) fn read(
     let rows = (0..own.len()).filter_map(|index| {
         let number = |column: usize| numbers[column][index].and_then(|n| u64::try_from(n).ok());
         let text = |column: usize| texts[column][index].as_ref().map_or("", text_of);
-        row(std::array::from_fn(number), std::array::from_fn(text), fees[index].unwrap_or(0), owner)
-            .transpose()
+        let fee = fees[index].unwrap_or(0);
+        row(std::array::from_fn(number), std::array::from_fn(text), fee, (owner, &firm)).transpose()
     });
     rows.collect()
 }
@@ -150,7 +151,7 @@ fn row(
     numbers: [Option<u64>; NUMBERS.len()],
     texts: [&str; TEXTS.len()],
     fee: i64,
-    owner: &Owner,
+    (owner, own_firm): (&Owner, &str),
 ) -> anyhow::Result<Option<Row>> {
     let [seq, time, chain, urn, price, shares, leaves, number, minimum, post_only, ..] = numbers;
     let [.., hidden, peak, stop, expires, earlier, reference, before, cause_code, busted, amount] =
@@ -182,7 +183,7 @@ fn row(
         refused_code,
         group,
     ] = texts;
-    if firm != owner.firm {
+    if firm != own_firm {
         return Ok(None);
     }
     let small = |number: Option<u64>| u32::try_from(number.unwrap_or(0));

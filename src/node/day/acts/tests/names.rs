@@ -89,6 +89,35 @@ fn an_account_that_moves_keeps_its_id_and_its_cash() {
 }
 
 #[test]
+fn a_firm_is_renamed_only_if_a_new_name_gets_all_its_accounts_and_no_others() {
+    let text = |firms: &[&str], [second, third]: [&str; 2]| {
+        let firms = firms.iter().map(|firm| format!("[[firm]]\nname = \"{firm}\"\n"));
+        let accounts = account("name = \"A2\"", second) + &account("name = \"A3\"", third);
+        TEXT.to_string() + &String::from_iter(firms) + &accounts
+    };
+    let first = Day::first(&text(&["OLD"], ["OLD"; 2]));
+    let day_one = first.closing().register.history.day;
+    let on_day_one = |day: &Day, firm| {
+        day.closing().register.history.firm_on(name(firm), day_one).map(|firm| firm.text())
+    };
+
+    let renamed = first.next(&text(&["NEW"], ["NEW"; 2]));
+    assert!(renamed.warns("OLD becomes NEW"));
+    let again = renamed.next(&text(&["LAST", "OLD"], ["LAST"; 2]));
+    assert_eq!(on_day_one(&again, "LAST").unwrap(), "OLD");
+    assert_eq!(on_day_one(&again, "OLD"), None, "another firm has the name now");
+    assert_eq!(on_day_one(&renamed.next(&text(&["OLD"], ["OLD"; 2])), "OLD").unwrap(), "OLD");
+
+    let stays = first.next(&text(&["OLD", "NEW"], ["NEW"; 2]));
+    let is_split = first.next(&text(&["NEW"], ["NEW", "BRVO"]));
+    let is_taken_over = first.next(&text(&[], ["ALFA"; 2]));
+    let merge = Day::first(&text(&["OLD"], ["OLD", "BRVO"])).next(&text(&["NEW"], ["NEW"; 2]));
+    for moved in [stays, is_split, is_taken_over, merge] {
+        assert_eq!(moved.closing().register.history.renamed_firms, []);
+    }
+}
+
+#[test]
 fn a_corrected_number_pays_once_whichever_table_follows() {
     let row = account("number = \"10002\"", "ALFA");
     let first = Day::first(&format!("{TEXT}{row}"));
