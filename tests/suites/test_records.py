@@ -11,6 +11,7 @@ from collections import defaultdict
 from contextlib import closing
 from dataclasses import dataclass, field
 from decimal import Decimal
+from functools import partial
 
 import pyarrow.parquet
 import pytest
@@ -363,6 +364,22 @@ def sell(broker, shares):
     broker.other_side({"symbol": "ALPH", "side": "sell", "shares": shares, "price": "10", "time_in_force": "ioc"})
 
 
+def test_a_client_order_id_that_a_change_has_replaced_places_no_second_order(broker):
+    def place(id, price="10"):
+        wish = {"symbol": "ALPH", "side": "buy", "shares": 100, "price": price, "time_in_force": "gtc"}
+        return broker.alfa.insist("POST", "/v1/orders", wish | {"client_order_id": id})[0]
+
+    assert place("a") == 201
+    for old, new, price in ("a", "b", "10.01"), ("b", "c", "10"):
+        change = {"client_order_id": new, "price": price}
+        assert broker.alfa.insist("PATCH", f"/v1/orders/client:{old}", change)[0] == 200
+    for _ in range(2):
+        broker.next_day(without_services=False)
+        assert [place("a"), place("b", "10.01"), place("c")] == [200, 409, 200]
+        assert len(broker.alfa.get("/v1/orders?status=open")["orders"]) == 1
+    assert place("d") == 201
+
+
 def test_an_order_over_http_has_one_quantity(broker):
     def change(qty, price):
         return broker.alfa.insist("PATCH", f"/v2/orders/{order['id']}", {"qty": qty, "limit_price": price})
@@ -385,7 +402,7 @@ def test_an_order_over_http_has_one_quantity(broker):
 
     broker.next_day(without_services=False)
     assert figures() == (100, 40, 10, 10)
-    assert "earlier days" in change(40, "10.03")[1]["message"]
+    assert change(40, "10.03")[0] == 422
     _, order = change(100, "10.03")
     sell(broker, 500)
     assert figures() == (100, 100, 10, 10.02)
@@ -416,3 +433,85 @@ def test_an_order_over_fix_has_one_quantity_and_is_found_by_its_ids(broker):
     assert {report[150] for report in fix.reports.values()} == set("0F5HD")
     for exec_id in fix.reports:
         assert found(exec_id) == [days[exec_id.split("-")[0]]], exec_id
+
+
+def life_of_orders(seed, has_nights):
+    """What ALFA is told in a seeded run of fills, busts, changes and repeats. Only the nights between its rounds differ."""
+    with Venue(settings()) as venue:
+        venue.nodes[0].start()
+        broker, chance, told = Broker(venue.nodes[0], seed), random.Random(seed), []
+        broker.start_services()
+        fix, last = broker.fix, {}
+
+        def ask(order, kind, id, fields):
+            answer = fix.ask(kind, id, fields)
+            told.append((id, fields, [answer.get(tag) for tag in (35, 150, 39, 38, 14, 151, 44, 102)]))
+            if answer[35] == "8":
+                last[order] = kind, id, {tag: value for tag, value in fields.items() if tag != 97}
+
+        def over_http():
+            orders = broker.alfa.get("/v2/orders?limit=500")
+            figures = ("qty", "filled_qty", "busted_qty", "limit_price")
+            told.append(sorted([it[key] for key in ("client_order_id", *figures)] for it in orders))
+            return sorted(orders, key=lambda it: it["client_order_id"])
+
+        def over_fix():
+            fix.settle()
+            states = {order: fix.ask("H", id, {55: "ALPH", 54: "1"}) for order, (_, id, _) in last.items()}
+            told.append([[state[tag] for tag in (11, 39, 38, 14, 151)] for state in states.values()])
+            return states
+
+        def is_busted(match):
+            return any(it["busted"] for it in broker.alfa.get("/v1/executions")["executions"] if it["match"] == match)
+
+        def change(quantity, executed, cents):
+            """Often to the executed shares or fewer, which ends the order."""
+            shares = chance.choice([executed, max(executed - 5, 0), executed + 20, quantity, quantity + 10]) or 50
+            return shares, f"{chance.choice([cents, cents, cents - 1]) / 100:.2f}"
+
+        cents = 990
+        for round in range(4):
+            # Each new order leads the book when a part of it trades.
+            for name in (f"{round}-{number}" for number in range(8)):
+                cents += 1
+                if chance.random() < 0.5:
+                    ask(name, "D", name, gateways.order("B", 100, cents, "1"))
+                else:
+                    wish = {"symbol": "ALPH", "side": "buy", "shares": 100, "price": f"{cents / 100:.2f}"}
+                    broker.alfa.insist("POST", "/v1/orders", wish | {"time_in_force": "gtc", "client_order_id": name})
+                wish = {"symbol": "ALPH", "side": "sell", "price": "9.80", "time_in_force": "ioc"}
+                for _ in range(2):
+                    broker.other_side(wish | {"shares": chance.choice([10, 30])})
+            match = chance.choice(sorted(it["match"] for it in broker.alfa.get("/v1/executions")["executions"])[-16:])
+            broker.node.rialto("admin", "bust", match, "--why", "test")
+            until("the bust", partial(is_busted, match))
+            for order, state in over_fix().items():
+                if state[151] == "0":
+                    del last[order]
+            if has_nights:
+                broker.next_day(without_services=False)
+            for order, state in over_fix().items():
+                kind, id, fields = last[order]
+                if chance.random() < 0.3:
+                    ask(order, kind, id, fields | {97: "Y"})
+                shares, price = change(int(state[38]), int(state[38]) - int(state[151]), int(Decimal(state[44]) * 100))
+                ask(order, "G", f"{order}-{round}", {41: id, 38: str(shares), 44: price})
+            for it in over_http():
+                shares, price = change(int(it["qty"]), int(it["filled_qty"]), int(Decimal(it["limit_price"]) * 100))
+                for _ in range(chance.choice([1, 2])):
+                    status, answer = broker.alfa.insist(
+                        "PATCH", f"/v2/orders/{it['id']}", {"qty": shares, "limit_price": price}
+                    )
+                    told.append((it["client_order_id"], shares, price, status, answer.get("status"), answer.get("qty")))
+        over_fix(), over_http()
+        return told
+
+
+@pytest.mark.parametrize("seed", SEEDS)
+def test_changes_repeats_fills_and_busts_do_the_same_within_a_day_as_across_nights(seed):
+    within_a_day = life_of_orders(seed, has_nights=False)
+    assert any(it[2][1:3] == ["5", "2"] for it in within_a_day if len(it) == 3 and type(it) is tuple), (
+        "no G has ended an order"
+    )
+    for one, other in zip(within_a_day, life_of_orders(seed, has_nights=True), strict=True):
+        assert one == other

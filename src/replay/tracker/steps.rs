@@ -90,6 +90,11 @@ impl Steps {
         self.preface.request.as_ref().filter(|request| request.about.session == session)
     }
 
+    /// The key in the origin of the message that the command of the last event is; empty without one.
+    pub fn key(&self) -> &LongText {
+        &self.preface.key
+    }
+
     /// What the day before has left of a carried order.
     pub fn identity(&self, order: &Order) -> Option<&Identity> {
         self.identities.of(order.earlier?)

@@ -98,6 +98,10 @@ impl Order {
     }
 }
 
+/// The words in the origin of a cancel to 0 shares that stands for a replace: one to no more shares than earlier days have
+/// executed. Any other replace to fewer shares is a cancel that keeps some.
+pub const ENDING_REPLACE: &str = "replace";
+
 /// One side of a match.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Fill {

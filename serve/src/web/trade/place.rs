@@ -9,7 +9,9 @@ use super::keys::Caller;
 use super::kinds::{has_groups, has_short_sales, instruct, lifetime_in_call};
 use super::lasting::Marks;
 use super::reasons::{self, Wish};
-use super::refusals::{Refusal, conflict, do_not_repeat, never, not_today, past_day, unknown};
+use super::refusals::{
+    OUTCOME_UNKNOWN, Refusal, conflict, do_not_repeat, never, not_today, past_day, unknown,
+};
 use super::requests::NewOrderRequest;
 use crate::config::{Capacity, Role};
 use crate::live::records::Records;
@@ -75,7 +77,7 @@ impl Trading {
             return Err(not_today("short", "0.4").into());
         }
         let (account, client_id) = (caller.account, &request.client_order_id);
-        let id = self.inner_id(account, client_id);
+        let id = self.id_to_place(caller, request, &terms).await?;
         // Only what is sent depends on the call: a copy of the request that comes after its end is the same request.
         let in_call = |records: &Records| lifetime_in_call(records, &terms);
         let joins = request.may_join_auction().then(|| self.live.read(in_call)?).flatten();
@@ -117,6 +119,33 @@ impl Trading {
             503 if request.is_id_made => do_not_repeat(client_id).into(),
             _ => problem.into(),
         })
+    }
+
+    /// [`Trading::inner_id`], also if a change of an earlier day has given the request's order another client order id. Only the
+    /// files of that day know it, so they are read only for a request that can have placed one of today's carried orders.
+    async fn id_to_place(
+        &self,
+        caller: &Caller,
+        request: &NewOrderRequest,
+        terms: &Terms,
+    ) -> Result<ClOrdId, Problem> {
+        let (account, text) = (caller.account, &request.client_order_id);
+        let id = self.inner_id(account, text);
+        let may_be_carried = |records: &Records| {
+            records.accounts.order_of_client(account, id).is_none()
+                && records.accounts.may_have_renamed(account, terms)
+        };
+        if request.is_id_made
+            || !terms.lifetime.is_some_and(Lifetime::spans_days)
+            || self.live.read(may_be_carried) != Some(true)
+        {
+            return Ok(id);
+        }
+        match self.find_any(caller, &format!("client:{text}")).await {
+            Ok(order) => Ok(order.cl_ord_id),
+            Err(problem) if problem.status == 404 || problem.code == OUTCOME_UNKNOWN => Ok(id),
+            Err(problem) => Err(problem),
+        }
     }
 
     /// What the exchange calls the order that its client calls `text`. One that was changed on an earlier day has the id of

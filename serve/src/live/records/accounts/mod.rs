@@ -202,6 +202,17 @@ impl Accounts {
             .is_some_and(|((of, _), _)| *of == name)
     }
 
+    /// True when one of these has the symbol and side of `terms`, and may have had another client order id before: it has had
+    /// more than one id of the exchange. O(such orders of the account).
+    pub fn may_have_renamed(&self, name: AccountName, terms: &Terms) -> bool {
+        let own = self.carried_texts.range((name, String::new())..);
+        let own = own.take_while(|((of, _), _)| *of == name);
+        own.filter_map(|(_, key)| self.order(name, *key)).any(|order| {
+            (order.terms.symbol, order.terms.side) == (terms.symbol, terms.side)
+                && self.steps.identity(order).is_some_and(|it| it.first != it.last)
+        })
+    }
+
     /// The day's Genesis.
     pub fn genesis(&self) -> &Arc<Genesis> {
         &self.genesis

@@ -12,7 +12,7 @@ use super::status::Subscriptions;
 use super::terms::{self, Scope};
 use super::{Host, Version, descriptions};
 use crate::config::Login;
-use crate::protocols::gateways::report::{Order, Terms, alias};
+use crate::protocols::gateways::report::{ENDING_REPLACE, Order, Terms, alias};
 use crate::protocols::gateways::{Io, SECOND};
 use rialto_base::types::*;
 use rialto_base::wire::ouch::{self, Inbound, Request};
@@ -80,13 +80,15 @@ struct Ouch {
     has_urn: bool,
     /// Of a new order.
     terms: Option<Terms>,
+    /// It gets the note [`ENDING_REPLACE`].
+    is_ending_replace: bool,
 }
 
 impl Ouch {
     fn new(has_urn: bool, write: impl FnOnce(&mut [u8]) -> usize) -> Ouch {
         let mut bytes = [0; FORWARD_BYTES_MAX];
         let length = write(&mut bytes);
-        Ouch { bytes, length, has_urn, terms: None }
+        Ouch { bytes, length, has_urn, terms: None, is_ending_replace: false }
     }
 }
 
@@ -220,7 +222,8 @@ impl Desk {
             {
                 Ok(mut ouch) => {
                     let client_id = LongText::new(client_id).expect("it was checked");
-                    let origin = Origin { client_id, ..Origin::default() };
+                    let key = LongText::new(ENDING_REPLACE).filter(|_| ouch.is_ending_replace);
+                    let origin = Origin { client_id, key: key.unwrap_or_default() };
                     let length = ouch::put_origin(&mut ouch.bytes, ouch.length, &origin);
                     let Some(sequence) = io.forward(&ouch.bytes[..length], has_cancel) else {
                         return Ok(Decision::Waits);
@@ -327,7 +330,7 @@ impl Desk {
             }
             (_, Some(order)) => {
                 descriptions::check(message, order.terms.symbol, &self.host, io)?;
-                replace(order, &terms::changed(message, order, self.scope(io))?, urn, cl_ord_id)
+                Ok(replace(order, &terms::changed(message, order, self.scope(io))?, urn, cl_ord_id))
             }
         }
     }
@@ -376,14 +379,12 @@ fn cancel(order: &Order, total: u32) -> Ouch {
     Ouch::new(false, |out| cancel.encode(out))
 }
 
-fn replace(order: &Order, wanted: &Order, urn: Urn, cl_ord_id: ClOrdId) -> Result<Ouch, Refusal> {
-    let Some(total @ 1..) = wanted.quantity.checked_sub(order.earlier) else {
-        return Err("OrderQty leaves no shares for today: cancel the order".into());
-    };
+fn replace(order: &Order, wanted: &Order, urn: Urn, cl_ord_id: ClOrdId) -> Ouch {
+    let total = wanted.quantity.saturating_sub(order.earlier);
     let only_reduces =
         (wanted.price, wanted.tif) == (order.price, order.tif) && wanted.quantity <= order.quantity;
     if only_reduces || wanted.quantity <= order.quantity - order.leaves {
-        return Ok(cancel(order, total));
+        return Ouch { is_ending_replace: total == 0, ..cancel(order, total) };
     }
     let replace = Inbound::Replace(ouch::Replace {
         old_urn: order.urn,
@@ -395,10 +396,10 @@ fn replace(order: &Order, wanted: &Order, urn: Urn, cl_ord_id: ClOrdId) -> Resul
         iso: b'N',
         cl_ord_id,
     });
-    Ok(Ouch::new(true, |out| {
+    Ouch::new(true, |out| {
         let length = replace.encode(out);
         ouch::put_keep(out, length)
-    }))
+    })
 }
 
 /// True if `input` has an OrderCancelRequest or an OrderMassCancelRequest.

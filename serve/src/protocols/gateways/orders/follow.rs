@@ -3,13 +3,13 @@
 use super::{Key, Open, Orders};
 use crate::live::events::Entry;
 use crate::protocols::gateways::report::{
-    Ended, Fill, Kind, Order, REASON_NOT_CARRIED, Report, Terms, Why,
+    ENDING_REPLACE, Ended, Fill, Kind, Order, REASON_NOT_CARRIED, Report, Terms, Why,
 };
 use crate::protocols::gateways::venue::Venue;
 use rialto_base::types::*;
 use rialto_exchange::act::Prevention;
 use rialto_exchange::event::{self, CanceledBy, ClientId, Event, EventBody};
-use rialto_replay::tracker::{self, Request, Step};
+use rialto_replay::tracker::{self, Request, Step, Steps};
 use std::io;
 
 const HALTED: u16 = RejectReason::Halted as u16;
@@ -27,7 +27,7 @@ impl Orders {
             }
             (EventBody::Broken(m), ..) => self.busted(session, m)?,
             (_, Some(step), Some(key)) if !matches!(step, Step::Entered(_)) => {
-                self.changed((session, key.urn), at, &step, venue.steps.request(session))
+                self.changed((session, key.urn), at, &step, &venue.steps)
             }
             // It may give an order a new id, which later executions have in a drop copy too.
             (body @ EventBody::Applied(_), ..) => self.answer(body, session, venue)?,
@@ -96,13 +96,13 @@ impl Orders {
         shown.is_dated = old.is_dated;
     }
 
-    /// Applies a step to the open order `key`. `request`: the client's message that has caused the event.
+    /// Applies a step to the open order `key`. `steps` has the client's message that has caused the event.
     fn changed(
         &mut self,
         key: Key,
         at: (Seq, Nanos),
         step: &Step,
-        request: Option<&Request>,
+        steps: &Steps,
     ) -> Option<(Kind, Order)> {
         let mut open = self.open.remove(&key)?;
         if let Some(new) = open.tracked.apply(at, step) {
@@ -133,7 +133,7 @@ impl Orders {
                 let previous = std::mem::replace(&mut order.client_id, id);
                 Kind::Replaced { previous, old_urn: open.shown.urn }
             }
-            Step::Canceled { reason, .. } => canceled(&mut order, &open.tracked, reason, request),
+            Step::Canceled { reason, .. } => canceled(&mut order, &open.tracked, reason, steps),
         };
         self.open.insert((order.session, order.urn), open);
         Some((kind, order))
@@ -195,7 +195,7 @@ impl Orders {
             return Ok(reason.inspect(|_| _ = self.mass_cancels.remove(&asked.urn)).map(refused));
         }
         let Some(mut order) = self.order((session, asked.about.urn))? else { return Ok(None) };
-        let is_replace = letter == b'U' || asked.quantity.0 > 0;
+        let is_replace = is_replace(asked, &venue.steps);
         let kind = match reason {
             _ if order.leaves == 0 => Kind::Refused { request, is_replace, why: Why::default() },
             Some(reason) => Kind::Refused { request, is_replace, why: why(reason) },
@@ -262,18 +262,18 @@ fn rejected(m: &event::Rejected, session: SessionSlot, request: Option<&Request>
     }
 }
 
+/// True if the client has asked for a replace. `request` is that of the last event of `steps`.
+fn is_replace(request: &Request, steps: &Steps) -> bool {
+    request.letter == b'U' || request.quantity.0 > 0 || steps.key().as_str() == ENDING_REPLACE
+}
+
 /// What FIX calls a loss of shares. A replace to fewer shares reaches the exchange as a cancel of the rest.
-fn canceled(
-    order: &mut Order,
-    tracked: &tracker::Order,
-    reason: u8,
-    request: Option<&Request>,
-) -> Kind {
+fn canceled(order: &mut Order, tracked: &tracker::Order, reason: u8, steps: &Steps) -> Kind {
     let is_by = |by: CanceledBy| tracked.canceled_by == by as u8;
     let is_own = |request: &&Request| {
         request.letter == b'X' && request.about == tracked.key && is_by(CanceledBy::Client)
     };
-    let Some(request) = request.filter(is_own) else {
+    let Some(request) = steps.request(tracked.key.session).filter(is_own) else {
         return match order.leaves {
             0 if is_by(CanceledBy::Carry) => {
                 Kind::Canceled { previous: None, reason: REASON_NOT_CARRIED }
@@ -283,7 +283,7 @@ fn canceled(
         };
     };
     let previous = std::mem::replace(&mut order.client_id, request.id.as_str().into());
-    if request.quantity.0 == 0 {
+    if !is_replace(request, steps) {
         return Kind::Canceled { previous: Some(previous), reason };
     }
     if order.leaves == 0 {

@@ -9,7 +9,7 @@ use super::super::refusals::Refusal;
 use super::super::requests::{ChangeRequest, NewOrderRequest, OtherFields, named_price, side};
 use super::lists::{lifetime_text, order_json};
 use super::words::{Digits, locate};
-use crate::live::records::accounts::{Order, Status};
+use crate::live::records::accounts::Status;
 use crate::web::http::{Params, Problem};
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
@@ -119,17 +119,6 @@ pub struct Change {
     others: OtherFields,
 }
 
-/// `qty` counts the executions of all days, and the exchange only today's.
-fn shares_of_today(order: &Order, qty: u32) -> Result<u32, Problem> {
-    let before = order.executed_before.0;
-    if before > 0 && qty <= before && order.is_open() {
-        return Err(Problem::bad_request(format!(
-            "qty must be above the {before} shares that were filled on earlier days. To end the order, cancel it"
-        )));
-    }
-    Ok(qty.saturating_sub(before))
-}
-
 pub async fn change(
     State(trading): State<Arc<Trading>>,
     Extension(caller): Extension<Caller>,
@@ -143,7 +132,8 @@ pub async fn change(
     let old = trading.find_any(&caller, &id).await?;
     let request = ChangeRequest {
         price: change.limit_price.map(|price| price.0),
-        shares: qty.map(|qty| shares_of_today(&old, qty)).transpose()?,
+        // `qty` counts the executions of all days, and the exchange only today's.
+        shares: qty.map(|qty| qty.saturating_sub(old.executed_before.0)),
         client_order_id: change.client_order_id,
     };
     let own = if old.is_open() { lifetime_text(&old) } else { "day" };
