@@ -94,6 +94,11 @@ def a_hold_and_a_price_test_end_from_their_row(shown: Page, public: Api) -> None
     size = shown.viewport_size
     shown.set_viewport_size({"width": 390, "height": 844})
     shot(shown, "operator-held-phone")
+    wider = "all => all.filter((it) => it.scrollWidth > it.clientWidth + 1).map((it) => it.textContent)"
+    for name in ("Firms", "Sessions", "Accounts", "Symbols"):
+        shown.get_by_role("tab", name=name).click()
+        expect(shown.get_by_role("table", name=name)).to_be_visible()
+        assert not (cut_off := shown.locator(".scroll").evaluate_all(wider)), cut_off
     shown.set_viewport_size(size)
     for offer, words in (("End the hold", "held"), ("End the test", "short test")):
         shown.get_by_role("button", name=offer).click()

@@ -59,7 +59,7 @@ export function Table({ label, columns, rows, first, empty, onKey, onHold, onPic
       ${shown.map((row, index) => html`<tr key=${row.id} data-stop tabindex=${index ? -1 : 0} class=${row.gone ? "gone" : chosen?.(row) ? "chosen" : ""}
           aria-label=${rowLabel?.(row)} onKeyDown=${(event) => row.gone || onKey?.(event, row)} onPointerDown=${(event) => row.gone || press(event, row)}
           onClick=${() => row.gone || onPick?.(row)}>
-        ${columns.map(({ id, view, number }) => html`<td class="${id} ${number ? "number" : ""}">${view(row)}</td>`)}
+        ${columns.map(({ id, name, view, number }) => html`<td class="${id} ${number ? "number" : ""}" data-name=${name}>${view(row)}</td>`)}
         ${end && html`<td class="end">${row.gone ? "Not open any more" : end(row)}</td>`}</tr>`)}
     </tbody>
   </table>
