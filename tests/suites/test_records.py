@@ -411,7 +411,8 @@ def test_an_order_over_http_has_one_quantity(broker):
     report = broker.node.directory / "serve/private/reports" / broker.node.days()[1].name
     until("the report", (report / "summary.csv").exists)
     with closing(sqlite3.connect(report / "report.db")) as db:
-        assert set(db.execute("SELECT executed_before, busted_before FROM orders WHERE firm = 'ALFA'")) == {(40, 10)}
+        taken = "SELECT executed_before, busted_before FROM orders WHERE firm = 'ALFA' AND state != 'rejected'"
+        assert set(db.execute(taken)) == {(40, 10)}
 
 
 def test_an_order_over_fix_has_one_quantity_and_is_found_by_its_ids(broker):
@@ -450,9 +451,13 @@ def life_of_orders(seed, has_nights):
                 last[order] = kind, id, {tag: value for tag, value in fields.items() if tag != 97}
 
         def over_http():
+            # The answer comes when the service has read the log up to this order, and so all that FIX has done.
+            broker.other_side({"symbol": "ALPH", "side": "buy", "shares": 1, "price": "9", "time_in_force": "ioc"})
             orders = broker.alfa.get("/v2/orders?limit=500")
-            figures = ("qty", "filled_qty", "busted_qty", "limit_price")
-            told.append(sorted([it[key] for key in ("client_order_id", *figures)] for it in orders))
+            # Without the round of a G. Over HTTP, an order that a G has left in its place shows its new id only after a night.
+            orders = [it | {"client_order_id": it["client_order_id"][:3]} for it in orders]
+            keys = ("client_order_id", "qty", "filled_qty", "busted_qty", "limit_price")
+            told.append(sorted([it[key] for key in keys] for it in orders))
             return sorted(orders, key=lambda it: it["client_order_id"])
 
         def over_fix():

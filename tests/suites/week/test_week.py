@@ -91,8 +91,11 @@ class Week:
             self.full.disk.free()
             self.full.node.expect("^ended")
             self.full = None
+        self.correct_typing_error()
+
+    def correct_typing_error(self) -> None:
         if self.has_typing_error:
-            site.edit_all("accounts.csv", "30000001,ALFA,much\n", "")
+            self.site.edit_all("accounts.csv", "30000001,ALFA,much\n", "")
             self.has_typing_error = False
 
     def power_fails_for_the_evening(self) -> None:
@@ -105,6 +108,10 @@ class Week:
         site.skip_to(self.midnight(self.day + 1) + 2 * HOUR)
         for machine in site.machines:
             machine.boot()
+        if self.has_typing_error:
+            # The next day is due, so the cluster cannot settle before the table is right.
+            until("a node says so", lambda: "cannot begin the next day" in site.desk("cluster", "status")[1], 90)
+            self.correct_typing_error()
         site.settle()
 
     def await_quiet(self) -> str:
