@@ -191,7 +191,6 @@
    <field name='ExpireTime' required='N'/>
    <field name='ExpireDate' required='N'/>
    <field name='MaxFloor' required='N'/>
-   <field name='SelfMatchPreventionID' required='N'/>
    <field name='LastShares' required='N'/>
    <field name='LastPx' required='N'/>
    <field name='Commission' required='N'/>
