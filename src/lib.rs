@@ -78,8 +78,8 @@ pub use {
 #[cfg(feature = "cli")]
 #[doc(hidden)]
 pub use {
-    rialto_control::{admin, host, status},
-    rialto_load as load,
+    rialto_control::{admin, status},
+    rialto_host as host, rialto_load as load,
     rialto_node::{cluster, timekeeper},
     rialto_replay::{chain, tracker},
     rialto_sim as sim,

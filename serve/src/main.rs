@@ -2,7 +2,7 @@
 
 use anyhow::Context;
 use clap::{Parser, Subcommand, ValueEnum};
-use rialto_control::host::aside::step_back;
+use rialto_host::aside::step_back;
 use rialto_serve::config::{Config, DEFAULT_PATH, Protocol};
 use rialto_serve::host;
 use rialto_serve::past::report::surveillance::{self, Rule};

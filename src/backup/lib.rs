@@ -20,7 +20,7 @@ use anyhow::Context;
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::Nanos;
 use rialto_control::config::{Config, files_named_by};
-use rialto_control::host::doctor::size;
+use rialto_host::doctor::size;
 use rialto_node::day::last_time;
 use rialto_node::service_dirs::services;
 use rialto_node::text::{counted, grouped, utc_text};

@@ -7,7 +7,7 @@ use crate::days::compress::plain;
 use crate::days::{names, refuse_running, sum, sync};
 use anyhow::{Context, bail, ensure};
 use rialto_control::config::{Config, ConfigError};
-use rialto_control::host::clock_sample;
+use rialto_host::clock_sample;
 use rialto_node::cluster::day_number;
 use rialto_node::day::Loss;
 use rialto_node::day::RESTORE_STAGE;

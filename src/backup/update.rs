@@ -16,7 +16,7 @@ use cases::{BadDay, Difference, Fate, Fit, Kind, Saved};
 use rialto_base::clock::Clock;
 use rialto_base::types::Seq;
 use rialto_control::config::Config;
-use rialto_control::host::clock_sample;
+use rialto_host::clock_sample;
 use rialto_node::day::{check_home, is_in_use};
 use rialto_node::say;
 use rialto_node::text::with_causes;

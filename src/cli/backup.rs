@@ -34,7 +34,7 @@ pub struct Arguments {
 
 pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
     let config = today::load(&a.config)?;
-    rialto_control::host::aside::leave_order_path(&config);
+    rialto_host::aside::leave_order_path(&config);
     rialto_backup::back_up(&config, &a.to, a.verify, || leader_place(&config))?;
     Ok(ExitCode::SUCCESS)
 }

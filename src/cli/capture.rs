@@ -2,8 +2,8 @@
 
 use anyhow::{Context, bail};
 use clap::{Args, ValueEnum};
-use rialto_control::host::doctor::size;
 use rialto_control::status::{State, Status};
+use rialto_host::doctor::size;
 use rialto_net::capture::Switch;
 use rialto_node::say;
 use rialto_node::text::{counted, grouped};

@@ -5,12 +5,12 @@ use af_xdp::{Interface, Neighbours};
 use anyhow::bail;
 use clap::{Args, Subcommand};
 use rialto_control::config::HOST_STATE;
-use rialto_control::host::Live;
-use rialto_control::host::configure::{
+use rialto_host::Live;
+use rialto_host::configure::{
     Change, FileKeeper, Keeper, Outcome, STAGES, Stage, boot_words, check, fini, init,
 };
-use rialto_control::host::doctor::Host;
-use rialto_control::host::machine::Machine;
+use rialto_host::doctor::Host;
+use rialto_host::machine::Machine;
 use rialto_node::say;
 use rialto_node::text::with_causes;
 use std::net::Ipv4Addr;

@@ -2,11 +2,11 @@
 
 use clap::Args;
 use rialto_control::config::Config;
-use rialto_control::host::doctor::{Host, Report, Row, State, examine};
-use rialto_control::host::hiccup::Hiccups;
-use rialto_control::host::machine::Machine;
-use rialto_control::host::{HostOptions, Live, Needs};
 use rialto_control::practice;
+use rialto_host::doctor::{Host, Report, Row, State, examine};
+use rialto_host::hiccup::Hiccups;
+use rialto_host::machine::Machine;
+use rialto_host::{HostOptions, Live, Needs};
 use rialto_net::xdp::PathWish;
 use rialto_node::say;
 use rialto_node::text::grouped;

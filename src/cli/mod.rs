@@ -39,7 +39,7 @@ mod witness;
 mod void;
 
 use clap::{Parser, Subcommand};
-use rialto_control::host::surface::{Live, has_transparent_pages};
+use rialto_host::surface::{Live, has_transparent_pages};
 use std::process::ExitCode;
 
 /// A stock exchange in one program.

@@ -1,7 +1,7 @@
 //! How operators control a venue: what they write, what they ask for while it runs, and what they read.
 //!
 //! [`config`] checks the configuration, whose tables `csv_table` reads; `practice` has the one for a first try. `admin`
-//! is the port for acts. `status` is what a running venue reports. `host` checks and prepares the machine. [`compat`] has frozen views. All but these and [`config`] need
+//! is the port for acts. `status` is what a running venue reports. [`compat`] has frozen views. All but these and [`config`] need
 //! the feature `cli`.
 
 pub mod config;
@@ -14,5 +14,3 @@ pub mod practice;
 pub mod admin;
 #[cfg(feature = "cli")]
 pub mod status;
-#[cfg(feature = "cli")]
-pub mod host;

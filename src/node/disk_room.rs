@@ -7,8 +7,8 @@
 use crate::text::counted;
 use rialto_base::types::Nanos;
 use rialto_control::config::Config;
-use rialto_control::host::doctor::size;
 use rialto_control::status::Disk;
+use rialto_host::doctor::size;
 use rialto_store::files;
 use std::collections::{BTreeMap, VecDeque};
 use std::ffi::OsString;

@@ -57,7 +57,7 @@ pub enum StartError {
     },
     /// Privileges cannot be given away as the configuration demands.
     #[error(transparent)]
-    Sandbox(#[from] rialto_control::host::sandbox::SandboxError),
+    Sandbox(#[from] rialto_host::sandbox::SandboxError),
     /// The logs cannot be opened or recovered.
     #[error(transparent)]
     Store(#[from] StoreError),

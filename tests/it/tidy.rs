@@ -84,7 +84,6 @@ const LAYERS: &[(&str, Rows)] = &[
             ("practice", &["config"]),
             ("compat", &["config", "practice"]),
             ("admin", &["config", "status"]),
-            ("host", &["config"]),
         ],
     ),
     (
@@ -136,7 +135,7 @@ const COLD: &[&str] = &[
     "src/exchange/examples",
     "src/main.rs",
     "src/control/admin/unwind.rs",
-    "src/control/host",
+    "src/host",
     "src/node/day",
     "src/node/topology",
     "src/node/supervisor",
@@ -328,11 +327,11 @@ const SERVICES: &[&str] = &[
     "path::publisher::Heartbeat",
     "path::publisher::feed",
     "path::retransmitter",
-    "control::host::aside",
+    "host::aside",
     // The clock's error, as `doctor` reads it.
-    "control::host::kernel_clock",
+    "host::kernel_clock",
     // How its readings are stored. A backup merges them.
-    "control::host::clock_sample",
+    "host::clock_sample",
 ];
 
 #[test]

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use rialto_base::agent::{Scheduling, schedule, scheduled};
 use rialto_base::clock::{Clock, SystemClock};
-use rialto_control::host::wire::Wire;
+use rialto_host::wire::Wire;
 use rialto_store::memory_free_bytes;
 
 /// Raised by SIGINT and SIGTERM.

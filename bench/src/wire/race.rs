@@ -9,7 +9,7 @@ use clap::Args;
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::wire::mold::{self, Packet, PacketBuilder};
 use rialto_base::wire::ouch::{Accepted, Outbound};
-use rialto_control::host::wire::Wire;
+use rialto_host::wire::Wire;
 use rialto_net::{Port, UdpPort};
 use std::error::Error;
 use std::net::SocketAddrV4;

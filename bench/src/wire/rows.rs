@@ -9,8 +9,8 @@ use std::sync::mpsc::channel;
 use af_xdp::Mode;
 use rialto_base::agent::Agent;
 use rialto_base::clock::{Clock, SystemClock};
-use rialto_control::host::wire::{INTERFACE, Side};
 use rialto_control::status::Status;
+use rialto_host::wire::{INTERFACE, Side};
 use rialto_net::xdp::{Nic, NicConfig, Path, PathWish};
 use rialto_net::{Port, UdpPort};
 

@@ -11,8 +11,8 @@ use std::time::Duration;
 
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::Nanos;
-use rialto_control::host::wire::{Side, place};
 use rialto_control::status::Status;
+use rialto_host::wire::{Side, place};
 use rialto_net::xdp::PathWish;
 
 use crate::founded::Founded;

@@ -2,7 +2,7 @@
 
 use crate::live::records::ratios::RatioLimits;
 use rialto_control::config::serve::Section;
-use rialto_control::host::kernel_clock::ERROR_US_MAX;
+use rialto_host::kernel_clock::ERROR_US_MAX;
 
 /// See the module's head. No rule gives a number for the capacity or the ratios, so they have no default.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

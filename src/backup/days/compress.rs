@@ -9,7 +9,7 @@ use anyhow::{Context, ensure};
 use flate2::Compression;
 use flate2::read::GzDecoder;
 use flate2::write::GzEncoder;
-use rialto_control::host::doctor::size;
+use rialto_host::doctor::size;
 use rialto_node::text::counted;
 use rialto_store::{FileStorage, PlainFile};
 use std::fs::File;

@@ -6,7 +6,7 @@ use super::FoundDay;
 use super::compress::{names, plain, pour};
 use super::space;
 use anyhow::{Context, ensure};
-use rialto_control::host::doctor::size;
+use rialto_host::doctor::size;
 use rialto_node::text::counted;
 use rialto_store::{FileStorage, OpenMode, Storage};
 use std::fs::{DirBuilder, File};

@@ -1,9 +1,9 @@
 //! The days of a data directory as an operator sees them.
 
 use anyhow::Context;
-use rialto_control::host::doctor::size;
 use rialto_exchange::genesis::begun_by;
 use rialto_exchange::rules::Rules;
+use rialto_host::doctor::size;
 use rialto_store::{DayView, LogIndex, all_days, files, is_day};
 use serde_json::{Value, json};
 use std::os::unix::fs::MetadataExt;

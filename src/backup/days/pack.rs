@@ -3,7 +3,7 @@
 use super::compress::plain;
 use super::{FoundDay, space, sync};
 use anyhow::{Context, bail};
-use rialto_control::host::doctor::size;
+use rialto_host::doctor::size;
 use rialto_node::text::counted;
 use rialto_store::{Conversion, EndedSegments, FileStorage, Form, StoreError};
 use std::fs::{File, Metadata};

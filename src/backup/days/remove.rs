@@ -10,7 +10,7 @@ use anyhow::{Context, bail, ensure};
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::Nanos;
 use rialto_control::config::{Config, date_days, date_text};
-use rialto_control::host::doctor::size;
+use rialto_host::doctor::size;
 use rialto_node::day::last_time;
 use rialto_node::say;
 use rialto_node::text::counted;

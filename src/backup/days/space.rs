@@ -1,7 +1,7 @@
 //! Whether a day fits on the disk that it is written to, beside what the exchange needs there.
 
 use anyhow::{Context, bail};
-use rialto_control::host::doctor::size;
+use rialto_host::doctor::size;
 use rialto_store::spare_bytes;
 use std::path::Path;
 

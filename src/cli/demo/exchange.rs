@@ -3,8 +3,8 @@
 use super::plan::Plan;
 use crate::cli::interrupt::Interrupt;
 use anyhow::{Context, bail};
-use rialto_control::host::wire;
 use rialto_control::status::Status;
+use rialto_host::wire;
 use rialto_store::data_dir;
 use rustix::process::{self, Pid};
 use std::io::{BufRead, BufReader};

@@ -7,7 +7,7 @@ use crate::cli::witness::evidence;
 use anyhow::Context;
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_control::config::Config;
-use rialto_control::host::wire::Wire;
+use rialto_host::wire::Wire;
 use rialto_net::xdp::PathWish;
 use rialto_store::memory_free_bytes;
 use std::fmt::Write;

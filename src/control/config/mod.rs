@@ -317,7 +317,7 @@ impl CaptureConfig {
     }
 }
 
-/// Whether the running venue gives its privileges away (`host::sandbox`).
+/// Whether the running venue gives its privileges away (`rialto_host::sandbox`).
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum SandboxPolicy {
     /// As far as the kernel can, where the process has no further day to open.

@@ -59,7 +59,7 @@ use crate::StartError;
 use crate::cluster::home::Mark;
 use rialto_base::clock::Clock;
 use rialto_control::config::{Config, Durability, HotTier};
-use rialto_control::host::needs::hot_bytes_min;
+use rialto_host::needs::hot_bytes_min;
 use rialto_replay::applier::NoExchange;
 use rialto_replay::chain::SealState;
 use rialto_store::{

@@ -13,8 +13,8 @@ use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::Nanos;
 use rialto_control::config::Config;
 use rialto_control::config::spoken as hours;
-use rialto_control::host::aside::leave_order_path;
-use rialto_control::host::sandbox::Sandbox;
+use rialto_host::aside::leave_order_path;
+use rialto_host::sandbox::Sandbox;
 use rialto_store::{FileStorage, files};
 use std::sync::atomic::{AtomicBool, Ordering};
 

@@ -13,12 +13,12 @@ use rialto_base::counters::Distribution;
 use rialto_base::types::Nanos;
 use rialto_control::config::spoken as hours;
 use rialto_control::config::{AgentName, Config, DayTimes, ThreadConfig};
-use rialto_control::host::sandbox::Sandbox;
 use rialto_control::status::{
     self, Capture, DutyCycles, Log, Percentiles, State, StateHash, Status, Thread,
 };
 use rialto_exchange::command::{Mode, Phase};
 use rialto_exchange::places::Fill;
+use rialto_host::sandbox::Sandbox;
 use rialto_path::board::FirmShare;
 use rialto_path::retransmitter::Use;
 use rialto_store::LogIndex;

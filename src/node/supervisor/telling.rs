@@ -7,8 +7,8 @@ use crate::topology::Venue;
 use rialto_base::clock::Clock;
 use rialto_control::config::spoken as hours;
 use rialto_control::config::{Config, Durability};
-use rialto_control::host::doctor::size;
-use rialto_control::host::sandbox::{Layer, Sandbox};
+use rialto_host::doctor::size;
+use rialto_host::sandbox::{Layer, Sandbox};
 use rialto_store::Medium;
 
 /// A recovery longer than this is told with its parts.

@@ -3,7 +3,7 @@
 
 use crate::StartError;
 use rialto_control::config::Config;
-use rialto_control::host::doctor::size;
+use rialto_host::doctor::size;
 use rustix::process::{Resource, getrlimit};
 use std::path::Path;
 

@@ -7,9 +7,9 @@ use super::place::Placement;
 use crate::StartError;
 use rialto_base::agent::usable_cores;
 use rialto_control::config::Config;
-use rialto_control::host::Live;
-use rialto_control::host::needs::hot_bytes_min;
-use rialto_control::host::realtime::isolated;
+use rialto_host::Live;
+use rialto_host::needs::hot_bytes_min;
+use rialto_host::realtime::isolated;
 use rialto_net::xdp::XdpError;
 use socket2::SockRef;
 use std::io::ErrorKind;
@@ -32,7 +32,7 @@ pub fn host_notes(config: &Config) -> Vec<String> {
     }
     let usable = usable_cores(config.threads.iter().filter_map(|thread| thread.cpu));
     notes.extend(Placement::of(config, &usable, &isolated(&Live::host())).notes);
-    notes.extend(rialto_control::host::doctor::placement_faults(config));
+    notes.extend(rialto_host::doctor::placement_faults(config));
     notes
 }
 

@@ -7,7 +7,7 @@
 
 use rialto_base::agent::{IdleStrategy, PARK_NS_MAX, Scheduling, schedule, scheduled};
 use rialto_control::config::{AgentName, Config, Durability, Idle, Realtime, ThreadConfig};
-use rialto_control::host::cpus;
+use rialto_host::cpus;
 use std::io;
 
 /// What comes of the `[[thread]]` tables on this host.

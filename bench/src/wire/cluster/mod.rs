@@ -8,7 +8,7 @@ mod nodes;
 mod peer;
 
 use clap::Args;
-use rialto_control::host::wire::Bridge;
+use rialto_host::wire::Bridge;
 
 use super::args::{AgainstArgs, CommonArgs};
 use super::client::{PATIENCE_NS, SILENCE_NS};

@@ -6,7 +6,7 @@ use std::os::fd::RawFd;
 use std::time::Duration;
 
 use rialto_base::clock::{Clock, SystemClock};
-use rialto_control::host::wire::{Bridge, Side};
+use rialto_host::wire::{Bridge, Side};
 use rialto_net::xdp::PathWish;
 use rialto_net::{Port, UdpPort};
 use rialto_store::{DayView, LogIndex};

@@ -13,7 +13,7 @@ use std::process::{Command, Stdio};
 use clap::{Args, value_parser};
 use rialto_base::clock::SystemClock;
 use rialto_control::config::Config;
-use rialto_control::host::aside::step_back;
+use rialto_host::aside::step_back;
 use rialto_net::{Port, UdpPort};
 
 use super::client::{Client, Outcome, PATIENCE_NS, Seat, name};

@@ -1,6 +1,6 @@
 //! What a thousand subscribers need of this host: open files, and a CPU that copies each packet to their sockets.
 
-use rialto_control::host::wire::{INTERFACE, Side};
+use rialto_host::wire::{INTERFACE, Side};
 use std::process::Command;
 
 /// Files that a program has open beside the subscribers' sockets.

@@ -3,8 +3,8 @@
 use crate::disk_room::{ALARM_HOURS, Room, Watch};
 use rialto_base::types::Nanos;
 use rialto_control::config::Config;
-use rialto_control::host::doctor::size;
 use rialto_control::status;
+use rialto_host::doctor::size;
 use std::path::Path;
 
 const MINUTE_NS: u64 = 60_000_000_000;

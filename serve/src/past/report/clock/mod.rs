@@ -12,6 +12,6 @@ mod tests;
 pub use minutes::{FILE, write};
 pub use recorder::{Recent, Recorder};
 
-use rialto_control::host::clock_sample::Sample;
+use rialto_host::clock_sample::Sample;
 
 const SECOND_NS: u64 = 1_000_000_000;

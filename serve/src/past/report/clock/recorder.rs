@@ -3,7 +3,7 @@
 use super::{SECOND_NS, Sample, store};
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::Nanos;
-use rialto_control::host::kernel_clock::KernelClock;
+use rialto_host::kernel_clock::KernelClock;
 use std::collections::VecDeque;
 use std::io;
 use std::path::PathBuf;

@@ -2,11 +2,11 @@
 
 use super::Host;
 use super::row::{Row, ask, stage};
-use crate::host::cpus;
-use crate::host::memory_node::{has_several_nodes, node_of};
+use crate::cpus;
+use crate::memory_node::{has_several_nodes, node_of};
 
 /// Idle states that take longer than this to leave cost jitter, us: a kernel wake-up costs as much.
-pub(in crate::host) const IDLE_EXIT_US_MAX: u64 = 2;
+pub(crate) const IDLE_EXIT_US_MAX: u64 = 2;
 
 pub(super) fn rows(host: &Host) -> Vec<Row> {
     vec![

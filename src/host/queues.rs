@@ -6,26 +6,26 @@
 use super::cpus;
 
 /// The value of [`super::NicItem::Spread`] for a card that uses every queue.
-pub(super) const SPREAD_OVER_ALL: &str = "all";
+pub(crate) const SPREAD_OVER_ALL: &str = "all";
 
 /// The receive queues of one card.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) struct Queues {
+pub(crate) struct Queues {
     /// How many it has.
-    pub(super) count: usize,
+    pub(crate) count: usize,
     /// Those over which it spreads datagrams that match no rule, ascending. `None`: all.
-    pub(super) spread: Option<Vec<usize>>,
+    pub(crate) spread: Option<Vec<usize>>,
     /// For each port of the venue, the queues to which steering rules send it.
-    pub(super) steered: Vec<Vec<usize>>,
+    pub(crate) steered: Vec<Vec<usize>>,
     /// The queues of rules that take only some datagrams of such a port.
-    pub(super) partly_steered: Vec<usize>,
+    pub(crate) partly_steered: Vec<usize>,
     /// Those that the venue reads, ascending. `None`: all.
-    pub(super) read: Option<Vec<usize>>,
+    pub(crate) read: Option<Vec<usize>>,
 }
 
 impl Queues {
     /// The queues on which a datagram for the venue can arrive and that it does not read, ascending.
-    pub(super) fn unread(&self) -> Vec<usize> {
+    pub(crate) fn unread(&self) -> Vec<usize> {
         let all: Vec<usize> = (0..self.count).collect();
         let mut reached = [self.steered.concat(), self.partly_steered.clone()].concat();
         if !self.is_steered() {
@@ -37,24 +37,24 @@ impl Queues {
     }
 
     /// The queues that the venue would open and the card does not have.
-    pub(super) fn missing(&self) -> Vec<usize> {
+    pub(crate) fn missing(&self) -> Vec<usize> {
         self.read.iter().flatten().copied().filter(|queue| *queue >= self.count).collect()
     }
 
     /// True if each port has a rule.
-    pub(super) fn is_steered(&self) -> bool {
+    pub(crate) fn is_steered(&self) -> bool {
         self.steered.iter().all(|queues| !queues.is_empty())
     }
 
     /// How many queues the card should have: no more than the venue needs, since each costs memory and a look in every poll.
     /// A card that an operator has steered keeps its other queues for other traffic.
-    pub(super) fn count_wanted(&self) -> usize {
+    pub(crate) fn count_wanted(&self) -> usize {
         let needed = self.read.iter().flatten().max().map_or(1, |highest| highest + 1);
         if self.is_steered() { needed.max(self.count) } else { needed }
     }
 
     /// The queues over which the card should spread its datagrams. `None`: it may stay as it is.
-    pub(super) fn spread_wanted(&self) -> Option<String> {
+    pub(crate) fn spread_wanted(&self) -> Option<String> {
         let read =
             self.read.as_ref().filter(|_| !self.is_steered() && self.missing().is_empty())?;
         let is_read = |queue: &usize| read.contains(queue);

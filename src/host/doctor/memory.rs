@@ -3,8 +3,8 @@
 use super::Host;
 use super::kernel::number;
 use super::row::{Row, ask, stage};
-use crate::host::machine::{Capability, anchor};
-use crate::host::surface::chosen;
+use crate::machine::{Capability, anchor};
+use crate::surface::chosen;
 use rialto_net::xdp::PathWish;
 
 pub(super) fn rows(host: &Host) -> Vec<Row> {

@@ -3,7 +3,7 @@
 use super::Host;
 use super::cpu::some_of;
 use super::row::{Row, ask, stage};
-use crate::host::cpus;
+use crate::cpus;
 use rialto_net::xdp::PathWish;
 use std::fmt::Display;
 

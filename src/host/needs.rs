@@ -5,10 +5,10 @@
 
 use super::cpus;
 use super::memory_node::memory_cpu;
-use crate::config::{
+use rialto_base::table::large_pages;
+use rialto_control::config::{
     AgentName, Config, Durability, Idle, LockMemory, RAFT_FILE_BYTES, Realtime, ThreadConfig,
 };
-use rialto_base::table::large_pages;
 use rialto_net::xdp::{CHUNK_BYTES, PathWish};
 use std::path::PathBuf;
 
@@ -238,7 +238,7 @@ mod tests {
     #[test]
     fn a_start_asks_for_no_segment_that_the_hot_tier_never_has() {
         for (max, needed) in [(3, 3), (4, 4), (64, 4)] {
-            let text = include_str!("../../../rialto.toml");
+            let text = include_str!("../../rialto.toml");
             let text =
                 text.must_replace("hot_segments_max = 64", &format!("hot_segments_max = {max}"));
             let config = Config::parse(Path::new("rialto.toml"), &text).unwrap();
@@ -255,7 +255,7 @@ mod tests {
                  \"engine\", \"publisher\", \"egress\", \"timer\"]\ncpu = 1\nidle = \"spin\"\n\
                  priority = 50\n[[thread]]\nagents = [\"replayer\", \"retransmitter\"]\n[[thread]]\n\
                  agents = [\"archiver\"]\n",
-                include_str!("../../../rialto.toml")
+                include_str!("../../rialto.toml")
             );
             let config = Config::parse(Path::new("rialto.toml"), &text).unwrap();
             let needs = Needs::of(&config, PathBuf::from("/dev/shm/x"), &HostOptions::default());

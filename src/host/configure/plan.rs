@@ -1,10 +1,10 @@
 //! The stages: which values, and what they should be on this host.
 
 use super::record::Kind;
-use crate::host::cpus;
-use crate::host::doctor::{Host, IDLE_EXIT_US_MAX};
-use crate::host::queues::SPREAD_OVER_ALL;
-use crate::host::surface::{Key, NicItem};
+use crate::cpus;
+use crate::doctor::{Host, IDLE_EXIT_US_MAX};
+use crate::queues::SPREAD_OVER_ALL;
+use crate::surface::{Key, NicItem};
 
 /// A group of values that are applied together.
 #[derive(Clone, Copy)]

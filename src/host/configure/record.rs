@@ -1,7 +1,7 @@
 //! The record: every old value of the host, in a file that is whole at any moment.
 
-use crate::host::cpus;
-use crate::host::surface::{Key, chosen};
+use crate::cpus;
+use crate::surface::{Key, chosen};
 use rustix::fs::{FlockOperation, flock};
 use rustix::io::Errno;
 use serde::{Deserialize, Serialize};

@@ -6,7 +6,7 @@
 
 use super::cpus;
 use super::surface::{Live, Surface};
-use crate::config::{AgentName, Config};
+use rialto_control::config::{AgentName, Config};
 use std::io;
 
 /// One bit for each node, as set_mempolicy(2) takes them. No kernel has more than 1,024.
@@ -15,26 +15,26 @@ type Nodes = [u64; 16];
 const NODES_SIZE: usize = size_of::<Nodes>() * 8 + 1;
 
 /// The memory node of a CPU; `None` if the kernel does not say.
-pub(super) fn node_of(surface: &dyn Surface, cpu: usize) -> Option<usize> {
+pub(crate) fn node_of(surface: &dyn Surface, cpu: usize) -> Option<usize> {
     let names = surface.names(format!("/sys/devices/system/cpu/cpu{cpu}").as_ref());
     names.iter().find_map(|name| name.strip_prefix("node")?.parse().ok())
 }
 
 /// Whether the host has memory on more than one node.
-pub(super) fn has_several_nodes(surface: &dyn Surface) -> bool {
+pub(crate) fn has_several_nodes(surface: &dyn Surface) -> bool {
     let nodes = surface.text("/sys/devices/system/node/has_memory").unwrap_or_default();
     cpus::parse_list(&nodes).is_some_and(|nodes| nodes.len() > 1)
 }
 
 /// The CPU whose node gets the memory: the engine's, else that of the first pinned thread. `None` without `host.local_memory`.
-pub(super) fn memory_cpu(config: &Config) -> Option<usize> {
+pub(crate) fn memory_cpu(config: &Config) -> Option<usize> {
     let engine = config.threads.iter().filter(|thread| thread.agents.contains(&AgentName::Engine));
     let cpu = engine.chain(&config.threads).find_map(|thread| thread.cpu);
     cpu.filter(|_| config.locality.has_local_memory)
 }
 
 /// The node for the memory that `cpu` uses; `None` on a host where that makes no difference.
-pub(super) fn preferred_node(surface: &dyn Surface, cpu: usize) -> Option<usize> {
+pub(crate) fn preferred_node(surface: &dyn Surface, cpu: usize) -> Option<usize> {
     node_of(surface, cpu).filter(|_| has_several_nodes(surface))
 }
 

@@ -6,14 +6,14 @@ use std::io;
 use std::os::fd::{AsRawFd, FromRawFd, OwnedFd};
 
 /// NETDEV_XDP_ACT_* bits.
-pub(super) const BASIC: u64 = 1;
-pub(super) const REDIRECT: u64 = 2;
-pub(super) const XSK_ZEROCOPY: u64 = 8;
+pub(crate) const BASIC: u64 = 1;
+pub(crate) const REDIRECT: u64 = 2;
+pub(crate) const XSK_ZEROCOPY: u64 = 8;
 
-pub(super) struct Xdp {
-    pub(super) features: u64,
+pub(crate) struct Xdp {
+    pub(crate) features: u64,
     /// Fragments of a zero-copy packet at most; 0 where the kernel does not say.
-    pub(super) zero_copy_segments: u32,
+    pub(crate) zero_copy_segments: u32,
 }
 
 const GENL_ID_CTRL: u16 = 0x10;
@@ -25,7 +25,7 @@ const NETDEV_A_DEV_IFINDEX: u16 = 1;
 const NETDEV_A_DEV_XDP_FEATURES: u16 = 3;
 const NETDEV_A_DEV_XDP_ZC_MAX_SEGS: u16 = 4;
 
-pub(super) fn xdp(interface: &str) -> Result<Xdp, Unread> {
+pub(crate) fn xdp(interface: &str) -> Result<Xdp, Unread> {
     let name = std::ffi::CString::new(interface)
         .map_err(|_| Unread::Absent("this is not an interface name".into()))?;
     // SAFETY: a text that ends with a zero and lives through the call.

@@ -1,6 +1,6 @@
 //! Rows of the doctor's report.
 
-use crate::host::hiccup::Hiccups;
+use crate::hiccup::Hiccups;
 use serde::Serialize;
 
 /// How a row stands.

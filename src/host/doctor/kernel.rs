@@ -2,7 +2,7 @@
 
 use super::Host;
 use super::row::{Row, ask, stage};
-use crate::host::cpus;
+use crate::cpus;
 use rialto_net::xdp::PathWish;
 
 pub(super) fn rows(host: &Host) -> Vec<Row> {

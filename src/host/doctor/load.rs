@@ -3,7 +3,7 @@
 use super::Host;
 use super::cpu::some_of;
 use super::row::{Row, ask};
-use crate::host::hiccup::{self, Hiccups};
+use crate::hiccup::{self, Hiccups};
 
 /// A gap that a broker notices beside an answer in some microseconds, ns.
 const GAP_NS_MAX: u64 = 100_000;
@@ -19,7 +19,7 @@ pub(super) fn rows(host: &Host, ns: u64) -> (Vec<Row>, Vec<Hiccups>) {
     let measured = match host.application() {
         Ok(_) if ns == 0 && host.venue_runs() => Err(VENUE_RUNS.to_string()),
         Ok(_) if ns == 0 => Err("not measured (--seconds 0)".to_string()),
-        Ok(_) => Ok(crate::host::cpus::common(&host.needs.thread_cpus, &host.online)),
+        Ok(_) => Ok(crate::cpus::common(&host.needs.thread_cpus, &host.online)),
         Err(reason) => Err(reason),
     };
     let before = Seen::now(host);

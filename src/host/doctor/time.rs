@@ -2,7 +2,7 @@
 
 use super::Host;
 use super::row::{Row, ask};
-use crate::host::kernel_clock::ERROR_US_MAX;
+use crate::kernel_clock::ERROR_US_MAX;
 
 pub(super) fn rows(host: &Host) -> Vec<Row> {
     vec![source(host), steady(host), kept(host), precise(host)]

@@ -4,7 +4,7 @@ use super::Host;
 use super::kernel::number;
 use super::memory::size;
 use super::row::{Row, ask, stage};
-use crate::host::machine::RECEIVE_BUFFER_WANTED;
+use crate::machine::RECEIVE_BUFFER_WANTED;
 
 pub(super) fn rows(host: &Host) -> Vec<Row> {
     let bulk = "a smaller value drops datagrams in a burst; brokers and subscribers then have to \

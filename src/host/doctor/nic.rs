@@ -2,8 +2,8 @@
 
 use super::Host;
 use super::row::{Row, ask, stage};
-use crate::host::surface::NicItem;
-use crate::host::{cpus, netdev};
+use crate::surface::NicItem;
+use crate::{cpus, netdev};
 use rialto_net::xdp::PathWish;
 
 /// Headers of Ethernet, IPv4 and UDP in front of a datagram of 1,472 bytes.

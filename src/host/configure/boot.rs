@@ -3,8 +3,8 @@
 //! Consumes the host's CPUs and what the configuration asks; produces the words. Each word's why stands in
 //! `sysconfig/README.md`. Must not know where a boot loader keeps them.
 
-use crate::host::cpus;
-use crate::host::doctor::Host;
+use crate::cpus;
+use crate::doctor::Host;
 
 /// The words. Err: the configuration names no CPU for a thread, or leaves none for everything else.
 pub fn boot_words(host: &Host) -> Result<Vec<String>, String> {

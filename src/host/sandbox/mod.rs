@@ -13,12 +13,12 @@ mod probe;
 
 pub use probe::{Attempt, attempts};
 
-use crate::config::SandboxPolicy;
 use caps::{CapSet, Capability};
 use landlock::{
     ABI, Access, AccessFs, AccessNet, Ruleset, RulesetAttr, RulesetCreatedAttr, RulesetStatus,
     Scope, path_beneath_rules,
 };
+use rialto_control::config::SandboxPolicy;
 use std::path::{Path, PathBuf};
 
 /// How far a layer holds.

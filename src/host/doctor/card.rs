@@ -2,15 +2,15 @@
 //! and `queues`.
 
 use super::{Host, Row};
-use crate::host::cpus;
-use crate::host::driver::Driver;
-use crate::host::queues::Queues;
-use crate::host::surface::NicItem;
+use crate::cpus;
+use crate::driver::Driver;
+use crate::queues::Queues;
+use crate::surface::NicItem;
 use rialto_net::xdp::{PathWish, RECEIVE_FRAMES, packet_memory_bytes};
 
 impl<'a> Host<'a> {
     /// The host as seen for each member of its interface. None unless that is a bond, a team or a bridge.
-    pub(in crate::host) fn members(&self) -> Vec<Host<'a>> {
+    pub(crate) fn members(&self) -> Vec<Host<'a>> {
         let Ok(name) = &self.interface else { return Vec::new() };
         let entries = self.surface.names(format!("/sys/class/net/{name}").as_ref());
         let lower = entries.iter().filter_map(|entry| entry.strip_prefix("lower_"));
@@ -21,13 +21,13 @@ impl<'a> Host<'a> {
     }
 
     /// The host as seen for each card of its interface: the members, or else the interface itself.
-    pub(in crate::host) fn cards(&self) -> Vec<Host<'a>> {
+    pub(crate) fn cards(&self) -> Vec<Host<'a>> {
         let members = self.members();
         if members.is_empty() { vec![self.clone()] } else { members }
     }
 
     /// The cards of the orders, of Raft and of the lines, each once.
-    pub(in crate::host) fn all_cards(&self) -> Vec<Host<'a>> {
+    pub(crate) fn all_cards(&self) -> Vec<Host<'a>> {
         let others = self.others().into_iter().filter(|(_, is_new)| *is_new);
         self.cards().into_iter().chain(others.flat_map(|(other, _)| other.cards())).collect()
     }
@@ -46,24 +46,24 @@ impl<'a> Host<'a> {
     }
 
     /// A number of the card, or why there is none.
-    pub(in crate::host) fn card_number(&self, item: NicItem) -> Result<u64, String> {
+    pub(crate) fn card_number(&self, item: NicItem) -> Result<u64, String> {
         let text = self.card(item)?;
         text.parse().map_err(|_| format!("{text:?} is not a number"))
     }
 
-    pub(in crate::host) fn driver(&self) -> Driver {
+    pub(crate) fn driver(&self) -> Driver {
         let name = self.card(NicItem::Driver).unwrap_or_default();
         Driver { name, kernel: self.machine.kernel_version() }
     }
 
     /// False for a virtual interface, such as one of a veth pair.
-    pub(in crate::host) fn is_device(&self) -> bool {
+    pub(crate) fn is_device(&self) -> bool {
         let has_device = |name| self.surface.exists(&format!("/sys/class/net/{name}/device"));
         self.interface.as_ref().is_ok_and(has_device)
     }
 
     /// Whether the venue asks to poll this card, and that works. On a bond it has the generic mode, where it does not.
-    pub(in crate::host) fn is_polled(&self) -> bool {
+    pub(crate) fn is_polled(&self) -> bool {
         self.needs.polls_card
             && self.is_device()
             && !self.is_member
@@ -71,7 +71,7 @@ impl<'a> Host<'a> {
     }
 
     /// The card's receive queues. Err: why they do not matter, or cannot be read.
-    pub(in crate::host) fn queues(&self) -> Result<Queues, String> {
+    pub(crate) fn queues(&self) -> Result<Queues, String> {
         if self.needs.path == PathWish::Udp {
             return Err("the configured path is UDP sockets: the kernel reads all queues".into());
         }
@@ -101,7 +101,7 @@ impl<'a> Host<'a> {
     }
 
     /// How many queues `configure` gives the card. Err: why it leaves them as they are.
-    pub(in crate::host) fn channels_wanted(&self) -> Result<u64, String> {
+    pub(crate) fn channels_wanted(&self) -> Result<u64, String> {
         let wanted = self.queues()?.count_wanted() as u64;
         let device = format!("/sys/class/net/{}/device", self.interface.clone()?);
         let is_wanted = self.card_number(NicItem::Channels) == Ok(wanted);
@@ -120,13 +120,13 @@ impl<'a> Host<'a> {
     }
 
     /// Entries that the ring with this maximum should have: 20 ms at peak, or all that the card can.
-    pub(in crate::host) fn ring_wanted(&self, most: NicItem) -> u64 {
+    pub(crate) fn ring_wanted(&self, most: NicItem) -> u64 {
         u64::from(RECEIVE_FRAMES).min(self.card_number(most).unwrap_or(u64::MAX))
     }
 
     /// Bytes of the frames of each interface that may use AF_XDP, with the rings that `configure` sets. At most: interfaces on
     /// one card share its frames. `is_configured`: also with the queues that it sets.
-    pub(in crate::host) fn packet_memory(&self, is_configured: bool) -> impl Iterator<Item = u64> {
+    pub(crate) fn packet_memory(&self, is_configured: bool) -> impl Iterator<Item = u64> {
         let count = move |card: &Host| {
             let wanted = card.channels_wanted().ok().filter(|_| is_configured);
             wanted.or(card.card_number(NicItem::Channels).ok())
@@ -143,7 +143,7 @@ impl<'a> Host<'a> {
     }
 
     /// The numbers of the card's interrupts, ascending; none for a virtual interface.
-    pub(in crate::host) fn card_interrupts(&self) -> Vec<u32> {
+    pub(crate) fn card_interrupts(&self) -> Vec<u32> {
         let Ok(name) = &self.interface else { return Vec::new() };
         // virtio: the interrupts belong to the PCI function above it.
         let names = ["msi_irqs", "../msi_irqs"]
@@ -155,7 +155,7 @@ impl<'a> Host<'a> {
     }
 
     /// The interrupts that belong on `host.card_cpus`; none without that key.
-    pub(in crate::host) fn interrupts_for_card_cpus(&self) -> Vec<u32> {
+    pub(crate) fn interrupts_for_card_cpus(&self) -> Vec<u32> {
         if self.needs.card_cpus.is_empty() {
             return Vec::new();
         }

@@ -4,7 +4,7 @@
 //! threads and processes are kept to. Must not know what they do.
 
 use super::cpus;
-use crate::config::{Config, Idle};
+use rialto_control::config::{Config, Idle};
 use std::sync::OnceLock;
 
 /// Below everything that has an answer to give within microseconds (nice(2)).
@@ -100,7 +100,7 @@ mod tests {
     #[test]
     fn the_order_path_keeps_its_cpus() {
         let config = |threads: &str, host: &str| {
-            let text = format!("{}\n{threads}\n{host}", include_str!("../../../rialto.toml"));
+            let text = format!("{}\n{threads}\n{host}", include_str!("../../rialto.toml"));
             Config::parse("rialto.toml".as_ref(), &text).unwrap()
         };
         let beside =

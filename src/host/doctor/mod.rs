@@ -26,7 +26,7 @@ use super::machine::Machine;
 use super::memory_node::preferred_node;
 use super::needs::{HostOptions, Needs};
 use super::surface::{Key, Live, NicItem, Surface, has_transparent_pages};
-use crate::config::Config;
+use rialto_control::config::Config;
 use std::net::Ipv4Addr;
 
 /// A host as seen for one configuration: what doctor and configure look at.

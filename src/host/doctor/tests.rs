@@ -3,12 +3,12 @@
 mod hosts;
 
 use super::*;
-use crate::host::machine::{Capability, ClockState, Room};
+use crate::machine::{Capability, ClockState, Room};
 use rialto_net::xdp::PathWish;
 use std::path::{Path, PathBuf};
 
 /// Four CPUs, 2 and 3 for the application, a card eth1 with one queue.
-pub(in crate::host) const TUNED: &[(&str, &str)] = &[
+pub(crate) const TUNED: &[(&str, &str)] = &[
     ("/sys/devices/system/cpu/online", "0-3"),
     ("/sys/devices/system/cpu/isolated", "2-3"),
     ("/sys/devices/system/cpu/nohz_full", "2-3"),
@@ -101,7 +101,7 @@ pub(in crate::host) const TUNED: &[(&str, &str)] = &[
 ];
 
 /// The same host as it comes: what differs.
-pub(in crate::host) const UNTUNED: &[(&str, &str)] = &[
+pub(crate) const UNTUNED: &[(&str, &str)] = &[
     ("/sys/devices/system/cpu/isolated", ""),
     ("/proc/self/status", "Name: x\nCpus_allowed_list:\t0-3"),
     ("/sys/devices/system/cpu/nohz_full", " (null)"),
@@ -161,7 +161,7 @@ pub(in crate::host) const UNTUNED: &[(&str, &str)] = &[
     ("/proc/sys/net/ipv4/conf/eth1/rp_filter", "1"),
 ];
 
-pub(in crate::host) fn plant(root: &Path, files: &[(&str, &str)]) {
+pub(crate) fn plant(root: &Path, files: &[(&str, &str)]) {
     for (path, text) in files {
         let path = root.join(path.trim_start_matches('/'));
         std::fs::create_dir_all(path.parent().unwrap()).unwrap();
@@ -169,12 +169,12 @@ pub(in crate::host) fn plant(root: &Path, files: &[(&str, &str)]) {
     }
 }
 
-pub(in crate::host) fn needs(path: PathWish) -> Needs {
+pub(crate) fn needs(path: PathWish) -> Needs {
     let text = format!(
         "{}\n[[thread]]\nagents = [\"ingress\", \"sequencer\", \"engine\", \"publisher\", \"egress\", \
          \"timer\"]\ncpu = 2\nidle = \"spin\"\n[[thread]]\nagents = [\"replayer\", \
          \"retransmitter\"]\ncpu = 3\n[[thread]]\nagents = [\"archiver\"]\n",
-        include_str!("../../../../rialto.toml")
+        include_str!("../../../rialto.toml")
     );
     let mut config = Config::parse(Path::new("rialto.toml"), &text).unwrap();
     config.network.busy_poll = true;
@@ -238,7 +238,7 @@ fn a_tuned_host_has_nothing_to_mend() {
 
 #[test]
 fn each_card_is_examined_and_configured_once_also_below_a_vlan() {
-    use crate::host::configure::{STAGES, check};
+    use crate::configure::{STAGES, check};
     use rialto_base::testing::MustReplace;
     let dir = tempfile::tempdir().unwrap();
     plant(dir.path(), TUNED);
@@ -249,7 +249,7 @@ fn each_card_is_examined_and_configured_once_also_below_a_vlan() {
     }
     plant(dir.path(), &[("/ethtool/eth2/rx-vlan-offload", "1"), ("/ethtool/eth2/channels", "8")]);
     let lines = "\n[feed]\ninterface_a = \"10.5.0.1\"\ninterface_b = \"10.6.0.1\"\n";
-    let text = include_str!("../../../../rialto.toml").must_replace("\n[feed]", lines);
+    let text = include_str!("../../../rialto.toml").must_replace("\n[feed]", lines);
     let config =
         Config::parse(Path::new("x.toml"), &(text + "\n[network]\npath_b = \"af_xdp\"\n")).unwrap();
     let options = HostOptions { interface: Some("eth1".into()), path: None };

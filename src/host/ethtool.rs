@@ -73,7 +73,7 @@ fn features(item: NicItem) -> Option<&'static [&'static str]> {
     }
 }
 
-pub(super) fn read(interface: &str, item: NicItem) -> Result<String, Unread> {
+pub(crate) fn read(interface: &str, item: NicItem) -> Result<String, Unread> {
     let card = Card::open(interface)?;
     if let Some(place) = place(item) {
         return Ok(card.get(&place)?[place.word].to_string());
@@ -117,7 +117,7 @@ pub(super) fn read(interface: &str, item: NicItem) -> Result<String, Unread> {
     }
 }
 
-pub(super) fn write(interface: &str, item: NicItem, value: &str) -> Result<(), Unread> {
+pub(crate) fn write(interface: &str, item: NicItem, value: &str) -> Result<(), Unread> {
     if item == NicItem::Spread {
         return Card::open(interface)?.set_spread(value);
     }

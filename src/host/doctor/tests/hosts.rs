@@ -1,7 +1,7 @@
 //! Hosts that venues have: bonds, other drivers, two sockets. `doctor` names the fault, and `configure` mends what it can.
 
 use super::*;
-use crate::host::configure::{FileKeeper, STAGES, fini, init};
+use crate::configure::{FileKeeper, STAGES, fini, init};
 
 /// The tuned host, with eight CPUs and these files.
 struct Tuned {
@@ -17,7 +17,7 @@ impl Tuned {
         plant(dir.path(), &[("/sys/devices/system/cpu/online", "0-7")]);
         plant(dir.path(), &[("/sys/class/net/eth1/device/local_cpulist", "0-7")]);
         plant(dir.path(), files);
-        let text = include_str!("../../../../../rialto.toml");
+        let text = include_str!("../../../../rialto.toml");
         let text = format!("{text}\n[host]\n{host}\n[network]\n{network}\n");
         let config = Config::parse(Path::new("rialto.toml"), &text).unwrap();
         let options =

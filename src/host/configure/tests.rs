@@ -1,10 +1,10 @@
 //! Never half: whatever refuses and wherever it is killed, fini restores what was there first.
 
 use super::*;
-use crate::host::doctor::tests::{TUNED, UNTUNED, needs, plant};
-use crate::host::machine::Machine;
-use crate::host::surface::NicItem;
-use crate::host::{Live, Needs};
+use crate::doctor::tests::{TUNED, UNTUNED, needs, plant};
+use crate::machine::Machine;
+use crate::surface::NicItem;
+use crate::{Live, Needs};
 use rialto_base::testing::MustReplace;
 use rialto_net::xdp::PathWish;
 use std::cell::{Cell, RefCell};
@@ -229,7 +229,7 @@ fn the_boot_line_goes_with_the_configuration() {
 
 #[test]
 fn the_file_for_grub_says_the_same() {
-    let file = include_str!("../../../../sysconfig/grub.d-rialto.cfg");
+    let file = include_str!("../../../sysconfig/grub.d-rialto.cfg");
     let lines = file
         .lines()
         .filter_map(|line| line.strip_prefix("GRUB_CMDLINE_LINUX=\"$GRUB_CMDLINE_LINUX "));
@@ -461,7 +461,7 @@ fn a_record_that_others_could_write_is_refused() {
 
 #[test]
 fn the_file_for_sysctl_d_says_the_same() {
-    let file = include_str!("../../../../sysconfig/sysctl.d-60-rialto.conf");
+    let file = include_str!("../../../sysconfig/sysctl.d-60-rialto.conf");
     let given: Vec<(String, u64)> = file
         .lines()
         .filter(|line| !line.starts_with('#'))

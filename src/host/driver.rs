@@ -7,17 +7,17 @@ use rialto_net::xdp::PathWish;
 
 /// A driver in one kernel.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) struct Driver {
+pub(crate) struct Driver {
     /// As `ethtool -i` prints it; empty if the card does not say.
-    pub(super) name: String,
+    pub(crate) name: String,
     /// Major and minor number.
-    pub(super) kernel: (u32, u32),
+    pub(crate) kernel: (u32, u32),
 }
 
 impl Driver {
     /// Whether a thread that polls an AF_XDP socket on `path` runs the driver's receive work. The driver must register its
     /// queues with their NAPI id for that. One that is not listed counts as unable: deferring its interrupts would delay frames.
-    pub(super) fn can_be_polled(&self, path: PathWish) -> bool {
+    pub(crate) fn can_be_polled(&self, path: PathWish) -> bool {
         match (self.name.as_str(), path) {
             (_, PathWish::Udp | PathWish::Generic) => false,
             ("ice" | "i40e" | "ixgbe" | "igc" | "virtio_net", _) => true,
@@ -27,17 +27,17 @@ impl Driver {
     }
 
     /// Whether a frame that is sent behind an uncompleted one waits for the interrupt of that completion.
-    pub(super) fn sends_on_completion(&self) -> bool {
+    pub(crate) fn sends_on_completion(&self) -> bool {
         self.name == "mlx5_core"
     }
 
     /// Whether it negotiates flow control with the link, and refuses to have that switched off by itself.
-    pub(super) fn always_negotiates_pause(&self) -> bool {
+    pub(crate) fn always_negotiates_pause(&self) -> bool {
         matches!(self.name.as_str(), "i40e" | "ice")
     }
 
     /// The largest MTU with which it takes an XDP program, bytes, if that is less than a frame allows.
-    pub(super) fn mtu_max(&self) -> Option<u64> {
+    pub(crate) fn mtu_max(&self) -> Option<u64> {
         match self.name.as_str() {
             "i40e" | "ice" => Some(3_046),
             "ixgbe" => Some(3_050),
