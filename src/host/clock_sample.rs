@@ -6,10 +6,10 @@
 //! |---|---|
 //! | 0..3 | `error_us` |
 //! | 3..6 | `maximum_us` |
-//! | 6 | bit 0 is set; bit 1 `unsynchronised`, bit 2 `stepped`, bit 3 `led` |
+//! | 6 | bit 0 is set; bit 1 `unsynchronised`, bit 2 `stepped`, bit 3 `led`, bit 4 `unmeasured` |
 //! | 7 | low byte of the CRC-32C of the bytes before |
 
-use super::kernel_clock::{GROWTH_US, KernelClock, UNKNOWN_US};
+use super::kernel_clock::{Evidence, GROWTH_US, KernelClock, UNKNOWN_US};
 
 /// Size of a second's place.
 pub const SAMPLE_BYTES: usize = 8;
@@ -21,7 +21,7 @@ const ABANDONED_US: u32 = 1_100 * GROWTH_US;
 /// What is known of the clock in a second, or the worst of several seconds.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Sample {
-    /// As [`KernelClock::error_us`].
+    /// As [`Evidence::error_us`].
     pub error_us: u32,
     /// The kernel's upper bound, us.
     pub maximum_us: u32,
@@ -31,13 +31,16 @@ pub struct Sample {
     pub stepped: bool,
     /// This host's node was the leader of a cluster, so the log has its times.
     pub led: bool,
+    /// Nothing bounds the error, so it may be larger than `error_us`.
+    pub unmeasured: bool,
 }
 
 impl Sample {
     /// A reading, with neither `stepped` nor `led`.
-    pub fn of(clock: &KernelClock) -> Sample {
+    pub fn of(clock: &KernelClock, known: Evidence) -> Sample {
         Sample {
-            error_us: clock.error_us(),
+            error_us: known.error_us,
+            unmeasured: !known.is_measured,
             maximum_us: clock.maximum_us,
             unsynchronised: !clock.synchronised || clock.maximum_us > ABANDONED_US,
             ..Sample::default()
@@ -52,6 +55,7 @@ impl Sample {
             unsynchronised: self.unsynchronised || other.unsynchronised,
             stepped: self.stepped || other.stepped,
             led: self.led || other.led,
+            unmeasured: self.unmeasured || other.unmeasured,
         }
     }
 
@@ -61,7 +65,7 @@ impl Sample {
     }
 
     fn encode(self) -> [u8; SAMPLE_BYTES] {
-        let flags = [true, self.unsynchronised, self.stepped, self.led];
+        let flags = [true, self.unsynchronised, self.stepped, self.led, self.unmeasured];
         let flags: u64 = (0..).zip(flags).map(|(bit, is_set)| u64::from(is_set) << bit).sum();
         let [error, maximum] =
             [self.error_us, self.maximum_us].map(|us| u64::from(us.min(UNKNOWN_US)));
@@ -80,6 +84,8 @@ impl Sample {
             unsynchronised: flag(1),
             stepped: flag(2),
             led: flag(3),
+            // Release 0.5.0 has no such bit, and an error of 0 for a daemon that tells none.
+            unmeasured: flag(4) || micros(0) == 0,
         })
     }
 }

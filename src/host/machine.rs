@@ -18,17 +18,6 @@ pub struct Room {
     pub memory: bool,
 }
 
-/// How well the wall clock is kept. Source: adjtimex(2).
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub struct ClockState {
-    /// Something disciplines it.
-    pub synchronised: bool,
-    /// Its error as the daemon that sets it has last told the kernel, us.
-    pub error_us_max: i64,
-    /// What is still to be slewed, ns.
-    pub offset_ns: i64,
-}
-
 /// Facts of this process and host. An `Err` is the reason it could not be found out.
 #[derive(Clone, Debug)]
 pub struct Machine {
@@ -45,7 +34,7 @@ pub struct Machine {
     /// SO_RCVBUF that a socket of this process gets when it asks for 16 MiB, bytes.
     pub receive_buffer: Result<u64, String>,
     /// The wall clock.
-    pub clock: Result<ClockState, String>,
+    pub clock: Result<KernelClock, String>,
     /// File system of the hot tier.
     pub hot: Result<Room, String>,
     /// Bytes that the hot tier's directory has already.
@@ -95,7 +84,7 @@ impl Machine {
             capabilities: capabilities(),
             xdp_socket: xdp_socket(),
             receive_buffer: receive_buffer().map_err(|e| e.to_string()),
-            clock: clock().map_err(|e| e.to_string()),
+            clock: KernelClock::read().map_err(|e| e.to_string()),
             hot: room(hot).map_err(|e| e.to_string()),
             hot_used: used(hot, 0),
             data: room(data).map_err(|e| e.to_string()),
@@ -177,15 +166,6 @@ fn receive_buffer() -> io::Result<u64> {
     socket.set_recv_buffer_size(RECEIVE_BUFFER_WANTED)?;
     // The kernel tells twice what it grants: socket(7), SO_RCVBUF.
     Ok(socket.recv_buffer_size()? as u64 / 2)
-}
-
-fn clock() -> io::Result<ClockState> {
-    let clock = KernelClock::read()?;
-    Ok(ClockState {
-        synchronised: clock.synchronised,
-        error_us_max: clock.error_us().into(),
-        offset_ns: clock.offset_ns,
-    })
 }
 
 /// The file system of `path`, or of the nearest directory above it that exists.

@@ -258,6 +258,13 @@ groups:
           description: >-
             The day's report shows this minute as a breach. Check chronyd or ptp4l, and run `rialto doctor`. A running exchange
             does not follow a jump: see docs/reports.md, "The clock".
+      - alert: RialtoClockUnknown
+        expr: rialto_clock_unmeasured == 1 unless rialto_clock_unsynchronised == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: The daemon that sets the host's clock does not tell how far off it may be
+          description: The day's report has these minutes as unknown. See docs/host.md, "The clock".
       - alert: RialtoClockNotRecorded
         expr: rialto_clock_record_failed == 1
         for: 30s

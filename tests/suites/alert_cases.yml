@@ -144,12 +144,14 @@ tests:
       - expr: count(ALERTS{alertstate="firing",alertname="RialtoNoLeader"})
         eval_time: 110s
         exp_samples: [{ labels: "{}", value: 1 }]
-  - name: hosts a to d have a wrong or unrecorded clock, e is at half of its capacity, f has a breach; g is at each limit
+  - name: hosts a to d have a wrong or unrecorded clock, e is at half of its capacity, f has a breach; g is at each limit; h has an unknown clock
     interval: 1m
     input_series:
       - { series: 'rialto_clock_error_seconds{job="rialto",instance="a"}', values: "0.000101x6" }
       - { series: 'rialto_clock_error_limit_seconds{job="rialto",instance="a"}', values: "0.0001x6" }
       - { series: 'rialto_clock_unsynchronised{job="rialto",instance="b"}', values: "1x6" }
+      - { series: 'rialto_clock_unmeasured{job="rialto",instance="b"}', values: "1x6" }
+      - { series: 'rialto_clock_unmeasured{job="rialto",instance="h"}', values: "1x6" }
       - { series: 'rialto_clock_stepped{job="rialto",instance="c"}', values: "1x6" }
       - { series: 'rialto_clock_record_failed{job="rialto",instance="d"}', values: "1x6" }
       - { series: 'rialto_day_busiest_second_messages{job="rialto",instance="e"}', values: "500x6" }
@@ -167,6 +169,7 @@ tests:
           - { labels: '{alertname="RialtoClockWrong",instance="a"}', value: 1 }
           - { labels: '{alertname="RialtoClockWrong",instance="b"}', value: 1 }
           - { labels: '{alertname="RialtoClockWrong",instance="c"}', value: 1 }
+          - { labels: '{alertname="RialtoClockUnknown",instance="h"}', value: 1 }
           - { labels: '{alertname="RialtoClockNotRecorded",instance="d"}', value: 1 }
           - { labels: '{alertname="RialtoHalfOfCapacity",instance="e"}', value: 1 }
           - { labels: '{alertname="RialtoOrderRatio",instance="f"}', value: 1 }

@@ -3,7 +3,8 @@
 mod hosts;
 
 use super::*;
-use crate::machine::{Capability, ClockState, Room};
+use crate::kernel_clock::KernelClock;
+use crate::machine::{Capability, Room};
 use rialto_net::xdp::PathWish;
 use std::path::{Path, PathBuf};
 
@@ -190,7 +191,12 @@ fn good_machine() -> Machine {
         capabilities: Ok(u64::MAX),
         xdp_socket: Ok(()),
         receive_buffer: Ok(16 << 20),
-        clock: Ok(ClockState { synchronised: true, error_us_max: 20, offset_ns: 300 }),
+        clock: Ok(KernelClock {
+            synchronised: true,
+            estimated_us: 5,
+            maximum_us: 20,
+            offset_ns: 300,
+        }),
         hot: Ok(Room { total: 8 << 30, free: 8 << 30, memory: true }),
         hot_used: 0,
         data: Ok(Room { total: 1 << 40, free: 1 << 40, memory: false }),
@@ -204,7 +210,7 @@ fn bad_machine() -> Machine {
         capabilities: Ok(0),
         xdp_socket: Err("no".into()),
         receive_buffer: Ok(212_992),
-        clock: Ok(ClockState { synchronised: false, error_us_max: 16_000_000, offset_ns: 0 }),
+        clock: Ok(KernelClock { maximum_us: 16_000_000, ..KernelClock::default() }),
         hot: Ok(Room { total: 16 << 20, free: 16 << 20, memory: true }),
         data: Ok(Room { total: 1 << 30, free: 1 << 30, memory: false }),
         ..good_machine()

@@ -2,7 +2,7 @@
 
 use super::Host;
 use super::row::{Row, ask};
-use crate::kernel_clock::ERROR_US_MAX;
+use crate::kernel_clock::{ERROR_US_MAX, Watch};
 
 pub(super) fn rows(host: &Host) -> Vec<Row> {
     vec![source(host), steady(host), kept(host), precise(host)]
@@ -54,19 +54,22 @@ fn kept(host: &Host) -> Row {
     let ask = ask(
         "wall clock",
         format!("synchronised, error below {ERROR_US_MAX} us"),
-        "without synchronisation, the times in the logs and on the feed are wrong",
-        "run chronyd (systemctl enable --now chrony), or ptp4l with phc2sys",
+        "otherwise nothing shows that the times in the logs and on the feed are right",
+        "run chronyd with a near source that it asks each second: docs/host.md, The clock. systemd-timesyncd and phc2sys \
+         tell the kernel no error",
     );
-    match &host.machine.clock {
-        Ok(clock) => {
-            let good = clock.synchronised && clock.error_us_max < ERROR_US_MAX.into();
-            let word = if clock.synchronised { "synchronised" } else { "not synchronised" };
-            let seen =
-                format!("{word}, offset {} ns, error {} us", clock.offset_ns, clock.error_us_max);
-            ask.warn_unless(good, seen)
-        }
-        Err(reason) => ask.none(reason),
-    }
+    let clock = match &host.machine.clock {
+        Ok(clock) => clock,
+        Err(reason) => return ask.none(reason),
+    };
+    let known = Watch::default().look(0, clock);
+    let word = if clock.synchronised { "synchronised" } else { "not synchronised" };
+    let error = match known.is_measured {
+        true => format!("{} us", known.error_us),
+        false => format!("unknown (the kernel's maximum is {} us)", clock.maximum_us),
+    };
+    let good = clock.synchronised && known.is_measured && known.error_us < ERROR_US_MAX;
+    ask.warn_unless(good, format!("{word}, offset {} ns, error {error}", clock.offset_ns))
 }
 
 fn precise(host: &Host) -> Row {

@@ -10,7 +10,7 @@ use crate::past::report::Standing;
 const BREACHES_MAX: usize = 20;
 
 /// The clock in the last minute. `limit_us`: its largest error that is no breach.
-pub fn clock(standing: &Standing, limit_us: u32) -> [Family; 5] {
+pub fn clock(standing: &Standing, limit_us: u32) -> [Family; 6] {
     let (worst, seconds) = (standing.clock.worst(), |us: u32| f64::from(us) / 1e6);
     let help = "Worst error of the host's clock in the last 60 s, as the kernel has it";
     [
@@ -23,6 +23,11 @@ pub fn clock(standing: &Standing, limit_us: u32) -> [Family; 5] {
             "1 if no daemon kept the clock right in the last 60 s",
         )
         .value(worst.map(|worst| worst.unsynchronised.into())),
+        Family::gauge(
+            "rialto_clock_unmeasured",
+            "1 if nothing bounded the clock's error in the last 60 s",
+        )
+        .value(worst.map(|worst| worst.unmeasured.into())),
         Family::gauge("rialto_clock_stepped", "1 if the clock has jumped in the last 60 s")
             .value(worst.map(|worst| worst.stepped.into())),
         Family::gauge(

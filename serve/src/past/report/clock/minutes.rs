@@ -70,6 +70,7 @@ fn result(worst: Option<Sample>, is_whole: bool, limit_us: u32) -> &'static str 
         Some(worst) if worst.unsynchronised => "unsynchronised",
         Some(worst) if worst.stepped => "stepped",
         Some(worst) if worst.error_us > limit_us => "above limit",
+        Some(worst) if worst.unmeasured => "unknown",
         Some(_) if !is_whole => "incomplete",
         Some(_) => "good",
     }

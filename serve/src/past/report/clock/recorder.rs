@@ -3,7 +3,7 @@
 use super::{SECOND_NS, Sample, store};
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::Nanos;
-use rialto_host::kernel_clock::KernelClock;
+use rialto_host::kernel_clock::{KernelClock, Watch};
 use std::collections::VecDeque;
 use std::io;
 use std::path::PathBuf;
@@ -11,7 +11,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-/// How often it looks whether a new second has begun.
+/// How often it reads the clock.
 const LOOK: Duration = Duration::from_millis(100);
 /// The metrics have the worst of so many samples, so that no scrape misses a bad second.
 const RECENT: usize = 60;
@@ -48,21 +48,24 @@ pub struct Recorder<'a> {
     recent: &'a Recent,
     /// Wall clock less monotonic clock at the last sample, ns.
     step_ns: i64,
+    watch: Watch,
 }
 
 impl<'a> Recorder<'a> {
     /// `own`: the services' directory.
     pub fn new(own: PathBuf, recent: &'a Recent) -> Recorder<'a> {
-        Recorder { own, recent, step_ns: 0 }
+        Recorder { own, recent, step_ns: 0, watch: Watch::default() }
     }
 
     /// Returns soon after `stop` is set. `leads`: whether this host's node leads a cluster now.
     pub fn run(mut self, leads: impl Fn() -> bool, stop: &AtomicBool) {
         let (clock, mut last) = (SystemClock::new(), None);
         while !stop.load(Ordering::Acquire) {
-            let now = clock.wall();
+            let (read, now) = (KernelClock::read(), clock.wall());
             if last.replace(now.0 / SECOND_NS) != last {
-                self.take(now, KernelClock::read(), clock.wall_step_ns(), leads());
+                self.take(now, read, clock.wall_step_ns(), leads());
+            } else if let Ok(read) = read {
+                self.watch.look(now.0 / SECOND_NS, &read);
             }
             std::thread::sleep(LOOK);
         }
@@ -78,7 +81,10 @@ impl<'a> Recorder<'a> {
     ) {
         let stepped =
             std::mem::replace(&mut self.step_ns, step_ns).abs_diff(step_ns) >= STEP_MIN_NS;
-        let sample = read.map(|clock| Sample { stepped, led, ..Sample::of(&clock) });
+        let sample = read.map(|clock| {
+            let known = self.watch.look(now.0 / SECOND_NS, &clock);
+            Sample { stepped, led, ..Sample::of(&clock, known) }
+        });
         let mut samples = self.recent.samples();
         samples.push_front(sample.as_ref().ok().copied());
         samples.truncate(RECENT);

@@ -7,7 +7,7 @@ use std::path::Path;
 /// 2026-03-06 23:58 UTC, in seconds.
 const BEGIN: u64 = 1_772_841_480;
 const GOOD: KernelClock =
-    KernelClock { synchronised: true, estimated_us: 20, maximum_us: 900, offset_ns: 0 };
+    KernelClock { synchronised: true, estimated_us: 20, maximum_us: 510, offset_ns: 0 };
 
 fn at(second: u64) -> Nanos {
     Nanos((BEGIN + second) * SECOND_NS + 7)
@@ -38,11 +38,11 @@ fn minutes_survive_restarts_and_midnight_and_a_gap_is_never_good() {
     record(own, 71..179, KernelClock { estimated_us: 100, ..GOOD });
     record(own, 240..260, GOOD);
     let expected = [
-        "good,20,100,900,30,0,",
-        "above limit,101,100,900,60,0,",
-        "incomplete,100,100,900,59,1,",
+        "good,20,100,510,30,0,",
+        "above limit,101,100,510,60,0,",
+        "incomplete,100,100,510,59,1,",
         "missing,,100,,0,60,",
-        "good,20,100,900,20,0,",
+        "good,20,100,510,20,0,",
     ];
     assert_eq!(rows(own, 30..260), expected);
     record(own, 260..300, KernelClock::default());
@@ -52,11 +52,15 @@ fn minutes_survive_restarts_and_midnight_and_a_gap_is_never_good() {
 #[test]
 fn the_result_by_what_the_kernel_says() {
     for (clock, row) in [
-        (KernelClock { synchronised: false, ..GOOD }, "unsynchronised,20,100,900"),
+        (KernelClock { synchronised: false, ..GOOD }, "unsynchronised,20,100,510"),
         // The daemon has died.
-        (KernelClock { maximum_us: 600_000, ..GOOD }, "unsynchronised,20,100,600000"),
-        // phc2sys gives no estimate.
-        (KernelClock { estimated_us: UNKNOWN_US, maximum_us: 500, ..GOOD }, "good,0,100,500"),
+        (KernelClock { maximum_us: 600_000, ..GOOD }, "unsynchronised,0,100,600000"),
+        // systemd-timesyncd, and phc2sys.
+        (
+            KernelClock { estimated_us: 0, maximum_us: 500, offset_ns: 268_000_000, ..GOOD },
+            "above limit,268000,100,500",
+        ),
+        (KernelClock { estimated_us: UNKNOWN_US, maximum_us: 500, ..GOOD }, "unknown,0,100,500"),
     ] {
         let own = tempfile::tempdir().unwrap();
         record(own.path(), 0..1, clock);
@@ -75,7 +79,7 @@ fn a_clock_that_is_set_back_hides_nothing() {
     }
     assert_eq!(
         rows(own.path(), 0..61),
-        ["stepped,20,100,900,60,0,", "above limit,300,100,900,1,0,1"]
+        ["stepped,20,100,510,60,0,", "above limit,300,100,510,1,0,1"]
     );
 }
 
