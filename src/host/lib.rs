@@ -19,6 +19,7 @@ pub mod needs;
 mod queues;
 pub mod realtime;
 pub mod sandbox;
+mod settings;
 mod netdev;
 pub mod surface;
 mod value;

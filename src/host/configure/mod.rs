@@ -6,10 +6,12 @@
 //! values. What this host does not have, or whose file the kernel makes read-only, is "not
 //! available" and no error.
 
+mod attach;
 mod boot;
 mod plan;
 mod record;
 
+pub use attach::BeforeAttach;
 pub use boot::boot_words;
 pub use plan::{STAGES, Stage};
 pub use record::{Entry, FileKeeper, Keeper, Kind, Record, RecordError};

@@ -4,6 +4,7 @@ use super::record::Kind;
 use crate::cpus;
 use crate::doctor::{Host, IDLE_EXIT_US_MAX};
 use crate::queues::SPREAD_OVER_ALL;
+use crate::settings::{self, SYSCTLS, Wanted};
 use crate::surface::{Key, NicItem};
 
 /// A group of values that are applied together.
@@ -36,17 +37,21 @@ impl std::fmt::Debug for Stage {
 /// which `irq-affinity` then moves. Flow control is the very first: a link that comes back after the change of queues or
 /// rings negotiates what was set before it went down.
 pub const STAGES: [Stage; 15] = [
-    of_cards("pause", "no flow control, no sleeping link", pause),
+    of_cards("pause", "no flow control, no sleeping link", |plan, host| plan.card(host, "pause")),
     of_cards("channels", "no more queues than the venue needs", channels),
     of_cards("spread", "datagrams only on the queues that the venue reads", spread),
-    of_cards("rings", "rings long enough for a burst", rings),
-    of_cards("coalescing", "the card tells of each frame at once", coalescing),
+    of_cards("rings", "rings long enough for a burst", |plan, host| plan.card(host, "rings")),
+    of_cards("coalescing", "the card tells of each frame at once", |plan, host| {
+        plan.card(host, "coalescing")
+    }),
     of_cards(
         "offloads",
         "frames are not merged and keep their tags; the card checks sums",
-        offloads,
+        |plan, host| plan.card(host, "offloads"),
     ),
-    of_cards("napi", "deferred interrupts with busy polling, else none", napi),
+    of_cards("napi", "deferred interrupts with busy polling, else none", |plan, host| {
+        plan.card(host, "napi")
+    }),
     of_host(
         "irq-affinity",
         "the cards' interrupts on their CPUs, all others on housekeeping CPUs",
@@ -60,30 +65,6 @@ pub const STAGES: [Stage; 15] = [
     of_host("page-merging", "no search for equal pages", merging),
     of_host("sysctl", "timers, watchdogs, statistics, socket buffers", sysctl),
 ];
-
-/// What the stage `sysctl` sets, under /proc/sys. The same values stand in sysconfig/sysctl.d.
-pub(super) const SYSCTLS: &[(&str, u64, Rule)] = &[
-    ("kernel/timer_migration", 1, Rule::Exact),
-    ("kernel/numa_balancing", 0, Rule::Exact),
-    ("kernel/nmi_watchdog", 0, Rule::Exact),
-    ("kernel/soft_watchdog", 0, Rule::Exact),
-    ("vm/stat_interval", 120, Rule::Exact),
-    ("vm/compaction_proactiveness", 0, Rule::Exact),
-    ("net/core/bpf_jit_enable", 1, Rule::Exact),
-    ("net/core/rmem_max", 16 << 20, Rule::AtLeast),
-    ("net/core/wmem_max", 16 << 20, Rule::AtLeast),
-    ("net/core/netdev_max_backlog", 10_000, Rule::AtLeast),
-    ("net/core/netdev_budget", 600, Rule::AtLeast),
-    ("net/core/busy_poll", 50, Rule::AtLeast),
-    ("net/core/busy_read", 50, Rule::AtLeast),
-];
-
-/// When a number is as wanted.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Rule {
-    Exact,
-    AtLeast,
-}
 
 /// A value to change.
 #[derive(Clone, Debug)]
@@ -103,6 +84,10 @@ pub(super) struct Plan {
 }
 
 impl Stage {
+    pub(super) fn is_of_cards(&self) -> bool {
+        self.is_of_cards
+    }
+
     pub(super) fn plan(&self, host: &Host) -> Plan {
         let mut plan = Plan::default();
         let hosts = if self.is_of_cards { host.all_cards() } else { vec![host.clone()] };
@@ -139,18 +124,18 @@ impl Plan {
         }
     }
 
-    fn number(&mut self, host: &Host, key: Key, wanted: u64, rule: Rule) {
-        let fine = |current: &str| {
-            rule == Rule::AtLeast && current.parse::<u64>().is_ok_and(|n| n >= wanted)
-        };
-        self.value(host, key, Kind::Number, wanted.to_string(), fine);
+    fn number(&mut self, host: &Host, key: Key, wanted: Wanted) {
+        self.value(host, key, Kind::Number, wanted.value().to_string(), |now| wanted.allows(now));
     }
 
-    /// A number of the card.
-    fn card(&mut self, host: &Host, item: NicItem, wanted: u64, rule: Rule) {
-        match &host.interface {
-            Ok(name) => self.number(host, Key::Nic(name.clone(), item), wanted, rule),
-            Err(reason) => self.unavailable(item.text(), reason),
+    /// The card's settings of this stage.
+    fn card(&mut self, host: &Host, stage: &str) {
+        match settings::of_card(host) {
+            Ok(all) => {
+                let own = all.into_iter().filter(|setting| setting.subject.stage() == stage);
+                own.for_each(|setting| self.number(host, setting.key, setting.wanted));
+            }
+            Err(reason) => self.unavailable(stage, reason),
         }
     }
 
@@ -176,19 +161,17 @@ impl Plan {
 }
 
 fn channels(plan: &mut Plan, host: &Host) {
-    let wanted = match host.channels_wanted() {
-        Ok(wanted) => wanted,
-        Err(reason) => return plan.unavailable("channels", reason),
+    let (wanted, name) = match (host.channels_wanted(), host.interface.clone()) {
+        (Ok(wanted), Ok(name)) => (wanted, name),
+        (Err(reason), _) | (_, Err(reason)) => return plan.unavailable("channels", reason),
     };
     // The kernel removes no queue over which the card was told to spread.
     let spread = host.queues().ok().and_then(|queues| queues.spread).unwrap_or_default();
-    if let Ok(name) = &host.interface
-        && spread.iter().any(|queue| *queue as u64 >= wanted)
-    {
+    if spread.iter().any(|queue| *queue as u64 >= wanted) {
         let key = Key::Nic(name.clone(), NicItem::Spread);
         plan.value(host, key, Kind::Choice, SPREAD_OVER_ALL, |_| false);
     }
-    plan.card(host, NicItem::Channels, wanted, Rule::Exact);
+    plan.number(host, Key::Nic(name, NicItem::Channels), Wanted::Exactly(wanted));
 }
 
 /// For a card that keeps queues which the venue does not read: it cannot have fewer, or they lie below those that are read.
@@ -200,58 +183,6 @@ fn spread(plan: &mut Plan, host: &Host) {
         Ok((_, None)) => plan.kept += 1,
         Err(reason) => plan.unavailable("spread", reason),
     }
-}
-
-fn rings(plan: &mut Plan, host: &Host) {
-    for (item, most) in
-        [(NicItem::RingRx, NicItem::RingRxMax), (NicItem::RingTx, NicItem::RingTxMax)]
-    {
-        plan.card(host, item, host.ring_wanted(most), Rule::AtLeast);
-    }
-}
-
-fn coalescing(plan: &mut Plan, host: &Host) {
-    for item in [NicItem::AdaptiveRx, NicItem::AdaptiveTx, NicItem::RxUsecs] {
-        plan.card(host, item, 0, Rule::Exact);
-    }
-    if host.driver().sends_on_completion() {
-        plan.card(host, NicItem::TxUsecs, 0, Rule::Exact);
-    }
-}
-
-fn offloads(plan: &mut Plan, host: &Host) {
-    for item in [NicItem::Gro, NicItem::Lro, NicItem::UdpGroForwarding] {
-        plan.card(host, item, 0, Rule::Exact);
-    }
-    plan.card(host, NicItem::RxChecksum, 1, Rule::Exact);
-    if host.needs.bypasses {
-        plan.card(host, NicItem::RxVlanOffload, 0, Rule::Exact);
-    }
-}
-
-/// Negotiation first: while it is on, igb, igc and ixgbe ignore the two directions. `fini` restores it last.
-fn pause(plan: &mut Plan, host: &Host) {
-    if !host.driver().always_negotiates_pause() {
-        plan.card(host, NicItem::PauseAuto, 0, Rule::Exact);
-    }
-    // sfc refuses to turn receive off while transmit is on.
-    for item in [NicItem::PauseTx, NicItem::PauseRx, NicItem::Eee] {
-        plan.card(host, item, 0, Rule::Exact);
-    }
-}
-
-/// Only with a card whose polling works; everywhere else both are 0. 2 and 200 us: the values
-/// that the kernel's own text on busy polling gives (Documentation/networking/napi.rst).
-fn napi(plan: &mut Plan, host: &Host) {
-    let name = match &host.interface {
-        Ok(name) => name,
-        Err(reason) => return plan.unavailable("napi", reason),
-    };
-    let dir = format!("/sys/class/net/{name}");
-    let (times, ns) = if host.is_polled() { (2, 200_000) } else { (0, 0) };
-    let key = |name: &str| Key::file(format!("{dir}/{name}"));
-    plan.number(host, key("napi_defer_hard_irqs"), times, Rule::Exact);
-    plan.number(host, key("gro_flush_timeout"), ns, Rule::Exact);
 }
 
 fn interrupts(plan: &mut Plan, host: &Host) {
@@ -308,7 +239,7 @@ fn idle_states(plan: &mut Plan, host: &Host) {
             let latency = host.surface.text(&format!("{dir}/{state}/latency"));
             let us = latency.ok().and_then(|us| us.parse::<u64>().ok());
             if us.is_some_and(|us| us > IDLE_EXIT_US_MAX) {
-                plan.number(host, Key::file(format!("{dir}/{state}/disable")), 1, Rule::Exact);
+                plan.number(host, Key::file(format!("{dir}/{state}/disable")), Wanted::Exactly(1));
             }
         }
     }
@@ -318,7 +249,7 @@ fn huge_pages(plan: &mut Plan, host: &Host) {
     let key = Key::file(format!("{}/nr_hugepages", host.huge_pages_dir()));
     match host.huge_pages() {
         0 => plan.unavailable(key.to_string(), "the configuration asks for none"),
-        pages => plan.number(host, key, pages, Rule::AtLeast),
+        pages => plan.number(host, key, Wanted::AtLeast(pages)),
     }
 }
 
@@ -335,7 +266,7 @@ fn merging(plan: &mut Plan, host: &Host) {
 }
 
 fn sysctl(plan: &mut Plan, host: &Host) {
-    for (name, wanted, rule) in SYSCTLS {
-        plan.number(host, Key::file(format!("/proc/sys/{name}")), *wanted, *rule);
+    for (name, wanted) in SYSCTLS {
+        plan.number(host, Key::file(format!("/proc/sys/{name}")), *wanted);
     }
 }

@@ -470,8 +470,10 @@ fn the_file_for_sysctl_d_says_the_same() {
             (name.replace('.', "/"), value.parse().unwrap())
         })
         .collect();
-    let set: Vec<(String, u64)> =
-        plan::SYSCTLS.iter().map(|(name, value, _)| (name.to_string(), *value)).collect();
+    let set: Vec<(String, u64)> = crate::settings::SYSCTLS
+        .iter()
+        .map(|(name, wanted)| (name.to_string(), wanted.value()))
+        .collect();
     assert_eq!(given, set);
 }
 

@@ -3,22 +3,21 @@
 use super::Host;
 use super::row::{Row, ask, stage};
 use crate::cpus;
+use crate::settings::SYSCTLS;
 use rialto_net::xdp::PathWish;
 
 pub(super) fn rows(host: &Host) -> Vec<Row> {
     vec![
         bypass(host),
         watchdogs(host),
-        number(
+        sysctl(
             host,
             "kernel.timer_migration",
-            "1",
             "a timer that is set on an isolated CPU stays there, and interrupts the processing of orders",
         ),
-        number(
+        sysctl(
             host,
             "kernel.numa_balancing",
-            "0",
             "the kernel unmaps pages to see which CPU uses them, which causes page faults",
         ),
         real_time(host),
@@ -28,11 +27,13 @@ pub(super) fn rows(host: &Host) -> Vec<Row> {
     ]
 }
 
-/// A sysctl that must have exactly this value.
-pub(super) fn number(host: &Host, name: &str, wanted: &str, why: &str) -> Row {
-    let path = format!("/proc/sys/{}", name.replace('.', "/"));
-    let seen = host.surface.text(&path).map(|value| (value == wanted, value));
-    ask(name, wanted, why, stage("sysctl")).warn_unless_read(seen)
+/// The row of one of [`SYSCTLS`].
+pub(super) fn sysctl(host: &Host, name: &str, why: &str) -> Row {
+    let path = name.replace('.', "/");
+    let (_, wanted) = SYSCTLS.iter().find(|(listed, _)| *listed == path).expect("it is listed");
+    let seen = host.surface.text(&format!("/proc/sys/{path}"));
+    let seen = seen.map(|value| (wanted.allows(&value), value));
+    ask(name, wanted.to_string(), why, stage("sysctl")).warn_unless_read(seen)
 }
 
 fn bypass(host: &Host) -> Row {

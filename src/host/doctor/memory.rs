@@ -1,7 +1,7 @@
 //! Memory: is there enough of the right kind, and does the kernel leave it alone?
 
 use super::Host;
-use super::kernel::number;
+use super::kernel::sysctl;
 use super::row::{Row, ask, stage};
 use crate::machine::{Capability, anchor};
 use crate::surface::chosen;
@@ -17,16 +17,14 @@ pub(super) fn rows(host: &Host) -> Vec<Row> {
         huge_pages(host),
         transparent(host),
         swap(host),
-        number(
+        sysctl(
             host,
             "vm.stat_interval",
-            "120",
             "every second, a kernel task interrupts each CPU to collect its counters",
         ),
-        number(
+        sysctl(
             host,
             "vm.compaction_proactiveness",
-            "0",
             "the kernel moves memory pages in the background; a thread that uses such a page has \
              to wait",
         ),

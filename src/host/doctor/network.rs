@@ -1,7 +1,7 @@
 //! The kernel's network: fallback path, clients on this host, multicast.
 
 use super::Host;
-use super::kernel::number;
+use super::kernel::sysctl;
 use super::memory::size;
 use super::row::{Row, ask, stage};
 use crate::machine::RECEIVE_BUFFER_WANTED;
@@ -11,33 +11,22 @@ pub(super) fn rows(host: &Host) -> Vec<Row> {
                 repeat or request them";
     let poll = "receivers with UDP sockets sleep until an interrupt comes: 80 us for a round trip \
                 instead of 12";
-    let bytes = RECEIVE_BUFFER_WANTED as u64;
     vec![
-        number(
+        sysctl(
             host,
             "net.core.bpf_jit_enable",
-            "1",
             "the XDP program is interpreted, not compiled: tens of nanoseconds more for each frame",
         ),
-        at_least(host, "net.core.rmem_max", bytes, bulk),
-        at_least(host, "net.core.wmem_max", bytes, bulk),
+        sysctl(host, "net.core.rmem_max", bulk),
+        sysctl(host, "net.core.wmem_max", bulk),
         granted(host),
-        at_least(host, "net.core.netdev_max_backlog", 10_000, bulk),
-        at_least(host, "net.core.netdev_budget", 600, bulk),
-        at_least(host, "net.core.busy_poll", 50, poll),
-        at_least(host, "net.core.busy_read", 50, poll),
+        sysctl(host, "net.core.netdev_max_backlog", bulk),
+        sysctl(host, "net.core.netdev_budget", bulk),
+        sysctl(host, "net.core.busy_poll", poll),
+        sysctl(host, "net.core.busy_read", poll),
         reverse_path(host),
         multicast(host),
     ]
-}
-
-fn at_least(host: &Host, name: &str, wanted: u64, why: &str) -> Row {
-    let path = format!("/proc/sys/{}", name.replace('.', "/"));
-    let seen = host.surface.text(&path).map_err(|reason| reason.to_string()).and_then(|text| {
-        let value: u64 = text.parse().map_err(|_| format!("{text:?} is not a number"))?;
-        Ok((value >= wanted, value.to_string()))
-    });
-    ask(name, format!("{wanted} or more"), why, stage("sysctl")).warn_unless_read(seen)
 }
 
 /// By doing it: a limit may be another one in this network namespace.

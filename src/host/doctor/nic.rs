@@ -2,6 +2,7 @@
 
 use super::Host;
 use super::row::{Row, ask, stage};
+use crate::settings::{self, Subject};
 use crate::surface::NicItem;
 use crate::{cpus, netdev};
 use rialto_net::xdp::PathWish;
@@ -155,7 +156,12 @@ fn xdp(host: &Host) -> Row {
         "native, with zero copy",
         "copying costs about a microsecond for each frame; without native XDP, the slower generic \
          hook is used",
-        "use a card whose driver supports XDP (ice, i40e, mlx5, ...), or a newer kernel",
+        match host.driver().name.as_str() {
+            "ice" => {
+                "ice has no XDP without its firmware file ice.pkg: look for \"Safe Mode\" in dmesg"
+            }
+            _ => "use a card whose driver supports XDP (ice, i40e, mlx5, ...), or a newer kernel",
+        },
     );
     let path = host.needs.path;
     match path {
@@ -229,41 +235,57 @@ fn channels(host: &Host) -> Row {
     }
 }
 
+/// The row of a subject of the list of settings. `seen` says what the card has, or why it cannot be read.
+fn listed(
+    host: &Host,
+    subject: Subject,
+    [name, wanted, why]: [&str; 3],
+    seen: Result<String, String>,
+) -> Row {
+    let ask = ask(name, wanted, why, stage(subject.stage()));
+    let own = settings::of_card(host).into_iter().flatten().filter(|it| it.subject == subject);
+    let faults = own.filter_map(|it| Some(format!("{} is {}", it.key, it.fault(host)?)));
+    let faults = Vec::from_iter(faults).join(", ");
+    match (seen, faults.is_empty()) {
+        (Ok(seen), true) => ask.ok(seen),
+        (Err(reason), true) => ask.none(reason),
+        (seen, false) => {
+            let row = ask.warn(seen.unwrap_or_else(|_| faults.clone()));
+            Row { why: format!("{why}. Here {faults}"), ..row }
+        }
+    }
+}
+
+/// "on" or "off".
+fn switch(host: &Host, item: NicItem) -> Result<String, String> {
+    host.card_number(item).map(|on| if on == 0 { "off" } else { "on" }.into())
+}
+
 fn rings(host: &Host) -> Row {
-    let wanted = host.ring_wanted(NicItem::RingRxMax);
-    let ask = ask(
-        "receive ring",
-        format!("{wanted} or more"),
-        "if a burst has more frames than the ring, frames are dropped",
-        stage("rings"),
-    );
+    let wanted = format!("{} or more", host.ring_wanted(NicItem::RingRxMax));
     let seen = host.card_number(NicItem::RingRx).map(|rx| {
         let tx = host.card(NicItem::RingTx).unwrap_or_else(|_| "unknown".into());
-        (rx >= wanted, format!("{rx} (transmit {tx})"))
+        format!("{rx} (transmit {tx})")
     });
-    ask.warn_unless_read(seen)
+    let why = "if a burst has more frames than the ring, frames are dropped";
+    listed(host, Subject::Rings, ["receive ring", &wanted, why], seen)
 }
 
 fn coalescing(host: &Host) -> Row {
     let sends_late = host.driver().sends_on_completion();
-    let ask = ask(
-        "coalescing",
-        if sends_late {
-            "adaptive off, receive and transmit 0 us"
-        } else {
-            "adaptive off, receive 0 us"
-        },
-        "the card delays frames to collect more of them",
-        stage("coalescing"),
-    );
+    let wanted = match sends_late {
+        true => "adaptive off, receive and transmit 0 us",
+        false => "adaptive off, receive 0 us",
+    };
     let seen = host.card_number(NicItem::RxUsecs).map(|usecs| {
-        let adaptive = host.card_number(NicItem::AdaptiveRx).unwrap_or(0);
-        let word = if adaptive == 0 { "fixed" } else { "adaptive" };
+        let is_on = |item| host.card_number(item).is_ok_and(|on| on > 0);
+        let adapts = is_on(NicItem::AdaptiveRx) || is_on(NicItem::AdaptiveTx);
         let transmit = host.card_number(NicItem::TxUsecs).ok().filter(|us| sends_late && *us > 0);
         let late = transmit.map_or(String::new(), |us| format!(", transmit {us} us"));
-        (usecs == 0 && adaptive == 0 && transmit.is_none(), format!("{word}, {usecs} us{late}"))
+        format!("{}, {usecs} us{late}", if adapts { "adaptive" } else { "fixed" })
     });
-    ask.warn_unless_read(seen)
+    let why = "the card delays frames to collect more of them";
+    listed(host, Subject::Coalescing, ["coalescing", wanted, why], seen)
 }
 
 pub(super) fn polling(host: &Host) -> Row {
@@ -286,114 +308,81 @@ pub(super) fn polling(host: &Host) -> Row {
     }
 }
 
-/// Both settings go together, and only with somebody who polls: measured on a virtual pair, deferring
-/// without that made 5 us into 230.
 fn deferred(host: &Host) -> Row {
-    let ask = ask(
-        "deferred interrupts",
-        "both 0, or both with busy polling",
-        "with only one of them set, or without busy polling, frames wait for a timer: 200 us \
-         instead of 5",
-        stage("napi"),
-    );
-    let number = |name| {
-        let text = file(host, name)?;
-        text.parse::<u64>().map_err(|_| format!("{text:?} is not a number"))
+    let seen = file(host, "napi_defer_hard_irqs")
+        .and_then(|times| Ok(format!("{times} times, {} ns", file(host, "gro_flush_timeout")?)));
+    let (wanted, why) = match host.is_polled() {
+        true => {
+            ("both set, for busy polling", "otherwise the card interrupts the thread that polls it")
+        }
+        false => ("both 0", "without busy polling, frames wait for a timer: 200 us instead of 5"),
     };
-    let (times, ns) = match (number("napi_defer_hard_irqs"), number("gro_flush_timeout")) {
-        (Ok(times), Ok(ns)) => (times, ns),
-        (Err(reason), _) | (_, Err(reason)) => return ask.none(reason),
-    };
-    let good = match (times, ns) {
-        (0, 0) => true,
-        (0, _) | (_, 0) => false,
-        _ => host.is_polled(),
-    };
-    ask.warn_unless(good, format!("{times} times, {ns} ns"))
+    listed(host, Subject::Deferring, ["deferred interrupts", wanted, why], seen)
 }
 
 fn offloads(host: &Host) -> Row {
-    let ask = ask(
-        "merging of frames",
-        "GRO, LRO and UDP forwarding off",
-        "frames wait until they are merged; many cards do not allow LRO and XDP together",
-        stage("offloads"),
-    );
     let all = [
         ("GRO", NicItem::Gro),
         ("LRO", NicItem::Lro),
         ("UDP forwarding", NicItem::UdpGroForwarding),
     ];
-    let read: Vec<(&str, Result<u64, String>)> =
-        all.into_iter().map(|(name, which)| (name, host.card_number(which))).collect();
-    if let Some(Err(reason)) = read.iter().map(|(_, v)| v).find(|v| v.is_err())
-        && read.iter().all(|(_, v)| v.is_err())
-    {
-        return ask.none(reason);
-    }
-    let on: Vec<&str> = read.iter().filter(|(_, v)| v == &Ok(1)).map(|(name, _)| *name).collect();
-    ask.warn_unless(
-        on.is_empty(),
-        match on.is_empty() {
-            true => "off".into(),
-            false => format!("{} on", on.join(", ")),
-        },
+    let on = all.into_iter().filter(|(_, item)| host.card_number(*item) == Ok(1));
+    let seen = match Vec::from_iter(on.map(|(name, _)| name)).join(", ") {
+        on if on.is_empty() => switch(host, NicItem::Gro),
+        on => Ok(on + " on"),
+    };
+    let why = "frames wait until they are merged; many cards do not allow LRO and XDP together";
+    listed(
+        host,
+        Subject::Merging,
+        ["merging of frames", "GRO, LRO and UDP forwarding off", why],
+        seen,
     )
 }
 
 fn checksum(host: &Host) -> Row {
-    let seen = host
-        .card_number(NicItem::RxChecksum)
-        .map(|on| (on == 1, if on == 1 { "on".to_string() } else { "off".to_string() }));
-    ask(
-        "receive checksums",
-        "on",
-        "the card should verify the checksums of received datagrams",
-        stage("offloads"),
+    let why = "the card should verify the checksums of received datagrams";
+    listed(
+        host,
+        Subject::Checksums,
+        ["receive checksums", "on", why],
+        switch(host, NicItem::RxChecksum),
     )
-    .warn_unless_read(seen)
 }
 
 fn tags(host: &Host) -> Row {
-    let ask = ask(
-        "VLAN tags",
-        "stay in the frames",
-        "if the card removes them, frames of every VLAN look untagged to AF_XDP, and an address on a VLAN \
-         gets only the generic mode",
-        stage("offloads"),
-    );
-    if !host.needs.bypasses {
-        return ask.none("the configured path is UDP sockets");
-    }
-    let seen = |on| (on == 0, if on == 0 { "stay" } else { "are removed" }.to_string());
-    ask.warn_unless_read(host.card_number(NicItem::RxVlanOffload).map(seen))
+    let seen = match host.needs.bypasses {
+        true => host.card_number(NicItem::RxVlanOffload),
+        false => Err("the configured path is UDP sockets".into()),
+    };
+    let seen = seen.map(|removed| if removed == 0 { "stay" } else { "are removed" }.into());
+    let why = "if the card removes them, frames of every VLAN look untagged to AF_XDP, and an address on a VLAN gets only the \
+               generic mode";
+    listed(host, Subject::Tags, ["VLAN tags", "stay in the frames", why], seen)
 }
 
 fn pause(host: &Host) -> Row {
-    let ask = ask(
-        "flow control",
-        "off",
-        "one slow receiver on the switch can stop all traffic of this card",
-        stage("pause"),
-    );
     let seen = host.card_number(NicItem::PauseRx).and_then(|rx| {
-        let tx = host.card_number(NicItem::PauseTx)?;
-        Ok((rx == 0 && tx == 0, if rx + tx == 0 { "off".into() } else { "on".to_string() }))
+        let is_negotiated = !host.driver().always_negotiates_pause()
+            && host.card_number(NicItem::PauseAuto) == Ok(1);
+        Ok(match rx + host.card_number(NicItem::PauseTx)? {
+            0 if is_negotiated => "negotiated".into(),
+            0 => "off".into(),
+            _ => "on".into(),
+        })
     });
-    ask.warn_unless_read(seen)
+    let why = "one slow receiver on the switch can stop all traffic of this card";
+    listed(host, Subject::FlowControl, ["flow control", "off", why], seen)
 }
 
 fn energy(host: &Host) -> Row {
-    let seen = host
-        .card_number(NicItem::Eee)
-        .map(|on| (on == 0, if on == 0 { "off".to_string() } else { "on".to_string() }));
-    ask(
-        "energy-efficient Ethernet",
-        "off",
-        "the link goes to sleep between frames and needs microseconds to wake up",
-        stage("pause"),
+    let why = "the link goes to sleep between frames and needs microseconds to wake up";
+    listed(
+        host,
+        Subject::Energy,
+        ["energy-efficient Ethernet", "off", why],
+        switch(host, NicItem::Eee),
     )
-    .warn_unless_read(seen)
 }
 
 fn timestamps(host: &Host) -> Row {

@@ -60,6 +60,7 @@ use rialto_base::counters::{CounterSet, Distribution};
 use rialto_base::types::Nanos;
 use rialto_control::config::{AgentName, Config, Durability, Idle, LockMemory, SandboxWish};
 use rialto_host::aside::give_way;
+use rialto_host::configure::BeforeAttach;
 use rialto_host::memory_node::NearMemory;
 use rialto_host::realtime::{Locked, isolated, lock_memory};
 use rialto_host::sandbox::Sandbox;
@@ -271,8 +272,10 @@ impl Venue {
         let capture = capture::capture(config);
         // This thread makes the tables, frames and rings, on whatever CPU it has.
         let near = NearMemory::prefer(config);
+        let cards = way::may_bypass(config).then(|| BeforeAttach::here(config));
         let (mut assembly, way) =
             host::assemble_here(config, clock, capture.as_ref(), kept, joined)?;
+        let restored = cards.map(BeforeAttach::restore);
         if let Some(listening) = &mut listening {
             listening.set_own(way.senders);
             members.into_iter().for_each(|cluster| listening.set_members(cluster));
@@ -290,6 +293,7 @@ impl Venue {
         let mut placement = Placement::of(config, &usable, &isolated(&Live::host()));
         let memory_locked = lock(config, &mut placement.notes)?;
         placement.notes.extend(near.refusal());
+        placement.notes.extend(restored.into_iter().flatten());
         placement.notes.extend(doctor::placement_faults(config));
         let raised = placement.raise();
         // Threads inherit what their maker has given up.

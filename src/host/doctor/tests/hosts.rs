@@ -1,7 +1,7 @@
 //! Hosts that venues have: bonds, other drivers, two sockets. `doctor` names the fault, and `configure` mends what it can.
 
 use super::*;
-use crate::configure::{FileKeeper, STAGES, fini, init};
+use crate::configure::{BeforeAttach, FileKeeper, STAGES, fini, init};
 
 /// The tuned host, with eight CPUs and these files.
 struct Tuned {
@@ -202,4 +202,58 @@ fn the_remedy_for_hyper_threads_takes_none_of_the_venues_cpus() {
     let siblings = [("/sys/devices/system/cpu/cpu4/topology/thread_siblings_list", "0,4")];
     let row = Tuned::with(WITH_CARD_CPU, "", "eth1", &siblings).row("hyper-threads");
     assert!(row.mend.contains("choose host.layout by the number of cores"), "{row:?}");
+}
+
+impl Tuned {
+    fn before_attach(&self) -> BeforeAttach {
+        let (root, machine) = (self.dir.path(), self.machine.clone());
+        BeforeAttach::new(
+            Live::under(root),
+            machine,
+            self.needs.clone(),
+            &root.join("run/state.json"),
+        )
+    }
+
+    fn warnings(&self) -> Vec<Row> {
+        let report = examine(&Live::under(self.dir.path()), &self.machine, &self.needs, 0);
+        report.rows.into_iter().filter(|row| row.state == State::Warn).collect()
+    }
+}
+
+#[test]
+fn each_listed_setting_is_seen_by_doctor_set_by_configure_and_kept_by_a_start() {
+    let host = Tuned::with(LAYOUT, "", "eth1", &[("/ethtool/eth1/driver", "mlx5_core")]);
+    let surface = Live::under(host.dir.path());
+    host.configure();
+    let (settings, known) = (
+        crate::settings::of_card(&Host::new(&surface, &host.machine, &host.needs)).unwrap(),
+        host.warnings(),
+    );
+    assert_eq!(settings.len(), 17, "this card has all of them");
+    for setting in settings {
+        let (key, value) = (&setting.key, setting.wanted.value());
+        let undo = || surface.write(key, if value == 0 { "1" } else { "0" }).unwrap();
+        let before = host.before_attach();
+        undo();
+        let new = Vec::from_iter(host.warnings().into_iter().filter(|row| !known.contains(row)));
+        assert!(new.len() == 1 && new[0].mend.ends_with(setting.subject.stage()), "{key}: {new:?}");
+        let said = before.restore();
+        assert!(said.len() == 1 && said[0].ends_with(&format!("It is {value} again")), "{said:?}");
+        assert_eq!(host.warnings(), known);
+        undo();
+        assert_eq!(host.configure(), [format!("{key} = {value}")]);
+    }
+}
+
+#[test]
+fn a_start_tunes_only_what_configure_has_set_also_if_an_earlier_stop_has_undone_it() {
+    let adaptive = [("/ethtool/eth1/driver", "i40e"), ("/ethtool/eth1/adaptive-rx", "1")];
+    let host = Tuned::with(LAYOUT, "", "eth1", &adaptive);
+    assert!(host.before_attach().restore().is_empty());
+    assert_eq!(host.row("coalescing").state, State::Warn);
+    host.configure();
+    plant(host.dir.path(), &adaptive);
+    assert_eq!(host.before_attach().restore().len(), 1);
+    assert_eq!(host.row("coalescing").state, State::Ok);
 }
