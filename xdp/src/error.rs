@@ -220,6 +220,11 @@ impl fmt::Display for Error {
                      vm.nr_hugepages={pages} (more if other programs use some)"
                 )
             }
+            Error::NativeUnsupported { interface, driver } if driver == "ice" => write!(
+                f,
+                "driver \"ice\" of {interface} refuses an XDP program. It does so without its firmware file ice.pkg (dmesg \
+                 then says \"Safe Mode\"), and with too large an MTU. Correct that, or allow the generic hook"
+            ),
             Error::NativeUnsupported { interface, driver } => write!(
                 f,
                 "driver {driver:?} of {interface} refuses an XDP program with its present \
@@ -231,6 +236,9 @@ impl fmt::Display for Error {
                 "queue {queue} of {interface} does not support zero-copy: use a card whose driver \
                  supports it (`ethtool -i {interface}` shows the driver), or allow copies"
             ),
+            Error::MtuTooLarge { interface, .. } if interface == "lo" => {
+                write!(f, "lo is the loopback interface: use an address of a network card")
+            }
             Error::MtuTooLarge { interface, mtu, max: Some(max) } => write!(
                 f,
                 "MTU {mtu} of {interface} does not fit into a frame: ip link set {interface} mtu {max}"

@@ -5,7 +5,7 @@
 //! asks it, has it solicit a neighbour that it does not know, and remembers the answers. Cold path;
 //! only [`Neighbours::cached`] is for the hot one.
 
-use std::net::{Ipv4Addr, UdpSocket};
+use std::net::{IpAddr, Ipv4Addr, UdpSocket};
 
 use crate::device::{Interface, MacAddress};
 use crate::error::{Error, Result};
@@ -18,6 +18,8 @@ const RTA_OIF: u16 = 4;
 const RTA_GATEWAY: u16 = 5;
 const RTA_PREFSRC: u16 = 7;
 const RTA_METRICS: u16 = 8;
+const RTA_VIA: u16 = 18;
+const RTA_ENCAP: u16 = 22;
 const RTA_IP_PROTO: u16 = 27;
 /// Among the metrics.
 const RTAX_MTU: u16 = 2;
@@ -48,7 +50,8 @@ const IFLA_STATS64: u16 = 23;
 pub struct Route {
     /// Index of the interface that the kernel would send through.
     pub interface: u32,
-    /// The host to hand the datagram to: a router, or the destination itself.
+    /// The host to hand the datagram to: a router, or the destination itself. Also the destination if the router has only an IPv6
+    /// address, which [`Neighbours::resolve`] then asks for.
     pub next_hop: Ipv4Addr,
     /// Own address that the kernel would send from.
     pub source: Option<Ipv4Addr>,
@@ -62,7 +65,8 @@ pub enum Resolution {
     /// The kernel was asked to solicit it: ask again in some milliseconds. A host that does not
     /// answer stays in this state.
     Asked,
-    /// The way leads through another interface, of this index.
+    /// The way leads through another interface, of this index. Or its route puts each packet into another one, as for MPLS,
+    /// which only the kernel does.
     OtherInterface(u32),
     /// No route: unreachable, prohibited, or an address of this host itself.
     NoRoute,
@@ -85,7 +89,7 @@ pub enum LinkState {
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
 #[non_exhaustive]
 pub struct CardLosses {
-    /// The card had no buffer for them. With sfc and ena this includes frames of protocols that the kernel does not know.
+    /// The card had no buffer for them. With sfc, ena and ice this includes frames of protocols that the kernel does not know.
     pub missed: u64,
     /// Wrong checksum or alignment on the wire. Frames that are only too short or too long for the card are not counted:
     /// they are other hosts' traffic.
@@ -188,28 +192,26 @@ impl Neighbours {
         }
         let answer = self.ask_for_route(ip)?;
         self.path_mtu = answer.as_ref().and_then(mtu_of);
-        let route = match answer.and_then(|answer| route_to(ip, &answer)) {
-            None => {
-                self.forget(ip);
-                return Ok(Resolution::NoRoute);
-            }
-            Some(route) if route.interface != self.interface => {
-                self.forget(ip);
-                return Ok(Resolution::OtherInterface(route.interface));
-            }
-            Some(route) => route,
+        let Some((route, answer)) = answer.and_then(|it| Some((route_to(ip, &it)?, it))) else {
+            self.forget(ip);
+            return Ok(Resolution::NoRoute);
         };
-        match self.neighbour(route.next_hop)? {
+        let Some(hop) = next_hop(&route, &answer).filter(|_| route.interface == self.interface)
+        else {
+            self.forget(ip);
+            return Ok(Resolution::OtherInterface(route.interface));
+        };
+        match self.neighbour(hop)? {
             Some((mac, state)) => {
                 if state & NUD_STALE != 0 {
-                    self.solicit(route.next_hop)?;
+                    self.solicit(hop, route.next_hop)?;
                 }
                 self.remember(ip, mac);
                 Ok(Resolution::Known(mac))
             }
             None => {
                 self.forget(ip);
-                self.solicit(route.next_hop)?;
+                self.solicit(hop, route.next_hop)?;
                 Ok(Resolution::Asked)
             }
         }
@@ -253,9 +255,8 @@ impl Neighbours {
     }
 
     /// The neighbour's Ethernet address and `NUD_*` state, when the kernel has a usable one.
-    fn neighbour(&mut self, ip: Ipv4Addr) -> Result<Option<(MacAddress, u16)>> {
-        let request =
-            Request::new(libc::RTM_GETNEIGH, 0, &self.fixed(0)).attribute(NDA_DST, &ip.octets());
+    fn neighbour(&mut self, ip: IpAddr) -> Result<Option<(MacAddress, u16)>> {
+        let request = self.about(ip, (libc::RTM_GETNEIGH, 0), 0);
         let answer = match self.netlink.ask(request) {
             Ok(answer) => answer,
             Err(error) if error.raw_os_error() == Some(libc::ENOENT) => return Ok(None),
@@ -274,29 +275,32 @@ impl Neighbours {
         Ok(mac.filter(|_| state & NUD_VALID != 0).map(|mac| (MacAddress(mac), state)))
     }
 
-    /// Has the kernel find out, as if it wanted to send (`ip neigh ... use`).
-    fn solicit(&mut self, ip: Ipv4Addr) -> Result<()> {
+    /// Has the kernel find out, as if it wanted to send (`ip neigh ... use`). A datagram to `knock_at` goes to the neighbour.
+    fn solicit(&mut self, ip: IpAddr, knock_at: Ipv4Addr) -> Result<()> {
         let flags = libc::NLM_F_ACK | libc::NLM_F_CREATE;
-        let request = Request::new(libc::RTM_NEWNEIGH, flags, &self.fixed(NTF_USE))
-            .attribute(NDA_DST, &ip.octets());
+        let request = self.about(ip, (libc::RTM_NEWNEIGH, flags), NTF_USE);
         match self.netlink.ask(request) {
             Ok(_) => Ok(()),
             Err(error) if error.raw_os_error() == Some(libc::EPERM) => {
                 // Lost or refused, it is sent again with the next question.
-                let _ = self.knock.send_to(&[], (ip, DISCARD_PORT));
+                let _ = self.knock.send_to(&[], (knock_at, DISCARD_PORT));
                 Ok(())
             }
             Err(error) => Err(Error::os("soliciting", ip.to_string(), error)),
         }
     }
 
-    /// `struct ndmsg` of this interface.
-    fn fixed(&self, flags: u8) -> [u8; FIXED_BYTES] {
+    /// A request about a neighbour on this interface. `own_flags`: those of its `struct ndmsg`.
+    fn about(&self, ip: IpAddr, (kind, flags): (u16, libc::c_int), own_flags: u8) -> Request {
+        let (family, address) = match ip {
+            IpAddr::V4(ip) => (libc::AF_INET, ip.octets().to_vec()),
+            IpAddr::V6(ip) => (libc::AF_INET6, ip.octets().to_vec()),
+        };
         let mut fixed = [0; FIXED_BYTES];
-        fixed[0] = libc::AF_INET as u8;
+        fixed[0] = family as u8;
         fixed[4..8].copy_from_slice(&self.interface.to_ne_bytes());
-        fixed[10] = flags;
-        fixed
+        fixed[10] = own_flags;
+        Request::new(kind, flags, &fixed).attribute(NDA_DST, &address)
     }
 
     /// Puts an address into the cache, e.g. one that was seen as a sender's. When the cache is full,
@@ -339,16 +343,30 @@ fn route_to(ip: Ipv4Addr, answer: &Answer) -> Option<Route> {
     })
 }
 
+/// Who gets the frames of `route`, which the kernel's answer has. None: a plain frame cannot take that route.
+fn next_hop(route: &Route, answer: &Answer) -> Option<IpAddr> {
+    let attributes = answer.body.get(FIXED_BYTES..)?;
+    if attribute(attributes, RTA_ENCAP).is_some() {
+        return None;
+    }
+    // `struct rtvia`: a family, and an address.
+    let Some(via) = attribute(attributes, RTA_VIA) else { return Some(route.next_hop.into()) };
+    let (family, address) = via.split_first_chunk()?;
+    let is_ipv6 = libc::c_int::from(u16::from_ne_bytes(*family)) == libc::AF_INET6;
+    <[u8; 16]>::try_from(address).ok().filter(|_| is_ipv6).map(IpAddr::from)
+}
+
 /// The interface's Ethernet address in the kernel's answer.
 fn own_mac_of(answer: &Answer) -> Option<MacAddress> {
     let address = attribute(answer.body.get(IFINFOMSG_BYTES..)?, IFLA_ADDRESS)?;
     <[u8; 6]>::try_from(address).ok().map(MacAddress)
 }
 
-/// True if the driver counts the frames for which its card had no buffer as `rx_dropped`, and nowhere else. Source:
-/// `efx_ef10_update_stats_common` and `ena_get_stats64`, Linux 6.12.
+/// True if the driver counts the frames for which its ring had no buffer as `rx_dropped`, and nowhere else. Source:
+/// `efx_ef10_update_stats_common`, `ena_get_stats64` and `ice_update_vsi_stats`, Linux 6.12. The missed frames of ice are only
+/// those of its port.
 fn reports_overruns_as_drops(driver: &str) -> bool {
-    matches!(driver, "sfc" | "sfc_siena" | "ena")
+    matches!(driver, "sfc" | "sfc_siena" | "ena" | "ice")
 }
 
 /// The card's losses in the kernel's answer about a link.
@@ -410,12 +428,32 @@ mod tests {
     }
 
     #[test]
+    fn each_kind_of_next_hop_is_found_or_left_to_the_kernel() {
+        let own = Ipv4Addr::new(10, 2, 0, 7);
+        let hop = |kind: u16, value: &[u8]| {
+            let head = [(4 + value.len() as u16).to_ne_bytes(), kind.to_ne_bytes()];
+            let mut body = [&[0; FIXED_BYTES], head.as_flattened(), value].concat();
+            body.resize(body.len().next_multiple_of(4), 0);
+            let route = Route { interface: 2, next_hop: own, source: None };
+            next_hop(&route, &Answer { kind: libc::RTM_NEWROUTE, body })
+        };
+        let router = std::net::Ipv6Addr::new(0xfe80, 0, 0, 0, 0, 0, 0, 2);
+        let via =
+            |family: libc::c_int| [&(family as u16).to_ne_bytes()[..], &router.octets()].concat();
+        assert_eq!(hop(RTA_OIF, &[0; 4]), Some(own.into()));
+        assert_eq!(hop(RTA_VIA, &via(libc::AF_INET6)), Some(router.into()));
+        assert_eq!(hop(RTA_VIA, &via(libc::AF_PACKET)), None);
+        assert_eq!(hop(RTA_ENCAP, &[0; 8]), None);
+    }
+
+    #[test]
     fn an_overrun_is_counted_wherever_the_driver_reports_it() {
         // Words of `struct rtnl_link_stats64`: rx_dropped is 6, rx_fifo_errors 14, rx_missed_errors 15.
         for (driver, words, missed) in [
             ("ice", &[15][..], 7),
             ("igb", &[14, 15], 7),
-            ("ice", &[6], 0),
+            ("ice", &[6], 7),
+            ("igb", &[6], 0),
             ("sfc", &[6], 7),
             ("ena", &[6], 7),
         ] {

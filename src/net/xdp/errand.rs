@@ -109,8 +109,11 @@ impl Agent for Errand {
             self.count_losses();
             self.check_program();
             self.check_polling();
-            if let Some(mac) = self.neighbours.own_mac() {
-                self.shared.own_mac.store(pack(mac), Ordering::Relaxed);
+            let cards = self.cards.iter().map(|(card, _)| card).zip(&self.shared.card_macs);
+            for (asked, known) in cards.chain([(&self.neighbours, &self.shared.own_mac)]) {
+                if let Some(mac) = asked.own_mac() {
+                    known.store(pack(mac), Ordering::Relaxed);
+                }
             }
         } else if self.shared.table.has_wanted() {
             self.shared.table.refresh(&mut self.neighbours, true);

@@ -18,6 +18,8 @@ const WAYS: usize = 8;
 const KNOWN: u64 = 1 << 48;
 /// Rounds of refresh after which an address without an answer makes room.
 const ROUNDS_MAX: u32 = 50;
+/// Rounds after which a client without an answer is no longer new: 2 s.
+const ROUNDS_USUAL: u32 = 20;
 /// Rounds after which one that nobody sends to makes room: a minute, at ten rounds a second.
 const UNUSED_MAX: u32 = 600;
 /// Longest packet that the venue sends, bytes, with the headers of IPv4 and UDP. Most tunnels take it whole: reports
@@ -106,11 +108,14 @@ impl NeighbourTable {
     }
 
     /// Of an address that [`NeighbourTable::find`] has not found: true if the kernel will also send the later datagrams. False
-    /// while it is being looked up, and for a stranger who has no place.
+    /// during the first lookups, and for a stranger who has no place or does not answer.
     pub(super) fn is_detour(&self, ip: Ipv4Addr, peers: Peers) -> bool {
         let key = u32::from(ip);
         match self.row(key).iter().find(|place| place.ip.load(Ordering::Acquire) == key) {
-            Some(place) => place.is_detour.load(Ordering::Relaxed),
+            Some(place) => {
+                place.is_detour.load(Ordering::Relaxed)
+                    || peers == Peers::Known && place.rounds.load(Ordering::Relaxed) > ROUNDS_USUAL
+            }
             None => peers == Peers::Known,
         }
     }

@@ -99,6 +99,8 @@ pub(super) struct NicShared {
     pub(super) destinations: Vec<SocketAddrV4>,
     /// The interface's Ethernet address now, packed. The errand keeps it up to date.
     pub(super) own_mac: AtomicU64,
+    /// The same of each card below it. The kernel takes frames for these too, and a bond in the mode balance-alb asks for them.
+    pub(super) card_macs: Box<[AtomicU64]>,
     /// When the errand last looked at the kernel's sockets, ns of the runners' clock.
     pub(super) looked: AtomicU64,
     /// The duties write them. Ports read whether the interface was removed.
@@ -200,7 +202,7 @@ impl Nic {
         let refused = only_generic.into_iter().chain(refused).collect();
         let Opened { sockets, link, mode, program, .. } = opened;
         let addresses = interface.addresses.iter().map(|address| address.ip).collect();
-        let mut nic = Nic::over(sockets, interface, mode, &config.destinations)?;
+        let mut nic = Nic::over(sockets, (interface, &cards), mode, &config.destinations)?;
         if let Some(own) = config.destinations.iter().find(|to| !to.ip().is_multicast()) {
             nic.neighbours.send_from(*own.ip());
         }
@@ -252,7 +254,7 @@ impl Nic {
         let config = SocketConfig { receive_frames, transmit_frames, ..SocketConfig::default() };
         let pairs = (0..queues).map(|_| Socket::in_memory(&interface, &umem, &config));
         let (sockets, cards) = pairs.collect::<Result<_, _>>()?;
-        let nic = Nic::over(sockets, interface, Mode::NativeZeroCopy, destinations)?;
+        let nic = Nic::over(sockets, (interface, &[]), Mode::NativeZeroCopy, destinations)?;
         nic.shared.table.know(peer.0, peer.1);
         // Nothing comes through the kernel, so no errand need run, and no duty looks in its place.
         nic.shared.looked.store(u64::MAX, Ordering::Relaxed);
@@ -262,7 +264,7 @@ impl Nic {
     /// A NIC of these sockets, without a program. The first socket transmits.
     fn over(
         sockets: Vec<Socket>,
-        interface: Interface,
+        (interface, cards): (Interface, &[Interface]),
         mode: Mode,
         destinations: &[SocketAddrV4],
     ) -> Result<Nic, XdpError> {
@@ -290,6 +292,7 @@ impl Nic {
             umem: rx[0].umem().clone(),
             table: NeighbourTable::new(interface.mtu),
             own_mac: AtomicU64::new(pack(interface.mac)),
+            card_macs: cards.iter().map(|card| AtomicU64::new(pack(card.mac))).collect(),
             interface: interface.clone(),
             plan: Mutex::new(plan),
             poll_fd: Arc::new(poll_fd),
@@ -572,6 +575,11 @@ impl Duties {
 }
 
 impl NicShared {
+    /// True if a card below the interface has this Ethernet address.
+    pub(super) fn is_card_mac(&self, mac: MacAddress) -> bool {
+        self.card_macs.iter().any(|own| own.load(std::sync::atomic::Ordering::Relaxed) == pack(mac))
+    }
+
     /// True for an address of the interface, and for loopback. The kernel carries these datagrams by design.
     pub(super) fn is_own(&self, ip: Ipv4Addr) -> bool {
         ip.is_loopback() || self.interface.addresses.iter().any(|own| own.ip == ip)

@@ -122,7 +122,9 @@ impl Receive {
             if datagram.destination_mac != *own_mac && !datagram.destination.ip().is_multicast() {
                 // The interface may have got another address since the last look.
                 *own_mac = shared.own_mac();
-                if datagram.destination_mac != *own_mac {
+                if datagram.destination_mac != *own_mac
+                    && !shared.is_card_mac(datagram.destination_mac)
+                {
                     counters.frames_for_other_hosts.add(1);
                     rx.release(frame);
                     continue;

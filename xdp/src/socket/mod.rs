@@ -163,8 +163,11 @@ impl Socket {
         }
         let rings = Rings::new(fd.as_fd(), config)
             .map_err(|error| Error::os("making rings for", &interface.name, error))?;
-        if let Some(busy_poll) = config.busy_poll {
-            set_busy_poll(fd.as_fd(), busy_poll, &interface.name)?;
+        match config.busy_poll {
+            Some(busy_poll) => set_busy_poll(fd.as_fd(), busy_poll, &interface.name)?,
+            // A new socket has `net.core.busy_read`, with which each send would run the driver's receive work. A kernel that
+            // refuses the option cannot poll at all.
+            None => _ = sys::set_option(fd.as_fd(), libc::SOL_SOCKET, libc::SO_BUSY_POLL, &0u32),
         }
         let is_older_kernel = set_transmit_limits(fd.as_fd(), umem, config);
 

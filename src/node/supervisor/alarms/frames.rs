@@ -35,8 +35,8 @@ const CAUSES: [(&str, &str, &str); 19] = [
         queue that the venue does not read, a card that removes VLAN tags, another interface, or a sender whose datagrams \
         are fragmented. `rialto doctor` checks the card"),
     ("bypass", "sent_by_kernel", "datagrams left through the kernel, and so later than others. The route to their \
-        receiver takes another interface or has an MTU below 1,436, or there are too many receivers. Check `ip route get \
-        RECEIVER from VENUE`"),
+        receiver takes another interface or a tunnel, or has an MTU below 1,436. Or its next hop does not answer, or there are too \
+        many receivers. Check `ip route get RECEIVER from VENUE` and `ip neighbour`"),
     ("bypass", "ahead_of_feed", "datagrams have left through the kernel before their public messages, because the card took \
         no frame for 100 ms. Check its flow control, and dmesg"),
     ("bypass", "frames_not_sent", "frames were not sent: the driver took them and dropped them. The interface has no link, or \
