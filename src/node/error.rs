@@ -175,12 +175,12 @@ pub enum StartError {
     },
     /// The kernel would kill the process while it builds its tables.
     #[error(
-        "orders, prices and accounts need {needed} of memory, but this host has {there}: lower \
+        "the venue needs at least {needed} of memory, but this host has {there}: lower capacity.segment_mib, \
          capacity.orders_max or capacity.price_pages_max, or the number of symbols times accounts. `rialto config \
          check` shows the parts"
     )]
     Memory {
-        /// Size of the tables.
+        /// What counts against the limit: the tables, and for most limits the shadow and the first segments of the logs.
         needed: String,
         /// Memory and swap of the host.
         there: String,
