@@ -4,6 +4,7 @@
 //! The price is that both commands must run at the same time.
 
 mod earlier;
+mod past;
 
 use super::{Console, answer};
 use anyhow::{Context, bail, ensure};
@@ -59,6 +60,15 @@ struct Row {
 pub fn run(a: &Arguments, seed: Option<u64>, console: &mut Console) -> anyhow::Result<ExitCode> {
     console.read_names()?;
     let (rows, notes) = read(&a.file, console)?;
+    if seed.is_none() && !a.approve {
+        let data = console.venue.as_ref().map(|venue| venue.data.clone());
+        let midnight = console.client.venue()?.midnight;
+        if let Some((line, why)) = past::repeated(&rows, &a.file, data.as_deref(), midnight) {
+            bail!(
+                "line {line}: {why}. If it is to happen today, add --act-id with any number\nNothing was sent"
+            );
+        }
+    }
     let mut skipped = Skipped { lines: Vec::new(), is_printed: !console.json };
     notes.iter().for_each(|note| eprintln!("note: {note}"));
     let done = match a.approve {
