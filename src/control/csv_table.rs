@@ -141,6 +141,7 @@ impl<const N: usize> Table<N> {
                 line: titles as u64,
                 row_line: 0,
                 line_bytes: 0,
+                line_bytes_max: LINE_BYTES_MAX,
             });
         let (places, row) = ([0; N], ByteRecord::new());
         let mut table = Table {
@@ -236,6 +237,11 @@ impl<const N: usize> Table<N> {
         self.recoded.as_ref()
     }
 
+    /// From now on a line may have so many bytes.
+    pub fn allow_lines_of(&mut self, bytes: usize) {
+        self.reader.get_mut().line_bytes_max = bytes;
+    }
+
     /// The sign between its fields.
     pub fn delimiter(&self) -> u8 {
         self.delimiter
@@ -286,8 +292,8 @@ fn places_of<const N: usize>(header: &str, found: &[impl AsRef<str>]) -> Option<
 }
 
 #[derive(thiserror::Error, Debug)]
-#[error("longer than {LINE_BYTES_MAX} bytes")]
-struct LineTooLong;
+#[error("longer than {0} bytes")]
+struct LineTooLong(usize);
 
 /// Gives one line at a time, so that its number is that of the row which was read last. Ends where a line is too long:
 /// a file that is no text may have none that ends.
@@ -301,12 +307,13 @@ struct ShortLines {
     row_line: u64,
     /// What was given of it; 0 when it is complete.
     line_bytes: usize,
+    line_bytes_max: usize,
 }
 
 impl Read for ShortLines {
     fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
-        if self.line_bytes > LINE_BYTES_MAX + 2 {
-            return Err(io::Error::other(LineTooLong));
+        if self.line_bytes > self.line_bytes_max + 2 {
+            return Err(io::Error::other(LineTooLong(self.line_bytes_max)));
         }
         let found = self.source.fill_buf()?;
         let most = &found[..found.len().min(into.len())];
@@ -320,8 +327,8 @@ impl Read for ShortLines {
             self.row_line = self.line;
         }
         self.line_bytes += read;
-        if self.line_bytes > LINE_BYTES_MAX + 2 {
-            return Err(io::Error::other(LineTooLong));
+        if self.line_bytes > self.line_bytes_max + 2 {
+            return Err(io::Error::other(LineTooLong(self.line_bytes_max)));
         }
         if ends {
             self.line_bytes = 0;

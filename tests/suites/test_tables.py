@@ -6,7 +6,7 @@ import subprocess
 
 import openpyxl
 import pytest
-from harness import Api, Venue, program, rialto, until
+from harness import Api, Venue, config, program, rialto, run, until
 
 SYMBOLS = [("ALPH", "Société Älph; “A” €", 10.125, 0.1), ("BRK.B", "Berk, Inc.", 3200.0, 0.075)]
 ACCOUNTS = [("00123456", "ALFA", 682147.54), ("10000002", "ALFA", 0), ("20000001", "BRVO", 250000)]
@@ -133,3 +133,82 @@ def test_a_start_without_enough_memory_says_how_much_it_needs(tmp_path):
         timeout=60,
     )
     assert done.returncode > 0 and "GiB of memory" in done.stderr and "ulimit -v" in done.stderr, done.stderr
+
+
+CELLS = [
+    *(("cash", 1234.5, code) for code in ("General", "0", "0.00", "#,##0.00", "#,##0.0000", "#.##", "0.00_);(0.00)")),
+    *(("cash", 1234.5, code) for code in ('"$"#,##0.00', "[$$-409]#,##0.00", "#,##0.00\\ [$USD]", "#,##0.00\\ [$€-407]")),
+    *(("cash", 1234.5, code) for code in ("[$CHF-807]\\ #,##0.00", "[$¥-411]#,##0", '#,##0.00" RUB"', "[Blue]0.0")),
+    *(("cash", 2_500_000, code) for code in ("#,##0,", '0.0,," M"', '0" thousand"', "0.00E+00", '[>999]0,"k";0')),
+    *(("cash", 46_519, code) for code in ("yyyy-mm-dd", "d-mmm-yy", 'yyyy"年"m"月"d"日"', "[$-411]ge.m.d", "h:mm:ss")),
+    *(("cash", value, '_("$"* #,##0.00_);_("$"* \\(#,##0.00\\);_("$"* "-"??_);_(@_)') for value in (7.5, 0, -7.5)),
+    ("cash", 1234.565, "0.00"),
+    ("cash", 1.5, "# ?/?"),
+    ("cash", 0.25, "0%"),
+    ("cash", "=1000+234.5", "0.00"),
+    ("cash", "=1/0", "0.00"),
+    *(("account", 123_456, code) for code in ("00000000", "0000\\ 0000", "000\\-00000", '"AC"000000', "General")),
+    ("firm", "=NA()", "General"),
+]
+"""A cell of the last account: its column, its value and its format."""
+
+
+def libreoffice(files, form, directory):
+    profile = f"-env:UserInstallation=file://{directory.parent}/profile"
+    run("soffice", profile, "--headless", "--convert-to", form, "--outdir", directory, *files, seconds=600)
+
+
+def accounts_of(home, table):
+    """Numbers and cash of a new venue, or None if `init` refuses the table."""
+    done = subprocess.run([program("rialto"), "init", home, "--accounts", table], capture_output=True, text=True)
+    if done.returncode:
+        assert done.returncode == 1 and f"{table.name} line 3" in done.stderr, done.stderr
+        return None
+    cash = next(line for line in done.stdout.splitlines() if "cash" in line)
+    return cash, rialto("config", "sheet", "BRVO", "--config", home / "rialto.toml").partition("[accounts]")[2]
+
+
+def test_a_workbook_gives_the_same_venue_as_the_csv_that_libreoffice_makes_of_it(tmp_path):
+    for number, (column, value, code) in enumerate(CELLS):
+        book = openpyxl.Workbook()
+        for row in ("account", "firm", "cash", "opened"), (10000001, "ALFA", 0.25), (20000001, "BRVO", 5, 46_519):
+            book.active.append(row)
+        book.active["D3"].number_format = "yyyy-mm-dd"
+        cell = book.active.cell(3, 1 + ("account", "firm", "cash").index(column))
+        cell.value, cell.number_format = value, code
+        book.save(tmp_path / f"{number}.xlsx")
+    libreoffice(tmp_path.glob("*.xlsx"), "xlsx", tmp_path / "saved")
+    as_shown = "csv:Text - txt - csv (StarCalc):44,34,76,1,,1033,false,true,true"
+    libreoffice(tmp_path.glob("saved/*.xlsx"), as_shown, tmp_path / "shown")
+    venues = []
+    for number, cell in enumerate(CELLS):
+        table = tmp_path / f"shown/{number}.csv"
+        venues.append(accounts_of(tmp_path / f"w{number}", tmp_path / f"saved/{number}.xlsx"))
+        assert venues[-1] == accounts_of(tmp_path / f"c{number}", table), (cell, table.read_text())
+    assert len(set(venues)) >= 10 and 10 <= venues.count(None) <= 20, venues
+    never_computed = tmp_path / f"{CELLS.index(('cash', '=1000+234.5', '0.00'))}.xlsx"
+    assert "cell C3: its formula has no stored result" in refusal(tmp_path, "--accounts", never_computed)
+
+
+def test_a_workbook_with_two_currencies_is_refused(tmp_path):
+    tables = workbook(tmp_path)
+    book = openpyxl.load_workbook(tmp_path / "venue.xlsx")
+    book["Accounts"]["C4"].number_format, book["Accounts"]["C6"].number_format = "0.00 [$USD]", "0 [$JPY]"
+    book.save(tmp_path / "venue.xlsx")
+    assert 'line 6, column cash = "250000 JPY": has another currency than line 4' in refusal(tmp_path, *tables)
+
+
+def test_a_file_of_acts_does_not_split_twice(tmp_path):
+    settings = config.example()
+    settings["venue"] |= {"trial_day_seconds": 3600, "linger_seconds": 1}
+    acts = tmp_path / "acts.csv"
+    acts.write_text("act,symbol,new,old,per_share\nsplit,ALPH,4,2,\ndividend,BETA,,,0.25\n")
+    with Venue(settings) as venue:
+        (node,) = venue.nodes
+        node.start()
+        node.next_day(), node.status()
+        assert "done: 2 of the 2" in node.rialto("admin", "apply", acts), "a file may be written a day ahead"
+        node.next_day(), node.status()
+        with pytest.raises(AssertionError, match=r"line 2: day \S+ has had this act"):
+            node.rialto("admin", "apply", acts)
+        assert "done: 2 of the 2" in node.rialto("admin", "apply", acts, "--act-id", 1)

@@ -1,7 +1,7 @@
 //! The four tables of a new venue: where they are, and what they say.
 
 use super::{Arguments, Made, listed, texts, workbook};
-use rialto_control::config::lists::{self, LISTS};
+use rialto_control::config::lists::{self, LISTS, List};
 use rialto_control::config::rows::{Findings, RowFaults, Rows};
 use rialto_control::config::{Config, Fault, Table, Value, serve};
 use std::collections::{BTreeMap, BTreeSet};
@@ -21,6 +21,8 @@ pub struct Tables {
     renamed: Vec<String>,
     /// What [`check_cash`] has found.
     of_cash: Findings,
+    /// The notes of [`check_cells`].
+    of_cells: Vec<String>,
 }
 
 fn cell(rows: &Rows, cells: &[String], column: &str) -> Option<String> {
@@ -65,23 +67,54 @@ fn check_cash(rows: &Rows) -> Findings {
     found.into_findings()
 }
 
+/// Refuses a workbook if the table uses a cell that cannot be read. Returns a note if it uses cells that show another number than
+/// they have. Titles and ignored columns may have anything.
+fn check_cells(
+    book: &Path,
+    (list, rows): (&List, &Rows),
+    mut remarks: Vec<workbook::Remark>,
+) -> anyhow::Result<Option<String>> {
+    let ignored = BTreeSet::from_iter(list.unknown(rows));
+    remarks.retain(|remark| {
+        let column = rows.columns.get(remark.column - 1);
+        column.is_some_and(|name| !name.is_empty() && !ignored.contains(name))
+            && rows.rows.binary_search_by_key(&(remark.row as u64), |row| row.0).is_ok()
+    });
+    let first_of = |is_unread: bool| {
+        let mut all = remarks.iter().filter(|remark| remark.is_unread == is_unread);
+        let workbook::Remark { row, column, text, .. } = all.next()?;
+        let more = Some(all.count()).filter(|more| *more > 0);
+        let more = more.map_or(String::new(), |more| format!(" (and {more} more such cells)"));
+        let (book, cell) = (book.display(), workbook::cell_name(*row, *column));
+        let column = &rows.columns[column - 1];
+        Some(format!("{book} line {row}, column {column}, cell {cell}: {text}{more}"))
+    };
+    first_of(true).map_or(Ok(first_of(false)), |fault| Err(anyhow::Error::msg(fault)))
+}
+
 impl Tables {
     /// Writes those into `home` that `a` does not name, and those that are workbooks.
     pub(super) fn find(a: &Arguments, home: &Path, made: &mut Made) -> anyhow::Result<Tables> {
-        let mut workbooks = BTreeMap::new();
+        let (mut workbooks, mut of_cells) = (BTreeMap::new(), Vec::new());
         // `Tables::read` reports their faults.
         let mut read = |at: usize, given: &Option<PathBuf>, otherwise: &str| {
             let list = &LISTS[at];
             let mut path = home.join(format!("{}.csv", list.key));
+            let mut remarks = Vec::new();
             match given {
                 Some(given) if workbook::is_workbook(given) => {
-                    made.write(&path, workbook::to_csv(given, list.key)?)?;
+                    let sheet = workbook::to_csv(given, list.key)?;
+                    made.write(&path, sheet.csv)?;
+                    remarks = sheet.remarks;
                     workbooks.insert(path.display().to_string(), given.display().to_string());
                 }
                 Some(given) => path.clone_from(given),
                 None => made.write(&path, otherwise)?,
             }
             let (rows, renamed) = list.rows(&path, &[], &mut RowFaults::default());
+            if let Some(book) = given {
+                of_cells.extend(check_cells(book, (list, &rows), remarks)?);
+            }
             anyhow::Ok((path, rows, renamed))
         };
         let is_example = a.symbols.is_none() && a.accounts.is_none();
@@ -122,6 +155,7 @@ impl Tables {
             workbooks,
             renamed,
             of_cash,
+            of_cells,
         })
     }
 
@@ -150,7 +184,7 @@ impl Tables {
             return Err(listed(&self.as_named(found.doubts)));
         }
         let notes = self.as_named(found.notes).into_iter().map(|note| note.to_string());
-        Ok((market, self.renamed.iter().cloned().chain(notes).collect()))
+        Ok((market, self.renamed.iter().chain(&self.of_cells).cloned().chain(notes).collect()))
     }
 
     /// `faults` with the names of workbooks in place of their CSV files. A line is then a row of the sheet.

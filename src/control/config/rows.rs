@@ -12,6 +12,11 @@ use std::path::Path;
 /// Further lines that a fault lists at most.
 const LINES_LISTED: usize = 5;
 
+/// Longest line, bytes: a paragraph of legal text below a table is one line.
+const LINE_BYTES_MAX: usize = 1 << 16;
+/// Characters of such a text that a note repeats.
+const QUOTED_MAX: usize = 60;
+
 /// A file, a line and a column. Line 0 is the whole file, and an empty column the whole row.
 type Place<'a> = (&'a str, u64, &'a str);
 
@@ -171,6 +176,7 @@ impl Rows {
         all.columns =
             table.header().iter().map(|name| name.trim().replace([' ', '-'], "_")).collect();
         (all.is_whole, all.delimiter) = (true, table.delimiter());
+        table.allow_lines_of(LINE_BYTES_MAX);
         all.read_rows(&mut table, faults);
         if let Some((line, cell)) = table.recoded() {
             let note = "is read as Windows-1252. If that looks wrong, save the file as UTF-8";
@@ -188,8 +194,8 @@ impl Rows {
     }
 
     fn read_rows(&mut self, table: &mut Table<1>, faults: &mut RowFaults) {
-        // Each waits until the next row shows that it is not the last one.
-        let (mut footer, mut faulty) = (None, None);
+        // Lines of text wait until a row shows that they are not below the table.
+        let (mut texts, mut faulty) = (Vec::new(), None);
         loop {
             let read = table.next_row().map(|row| row.is_some());
             if let Ok(false) = read {
@@ -204,26 +210,21 @@ impl Rows {
             let is_stuck = matches!(read, Err(FlowFileError::Read { .. }))
                 || read.is_err() && faulty.replace(line) == Some(line);
             let row = read.map(|_| (line, cells.clone()));
-            if let Some((_, earlier)) = footer.take() {
-                self.take(earlier, faults);
-            }
-            match row {
-                row if is_footer(&cells) && !is_stuck => {
-                    footer = Some(((line, cells[0].clone()), row))
+            match text_of(&cells).filter(|_| !is_stuck && !table.hides_rows()) {
+                Some(text) => texts.push((line, text, row)),
+                None => {
+                    texts.drain(..).for_each(|(.., earlier)| self.take(earlier, faults));
+                    self.take(row, faults);
                 }
-                row => self.take(row, faults),
             }
             // The reader does not get past a line that is too long.
             if is_stuck {
                 break;
             }
         }
-        if let Some(((line, text), _)) = footer {
-            faults.note(
-                (&self.file, line, ""),
-                Some(format!("{text:?}")),
-                "is skipped: it is the file's date",
-            );
+        for (line, text, _) in texts {
+            let note = "is skipped: it is text below the table";
+            faults.note((&self.file, line, ""), Some(format!("{text:?}")), note);
         }
     }
 
@@ -254,9 +255,10 @@ fn add_error(error: FlowFileError, hint: &str, faults: &mut RowFaults) {
     }
 }
 
-/// True for a row such as `File Creation Time: 1231202621:31`, with which exchanges end their lists.
-fn is_footer(cells: &[String]) -> bool {
-    const BEGINNINGS: [&str; 8] = [
+/// The beginning of a line that can be no row: a date, a source or a legal text, as exchanges put them below their lists. Each of
+/// its cells has words, as a sentence may have the separator in it. A row has a ticker, a number or an act, which are none.
+fn text_of(cells: &[String]) -> Option<String> {
+    const DATES: [&str; 8] = [
         "file creation ",
         "as of ",
         "as at ",
@@ -266,11 +268,26 @@ fn is_footer(cells: &[String]) -> bool {
         "last updated",
         "stand:",
     ];
-    let [text, rest @ ..] = cells else { return false };
-    let begins =
-        |words: &&str| text.get(..words.len()).is_some_and(|own| own.eq_ignore_ascii_case(words));
-    BEGINNINGS.iter().any(begins)
-        && text.contains(' ')
-        && !text.contains(['\r', '\n'])
-        && rest.iter().all(String::is_empty)
+    let is_word = |word: &&str| {
+        let letters = word.trim_matches(|letter: char| !letter.is_alphanumeric());
+        letters.len() > 1 && letters.chars().all(char::is_alphabetic)
+    };
+    let has_words = |cell: &str, least| cell.split_whitespace().filter(is_word).count() >= least;
+    let has_small = |cell: &str| cell.contains(char::is_lowercase);
+    let filled = Vec::from_iter(cells.iter().filter(|cell| !cell.is_empty()));
+    let (first, rest) = filled.split_first()?;
+    let is_date =
+        first.contains(' ') && DATES.iter().any(|it| first.to_lowercase().starts_with(it));
+    // Longer than a ticker, or with a colon.
+    let is_heading = has_words(first, 1) && (first.chars().count() > 8 || first.ends_with(':'));
+    // Such as a row with the wrong separator.
+    let begins_like_a_row =
+        first.split(' ').next()?.contains(|it: char| it.is_ascii_digit() || ",;|\t".contains(it));
+    let is_text = match rest {
+        [] if is_date => true,
+        _ if begins_like_a_row => false,
+        [] => has_words(first, 5) || is_heading && has_small(first),
+        _ => has_words(first, 4) && filled.iter().all(|cell| has_small(cell) && has_words(cell, 2)),
+    };
+    is_text.then(|| first.chars().take(QUOTED_MAX).collect())
 }

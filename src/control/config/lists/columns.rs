@@ -7,7 +7,8 @@ use rialto_exchange::genesis::COMPANY_BYTES_MAX;
 use std::path::Path;
 
 /// The other names of a column, with `|` between them. Of several in one table, the first one here counts.
-const SYMBOL: &str = "ticker|ticker_symbol|act_symbol|stock_symbol|trading_symbol|nasdaq_symbol|asx_code|stock_code|mnemonic|tidm|code";
+const SYMBOL: &str = "ticker|ticker_symbol|act_symbol|stock_symbol|trading_symbol|nasdaq_symbol|asx_code|stock_code|mnemonic|tidm|code|\
+                      ticker_code|symbol_code|security_code|instrument_code|trading_code|share_code|local_code|cqs_symbol|epic";
 const ACCOUNT: &str =
     "account_number|account_no|account_no.|account_#|account_id|acct|acct_no|konto|kontonummer";
 const FIRM: &str = "firm_id|member|member_id|mpid|participant|broker";
@@ -28,6 +29,10 @@ const TOTALS: [&str; 10] = [
     "totaal",
     "somme",
 ];
+
+/// What a spreadsheet shows in place of a result that it cannot compute.
+const ERRORS: [&str; 8] =
+    ["#N/A", "#REF!", "#VALUE!", "#NAME?", "#DIV/0!", "#NUM!", "#NULL!", "#SPILL!"];
 
 /// One kind of table.
 pub struct List {
@@ -183,6 +188,7 @@ impl List {
         rows.columns.iter_mut().filter(|column| unknown.contains(column)).for_each(String::clear);
         self.numbers().for_each(|column| rows.make_numbers(column, faults));
         self.find_totals(rows, faults);
+        find_errors(rows, faults);
         cut_names(rows, faults);
     }
 
@@ -238,6 +244,15 @@ impl List {
             (_, small) => (column, small.into()),
         };
         (key.into(), value)
+    }
+}
+
+fn find_errors(rows: &Rows, faults: &mut RowFaults) {
+    for (line, cells) in &rows.rows {
+        for (column, cell) in rows.named(cells).filter(|(_, cell)| ERRORS.contains(cell)) {
+            let doubt = "is a spreadsheet's error. Correct its formula";
+            faults.doubt((&rows.file, *line, column), Some(format!("{cell:?}")), doubt);
+        }
     }
 }
 

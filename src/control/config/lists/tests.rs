@@ -303,3 +303,25 @@ fn a_cell_that_is_no_number_has_one_error() {
     assert_eq!(error.matches("s.csv line 2, column lot").count(), 1, "{error}");
     assert!(error.contains("s.csv line 3, column reference = \"0\""), "{error}");
 }
+
+#[test]
+fn text_below_a_table_is_skipped_and_a_broken_row_is_not() {
+    let with = |name: &str, more: &str| {
+        let text = FILES.iter().find(|file| file.0 == name).unwrap().1.to_string() + more;
+        load(&[(name, text.as_bytes())]).0
+    };
+    let legal = format!("\"{}\"", "Prices are delayed, and are no advice. ".repeat(100));
+    for text in [
+        "\nSource: the exchange,,",
+        "Disclaimer\nALL RIGHTS ARE RESERVED BY THE EXCHANGE",
+        ",© 2027 The Exchange,",
+        "This list is for information only, is not complete, and may change",
+        &legal,
+    ] {
+        assert_eq!(with("s.csv", text).unwrap().symbols.len(), 2, "{text}");
+        assert!(with("s.csv", &format!("{text}\nGAMA,Gamma,1")).is_err(), "it is among the rows");
+    }
+    for row in ["10000003 alfa 500", "10000003,ALFA", "not yet known here,ALFA,500", "A3"] {
+        assert!(with("a.csv", row).is_err(), "{row}");
+    }
+}
