@@ -303,7 +303,7 @@ def test_the_tables_of_a_release_are_migrated(server, small, version):
         reporter.stop()
         # The day stays without partitions of the new tables. Its report is newer, as if it were made again.
         undo = f"""DROP TABLE companies, changes; ALTER TABLE positions DROP account_id, DROP company_id;
-            ALTER TABLE orders DROP busted_before;
+            ALTER TABLE orders DROP busted_before, DROP self_match_group;
             ALTER TABLE cash DROP account_id; UPDATE days SET report_ns = 0; UPDATE schema_version SET version = {version};"""
         if version == 1:
             # The rows that are there get no values.
@@ -311,7 +311,7 @@ def test_the_tables_of_a_release_are_migrated(server, small, version):
                 ALTER TABLE executions DROP short, DROP first_order_id; DELETE FROM days"""
         server.sql(undo, schema)
         serve(host, "postgres")
-        until("the migration", lambda: server.sql("SELECT version FROM schema_version", schema) == "3")
+        until("the migration", lambda: server.sql("SELECT version FROM schema_version", schema) == "4")
         until("the day again", lambda: server.sql("SELECT report_ns > 0 FROM days", schema) == "t", LONGEST)
         same_rows(server, schema, small)
 
@@ -358,7 +358,7 @@ def test_another_log_and_a_newer_schema_are_refused(server, small):
         until("the note", lambda: note.read_text().strip())
         same_rows(server, "other", small)
         server.sql("UPDATE schema_version SET version = 99; DELETE FROM days", "other")
-        reporter.expect("the schema has version 99, and this release knows only 3")
+        reporter.expect("the schema has version 99, and this release knows only 4")
         assert server.sql("SELECT count(*) FROM days", "other") == "0"
 
 

@@ -37,6 +37,9 @@ pub enum ReadingError {
     /// The day's directory went while it was read.
     #[error("the directory of the day is gone")]
     Gone,
+    /// The day has only just begun.
+    #[error("the day's first event is not on the disk yet")]
+    NotArchived,
 }
 
 /// See the module's head.
@@ -61,6 +64,7 @@ impl Reading {
         let mut follower = events::follower(data, UpTo::Archived, Start::Day(day.into()));
         match events::next(&mut follower)? {
             Some(Item::Begins { day: begun, .. }) if begun == day => {}
+            None if data.join(day).is_dir() => return Err(ReadingError::NotArchived),
             _ => return Err(ReadingError::Gone),
         }
         let first = stored_genesis(follower.day().ok_or(ReadingError::Gone)?)?;

@@ -187,7 +187,15 @@ impl Reporter<'_> {
         if !stored.complete {
             let load = match day.load.take().filter(|load| load.fits(stored.position)) {
                 Some(load) => load,
-                None => Load::begin(&self.config.exchange.data, name)?,
+                None => match Load::begin(&self.config.exchange.data, name) {
+                    Err(error)
+                        if found.ended.is_none()
+                            && matches!(error.downcast_ref(), Some(ReadingError::NotArchived)) =>
+                    {
+                        return Ok(false);
+                    }
+                    load => load?,
+                },
             };
             if found.ended.is_some() {
                 self.show_progress(name, load.progress(), stored.position.seq.unsigned_abs());
