@@ -405,7 +405,8 @@ int64_t rialto_get_orders(struct rialto_client *client, struct rialto_open_order
 int rialto_check_position(struct rialto_client *client, const char *symbol);
 
 // Stores the position in a symbol. Returns 0. It fails with `RIALTO_NOT_READY` between `RIALTO_REPORTS_MISSING` and
-// `RIALTO_REPORTS_COMPLETE`. Without a login it gives the last known figure: see `rialto_check_position`.
+// `RIALTO_REPORTS_COMPLETE`, and until `rialto_set_opening` if a day has ended in between. Without a login it gives the
+// last known figure: see `rialto_check_position`.
 int rialto_get_position(struct rialto_client *client, const char *symbol, struct rialto_position *position);
 
 // Stores how much the session may send now. Returns 0.

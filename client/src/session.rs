@@ -22,6 +22,7 @@ const EXECUTIONS: usize = 1_000_000;
 /// A gap in the reports is told when it has not moved for this long: as long as a feed may have one.
 const GAP_NS: u64 = 3_000_000_000;
 const REPORTS_MISSING: &str = "reports are missing, and have not come again yet";
+const EARLIER_REPORTS_MISSING: &str = "the last reports of an earlier day are missing: call set_opening with the shares of your statement";
 
 /// One user's orders at the exchange, through losses, failovers and nights.
 ///
@@ -63,6 +64,8 @@ struct Standing {
     gap: Option<(u64, Nanos)>,
     /// Between [`Event::ReportsMissing`] and [`Event::ReportsComplete`].
     is_blind: bool,
+    /// A day has ended between them.
+    has_ended_blind: bool,
 }
 
 impl Session<UdpPort> {
@@ -97,6 +100,7 @@ impl<P: Port> Session<P> {
             logs_in: true,
             gap: None,
             is_blind: false,
+            has_ended_blind: false,
         };
         Ok(Session { broker, owner: Owner::default(), state })
     }
@@ -311,9 +315,7 @@ impl<P: Port> Session<P> {
         self.owned()?;
         let Session { broker, state, .. } = self;
         Err(Error::NotReady(match () {
-            _ if state.set_after_gap.as_ref().is_some_and(|set| !set.contains(&symbol)) => {
-                "the last reports of an earlier day are missing: call set_opening with the shares of your statement"
-            }
+            _ if state.needs_opening(symbol) => EARLIER_REPORTS_MISSING,
             _ if state.is_displaced => "another program has logged in as this user",
             _ if self.has_all_reports() || !(state.logs_in || state.left_in_doubt) => return Ok(()),
             _ if broker.has_binding() => REPORTS_MISSING,
@@ -321,13 +323,20 @@ impl<P: Port> Session<P> {
         }))
     }
 
-    /// `Ok` except between [`Event::ReportsMissing`] and [`Event::ReportsComplete`]. Unlike [`Session::check_position`], it
-    /// does not fail for a login, or for a report that is repeated at once. O(1).
+    /// `Ok` unless the session knows of reports that the position in `symbol` lacks: between [`Event::ReportsMissing`] and
+    /// [`Event::ReportsComplete`], and until [`Session::set_opening`] if a day has ended in between. Unlike
+    /// [`Session::check_position`], it does not fail for a mere doubt. O(log symbols).
     ///
     /// # Errors
     /// [`Error::NotReady`].
-    pub fn check_reports(&self) -> Result<(), Error> {
-        if self.state.is_blind { Err(Error::NotReady(REPORTS_MISSING)) } else { Ok(()) }
+    pub fn check_reports(&self, symbol: Symbol) -> Result<(), Error> {
+        match &self.state {
+            state if state.has_ended_blind && state.needs_opening(symbol) => {
+                Err(Error::NotReady(EARLIER_REPORTS_MISSING))
+            }
+            state if state.is_blind => Err(Error::NotReady(REPORTS_MISSING)),
+            _ => Ok(()),
+        }
     }
 
     /// True while it is logged in and has caught up, and at night.
@@ -355,6 +364,10 @@ impl<P: Port> Session<P> {
 }
 
 impl Standing {
+    fn needs_opening(&self, symbol: Symbol) -> bool {
+        self.set_after_gap.as_ref().is_some_and(|set| !set.contains(&symbol))
+    }
+
     /// For a broker that has not caught up. Time without a login does not count: another event tells of that.
     fn has_lasting_gap<P: Port>(&mut self, broker: &Broker<P>, now: Nanos) -> bool {
         let first = broker.next_report();
@@ -410,6 +423,7 @@ impl Standing {
                 let is_complete = std::mem::take(&mut self.has_last_report);
                 if !is_complete && self.was_logged_in {
                     self.set_after_gap = Some(BTreeSet::new());
+                    self.has_ended_blind |= self.is_blind;
                 }
                 Event::NewSession { is_complete }
             }

@@ -61,6 +61,15 @@ impl Tuning {
         set("window", &mut config.window, self.window)?;
         set("repeat_previous", &mut config.repeat_previous, self.repeat_previous)?;
         set("dead_time_ms", &mut config.dead_time_ms, self.dead_time_ms)?;
+        // `BrokerConfig` takes these, and the exchange or the library then uses another value.
+        if let Some(ms) = self.dead_time_ms.filter(|ms| !matches!(ms, 0 | 1_000..=15_000)) {
+            return Err(Error::Invalid(format!("dead_time_ms {ms}: must be 1000 to 15000")));
+        }
+        if let Some(ns) = self.resend_max_ns.filter(|ns| *ns < config.resend_after_ns) {
+            return Err(Error::Invalid(format!(
+                "resend_max_ns {ns}: must be resend_after_ns or more"
+            )));
+        }
         Ok(config.check()?)
     }
 }

@@ -139,7 +139,7 @@ public final class Rialto implements AutoCloseable {
     /** Fails with NOT_READY and the reason if the position may be wrong. */
     public void checkPosition(String symbol) { check(rialto_check_position(client, symbol)); }
 
-    /** Fails with NOT_READY between REPORTS_MISSING and REPORTS_COMPLETE. */
+    /** Fails with NOT_READY while reports are missing, also those of an earlier day. */
     public long shares(String symbol) {
         long[] position = {5 * Long.BYTES, 0, 0, 0, 0};
         check(rialto_get_position(client, symbol, position));

@@ -224,7 +224,8 @@ pub unsafe extern "C" fn rialto_check_position(
 }
 
 /// Stores the position in a symbol. Returns 0. It fails with `RIALTO_NOT_READY` between `RIALTO_REPORTS_MISSING` and
-/// `RIALTO_REPORTS_COMPLETE`. Without a login it gives the last known figure: see `rialto_check_position`.
+/// `RIALTO_REPORTS_COMPLETE`, and until `rialto_set_opening` if a day has ended in between. Without a login it gives the
+/// last known figure: see `rialto_check_position`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn rialto_get_position(
     client: *mut rialto_client,
@@ -236,7 +237,7 @@ pub unsafe extern "C" fn rialto_get_position(
         with(client, |client| {
             let (symbol, size, session) =
                 (name(symbol, "symbol")?, size_field(position, "position")?, client.session()?);
-            session.check_reports()?;
+            session.check_reports(symbol)?;
             let (shares, today) = (session.shares(symbol), session.orders().position(symbol));
             let cash = today.cash().clamp(i64::MIN.into(), i64::MAX.into()) as i64;
             write(

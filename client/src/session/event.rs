@@ -153,7 +153,7 @@ impl fmt::Display for Event {
             }
             Event::LoggedOff => "logged off",
             Event::ReportsMissing => "reports are missing: orders and positions may be wrong",
-            Event::ReportsComplete => "no report is missing any more",
+            Event::ReportsComplete => "no report of the present day is missing any more",
         };
         f.write_str(text)
     }

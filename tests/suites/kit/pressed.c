@@ -38,6 +38,13 @@ int main(void) {
     puts("blind"), fflush(stdout);
     await(client, RIALTO_REPORTS_COMPLETE, 0);
     assert(rialto_check_position(client, "ALPH") == 0 && rialto_get_position(client, "ALPH", &position) == 0);
-    printf("%ld\n", (long)position.shares);
+    printf("%ld\n", (long)position.shares), fflush(stdout);
+
+    // The day ends without the reports of a further execution.
+    await(client, RIALTO_REPORTS_MISSING, 0);
+    puts("blind"), fflush(stdout);
+    while (event.kind != RIALTO_REPORTS_COMPLETE) assert(rialto_poll(client, &event, 60000000) == 1);
+    assert(rialto_get_position(client, "ALPH", &position) == RIALTO_NOT_READY && strstr(rialto_error(), "an earlier day"));
+    assert(rialto_set_opening(client, "ALPH", 110) == 0 && rialto_get_position(client, "ALPH", &position) == 0);
     return rialto_close(client);
 }

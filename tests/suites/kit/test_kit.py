@@ -311,7 +311,12 @@ def test_c_keeps_its_session_while_events_wait_and_tells_of_missing_reports(node
         with reports_dropped():
             node.rialto("order", "sell", "ALPH", 100, "10.00", "--user", "BRVO01")
             assert engine.stdout.readline() == "blind\n"
-        assert (engine.stdout.readline(), engine.wait()) == ("100\n", 0)
+        assert engine.stdout.readline() == "100\n"
+        with reports_dropped():
+            node.rialto("order", "sell", "ALPH", 10, "10.00", "--user", "BRVO01")
+            assert engine.stdout.readline() == "blind\n"
+            node.next_day()
+        assert engine.wait() == 0
 
 
 def test_the_first_order_of_each_language(programs, node):
