@@ -247,13 +247,13 @@ class Venue:
         return max((record.command for record in self.records()), default=0)
 
     def history(self) -> Iterator[tuple[Record, int, dict[str, tuple[Record, int]]]]:
-        """Each record, with the engine's position and its open orders afterwards."""
+        """Each record, with the engine's position and its open orders in ALPH afterwards."""
         orders: dict[str, tuple[Record, int]] = {}
         bought: dict[tuple[str, str], int] = {}
         for record in self.records():
-            if record.kind == "Replaced":
-                orders.pop(record["old_urn"], None)
-            if record.kind in ("Accepted", "Replaced"):
+            is_new = record.kind == "Accepted" and record["symbol"] == '"ALPH"'
+            replaced = orders.pop(record["old_urn"], None) if record.kind == "Replaced" else None
+            if is_new or replaced:
                 orders[record["urn"]] = record, int(record["quantity"])
             elif record.kind == "Broken":
                 bought.pop((record["match_number"], record["urn"]), None)
@@ -398,9 +398,15 @@ class Certification:
         self.await_record(self.venue.act("cancel --firm BRVO"), "Accepted")
         return f"command {act}: the match is busted, and the engine goes on; {self.await_statement()}"
 
+    def check_none_doubled(self, since: int) -> None:
+        """At no moment after this command may the engine have had more open orders than at any moment before."""
+        counts = [(record.command > since, len(orders)) for record, _, orders in self.venue.history()]
+        most, count = (max((n for is_later, n in counts if is_later == later), default=0) for later in (False, True))
+        if count > most:
+            raise Failed(f"the engine has had {count} open orders after command {since}, and at most {most} before")
+
     def lost_order(self) -> str:
         before = self.await_orders()
-        most = max(len(orders) for _, _, orders in self.venue.history())
         self.orders.loss = loss = Loss(b"O")
         try:
             act = self.venue.act("cancel --firm BRVO")
@@ -409,9 +415,7 @@ class Certification:
             self.orders.loss = None
         self.until(f"the engine has not its {before} orders again", lambda: len(self.venue.open_orders()) >= before)
         self.await_orders()
-        count = max(len(orders) for record, _, orders in self.venue.history() if record.command > act)
-        if count > most:
-            raise Failed(f"the engine has had {count} open orders after command {act}, and at most {most} before")
+        self.check_none_doubled(act)
         return f"message {loss.number} is lost, and no order is doubled; {self.await_statement()}"
 
     def lost_report(self) -> str:
@@ -509,6 +513,7 @@ class Certification:
         count = self.await_orders()
         if count > before:
             raise Failed(f"the engine has {count} open orders, and had {before} before command {after}")
+        self.check_none_doubled(after)
         entered = self.await_record(self.venue.act("cancel --firm BRVO"), "Accepted")
         stated = self.await_statement()
         return f"it has {count} open orders, and had {before}; command {entered.command}: it enters another; {stated}"

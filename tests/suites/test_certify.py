@@ -54,6 +54,17 @@ FAULTS = {
         {SENT: "if (is_sent(sent) || sent == RIALTO_WINDOW_FULL) awaited = sent;"},
     ),
     "keeps its quotes without a feed": ("feed silence", {"quote.withdraw(client);": "(void)quote;"}),
+    "doubles a quote for a moment after a new login": (
+        "disconnect",
+        {
+            SENT: """static int twins = 0;
+                if (has_logged_in_again && side == 'S' && twins++ < 1) rialto_cancel(client, rialto_enter(client, &order), 0);
+                """
+            + SENT,
+            "volatile std::sig_atomic_t stops = 0;": "volatile std::sig_atomic_t stops = 0, has_logged_in_again = 0;",
+            "is_ready |= ": "has_logged_in_again |= is_ready && event.kind == RIALTO_READY;\nis_ready |= ",
+        },
+    ),
     "sends each cancel only once": (
         "lost cancel",
         {"urn, 0))) not_before = Clock::now() + std::chrono::seconds(1);": "urn, 0))) urn = 0;"},
