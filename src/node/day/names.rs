@@ -10,7 +10,7 @@ use super::openings::{after_delisting, openings};
 use crate::CarryError;
 use rialto_base::types::*;
 use rialto_control::config::Config;
-use rialto_exchange::act::Deed;
+use rialto_exchange::act::{Deed, FirmName};
 use rialto_exchange::closing::{Closing, Handover};
 use rialto_exchange::genesis::{
     CompanyId, Genesis, ListingRow, NameHistory, Register, RenamedFirm, StoredGenesis,
@@ -187,8 +187,8 @@ fn next_register(
     register
 }
 
-/// The firms that have only changed their name: `genesis` lacks the old one, and gives all its accounts to a firm that had none and
-/// gets no other firm's. Anything less is a move of accounts, which must not show their new firm the records of the old one.
+/// The firms whose names `genesis` no longer has. One is renamed if all its accounts go to a firm that had none, and gets no other
+/// firm's. Otherwise it is removed: a move of accounts must not show their new firm the records of the old one.
 /// `history` still has the firms of the day before, and `open` has the accounts of that day.
 fn renamed_firms(
     history: &NameHistory,
@@ -201,13 +201,22 @@ fn renamed_firms(
         Some((history.accounts.get(account)?.firm, today.get(account).copied()))
     });
     let moves = BTreeSet::from_iter(moves);
-    let gone = moves.iter().filter(|(old, _)| !old.is_blank() && !genesis.firms.contains(old));
-    let renamed = gone.filter_map(|&(old, new)| {
+    let new_name = |old| {
+        let &(_, new) = moves.iter().find(|(from, _)| *from == old)?;
         let mut others = moves.iter().filter(|&&other| other != (old, new));
-        let is_alone = others.all(|&(from, to)| from != old && Some(from) != new && to != new);
-        is_alone.then_some(RenamedFirm { old, new: new?, from: history.day })
-    });
-    renamed.collect()
+        new.filter(|_| others.all(|&(from, to)| from != old && Some(from) != new && to != new))
+    };
+    // A firm may have closed its last account long before it goes.
+    let earlier = history.accounts.values().map(|known| known.firm);
+    let earlier = BTreeSet::from_iter(earlier.chain(history.former_names.iter().map(|of| of.firm)));
+    let is_news = |old: &FirmName| {
+        moves.iter().any(|(from, _)| from == old)
+            || history.renamed_firms.iter().all(|it| it.old != *old)
+    };
+    let gone = earlier.into_iter().filter(|old| !old.is_blank() && !genesis.firms.contains(old));
+    let renamed =
+        |old| RenamedFirm { old, new: new_name(old).unwrap_or(Alpha::BLANK), from: history.day };
+    gone.filter(is_news).map(renamed).collect()
 }
 
 /// A sentence for each row that seems to be of another company than the one that it would stand for.
@@ -338,7 +347,8 @@ fn changed_accounts(register: &Register) -> Option<String> {
 
 /// A sentence if firms get another name today.
 fn renamed_today(history: &NameHistory) -> Option<String> {
-    let today = history.renamed_firms.iter().filter(|renamed| renamed.from == history.day);
+    let today =
+        history.renamed_firms.iter().filter(|it| it.from == history.day && !it.new.is_blank());
     some_of(today.map(|renamed| format!("{} becomes {}", renamed.old, renamed.new))).map(|all| {
         format!("firms get another name, and their API keys still read the earlier days: {all}")
     })

@@ -58,12 +58,12 @@ pub struct FormerName {
     pub until: DayCode,
 }
 
-/// A firm that the configuration has given another name.
+/// A firm that the configuration has given another name, or has removed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct RenamedFirm {
     /// Its name until then.
     pub old: FirmName,
-    /// Its name since.
+    /// Its name since. Blank = it was removed.
     pub new: FirmName,
     /// The first day with the new name.
     pub from: DayCode,
@@ -158,12 +158,12 @@ impl NameHistory {
         }
     }
 
-    /// What the firm that is called `firm` now was called on `day`. `None` = on that day the name belonged to a firm that has
-    /// another one now. O(renamed firms).
+    /// What the firm that is called `firm` now was called on `day`. `None` = the records of that day have the name for another
+    /// firm, which was renamed or removed. They also have it on that firm's first day without it. O(renamed firms).
     pub fn firm_on(&self, firm: FirmName, day: DayCode) -> Option<FirmName> {
-        let mut later = self.renamed_firms.iter().rev().take_while(|renamed| renamed.from > day);
+        let mut later = self.renamed_firms.iter().rev().take_while(|renamed| renamed.from >= day);
         later.try_fold(firm, |name, renamed| match name {
-            _ if name == renamed.new => Some(renamed.old),
+            _ if name == renamed.new && renamed.from > day => Some(renamed.old),
             _ if name == renamed.old => None,
             _ => Some(name),
         })

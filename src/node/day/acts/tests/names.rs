@@ -113,8 +113,21 @@ fn a_firm_is_renamed_only_if_a_new_name_gets_all_its_accounts_and_no_others() {
     let is_taken_over = first.next(&text(&[], ["ALFA"; 2]));
     let merge = Day::first(&text(&["OLD"], ["OLD", "BRVO"])).next(&text(&["NEW"], ["NEW"; 2]));
     for moved in [stays, is_split, is_taken_over, merge] {
-        assert_eq!(moved.closing().register.history.renamed_firms, []);
+        assert!(moved.closing().register.history.renamed_firms.iter().all(|it| it.new.is_blank()));
     }
+
+    let left = first.next(&text(&[], ["ALFA"; 2]));
+    assert_eq!(
+        on_day_one(&left.next(&text(&["OLD"], ["ALFA"; 2])), "OLD"),
+        None,
+        "it is a new firm"
+    );
+    let history = again.closing().register.history;
+    assert_eq!(
+        history.firm_on(name("OLD"), history.renamed_firms[0].from),
+        None,
+        "it has `moved out`"
+    );
 }
 
 #[test]
