@@ -378,6 +378,9 @@ def test_a_client_order_id_that_a_change_has_replaced_places_no_second_order(bro
         assert [place("a"), place("b", "10.01"), place("c")] == [200, 409, 200]
         assert len(broker.alfa.get("/v1/orders?status=open")["orders"]) == 1
     assert place("d") == 201
+    other = {"symbol": "ALPH", "side": "sell", "shares": 1, "price": "20", "client_order_id": "a"}
+    assert broker.alfa.insist("POST", "/v1/orders", other)[0] == 409
+    assert broker.alfa.insist("PATCH", "/v1/orders/client:d", {"client_order_id": "a", "price": "9"})[0] == 409
 
 
 def test_an_order_over_http_has_one_quantity(broker):

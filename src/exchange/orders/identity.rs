@@ -139,6 +139,8 @@ pub struct Identity {
     pub notional: Notional,
     /// Its client has named its last date.
     pub is_dated: bool,
+    /// Its client has had another id for it before the present one. False for what days before core version 6 have done.
+    pub has_former_ids: bool,
     /// The client's id of the last request that has changed it, and the key that has sent it.
     pub origin: Origin,
 }
@@ -188,7 +190,7 @@ impl Identities {
             put(out, of.executed);
             put(out, of.standing);
             put(out, of.notional);
-            put(out, of.is_dated);
+            put(out, u8::from(of.is_dated) | u8::from(of.has_former_ids) << 1);
             for text in [of.origin.client_id.as_str(), of.origin.key.as_str()] {
                 out.push(text.len() as u8);
                 out.extend(text.bytes());
@@ -215,15 +217,20 @@ fn take_identity(bytes: &mut &[u8]) -> Option<Identity> {
         let length = take::<u8>(bytes)?.into();
         LongText::new(str::from_utf8(bytes.split_off(..length)?).ok()?)
     };
+    let (reference, last) = (take(bytes)?, id(bytes)?);
+    let (first_reference, first) = (take(bytes)?, id(bytes)?);
+    let (executed, standing, notional) = (take(bytes)?, take(bytes)?, take(bytes)?);
+    let flags: u8 = take(bytes)?;
     Some(Identity {
-        reference: take(bytes)?,
-        last: id(bytes)?,
-        first_reference: take(bytes)?,
-        first: id(bytes)?,
-        executed: take(bytes)?,
-        standing: take(bytes)?,
-        notional: take(bytes)?,
-        is_dated: take(bytes)?,
+        reference,
+        last,
+        first_reference,
+        first,
+        executed,
+        standing,
+        notional,
+        is_dated: flags & 1 != 0,
+        has_former_ids: flags & 2 != 0,
         origin: Origin { client_id: text(bytes)?, key: text(bytes)? },
     })
 }

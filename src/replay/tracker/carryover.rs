@@ -11,15 +11,27 @@ use std::collections::BTreeMap;
 /// Follows the orders that last several days: some 300 bytes for each one that is open.
 pub struct Carryover {
     steps: Steps,
+    /// The day's core version has [`Identity::has_former_ids`].
+    notes_former_ids: bool,
     /// With the URNs under which each has traded today: a bust names one of them.
     open: BTreeMap<OrderKey, Box<(Identity, Vec<Urn>)>>,
+}
+
+fn set_client_id(identity: &mut Identity, id: LongText, notes_former_ids: bool) {
+    let former = std::mem::replace(&mut identity.origin.client_id, id);
+    identity.has_former_ids |= notes_former_ids && !former.is_empty() && former != id;
 }
 
 impl Carryover {
     /// Before the first event of the day of this name.
     pub fn new(day: &str, stored: &StoredGenesis) -> Carryover {
         let day = DayCode::new(day, stored.genesis().incarnation);
-        Carryover { steps: Steps::new(day, stored.identities().clone()), open: BTreeMap::new() }
+        let notes_former_ids = stored.genesis().core_version > 5;
+        Carryover {
+            steps: Steps::new(day, stored.identities().clone()),
+            notes_former_ids,
+            open: BTreeMap::new(),
+        }
     }
 
     /// Takes each event of the day, in order. O(log open orders); a bust is O(those of its session).
@@ -34,7 +46,7 @@ impl Carryover {
                     && key.is_none_or(|key| key == request.about)
                     && let Some(lasting) = self.open.get_mut(&request.about)
                 {
-                    lasting.0.origin.client_id = request.id;
+                    set_client_id(&mut lasting.0, request.id, self.notes_former_ids);
                 }
             }
             _ => {}
@@ -83,6 +95,7 @@ impl Carryover {
             standing: Quantity(0),
             notional: Notional(0),
             is_dated: event.echoed().until != 0,
+            has_former_ids: false,
             origin: Origin::default(),
         });
         Some(Box::new((identity, Vec::new())))
@@ -94,7 +107,7 @@ impl Carryover {
         identity.last = OrderId { day: self.steps.day, key: order.key };
         identity.origin.key = order.api_key;
         if !order.client_id.is_empty() {
-            identity.origin.client_id = order.client_id;
+            set_client_id(identity, order.client_id, self.notes_former_ids);
         }
     }
 

@@ -7,7 +7,7 @@ use super::keys::Caller;
 use super::kinds::instruct;
 use super::place::PATIENCE;
 use super::reasons::{self, Wish};
-use super::refusals::{Refusal, conflict, never, unknown};
+use super::refusals::{Refusal, conflict, conflict_with, never, unknown};
 use super::requests::{ChangeRequest, limit_price};
 use crate::config::Role;
 use crate::live::records::accounts::*;
@@ -36,7 +36,7 @@ impl Trading {
         let total = request.shares.map_or(old.shares, Quantity);
         let terms = Terms { price, shares: total, ..old.terms };
         let id = match &request.client_order_id {
-            Some(client) if is_client_id(client) => self.inner_id(account, client),
+            Some(client) if is_client_id(client) => self.lasting_inner_id(caller, client).await?,
             Some(_) => {
                 let detail = "client_order_id must have 1 to 64 characters";
                 return Err(Problem::bad_request(detail).into());
@@ -115,7 +115,7 @@ impl Trading {
             && (known.key == newest.key || old.created_seq < known.created_seq)
             && has_terms
             && self.newest_of(account, old)?.key == newest.key;
-        if is_same { Ok(newest) } else { Err(conflict()) }
+        if is_same { Ok(newest) } else { Err(conflict_with(&known)) }
     }
 
     /// The id of a change without one of the client's: that of the same change before, unless that was rejected.

@@ -10,7 +10,7 @@ use super::kinds::{has_groups, has_short_sales, instruct, lifetime_in_call};
 use super::lasting::Marks;
 use super::reasons::{self, Wish};
 use super::refusals::{
-    OUTCOME_UNKNOWN, Refusal, conflict, do_not_repeat, never, not_today, past_day, unknown,
+    OUTCOME_UNKNOWN, Refusal, conflict_with, do_not_repeat, never, not_today, past_day, unknown,
 };
 use super::requests::NewOrderRequest;
 use crate::config::{Capacity, Role};
@@ -77,7 +77,10 @@ impl Trading {
             return Err(not_today("short", "0.4").into());
         }
         let (account, client_id) = (caller.account, &request.client_order_id);
-        let id = self.id_to_place(caller, request, &terms).await?;
+        let id = match request.is_id_made {
+            true => self.inner_id(account, client_id),
+            false => self.lasting_inner_id(caller, client_id).await?,
+        };
         // Only what is sent depends on the call: a copy of the request that comes after its end is the same request.
         let in_call = |records: &Records| lifetime_in_call(records, &terms);
         let joins = request.may_join_auction().then(|| self.live.read(in_call)?).flatten();
@@ -111,7 +114,7 @@ impl Trading {
             Outcome::Known(order) if is_same(&order) => {
                 self.placed(account, order, known.is_none())
             }
-            Outcome::Known(_) => Err(conflict()),
+            Outcome::Known(order) => Err(conflict_with(&order)),
             Outcome::Never => return Err(never()),
             Outcome::Unknown => Err(unknown("the exchange has not answered within a second")),
         };
@@ -121,24 +124,19 @@ impl Trading {
         })
     }
 
-    /// [`Trading::inner_id`], also if a change of an earlier day has given the request's order another client order id. Only the
-    /// files of that day know it, so they are read only for a request that can have placed one of today's carried orders.
-    async fn id_to_place(
+    /// [`Trading::inner_id`], also if a change of an earlier day has given the order another client order id. Only the files of
+    /// that day know `text` then. They are read only for an account that has such an order.
+    pub(super) async fn lasting_inner_id(
         &self,
         caller: &Caller,
-        request: &NewOrderRequest,
-        terms: &Terms,
+        text: &str,
     ) -> Result<ClOrdId, Problem> {
-        let (account, text) = (caller.account, &request.client_order_id);
-        let id = self.inner_id(account, text);
-        let may_be_carried = |records: &Records| {
-            records.accounts.order_of_client(account, id).is_none()
-                && records.accounts.may_have_renamed(account, terms)
+        let (account, id) = (caller.account, self.inner_id(caller.account, text));
+        let may_be_former = |records: &Records| {
+            records.accounts.account(account).is_some_and(|it| it.has_former_ids)
+                && records.accounts.order_of_client(account, id).is_none()
         };
-        if request.is_id_made
-            || !terms.lifetime.is_some_and(Lifetime::spans_days)
-            || self.live.read(may_be_carried) != Some(true)
-        {
+        if self.live.read(may_be_former) != Some(true) {
             return Ok(id);
         }
         match self.find_any(caller, &format!("client:{text}")).await {

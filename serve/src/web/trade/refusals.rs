@@ -104,6 +104,16 @@ pub fn conflict() -> Problem {
     Problem::new(StatusCode::CONFLICT, CLIENT_ID_USED, detail)
 }
 
+/// [`conflict`] with a known order. The request may be an old one for an order that has changed since, and must not be sent anew.
+pub fn conflict_with(known: &crate::live::records::accounts::Order) -> Problem {
+    if known.earlier.is_none() {
+        return conflict();
+    }
+    let detail = "this client_order_id belongs to an order that continues from an earlier day, and stays as it is. If you \
+                  repeat a request of that day, it has had its effect: GET /v1/orders/client:ID shows the order";
+    Problem::new(StatusCode::CONFLICT, CLIENT_ID_USED, detail)
+}
+
 /// The day does not have the caller's account.
 pub fn not_yet_an_account() -> Problem {
     Problem::not_found(

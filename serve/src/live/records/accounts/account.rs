@@ -219,6 +219,8 @@ pub struct Account {
     pub(super) open: BTreeSet<Seq>,
     /// Orders that services entered.
     pub(super) service_orders: usize,
+    /// One of those was carried into this day, and has had another client order id before.
+    pub has_former_ids: bool,
     done_of_others: VecDeque<Seq>,
     executions: VecDeque<Execution>,
     /// Twice as many as the day has acts at most.
@@ -250,6 +252,7 @@ impl Account {
             orders: BTreeMap::new(),
             open: BTreeSet::new(),
             service_orders: 0,
+            has_former_ids: false,
             done_of_others: VecDeque::new(),
             executions: VecDeque::new(),
             busts: Vec::new(),

@@ -202,17 +202,6 @@ impl Accounts {
             .is_some_and(|((of, _), _)| *of == name)
     }
 
-    /// True when one of these has the symbol and side of `terms`, and may have had another client order id before: it has had
-    /// more than one id of the exchange. O(such orders of the account).
-    pub fn may_have_renamed(&self, name: AccountName, terms: &Terms) -> bool {
-        let own = self.carried_texts.range((name, String::new())..);
-        let own = own.take_while(|((of, _), _)| *of == name);
-        own.filter_map(|(_, key)| self.order(name, *key)).any(|order| {
-            (order.terms.symbol, order.terms.side) == (terms.symbol, terms.side)
-                && self.steps.identity(order).is_some_and(|it| it.first != it.last)
-        })
-    }
-
     /// The day's Genesis.
     pub fn genesis(&self) -> &Arc<Genesis> {
         &self.genesis
@@ -373,6 +362,8 @@ impl Accounts {
             self.carried.extend([(first, key), (last, key)]);
             let text = (account.name, order.client_id.as_str().into());
             self.carried_texts.extend(is_service.then_some((text, key)));
+            account.has_former_ids |=
+                is_service && self.steps.identity(&order).is_some_and(|it| it.has_former_ids);
         }
         account.service_orders += usize::from(is_service);
         if is_service && !order.cl_ord_id.is_blank() {
