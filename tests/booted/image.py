@@ -13,7 +13,7 @@ from pathlib import Path
 SUITE = "trixie"
 PACKAGES = (
     "systemd-sysv udev dbus openssh-server iproute2 ethtool grub-pc initramfs-tools e2fsprogs tzdata openssl "
-    "procps kmod"
+    "procps kmod systemd-timesyncd"
 )
 # Units that only take time in a guest without a screen.
 MASKED = "e2scrub_reap.service grub-common.service systemd-logind.service getty@.service serial-getty@.service"
@@ -108,6 +108,7 @@ def make(draft: Image) -> None:
         # Zero-copy needs Linux 6.13 on virtio-net and 6.14 on igb.
         f'--customize-hook=APT_CONFIG=$MMDEBSTRAP_APT_CONFIG apt-get -qq -y -t {SUITE}-backports install linux-image-amd64 -oDPkg::Chroot-Directory="$1" >/dev/null',
         '--customize-hook=chroot "$1" systemctl enable systemd-networkd ssh',
+        '--customize-hook=chroot "$1" systemctl disable systemd-timesyncd',
         f'--customize-hook=chroot "$1" systemctl mask {MASKED}',
         SUITE,
         root,

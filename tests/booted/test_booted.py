@@ -5,10 +5,12 @@ guest mean nothing.
 """
 
 import copy
+import csv
 import itertools
 import json
 import os
 import re
+import shlex
 import signal
 import socket
 import struct
@@ -18,14 +20,17 @@ from pathlib import Path
 
 import flow
 import pytest
+import tomli_w
 from appliance import BROKERS, FILE, GRUB_FILE, PAGE, Appliance, block, step
 from guest import Guest, lay_cables, switch, until
-from harness import REPOSITORY, Host, Venue, Witnesses, program, rialto, run
-from image import IGB, SECOND_IGB, VIRTIO, image
+from harness import REPOSITORY, Host, Venue, Witnesses, config, program, rialto, run
+from image import CONTROL, IGB, SECOND_IGB, VIRTIO, image
 from trunk import tagged, vlan
 
 TARGET = REPOSITORY / os.environ.get("CARGO_TARGET_DIR", "target")
 HOUR = Path(os.environ.get("RIALTO_SHARED", REPOSITORY / "../shared"), "data/aapl_2012-06-21_0930-1030_commands.csv.gz")
+# asm/socket.h, linux/if_ether.h, RFC 4330
+SO_RCVBUFFORCE, ETH_P_IP, SECONDS_BEFORE_1970 = 33, 0x0800, 2_208_988_800
 
 
 @pytest.fixture(scope="session")
@@ -431,3 +436,113 @@ def test_a_bond_on_a_host_with_two_memory_nodes(host):
         host.ready(starts + 1)
         session(host, "HOUR01").client.logoff()
         assert "set host.local_memory = true" in host.journal() and "through the kernel" not in host.journal()
+
+
+def own_venue(host, name, settings, inside="", programs=("run",)):
+    """Starts programs of a venue beside the appliance's, as units of this name. `inside`: a command that they run under."""
+    file = f"/root/{name}/rialto.toml"
+    host.guest.run(f"mkdir /root/{name}; printf %s {shlex.quote(tomli_w.dumps(settings))} >{file}")
+    for each in programs:
+        host.guest.run(f"systemd-run -u own-{name}-{each} {inside} rialto {each} --config {file}")
+        log = f"journalctl -u own-{name}-{each} -o cat"
+        said = until("its start", lambda log=log: re.search("^ready.*|^rialto: .*", host.guest.run(log), re.MULTILINE))
+        assert said[0].startswith("ready"), said[0]
+    return file
+
+
+@pytest.mark.parametrize("host", [IGB], ids=["igb"], indirect=True)
+@pytest.mark.parametrize("mode", ["balance-alb", "balance-tlb", "balance-xor", "balance-rr", "broadcast", "802.3ad"])
+def test_each_broker_trades_on_a_bond_of_each_mode(host, mode):
+    """All hosts are namespaces of the guest. The adaptive modes need no bond on the switch."""
+    guest, brokers = host.guest, range(11, 15)
+    port = "switch" if mode.endswith("lb") else "trunk"
+    guest.run(f"""systemctl stop rialto 'own-*'; ip -all netns delete; ip netns add venue; ip netns add net
+        ip -n venue link set lo up
+        ip -n venue link add bond9 type bond mode {mode} miimon 100
+        ip -n net link add switch up type bridge
+        ip -n net link add trunk master switch type bond mode {mode} miimon 100
+        for card in e0 e1; do
+            ip -n venue link add $card type veth peer name $card netns net
+            ip -n venue link set $card master bond9; ip -n net link set $card master {port}
+            ip -n venue link set $card up; ip -n net link set $card up
+        done
+        ip -n net link set trunk up; ip -n venue link set bond9 up; ip -n venue address add 10.50.0.1/24 dev bond9
+        for n in {" ".join(map(str, brokers))}; do
+            ip netns add broker$n; ip -n net link add p$n up master switch type veth peer name eth0 netns broker$n
+            ip -n broker$n address add 10.50.0.$n/24 dev eth0; ip -n broker$n link set eth0 up
+        done""")
+    settings = config.example()
+    config.place(settings, Host("10.50.0.1", "bond9"), Host("10.50.0.0/24", "eth0"))
+    file = own_venue(host, mode, settings | {"network": {"path": "af_xdp"}}, "ip netns exec venue")
+    for n, user in zip(brokers, ("ALFA01", "ALFA02", "BRVO01", "BRVO02"), strict=True):
+        guest.run(f"ip netns exec broker{n} rialto order buy ALPH 1 1.00 --user {user} --config {file}")
+    known = {guest.run(f"ip -n broker{n} neighbour show 10.50.0.1").split()[4] for n in brokers}
+    assert len(known) == (2 if mode == "balance-alb" else 1), "the Ethernet addresses that the brokers send to"
+    guest.run("systemctl stop 'own-*'")
+    agents = json.loads(guest.run(f"cat /root/{mode}/data/2*/status.json"))["agents"]
+    assert agents["nic"]["frames_received"] > 0 == agents["nic"]["frames_for_other_hosts"]
+    assert agents["bypass"]["received_by_kernel"] == agents["bypass"]["sent_by_kernel"] == 0
+
+
+@pytest.mark.parametrize("host", [IGB], ids=["igb"], indirect=True)
+def test_behind_fq_codel_on_a_slow_link_the_feed_is_whole_and_first(host):
+    """That queue sends a quiet flow first, such as the one report to the owner of the last order in a long match."""
+    guest, matches = host.guest, 300
+    settings = config.example()
+    config.place(settings, Host(VIRTIO.address, VIRTIO.name), Host(VIRTIO.outside, VIRTIO.tap))
+    guest.run("systemctl stop rialto 'own-*'")
+    own_venue(host, "slow", settings)
+    keys = {each["user"]: each.get("key") for each in settings["session"]}
+    maker, last, taker = (flow.Session((VIRTIO.address, 9001), it, keys[it]) for it in ("ALFA01", "ALFA02", "BRVO01"))
+    maker.send_packed([flow.client.order(urn, b"S", 1, "ALPH", 10_000, False) for urn in range(1, matches)])
+    last.send([flow.client.order(1, b"S", 1, "ALPH", 10_000, False)])
+    guest.run(f"""tc qdisc replace dev {VIRTIO.name} root handle 1: tbf rate 500kbit burst 3000 latency 5s
+        tc qdisc add dev {VIRTIO.name} parent 1:1 fq_codel""")
+    with socket.socket(socket.AF_PACKET, socket.SOCK_DGRAM) as cable:
+        cable.setsockopt(socket.SOL_SOCKET, SO_RCVBUFFORCE, 1 << 24)
+        cable.bind((VIRTIO.tap, ETH_P_IP))
+        cable.settimeout(flow.TIMEOUT_S)
+        taker.send([flow.client.order(1, b"B", matches, "ALPH", 10_000, True)])
+        public, is_told = set(), False
+        while not is_told:
+            packet = cable.recv(65_536)
+            if packet[9] != socket.IPPROTO_UDP or not (unpacked := flow.client.unpack(packet[28:])):
+                continue
+            name, first, _, blocks = unpacked
+            executions = {number for number, block in enumerate(blocks, first) if block[:1] == b"E"}
+            public |= executions if packet[16] == 239 else set()
+            is_told = bool(executions) and name.startswith(b"ALFA02")
+    (queue,) = json.loads(guest.run(f"tc -s -j qdisc show dev {VIRTIO.name} root"))
+    guest.run(f"tc qdisc delete dev {VIRTIO.name} root; systemctl stop 'own-*'")
+    assert len(public) == matches and queue["overlimits"] > 0
+
+
+def answer_time(server, error_s):
+    """Answers one request of SNTP (RFC 4330) with a time that is so far off."""
+    request, client = server.recvfrom(1024)
+    now = int((time.time() + error_s + SECONDS_BEFORE_1970) * 2**32).to_bytes(8)
+    server.sendto(struct.pack(">BBBbII4s", 0x24, 1, 4, -20, 0, 0, b"TEST") + now + request[40:48] + now + now, client)
+
+
+@pytest.mark.parametrize("host", [IGB], ids=["igb"], indirect=True)
+def test_a_wrong_clock_that_timesyncd_keeps_is_not_called_good(host):
+    guest = host.guest
+    with socket.socket(type=socket.SOCK_DGRAM) as server:
+        server.bind((CONTROL.outside, 123))
+        server.settimeout(flow.TIMEOUT_S)
+        guest.run(f"""systemctl stop rialto 'own-*'; date -s @{time.time()}
+            printf '[Time]\\nNTP={CONTROL.outside}\\nFallbackNTP=\\n' >/etc/systemd/timesyncd.conf
+            systemctl start systemd-timesyncd""")
+        answer_time(server, error_s=0.25)
+    until("timesyncd has told the kernel", lambda: guest.run("timedatectl show -P NTPSynchronized") == "yes")
+    (row,) = (row for row in host.doctor() if row["name"] == "wall clock")
+    assert row["state"] == "warn" and re.match("synchronised, .* error unknown", row["seen"]), row
+
+    settings = config.example()
+    settings["venue"] |= {"trial_day_seconds": 45, "linger_seconds": 1}
+    own_venue(host, "clock", settings, programs=("run", "serve"))
+    report = "cd /root/clock/serve/private/reports/$(ls /root/clock/data | grep ^2 | head -n 1) && test -e summary.csv"
+    minutes = until("the day's report", lambda: guest.ssh(f"{report} && cat clock.csv").stdout)
+    results = {row["result"] for row in csv.DictReader(minutes.splitlines())} - {"missing"}
+    assert results and results <= {"above limit", "unknown"}, minutes
+    guest.run("systemctl stop 'own-*' systemd-timesyncd")

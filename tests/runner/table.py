@@ -253,7 +253,7 @@ GROUPS = {
               debian="systemd man-db dpkg-dev python3", release=True, root=True),
         Suite("host", "doctor and configure on this machine, killed during a change; all settings are restored",
               "pytest tests/suites/test_host.py", ALONE, 40, root=True, isolated=False),
-        Suite("booted", "docs/appliance.md in QEMU: zero-copy on igb, a copy on virtio-net; kill, cable, reboot, power cut; two cards, VLANs, a bond, two memory nodes",
+        Suite("booted", "docs/appliance.md in QEMU: zero-copy on igb, a copy on virtio-net; kill, cable, reboot, power cut; two cards, VLANs, bonds of each mode, two memory nodes; fq_codel on a slow link; timesyncd with a wrong clock",
               "pytest tests/booted", ALONE, 1800, programs=SERVICES, root=True, long=True, isolated=False, live=True,
               recording=True, release=True, build="tests/booted/qemu.sh",
               debian="mmdebstrap debian-archive-keyring e2fsprogs fdisk openssh-client dpkg-dev"),

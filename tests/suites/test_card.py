@@ -2,6 +2,7 @@
 
 import os
 import re
+import runpy
 import shutil
 import signal
 import socket
@@ -11,7 +12,7 @@ import time
 from pathlib import Path
 
 import pytest
-from harness import Venue, config, program, run, until, veth_pair
+from harness import REPOSITORY, Venue, config, program, run, until, veth_pair
 
 
 @pytest.fixture
@@ -186,6 +187,32 @@ def test_frames_that_find_the_queue_full_are_counted_and_raise_an_alarm(node):
     node.process.expect("ERROR .* frames were lost in the kernel: .*kernel_lost")
     until("the count", lambda: 0 < node.status()["agents"]["nic"]["kernel_lost"] < 10_000)
     order(node)
+
+
+@pytest.mark.parametrize("router", ["fe80::2", "fe80::3"], ids=["answers", "is_silent"])
+def test_reports_over_an_ipv6_next_hop_bypass_the_kernel_or_raise_an_alarm(node, router):
+    for host, own in (node.host, "fe80::1"), (node.clients, "fe80::2"):
+        host.ip("address", "add", f"{own}/64", "dev", host.interface, "nodad")
+    node.host.ip("route", "add", node.clients.address, "via", "inet6", "fe80::2", "dev", node.host.interface)
+    node.start()
+    order(node)
+    if router == "fe80::2":
+        before = node.fresh_status()["agents"]
+        order(node)
+        after = node.fresh_status()["agents"]
+        assert after["bypass"]["sent_by_kernel"] == 0
+        assert after["bypass"]["sent_unresolved"] == before["bypass"]["sent_unresolved"]
+        return
+    example = runpy.run_path(REPOSITORY / "examples/client.py")
+    broker = node.clients.call(lambda: example["Client"]((node.host.address, 9001), "ALFA01", bytes([1] * 32)))
+    broker.login()
+    node.host.ip("route", "replace", node.clients.address, "via", "inet6", router, "dev", node.host.interface)
+
+    def is_told():
+        broker.message(b"Q")
+        return re.search("datagrams left through the kernel.* its next hop does not answer", node.process.output())
+
+    until("the alarm", is_told)
 
 
 def test_the_log_says_when_the_link_is_back(node):

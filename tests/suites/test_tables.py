@@ -137,7 +137,10 @@ def test_a_start_without_enough_memory_says_how_much_it_needs(tmp_path):
 
 CELLS = [
     *(("cash", 1234.5, code) for code in ("General", "0", "0.00", "#,##0.00", "#,##0.0000", "#.##", "0.00_);(0.00)")),
-    *(("cash", 1234.5, code) for code in ('"$"#,##0.00', "[$$-409]#,##0.00", "#,##0.00\\ [$USD]", "#,##0.00\\ [$€-407]")),
+    *(
+        ("cash", 1234.5, code)
+        for code in ('"$"#,##0.00', "[$$-409]#,##0.00", "#,##0.00\\ [$USD]", "#,##0.00\\ [$€-407]")
+    ),
     *(("cash", 1234.5, code) for code in ("[$CHF-807]\\ #,##0.00", "[$¥-411]#,##0", '#,##0.00" RUB"', "[Blue]0.0")),
     *(("cash", 2_500_000, code) for code in ("#,##0,", '0.0,," M"', '0" thousand"', "0.00E+00", '[>999]0,"k";0')),
     *(("cash", 46_519, code) for code in ("yyyy-mm-dd", "d-mmm-yy", 'yyyy"年"m"月"d"日"', "[$-411]ge.m.d", "h:mm:ss")),
