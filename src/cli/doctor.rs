@@ -67,7 +67,8 @@ impl HostArguments {
 
 pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
     let (config, needs) = a.host.needs()?;
-    let (surface, machine) = (Live::host(), Machine::here(&needs.hot, &needs.data));
+    let (surface, mut machine) = (Live::host(), Machine::here(&needs.hot, &needs.data));
+    machine.clock = rialto_host::kernel_clock::observe().map_err(|error| error.to_string());
     // The measurement takes the CPUs of the order path.
     let default = || if Host::new(&surface, &machine, &needs).venue_runs() { 0 } else { SECONDS };
     let seconds = a.seconds.unwrap_or_else(default);

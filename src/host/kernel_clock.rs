@@ -12,7 +12,9 @@
 //!
 //! So only a maximum error above 0 is a measurement. The kernel adds to it each second, and [`Watch`] takes that off again.
 
+use rialto_base::clock::{Clock, SystemClock};
 use std::io;
+use std::time::Duration;
 
 /// A clock may be this far from UTC, us: a venue's clock in RTS 25 of MiFID II.
 pub const ERROR_US_MAX: u32 = 100;
@@ -83,11 +85,13 @@ pub struct Watch {
     /// The second of the last reading, and its maximum error.
     last: Option<(u64, u32)>,
     told_us: Option<u32>,
+    /// The daemon has told a value.
+    has_told: bool,
 }
 
 impl Watch {
-    /// Takes a reading of this second of the wall clock. Several readings in a second make it more exact. Until the daemon has
-    /// told a new value, the error is measured only if the maximum has grown once at most.
+    /// Takes a reading of this second of the wall clock. 540 can be 40 that has grown once, or 540. So take several readings in
+    /// each second, and for more than a second: until they differ, it counts as 40.
     pub fn look(&mut self, second: u64, clock: &KernelClock) -> Evidence {
         let maximum = clock.maximum_us;
         if let Some((before, was)) = self.last.replace((second, maximum)) {
@@ -97,16 +101,24 @@ impl Watch {
                     && u64::from(grown / GROWTH_US) <= second.abs_diff(before) + 1
             });
             if !has_only_grown {
-                // In a new second it may have grown once already. A daemon's values change slowly.
+                // In a new second it may have grown once already.
                 let earlier = maximum.checked_sub(GROWTH_US).filter(|_| second != before);
-                let is_nearer = |earlier: &u32| match self.told_us {
-                    Some(old) => old.abs_diff(*earlier) < old.abs_diff(maximum),
-                    None => *earlier < GROWTH_US,
+                self.has_told = true;
+                self.told_us = match (earlier, self.told_us) {
+                    // A daemon's values change slowly.
+                    (Some(earlier), Some(old)) if old.abs_diff(earlier) < old.abs_diff(maximum) => {
+                        Some(earlier)
+                    }
+                    (Some(earlier), None) if earlier < GROWTH_US => None,
+                    _ => Some(maximum),
                 };
-                self.told_us = Some(earlier.filter(is_nearer).unwrap_or(maximum));
             }
         }
-        let told = self.told_us.or((maximum < 2 * GROWTH_US).then_some(maximum % GROWTH_US));
+        if maximum < GROWTH_US {
+            self.told_us = Some(maximum);
+        }
+        let may_have_grown_once = maximum < 2 * GROWTH_US && !self.has_told;
+        let told = self.told_us.or(may_have_grown_once.then_some(maximum % GROWTH_US));
         let is_start_of_ntpd = |told: u32| [told, clock.estimated_us] == [NTPD_START_US; 2];
         let told = told.filter(|&told| told > 0 && !is_start_of_ntpd(told));
         // Since then the clock may have drifted by 1 us in each second, as chronyd assumes too.
@@ -116,6 +128,21 @@ impl Watch {
         });
         let offset = clock.offset_ns.unsigned_abs().div_ceil(1_000).min(UNKNOWN_US.into()) as u32;
         Evidence { error_us: offset.max(bound.unwrap_or(0)), is_measured: bound.is_some() }
+    }
+}
+
+/// The kernel's last answer, and what the answers of 1.2 s show together. Returns at once if no daemon keeps the clock.
+pub fn observe() -> io::Result<(KernelClock, Evidence)> {
+    const PAUSE: Duration = Duration::from_millis(10);
+    let (wall, mut watch, mut looks) = (SystemClock::new(), Watch::default(), 0);
+    loop {
+        let clock = KernelClock::read()?;
+        let known = watch.look(wall.wall().0 / 1_000_000_000, &clock);
+        looks += 1;
+        if looks > 120 || !clock.synchronised {
+            return Ok((clock, known));
+        }
+        std::thread::sleep(PAUSE);
     }
 }
 
@@ -164,6 +191,11 @@ mod tests {
         assert_eq!(watched(&near), [None, None, Some(42), Some(42), Some(43), Some(44), Some(45)]);
         let far = [(0, 38_040), (0, 30_040), (1, 30_540), (2, 30_560)];
         assert_eq!(watched(&far), [None, Some(30_040), Some(30_041), Some(30_061)]);
+        assert_eq!(
+            watched(&[(0, 540), (1, 542), (2, 541), (2, 544)])[1..],
+            [None, None, Some(544)]
+        );
+        assert_eq!(watched(&[(0, 540), (1, 1_040)])[1], None);
         assert_eq!(watched(&[(0, 8_040), (0, 560)]), [None, Some(560)]);
         assert_eq!(watched(&[(0, 40), (0, 42), (100, 50_042)])[2], Some(142), "it has stopped");
         assert_eq!(watched(&[(0, 40), (0, 42), (1, 500)])[2], None, "another daemon has it");

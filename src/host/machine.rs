@@ -2,7 +2,7 @@
 //!
 //! Plain facts, so that tests write them down instead of having the host.
 
-use super::kernel_clock::KernelClock;
+use super::kernel_clock::{Evidence, KernelClock};
 use std::io;
 use std::os::fd::AsRawFd;
 use std::path::{Path, PathBuf};
@@ -33,8 +33,8 @@ pub struct Machine {
     pub xdp_socket: Result<(), String>,
     /// SO_RCVBUF that a socket of this process gets when it asks for 16 MiB, bytes.
     pub receive_buffer: Result<u64, String>,
-    /// The wall clock.
-    pub clock: Result<KernelClock, String>,
+    /// The wall clock. [`Machine::here`] leaves it to `doctor`, because [`super::kernel_clock::observe`] takes a second.
+    pub clock: Result<(KernelClock, Evidence), String>,
     /// File system of the hot tier.
     pub hot: Result<Room, String>,
     /// Bytes that the hot tier's directory has already.
@@ -84,7 +84,7 @@ impl Machine {
             capabilities: capabilities(),
             xdp_socket: xdp_socket(),
             receive_buffer: receive_buffer().map_err(|e| e.to_string()),
-            clock: KernelClock::read().map_err(|e| e.to_string()),
+            clock: Err("it was not observed".into()),
             hot: room(hot).map_err(|e| e.to_string()),
             hot_used: used(hot, 0),
             data: room(data).map_err(|e| e.to_string()),

@@ -3,7 +3,7 @@
 mod hosts;
 
 use super::*;
-use crate::kernel_clock::KernelClock;
+use crate::kernel_clock::{Evidence, KernelClock};
 use crate::machine::{Capability, Room};
 use rialto_net::xdp::PathWish;
 use std::path::{Path, PathBuf};
@@ -191,12 +191,10 @@ fn good_machine() -> Machine {
         capabilities: Ok(u64::MAX),
         xdp_socket: Ok(()),
         receive_buffer: Ok(16 << 20),
-        clock: Ok(KernelClock {
-            synchronised: true,
-            estimated_us: 5,
-            maximum_us: 20,
-            offset_ns: 300,
-        }),
+        clock: Ok((
+            KernelClock { synchronised: true, estimated_us: 5, maximum_us: 20, offset_ns: 300 },
+            Evidence { error_us: 20, is_measured: true },
+        )),
         hot: Ok(Room { total: 8 << 30, free: 8 << 30, memory: true }),
         hot_used: 0,
         data: Ok(Room { total: 1 << 40, free: 1 << 40, memory: false }),
@@ -210,7 +208,7 @@ fn bad_machine() -> Machine {
         capabilities: Ok(0),
         xdp_socket: Err("no".into()),
         receive_buffer: Ok(212_992),
-        clock: Ok(KernelClock { maximum_us: 16_000_000, ..KernelClock::default() }),
+        clock: Ok(Default::default()),
         hot: Ok(Room { total: 16 << 20, free: 16 << 20, memory: true }),
         data: Ok(Room { total: 1 << 30, free: 1 << 30, memory: false }),
         ..good_machine()

@@ -2,7 +2,7 @@
 
 use super::Host;
 use super::row::{Row, ask};
-use crate::kernel_clock::{ERROR_US_MAX, Watch};
+use crate::kernel_clock::ERROR_US_MAX;
 
 pub(super) fn rows(host: &Host) -> Vec<Row> {
     vec![source(host), steady(host), kept(host), precise(host)]
@@ -58,11 +58,10 @@ fn kept(host: &Host) -> Row {
         "run chronyd with a near source that it asks each second: docs/host.md, The clock. systemd-timesyncd and phc2sys \
          tell the kernel no error",
     );
-    let clock = match &host.machine.clock {
-        Ok(clock) => clock,
+    let (clock, known) = match &host.machine.clock {
+        Ok(observed) => observed,
         Err(reason) => return ask.none(reason),
     };
-    let known = Watch::default().look(0, clock);
     let word = if clock.synchronised { "synchronised" } else { "not synchronised" };
     let error = match known.is_measured {
         true => format!("{} us", known.error_us),
