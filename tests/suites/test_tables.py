@@ -201,6 +201,19 @@ def test_a_workbook_with_two_currencies_is_refused(tmp_path):
     assert 'line 6, column cash = "250000 JPY": has another currency than line 4' in refusal(tmp_path, *tables)
 
 
+def test_a_workbook_is_refused_where_its_csv_would_say_something_else(tmp_path):
+    def refused(change):
+        tables = workbook(tmp_path)
+        book = openpyxl.load_workbook(tmp_path / "venue.xlsx")
+        change(book)
+        book.save(tmp_path / "venue.xlsx")
+        return refusal(tmp_path, *tables)
+
+    assert "cell C5: it is merged with C4" in refused(lambda book: book["Symbols"].merge_cells("C4:C5"))
+    assert "cell A6: it shows the error #N/A" in refused(lambda book: book["Symbols"].append(["#N/A"]))
+    assert "cell A7: it is a number with" in refused(lambda book: book["Accounts"].append([12345.678, "ALFA", 1]))
+
+
 def test_a_file_of_acts_does_not_split_twice(tmp_path):
     settings = config.example()
     settings["venue"] |= {"trial_day_seconds": 3600, "linger_seconds": 1}
@@ -215,3 +228,6 @@ def test_a_file_of_acts_does_not_split_twice(tmp_path):
         with pytest.raises(AssertionError, match=r"line 2: day \S+ has had this act"):
             node.rialto("admin", "apply", acts)
         assert "done: 2 of the 2" in node.rialto("admin", "apply", acts, "--act-id", 1)
+        acts.write_text("act,symbol\nhalt,BETA\n\nhalt ALPH at once please\n")
+        with pytest.raises(AssertionError, match="line 4: 1 fields"):
+            node.rialto("admin", "apply", acts)

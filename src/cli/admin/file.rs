@@ -13,7 +13,7 @@ use earlier::{Earlier, Today};
 use rialto_base::types::{Alpha, Seq};
 use rialto_control::admin::form::{self, Asked};
 use rialto_control::config::Fault;
-use rialto_control::config::rows::{RowFaults, Rows, spreadsheet_damage};
+use rialto_control::config::rows::{Below, RowFaults, Rows, spreadsheet_damage};
 use rialto_exchange::act::{Deed, Limit, Outcome, Record, Standing, Why};
 use rialto_node::say;
 use rialto_node::text::counted;
@@ -105,7 +105,7 @@ impl Skipped {
 fn read(path: &Path, console: &mut Console) -> anyhow::Result<(Vec<Row>, Vec<Fault>)> {
     let (mut faults, mut acts) = (RowFaults::default(), Vec::new());
     let mut transfers = BTreeMap::new();
-    let mut rows = Rows::read(path, "act", &mut faults);
+    let mut rows = Rows::read(path, "act", Below::Date, &mut faults);
     let numbers = ["amount", "per_share", "price"]
         .into_iter()
         .chain(Limit::ALL.iter().map(|limit| limit.text()));

@@ -1,5 +1,6 @@
 //! The four tables of a new venue: where they are, and what they say.
 
+use super::workbook::{Change, Remark};
 use super::{Arguments, Made, listed, texts, workbook};
 use rialto_control::config::lists::{self, LISTS, List};
 use rialto_control::config::rows::{Findings, RowFaults, Rows};
@@ -67,29 +68,37 @@ fn check_cash(rows: &Rows) -> Findings {
     found.into_findings()
 }
 
-/// Refuses a workbook if the table uses a cell that cannot be read. Returns a note if it uses cells that show another number than
+/// Refuses a workbook if the table uses a cell that cannot be read. Returns notes if it uses cells that show another number than
 /// they have. Titles and ignored columns may have anything.
 fn check_cells(
     book: &Path,
     (list, rows): (&List, &Rows),
-    mut remarks: Vec<workbook::Remark>,
-) -> anyhow::Result<Option<String>> {
+    mut remarks: Vec<Remark>,
+) -> anyhow::Result<Vec<String>> {
     let ignored = BTreeSet::from_iter(list.unknown(rows));
     remarks.retain(|remark| {
         let column = rows.columns.get(remark.column - 1);
         column.is_some_and(|name| !name.is_empty() && !ignored.contains(name))
             && rows.rows.binary_search_by_key(&(remark.row as u64), |row| row.0).is_ok()
     });
-    let first_of = |is_unread: bool| {
-        let mut all = remarks.iter().filter(|remark| remark.is_unread == is_unread);
-        let workbook::Remark { row, column, text, .. } = all.next()?;
+    let first_of = |change: Option<Change>| {
+        let is_amount = |remark: &Remark| list.has_numbers_in(&rows.columns[remark.column - 1]);
+        let is_harmless = |remark: &Remark| change == Some(Change::Padded) && is_amount(remark);
+        let mut all = remarks.iter().filter(|it| it.change == change && !is_harmless(it));
+        let Remark { row, column, text, .. } = all.next()?;
         let more = Some(all.count()).filter(|more| *more > 0);
         let more = more.map_or(String::new(), |more| format!(" (and {more} more such cells)"));
         let (book, cell) = (book.display(), workbook::cell_name(*row, *column));
         let column = &rows.columns[column - 1];
         Some(format!("{book} line {row}, column {column}, cell {cell}: {text}{more}"))
     };
-    first_of(true).map_or(Ok(first_of(false)), |fault| Err(anyhow::Error::msg(fault)))
+    if let Some(fault) = first_of(None).or_else(|| first_of(Some(Change::Padded))) {
+        anyhow::bail!(fault);
+    }
+    Ok([Change::Divided, Change::Rounded]
+        .into_iter()
+        .filter_map(|how| first_of(Some(how)))
+        .collect())
 }
 
 impl Tables {

@@ -2,7 +2,10 @@
 //!
 //! One odd row never decides for the others without a word. Must not know what a column means.
 
+mod below;
 mod numbers;
+
+pub use below::Below;
 
 use super::table::Fault;
 use crate::csv_table::{FlowFileError, Table};
@@ -157,7 +160,7 @@ pub struct Rows {
 impl Rows {
     /// Reads the table whose header has the column `first`; `|` stands between its other names. Rows with a fault are left
     /// out, and a file that cannot be read has no columns. O(size of the file).
-    pub fn read(path: &Path, first: &str, faults: &mut RowFaults) -> Rows {
+    pub fn read(path: &Path, first: &str, below: Below, faults: &mut RowFaults) -> Rows {
         let mut all = Rows { file: path.display().to_string(), ..Rows::default() };
         faults.files.push(all.file.clone());
         // A title may be one of the other names.
@@ -177,7 +180,7 @@ impl Rows {
             table.header().iter().map(|name| name.trim().replace([' ', '-'], "_")).collect();
         (all.is_whole, all.delimiter) = (true, table.delimiter());
         table.allow_lines_of(LINE_BYTES_MAX);
-        all.read_rows(&mut table, faults);
+        all.read_rows(&mut table, below, faults);
         if let Some((line, cell)) = table.recoded() {
             let note = "is read as Windows-1252. If that looks wrong, save the file as UTF-8";
             faults.note((&all.file, *line, ""), Some(format!("{cell:?}")), note);
@@ -193,7 +196,7 @@ impl Rows {
         all
     }
 
-    fn read_rows(&mut self, table: &mut Table<1>, faults: &mut RowFaults) {
+    fn read_rows(&mut self, table: &mut Table<1>, below: Below, faults: &mut RowFaults) {
         // Lines of text wait until a row shows that they are not below the table.
         let (mut texts, mut faulty) = (Vec::new(), None);
         loop {
@@ -209,9 +212,14 @@ impl Rows {
             }
             let is_stuck = matches!(read, Err(FlowFileError::Read { .. }))
                 || read.is_err() && faulty.replace(line) == Some(line);
+            let is_set_off =
+                !texts.is_empty() || self.rows.last().is_some_and(|row| row.0 + 1 < line);
+            let text = below.text_of(&cells, read.is_ok(), is_set_off);
             let row = read.map(|_| (line, cells.clone()));
-            match text_of(&cells).filter(|_| !is_stuck && !table.hides_rows()) {
-                Some(text) => texts.push((line, text, row)),
+            match text.filter(|_| !is_stuck && !table.hides_rows()) {
+                Some(text) => {
+                    texts.push((line, String::from_iter(text.chars().take(QUOTED_MAX)), row))
+                }
                 None => {
                     texts.drain(..).for_each(|(.., earlier)| self.take(earlier, faults));
                     self.take(row, faults);
@@ -253,41 +261,4 @@ fn add_error(error: FlowFileError, hint: &str, faults: &mut RowFaults) {
         }
         FlowFileError::Read { file, cause } => faults.add((&file, 0, ""), None, &cause.to_string()),
     }
-}
-
-/// The beginning of a line that can be no row: a date, a source or a legal text, as exchanges put them below their lists. Each of
-/// its cells has words, as a sentence may have the separator in it. A row has a ticker, a number or an act, which are none.
-fn text_of(cells: &[String]) -> Option<String> {
-    const DATES: [&str; 8] = [
-        "file creation ",
-        "as of ",
-        "as at ",
-        "date:",
-        "created",
-        "generated",
-        "last updated",
-        "stand:",
-    ];
-    let is_word = |word: &&str| {
-        let letters = word.trim_matches(|letter: char| !letter.is_alphanumeric());
-        letters.len() > 1 && letters.chars().all(char::is_alphabetic)
-    };
-    let has_words = |cell: &str, least| cell.split_whitespace().filter(is_word).count() >= least;
-    let has_small = |cell: &str| cell.contains(char::is_lowercase);
-    let filled = Vec::from_iter(cells.iter().filter(|cell| !cell.is_empty()));
-    let (first, rest) = filled.split_first()?;
-    let is_date =
-        first.contains(' ') && DATES.iter().any(|it| first.to_lowercase().starts_with(it));
-    // Longer than a ticker, or with a colon.
-    let is_heading = has_words(first, 1) && (first.chars().count() > 8 || first.ends_with(':'));
-    // Such as a row with the wrong separator.
-    let begins_like_a_row =
-        first.split(' ').next()?.contains(|it: char| it.is_ascii_digit() || ",;|\t".contains(it));
-    let is_text = match rest {
-        [] if is_date => true,
-        _ if begins_like_a_row => false,
-        [] => has_words(first, 5) || is_heading && has_small(first),
-        _ => has_words(first, 4) && filled.iter().all(|cell| has_small(cell) && has_words(cell, 2)),
-    };
-    is_text.then(|| first.chars().take(QUOTED_MAX).collect())
 }

@@ -121,12 +121,22 @@ pub fn text(value: &str, code: &str) -> Result<String, Unread> {
     shown.collect()
 }
 
-/// A number as the owner of its cell sees it.
+/// How the text of a number differs from what its cell has.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Change {
+    /// It shows thousands or millions, or nothing.
+    Divided,
+    Rounded,
+    /// It has a fourth decimal that the screen lacks. That is the same amount, but another name.
+    Padded,
+}
+
+/// A value as the owner of its cell sees it.
 #[derive(Debug)]
 pub struct Shown {
     pub text: String,
-    /// The number that the cell has, if its format rounds it or divides it.
-    pub stored: Option<String>,
+    /// With the number that the cell has.
+    pub change: Option<(Change, String)>,
 }
 
 /// The `stored` number in the format `code`.
@@ -136,7 +146,7 @@ pub fn number(stored: &str, code: &str) -> Result<Shown, Unread> {
     let all = sections(code);
     let own = if value < 0.0 { 1 } else { 2 * usize::from(value == 0.0) };
     let section = all.get(own).unwrap_or(&all[0]);
-    let exact = |text| Ok(Shown { text, stored: None });
+    let exact = |text| Ok(Shown { text, change: None });
     if section.iter().any(|token| matches!(token, Token::Calendar(_))) {
         return time(value, section)
             .map_or(Err("it is a date, or a time in an unknown form".into()), exact);
@@ -150,12 +160,16 @@ pub fn number(stored: &str, code: &str) -> Result<Shown, Unread> {
         return exact(format!("{value:.5E}").replace('E', "E+"));
     }
     let plain = Decimal::of(value.abs()).text();
-    let (text, is_changed) = match section.contains(&Token::Value) {
-        true => (with_value(section, &unambiguous(plain.clone())), false),
+    let (text, change) = match section.contains(&Token::Value) {
+        true => {
+            let number = unambiguous(plain.clone());
+            (with_value(section, &number), (number != plain).then_some(Change::Padded))
+        }
         false => with_digits(section, Decimal::of(value.abs())),
     };
-    let sign = if value < 0.0 && !text.contains('-') { "-" } else { "" };
-    Ok(Shown { text: format!("{sign}{}", text.trim()), stored: is_changed.then_some(plain) })
+    let is_zero = !text.contains(|digit| ('1'..='9').contains(&digit));
+    let sign = if value < 0.0 && !is_zero && !text.contains('-') { "-" } else { "" };
+    Ok(Shown { text: format!("{sign}{}", text.trim()), change: change.map(|how| (how, plain)) })
 }
 
 /// A time of day, if the format shows its hour and no date.
@@ -230,8 +244,8 @@ fn with_value(section: &[Token], value: &str) -> String {
         .collect()
 }
 
-/// Fills the places of `section`. True if that is not the whole value any more.
-fn with_digits(section: &[Token], mut value: Decimal) -> (String, bool) {
+/// Fills the places of `section`.
+fn with_digits(section: &[Token], mut value: Decimal) -> (String, Option<Change>) {
     let is_digit = |token: &&Token| matches!(token, Token::Digit(_));
     let point = section.iter().position(|token| *token == Token::Point).unwrap_or(section.len());
     let (before, after) = section.split_at(point);
@@ -271,7 +285,12 @@ fn with_digits(section: &[Token], mut value: Decimal) -> (String, bool) {
     }
     text.extend(after.iter().map(literal));
     let is_hidden = !section.iter().any(|token| is_digit(&token));
-    (text, value.digits != 0 && (is_rounded || thousands > 0 || is_hidden))
+    let change = match () {
+        () if value.digits != 0 && (thousands > 0 || is_hidden) => Some(Change::Divided),
+        () if is_rounded => Some(Change::Rounded),
+        () => (fraction.len() == 3).then_some(Change::Padded),
+    };
+    (text, change)
 }
 
 #[cfg(test)]
@@ -306,7 +325,8 @@ mod tests {
             ("0.66666666666666663", "h:mm AM/PM", "16:00"),
         ] {
             let shown = number(stored, code).unwrap();
-            assert_eq!((shown.text.as_str(), shown.stored), (text, None), "{code}");
+            let change = shown.change.filter(|(how, _)| *how != Change::Padded);
+            assert_eq!((shown.text.as_str(), change), (text, None), "{code}");
         }
     }
 
@@ -315,13 +335,15 @@ mod tests {
         for (stored, code, text) in [
             ("1.005", "0.00", "1.01"),
             ("0.4", "0", "0"),
+            ("-0.001", "0.00", "0.00"),
+            ("100.2", "000.000", "100.2000"),
             ("1e-300", "0.00", "0.00"),
             ("2500000", "#,##0,", "2500"),
             ("2500000", "0.0,,\" M\"", "2.5 M"),
             ("5", ";;;", ""),
         ] {
             let shown = number(stored, code).unwrap();
-            assert!(shown.text == text && shown.stored.is_some(), "{code}: {shown:?}");
+            assert!(shown.text == text && shown.change.is_some(), "{code}: {shown:?}");
         }
     }
 

@@ -6,6 +6,7 @@
 mod format;
 
 use anyhow::{Context, ensure};
+pub use format::Change;
 use format::{Shown, Unread};
 use roxmltree::{Document, Node};
 use std::collections::BTreeMap;
@@ -21,13 +22,12 @@ const ROWS_MAX: usize = 1 << 20;
 /// A value further right is a stray one. Each row would get so many cells.
 const COLUMNS_MAX: usize = 512;
 /// What the CSV has for a cell that cannot be read.
-const UNREAD: &str = "(not read)";
+const UNREAD: &str = "#UNREAD";
 
 /// A sheet as CSV, with what its text does not say.
 pub struct Converted {
     /// Each row of the sheet is the line with its number.
     pub csv: Vec<u8>,
-    /// By row, then by column.
     pub remarks: Vec<Remark>,
 }
 
@@ -37,10 +37,17 @@ pub struct Remark {
     pub row: usize,
     /// From 1.
     pub column: usize,
-    /// The cell cannot be read. Otherwise it shows another number than it has.
-    pub is_unread: bool,
+    /// `None` = the cell cannot be read.
+    pub change: Option<Change>,
     /// A sentence about it.
     pub text: String,
+}
+
+/// Row and column of a cell such as `C2`; 0 for what it lacks.
+fn place_of(name: &str) -> (usize, usize) {
+    let letters = name.bytes().take_while(u8::is_ascii_uppercase).take(4);
+    let column = letters.fold(0, |sum, letter| sum * 26 + usize::from(letter - b'@'));
+    (name.trim_start_matches(|it: char| it.is_ascii_uppercase()).parse().unwrap_or(0), column)
 }
 
 /// The name of a cell, such as `C2`.
@@ -205,14 +212,22 @@ impl Cells {
             ensure!((1..=ROWS_MAX).contains(&row), "it is damaged: it has a row {row}");
             let mut column = 0;
             for cell in all(element, "c") {
-                let letters = cell
-                    .attribute("r")
-                    .map(|name| name.bytes().take_while(u8::is_ascii_uppercase).take(4));
-                let own = letters
-                    .map(|all| all.fold(0, |sum, letter| sum * 26 + usize::from(letter - b'@')));
-                column = own.unwrap_or(column + 1);
+                column = cell.attribute("r").map_or(column + 1, |name| place_of(name).1);
                 ensure!(column > 0, "it is damaged: a cell of row {row} has no column");
                 sheet.put((row, column), self.shown(cell))?;
+            }
+        }
+        // The owner sees the value in all of them, and only the first one has it.
+        for (first, last) in
+            all(xml, "mergeCell").filter_map(|it| it.attribute("ref")?.split_once(':'))
+        {
+            let ((row, column), (last_row, _)) = (place_of(first), place_of(last));
+            let value = sheet.rows.get(&row).and_then(|cells| cells.get(column.checked_sub(1)?));
+            if value.is_some_and(|value| !value.is_empty()) {
+                let (row, column) =
+                    if last_row > row { (row + 1, column) } else { (row, column + 1) };
+                let text = format!("it is merged with {first}. Give each cell its own value");
+                sheet.remarks.push(Remark { row, column, change: None, text });
             }
         }
         Ok(sheet)
@@ -234,7 +249,7 @@ impl Cells {
         let code = code.map_or(Some("General"), Option::as_deref);
         let text = match (kind, value) {
             ("inlineStr", _) => text_of(cell),
-            (_, None) => return Ok(Shown { text: String::new(), stored: None }),
+            (_, None) => return Ok(Shown { text: String::new(), change: None }),
             ("n", Some(value)) => {
                 return format::number(value, code.ok_or("its format is not known")?);
             }
@@ -246,7 +261,7 @@ impl Cells {
             }
             (_, Some(text)) => unescaped(text),
         };
-        Ok(Shown { text: format::text(&text, code.unwrap_or("General"))?, stored: None })
+        Ok(Shown { text: format::text(&text, code.unwrap_or("General"))?, change: None })
     }
 }
 
@@ -256,16 +271,22 @@ impl Sheet {
         (row, column): (usize, usize),
         cell: Result<Shown, Unread>,
     ) -> anyhow::Result<()> {
-        let mut remark =
-            |is_unread, text| self.remarks.push(Remark { row, column, is_unread, text });
+        let mut remark = |change, text| self.remarks.push(Remark { row, column, change, text });
         let text = match cell {
-            Ok(Shown { text, stored: None }) => text,
-            Ok(Shown { text, stored: Some(stored) }) => {
-                remark(false, format!("it has {stored}, and is read as it is shown: {text:?}"));
+            Ok(Shown { text, change: None }) => text,
+            Ok(Shown { text, change: Some((Change::Padded, _)) }) => {
+                remark(
+                    Some(Change::Padded),
+                    "it is a number with decimals. Enter it as text".into(),
+                );
+                text
+            }
+            Ok(Shown { text, change: Some((how, stored)) }) => {
+                remark(Some(how), format!("it has {stored}, and is read as it is shown: {text:?}"));
                 text
             }
             Err(why) => {
-                remark(true, why);
+                remark(None, why);
                 UNREAD.into()
             }
         };

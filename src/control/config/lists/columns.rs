@@ -1,6 +1,6 @@
 //! The four kinds of tables: their columns, the other names that people give these, and what a cell means.
 
-use crate::config::rows::{RowFaults, Rows};
+use crate::config::rows::{Below, RowFaults, Rows};
 use crate::config::value::Value;
 use rialto_exchange::act::Limit;
 use rialto_exchange::genesis::COMPANY_BYTES_MAX;
@@ -120,6 +120,11 @@ impl List {
         self.numbers.iter().copied().chain(limits)
     }
 
+    /// True if the column has amounts, and no names.
+    pub fn has_numbers_in(&self, column: &str) -> bool {
+        self.numbers().any(|name| name == column)
+    }
+
     fn columns(&self) -> Vec<&'static str> {
         [self.first].into_iter().chain(self.texts.iter().copied()).chain(self.numbers()).collect()
     }
@@ -146,8 +151,12 @@ impl List {
         ignored: &[String],
         faults: &mut RowFaults,
     ) -> (Rows, Vec<(&'static str, &'static str)>) {
-        let mut rows =
-            Rows::read(path, &format!("{}|{}", self.first, self.other_names[0].1), faults);
+        let mut rows = Rows::read(
+            path,
+            &format!("{}|{}", self.first, self.other_names[0].1),
+            Below::Text,
+            faults,
+        );
         let mut renamed = Vec::new();
         for &(usual, others) in self.other_names {
             let is_needed = usual == self.first || self.required.contains(&usual);

@@ -313,7 +313,11 @@ fn text_below_a_table_is_skipped_and_a_broken_row_is_not() {
     let legal = format!("\"{}\"", "Prices are delayed, and are no advice. ".repeat(100));
     for text in [
         "\nSource: the exchange,,",
-        "Disclaimer\nALL RIGHTS ARE RESERVED BY THE EXCHANGE",
+        "© 2027 Exchange, Inc. All rights reserved.",
+        "Prices are as of December 31, 2026.",
+        "\n1) In dollars\n*** END ***\nwww.example.com",
+        "As of,2026-12-31,",
+        "\nDisclaimer\nALL RIGHTS ARE RESERVED BY THE EXCHANGE",
         ",© 2027 The Exchange,",
         "This list is for information only, is not complete, and may change",
         &legal,
@@ -321,7 +325,19 @@ fn text_below_a_table_is_skipped_and_a_broken_row_is_not() {
         assert_eq!(with("s.csv", text).unwrap().symbols.len(), 2, "{text}");
         assert!(with("s.csv", &format!("{text}\nGAMA,Gamma,1")).is_err(), "it is among the rows");
     }
-    for row in ["10000003 alfa 500", "10000003,ALFA", "not yet known here,ALFA,500", "A3"] {
-        assert!(with("a.csv", row).is_err(), "{row}");
+    for row in [
+        "10000003 alfa 500",
+        "10000003,ALFA",
+        "Anna van der Meer,10000003",
+        "not yet known here,ALFA,500",
+        "A3",
+    ] {
+        assert!(
+            with("a.csv", row).is_err() && with("a.csv", &format!("\n{row}")).is_err(),
+            "{row}"
+        );
+    }
+    for row in ["GAMA Gamma 12.00", ",Gamma Mining Ltd,", "\nTotal cash 999.00"] {
+        assert!(with("s.csv", row).is_err(), "{row}");
     }
 }
