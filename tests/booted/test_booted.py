@@ -484,37 +484,49 @@ def test_each_broker_trades_on_a_bond_of_each_mode(host, mode):
     assert agents["bypass"]["received_by_kernel"] == agents["bypass"]["sent_by_kernel"] == 0
 
 
+def wire_order(cable):
+    """The executions on the feed, and those of them that came after the report to ALFA02. It reads until a heartbeat follows that."""
+    public, before = set(), None
+    while True:
+        packet = cable.recv(65_536)
+        if packet[9] != socket.IPPROTO_UDP or not (unpacked := flow.client.unpack(packet[28:])):
+            continue
+        name, first, count, blocks = unpacked
+        executions = {number for number, block in enumerate(blocks, first) if block[:1] == b"E"}
+        if packet[16] == 239:
+            public |= executions
+            if before is not None and count == 0:
+                return public, public - before
+        elif executions and name.startswith(b"ALFA02") and before is None:
+            before = set(public)
+
+
 @pytest.mark.parametrize("host", [IGB], ids=["igb"], indirect=True)
-def test_behind_fq_codel_on_a_slow_link_the_feed_is_whole_and_first(host):
+@pytest.mark.parametrize("kbit", [500, 10_000])
+def test_behind_fq_codel_on_a_slow_link_the_feed_comes_first(host, kbit):
     """That queue sends a quiet flow first, such as the one report to the owner of the last order in a long match."""
     guest, matches = host.guest, 300
     settings = config.example()
     config.place(settings, Host(VIRTIO.address, VIRTIO.name), Host(VIRTIO.outside, VIRTIO.tap))
-    guest.run("systemctl stop rialto 'own-*'")
-    own_venue(host, "slow", settings)
+    guest.run(f"systemctl stop rialto 'own-*'; tc qdisc delete dev {VIRTIO.name} root || true")
+    own_venue(host, f"slow{kbit}", settings)
     keys = {each["user"]: each.get("key") for each in settings["session"]}
+    guest.run(f"""tc qdisc replace dev {VIRTIO.name} root handle 1: tbf rate {kbit}kbit burst 3000 latency 5s
+        tc qdisc add dev {VIRTIO.name} parent 1:1 fq_codel""")
     maker, last, taker = (flow.Session((VIRTIO.address, 9001), it, keys[it]) for it in ("ALFA01", "ALFA02", "BRVO01"))
     maker.send_packed([flow.client.order(urn, b"S", 1, "ALPH", 10_000, False) for urn in range(1, matches)])
     last.send([flow.client.order(1, b"S", 1, "ALPH", 10_000, False)])
-    guest.run(f"""tc qdisc replace dev {VIRTIO.name} root handle 1: tbf rate 500kbit burst 3000 latency 5s
-        tc qdisc add dev {VIRTIO.name} parent 1:1 fq_codel""")
     with socket.socket(socket.AF_PACKET, socket.SOCK_DGRAM) as cable:
         cable.setsockopt(socket.SOL_SOCKET, SO_RCVBUFFORCE, 1 << 24)
         cable.bind((VIRTIO.tap, ETH_P_IP))
         cable.settimeout(flow.TIMEOUT_S)
         taker.send([flow.client.order(1, b"B", matches, "ALPH", 10_000, True)])
-        public, is_told = set(), False
-        while not is_told:
-            packet = cable.recv(65_536)
-            if packet[9] != socket.IPPROTO_UDP or not (unpacked := flow.client.unpack(packet[28:])):
-                continue
-            name, first, _, blocks = unpacked
-            executions = {number for number, block in enumerate(blocks, first) if block[:1] == b"E"}
-            public |= executions if packet[16] == 239 else set()
-            is_told = bool(executions) and name.startswith(b"ALFA02")
+        public, late = wire_order(cable)
     (queue,) = json.loads(guest.run(f"tc -s -j qdisc show dev {VIRTIO.name} root"))
-    guest.run(f"tc qdisc delete dev {VIRTIO.name} root; systemctl stop 'own-*'")
-    assert len(public) == matches and queue["overlimits"] > 0
+    print(f"\n{kbit} kbit/s: {len(public)} public executions, {len(late)} after the report; {queue['drops']} drops")
+    assert public and not late and queue["overlimits"] > 0
+    # Below 10 Mbit/s the smallest window waits so long that the queue drops packets (docs/feed.md).
+    assert len(public) == matches or (kbit < 10_000 and queue["drops"] > 0)
 
 
 def answer_time(server, error_s):
