@@ -415,6 +415,8 @@ fn days_with_auctions_fees_and_all_kinds_of_orders_see_everything() {
         a repair leaves level 0; a repair leaves level 1; part 0; part 38; part 39; D in a step; D in a step later; \
         a group; a new limit; NextAuction";
     let refusals = Refusal::ALL.iter().skip_while(|refusal| **refusal != Refusal::NoAuctions);
+    // `a_bust_is_refused_while_orders_that_cannot_be_canceled_hold_its_shares` reaches that one.
+    let refusals = refusals.filter(|refusal| **refusal != Refusal::OrdersHold);
     let all = said
         .split("; ")
         .map(String::from)
@@ -477,6 +479,46 @@ fn market_orders_without_a_reference_price_do_not_leave_a_crossed_book() {
     let (buy, sell) = ((b'B', 100, MARKET, 400), (b'S', 100, MARKET, 400));
     assert_eq!(auction_price(0, &[buy, sell]), None);
     assert_eq!(auction_price(0, &[buy, sell, (b'B', 10, 600, 0), (b'S', 10, 600, 0)]), Some(400));
+}
+
+/// The drawn days hardly ever come to this.
+#[test]
+fn a_bust_is_refused_while_orders_that_cannot_be_canceled_hold_its_shares() {
+    use rialto::exchange::genesis::{AccountSpec, Limits};
+    let mut genesis = day::draw(Kind::Ample, &[2], &mut Xorshift::new(1));
+    (genesis.core_version, genesis.tick_ranges, genesis.admin.room.acts) =
+        (CORE_VERSION, Vec::new(), 100);
+    let (price_min, price_max) = (Price(10), Price(1_000));
+    let spec = SymbolSpec { tick: 10, price_min, price_max, ..genesis.symbols[0] };
+    genesis.symbols[0] = spec;
+    let (seller, buyer) = (SessionSlot(0), SessionSlot(genesis.sessions.len() as u16));
+    let (name, default_account) =
+        (Alpha::new("NONE").unwrap(), AccountSlot(genesis.accounts.len() as u16));
+    let (cash, limits) = (Notional(1_000_000), Limits::default());
+    genesis.accounts.push(AccountSpec { name, firm: 0, cash, limits, positions: Vec::new() });
+    genesis.sessions.push(SessionSpec {
+        user: Alpha::new("BUYER").unwrap(),
+        firm: 0,
+        default_account,
+    });
+    let mut pair = Pair::new(&genesis);
+    [seller, buyer].into_iter().for_each(|session| pair.apply(&login(session, 1, 1)));
+    pair.apply(&Command::Phase(Phase::Open));
+    for (session, side, price) in [(seller, b'S', 400), (buyer, b'B', 400), (buyer, b'S', 500)] {
+        trading::enter(
+            &mut pair,
+            session,
+            trading::day_order(&spec, side, 1, price),
+            Conditions::NONE,
+        );
+    }
+    let bust = pair.matches[0];
+    for (mode, said) in [(Mode::Halt, "Refused(OrdersHold)"), (Mode::Normal, "Broken")] {
+        pair.apply(&Command::Mode(mode));
+        assert!(!pair.seen().contains_key(said));
+        trading::act(&mut pair, 0, bust);
+        assert!(pair.seen().contains_key(said), "{:#?}", pair.seen());
+    }
 }
 
 /// The drawn days hardly ever come to this.
