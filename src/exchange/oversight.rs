@@ -463,6 +463,9 @@ impl Oversight {
     }
 
     /// True when `m` refuses a sell for a quantity whose part below one lot is that of the account's free shares.
+    ///
+    /// The event does not say whether it refuses a replace, whose quantity also covers the old order's open and executed shares.
+    /// So an account with an open sell in that symbol is not judged.
     fn sells_rest(&self, m: &Rejected, session: SessionSlot) -> bool {
         let firm = |place| self.roster.firm_of(place);
         let is_own = |&account: &_| firm(Place::Account(account)) == firm(Place::Session(session));
@@ -475,7 +478,9 @@ impl Oversight {
             let lot = i64::from(self.roster.listing(holding.1).spec.lot);
             let (free, sold) =
                 (self.free.get(&holding).copied().unwrap_or(0), i64::from(m.quantity.0));
-            sold <= free.min(999_999) && sold % lot != 0 && sold % lot == free % lot
+            let is_open_sell = |order: &Order| order.holding == holding && order.side == Side::Sell;
+            let is_rest = sold <= free.min(999_999) && sold % lot != 0 && sold % lot == free % lot;
+            is_rest && !self.orders.values().any(is_open_sell)
         })
     }
 }

@@ -287,6 +287,12 @@ pub(super) fn step(case: &mut Case, urn: &mut usize, word: &str, events: &mut Ve
         "skip" => vec![(seconds(), "tick".into())],
         "continue" => vec![(0, verb.into())],
         "keep" => vec![(0, format!("0 X {urn} {value}"))],
+        "replace" => {
+            let (old, order) = value.split_once(':').unwrap();
+            let (quantity, limit) = order.split_once('@').unwrap();
+            *urn += 1;
+            vec![(0, format!("0 U {old} {urn} {quantity} {} keep=1", price(limit).0))]
+        }
         _ => {
             *urn += 1;
             vec![(0, line(*urn, word, false))]

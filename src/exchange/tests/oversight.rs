@@ -216,6 +216,20 @@ fn finds_the_faults_of_core_version_3_and_none_in_later_ones() {
     assert_eq!(found, FAULTS_OF_3.map(|(breach, ..)| [Some(breach), None, None]));
 }
 
+/// 10,003 shares are free, but the replace also frees the 5 of the old order. So its odd part must be 5 or 8.
+#[test]
+fn a_refused_replace_is_not_taken_for_a_holding_that_cannot_be_sold() {
+    let mut genesis = meeting_rules();
+    genesis.accounts[0].positions[0].1 = 10_005;
+    genesis.accounts[2].positions = vec![(Locate(1), 3)];
+    let day = StoredGenesis::new(&genesis).unwrap();
+    let steps = "S5@10.00 B10@9.90 S3@9.90/other replace=1:3@10.00";
+    let (case, watched) = watch(&day, &day, steps);
+    let mut events = case.history.iter().flat_map(|(_, events)| events);
+    assert!(events.any(|event| matches!(event.body, EventBody::Rejected(m) if m.urn.0 == 4)));
+    assert_eq!(watched.err(), None);
+}
+
 #[test]
 fn finds_the_faults_of_core_version_4_and_none_in_the_present_rules() {
     for (breach, _, steps) in FAULTS_OF_4 {
