@@ -88,7 +88,8 @@ pub struct Arguments {
     #[arg(long, value_name = "N", default_value_t = 1, conflicts_with_all = ["data", "crash"],
           value_parser = clap::value_parser!(u64).range(1..=30))]
     days: u64,
-    /// Seed of the synthetic orders
+    /// Seed of the synthetic orders and, on one machine, of the times of --crash. It does not choose what
+    /// --loss drops
     #[arg(long, default_value_t = 1)]
     seed: u64,
     /// Share of datagrams that every receiver drops
