@@ -212,7 +212,7 @@ fn operate(
             watched.starts_ms.push(nodes.kill_leader()?);
             killed += 1;
         } else if acts < ACTS && sent >= messages * (acts + 1) / (ACTS + 2) {
-            act(nodes, acts)?;
+            act(nodes, acts, progress, &has_ended)?;
             acts += 1;
         } else if acts == ACTS && progress.wants_close.swap(false, Relaxed) {
             nodes.admin("close")?;
@@ -256,13 +256,28 @@ fn patience_ns(args: &DayArgs) -> u64 {
     60_000_000_000 + 30_000 * args.messages
 }
 
-fn act(nodes: &Nodes, number: u64) -> Result<()> {
+fn act(
+    nodes: &Nodes,
+    number: u64,
+    progress: &Progress,
+    has_ended: impl Fn() -> bool,
+) -> Result<()> {
     match number % 3 {
         0 => nodes.admin(&format!("deposit {number:04} --cash 1000.00")),
         1 => nodes.admin(&format!("limit {number:04} --order-quantity-max 90000")),
-        _ => ["call", "uncross"]
-            .iter()
-            .try_for_each(|verb| nodes.admin(&format!("{verb} S{number}"))),
+        _ => {
+            progress.call_wanted.store(number + 1, Relaxed);
+            // A sender that waits for the close has no more orders.
+            let is_idle = || progress.wants_close.load(Relaxed) || has_ended();
+            while progress.call_prepared.load(Relaxed) != number + 1 && !is_idle() {
+                check_interrupt()?;
+                std::thread::sleep(Duration::from_millis(1));
+            }
+            nodes.admin(&format!("call S{number}"))?;
+            nodes.admin(&format!("uncross S{number}"))?;
+            progress.call_wanted.store(0, Relaxed);
+            Ok(())
+        }
     }
 }
 
@@ -314,7 +329,10 @@ fn conclude(
     step("rejected orders", &mut || {
         let why = figures.reject_reason.map_or("none".into(), |why| why.to_string());
         let found = format!("{}, most often: {why}", tally.rejects);
-        if tally.rejects + tally.not_applied > tally.sent / 100 { Err(found) } else { Ok(found) }
+        // Only a venue that is behind has a reason to refuse one of these orders.
+        let is_right = tally.rejects == figures.throttled
+            && tally.rejects + tally.not_applied <= tally.sent / 100;
+        if is_right { Ok(found) } else { Err(found) }
     });
     let day = nodes.day();
     step("the next day", &mut || nodes.begin_next_day(patience_ns));

@@ -45,6 +45,10 @@ pub struct Progress {
     /// The most that a node has still to pack.
     pub unpacked_bytes: AtomicU64,
     pub is_open: AtomicBool,
+    /// The symbol that the operator wants to put into a call, counted from 1; 0 = none. A call takes no immediate orders.
+    pub call_wanted: AtomicU64,
+    /// The same number, once no immediate order for that symbol is on its way.
+    pub call_prepared: AtomicU64,
     /// The orders for the closing auction are in the book.
     pub wants_close: AtomicBool,
     pub is_given_up: AtomicBool,
@@ -94,22 +98,29 @@ struct Members {
     /// By session.
     accounts: Vec<Vec<AccountName>>,
     mix: Mix,
-    /// By symbol: about where its last match was.
-    prices: Vec<u32>,
+    /// By symbol: the limits of its last immediate orders, the newest last. Sessions overtake each other, so any of them
+    /// may be near the last match.
+    prices: Vec<[u32; 16]>,
     /// In a call: the auction for which the aggressive orders are.
     call: Option<Cross>,
+    /// As [`Progress::call_wanted`].
+    called_symbol: u64,
     auctions: [u64; 2],
 }
 
 impl Observer for Members {
     fn choose(&mut self, seat: usize, row: &FlowCommand, order: &mut NewOrder) -> Instructions {
-        let (accounts, last) = (&self.accounts[seat], &mut self.prices[usize::from(row.symbol)]);
+        let (accounts, prices) = (&self.accounts[seat], &mut self.prices[usize::from(row.symbol)]);
         order.account =
             Some(accounts[(row.order_id / u64::from(SESSIONS)) as usize % accounts.len()]);
         let mut with = Instructions::default();
         if row.op == FlowOp::Immediate {
-            (*last, with.cross) = (row.price.0, self.call);
-            order.tif = if self.call.is_some() { TimeInForce::Day } else { order.tif };
+            prices[0] = row.price.0;
+            prices.rotate_left(1);
+            with.cross = self.call;
+            if self.call.is_some() || self.called_symbol == u64::from(row.symbol) + 1 {
+                order.tif = TimeInForce::Day;
+            }
         }
         let fits = |kind| {
             row.op == FlowOp::New
@@ -119,10 +130,7 @@ impl Observer for Members {
         match self.mix.next(fits) {
             Some(Unusual::Iceberg) => with.peak = Some(real::PEAK),
             Some(Unusual::Hidden) => with.hidden = true,
-            Some(Unusual::Stop) => {
-                with.stop =
-                    Some(Price(if row.side == Side::Buy { *last + 3_000 } else { *last - 3_000 }))
-            }
+            Some(Unusual::Stop) => with.stop = stop_beyond(prices, row.side),
             Some(Unusual::GoodTill) => with.good_till = Some(GoodTill::Seconds(2)),
             None => {}
         }
@@ -134,6 +142,15 @@ impl Observer for Members {
             self.auctions[0] += u64::from(m.liquidity == b'O');
             self.auctions[1] += u64::from(m.liquidity == b'C');
         }
+    }
+}
+
+/// A stop price 30 ticks beyond all of `prices`. The venue rejects one that the last match has reached.
+fn stop_beyond(prices: &[u32], side: Side) -> Option<Price> {
+    let distance = 30 * FLOW.tick.0;
+    match side {
+        Side::Buy => prices.iter().max().map(|highest| Price(highest + distance)),
+        Side::Sell => prices.iter().min().map(|lowest| Price(lowest - distance)),
     }
 }
 
@@ -152,8 +169,9 @@ fn connect(addresses: &Addresses) -> Result<Driver<Members>> {
     let members = Members {
         accounts: (0..SESSIONS).map(accounts).collect(),
         mix: Mix::new(1),
-        prices: vec![FLOW.start.0; real::SYMBOLS as usize],
+        prices: vec![[FLOW.start.0; 16]; real::SYMBOLS as usize],
         call: Some(Cross::Open),
+        called_symbol: 0,
         auctions: [0; 2],
     };
     let symbols =
@@ -166,6 +184,16 @@ fn connect(addresses: &Addresses) -> Result<Driver<Members>> {
     driver.listen(feed);
     driver.shares_cpu = true;
     Ok(driver)
+}
+
+/// Learns of a call that the operator wants. False while orders that were sent before that have no answer.
+fn is_prepared_for_call(driver: &mut Driver<Members>, progress: &Progress) -> bool {
+    let wanted = progress.call_wanted.load(Relaxed);
+    driver.observer.called_symbol = wanted;
+    if wanted == 0 || driver.unsettled() == 0 {
+        progress.call_prepared.store(wanted, Relaxed);
+    }
+    progress.call_prepared.load(Relaxed) == wanted
 }
 
 /// Trades from the opening call to the closing auction.
@@ -213,7 +241,8 @@ pub fn run(args: &DayArgs, addresses: &Addresses, progress: &Progress) -> Result
         driver.wait(u64::MAX, |driver| {
             tenths.look(sent, progress.unpacked_bytes.load(Relaxed), driver.now());
             let is_allowed = sent < progress.allowed.load(Relaxed).min(args.messages);
-            let may_send = is_allowed && !progress.must_wait.load(Relaxed);
+            let is_prepared = is_prepared_for_call(driver, progress);
+            let may_send = is_allowed && is_prepared && !progress.must_wait.load(Relaxed);
             goes_on(driver).map(|_| may_send || tenths.are_complete())
         })?;
         Ok::<_, String>(!tenths.are_complete())
