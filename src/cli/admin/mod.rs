@@ -51,7 +51,7 @@ use verbs::Verb;
   rialto admin rename ALPH ALFX
   rialto admin apply acts.csv
   rialto admin history
-  rialto admin who --address 10.1.0.5:9002 --operator ANNA --key-file anna.key
+  rialto admin who --address 10.1.0.5:9152 --operator ANNA --key-file anna.key
 
 Exit code 0: done, or the request waits. 1: refused, or no answer; the message says why.
 2: wrong use of the command.")]

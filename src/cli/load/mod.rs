@@ -60,8 +60,8 @@ pub struct Arguments {
     /// price, or else 100.00]
     #[arg(long, value_name = "NAME[=PRICE]", value_parser = target::parse_symbol)]
     symbol: Vec<(Symbol, Option<Price>)>,
-    /// Log in as this user; may be given several times [default: the last session of each firm, and more if the rate
-    /// needs them]
+    /// Log in as this user; may be given several times [default: the last session of each of up to four firms, and
+    /// more if the rate needs them]
     #[arg(long, value_parser = super::order::parse_user)]
     user: Vec<User>,
     /// File with the key of a --user (64 hex digits), instead of the configuration's; one for each, in the same order

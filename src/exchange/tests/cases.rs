@@ -326,7 +326,7 @@ fn the_rule_book_is_right_where_rules_meet() {
     run_steps(&meeting_rules(), "| case | steps | trades | left | price of record |");
 }
 
-/// The venue of the section "Repairs".
+/// The venue of the section "Corrections".
 pub(super) fn repairing() -> Genesis {
     let mut genesis = meeting_rules();
     genesis.accounts[2].positions[0].1 = 0;

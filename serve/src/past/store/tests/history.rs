@@ -324,7 +324,7 @@ fn the_year_has_the_days_of_52_weeks() {
     assert_eq!(range("2026-12-23"), (700, "2026-12-22".into(), 250, "2025-12-25".into()));
 }
 
-/// Also a measurement: docs/history.md has the command.
+/// Also a measurement: serve/README.md has the command.
 #[tokio::test]
 async fn a_year_of_daily_candles_among_5000_symbols() {
     let home = tempfile::tempdir().unwrap();
