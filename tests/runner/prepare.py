@@ -50,7 +50,10 @@ def install_debian(suites: list[Suite]) -> None:
         return
     if os.geteuid() != 0:
         raise Lacking(f"as root, run: apt-get install --no-install-recommends {' '.join(missing)}")
-    apt = ["env", "DEBIAN_FRONTEND=noninteractive", "apt-get", "-qq", "-o", "DPkg::Lock::Timeout=600"]
+    unattended = ["env", "DEBIAN_FRONTEND=noninteractive"]
+    # A run that ends during an installation leaves it half done, and apt then refuses. If this fails, apt says why.
+    subprocess.run([*unattended, "dpkg", "--configure", "--pending"], stdin=subprocess.DEVNULL, check=False)
+    apt = [*unattended, "apt-get", "-qq", "-o", "DPkg::Lock::Timeout=600"]
     call(*apt, "update")
     call(*apt, "install", "--no-install-recommends", *missing)
 
