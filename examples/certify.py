@@ -578,9 +578,21 @@ def describe(engine: list[str], named: list[Path]) -> str:
     return "\n         ".join(lines if files else [*lines, "not identified: no --file was given"])
 
 
+def check_start(directory: Path) -> None:
+    """Raises `Broken` for the usual mistakes, before anything is written."""
+    if directory.exists():
+        raise Broken(f"{directory} exists: give a new directory after --out")
+    with socket.socket(type=socket.SOCK_DGRAM) as probe:
+        try:
+            probe.bind(PUBLIC)
+        except OSError as why:
+            raise Broken(f"UDP port {PUBLIC[1]}: {why.strerror}. Stop the practice venue first") from why
+
+
 def certify(directory: Path, engine: list[str], seconds: float, files: list[Path], fails_fast: bool) -> bool:
     """Runs all steps, and writes the result. Returns True if all have passed."""
     began, described = datetime.now(timezone.utc), describe(engine, files)  # noqa: UP017 (Python 3.10)
+    check_start(directory)
     directory.mkdir(parents=True)
     venue, output, process = Venue(directory), directory / "engine.txt", None
     lines = [f"date:    {began:%Y-%m-%d %H:%M} UTC", f"venue:   {venue.rialto('--version').strip()}"]
@@ -634,6 +646,9 @@ def main() -> int:
         return 0 if certify(given.out, given.engine, given.seconds, given.file, given.fail_fast) else 1
     except (Broken, OSError) as why:
         print(f"The test could not be run: {why}", file=sys.stderr)
+        return 2
+    except EOFError:
+        print("The test could not be run: nobody can press Enter. Give the engine's command after --", file=sys.stderr)
         return 2
 
 

@@ -3,6 +3,7 @@
 import hashlib
 import os
 import re
+import socket
 import subprocess
 import sys
 import tempfile
@@ -152,3 +153,19 @@ def test_an_interpreter_alone_identifies_no_engine(tmp_path):
     command = [sys.executable, REPOSITORY / "examples/certify.py", "--out", tmp_path / "out", "--"]
     done = subprocess.run([*command, sys.executable, "-m", "engine"], capture_output=True, text=True)
     assert done.returncode == 2 and "--file" in done.stderr
+
+
+def test_a_test_that_cannot_begin_says_what_to_do(tmp_path):
+    def refusal():
+        command = [sys.executable, REPOSITORY / "examples/certify.py", "--out", tmp_path / "out"]
+        path = {"PATH": f"{Path(program('rialto')).parent}:{os.environ['PATH']}"}
+        done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, env=os.environ | path)
+        assert done.returncode == 2, done.stderr
+        return done.stderr
+
+    with socket.socket(type=socket.SOCK_DGRAM) as practice_venue:
+        practice_venue.bind(("127.0.0.1", 9001))
+        assert "Stop the practice venue" in refusal()
+    assert not (tmp_path / "out").exists()
+    assert "Give the engine's command" in refusal()
+    assert "give a new directory" in refusal()
