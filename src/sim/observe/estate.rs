@@ -35,7 +35,7 @@ impl Listing {
 }
 
 /// The last rename or delisting of `of` counts.
-fn next_listing(naive: &Naive, of: Symbol) -> Listing {
+fn wanted_listing(naive: &Naive, of: Symbol) -> Listing {
     let last = deeds(naive).rev().find_map(|deed| match deed {
         Deed::Rename { symbol, to } if symbol == of => Some(Listing::Named(to)),
         Deed::Delist { symbol, per_share } if symbol == of => Some(Listing::Delisted { per_share }),
@@ -44,14 +44,28 @@ fn next_listing(naive: &Naive, of: Symbol) -> Listing {
     last.unwrap_or(Listing::Named(of))
 }
 
-/// The ticker of `symbol` on the next date; `None` if it is delisted.
-pub fn next_name(naive: &Naive, symbol: Symbol) -> Option<Symbol> {
-    next_listing(naive, symbol).name()
+/// Today's tickers, each with that of the next date; `None` if it is delisted.
+pub fn next_names(naive: &Naive) -> Vec<(Symbol, Option<Symbol>)> {
+    let listings = next_listings(naive, &mut holdings(naive));
+    listings.iter().map(|(symbol, listing)| (*symbol, listing.name())).collect()
 }
 
-/// What a day leaves to `next` whose exchange stands so: what orders hold is free then. Only a day that had its
-/// EndOfDay leaves orders.
-pub fn closing((naive, has_ended): (&Naive, bool), next: &Genesis) -> Estate {
+/// What each symbol is on the next date, by locate. `holdings` get the splits, dividends and delistings. A symbol whose delisting
+/// cannot be paid stays listed.
+fn next_listings(naive: &Naive, holdings: &mut Holdings) -> Vec<(Symbol, Listing)> {
+    let symbols = (1..).zip(naive.today().symbols.iter().map(|spec| spec.symbol));
+    let listing = |(locate, symbol)| {
+        let is_paid = split_and_pay(naive, locate, holdings);
+        match wanted_listing(naive, symbol) {
+            Listing::Delisted { .. } if !is_paid => (symbol, Listing::Named(symbol)),
+            wanted => (symbol, wanted),
+        }
+    };
+    symbols.map(listing).collect()
+}
+
+/// What the accounts have today, with what their orders hold.
+fn holdings(naive: &Naive) -> Holdings {
     let today = naive.today();
     let mut holdings = Holdings::new();
     for account in (0..today.accounts.len() as u16).filter_map(|at| naive.account(AccountSlot(at)))
@@ -61,25 +75,34 @@ pub fn closing((naive, has_ended): (&Naive, bool), next: &Genesis) -> Estate {
         account.positions.iter().for_each(|p| row[p.locate.0 as usize] = (p.free + p.held).into());
         holdings.push(row);
     }
+    holdings
+}
+
+/// What a day leaves to `next` whose exchange stands so: what orders hold is free then. Only a day that had its
+/// EndOfDay leaves orders.
+pub fn closing((naive, has_ended): (&Naive, bool), next: &Genesis) -> Estate {
+    let today = naive.today();
+    let before = holdings(naive);
+    let mut after = before.clone();
+    let listings = next_listings(naive, &mut after);
     // A day that begins again on the same date takes splits, dividends and new names over.
     let is_next_date = next.day_of_year != today.day_of_year;
-    if is_next_date {
-        (1..=today.symbols.len()).for_each(|locate| split_and_pay(naive, locate, &mut holdings));
-    }
-    let renamed = |symbol| if is_next_date { next_name(naive, symbol) } else { Some(symbol) };
+    let mut holdings = if is_next_date { after } else { before };
+    let renamed = |symbol| match listings.iter().find(|(of, _)| *of == symbol) {
+        Some((_, listing)) if is_next_date => listing.name(),
+        _ => Some(symbol),
+    };
     let names = Vec::from_iter(today.symbols.iter().map(|spec| renamed(spec.symbol)));
     for row in &mut holdings {
         let mut stays = [true].into_iter().chain(names.iter().map(Option::is_some));
         row.retain(|_| stays.next() == Some(true));
     }
     let mut lines: Estate = names.iter().flatten().map(Symbol::text).collect();
-    for spec in today.symbols.iter().filter(|_| !is_next_date) {
-        lines.extend(match next_listing(naive, spec.symbol) {
-            Listing::Named(name) => {
-                (name != spec.symbol).then(|| format!("{} becomes {name}", spec.symbol))
-            }
+    for (symbol, listing) in listings.iter().filter(|_| !is_next_date) {
+        lines.extend(match listing {
+            Listing::Named(name) => (name != symbol).then(|| format!("{symbol} becomes {name}")),
             Listing::Delisted { per_share } => {
-                Some(format!("{} is delisted for {per_share:?}", spec.symbol))
+                Some(format!("{symbol} is delisted for {per_share:?}"))
             }
         });
     }
@@ -136,8 +159,8 @@ fn order_line(order: &Carried) -> String {
     format!("{:?}", Carried { void: false, ..*order })
 }
 
-/// The split, the dividend and the delisting of one symbol (docs/days.md).
-fn split_and_pay(naive: &Naive, locate: usize, holdings: &mut Holdings) {
+/// The split, the dividend and the delisting of one symbol (docs/days.md). False, and nothing changes, if a sum would be too large.
+fn split_and_pay(naive: &Naive, locate: usize, holdings: &mut Holdings) -> bool {
     let spec = naive.today().symbols[locate - 1];
     let target = Target::Symbol(spec.symbol);
     let (mut split, mut dividend, mut reference_is_set) = ((1, 1), 0, false);
@@ -151,7 +174,7 @@ fn split_and_pay(naive: &Naive, locate: usize, holdings: &mut Holdings) {
             _ => {}
         }
     }
-    if let Listing::Delisted { per_share } = next_listing(naive, spec.symbol) {
+    if let Listing::Delisted { per_share } = wanted_listing(naive, spec.symbol) {
         (split, dividend) = ((1, 1), dividend + per_share.0);
     }
     reference_is_set |= locate > naive.genesis().symbols.len();
@@ -171,7 +194,9 @@ fn split_and_pay(naive: &Naive, locate: usize, holdings: &mut Holdings) {
         row[0] += (parts % old * price).div_ceil(new);
     }
     let fits = |at: usize| after.iter().map(|row| row[at]).sum::<u128>() <= TOTAL_MAX.into();
-    if fits(0) && fits(locate) {
+    let is_done = fits(0) && fits(locate);
+    if is_done {
         *holdings = after;
     }
+    is_done
 }

@@ -203,13 +203,13 @@ fn edited(mut text: String, edit: Edit, naive: &Naive) -> String {
         Edit::WrongTicker => text = text.replace("\"SYM0\"", "\"WRONG\""),
         Edit::TypingError => text = text.replacen("firm = \"F00\"", "firm = \"FOO\"", 1),
         Edit::FollowsActs => {
-            for symbol in naive.today().symbols.iter().map(|spec| spec.symbol) {
+            for (symbol, next_name) in estate::next_names(naive) {
                 let (old, row) =
                     (format!("\"{symbol}\""), format!("[[symbol]]\nname = \"{symbol}\""));
                 // Another table may name the symbol, or its next ticker may be in a row that an earlier act has ended.
                 let is_alone = |name: &str, count| text.matches(name).count() == count;
                 let Some(at) = text.find(&row).filter(|_| is_alone(&old, 1)) else { continue };
-                match estate::next_name(naive, symbol) {
+                match next_name {
                     Some(new) if is_alone(&format!("\"{new}\""), 0) => {
                         text = text.replace(&old, &format!("\"{new}\""))
                     }
