@@ -61,6 +61,8 @@ pub struct Sent {
     pub tenths: Vec<Nanos>,
     /// Executions in the opening and in the closing auction.
     pub auctions: [u64; 2],
+    /// Orders that were refused as for a halt: their symbol was making an auction's matches, or entering triggered stops.
+    pub busy: u64,
     /// The sender's own processor time, ns.
     pub cpu_ns: u64,
 }
@@ -106,6 +108,8 @@ struct Members {
     /// As [`Progress::call_wanted`].
     called_symbol: u64,
     auctions: [u64; 2],
+    /// As [`Sent::busy`].
+    busy: u64,
 }
 
 impl Observer for Members {
@@ -138,9 +142,15 @@ impl Observer for Members {
     }
 
     fn on_event(&mut self, _: usize, event: &BrokerEvent, _: &[u8], _: Nanos) {
-        if let BrokerEvent::Report { report: Outbound::Executed(m), .. } = event {
-            self.auctions[0] += u64::from(m.liquidity == b'O');
-            self.auctions[1] += u64::from(m.liquidity == b'C');
+        match event {
+            BrokerEvent::Report { report: Outbound::Executed(m), .. } => {
+                self.auctions[0] += u64::from(m.liquidity == b'O');
+                self.auctions[1] += u64::from(m.liquidity == b'C');
+            }
+            BrokerEvent::Report { report: Outbound::Rejected(m), .. } => {
+                self.busy += u64::from(m.reason == RejectReason::Halted as u16);
+            }
+            _ => {}
         }
     }
 }
@@ -173,6 +183,7 @@ fn connect(addresses: &Addresses) -> Result<Driver<Members>> {
         call: Some(Cross::Open),
         called_symbol: 0,
         auctions: [0; 2],
+        busy: 0,
     };
     let symbols =
         (0..real::SYMBOLS).filter_map(|index| Symbol::new(&real::symbol(index))).collect();
@@ -260,8 +271,13 @@ pub fn run(args: &DayArgs, addresses: &Addresses, progress: &Progress) -> Result
     progress.wants_close.store(true, Relaxed);
     driver.wait(PATIENCE_NS, |driver| goes_on(driver).map(|_| driver.observer.auctions[1] > 0))?;
     driver.until(2 * SECOND, |_| false);
-    let (figures, auctions) = (driver.finish(0, PATIENCE_NS), driver.observer.auctions);
-    Ok(Sent { figures, tenths: tenths.ends, auctions, cpu_ns: crate::host::Usage::now().cpu_ns })
+    Ok(Sent {
+        figures: driver.finish(0, PATIENCE_NS),
+        tenths: tenths.ends,
+        auctions: driver.observer.auctions,
+        busy: driver.observer.busy,
+        cpu_ns: crate::host::Usage::now().cpu_ns,
+    })
 }
 
 #[cfg(test)]
