@@ -178,6 +178,10 @@ impl<W: Write> Printer<'_, W> {
                 Some(Followed::Begins { day, .. }) => {
                     let day = day.to_string();
                     self.begin(&day, follower.day())?;
+                    // Trades need the earlier events too, because an act may add a name.
+                    if !self.a.trades {
+                        follower.skip(|record| record.seq.0 < self.from)?;
+                    }
                 }
                 Some(other) => tell(other),
             }
@@ -214,6 +218,7 @@ impl<W: Write> Printer<'_, W> {
                 Some(Followed::Begins { day, .. }) => {
                     let day = day.to_string();
                     self.begin(&day, follower.day())?;
+                    follower.skip(|record| record.seq.0 < self.from)?;
                 }
                 Some(Followed::Ends { .. }) => {
                     // The last ones may be told a moment later.
@@ -287,6 +292,14 @@ impl Events {
                         let event = Event::decode(record.kind, record.payload);
                         let Some(event) = event else { continue };
                         (record.seq, record.time, event)
+                    }
+                    Some(Followed::Begins { .. }) => {
+                        let first = self.of.front().copied().unwrap_or(u64::MAX);
+                        self.follower.skip(|record| {
+                            let event = Event::decode(record.kind, record.payload);
+                            event.is_some_and(|event| event.head.command.0 < first)
+                        })?;
+                        continue;
                     }
                     Some(Followed::Ends { .. }) => {
                         self.of.clear();

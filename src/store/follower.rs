@@ -201,6 +201,13 @@ impl Follower {
         }
     }
 
+    /// Goes ahead in the day that has begun, to the last segment whose first record `is_before`. The records that it passes count as
+    /// told. `is_before` must not be true for a record after one for which it is false. Reads O(log segments) records. After an error
+    /// it stays where it is.
+    pub fn skip(&mut self, is_before: impl Fn(&Record<'_>) -> bool) -> Result<(), ReadError> {
+        self.day.as_mut().map_or(Ok(()), |day| day.skip(is_before))
+    }
+
     /// The day it stands in, to read its Genesis from; `None` before the first and between two days.
     pub fn day(&self) -> Option<&DayView> {
         self.day.as_ref().map(FollowedDay::view)

@@ -410,25 +410,48 @@ impl Reader {
     /// The same, but stays at the end of a log that has not got there; returns the number of the next
     /// record. An error leaves the reader anywhere.
     pub(super) fn seek_near(&mut self, seq: Seq) -> Result<Seq, ReadError> {
-        // A segment that another thread looks for would pass for the log's end.
-        self.waits = true;
-        let next = self.search(seq);
-        self.waits = false;
-        next
+        self.with_waits(|reader| reader.search(seq))
     }
 
-    fn search(&mut self, seq: Seq) -> Result<Seq, ReadError> {
-        // Segment `low` begins at or before `seq`; `high` does not, or does not exist.
+    /// Another reader, at the last segment whose first record `is_before`, or at the first segment; and the number of that record.
+    /// `None` if the log is empty. Reads O(log segments) records.
+    pub(super) fn at_segment(
+        &self,
+        is_before: impl Fn(&Record<'_>) -> bool,
+    ) -> Result<Option<(Reader, Seq)>, ReadError> {
+        let mut reader = Reader::new(&self.log, self.bound);
+        let first = reader.with_waits(|reader| {
+            reader.search_segment(is_before)?;
+            reader.find()
+        })?;
+        Ok(first.map(|header| (reader, Seq(header.seq))))
+    }
+
+    /// Runs a search. Without waiting, a segment that another thread looks for would pass for the log's end.
+    fn with_waits<T>(&mut self, search: impl FnOnce(&mut Reader) -> T) -> T {
+        self.waits = true;
+        let found = search(self);
+        self.waits = false;
+        found
+    }
+
+    fn search_segment(&mut self, is_before: impl Fn(&Record<'_>) -> bool) -> Result<(), ReadError> {
+        // The first record of segment `low` is before; that of `high` is not, or does not exist.
         let (mut low, mut high) = (0, self.segments().map_err(Box::new)?);
         while low + 1 < high {
             let middle = low + (high - low) / 2;
             self.seek(middle * self.log.options.segment_bytes);
             match self.find()? {
-                Some(header) if header.seq <= seq.0 => low = middle,
+                Some(header) if is_before(&self.take(header)) => low = middle,
                 _ => high = middle,
             }
         }
         self.seek(low * self.log.options.segment_bytes);
+        Ok(())
+    }
+
+    fn search(&mut self, seq: Seq) -> Result<Seq, ReadError> {
+        self.search_segment(|record| record.seq <= seq)?;
         loop {
             match self.find()? {
                 Some(header) if header.seq < seq.0 => _ = self.take(header),

@@ -186,6 +186,24 @@ def test_a_packed_day_is_repaired_restarted_copied_and_unpacked(node):
     assert node.rialto("days", "verify", day.name) == good
 
 
+@pytest.mark.parametrize("log", ["command", "event", "both"])
+def test_log_begins_late_in_a_day_without_reading_what_is_before(node, log):
+    node.config["capacity"] |= {"segment_mib": 1, "hot_segments_max": 8}
+    node.start()
+    load(node, "--seconds", 1, "--rate", 60_000, codes=(0, 1))
+    node.stop()
+    (day,) = node.days()
+    late = ["log", day, "--log", log, "--from", 45_000]
+    whole, rest = rialto("log", day, "--log", log), rialto(*late)
+    assert whole.endswith(rest) and "45000" in rest.split()[:3]
+    assert rialto("log", day, "--log", log, "--from", 10**9) == ""
+
+    copy = shutil.copytree(day, node.directory / "copy", ignore=shutil.ignore_patterns("hot"))
+    for second in copy.glob("*-0000000001.seg"):
+        second.write_bytes(b"damaged")
+    assert rialto("log", copy, *late[2:]) == rest
+
+
 def test_a_new_node_fetches_packed_logs():
     settings = config.under_load(2, ["ALPH"]) | {"storage": {"pack": True}}
     settings["capacity"] |= {"segment_mib": 1, "hot_segments_max": 8}

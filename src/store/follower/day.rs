@@ -163,6 +163,16 @@ impl FollowedDay {
         self.reader.take(header)
     }
 
+    /// See [`Follower::skip`](super::Follower::skip).
+    pub fn skip(&mut self, is_before: impl Fn(&Record<'_>) -> bool) -> Result<(), ReadError> {
+        if let Some((reader, first)) = self.reader.at_segment(is_before)?
+            && first > self.wanted.told
+        {
+            (self.reader, self.wanted.told) = (reader, Seq(first.0 - 1));
+        }
+        Ok(())
+    }
+
     /// True when nothing will come any more.
     pub fn is_over(&self) -> bool {
         matches!(self.end, End::ForGood(_))

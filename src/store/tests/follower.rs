@@ -93,6 +93,29 @@ fn next_day(spec: &DaySpec) -> DaySpec {
 }
 
 #[test]
+fn a_skip_passes_whole_segments_and_never_the_wanted_record() {
+    let dir = scratch();
+    let spec = small(dir.path(), 8192);
+    let mut venue = Venue::open(&spec);
+    venue.write(2_000);
+    let check = |end: &str| {
+        for wanted in (1..=2_100).step_by(7) {
+            let mut follower = follow(&spec, UpTo::Committed, Start::Oldest);
+            assert!(matches!(follower.next(), Ok(Some(Followed::Begins { .. }))));
+            follower.skip(|record| record.seq.0 < wanted).unwrap();
+            follower.skip(|_| false).unwrap(); // It never goes back.
+            let first = follower.bookmark().unwrap().seq.0 + 1;
+            assert_eq!(told(&mut follower), format!("{first}-2000{end}"));
+            // A segment has room for fewer than 256 records.
+            assert!(first <= wanted && wanted.min(2_000) < first + 256, "{first} for {wanted}");
+        }
+    };
+    check("");
+    venue.end(true);
+    check(" ends:2025-01-02");
+}
+
+#[test]
 fn each_record_once_across_kills_stops_and_days() {
     let dir = scratch();
     let spec = small(dir.path(), 8192);
