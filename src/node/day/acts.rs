@@ -22,7 +22,7 @@ pub struct ActNotes {
     pub ended: Vec<String>,
     /// Orders of the day before that end without a report, with the cause.
     pub orders: Vec<String>,
-    /// Splits and dividends after which a symbol cannot trade at its price, and sessions whose keys do not work.
+    /// Splits, dividends and delistings that fail or after which a symbol cannot trade at its price, and sessions whose keys do not work.
     pub warnings: Vec<String>,
 }
 
@@ -143,6 +143,10 @@ pub(super) fn keep(
     notes: &mut ActNotes,
 ) {
     genesis.admin.transfers.clone_from(&closing.transfers);
+    notes.warnings.extend(closing.actions.iter().filter(|action| !action.done).map(|action| {
+        let (symbol, cause) = (action.symbol, Refusal::TooMuch.text());
+        format!("{symbol} is not split or delisted, and its holders are not paid: {cause}")
+    }));
     if closing.acts.is_empty() {
         return;
     }

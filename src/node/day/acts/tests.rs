@@ -405,6 +405,15 @@ fn splits_and_dividends_change_shares_cash_and_the_reference() {
 }
 
 #[test]
+fn a_delisting_that_cannot_be_paid_is_named_at_the_start() {
+    let delist = Deed::Delist { symbol: name("ALPH"), per_share: Price(3) };
+    let next = Day::first(TEXT).act(&[deposit("A1", "ALPH", 1 << 61, "x"), delist]).next(TEXT);
+    assert_eq!(next.holdings("A1"), (100_0000, vec![(1, 1001 + (1 << 61)), (2, 1001)]));
+    let warning = "ALPH is not split or delisted, and its holders are not paid: all accounts together would have more than 2^62";
+    assert_eq!(next.notes.warnings, [warning]);
+}
+
+#[test]
 fn new_keys_of_the_configuration_wait_for_the_next_day() {
     let day = config(TEXT).genesis(Nanos(0), b'A', 1);
     let text = TEXT
