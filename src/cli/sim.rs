@@ -196,6 +196,9 @@ fn tell_failure(plan: &Plan, outcome: &Outcome, smaller: bool) {
         println!("  again: {}\n", plan.command());
         return;
     }
+    eprintln!(
+        "searching for a smaller plan that fails too. That can take minutes; --no-shrink leaves it out"
+    );
     let (reduction, outcome) = sim::shrink(plan, outcome);
     let plan = plan.under(reduction);
     println!("smallest plan found: {} incidents", plan.incidents.len());

@@ -27,6 +27,8 @@ const ACTS_MAX: u64 = 400;
 const LOOK_NS: u64 = 200 * MS;
 /// Members and subscribers have heard of an act after so long: longer than the time between two heartbeats.
 const HEARD_NS: u64 = 1_200 * MS;
+/// After the faults, an `Uncross` that came too early is repeated after so long.
+const UNCROSS_AGAIN_NS: u64 = 1_000 * MS;
 /// Place of the risk officer among the operators of the configuration.
 const OFFICER: usize = 2;
 
@@ -305,6 +307,13 @@ impl Operators {
             let decision = if self.dice.percent(85) { approve } else { decline };
             let lapses = self.dice.percent(10);
             self.plan(if lapses { 4 * later } else { later }, other, decision);
+        }
+        // A hold lasts over night, and no `Uncross` ends it before the opening. A day's end would wait minutes for it.
+        let is_early =
+            matches!(acted.outcome(), Outcome::Refused(Refusal::NotOpen | Refusal::Halted));
+        if self.quiet && is_early && matches!(deed, Deed::Uncross { .. }) {
+            let wish = Wish { id: self.dice.draw(), ..errand.wish };
+            self.agenda.push(Errand { due: self.stepped.plus(UNCROSS_AGAIN_NS), wish, ..errand });
         }
         if acted.outcome() != Outcome::Done {
             return None;
