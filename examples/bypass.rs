@@ -6,8 +6,9 @@
 //! cargo run --release --example bypass -- --interface eth1 --gateway 10.0.0.2:9001 --repair 10.0.0.2:9103
 //! ```
 //!
-//! It takes CAP_NET_RAW, CAP_NET_ADMIN and CAP_BPF, and a host other than the exchange's: a NIC does not
-//! hear itself. While it runs nobody else on this host receives what is for its ports and the groups.
+//! It needs CAP_NET_RAW, CAP_NET_ADMIN, CAP_BPF, and CAP_IPC_LOCK or a sufficient `ulimit -l`. It must run on
+//! another host than the exchange, because a NIC does not receive its own packets. While it runs, no other
+//! program on this host receives the packets for its ports and its groups.
 
 mod common;
 
