@@ -167,7 +167,7 @@ impl Layout {
     /// buys nothing while one thread keeps up with the peak. With 8 and 16 it is a line of CPUs: more
     /// orders a second, and none waits for the work of another stage. Publisher and egress stay beside
     /// each other in the line, so that lines A and B leave with or before the reports. CPUs 0 and up
-    /// that stand in no thread are for the kernel and everything else: 1, 2, 4 and 7 of them.
+    /// that stand in no thread are for the kernel and everything else: 1, 2, 4 and 8 of them.
     pub(super) fn threads(self) -> Vec<ThreadConfig> {
         use AgentName::*;
         let path = [Ingress, Sequencer, Engine, Publisher, Egress, Timer];
