@@ -139,8 +139,10 @@ impl Machine<'_> {
         let text = config_text(self.plan, self.config.incarnation)
             .replace("data = \"/data\"", "data = \"data\"")
             .replace(&format!("hot = {:?}", self.plan.hot_dir()), "hot = \"hot\"");
-        // A day that has ended can be followed only by a new date.
-        let edit = if has_ended && edit != Edit::FollowsActs { Edit::Nothing } else { edit };
+        // Only a new date can follow a day that has ended, or that waits for its closing auctions after midnight.
+        let (_, midnight) = self.config.trading_day(Nanos(self.now));
+        let is_over = has_ended || midnight > naive.genesis().midnight;
+        let edit = if is_over && edit != Edit::FollowsActs { Edit::Nothing } else { edit };
         let (file, text) = (venue.join("rialto.toml"), edited(text, edit, &naive));
         std::fs::write(&file, &text)?;
         back_up(&self.load(&file)?, &backup, true, || Ok(None)).context("the backup fails")?;
