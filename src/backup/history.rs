@@ -35,6 +35,9 @@ pub(super) fn is_taken_back(data: &Path, name: &str, end: &DayEnd) -> bool {
 
 /// Err unless the venue of `data`, which has `days`, continues the backup in `backup`, whose days have these `ends`. A venue that
 /// cannot show that is refused too. Cost: reads a segment and the Genesis of one day.
+///
+/// There are four proofs for the backup's last day: the venue's next day names its final seal, or the venue's log has its last
+/// command, or `rialto days remove` has removed it, or the venue is a node of the same cluster that has a later day but not this one.
 pub(super) fn refuse_other(
     backup: &Path,
     ends: &BTreeMap<String, DayEnd>,

@@ -4,6 +4,8 @@
 //! program stays while some process has a descriptor of its BPF link. So the venue gives one to the process that will
 //! start its successor: systemd, or the venue's own parent. The successor gets it back and replaces the program in
 //! place. Source of the protocol: sd_notify(3), FDSTORE; sd_listen_fds(3).
+//!
+//! Between two processes no queue has a socket, so the program passes every frame to the kernel.
 
 use af_xdp::Link;
 use rustix::io::{FdFlags, fcntl_setfd};

@@ -189,7 +189,8 @@ impl Ratios {
                 let executed_shares = m.quantity.0.into();
                 Some((m.locate, Counts { transactions, executed_shares, ..Counts::default() }))
             }
-            // A message that has changed nothing. The log names no symbol, and the order is mostly the one that has just ended.
+            // The log has no symbol for a message that changed nothing, such as a refused cancel or a repeated reference number.
+            // It counts for the symbol of the session's last report, because it is usually about the order that has just ended.
             EventBody::Applied(_) | EventBody::CancelRefused(_) => {
                 let last = self.last_symbols.get(usize::from(event.head.session.0))?;
                 Some(((*last)?, sent(1, 0)))

@@ -47,6 +47,7 @@ impl Member {
             self.report.commit_stalled_ms = 0;
             return;
         }
+        // `commit_stalled_ms` stays 0 for 1 s (or two election timeouts, if that is longer) plus four round trips.
         let limit_ms = COMMIT_MS_MAX.max(2 * self.config.election_ms) + 4 * self.round_trip_ms(0);
         if ms - since <= limit_ms || planted::is(Bug::TrustsHeartbeats) {
             return;
