@@ -14,7 +14,7 @@ use cpu::{Cost, Meter};
 use nodes::Nodes;
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_control::status::Status;
-use rialto_load::{Tally, chart};
+use rialto_load::chart;
 use rialto_store::spare_bytes;
 use sender::{Progress, Sent};
 use serde_json::json;
@@ -281,20 +281,6 @@ fn act(
     }
 }
 
-/// Says why orders were rejected. Err: there are other rejections than those which no sender can foresee, or too many of these.
-///
-/// An order is `late` if the venue was behind, or was being restarted. A symbol is `busy` for less than a millisecond when a
-/// sweep has triggered more stops than its command can enter, which happens a few times in a billion messages.
-fn check_rejections(tally: &Tally, late: u64, busy: u64) -> Result<String> {
-    let other = tally.rejects.abs_diff(late + busy);
-    let found = format!("{late} as late, {busy} by a busy symbol, {other} for other reasons");
-    // A symbol that is halted in error gives the same reason as a busy one, but for far more orders.
-    let busy_max = 100 + tally.sent / 1_000_000;
-    let is_right =
-        other == 0 && busy <= busy_max && tally.rejects + tally.not_applied <= tally.sent / 100;
-    if is_right { Ok(found) } else { Err(found) }
-}
-
 /// Ends the day, checks what is stored, and prints the result. Err: something is wrong. A missed aim is only printed.
 fn conclude(
     args: &DayArgs,
@@ -302,7 +288,7 @@ fn conclude(
     traded: &Traded,
     against: Option<&Cost>,
 ) -> Result<()> {
-    let Traded { sent: Sent { figures, tenths, auctions, busy, .. }, watched, cost } = traded;
+    let Traded { sent: Sent { figures, tenths, auctions, .. }, watched, cost } = traded;
     let clock = SystemClock::new();
     let mut cpu = cost.json();
     if let Some(against) = against {
@@ -340,11 +326,12 @@ fn conclude(
         [0, _] | [_, 0] => Err(format!("{auctions:?}")),
         [opening, closing] => Ok(format!("{opening} and {closing}")),
     });
-    step("rejected orders", &mut || {
-        check_rejections(&tally, figures.throttled, *busy).map_err(|fault| {
+    step("rejected orders", &mut || match (tally.rejects, tally.not_applied) {
+        (0, 0) => Ok("none".into()),
+        (rejects, not_applied) => {
             let why = figures.reject_reason.map_or("none".into(), |why| why.to_string());
-            format!("{fault}. The most frequent reason of all: {why}")
-        })
+            Err(format!("{rejects}, most often: {why}. {not_applied} more were not applied"))
+        }
     });
     let day = nodes.day();
     step("the next day", &mut || nodes.begin_next_day(patience_ns));
@@ -393,20 +380,4 @@ fn conclude(
         write_file(path, &chart(&title, &figures.timing))?;
     }
     if faults.is_empty() { Ok(()) } else { Err(faults.join("\n")) }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_day_may_have_only_the_rejections_that_no_sender_can_foresee() {
-        let day = |rejects| Tally { sent: 1_000_000_000, rejects, ..Tally::default() };
-        let found = "4353 as late, 28 by a busy symbol, 0 for other reasons";
-        assert_eq!(check_rejections(&day(4_381), 4_353, 28), Ok(found.into()));
-        let found = "4353 as late, 28 by a busy symbol, 1 for other reasons";
-        assert_eq!(check_rejections(&day(4_382), 4_353, 28), Err(found.into()));
-        assert!(check_rejections(&day(5_000), 0, 5_000).is_err(), "a symbol was halted");
-        assert!(check_rejections(&day(20_000_000), 20_000_000, 0).is_err(), "the venue was behind");
-    }
 }

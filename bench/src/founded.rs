@@ -54,6 +54,11 @@ impl Founded {
         Ok(Founded(all))
     }
 
+    /// True if this release's `init` writes `key` into `table`.
+    pub fn has(&self, table: &str, key: &str) -> bool {
+        self.0.get(table).is_some_and(|table| table.get(key).is_some())
+    }
+
     /// The configuration `own`, and each key of the founded one that it does not set.
     pub fn complete(&self, own: &str) -> String {
         let mut all = self.0.clone();

@@ -166,7 +166,7 @@ pub fn run(args: &OverloadArgs) -> Result<()> {
         let shape = Shape {
             voters,
             sessions: SESSIONS,
-            wait_max_ms: Some(args.wait_max_ms),
+            wait_max_ms: args.wait_max_ms,
             opening_seconds: 2,
             // The packer begins when the first segment is full. On the venue's only CPU it would slow down just the later rows.
             packs: false,

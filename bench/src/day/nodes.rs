@@ -24,6 +24,8 @@ const REPAIR_RATE: u64 = 100_000_000;
 const PORTS: u16 = 30;
 /// The day must not end by itself, also not at a start after midnight.
 const DAY_SECONDS: u64 = 86_400;
+/// The highest limit that a venue accepts. With the second that `rialto init` writes, it would refuse the orders that wait for a restart.
+const WAIT_MAX_MS: u64 = 60_000;
 const MINUTE_NS: u64 = 60_000_000_000;
 
 pub fn user(session: u32) -> String {
@@ -49,8 +51,8 @@ pub struct Shape {
     pub voters: u64,
     /// Up to 255. Each has the firm and the account of its number.
     pub sessions: u32,
-    /// `None`: as `rialto init` writes it.
-    pub wait_max_ms: Option<u64>,
+    /// `gateway.wait_max_ms`. A release without that key lets orders wait for any time.
+    pub wait_max_ms: u64,
     /// The length of the opening call.
     pub opening_seconds: u64,
     /// False: its logs are not packed, whatever `rialto init` writes.
@@ -84,7 +86,7 @@ impl<'a> Nodes<'a> {
         let shape = Shape {
             voters,
             sessions: SESSIONS,
-            wait_max_ms: None,
+            wait_max_ms: WAIT_MAX_MS,
             opening_seconds: 12,
             packs: true,
         };
@@ -168,8 +170,10 @@ impl<'a> Nodes<'a> {
         let (hot, secret) =
             (self.place.hot.join(node.to_string()), |byte: u8| format!("{byte:02x}").repeat(32));
         let storage = if self.shape.packs { "" } else { "[storage]\npack = false\n" };
-        let overload = self.shape.wait_max_ms.map(|ms| format!("wait_max_ms = {ms}\n"));
-        let overload = overload.unwrap_or_default();
+        let overload = match self.founded.has("gateway", "wait_max_ms") {
+            true => format!("wait_max_ms = {}\n", self.shape.wait_max_ms),
+            false => String::new(),
+        };
         let mut text = format!(
             "[venue]\ndata = \"data\"\nhot = {hot:?}\ntest_keys = true\ntrial_day_seconds = {day_seconds}\nlinger_seconds = 1\n{}\
              [capacity]\norders_max = 400000\n{storage}\

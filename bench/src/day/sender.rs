@@ -23,6 +23,8 @@ const RATE: u64 = 43_000;
 const WAITING: u64 = 4_000;
 /// Messages in each of the two calls.
 const CALL: usize = 20_000;
+/// The end of an order that has one.
+const LIFETIME: GoodTill = GoodTill::Seconds(2);
 /// All symbols open at 200.00, and stay within 4% of that: inside the collars and the moving band.
 const FLOW: SymbolFlow = SymbolFlow {
     start: Price(2_000_000),
@@ -61,8 +63,6 @@ pub struct Sent {
     pub tenths: Vec<Nanos>,
     /// Executions in the opening and in the closing auction.
     pub auctions: [u64; 2],
-    /// Orders that were refused as for a halt: their symbol was making an auction's matches, or entering triggered stops.
-    pub busy: u64,
     /// The sender's own processor time, ns.
     pub cpu_ns: u64,
 }
@@ -108,8 +108,6 @@ struct Members {
     /// As [`Progress::call_wanted`].
     called_symbol: u64,
     auctions: [u64; 2],
-    /// As [`Sent::busy`].
-    busy: u64,
 }
 
 impl Observer for Members {
@@ -134,23 +132,22 @@ impl Observer for Members {
         match self.mix.next(fits) {
             Some(Unusual::Iceberg) => with.peak = Some(real::PEAK),
             Some(Unusual::Hidden) => with.hidden = true,
-            Some(Unusual::Stop) => with.stop = stop_beyond(prices, row.side),
-            Some(Unusual::GoodTill) => with.good_till = Some(GoodTill::Seconds(2)),
+            // The flow believes that some stops have traded, and never cancels those. Without an end they would pile up, until one
+            // match triggers more than its command can enter. The symbol then refuses orders for a moment.
+            Some(Unusual::Stop) => {
+                with.stop = stop_beyond(prices, row.side);
+                with.good_till = Some(LIFETIME);
+            }
+            Some(Unusual::GoodTill) => with.good_till = Some(LIFETIME),
             None => {}
         }
         with
     }
 
     fn on_event(&mut self, _: usize, event: &BrokerEvent, _: &[u8], _: Nanos) {
-        match event {
-            BrokerEvent::Report { report: Outbound::Executed(m), .. } => {
-                self.auctions[0] += u64::from(m.liquidity == b'O');
-                self.auctions[1] += u64::from(m.liquidity == b'C');
-            }
-            BrokerEvent::Report { report: Outbound::Rejected(m), .. } => {
-                self.busy += u64::from(m.reason == RejectReason::Halted as u16);
-            }
-            _ => {}
+        if let BrokerEvent::Report { report: Outbound::Executed(m), .. } = event {
+            self.auctions[0] += u64::from(m.liquidity == b'O');
+            self.auctions[1] += u64::from(m.liquidity == b'C');
         }
     }
 }
@@ -183,7 +180,6 @@ fn connect(addresses: &Addresses) -> Result<Driver<Members>> {
         call: Some(Cross::Open),
         called_symbol: 0,
         auctions: [0; 2],
-        busy: 0,
     };
     let symbols =
         (0..real::SYMBOLS).filter_map(|index| Symbol::new(&real::symbol(index))).collect();
@@ -271,13 +267,8 @@ pub fn run(args: &DayArgs, addresses: &Addresses, progress: &Progress) -> Result
     progress.wants_close.store(true, Relaxed);
     driver.wait(PATIENCE_NS, |driver| goes_on(driver).map(|_| driver.observer.auctions[1] > 0))?;
     driver.until(2 * SECOND, |_| false);
-    Ok(Sent {
-        figures: driver.finish(0, PATIENCE_NS),
-        tenths: tenths.ends,
-        auctions: driver.observer.auctions,
-        busy: driver.observer.busy,
-        cpu_ns: crate::host::Usage::now().cpu_ns,
-    })
+    let (figures, auctions) = (driver.finish(0, PATIENCE_NS), driver.observer.auctions);
+    Ok(Sent { figures, tenths: tenths.ends, auctions, cpu_ns: crate::host::Usage::now().cpu_ns })
 }
 
 #[cfg(test)]
