@@ -5,7 +5,7 @@ use rialto_control::config::Config;
 use rialto_control::practice;
 use rialto_host::doctor::{Host, Report, Row, State, examine};
 use rialto_host::hiccup::Hiccups;
-use rialto_host::machine::Machine;
+use rialto_host::machine::{ClockState, Machine};
 use rialto_host::{HostOptions, Live, Needs};
 use rialto_net::xdp::PathWish;
 use rialto_node::say;
@@ -68,7 +68,8 @@ impl HostArguments {
 pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
     let (config, needs) = a.host.needs()?;
     let (surface, mut machine) = (Live::host(), Machine::here(&needs.hot, &needs.data));
-    machine.clock = rialto_host::kernel_clock::observe().map_err(|error| error.to_string());
+    let observed = rialto_host::kernel_clock::observe().map_err(|error| error.to_string());
+    machine.clock = observed.map(|(clock, known)| ClockState::of(&clock, known));
     // The measurement takes the CPUs of the order path.
     let default = || if Host::new(&surface, &machine, &needs).venue_runs() { 0 } else { SECONDS };
     let seconds = a.seconds.unwrap_or_else(default);

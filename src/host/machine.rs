@@ -2,7 +2,7 @@
 //!
 //! Plain facts, so that tests write them down instead of having the host.
 
-use super::kernel_clock::{Evidence, KernelClock};
+use super::kernel_clock::{Evidence, KernelClock, UNKNOWN_US, Watch};
 use std::io;
 use std::os::fd::AsRawFd;
 use std::path::{Path, PathBuf};
@@ -16,6 +16,25 @@ pub struct Room {
     pub free: u64,
     /// In memory: tmpfs or hugetlbfs.
     pub memory: bool,
+}
+
+/// How well the wall clock is kept. Source: adjtimex(2).
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct ClockState {
+    /// Something disciplines it.
+    pub synchronised: bool,
+    /// Its error as the daemon that sets it has measured it, us. [`UNKNOWN_US`] without a measurement.
+    pub error_us_max: i64,
+    /// What is still to be slewed, ns.
+    pub offset_ns: i64,
+}
+
+impl ClockState {
+    /// Of a reading, and of what is `known` of its error.
+    pub fn of(clock: &KernelClock, known: Evidence) -> ClockState {
+        let error_us_max = if known.is_measured { known.error_us } else { UNKNOWN_US }.into();
+        ClockState { synchronised: clock.synchronised, error_us_max, offset_ns: clock.offset_ns }
+    }
 }
 
 /// Facts of this process and host. An `Err` is the reason it could not be found out.
@@ -33,8 +52,8 @@ pub struct Machine {
     pub xdp_socket: Result<(), String>,
     /// SO_RCVBUF that a socket of this process gets when it asks for 16 MiB, bytes.
     pub receive_buffer: Result<u64, String>,
-    /// The wall clock. [`Machine::here`] leaves it to `doctor`, because [`super::kernel_clock::observe`] takes a second.
-    pub clock: Result<(KernelClock, Evidence), String>,
+    /// The wall clock, by one reading. That can miss a measurement which [`super::kernel_clock::observe`] finds in a second.
+    pub clock: Result<ClockState, String>,
     /// File system of the hot tier.
     pub hot: Result<Room, String>,
     /// Bytes that the hot tier's directory has already.
@@ -84,7 +103,7 @@ impl Machine {
             capabilities: capabilities(),
             xdp_socket: xdp_socket(),
             receive_buffer: receive_buffer().map_err(|e| e.to_string()),
-            clock: Err("it was not observed".into()),
+            clock: clock().map_err(|e| e.to_string()),
             hot: room(hot).map_err(|e| e.to_string()),
             hot_used: used(hot, 0),
             data: room(data).map_err(|e| e.to_string()),
@@ -168,6 +187,11 @@ fn receive_buffer() -> io::Result<u64> {
     Ok(socket.recv_buffer_size()? as u64 / 2)
 }
 
+fn clock() -> io::Result<ClockState> {
+    let clock = KernelClock::read()?;
+    Ok(ClockState::of(&clock, Watch::default().look(0, &clock)))
+}
+
 /// The file system of `path`, or of the nearest directory above it that exists.
 fn room(path: &Path) -> io::Result<Room> {
     let mut place = std::path::absolute(path)?;
@@ -243,6 +267,15 @@ pub fn anchor(path: &Path) -> PathBuf {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_clock_whose_daemon_measures_nothing_has_no_small_error() {
+        let error = |maximum_us| {
+            let clock = KernelClock { synchronised: true, maximum_us, ..KernelClock::default() };
+            ClockState::of(&clock, Watch::default().look(0, &clock)).error_us_max
+        };
+        assert_eq!([error(40), error(0)], [40, 16_000_000]);
+    }
 
     #[test]
     fn a_file_system_without_a_size_is_not_full() {

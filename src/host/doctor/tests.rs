@@ -3,8 +3,7 @@
 mod hosts;
 
 use super::*;
-use crate::kernel_clock::{Evidence, KernelClock};
-use crate::machine::{Capability, Room};
+use crate::machine::{Capability, ClockState, Room};
 use rialto_net::xdp::PathWish;
 use std::path::{Path, PathBuf};
 
@@ -191,10 +190,7 @@ fn good_machine() -> Machine {
         capabilities: Ok(u64::MAX),
         xdp_socket: Ok(()),
         receive_buffer: Ok(16 << 20),
-        clock: Ok((
-            KernelClock { synchronised: true, estimated_us: 5, maximum_us: 20, offset_ns: 300 },
-            Evidence { error_us: 20, is_measured: true },
-        )),
+        clock: Ok(ClockState { synchronised: true, error_us_max: 20, offset_ns: 300 }),
         hot: Ok(Room { total: 8 << 30, free: 8 << 30, memory: true }),
         hot_used: 0,
         data: Ok(Room { total: 1 << 40, free: 1 << 40, memory: false }),

@@ -2,7 +2,7 @@
 
 use super::Host;
 use super::row::{Row, ask};
-use crate::kernel_clock::ERROR_US_MAX;
+use crate::kernel_clock::{ERROR_US_MAX, UNKNOWN_US};
 
 pub(super) fn rows(host: &Host) -> Vec<Row> {
     vec![source(host), steady(host), kept(host), precise(host)]
@@ -58,16 +58,16 @@ fn kept(host: &Host) -> Row {
         "run chronyd with a near source that it asks each second: docs/host.md, The clock. systemd-timesyncd and phc2sys \
          tell the kernel no error",
     );
-    let (clock, known) = match &host.machine.clock {
-        Ok(observed) => observed,
+    let clock = match &host.machine.clock {
+        Ok(clock) => clock,
         Err(reason) => return ask.none(reason),
     };
     let word = if clock.synchronised { "synchronised" } else { "not synchronised" };
-    let error = match known.is_measured {
-        true => format!("{} us", known.error_us),
-        false => format!("unknown (the kernel's maximum is {} us)", clock.maximum_us),
+    let error = match clock.error_us_max < UNKNOWN_US.into() {
+        true => format!("{} us", clock.error_us_max),
+        false => "unknown".into(),
     };
-    let good = clock.synchronised && known.is_measured && known.error_us < ERROR_US_MAX;
+    let good = clock.synchronised && clock.error_us_max < ERROR_US_MAX.into();
     ask.warn_unless(good, format!("{word}, offset {} ns, error {error}", clock.offset_ns))
 }
 
