@@ -48,7 +48,7 @@ pub struct Arguments {
     /// First command to print (with --log event or --trades: first event)
     #[arg(long, default_value_t = 1, value_name = "SEQ")]
     from: u64,
-    /// Stop after this number of records
+    /// Stop after this number of commands (with --log event: events; with --trades: trades)
     #[arg(long, value_name = "N")]
     count: Option<u64>,
     /// Leave out Tick commands (ten per second)
@@ -219,6 +219,7 @@ impl<W: Write> Printer<'_, W> {
                     let day = day.to_string();
                     self.begin(&day, follower.day())?;
                     follower.skip(|record| record.seq.0 < self.from)?;
+                    events.iter_mut().for_each(|events| events.has_ended = false);
                 }
                 Some(Followed::Ends { .. }) => {
                     // The last ones may be told a moment later.
@@ -268,11 +269,13 @@ struct Events {
     next: Option<(Seq, Nanos, Event)>,
     /// Commands that were printed and whose events may come.
     of: VecDeque<u64>,
+    /// The day of the commands has no more events. Its last commands may have made none, and the next events are the next day's.
+    has_ended: bool,
 }
 
 impl Events {
     fn new(follower: Follower) -> Events {
-        Events { follower, next: None, of: VecDeque::new() }
+        Events { follower, next: None, of: VecDeque::new(), has_ended: false }
     }
 
     /// Prints the events of the commands printed, as far as they are there. `over`: nothing will come behind
@@ -283,6 +286,10 @@ impl Events {
         over: bool,
     ) -> anyhow::Result<bool> {
         while over || !self.of.is_empty() {
+            if self.has_ended {
+                self.of.clear();
+                return Ok(true);
+            }
             let last = self.of.back().filter(|_| !over).copied().unwrap_or(u64::MAX);
             let (seq, time, event) = match self.next.take() {
                 Some(next) => next,
@@ -302,8 +309,8 @@ impl Events {
                         continue;
                     }
                     Some(Followed::Ends { .. }) => {
-                        self.of.clear();
-                        return Ok(true);
+                        self.has_ended = true;
+                        continue;
                     }
                     Some(_) => continue,
                 },

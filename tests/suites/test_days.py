@@ -41,6 +41,13 @@ def test_days_of_the_demo(count, loss, tmp_path):
     assert len(trades) > 20
     followed = rialto("log", directories[0], "--follow", "--trades", "--csv", "--count", len(trades))
     assert followed.splitlines()[1:] == trades
+    # So does one of both logs, although the last commands of a day make no events.
+    commands = sum(
+        len(re.findall(r"^ *\d+ ", rialto("log", day, "--log", "command"), re.MULTILINE)) for day in directories
+    )
+    lines = [line for day in directories for line in rialto("log", day).splitlines()]
+    followed = rialto("log", directories[0], "--follow", "--count", commands).splitlines()
+    assert [line for line in followed if not line.startswith("day ")] == lines
     shutil.rmtree(memory)
 
 

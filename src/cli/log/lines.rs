@@ -111,6 +111,11 @@ pub fn print_event(
             event.head.session.0, l.generation, l.next_report
         )?,
         EventBody::Acted(acted) => writeln!(out, " Acted {}", outcome_text(&acted))?,
+        EventBody::Shown(Shown { venue, used, symbol, limit: Shown::BALANCE, .. }) => {
+            let asset =
+                if symbol.is_blank() { "cash".into() } else { format!("shares of {symbol}") };
+            writeln!(out, " Shown {asset} free {venue} held {used}")?
+        }
         EventBody::Shown(Shown { venue, own, used, symbol, limit, .. }) => {
             let name = Limit::from_byte(limit).map_or("?", Limit::text);
             writeln!(out, " Shown {name} venue {venue} own {own} used {used} symbol {symbol:?}")?
