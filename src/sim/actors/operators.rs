@@ -85,6 +85,8 @@ pub struct Operators {
     guest: User,
     /// The market opens again on another day.
     may_close: bool,
+    /// A day must end after the faults, as in a cluster with trial days. One machine heals within a long day.
+    day_must_end: bool,
     /// The venue has calls, breakers and busts.
     has_trading: bool,
     day: Option<u64>,
@@ -128,6 +130,7 @@ impl Operators {
         let firm = |index: u16| config.firms[usize::from(index)];
         let sessions = config.sessions.iter().map(|session| session.spec);
         let mut dice = Dice::new(seed, "operators");
+        let has_trial_days = matches!(config.day.end, rialto_control::config::DayEnd::After(_));
         Operators {
             admin: config.admin.clone().expect("a plan with acts has an admin port"),
             addresses: config.admin_addresses(),
@@ -141,7 +144,8 @@ impl Operators {
             },
             firms: sessions.map(|spec| (spec.user, firm(spec.firm))).collect(),
             guest: user(config.sessions.len()),
-            may_close: matches!(config.day.end, rialto_control::config::DayEnd::After(_)),
+            may_close: has_trial_days,
+            day_must_end: has_trial_days && config.cluster.is_some(),
             has_trading: config.trading.rules.any(),
             day: None,
             current: None,
@@ -311,7 +315,7 @@ impl Operators {
         // A hold lasts over night, and no `Uncross` ends it before the opening. A day's end would wait minutes for it.
         let is_early =
             matches!(acted.outcome(), Outcome::Refused(Refusal::NotOpen | Refusal::Halted));
-        if self.quiet && is_early && matches!(deed, Deed::Uncross { .. }) {
+        if self.quiet && self.day_must_end && is_early && matches!(deed, Deed::Uncross { .. }) {
             let wish = Wish { id: self.dice.draw(), ..errand.wish };
             self.agenda.push(Errand { due: self.stepped.plus(UNCROSS_AGAIN_NS), wish, ..errand });
         }
