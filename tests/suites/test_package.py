@@ -186,7 +186,9 @@ def test_the_market_maker_quotes_with_the_command_of_its_unit():
 def metrics_with_a_trade():
     with urllib.request.urlopen("http://127.0.0.1:9105/metrics", timeout=30) as answer:
         text = answer.read().decode()
-    return text if re.search(r'(?m)^rialto_orders_total\{what="traded"\} [1-9]', text) else None
+    # At their start, the services show the records some ms before they have looked at the exchange's state.
+    has_trade = re.search(r'(?m)^rialto_orders_total\{what="traded"\} [1-9]', text)
+    return text if has_trade and "\nrialto_serving 1.0" in text else None
 
 
 def test_the_services_read_the_days_but_not_the_keys_of_brokers_and_are_purged_alone():
@@ -201,8 +203,7 @@ def test_the_services_read_the_days_but_not_the_keys_of_brokers_and_are_purged_a
 
         services = machine.spawn("services", *user, *unit(machine, "rialto-serve")["ExecStart"].split())
         services.expect("^ready")
-        metrics = until("the services see the trade", metrics_with_a_trade)
-        assert "\nrialto_serving 1.0" in metrics
+        metrics = until("the services see the trade, and that the exchange serves", metrics_with_a_trade)
         assert "\nrialto_open_orders" in metrics, "the services cannot read status.json"
         services.stop()
 
