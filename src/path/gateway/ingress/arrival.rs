@@ -27,7 +27,8 @@ pub(super) struct Arrivals {
 }
 
 impl Arrivals {
-    /// The time of receipt of a datagram that the poll at `now` took; its wait is counted. `None`: it is not known.
+    /// The time of receipt of a datagram that the poll at `now` took; its wait is counted. `None`: it is not known. It is later
+    /// than `now` if the cycle was paused: with one time for all that came in the pause, a steady sender would exceed its burst.
     #[inline(always)]
     pub(super) fn receipt(&mut self, arrival: Arrival, now: Nanos) -> Option<Nanos> {
         if arrival == Arrival::UNKNOWN {
@@ -39,7 +40,7 @@ impl Arrivals {
             if received.since(now) >= PAUSE_NS_MIN {
                 self.paused = Some(now);
             }
-            received = now;
+            received = received.min(self.present(now));
         }
         if self.drained.since(received) > ON_ITS_WAY_NS_MAX {
             return None;
@@ -71,11 +72,13 @@ mod tests {
             Arrivals { offset, drained: now, paused: None, waits: Distribution::new() };
         let mut age_after = |later_ns: u64| {
             let arrival = Arrival((now.0 + later_ns).wrapping_sub(offset));
-            assert_eq!(arrivals.receipt(arrival, now), Some(now));
-            arrivals.present(now).since(now)
+            let received = arrivals.receipt(arrival, now).unwrap();
+            (received.since(now), arrivals.present(now).since(now))
         };
-        assert_eq!(age_after(5_000), 0);
-        assert!(age_after(300_000_000) >= 2_000_000_000);
+        assert_eq!(age_after(5_000), (0, 0));
+        assert!(matches!(age_after(300_000_000), (300_000_000, 2_000_000_000..)));
+        let (received, present) = age_after(u64::MAX / 2);
+        assert!((2_000_000_000..=present).contains(&received), "nothing arrives in the future");
         assert_eq!(
             arrivals.present(now.plus(1)),
             now.plus(1),
@@ -95,7 +98,7 @@ mod tests {
         let receipt = |at| {
             arrivals.receipt(Arrival(at * SECOND), Nanos(190 * SECOND)).map(|time| time.0 / SECOND)
         };
-        assert_eq!([0, 48, 49, 89, 91].map(receipt), [None, None, Some(149), Some(189), Some(190)]);
+        assert_eq!([0, 48, 49, 89, 90].map(receipt), [None, None, Some(149), Some(189), Some(190)]);
         assert_eq!((arrivals.waits.count(), arrivals.waits.max()), (3, 41 * SECOND));
     }
 }

@@ -27,7 +27,8 @@ pub(super) struct Datagram<'a> {
     pub(super) header: Header,
     /// All of it but the MAC.
     pub(super) bytes: &'a [u8],
-    /// When it reached the host; if that is not known, when it was taken from the port.
+    /// When it reached the host; if that is not known, when it was taken from the port. After a pause it can be later than
+    /// the cycle's time.
     pub(super) received: Nanos,
     /// Blocks that are sequenced, or duplicates: the room ended behind them. 0 = not yet admitted.
     pub(super) taken: u16,
@@ -117,7 +118,8 @@ impl<C: Commands> IngressState<C> {
         if self.overload.is_some() && self.is_screened(slot, header, received, now) {
             return self.sequence_screened(Datagram { taken: skip, ..datagram }, now);
         }
-        let defaults = self.defaults;
+        // The log has no receipt after the time of its command.
+        let (defaults, received) = (self.defaults, received.min(now));
         let mut blocks = Blocks::of_parsed(bytes, header.count);
         if skip > 0 {
             blocks.nth(usize::from(skip) - 1);
@@ -189,7 +191,7 @@ impl<C: Commands> IngressState<C> {
                 self.counters.late_messages.add(1);
                 continue;
             }
-            let (head, is_throttled) = self.begin_message(slot, client_seq, received);
+            let (head, is_throttled) = self.begin_message(slot, client_seq, received.min(now));
             let is_late = admission == Some(Admission::Refused);
             let put = self.put_any(head, bytes, (is_throttled, is_late), now);
             debug_assert!(put, "there was room");

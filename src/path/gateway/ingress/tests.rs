@@ -39,8 +39,9 @@ impl Commands for Room {
         self.left > 0 && until != Some(0)
     }
 
-    fn put(&mut self, command: &Command<'_>, _now: Nanos) -> bool {
+    fn put(&mut self, command: &Command<'_>, now: Nanos) -> bool {
         let Command::Message(head, _) = command else { panic!("{command:?}") };
+        assert!(head.received <= now, "{head:?} at {now:?}");
         self.put.push((head.session.0, head.client_seq));
         self.verdicts.push(head.verdict);
         self.left -= 1;
@@ -203,19 +204,26 @@ const MS: u64 = 1_000_000;
 
 #[test]
 fn what_arrives_during_a_pause_is_judged_by_the_pace_of_its_arrival() {
-    for (apart_ms, throttled, dropped) in [(2, 0, 0), (0, 4, 92)] {
+    // The pause began at NOW, half a second ago. The cycle has read the clock after it, or before it.
+    let (after, before) = (NOW.plus(500 * MS), NOW);
+    for (now, apart_ms, throttled, dropped) in
+        [(after, 2, 0, 0), (after, 0, 4, 92), (before, 2, 0, 0), (before, 0, 4, 92)]
+    {
         let mut gate = Gate::with_rate(10_000, Rate { per_second: 1_000, burst: 4 });
         let (Ingress { state, bytes, .. }, from) = (&mut gate.ingress, gate.clients[0].local());
+        let offset = after.0 - rialto_base::clock::monotonic_ns();
+        state.arrivals.offset = offset;
         for number in 1..=100 {
             let mut datagram = [0; 64];
             let mut packet = PacketBuilder::new(&mut datagram, token(0), number);
             assert!(packet.push(1, |block| block[0] = b'Q'));
-            let (length, arrival) = (packet.finish(), Arrival(NOW.0 + number * apart_ms * MS));
-            state.on_datagram(&datagram[..length], (from, arrival), NOW.plus(500 * MS), bytes);
+            let arrival = Arrival((NOW.0 + number * apart_ms * MS).wrapping_sub(offset));
+            let length = packet.finish();
+            state.on_datagram(&datagram[..length], (from, arrival), now, bytes);
             // A datagram behind a dropped one waits for the end of its burst.
             state.order_burst();
-            state.sequence_burst(bytes, NOW.plus(500 * MS));
-            state.burst.begin(NOW.plus(500 * MS));
+            state.sequence_burst(bytes, now);
+            state.burst.begin(now);
         }
         let counters = gate.ingress.counters();
         assert_eq!(
