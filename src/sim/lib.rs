@@ -20,7 +20,7 @@
 
 pub mod actors;
 pub mod cluster;
-mod ahead;
+mod counter;
 mod coverage;
 pub mod deeds;
 mod dice;

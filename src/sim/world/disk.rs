@@ -244,8 +244,10 @@ impl Machine<'_> {
             let archived = exchange.control().archived(place.log).position;
             let (marked, marked_in) = place.marked(archived);
             let ends_in = end(place.log) / self.plan.segment_bytes;
-            let marks =
-                (marked_in..=ends_in).flat_map(|segment| place.marks(segment, Host::look_durable));
+            // The life before may have died between a mark and its sync. That mark reaches the disk with the next group.
+            let marks = (marked_in..=ends_in).flat_map(|segment| {
+                [Host::look_durable, Host::look].map(|look| place.marks(segment, look)).concat()
+            });
             DiskSeen {
                 marked_before: marks.max().unwrap_or(0),
                 confirmed_before: exchange.control().confirmed(place.log),

@@ -5,7 +5,7 @@ use super::node::Node;
 use super::poison::next_message;
 use super::{MS, Machine};
 use crate::Happening;
-use crate::ahead::AheadOfFeed;
+use crate::counter::{Counter, DroppedRequests};
 use crate::panics::panic_text;
 use rialto_base::agent::{Agent, HOUSEKEEPING_INTERVAL_NS};
 use rialto_base::clock::Clock;
@@ -59,7 +59,8 @@ pub(super) struct Exchange {
     /// Of a node.
     pub shared: Option<Arc<Shared>>,
     pub facts: Facts,
-    pub ahead_of_feed: AheadOfFeed,
+    pub ahead_of_feed: Counter,
+    pub dropped_requests: DroppedRequests,
     sealer: Option<SharedSealer>,
     /// Last: agents hold mappings of its files.
     pub day: Day,
@@ -92,7 +93,8 @@ impl Exchange {
             threads.push(thread(vec![Box::new(cluster.peer)]));
             cluster.shared
         });
-        let ahead_of_feed = AheadOfFeed::among(&assembly.counters);
+        let ahead_of_feed = Counter::among(&assembly.counters, "gateway_egress", "ahead_of_feed");
+        let dropped_requests = DroppedRequests::among(&assembly.counters);
         let Assembly { status, supervisor, facts, day, .. } = assembly;
         Exchange {
             threads,
@@ -103,6 +105,7 @@ impl Exchange {
             shared,
             facts,
             ahead_of_feed,
+            dropped_requests,
             sealer,
             day,
         }

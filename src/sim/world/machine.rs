@@ -388,6 +388,9 @@ impl<'p> Machine<'p> {
         if reports > 0 {
             observer.on(&Happening::AheadOfFeed { reports }, now);
         }
+        if self.exchange.as_mut().is_some_and(|exchange| exchange.dropped_requests.take()) {
+            observer.on(&Happening::Behind { ns: 0 }, now);
+        }
         let mut read = false;
         self.taps.each(|sent, local, peer, bytes| {
             read |= !sent && local == GATEWAY;
