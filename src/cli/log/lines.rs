@@ -180,6 +180,21 @@ mod tests {
     }
 
     #[test]
+    fn a_balance_names_its_asset() {
+        let printed = |symbol: Alpha<8>| {
+            let (limit, zero, mut out) = (Shown::BALANCE, [0; 7], Vec::new());
+            let shown = Shown { venue: 70, own: 0, used: 30, symbol, limit, zero };
+            let head = Event::decode(1, &[0; 128]).unwrap().head;
+            let event = Event { head, body: EventBody::Shown(shown) };
+            print_event(&mut out, Nanos(0), (Seq(1), Nanos(0), &event)).unwrap();
+            String::from_utf8(out).unwrap()
+        };
+        assert!(printed(Alpha::BLANK).ends_with(" Shown cash free 70 held 30\n"));
+        let shares = printed(Alpha::new("ALPH").unwrap());
+        assert!(shares.ends_with(" Shown shares of ALPH free 70 held 30\n"));
+    }
+
+    #[test]
     fn an_act_that_came_after_0_3_is_printed_in_words() {
         let deed = Deed::Hold { symbol: Alpha::new("ALPH").unwrap() };
         let (by, member) = (Alpha::new("ANNA").unwrap(), Alpha::BLANK);
