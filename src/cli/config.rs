@@ -167,6 +167,7 @@ fn check(path: PathBuf) -> anyhow::Result<ExitCode> {
     for note in keys
         .chain(config.doubts().iter().cloned())
         .chain(config.calendar_warnings(now))
+        .chain(config.name_warning())
         .chain(config.pages_warning())
         .chain(config.unreachable_warnings())
         .chain(config.fair_use_warning().map(Into::into))

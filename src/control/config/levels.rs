@@ -52,6 +52,20 @@ impl FeedLevel {
     }
 }
 
+impl Config {
+    /// A sentence if `venue.name` gives one of the feeds with snapshots the session name of the exchange's own feed.
+    pub fn name_warning(&self) -> Option<String> {
+        let last = self.name.0[5];
+        matches!(last, b'1' | b'2').then(|| {
+            format!(
+                "venue.name ends in {0}, as the session name of the feed of level {0} does. So subscribers of that feed \
+                 cannot ask for its snapshot. Give the name another sixth character",
+                char::from(last)
+            )
+        })
+    }
+}
+
 /// One of these feeds.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct LevelConfig {
@@ -356,6 +370,17 @@ mod tests {
         let allowed = |text: &str| two.allows(text.parse().unwrap());
         assert!(allowed("10.1.255.1") && allowed("10.2.0.7"));
         assert!(!allowed("10.2.0.8") && !allowed("11.1.0.1"));
+    }
+
+    #[test]
+    fn a_name_that_a_level_also_has_gets_a_warning() {
+        let example = include_str!("../../../rialto.toml");
+        let mut config = Config::parse("rialto.toml".as_ref(), example).unwrap();
+        let warned = ["RIALTO", "VENUE1", "VENUE2", "VENUE3", "X1"].map(|name| {
+            config.name = rialto_base::types::Alpha::new(name).unwrap();
+            config.name_warning().is_some()
+        });
+        assert_eq!(warned, [false, true, true, false, false]);
     }
 
     #[test]
