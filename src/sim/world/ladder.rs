@@ -183,9 +183,11 @@ impl Machine<'_> {
         }
         let percent = self.backlog(exchange);
         let mode = status.mode();
+        // Mass cancels come before any trade, and their steps wait for the reports, which a slow link holds up.
+        let must_wait = self.ladder.lag_ns(self.now) > 0 || status.cancels_wait();
         let right = match mode {
             Mode::Normal => NORMAL,
-            Mode::CancelOnly if self.ladder.lag_ns(self.now) > 0 => 0..=*CANCEL_ONLY.end(),
+            Mode::CancelOnly if must_wait => 0..=*CANCEL_ONLY.end(),
             Mode::CancelOnly => CANCEL_ONLY,
             Mode::Halt => HALT,
         };
