@@ -206,10 +206,13 @@ const MS: u64 = 1_000_000;
 fn what_arrives_during_a_pause_is_judged_by_the_pace_of_its_arrival() {
     // The pause began at NOW, half a second ago. The cycle has read the clock after it, or before it.
     let (after, before) = (NOW.plus(500 * MS), NOW);
-    for (now, apart_ms, throttled, dropped) in
-        [(after, 2, 0, 0), (after, 0, 4, 92), (before, 2, 0, 0), (before, 0, 4, 92)]
-    {
+    let cases = [(after, None), (before, None), (before, Some(10 * MS))]
+        .into_iter()
+        .flat_map(|cycle| [(cycle, 2, 0, 0), (cycle, 0, 4, 92)]);
+    for ((now, wait_max_ns), apart_ms, throttled, dropped) in cases {
         let mut gate = Gate::with_rate(10_000, Rate { per_second: 1_000, burst: 4 });
+        gate.config.wait_max_ns = wait_max_ns;
+        gate.ingress.state.overload = Overload::new(&gate.config);
         let (Ingress { state, bytes, .. }, from) = (&mut gate.ingress, gate.clients[0].local());
         let offset = after.0 - rialto_base::clock::monotonic_ns();
         state.arrivals.offset = offset;
