@@ -338,8 +338,8 @@ impl Oversight {
             EventBody::Crossed(m) => {
                 let symbol = self.symbol(m.locate);
                 symbol.in_auction = false;
-                // If another auction ran at the close, the closing call begins only now.
-                symbol.halted_after_close &= m.cross == b'C' || symbol.is_halted;
+                // If another auction ran at the close, the closing call begins with the TradingAction that ends it.
+                symbol.halted_after_close &= m.cross == b'C';
                 if std::mem::take(&mut symbol.has_price) && m.cross != b'C' {
                     symbol.trigger(m.price);
                 }

@@ -248,7 +248,7 @@ fn an_auction_of_self_matches_leaves_the_band_where_it_was() {
     assert_eq!(first_breach(repairing(), steps, Oversight::new), None);
 }
 
-/// The re-opening auction needs several steps, and the halt stops it until after the close.
+/// The re-opening auction needs several steps. The halt, the close and the halt's end come between two of them.
 #[test]
 fn a_halt_that_ends_before_a_running_auction_does_leaves_the_closing_call_usable() {
     let steps = "B10@10.00/close S10@10.00/close call 300*B10@10.00 S3000@10.00";
