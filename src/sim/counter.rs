@@ -32,29 +32,3 @@ impl Counter {
         self.taken - before
     }
 }
-
-/// Finds the requests for reports that the gateway has dropped because one of its rings was full.
-pub(crate) struct DroppedRequests {
-    requests: Counter,
-    /// Of any kind, between ingress and egress.
-    asks_lost: Counter,
-    /// Between egress and the resender.
-    replay_lost: Counter,
-}
-
-impl DroppedRequests {
-    /// `counters`: those of an assembly.
-    pub(crate) fn among(counters: &[Arc<dyn CounterSet>]) -> DroppedRequests {
-        DroppedRequests {
-            requests: Counter::among(counters, "gateway_ingress", "replay_requests"),
-            asks_lost: Counter::among(counters, "gateway_ingress", "asks_lost"),
-            replay_lost: Counter::among(counters, "gateway_egress", "replay_lost"),
-        }
-    }
-
-    /// True if one may have been dropped since the last call.
-    pub(crate) fn take(&mut self) -> bool {
-        let (requests, asks_lost) = (self.requests.take(), self.asks_lost.take());
-        self.replay_lost.take() > 0 || requests > 0 && asks_lost > 0
-    }
-}

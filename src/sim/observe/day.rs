@@ -113,6 +113,8 @@ pub struct DayWatch {
 enum Recovery {
     /// The gateway took a request for reports: 20 bytes, perhaps with a MAC.
     ReplayAsked(SocketAddrV4, Box<[u8]>),
+    /// It may have dropped those of this moment.
+    ReplayDropped,
     /// The repair service took a request.
     RepairAsked(SocketAddrV4, Box<[u8]>),
     /// The resender had nothing to do: it can find every report that has left.
@@ -233,6 +235,11 @@ impl DayWatch {
         self.power_lost = false;
     }
 
+    /// Ingress could not hand something on to egress.
+    pub fn lost_ask(&mut self, at: Nanos) {
+        self.requests.push_back((at, Recovery::ReplayDropped));
+    }
+
     /// An agent has run one cycle.
     pub fn cycled(&mut self, agent: &str, is_idle: bool, at: Nanos) {
         self.is_new_burst = true;
@@ -275,6 +282,9 @@ impl DayWatch {
             match (done, &self.feed) {
                 (Recovery::ReplayAsked(from, bytes), _) => {
                     self.sessions.iter_mut().for_each(|s| s.asked(from, &bytes, at));
+                }
+                (Recovery::ReplayDropped, _) => {
+                    self.sessions.iter_mut().for_each(|s| s.request_dropped(at));
                 }
                 (Recovery::ReplayCaughtUp, _) => {
                     self.sessions.iter_mut().for_each(SessionWatch::resender_caught_up);

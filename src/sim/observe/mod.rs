@@ -378,6 +378,7 @@ impl Observer for Observers {
                     day.counted_ahead += reports;
                 }
             }
+            Happening::AskLost => self.day().into_iter().for_each(|day| day.lost_ask(now)),
             Happening::Voided { command } => {
                 if let Some(day) = self.day() {
                     day.ledger.void(*command);

@@ -244,6 +244,11 @@ impl Replays {
         self.level = self.level.saturating_sub(cost);
     }
 
+    /// The requests that came `at` this time need no answer.
+    pub fn dropped(&mut self, at: Nanos) {
+        self.owed.retain(|owed| owed.since != at);
+    }
+
     /// The binding is another one, or none: what was asked for before is not answered any more.
     pub fn unbound(&mut self) {
         self.owed.clear();

@@ -443,6 +443,11 @@ impl SessionWatch {
         }
     }
 
+    /// The gateway may have dropped the requests for reports that it received `at` this time.
+    pub fn request_dropped(&mut self, at: Nanos) {
+        self.replays.dropped(at);
+    }
+
     /// The resender has nothing to do.
     pub fn resender_caught_up(&mut self) {
         self.replays.caught_up(self.highest);

@@ -5,7 +5,7 @@ use super::node::Node;
 use super::poison::next_message;
 use super::{MS, Machine};
 use crate::Happening;
-use crate::counter::{Counter, DroppedRequests};
+use crate::counter::Counter;
 use crate::panics::panic_text;
 use rialto_base::agent::{Agent, HOUSEKEEPING_INTERVAL_NS};
 use rialto_base::clock::Clock;
@@ -60,7 +60,7 @@ pub(super) struct Exchange {
     pub shared: Option<Arc<Shared>>,
     pub facts: Facts,
     pub ahead_of_feed: Counter,
-    pub dropped_requests: DroppedRequests,
+    pub asks_lost: Counter,
     sealer: Option<SharedSealer>,
     /// Last: agents hold mappings of its files.
     pub day: Day,
@@ -94,7 +94,7 @@ impl Exchange {
             cluster.shared
         });
         let ahead_of_feed = Counter::among(&assembly.counters, "gateway_egress", "ahead_of_feed");
-        let dropped_requests = DroppedRequests::among(&assembly.counters);
+        let asks_lost = Counter::among(&assembly.counters, "gateway_ingress", "asks_lost");
         let Assembly { status, supervisor, facts, day, .. } = assembly;
         Exchange {
             threads,
@@ -105,7 +105,7 @@ impl Exchange {
             shared,
             facts,
             ahead_of_feed,
-            dropped_requests,
+            asks_lost,
             sealer,
             day,
         }

@@ -184,7 +184,8 @@ impl Machine<'_> {
         let percent = self.backlog(exchange);
         let mode = status.mode();
         // Mass cancels come before any trade, and their steps wait for the reports, which a slow link holds up.
-        let must_wait = self.ladder.lag_ns(self.now) > 0 || status.cancels_wait();
+        let is_link_busy = self.network.uplink_wait_ns(self.config.feed.interface) > 0;
+        let must_wait = self.ladder.lag_ns(self.now) > 0 || status.cancels_wait() && is_link_busy;
         let right = match mode {
             Mode::Normal => NORMAL,
             Mode::CancelOnly if must_wait => 0..=*CANCEL_ONLY.end(),

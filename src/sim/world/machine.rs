@@ -388,14 +388,14 @@ impl<'p> Machine<'p> {
         if reports > 0 {
             observer.on(&Happening::AheadOfFeed { reports }, now);
         }
-        if self.exchange.as_mut().is_some_and(|exchange| exchange.dropped_requests.take()) {
-            observer.on(&Happening::Behind { ns: 0 }, now);
-        }
         let mut read = false;
         self.taps.each(|sent, local, peer, bytes| {
             read |= !sent && local == GATEWAY;
             observer.on_datagram(&Tap { sent, local, peer, bytes, archived }, now);
         });
+        if self.exchange.as_mut().is_some_and(|exchange| exchange.asks_lost.take() > 0) {
+            observer.on(&Happening::AskLost, now);
+        }
         if let Some(since) = self.unread_since.filter(|_| read) {
             self.unread_since = None;
             let since = Nanos(since);
