@@ -4,7 +4,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 [ -n "${RIALTO_CLONE_TARGET:-}" ] || exec tests/cached tests/last_release.sh
-commit=db94b3fb # 0.5.0
+commit=47ecb80f # 0.6.0
 place=$PWD/target/suites/release
 
 if ! cmp -s tests/last_release.sh "$place/recipe"; then

@@ -8,11 +8,11 @@
 use rialto_base::planted::{self, Bug};
 
 /// Version of the rules and layouts of days that begin now.
-pub const CORE_VERSION: u16 = 6;
+pub const CORE_VERSION: u16 = 7;
 
 /// The release that brought each version, from version 1 on.
 const RELEASES: [&str; CORE_VERSION as usize] =
-    ["0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0"];
+    ["0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0"];
 
 /// The rules of one day.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -293,7 +293,7 @@ mod tests {
     fn each_version_has_its_release_and_others_are_unknown() {
         assert_eq!(Rules::of(1).unwrap().release(), "0.1.0");
         // A release without new rules keeps the core version of the one before.
-        assert_eq!((Rules::NEWEST.release(), env!("CARGO_PKG_VERSION")), ("0.6.0", "0.6.0"));
+        assert_eq!((Rules::NEWEST.release(), env!("CARGO_PKG_VERSION")), ("0.7.0", "0.7.0"));
         assert_eq!([Rules::of(0), Rules::of(CORE_VERSION + 1)], [None, None]);
         assert!(!Rules(1).refuse_hidden_orders() && Rules::NEWEST.refuse_hidden_orders());
     }
