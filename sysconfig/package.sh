@@ -30,9 +30,9 @@ gzip -9n "$made"/man/*.1
 "$rialto" completions bash >"$made/completions/rialto.bash"
 "$rialto" completions zsh >"$made/completions/_rialto"
 "$rialto" completions fish >"$made/completions/rialto.fish"
-sysconfig/pages.sh "$made/doc/rialto" README.md docs/*.md sysconfig/README.md
-sysconfig/pages.sh "$made/doc/rialto-serve" docs/{api,serve,levels,trading-api,reports,monitor,history}.md
-sysconfig/pages.sh "$made/doc/rialto-engines" docs/{connect,certify}.md
+sysconfig/pages.sh "$made/doc/rialto" README.md CHANGELOG.md docs/*.md sysconfig/README.md
+sysconfig/pages.sh "$made/doc/rialto-serve" CHANGELOG.md docs/{api,serve,levels,trading-api,reports,monitor,history}.md
+sysconfig/pages.sh "$made/doc/rialto-engines" CHANGELOG.md docs/{connect,certify}.md
 # The admin port is commented out: with the example's keys, every user of the host could halt the market or move cash.
 sed -e 's|^data = "data".*|data = "/var/lib/rialto"  # day directories with the logs|' \
     -e 's|^# Start it with:.*|# Start it with:  systemctl enable --now rialto-configure rialto|' \

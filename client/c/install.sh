@@ -40,7 +40,7 @@ chmod 755 "$root"
 put "$root" /usr "lib/$(cc -dumpmachine)"
 strip --strip-debug "$root"/usr/lib/*/librialto.so.0
 install -D -m 644 "$here/../../LICENSE-MIT" "$root/usr/share/doc/librialto-dev/copyright"
-install -m 644 "$here/README.md" "$here/../../examples/market_maker.cpp" "$root/usr/share/doc/librialto-dev"
+install -m 644 "$here/README.md" "$here/../../CHANGELOG.md" "$here/../../examples/market_maker.cpp" "$root/usr/share/doc/librialto-dev"
 glibc=$(objdump -p "$built/librialto_c.so" | grep -oP 'GLIBC_\K[0-9.]+' | sort -V | tail -n 1)
 install -D -m 644 /dev/stdin "$root/DEBIAN/triggers" <<<"activate-noawait ldconfig"
 cat >"$root/DEBIAN/control" <<END

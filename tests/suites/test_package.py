@@ -66,7 +66,7 @@ def print_exposure(machine, name):
 def check_links(machine, package):
     pages = machine.path(f"/usr/share/doc/{package}").rglob("*.md")
     links = [(page, link) for page in pages for link in re.findall(r"\]\(([^)#:\n]+)[)#]", page.read_text())]
-    assert links
+    assert links and machine.path(f"/usr/share/doc/{package}/CHANGELOG.md").exists()
     assert not [(page.name, link) for page, link in links if not Path(f"{page.parent}/{link}").exists()]
 
 
