@@ -44,82 +44,16 @@
 //!
 //! # Features
 //!
-//! `cli` is on by default. It adds the program, and the readers of configuration files and order flow. Clients do not
+//! `cli` is on by default. It adds the program, and the reader of configuration files. Clients do not
 //! need it: with `default-features = false` they build far fewer dependencies.
 //!
 //! # Compatibility
 //!
-//! Source code that uses the documented items of this crate, of `rialto-client` or of `af_xdp` keeps compiling with later releases,
-//! and behaves as before. That includes all of [`exchange`], which programs embed. So a released type that is not `non_exhaustive`
-//! gets no new field or variant, and an item that moves keeps its old path.
-//!
-//! A program that needs only the core can depend on `rialto-exchange`, whose documented items are stable in the same way. Hidden
-//! items, the other crates below this one, and the library of `rialto-serve` are public only because rialto's own programs need
-//! them. `ARCHITECTURE.md` describes them.
-#![allow(clippy::disallowed_types)] // it gives the frozen views their released paths
+//! A program that follows the user documentation of a release keeps working with the next one, or `CHANGELOG.md` has the step that it
+//! needs. That documentation is `README.md`, `docs/`, the clients' pages and the examples. Everything else may change in any release.
 
 pub use rialto_client as client;
 #[doc(inline)]
 pub use rialto_client::{agent, broker, clock, net, random, subscriber, types, wire};
-#[cfg(feature = "cli")]
 #[doc(inline)]
-pub use rialto_load::flow;
-#[doc(inline)]
-pub use rialto_store as store;
-
-// Paths that earlier releases had.
-#[doc(hidden)]
-pub use {
-    rialto_base::{counters, lane, planted, ring, table, testing},
-    rialto_exchange::layout,
-    rialto_path::{board, engine, gateway, publisher, retransmitter, sequencer, timer},
-    rialto_replay::{applier, feed_index, guard, replay, shadow, snapshot},
-};
-#[cfg(feature = "cli")]
-#[doc(hidden)]
-pub use {
-    rialto_control::{admin, status},
-    rialto_host as host, rialto_load as load,
-    rialto_node::{cluster, timekeeper},
-    rialto_replay::{chain, tracker},
-    rialto_sim as sim,
-};
-#[cfg(feature = "cli")]
-#[doc(hidden)]
-pub mod topology {
-    pub use rialto_load::fill::Filler;
-    pub use rialto_node::{CarryError, StartError, day::*, topology::*};
-}
-
-pub mod exchange {
-    //! The deterministic exchange: commands in, events out. It is the crate `rialto-exchange`, with the released [`act`].
-    //!
-    //! [`Exchange::apply`] takes a [`command::Command`] with its number and time, and gives [`event::Event`]s to an
-    //! [`event::EventSink`]. The same commands give the same events and the same state hash on any machine.
-
-    #[doc(hidden)]
-    pub use rialto_exchange::identity;
-    #[doc(inline)]
-    pub use rialto_exchange::{
-        Exchange, Naive, ahead, arena, closing, command, compat::act, event, exchange, fees,
-        genesis, mass, matching, naive, order_book, roster, rules, snapshot, state_hash, ticks,
-        view,
-    };
-}
-
-pub mod config {
-    //! The configuration: one TOML text, or the same values from a program, becomes a checked [`Config`].
-    //!
-    //! Reading it opens no socket and no log. An error has every fault at once, each with file, key, value and what is allowed.
-
-    #[doc(inline)]
-    pub use rialto_control::compat::{Config, Later, Tiers, TradingConfig};
-    #[doc(inline)]
-    pub use rialto_control::config::*;
-
-    #[doc(hidden)]
-    pub mod serve {
-        pub use rialto_control::compat::exchange_part;
-        pub use rialto_control::config::serve::*;
-    }
-}
+pub use {rialto_control::config, rialto_exchange as exchange, rialto_store as store};

@@ -1,7 +1,6 @@
 //! No allocation on the order path's thread of a whole venue over AF_XDP, once warm: the venue as it
 //! is started, its threads and all, on one end of a veth pair; a broker and orders on the other.
 //! A binary of its own: its threads are told apart by their names.
-#![allow(clippy::disallowed_types)] // it uses released views, as older programs do
 
 #[path = "it/counting.rs"]
 mod counting;
@@ -10,12 +9,12 @@ use counting::calls_of;
 use rialto::broker::{Broker, BrokerConfig, BrokerEvent, NewOrder};
 use rialto::clock::{Clock, SystemClock};
 use rialto::config::Config;
-use rialto::host::wire::Wire;
 use rialto::net::UdpPort;
 use rialto::net::xdp::Path;
-use rialto::testing::{MustReplace, skipped};
-use rialto::topology::Venue;
 use rialto::types::*;
+use rialto_base::testing::{MustReplace, skipped};
+use rialto_host::wire::Wire;
+use rialto_node::topology::Venue;
 use std::net::SocketAddrV4;
 
 /// Orders before counting begins: every buffer has been as long as it gets.

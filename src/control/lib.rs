@@ -1,11 +1,10 @@
 //! How operators control a venue: what they write, what they ask for while it runs, and what they read.
 //!
 //! [`config`] checks the configuration, whose tables `csv_table` reads; `practice` has the one for a first try. `admin`
-//! is the port for acts. `status` is what a running venue reports. [`compat`] has frozen views. All but these and [`config`] need
-//! the feature `cli`.
+//! is the port for acts. `status` is what a running venue reports. All but [`config`] need the
+//! feature `cli`.
 
 pub mod config;
-pub mod compat;
 #[cfg(feature = "cli")]
 pub mod csv_table;
 #[cfg(feature = "cli")]

@@ -6,7 +6,6 @@
 
 use super::act::{Act, Journal};
 use super::command::*;
-use super::compat::JournalView;
 use super::event::*;
 use super::state::{Agenda, State};
 use crate::act::roster::{Place, Roster};
@@ -49,7 +48,6 @@ pub struct Exchange {
     pub(super) state: State,
     pub(super) sessions: Sessions,
     pub(super) numbers: Numbers,
-    pub(crate) journal_view: JournalView,
 }
 
 impl Exchange {
@@ -138,7 +136,6 @@ impl Exchange {
             state,
             sessions,
             numbers: Numbers::new(),
-            journal_view: JournalView::default(),
         })
     }
 
@@ -171,7 +168,6 @@ impl Exchange {
 
     /// [`Exchange::apply`] for callers that are not hot. `apply` compiles the matching code again for each type of sink
     /// and each crate. All callers of this share one copy, and pay an indirect call for each event.
-    #[doc(hidden)]
     #[inline(never)]
     pub fn apply_dyn(
         &mut self,
@@ -233,7 +229,6 @@ impl Exchange {
             (Day::Running, Command::Act(bytes)) if out.rules.acts() => {
                 acts::act(state, &mut out, &Act::get(*bytes).expect("any bytes are an act"));
                 breakers::look(state, &mut out);
-                self.journal_view.follow(&state.journal);
             }
             (Day::Running, Command::EndOfDay) => mass::end_day(state, &mut out),
             (Day::Running | Day::Ending(_), Command::Continue) => {
@@ -276,7 +271,6 @@ impl Exchange {
     }
 
     /// The part of the state hash that runs over all events so far: see [`state_hash::chain_event`].
-    #[doc(hidden)]
     pub fn event_chain(&self) -> u64 {
         self.numbers.chain
     }
@@ -332,7 +326,6 @@ impl Exchange {
     }
 
     /// True in a day whose outages prolong calls, until a timer has promised regular Ticks.
-    #[doc(hidden)]
     pub fn wants_pace(&self) -> bool {
         let State { rules, trading, agenda, .. } = &self.state;
         rules.usable_calls() && trading.auctions.is_some() && !agenda.is_paced

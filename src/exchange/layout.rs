@@ -167,7 +167,6 @@ pub fn padded<const N: usize>(bytes: &[u8]) -> [u8; N] {
 }
 
 /// Writes a structure with `SIZE`, `put`, `get` and `fields` from a table of offset, field and type.
-#[doc(hidden)]
 #[macro_export]
 macro_rules! layout {
     (
@@ -225,7 +224,6 @@ macro_rules! layout {
             }
 
             /// All fields, secrets included. Allocates.
-            #[doc(hidden)]
             #[allow(dead_code)] // nobody prints the layouts that are private to a module
             pub fn fields(&self) -> $crate::layout::Fields {
                 $crate::layout::Fields {

@@ -16,7 +16,6 @@
 //! | `state/` | the whole state, its hash, views and snapshots |
 //! | `day/` | Genesis, the rules of each core version, the closing balances |
 //! | `naive/`, `oversight` | a simple second exchange and a supervisor's checks, for tests |
-//! | `compat/` | frozen views for programs that were written against a release |
 //!
 //! An order goes from `exchange.rs` to `orders/order_manager.rs`. That asks `orders/risk.rs`, holds cash or shares in
 //! `money/wallet.rs`, matches in `book/matching.rs`, and gives each event to `state/output.rs`.
@@ -28,13 +27,11 @@
 
 // First, for its macros.
 #[macro_use]
-#[cfg_attr(not(clippy), doc(hidden))]
 pub mod layout;
 
 pub mod exchange;
 pub mod command;
 pub mod event;
-#[cfg_attr(not(clippy), doc(hidden))]
 pub mod places;
 mod census;
 
@@ -46,24 +43,19 @@ pub mod act;
 mod state;
 mod day;
 
-pub mod compat;
 pub mod naive;
-#[cfg_attr(not(clippy), doc(hidden))]
 pub mod oversight;
-#[doc(hidden)]
 pub mod fixture;
 #[cfg(test)]
 mod tests;
 
 pub use act::roster;
 pub use book::{arena, matching, order_book, ticks};
-#[doc(hidden)]
 pub use census::Census;
 pub use day::{closing, genesis, rules};
 pub use exchange::Exchange;
 pub use money::fees;
 pub use naive::Naive;
-#[doc(hidden)]
 pub use orders::identity;
 pub use orders::{ahead, mass};
 #[doc(no_inline)]

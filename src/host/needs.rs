@@ -253,7 +253,7 @@ mod tests {
             let text = format!(
                 "{}\n[host]\nrealtime = \"{realtime}\"\n[[thread]]\nagents = [\"ingress\", \"sequencer\", \
                  \"engine\", \"publisher\", \"egress\", \"timer\"]\ncpu = 1\nidle = \"spin\"\n\
-                 priority = 50\n[[thread]]\nagents = [\"replayer\", \"retransmitter\"]\n[[thread]]\n\
+                 priority = 50\n[[thread]]\nagents = [\"resender\", \"retransmitter\"]\n[[thread]]\n\
                  agents = [\"archiver\"]\n",
                 include_str!("../../rialto.toml")
             );

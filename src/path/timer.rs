@@ -9,8 +9,6 @@
 pub mod backpressure;
 mod schedule;
 
-#[doc(hidden)]
-pub use self::backpressure as ladder;
 pub use schedule::{Schedule, end_wait_ns};
 
 use crate::board::{EngineStatus, FeedStatus, SessionBoard};
@@ -141,11 +139,6 @@ impl Timer {
     pub fn watching(mut self, feed: Arc<FeedStatus>) -> Timer {
         self.feed = Some(feed);
         self
-    }
-
-    #[doc(hidden)]
-    pub fn with_ladder(self, marks: Arc<Control>) -> Timer {
-        self.with_backpressure(marks)
     }
 
     /// From now on a Continue waits until egress has read the events before it. `reported` is the last event that egress

@@ -298,7 +298,6 @@ pub trait Observer {
 
     /// An agent has run one cycle. `is_idle`: it had nothing to do, so it has read all that is committed. The datagrams of its
     /// thread's cycle are shown afterwards.
-    #[doc(hidden)]
     fn on_cycle(&mut self, _agent: &'static str, _is_idle: bool, _now: Nanos) {}
 
     /// Something happened at `now`.

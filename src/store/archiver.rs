@@ -128,7 +128,6 @@ impl Archiver {
 
     /// Leaves the system's copy of what is archived in memory. For hosts where a thread may keep a CPU for itself for
     /// good: the archiver would wait for that CPU, and the venue for the archiver.
-    #[doc(hidden)]
     pub fn keep_copies(&mut self) {
         self.logs.iter_mut().for_each(|log| log.keeps_copies = true);
     }

@@ -257,7 +257,6 @@ impl Control {
     }
 
     /// Moves the committed mark back, when recovery cuts what nobody was told.
-    #[doc(hidden)]
     pub fn lower_committed(&self, log: LogIndex, mark: Mark) {
         self.cell_mut(log).committed.lower(mark);
     }
@@ -333,7 +332,6 @@ impl Control {
 
     /// This process will move the [published](Control::published) mark. Call it before the first event is committed. Panics
     /// when opened read-only.
-    #[doc(hidden)]
     pub fn begin_publishing(&self) {
         let cell = &self.page_mut().publishing;
         cell.published.store(0, Ordering::Relaxed);
@@ -342,7 +340,6 @@ impl Control {
 
     /// Moves the published mark; only the publisher's thread. An older mark is ignored. Panics when opened read-only.
     #[inline]
-    #[doc(hidden)]
     pub fn set_published(&self, event: Seq) {
         let published = &self.page_mut().publishing.published;
         if event.0 > published.load(Ordering::Relaxed) {
@@ -351,13 +348,11 @@ impl Control {
     }
 
     /// The message with which the feed begins, as long as this page counts none that has left. `None`: no start has set it.
-    #[doc(hidden)]
     pub fn first_message(&self) -> Option<u64> {
         Some(self.page().publishing.first_message.load(Ordering::Relaxed)).filter(|&n| n > 0)
     }
 
     /// Sets the [first message](Control::first_message), during a start. Panics when opened read-only.
-    #[doc(hidden)]
     pub fn set_first_message(&self, message: u64) {
         self.page_mut().publishing.first_message.store(message, Ordering::Relaxed);
     }
@@ -421,7 +416,6 @@ impl Control {
     }
 
     /// So many percent of the hot tier of a day that nobody writes are not archived. For tests.
-    #[doc(hidden)]
     pub fn pretend_backlog(&self, percent: u64) {
         let bytes = (self.backlog(LogIndex::Command).hot_bytes * percent).div_ceil(100);
         let archived = self.archived(LogIndex::Command);

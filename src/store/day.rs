@@ -306,13 +306,11 @@ impl Day {
     }
 
     /// True when the run before ended in [`Day::seal`].
-    #[doc(hidden)]
     pub fn was_sealed(&self) -> bool {
         self.sealed
     }
 
     /// True when the hot tier is that of a run of this boot.
-    #[doc(hidden)]
     pub fn was_in_memory(&self) -> bool {
         self.hot_known
     }
@@ -382,7 +380,7 @@ pub fn give_back_unwritten(storage: &dyn Storage, data: &Path) -> Result<(), Sto
     Ok(())
 }
 
-#[doc(hidden)]
+/// Creates `dir` and the directories above it that are missing, so that their names survive a power cut.
 pub fn make_dir(storage: &dyn Storage, dir: &Path) -> Result<(), StoreError> {
     // What is new has a name in the directory above, which has to be as durable as what it will hold.
     let new: Vec<&Path> = dir.ancestors().take_while(|d| !storage.exists(d)).collect();

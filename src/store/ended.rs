@@ -114,7 +114,6 @@ impl Day {
     }
 
     /// The same for the day in `dir`, which nobody has open.
-    #[doc(hidden)]
     pub fn note_ended_in(
         storage: &dyn Storage,
         dir: &Path,

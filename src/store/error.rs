@@ -96,7 +96,7 @@ pub enum StoreError {
 }
 
 impl StoreError {
-    #[doc(hidden)]
+    /// The system call for `operation` on `path` has failed.
     pub fn io(operation: &'static str, path: &Path, cause: io::Error) -> StoreError {
         StoreError::Io { operation, path: path.into(), cause }
     }

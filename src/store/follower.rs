@@ -223,7 +223,6 @@ impl Follower {
     /// True when the exchange's marks show no further record. Makes no system call, so it does not see that the exchange has
     /// died or the day has ended: call [`Follower::next`] now and then all the same.
     #[inline]
-    #[doc(hidden)]
     pub fn is_caught_up(&mut self) -> bool {
         self.day.as_mut().is_some_and(FollowedDay::is_caught_up)
     }
@@ -238,7 +237,6 @@ impl Follower {
 
     /// Looks at the day's files again, unless an exchange still writes them. [`Follower::next`] does so by itself. A program that
     /// waits for [`Follower::published`] does not call that, and the day may have ended without this mark.
-    #[doc(hidden)]
     pub fn refresh(&mut self) -> Result<(), ReadError> {
         let is_stale = self.day.as_mut().is_some_and(|day| !day.is_served());
         if is_stale { self.look_again() } else { Ok(()) }

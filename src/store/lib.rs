@@ -11,7 +11,6 @@ mod bookmark;
 mod columns;
 mod confirmed;
 mod control;
-#[doc(hidden)]
 pub mod data_dir;
 mod day;
 mod draft;
@@ -19,7 +18,6 @@ mod ended;
 mod error;
 mod follower;
 mod hot;
-#[doc(hidden)]
 pub mod original;
 mod packed;
 mod packer;
@@ -45,7 +43,6 @@ mod writer;
 pub use archiver::{Archiver, ArchiverOptions};
 pub use bookmark::{Bookmark, NoBookmark};
 pub use control::{Backlog, Control, Mark};
-#[doc(hidden)]
 pub use day::make_dir;
 pub use day::{Day, DaySpec, Medium, give_back_unwritten, is_day};
 pub use ended::{FoundDay, all_days, day_names, find_day, newest_days};
@@ -56,7 +53,6 @@ pub use packed::{Conversion, Form, PlainFile};
 pub use packer::{EndedSegments, Packer, PackerCounters};
 pub use preparer::Preparer;
 pub use reader::Reader;
-#[doc(hidden)]
 pub use record::checksum;
 pub use record::{HEADER_BYTES, KIND_PAD, RECORD_ALIGN, RECORD_BYTES_MAX, Record, record_bytes};
 pub use recovery::{Cut, Place, Recovered};

@@ -16,11 +16,9 @@ use std::sync::Arc;
 const AGE_MAX_S: u64 = 86_400;
 
 /// Time between two marks of a directory whose data change, ns. Each costs two syncs.
-#[doc(hidden)]
 pub const RENEW_NS: u64 = 250_000_000;
 
 /// If `dir` is a copy: a number that differs from copy to copy. A directory without the file is taken as the original.
-#[doc(hidden)]
 pub fn copy_id(storage: &dyn Storage, dir: &Path) -> Option<u64> {
     let path = dir.join(data_dir::ORIGINAL);
     loop {
@@ -37,7 +35,6 @@ pub fn copy_id(storage: &dyn Storage, dir: &Path) -> Option<u64> {
 
 /// Marks `dir` as the original, with a new file: an earlier copy that is written over it is then recognised too. If the disk
 /// is full, the old mark stays.
-#[doc(hidden)]
 pub fn renew(storage: &dyn Storage, dir: &Path) {
     let (path, draft) =
         (dir.join(data_dir::ORIGINAL), dir.join(data_dir::ORIGINAL).with_extension("tmp"));
@@ -52,7 +49,6 @@ pub fn renew(storage: &dyn Storage, dir: &Path) {
 }
 
 /// Marks `dir` as a copy, because the directory above it is one. Err: the disk does not take the file.
-#[doc(hidden)]
 pub fn mark_as_copy(storage: &dyn Storage, dir: &Path) -> std::io::Result<()> {
     storage.write_durably(&dir.join(data_dir::ORIGINAL), b"copy\n")
 }
@@ -62,7 +58,6 @@ fn text(birth: u64) -> Vec<u8> {
 }
 
 /// Renews the mark of a directory every [`RENEW_NS`]. It waits for the disk, so it needs a thread of its own.
-#[doc(hidden)]
 pub struct Marker {
     storage: Arc<dyn Storage>,
     dir: PathBuf,

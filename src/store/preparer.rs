@@ -87,7 +87,6 @@ impl Preparer {
     }
 
     /// Its counters.
-    #[doc(hidden)]
     pub fn counters(&self) -> Arc<PreparerCounters> {
         self.counters.clone()
     }

@@ -118,16 +118,9 @@ impl Reader {
         }
     }
 
-    /// True when [`Reader::next`] would return a record. Stays where it is.
-    #[inline]
-    pub fn has_next(&mut self) -> Result<bool, ReadError> {
-        Ok(self.find()?.is_some())
-    }
-
     /// After [`Reader::next`] has given `None`: true when there is more up to the mark, and another thread looked for a
     /// segment just then. Ask again.
     #[inline]
-    #[doc(hidden)]
     pub fn is_held_up(&self) -> bool {
         self.bound != Bound::Whole && self.position() < self.limit
     }
@@ -158,7 +151,6 @@ impl Reader {
 
     /// True when the reader has reached its bound, so that [`Reader::next`] would give `None`. Reads no record.
     #[inline(always)]
-    #[doc(hidden)]
     pub fn is_caught_up(&mut self) -> bool {
         let position = self.position();
         if position < self.limit {
@@ -180,14 +172,12 @@ impl Reader {
 
     /// Bytes from here to the bound, as of the last look at it. Reads nothing.
     #[inline(always)]
-    #[doc(hidden)]
     pub fn waiting_bytes(&self) -> u64 {
         self.limit.saturating_sub(self.position())
     }
 
     /// The next records that are in memory already: up to the bound, and within one segment or one piece of a file. O(1).
     #[inline]
-    #[doc(hidden)]
     pub fn waiting(&self) -> Waiting<'_> {
         let most = usize::try_from(self.waiting_bytes()).unwrap_or(usize::MAX);
         let bytes = match &self.source {
@@ -365,7 +355,6 @@ impl Reader {
     }
 
     /// Number of the next record to read; 0 = not known.
-    #[doc(hidden)]
     pub fn next_seq(&self) -> Seq {
         Seq(self.expected)
     }
@@ -487,7 +476,6 @@ impl Reader {
     }
 
     /// True if its last record came from the disk. Otherwise it may keep a segment of the hot tier from being used again.
-    #[doc(hidden)]
     pub fn is_in_archive(&self) -> bool {
         matches!(self.source, Some(Source::Archived(_)))
     }

@@ -119,7 +119,6 @@ const _: () = assert!(Header::CHECKSUM == 4 && Header::KIND == Header::TERM + 4)
 /// CRC32C. Records of up to 256 bytes go through the processor's instruction word by word: 5 to 18 ns
 /// where the general routine, made for pages, takes 17 to 44.
 #[inline]
-#[doc(hidden)]
 pub fn checksum(bytes: &[u8]) -> u32 {
     #[cfg(target_arch = "x86_64")]
     if bytes.len() <= 256 && std::arch::is_x86_feature_detected!("sse4.2") {

@@ -1,10 +1,10 @@
 //! Who may be logged in: keys and `allow` lists that change, logins that give way.
 
 use crate::venue::{MS, Options, Venue, client::*};
-use rialto::gateway::Network;
 use rialto::wire::session::{
     Block, FLAG_CANCEL_ON_DISCONNECT, FLAG_GIVE_WAY, Refused, RefusedCode,
 };
+use rialto_path::gateway::Network;
 use std::net::Ipv4Addr;
 
 /// Code of the J that a datagram of a client gets.

@@ -11,9 +11,9 @@ use rialto::exchange::act::*;
 use rialto::exchange::command::{Command, Mode};
 use rialto::exchange::event::{Event, EventBody, EventSink};
 use rialto::exchange::genesis::Room;
-use rialto::gateway::Rate;
 use rialto::net::capture::Capture;
 use rialto::types::*;
+use rialto_path::gateway::Rate;
 
 /// Cycles of the order path until it is idle; allocator calls in them.
 fn counted(venue: &mut Venue) -> u64 {
@@ -114,7 +114,7 @@ fn no_act_allocates_in_the_exchange() {
     let (price_min, price_max, reference) = (Price(100), Price(20_000_000), price);
     let deeds = [
         Deed::AddFirm { firm, bounds, prevention: Prevention::Both },
-        Deed::AddAccount { account, firm, bounds, verified: true },
+        Deed::AddAccount { account, firm, bounds, verified: true, number: AccountNumber::NONE },
         Deed::AddSession { user, firm, account, rate: 1, burst: 1, allow, key: 0 },
         Deed::AddSymbol {
             symbol,
@@ -138,7 +138,9 @@ fn no_act_allocates_in_the_exchange() {
     exchange.apply(Seq(2), Nanos(1), &Command::Mode(Mode::Halt), &mut done);
     let (before, mut id) = (calls(), 2);
     for deed in deeds {
-        for (by, deed) in [(b'A', deed), (b'B', Deed::Approve { request: Seq(id + 1) })] {
+        for (by, deed) in
+            [(b'A', deed), (b'B', Deed::Approve { request: Seq(id + 1), standing: Standing::NONE })]
+        {
             id += 1;
             let (by, member, deed) = (Alpha([by; 16]), Alpha::BLANK, deed.pack());
             let act = Act { id, by, member, lapse_seconds: 1, deed, why: Why::NONE };

@@ -5,14 +5,14 @@
 //! Every test plays the same plan twice: `prepare` in both runs, `attack` in the second one only.
 
 use crate::venue::{GROUP_A, MS, Options, Venue, client::*};
-use rialto::counters::CounterSet;
 use rialto::exchange::view::LevelView;
-use rialto::gateway::Rate;
 use rialto::net::{MemoryPort, Port};
 use rialto::types::*;
 use rialto::wire::mold;
 use rialto::wire::ouch::Outbound;
 use rialto::wire::session::*;
+use rialto_base::counters::CounterSet;
+use rialto_path::gateway::Rate;
 use std::net::{Ipv4Addr, SocketAddrV4};
 
 /// Milliseconds of each run.

@@ -5,11 +5,11 @@ use crate::venue::{MS, Options, Venue, client::*};
 use rialto::agent::Agent;
 use rialto::exchange::command::Mode;
 use rialto::exchange::event::EventBody;
-use rialto::gateway::Rate;
-use rialto::replay::{Until, replay};
 use rialto::store::{Control, DayView, LogIndex};
 use rialto::types::*;
 use rialto::wire::ouch::Outbound;
+use rialto_path::gateway::Rate;
+use rialto_replay::replay::{Until, replay};
 
 fn options() -> Options {
     Options {

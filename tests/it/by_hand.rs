@@ -1,5 +1,4 @@
 //! `rialto order` against a running venue: what it does to other programs of the user, and what it tells.
-#![allow(clippy::disallowed_types)] // it uses released views, as older programs do
 
 use crate::host::{free_port, local_venue, loopback};
 use crate::program::{Program, rialto};
@@ -211,9 +210,11 @@ fn kinds_of_orders_by_hand() {
     ]);
     let config = rialto::config::Config::load(&dir.join("rialto.toml")).unwrap();
     let mut client =
-        rialto::admin::Client::of(&config, Alpha::new("OP").unwrap(), [7; 32]).unwrap();
+        rialto_control::admin::Client::of(&config, Alpha::new("OP").unwrap(), [7; 32]).unwrap();
     let mut act = |deed| {
-        client.act(rialto::admin::new_id().unwrap(), deed, Why::new("test").unwrap()).unwrap()
+        client
+            .act(rialto_control::admin::new_id().unwrap(), deed, Why::new("test").unwrap())
+            .unwrap()
     };
     let symbol = Alpha::new("ALPH").unwrap();
     act(Deed::Call { symbol });
@@ -246,9 +247,11 @@ fn what_an_operator_adds_works_by_hand() {
     let (venue, _) = Program::serve(dir);
     let config = rialto::config::Config::load(&dir.join("rialto.toml")).unwrap();
     let mut client =
-        rialto::admin::Client::of(&config, Alpha::new("OP").unwrap(), [7; 32]).unwrap();
+        rialto_control::admin::Client::of(&config, Alpha::new("OP").unwrap(), [7; 32]).unwrap();
     let mut act = |deed| {
-        client.act(rialto::admin::new_id().unwrap(), deed, Why::new("test").unwrap()).unwrap()
+        client
+            .act(rialto_control::admin::new_id().unwrap(), deed, Why::new("test").unwrap())
+            .unwrap()
     };
     let (symbol, user) = (Symbol::new("NEWC").unwrap(), User::new("ALFA09").unwrap());
     let (firm, account) = (Alpha::new("ALFA").unwrap(), Alpha::new("A001").unwrap());

@@ -2,10 +2,10 @@
 //! that nobody writes changes nothing but its own count.
 
 use crate::venue::{GATEWAY, GROUP_A, GROUP_B, MS, Options, Venue, client::*};
-use rialto::counters::CounterSet;
 use rialto::exchange::event::Event;
 use rialto::net::capture::{Capture, CaptureCounters, FilesConfig};
 use rialto::net::{MemoryPort, Port};
+use rialto_base::counters::CounterSet;
 use std::collections::BTreeMap;
 use std::net::SocketAddrV4;
 use std::path::Path;

@@ -5,9 +5,9 @@ use crate::roll::market::*;
 use crate::venue::world::*;
 use rialto::config::AgentName;
 use rialto::net::{MemoryPort, Port};
-use rialto::topology::PlacedAgent;
 use rialto::types::*;
 use rialto::wire::mold::{self, Packet};
+use rialto_node::topology::PlacedAgent;
 
 /// Publisher and egress on threads of their own.
 fn apart() -> Settings {

@@ -2,7 +2,7 @@
 
 use crate::venue::world::Settings;
 use rialto::clock::{Clock, SystemClock};
-use rialto::testing::skipped;
+use rialto_base::testing::skipped;
 use std::net::UdpSocket;
 use std::sync::atomic::{AtomicU32, Ordering};
 

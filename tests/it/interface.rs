@@ -4,9 +4,9 @@
 use crate::host::noon;
 use crate::program::{Program, rialto};
 use rialto::clock::{Clock, SystemClock};
-use rialto::host::wire::{Side, Wire, place};
 use rialto::subscriber::{FeedAddresses, FeedHandler, FeedOptions};
-use rialto::testing::{MustReplace, skipped};
+use rialto_base::testing::{MustReplace, skipped};
+use rialto_host::wire::{Side, Wire, place};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::path::Path;
 use std::process::{Command, Stdio};

@@ -3,8 +3,8 @@
 use crate::host::local_venue;
 use crate::program::{Program, rialto};
 use crate::venue::world::Settings;
-use rialto::guard::{command_checksum, crash};
 use rialto::store::{DayView, LogIndex};
+use rialto_replay::guard::{command_checksum, crash};
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
 

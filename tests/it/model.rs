@@ -524,7 +524,7 @@ fn a_bust_is_refused_while_orders_that_cannot_be_canceled_hold_its_shares() {
 /// The drawn days hardly ever come to this.
 #[test]
 fn a_bust_brings_back_the_price_test_of_the_day_before() {
-    use rialto::exchange::act::open::{Deed, Record};
+    use rialto::exchange::act::{Deed, Record};
     let mut genesis = day::draw(Kind::Ample, &[2], &mut Xorshift::new(1));
     genesis.core_version = CORE_VERSION;
     genesis.tick_ranges.clear();
@@ -536,7 +536,7 @@ fn a_bust_brings_back_the_price_test_of_the_day_before() {
         Deed::short_test_percent(10_000),
         Deed::standing_short_test(spec.symbol, ShortTest::Continues),
     ];
-    genesis.admin.add_standing(standing.map(Record::configured));
+    genesis.admin.standing.extend(standing.map(Record::configured));
     let mut pair = Pair::new(&genesis);
     pair.apply(&login(SessionSlot(0), 1, 1));
     pair.apply(&Command::Phase(Phase::Open));
@@ -568,7 +568,6 @@ fn waiting_has_its_limits() {
     let firm = genesis.firms[usize::from(spec.firm)];
     let mut pair = Pair::new(&genesis);
     pair.checks_every = 100;
-    #[allow(clippy::disallowed_types)] // the released view
     let act = |pair: &mut Pair, member, deed: Deed| {
         let (id, by, why) = (pair.seq, Alpha::new("ANNA").unwrap(), Why::NONE);
         let act = Act { id, by, member, lapse_seconds: 60, deed: deed.pack(), why };

@@ -3,11 +3,11 @@
 
 use rialto::agent::Agent;
 use rialto::clock::{Clock, SystemClock};
-use rialto::host::wire::{INTERFACE, Side, Wire};
 use rialto::net::xdp::{Duties, Nic, NicConfig};
 use rialto::net::{BURST, DATAGRAM_BYTES_MAX, Port, UdpPort, XdpPort};
-use rialto::testing::skipped;
 use rialto::types::Nanos;
+use rialto_base::testing::skipped;
+use rialto_host::wire::{INTERFACE, Side, Wire};
 use std::net::{SocketAddrV4, UdpSocket};
 use std::os::fd::RawFd;
 use std::time::Duration;

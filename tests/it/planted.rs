@@ -1,6 +1,6 @@
 //! Planted bugs never reach a binary that trades.
 
-use rialto::planted::Bug;
+use rialto_base::planted::Bug;
 use std::collections::BTreeSet;
 use std::process::Command;
 

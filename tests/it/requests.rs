@@ -1,12 +1,11 @@
 //! Mass cancel, the switch of order entry, post-only and self-match prevention: from datagram to report.
-#![allow(clippy::disallowed_types)] // it uses released views, as older programs do
 
 pub mod kinds;
 
 use crate::sessions::{act, with_room};
 use crate::venue::client::{RawClient, buy, sell};
 use crate::venue::{MS, Options, Venue, genesis};
-use rialto::exchange::act::{Deed, Prevention};
+use rialto::exchange::act::{Deed, Prevention, Standing};
 use rialto::exchange::genesis::Genesis;
 use rialto::net::Port;
 use rialto::types::*;

@@ -1,11 +1,11 @@
 //! Death and return: what the logs give back, and what start refuses.
 
 use crate::venue::{MS, Options, Venue, client::*};
-use rialto::engine::EngineError;
-use rialto::gateway::Rate;
-use rialto::sequencer::OutboundError;
 use rialto::store::{Day, DayView, LogIndex};
 use rialto::types::*;
+use rialto_path::engine::EngineError;
+use rialto_path::gateway::Rate;
+use rialto_path::sequencer::OutboundError;
 use std::path::Path;
 
 fn options() -> Options {

@@ -13,9 +13,10 @@ use rialto::broker::{BrokerEvent, NewOrder, SettledBy};
 use rialto::exchange::event::EventBody;
 use rialto::exchange::genesis::Limits;
 use rialto::store::{DayView, LogIndex};
-use rialto::topology::{Next, StartError, next_day};
 use rialto::types::*;
 use rialto::wire::ouch::Outbound;
+use rialto_node::StartError;
+use rialto_node::day::{Next, next_day};
 use std::collections::BTreeMap;
 
 fn name(text: &str) -> SessionName {

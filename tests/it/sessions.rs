@@ -1,5 +1,4 @@
 //! What acts change while the gateway and the feed run: sessions, keys, blocks, rates and symbols.
-#![allow(clippy::disallowed_types, clippy::disallowed_methods, clippy::disallowed_fields)] // it uses released views, as older programs do
 
 use crate::counting::calls;
 use crate::venue::client::*;
@@ -9,14 +8,14 @@ use rialto::exchange::act::{Act, Allow, Deed, Limit, Record, SERVICES_KEY_NUMBER
 use rialto::exchange::command::Command;
 use rialto::exchange::event::{Acted, EventBody};
 use rialto::exchange::genesis::{Genesis, Room};
-use rialto::gateway::derived_key;
 use rialto::net::Port;
-use rialto::shadow::Shadow;
 use rialto::store::FileStorage;
 use rialto::subscriber::BookMirror;
 use rialto::types::*;
 use rialto::wire::mold;
 use rialto::wire::session::{Block, FLAG_PACKET_MAC, RefusedCode, services_key};
+use rialto_path::gateway::derived_key;
+use rialto_replay::shadow::Shadow;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::sync::Arc;
 
@@ -49,7 +48,7 @@ pub fn act(venue: &mut Venue, deed: Deed) -> u64 {
     let before = calls();
     while venue.cycle() > 0 {}
     let allocated = calls() - before;
-    let record = venue.engine.exchange().journal().records().last().unwrap();
+    let record = venue.engine.exchange().acts().records().last().unwrap();
     assert!(record.is_done(), "{deed}: {:?}", record.acted.outcome());
     allocated
 }
@@ -187,7 +186,7 @@ fn a_session_of_an_earlier_days_act_needs_no_configuration() {
     let genesis = |sessions| {
         let mut genesis = with_room(sessions);
         let deed = add_session(1, 77);
-        genesis.admin.standing.push(Record { acted: Acted::NONE, deed, why: Why::NONE });
+        genesis.admin.standing.push(Record::new(Acted::NONE, deed, Why::NONE));
         genesis
     };
     let mut venue = Venue::with(Options { genesis, closed: Some(1), ..Options::default() });

@@ -8,13 +8,13 @@ use rialto::broker::BrokerEvent;
 use rialto::config::AgentName;
 use rialto::exchange::mass::STEP_ORDERS;
 use rialto::net::{MemoryPort, Port};
-use rialto::publisher::RESENT_MESSAGES;
 use rialto::store::LogIndex;
-use rialto::topology::Switch;
 use rialto::types::*;
 use rialto::wire::mold::{END_OF_SESSION, HEADER_BYTES, Header};
 use rialto::wire::ouch::Outbound;
 use rialto::wire::session::*;
+use rialto_node::topology::Switch;
+use rialto_path::publisher::RESENT_MESSAGES;
 use std::net::{Ipv4Addr, SocketAddrV4};
 
 const STRANGER: Ipv4Addr = Ipv4Addr::new(10, 0, 3, 1);

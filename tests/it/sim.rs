@@ -2,7 +2,7 @@
 //! thousands.
 
 use crate::length;
-use rialto::sim::{Outcome, Plan, Reduction, cluster, run};
+use rialto_sim::{Outcome, Plan, Reduction, cluster, run};
 
 fn outcome(seed: u64, run_ms: Option<u64>) -> Outcome {
     run(&Plan::draw(seed, Reduction { run_ms, ..Reduction::default() }), false)

@@ -82,7 +82,6 @@ const LAYERS: &[(&str, Rows)] = &[
             ("status", &[]),
             ("config", &["csv_table", "status"]),
             ("practice", &["config"]),
-            ("compat", &["config", "practice"]),
             ("admin", &["config", "status"]),
         ],
     ),
@@ -249,10 +248,6 @@ fn modules_of_the_exchange_form_no_circle() {
     for file in &files {
         let module = module_path(file);
         let Some(own) = unit(&module) else { continue }; // lib.rs declares only
-        if own == "compat" {
-            names.entry(own).or_default(); // it adds methods to the types that hold its views
-            continue;
-        }
         // A module names its own children without a root.
         let code = product_code(file);
         let children = modules.iter().filter(|child| child.split_last().unwrap().1 == module);

@@ -106,7 +106,7 @@ def file():
     settings["host"] = {"state": str(RECORD), "huge_pages": huge_pages + 4}
     settings["thread"] = [
         {"agents": ["ingress", "sequencer", "engine", "publisher", "egress", "timer"], "cpu": CPU},
-        {"agents": ["replayer", "retransmitter"]},
+        {"agents": ["resender", "retransmitter"]},
         {"agents": ["archiver"]},
     ]
     with Venue() as venue:

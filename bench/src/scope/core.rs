@@ -4,12 +4,12 @@
 
 use rialto_base::types::*;
 use rialto_exchange::Exchange;
-use rialto_exchange::ahead::{Ahead, RESTING_MIN};
 use rialto_exchange::command::{self, *};
 use rialto_exchange::event::{Event, EventBody, EventSink};
 use rialto_exchange::fees::{Fees, Schedule};
 use rialto_exchange::genesis::*;
 
+use super::ahead::{LookAhead, RESTING_MIN};
 use super::{TICK, pages, price, side, slots, symbol};
 use crate::measure::Engine;
 use crate::stream::digest::{BookTotals, Fill, Outcome, Totals};
@@ -29,7 +29,7 @@ const STEP_NS: u64 = 1_000;
 pub struct Core {
     pub(super) exchange: Exchange,
     pub(super) tape: Tape,
-    ahead: Ahead,
+    ahead: LookAhead,
     pub(super) seq: u64,
 }
 
@@ -189,7 +189,7 @@ impl Core {
         let mut fills = vec![blank; plan.expected.fills.fills as usize + 1];
         fills.clear();
         let tape = Tape { fills, maker: OrderRef(0), fold: 0 };
-        let mut core = Core { exchange, tape, ahead: Ahead::default(), seq: 0 };
+        let mut core = Core { exchange, tape, ahead: LookAhead::default(), seq: 0 };
         for command in &first_commands(genesis) {
             core.apply(command);
         }

@@ -3,9 +3,9 @@
 
 use rialto_base::table::soon;
 use rialto_base::types::*;
-use rialto_exchange::ahead::RESTING_MIN;
 use rialto_exchange::matching::{Books, Submission};
 
+use super::ahead::RESTING_MIN;
 use super::{TICK, pages, price, side, slots, symbol};
 use crate::measure::Engine;
 use crate::stream::digest::{BookTotals, Fill, Outcome, Totals};

@@ -1,5 +1,6 @@
 //! The layers of the exchange that a stream can be fed to.
 
+mod ahead;
 pub mod bursts;
 pub mod command;
 mod compare;

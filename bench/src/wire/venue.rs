@@ -354,7 +354,7 @@ fn threads(setting: &Setting) -> String {
         "\n{observe}{realtime}\
          [[thread]]\nagents = [\"ingress\", \"sequencer\", \"engine\", {with_path}\"timer\"]\n\
          cpu = {}\nidle = \"{idle}\"\n{fifo}\n{threads}\
-         [[thread]]\nagents = [\"replayer\", \"retransmitter\"]\n\n\
+         [[thread]]\nagents = [\"resender\", \"retransmitter\"]\n\n\
          [[thread]]\nagents = [\"archiver\"]\n",
         cpus.server,
     )

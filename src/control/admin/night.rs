@@ -91,7 +91,7 @@ impl Night {
             .ok()
             .and_then(|bytes| Closing::decode(&bytes).ok());
         let added = closing.iter().flat_map(|closing| &closing.acts).filter_map(|act| {
-            match act.record().deed {
+            match act.record.deed {
                 Deed::AddFirm { firm, .. } => Some(firm),
                 _ => None,
             }

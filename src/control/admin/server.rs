@@ -114,7 +114,7 @@ impl Service {
             true => (genesis.admin.room.acts == 0).then_some(Denial::NoRoom),
             false => Some(Denial::OldDay),
         };
-        let carried = genesis.admin.standing_records().map(|record| record.acted.time);
+        let carried = genesis.admin.standing.iter().map(|record| record.acted.time);
         let venue = Venue {
             name: config.name,
             member: Alpha::BLANK,
@@ -345,7 +345,7 @@ impl Service {
         if let Some(denial) = self.no_acts() {
             return Err(denial);
         }
-        if self.keys.is_none() && !asked.is_released() {
+        if self.keys.is_none() && !asked.fits_version_3() {
             return Err(Denial::OldDay);
         }
         if !self.has_services_key && asked.adds_services_session() {

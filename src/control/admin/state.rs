@@ -65,8 +65,8 @@ impl State {
             recorder: Recorder::default(),
             shown: Vec::new(),
         };
-        let standing = genesis.admin.standing_records();
-        standing.chain(journal.records().iter().copied()).for_each(|record| state.note(&record));
+        let standing = genesis.admin.standing.iter();
+        standing.chain(journal.records()).for_each(|record| state.note(record));
         journal.records().iter().for_each(|record| state.journal.push(*record));
         state.journal.gather(journal.gathered());
         state.short_tests.retain(|&symbol, _| {

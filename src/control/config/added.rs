@@ -14,7 +14,6 @@ use rialto_exchange::act::{Allow, Deed, Limit, Prevention, SERVICES_KEY_NUMBER, 
 
 /// What can be added: the tables `[[firm]]`, `[[account]]`, `[[session]]` and `[[symbol]]`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[doc(hidden)]
 pub enum Addition {
     /// Keys: the limits of members, `self_match`.
     Firm,
@@ -66,7 +65,6 @@ const ELSEWHERE: [(&str, &str); 10] = [
 const NO_SHARES: &str = "an added account begins without shares. Add it, then use `rialto admin deposit ACCOUNT --shares N --symbol SYMBOL`";
 
 /// The deed that adds `name`. `keys` are the other keys of its table; numbers may be texts. Err: every fault.
-#[doc(hidden)]
 pub fn added(kind: Addition, name: &str, mut keys: Table) -> Result<Deed, Vec<Fault>> {
     let refused = ELSEWHERE.iter().filter(|(key, _)| keys.remove(*key).is_some());
     let fault = |&(key, instead): &(&str, &str)| Fault {
@@ -157,7 +155,6 @@ fn symbol(s: &mut Section) -> Option<Deed> {
 const RATE_MAX: u64 = 10_000_000;
 
 /// A value of `self_match`.
-#[doc(hidden)]
 pub fn prevention(text: &str) -> Result<Prevention, Fault> {
     let (mut s, mut faults) =
         (Section::new("", [("self_match".into(), text.into())].into()), Vec::new());
@@ -169,7 +166,6 @@ pub fn prevention(text: &str) -> Result<Prevention, Fault> {
 
 /// The value of `Deed::SetLimit` for a text such as `5000`, `12.50`, `2.5%` or `none`: all that [`Limit::value_text`] makes.
 /// Err also for `0`.
-#[doc(hidden)]
 pub fn limit_value(limit: Limit, text: &str) -> Result<u64, Fault> {
     use Limit::*;
     let (what, decimals, most) = match limit {

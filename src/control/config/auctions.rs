@@ -91,7 +91,6 @@ impl Config {
     /// The phases of a day with auctions whose Genesis has the time `begun`, by rising time. A market that opens at once has
     /// its calls at the begin and at the end of the day.
     #[cfg_attr(not(feature = "cli"), allow(dead_code))]
-    #[doc(hidden)]
     pub fn phases(&self, times: &DayTimes, begun: Nanos) -> Vec<(Nanos, Phase)> {
         let TradingConfig { opening_seconds, closing_seconds, .. } = self.trading;
         let [opening, closing] =

@@ -90,7 +90,6 @@ impl Config {
     }
 
     /// [`Breakers::until`] of a trading date. On a half day it keeps its distance from the close.
-    #[doc(hidden)]
     pub fn breakers_until(&self, days: u64) -> Nanos {
         let Some(until) = self.trading.breakers_until else { return Nanos(0) };
         let times = self.open_day_times(days);

@@ -82,7 +82,6 @@ pub(super) fn read_market(s: &mut Section) -> Vec<Deed> {
 
 impl SessionConfig {
     /// What tells on a later day whether somebody has edited these values.
-    #[doc(hidden)]
     pub fn marks(&self) -> SessionMarks {
         let key = super::key_mark(self.spec.user, &self.key);
         SessionMarks { rate: self.rate, burst: self.burst, key }
@@ -124,7 +123,7 @@ impl Config {
     /// Empty for a configuration without an admin port and without any of the keys of this module.
     pub(super) fn administration(&self) -> Administration {
         let mut admin = Administration { room: self.room(), ..Administration::default() };
-        admin.add_standing(self.standing.iter().copied().map(Record::configured));
+        admin.standing.extend(self.standing.iter().copied().map(Record::configured));
         if admin.room.acts > 0 {
             self.prepare_for_acts(&mut admin);
         }
@@ -132,7 +131,6 @@ impl Config {
     }
 
     /// Adds the configured values that acts can replace and that the rest of Genesis does not have.
-    #[doc(hidden)]
     pub fn prepare_for_acts(&self, admin: &mut Administration) {
         let bands = self.bands.iter().filter(|band| band.percent > 0).filter_map(|band| {
             let SymbolSpec { price_min, price_max, .. } =

@@ -29,7 +29,6 @@ pub struct Tiers {
 impl Tiers {
     /// Gives each of `firms` its tier by the volumes of `rules`, and drops the volumes that are too old for that.
     /// O(volumes + firms) with lookups by name.
-    #[doc(hidden)]
     pub fn assign(&self, firms: &[FirmName], rules: &mut Trading) {
         let Some(fees) = &mut rules.fees else { return rules.volumes.clear() };
         let today = rules.lasting.date;

@@ -106,7 +106,6 @@ pub fn files_named_by(path: &Path) -> Vec<(String, PathBuf)> {
 
 /// The keys in which two configurations differ, such as `venue.name` or `account`. Each is given as the texts of its file and of
 /// those that it includes. A text that is not valid TOML has no keys.
-#[doc(hidden)]
 pub fn differing_keys(one: &[String], other: &[String]) -> Vec<String> {
     let keys_of = |texts: &[String]| {
         let mut values = Table::new();
@@ -155,7 +154,6 @@ impl Config {
     }
 
     /// The same for a command that needs no hours either: it also does without a calendar that has errors.
-    #[doc(hidden)]
     pub fn load_for_commands(path: &Path) -> Option<Config> {
         Config::load_for_open_day(path).or_else(|| {
             let mut values = values_of(path, &read_text(path).ok()?).ok()?;

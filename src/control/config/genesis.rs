@@ -50,7 +50,6 @@ impl Config {
 
     /// Makes the price bands of a Genesis of this configuration anew. `last`: reference price that the symbol brings
     /// with it, given the configured one; without any that one counts.
-    #[doc(hidden)]
     pub fn set_bands(&self, genesis: &mut Genesis, last: impl Fn(Symbol, Price) -> Option<Price>) {
         symbols::set_bands(genesis, &self.symbols, &self.bands, last);
     }

@@ -6,7 +6,6 @@ use sha2::{Digest, Sha256};
 use std::collections::BTreeMap;
 
 /// A digest by which a later day recognises the key of `user`; never 0. With a blank user it is the same in any session.
-#[doc(hidden)]
 pub fn key_mark(user: User, key: &[u8; 32]) -> u32 {
     let hash = Sha256::new().chain_update("rialto key mark").chain_update(user.0);
     let hash = hash.chain_update(key).finalize();

@@ -15,7 +15,6 @@ impl Config {
     /// This configuration with the symbols, firms, accounts and sessions that were configured for the day `stored`. Its accounts
     /// have no cash and no shares. The sessions' keys and addresses, and all values outside these tables, stay its own.
     /// O(size of the Genesis).
-    #[doc(hidden)]
     pub fn with_market_of(&self, stored: &StoredGenesis) -> Config {
         let day = stored.genesis();
         let [symbols, firms, accounts, sessions] = configured_counts(day);
@@ -76,7 +75,7 @@ impl Config {
             |deed: &Deed| matches!(deed, Deed::SetLimit { target: Target::Market, .. });
         // Earlier days leave these by nobody's act, and the closing file has them again.
         let is_inherited = |deed: &Deed| deed.is_revocation() || deed.as_short_test().is_some();
-        let records = day.admin.standing_records().filter(|record| record.is_configured());
+        let records = day.admin.standing.iter().filter(|record| record.is_configured());
         let of_tables = records.map(|record| record.deed);
         let of_tables = of_tables.filter(|deed| !is_for_market(deed) && !is_inherited(deed));
         of_tables.chain(self.standing.iter().copied().filter(is_for_market)).collect()
@@ -120,7 +119,7 @@ impl Config {
 
 /// How many of the symbols, firms, accounts and sessions of `day` were configured. Those that acts have added stand behind them.
 fn configured_counts(day: &Genesis) -> [usize; 4] {
-    let added = day.admin.standing_records().filter_map(|record| {
+    let added = day.admin.standing.iter().filter_map(|record| {
         let (Setting::Added(target), _) = Setting::set_by(&record.deed)? else { return None };
         Some(target)
     });

@@ -26,7 +26,6 @@ mod levels;
 mod lines;
 mod link;
 #[cfg(feature = "cli")]
-#[doc(hidden)]
 pub mod lists;
 mod macs;
 mod market;
@@ -37,14 +36,11 @@ mod ports;
 mod prevention;
 mod read;
 #[cfg(feature = "cli")]
-#[doc(hidden)]
 pub mod rows;
-#[doc(hidden)]
 pub mod serve;
 mod sizing;
 mod snapshots;
 #[cfg(feature = "cli")]
-#[doc(hidden)]
 pub mod spoken;
 mod symbols;
 mod table;
@@ -66,10 +62,8 @@ pub use controls::Spare;
 pub use dates::{civil_date, date_days, date_text};
 pub use fees::Tiers;
 #[cfg(feature = "cli")]
-#[doc(hidden)]
 pub use file::{differing_keys, files_named_by};
 pub use hours::DayTimes;
-#[doc(hidden)]
 pub use keys::key_mark;
 pub use levels::{FeedLevel, LevelConfig};
 pub use lines::{LineConfig, Routes};
@@ -83,9 +77,7 @@ pub use read::HOST_STATE;
 pub use sizing::Sizing;
 pub use snapshots::{SnapshotUser, SnapshotsConfig};
 pub use symbols::BandConfig;
-#[doc(hidden)]
 pub use symbols::symbol_name;
-#[doc(hidden)]
 pub use table::may_be_thousands;
 pub use table::{Fault, parse_money};
 #[cfg(feature = "cli")]
@@ -328,10 +320,6 @@ pub enum SandboxPolicy {
     Off,
 }
 
-/// Its name in rialto 0.1.
-#[doc(hidden)]
-pub use self::SandboxPolicy as SandboxWish;
-
 /// The host under the venue: what `rialto configure` may change, and what the venue leaves it.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct HostConfig {
@@ -488,7 +476,6 @@ pub struct ConfigError {
 
 impl ConfigError {
     /// A fault of the file as a whole; `allowed` says what is wrong.
-    #[doc(hidden)]
     pub fn of_file(path: &Path, allowed: String) -> ConfigError {
         let faults = vec![Fault { key: "file".into(), value: None, allowed }];
         ConfigError { path: path.into(), faults }

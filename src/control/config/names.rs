@@ -69,7 +69,6 @@ impl Config {
     }
 
     /// The rows of its symbols, by locate, as later days recognise them. O(symbols log symbols).
-    #[doc(hidden)]
     pub fn listing_rows(&self) -> Vec<ListingRow> {
         let references = BTreeMap::from_iter(self.bands.iter().map(|of| (of.locate, of.reference)));
         let rows = self.symbols.iter().zip((1..).map(Locate)).map(|(spec, locate)| {

@@ -19,9 +19,6 @@ pub enum Idle {
     Park,
 }
 
-/// Name of the resender until 0.2.
-const OLD_RESENDER: &str = "replayer";
-
 /// The agents that can be placed on threads, in flow order.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum AgentName {
@@ -76,23 +73,17 @@ impl AgentName {
 
     /// Name on threads, and so a key of status.json: these stay as they were first.
     #[cfg_attr(not(feature = "cli"), allow(dead_code))]
-    #[doc(hidden)]
     pub fn thread_text(self) -> &'static str {
         match self {
-            AgentName::Resender => OLD_RESENDER,
+            AgentName::Resender => "replayer",
             other => other.text(),
         }
     }
 
-    /// The agent that a configuration means: by its name, or one that it had.
+    /// The agent that a configuration means.
     pub(crate) fn of(text: &str) -> Option<AgentName> {
-        let text = if text == OLD_RESENDER { AgentName::Resender.text() } else { text };
         AgentName::ALL.into_iter().find(|agent| agent.text() == text)
     }
-
-    #[doc(hidden)]
-    #[allow(non_upper_case_globals)] // a variant until 0.2
-    pub const Replayer: AgentName = AgentName::Resender;
 }
 
 /// One thread: what runs on it, in which order, where.
@@ -321,13 +312,5 @@ mod tests {
                 );
             }
         }
-    }
-
-    #[test]
-    fn the_resender_still_answers_to_its_old_name() {
-        for name in ["resender", "replayer"] {
-            assert_eq!(AgentName::of(name), Some(AgentName::Resender));
-        }
-        assert_eq!(AgentName::Resender.thread_text(), "replayer", "a key of status.json");
     }
 }

@@ -234,7 +234,7 @@ fn a_capture_is_there_when_it_has_a_directory() {
 #[test]
 fn the_host_of_a_venue() {
     let thread = "[[thread]]\nagents = [\"ingress\", \"sequencer\", \"engine\", \"publisher\", \
-                  \"egress\", \"timer\", \"replayer\", \"retransmitter\"]\ncpu = 2\n[[thread]]\nagents = \
+                  \"egress\", \"timer\", \"resender\", \"retransmitter\"]\ncpu = 2\n[[thread]]\nagents = \
                   [\"archiver\"]\n";
     let host = |keys: &str| {
         let text = format!("{GOOD}\n{thread}\n[host]\n{keys}");
@@ -682,8 +682,7 @@ fn controls_become_standing_deeds() {
             "name = \"A001\"",
             "name = \"A001\"\ncollar_percent = 2.5\nrestricted = [\"ALPH\"]\nverified = false",
         );
-    let deeds: Vec<String> =
-        genesis(&text).standing_records().map(|r| r.deed.to_string()).collect();
+    let deeds: Vec<String> = genesis(&text).standing.iter().map(|r| r.deed.to_string()).collect();
     let expected = [
         "Set matches_max of the market to 7",
         "Set order_notional_max of firm ALFA to 1.50",

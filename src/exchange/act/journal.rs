@@ -176,14 +176,12 @@ impl Journal {
     }
 
     /// The last match that the exchange has taken for the range that is under way. The next `BustPart` has its number as id. O(1).
-    #[doc(hidden)]
     pub fn gathered(&self) -> MatchNumber {
         let through = self.range_under_way().map_or(0, |(_, range, _)| range.through.0);
         MatchNumber(self.gathered.0.max(through))
     }
 
     /// Notes that the exchange has gathered this match of the range that is under way. It says so with a Proposed of the `BustPart`.
-    #[doc(hidden)]
     pub fn gather(&mut self, number: MatchNumber) {
         self.gathered = number;
     }

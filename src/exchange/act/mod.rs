@@ -25,6 +25,5 @@ mod repair;
 
 pub use deeds::*;
 pub use journal::{Journal, Recorder, WAITING_MAX};
-#[doc(hidden)]
 pub use keys::OldKeys;
 pub use record::{Outcome, Record};

@@ -36,10 +36,9 @@ impl Record {
         self.acted == Acted::NONE
     }
 
-    /// True when Genesis and the closing file can hold it. They leave out the fields that 0.3.0 lacks.
-    #[doc(hidden)]
+    /// True when Genesis and the closing file can hold it.
     pub fn can_last(&self) -> bool {
-        self.deed.has_released_kind()
+        self.deed.has_kind_of_version_3()
     }
 
     /// True when the deed took effect with this record.

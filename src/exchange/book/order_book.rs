@@ -64,7 +64,6 @@ pub struct OrderBook {
 }
 
 /// The lowest `price_pages_max` with which orders can rest at all prices from `low` to `high` at once.
-#[doc(hidden)]
 pub fn pages_needed(ladder: &Ladder, low: Price, high: Price) -> usize {
     let band = OrderBook::pages_of(ladder, low, high, NO_PAGE as u32 - 1);
     band + if band > RESERVE_FROM { RESERVED_PAGES } else { 0 }

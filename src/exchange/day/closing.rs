@@ -14,7 +14,6 @@ mod volumes;
 
 pub use acts::{Configured, Lasting, Setting};
 pub use corporate::{Adjustment, CorporateAction};
-#[doc(hidden)]
 pub use handover::Handover;
 pub use orders::OpenOrder;
 
@@ -156,7 +155,6 @@ impl Closing {
     }
 
     /// Lists the orders of `exchange` that last several days.
-    #[doc(hidden)]
     pub fn keep_orders(&mut self, exchange: &Exchange) {
         self.orders = orders::orders(exchange, &self.actions);
     }
@@ -319,7 +317,7 @@ impl Closing {
     fn price_at_close(&self, symbol: Symbol) -> Option<Price> {
         let reference = Setting::Limit(Target::Symbol(symbol), Limit::Reference, false);
         let is_set =
-            |act: &Lasting| Setting::set_by(&act.record().deed).is_some_and(|of| of.0 == reference);
+            |act: &Lasting| Setting::set_by(&act.record.deed).is_some_and(|of| of.0 == reference);
         let found = self.symbols.iter().find(|(name, _)| *name == symbol);
         let last = found.and_then(|(_, last)| *last).filter(|_| !self.acts.iter().any(is_set));
         last.or(self.references.get(&symbol).map(|(price, _)| *price).filter(|price| price.0 > 0))

@@ -30,7 +30,6 @@ pub use trading::{Trading, Volume};
 
 use super::rules::Rules;
 use crate::act::deeds::Bounds;
-#[doc(hidden)]
 pub use crate::book::order_book::pages_needed;
 use crate::book::ticks::{Ladder, TickRange};
 use rialto_base::types::*;
@@ -115,7 +114,6 @@ impl Opening {
     }
 
     /// [`Opening::shares`] of an account with `every` shares of each symbol, and with `positions` in the order of their names.
-    #[doc(hidden)]
     pub fn checksum(every: u64, positions: impl IntoIterator<Item = (String, u64)>) -> u32 {
         positions.into_iter().fold(crc32c::crc32c(&every.to_le_bytes()), |sum, (symbol, shares)| {
             let sum = crc32c::crc32c_append(sum, symbol.as_bytes());

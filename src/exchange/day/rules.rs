@@ -69,11 +69,6 @@ impl Rules {
         self.at_least(2)
     }
 
-    /// Genesis says its length and the release that wrote it, and may take several records.
-    pub fn long_genesis(self) -> bool {
-        self.at_least(2)
-    }
-
     /// Snapshots hold the last price of each symbol and the last second that was said.
     pub fn long_snapshots(self) -> bool {
         self.at_least(2)
@@ -93,7 +88,6 @@ impl Rules {
     }
 
     /// A `NewKey` keeps what its sender says about the replaced keys, and the closing file revokes them for good.
-    #[doc(hidden)]
     pub fn revokes_keys(self) -> bool {
         self.at_least(4)
     }
@@ -125,7 +119,6 @@ impl Rules {
 
     /// A bust takes its price out of the record, and an operator can set the price, hold a call and bust a range. Before, the
     /// last price stayed, and those deeds could not be read.
-    #[doc(hidden)]
     pub fn price_of_record(self) -> bool {
         self.at_least(4)
     }
@@ -178,7 +171,6 @@ impl Rules {
     }
 
     /// A block may have the verdict [`Verdict::LATE`](crate::command::Verdict::LATE). Before, that value meant malformed.
-    #[doc(hidden)]
     pub fn refuses_late_orders(self) -> bool {
         self.at_least(5)
     }
@@ -236,7 +228,6 @@ impl Rules {
     }
 
     /// An order may name a group for self-match prevention. Before, those bytes were not read.
-    #[doc(hidden)]
     pub fn has_groups(self) -> bool {
         self.at_least(6)
     }

@@ -551,7 +551,6 @@ macro_rules! events {
             }
 
             /// All fields, secrets included. Allocates.
-            #[doc(hidden)]
             pub fn fields(&self) -> crate::layout::Fields {
                 let mut fields = match self { $( EventBody::$name(b) => b.fields(), )* };
                 // It stands in bytes that earlier releases have as `zero`.

@@ -50,7 +50,7 @@ impl Naive {
         let mut deed = match act
             .deed
             .open()
-            .filter(|deed| self.genesis.core_version >= 4 || deed.is_released())
+            .filter(|deed| self.genesis.core_version >= 4 || deed.fits_version_3())
         {
             None | Some(Deed::PriceOfRecord { .. } | Deed::NextAuction { .. }) => {
                 return self.say(looked(Refusal::Unreadable as u8));
@@ -107,7 +107,6 @@ impl Naive {
         self.say(record.acted);
         if outcome != Outcome::Refused(Refusal::JournalFull) {
             self.records.push(record);
-            self.records_view = Default::default();
         }
         if outcome == Outcome::Refused(Refusal::Lacks) {
             self.say(self.lacking(&self.reversal(&record.deed)).expect("it was refused for this"));

@@ -274,12 +274,8 @@ impl Naive {
         };
         refuse_if(!of_its_kind.contains(&limit), WrongTarget)?;
         check_range(limit, value)?;
-        let mut earlier = self
-            .genesis
-            .admin
-            .standing_records()
-            .chain(self.records.iter().copied())
-            .filter(|r| r.is_done());
+        let mut earlier =
+            self.genesis.admin.standing.iter().chain(&self.records).filter(|r| r.is_done());
         let adds =
             |deed| matches!(deed, Deed::AddSession { user, .. } if Target::Session(user) == target);
         refuse_if(value == 0 && earlier.any(|record| adds(record.deed)), BadValue)?;

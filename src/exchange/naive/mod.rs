@@ -200,7 +200,6 @@ pub struct Naive {
     today: Genesis,
     controls: controls::Controls,
     records: Vec<Record>,
-    pub(crate) records_view: crate::compat::RecordsView,
     /// Those that wait, the next one first.
     sweeps: Vec<sweep::Sweep>,
     day: Day,
@@ -290,7 +289,6 @@ impl Naive {
     }
 
     /// The renames and delistings with which the day has begun.
-    #[doc(hidden)]
     pub fn waiting_deeds(&self) -> &[Deed] {
         &self.waiting
     }
@@ -311,7 +309,6 @@ impl Naive {
             today: genesis.clone(),
             controls: controls::Controls::default(),
             records: Vec::new(),
-            records_view: Default::default(),
             sweeps: Vec::new(),
             day: Day::New,
             phase: Phase::PreOpen,
@@ -368,7 +365,7 @@ impl Naive {
             naive.controls.set_limit(key, band.percent.into());
             naive.book_prices[band.locate.0 as usize - 1] = (band.price_min.0, band.price_max.0);
         }
-        genesis.admin.standing_records().for_each(|record| naive.set(record.deed));
+        genesis.admin.standing.iter().for_each(|record| naive.set(record.deed));
         Ok(naive)
     }
 

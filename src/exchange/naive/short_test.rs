@@ -28,11 +28,11 @@ impl Order {
 impl Naive {
     /// In 1/10,000 %.
     fn short_test_percent(&self) -> u64 {
-        let set = |record: crate::act::Record| match record.deed {
+        let set = |record: &crate::act::Record| match record.deed {
             Deed::SetLimit { target: Target::Market, limit: Limit::Band, value, .. } => Some(value),
             _ => None,
         };
-        self.genesis.admin.standing_records().rev().find_map(set).unwrap_or(0)
+        self.genesis.admin.standing.iter().rev().find_map(set).unwrap_or(0)
     }
 
     fn say_short_test(&mut self, locate: Locate) {

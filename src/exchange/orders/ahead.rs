@@ -11,8 +11,6 @@ use crate::command::{Enter, FLAG_ACCOUNT, MessageHead, body};
 use rialto_base::types::*;
 use std::hint::select_unpredictable;
 
-pub use crate::compat::ahead::{Ahead, DISTANCE, RESTING_MIN};
-
 /// Commands that [`warm`] looks at in one call, at most.
 pub const BURST_MAX: usize = 32;
 /// Resting orders from which [`warm`] pays. With fewer the tables are in the cache, and it costs up to a fifth.

@@ -9,7 +9,6 @@
 pub(crate) mod agenda;
 pub mod ahead;
 pub(crate) mod groups;
-#[cfg_attr(not(clippy), doc(hidden))]
 pub mod identity;
 pub mod mass;
 pub(crate) mod order_index;

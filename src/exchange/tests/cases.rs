@@ -330,7 +330,7 @@ fn the_rule_book_is_right_where_rules_meet() {
 pub(super) fn repairing() -> Genesis {
     let mut genesis = meeting_rules();
     genesis.accounts[2].positions[0].1 = 0;
-    genesis.admin.add_standing([Record::configured(Deed::short_test_percent(100_000))]);
+    genesis.admin.standing.extend([Record::configured(Deed::short_test_percent(100_000))]);
     let (percents, weights) = ([200_000, 300_000, 400_000], vec![(Locate(1), 1)]);
     genesis.trading.breakers =
         Some(Breakers { percents, halt_seconds: 900, until: Nanos(0), weights });
@@ -356,7 +356,7 @@ fn the_rule_book_is_right_about_one_firm() {
 pub(super) fn grouping() -> StoredGenesis {
     let mut genesis = meeting_rules();
     let prevention = Deed::SetPrevention { firm: name("ALFA"), prevention: Prevention::Newest };
-    genesis.admin.add_standing([Record::configured(prevention)]);
+    genesis.admin.standing.extend([Record::configured(prevention)]);
     StoredGenesis::new(&genesis).unwrap().with_prevention_by_account(|_| true)
 }
 
@@ -397,7 +397,7 @@ fn the_rule_book_is_right_about_the_price_test() {
     genesis.accounts[0].positions[0].1 = 500;
     genesis.references =
         vec![Reference { locate: Locate(1), price: reference, configured: reference }];
-    genesis.admin.add_standing([Record::configured(Deed::short_test_percent(100_000))]);
+    genesis.admin.standing.extend([Record::configured(Deed::short_test_percent(100_000))]);
     run_steps(&genesis, "| case | steps | trades | left | test today | test on the next day |");
 }
 
@@ -462,7 +462,7 @@ fn run_steps_of_day(stored: &StoredGenesis, head: &str) {
         ];
         case.run("end");
         let lasting = Closing::of(&case.exchange, Seq(0)).acts;
-        let next = lasting.iter().find_map(|act| act.record().deed.as_short_test());
+        let next = lasting.iter().find_map(|act| act.record.deed.as_short_test());
         found.push(("test on the next day", on(next.map_or(ShortTest::Off, |(_, test)| test))));
         found.retain(|(column, _)| row.contains_key(column));
         assert_eq!(found.len() + 2, row.len());

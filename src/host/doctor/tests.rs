@@ -172,7 +172,7 @@ pub(crate) fn plant(root: &Path, files: &[(&str, &str)]) {
 pub(crate) fn needs(path: PathWish) -> Needs {
     let text = format!(
         "{}\n[[thread]]\nagents = [\"ingress\", \"sequencer\", \"engine\", \"publisher\", \"egress\", \
-         \"timer\"]\ncpu = 2\nidle = \"spin\"\n[[thread]]\nagents = [\"replayer\", \
+         \"timer\"]\ncpu = 2\nidle = \"spin\"\n[[thread]]\nagents = [\"resender\", \
          \"retransmitter\"]\ncpu = 3\n[[thread]]\nagents = [\"archiver\"]\n",
         include_str!("../../../rialto.toml")
     );

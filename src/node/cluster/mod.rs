@@ -43,7 +43,6 @@ macro_rules! field {
     };
 }
 
-#[doc(hidden)]
 pub mod codecs;
 mod clocks;
 mod console;

@@ -54,7 +54,7 @@ pub(super) fn list_added(
     configured.extend(genesis.symbols.iter().map(|spec| Target::Symbol(spec.symbol)));
     configured.extend(genesis.sessions.iter().map(|spec| Target::Session(spec.user)));
     let mut added = BTreeSet::new();
-    for record in closing.acts.iter().map(Lasting::record) {
+    for record in closing.acts.iter().map(|act| &act.record) {
         let Some((Setting::Added(target), _)) = Setting::set_by(&record.deed) else { continue };
         match record.deed {
             _ if configured.contains(&target) => {
@@ -108,13 +108,13 @@ pub(super) fn add_references(closing: &Closing, genesis: &mut Genesis) {
     let mut brought: BTreeSet<Symbol> = closing.references.keys().copied().collect();
     brought.extend(closing.actions.iter().map(|action| action.symbol));
     // A split that waits for the end of another incarnation pays its fractions at this price.
-    brought.extend(closing.acts.iter().filter_map(|act| match act.record().deed {
+    brought.extend(closing.acts.iter().filter_map(|act| match act.record.deed {
         Deed::Split { symbol, .. } | Deed::Dividend { symbol, .. } => Some(symbol),
         _ => None,
     }));
     let configured = Price(0);
     let mut records =
-        genesis.admin.standing_records().chain(closing.acts.iter().map(Lasting::record));
+        genesis.admin.standing.iter().chain(closing.acts.iter().map(|act| &act.record));
     let for_all = genesis.trading.auctions.is_some()
         || genesis.trading.breakers.is_some()
         || (records.any(|record| record.deed.uses_reference())
@@ -155,17 +155,16 @@ pub(super) fn keep(
     let (mut roster, values) = (Roster::of(genesis), Configured::of(genesis));
     let is_of_nobody = |deed: Deed| deed.is_revocation() || deed.as_short_test().is_some();
     let (of_nobody, acts): (Vec<Lasting>, Vec<_>) =
-        closing.acts.iter().partition(|act| is_of_nobody(act.record().deed));
-    let mut kept: Vec<Record> = of_nobody.iter().map(|act| act.record()).collect();
+        closing.acts.iter().partition(|act| is_of_nobody(act.record.deed));
+    let mut kept: Vec<Record> = of_nobody.iter().map(|act| act.record).collect();
     if closing.core_version < 4 {
         // Such a day has revoked nothing, but its acts name the configured keys that they replaced.
-        let keys =
-            acts.iter().filter(|act| act.record().replaced().is_some() && act.configured != 0);
+        let keys = acts.iter().filter(|act| act.record.replaced().is_some() && act.configured != 0);
         kept.extend(keys.map(|act| Record::configured(Deed::revocation(act.configured as u32))));
     }
     let revoked = crate::day::keys::revoked_sessions(config, &kept);
     for act in acts {
-        let (record, configured) = (act.record(), act.configured);
+        let (record, configured) = (act.record, act.configured);
         let Some((setting, value)) = Setting::set_by(&record.deed) else { continue };
         let now = values.value(&roster, setting);
         let action = |symbol| closing.actions.iter().find(|action| action.symbol == symbol);
@@ -217,7 +216,7 @@ pub(super) fn keep(
             notes.kept.push(sentence(&record) + &instead.unwrap_or_default());
         }
     }
-    genesis.admin.add_standing(kept);
+    genesis.admin.standing.extend(kept);
     notes.warnings.extend(closing.actions.iter().filter_map(|action| {
         let listing = roster.listing(roster.locate(action.symbol)?);
         action.warning(listing.reference, listing.outermost)

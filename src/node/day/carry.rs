@@ -159,7 +159,7 @@ fn without_place(closing: &Closing, genesis: &Genesis) -> Vec<String> {
     let firm_now: BTreeMap<_, _> =
         genesis.accounts.iter().map(|a| (a.name, genesis.firms[usize::from(a.firm)])).collect();
     for lasting in &closing.acts {
-        if let Deed::AddAccount { account, firm, .. } = lasting.record().deed
+        if let Deed::AddAccount { account, firm, .. } = lasting.record.deed
             && let Some(other) = firm_now.get(&account).filter(|&&other| other != firm)
             && let Some(held) =
                 closing.accounts.iter().find(|held| held.name == account && !is_empty(held))
@@ -191,7 +191,7 @@ fn without_place(closing: &Closing, genesis: &Genesis) -> Vec<String> {
 
 fn missing_account(closing: &Closing, account: &ClosingAccount) -> String {
     let (name, holdings) = (account.name, holdings(account));
-    let added_to = closing.acts.iter().find_map(|act| match act.record().deed {
+    let added_to = closing.acts.iter().find_map(|act| match act.record.deed {
         Deed::AddAccount { account, firm, .. } if account == name => Some(firm),
         _ => None,
     });

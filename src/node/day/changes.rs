@@ -214,7 +214,7 @@ struct Standing {
 impl Standing {
     fn of(genesis: &Genesis) -> Standing {
         let mut standing = Standing::default();
-        for record in genesis.admin.standing_records() {
+        for record in &genesis.admin.standing {
             let Some((setting, value)) = Setting::set_by(&record.deed) else { continue };
             let target = match setting {
                 Setting::Added(target) => {

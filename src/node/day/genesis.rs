@@ -156,7 +156,7 @@ pub(super) fn untested(genesis: &Genesis) -> Option<String> {
     let is_test = |deed: Deed| {
         matches!(deed, Deed::SetLimit { target: Target::Market, .. }) && deed.uses_reference()
     };
-    genesis.admin.standing_records().find(|record| is_test(record.deed))?;
+    genesis.admin.standing.iter().find(|record| is_test(record.deed))?;
     let has_one = BTreeSet::from_iter(genesis.references.iter().map(|reference| reference.locate));
     let without = (1..).map(Locate).zip(&genesis.symbols).filter(|(at, _)| !has_one.contains(at));
     let named = changes::list("in", &Vec::from_iter(without.map(|(_, spec)| spec.symbol)))?;
@@ -254,7 +254,7 @@ fn with_later_acts(
 ) -> Result<Handover, StoreError> {
     key_changes::correct(storage, &day.dir, &mut left.closing)?;
     let blocks = rialto_control::admin::night::blocks(storage, &day.dir)?;
-    left.closing.acts.extend(blocks.into_iter().map(|record| Lasting::new(record, 0)));
+    left.closing.acts.extend(blocks.into_iter().map(|record| Lasting { record, configured: 0 }));
     Ok(left)
 }
 
@@ -335,8 +335,8 @@ pub fn preview(config: &Config, storage: &Arc<dyn Storage>) -> Result<Preview, S
     let days = DayChange { closed: DayCode::of_name(&day.date), next };
     match names::next_day(config, left, days, of, &mut preview.acts) {
         Ok((genesis, register)) => {
-            let standing = Vec::from_iter(genesis.admin.standing_records());
-            preview.acts.warnings.extend(keys::locked_out(config, &**storage, &standing));
+            let standing = &genesis.admin.standing;
+            preview.acts.warnings.extend(keys::locked_out(config, &**storage, standing));
             preview.acts.warnings.extend(untested(&genesis));
             preview.created = names::created_text(&genesis, &register).map(CreatedText::whole);
         }

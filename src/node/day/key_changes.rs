@@ -57,10 +57,10 @@ pub(super) fn correct(
     }
     let changes = read(storage, dir)?;
     let lacks_mark =
-        |act: &&mut Lasting| act.record().replaced().is_some_and(|old| old.configured == 0);
+        |act: &&mut Lasting| act.record.replaced().is_some_and(|old| old.configured == 0);
     for act in closing.acts.iter_mut().filter(lacks_mark) {
-        let Deed::NewKey { user, .. } = act.record().deed else { continue };
-        let before = |change: &&Change| change.1 == user && change.0 <= act.record().acted.time;
+        let Deed::NewKey { user, .. } = act.record.deed else { continue };
+        let before = |change: &&Change| change.1 == user && change.0 <= act.record.acted.time;
         if let Some(&(.., mark)) = changes.iter().rfind(before) {
             act.configured = mark.into();
         }

@@ -22,7 +22,7 @@ pub(super) fn carry_orders(closing: &Closing, genesis: &mut Genesis, notes: &mut
     let firms: BTreeMap<_, _> = genesis.accounts.iter().map(|a| (a.name, a.firm)).collect();
     let repriced = repriced(closing, genesis);
     // Only a block between the days still has this flag.
-    let cancels = genesis.admin.standing_records().filter_map(|record| match record.deed {
+    let cancels = genesis.admin.standing.iter().filter_map(|record| match record.deed {
         Deed::Block { firm, cancel: true, .. } => Some(firm),
         _ => None,
     });

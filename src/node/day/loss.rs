@@ -104,7 +104,7 @@ impl Loss {
         let why =
             Why::new("orders were kept after a loss: brokers must reconcile").unwrap_or_default();
         let deed = Deed::Halt { target: Target::Market, code: Alpha::BLANK };
-        left.acts.push(Lasting::new(Record::new(acted, deed, why), 0));
+        left.acts.push(Lasting { record: Record::new(acted, deed, why), configured: 0 });
         Ok(())
     }
 }

@@ -113,7 +113,7 @@ pub(super) fn put_off_actions(left: &mut Handover) {
             .iter()
             .find(|action| action.symbol == symbol)
             .map_or(0, |action| action.per_share.0);
-        let dividend = left.acts.iter().find_map(|act| match act.record().deed {
+        let dividend = left.acts.iter().find_map(|act| match act.record.deed {
             Deed::Dividend { symbol: of, per_share } if of == symbol => Some(per_share.0),
             _ => None,
         });

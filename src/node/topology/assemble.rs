@@ -351,7 +351,7 @@ pub(super) fn assemble_late<C: Clock + Clone + Send + 'static>(
 
     let key = keys::gateway_key(config, &*storage, &mut entropy)?;
     keys::note_use(config, &*storage, day.dir(), &key, clock.now());
-    let mut acts = Vec::from_iter(genesis.admin.standing_records());
+    let mut acts = genesis.admin.standing.clone();
     acts.extend(engine.exchange().acts().records());
     keys::locked_out(config, &*storage, &acts).iter().for_each(|fault| tracing::error!("{fault}"));
     let sealer = config.audit.seals.then(|| keys::audit_key(config, &key));

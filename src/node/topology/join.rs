@@ -222,7 +222,6 @@ impl Joining {
     }
 
     /// The port `raft`, for a benchmark that replaces it by one of its own card.
-    #[doc(hidden)]
     pub fn raft_port(&mut self) -> &mut AnyPort {
         self.member.port()
     }

@@ -36,7 +36,6 @@ pub use join::{Joined, Joining};
 pub use notes::{host_notes, missing_address};
 
 /// The two parts of a venue, for whoever puts them together otherwise than [`assemble()`] does: tests.
-#[doc(hidden)]
 pub use {
     assemble::assemble_behind,
     front::{Front, FrontOptions, FrontPorts},
@@ -58,7 +57,7 @@ use rialto_base::agent::{
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::counters::{CounterSet, Distribution};
 use rialto_base::types::Nanos;
-use rialto_control::config::{AgentName, Config, Durability, Idle, LockMemory, SandboxWish};
+use rialto_control::config::{AgentName, Config, Durability, Idle, LockMemory, SandboxPolicy};
 use rialto_host::aside::give_way;
 use rialto_host::configure::BeforeAttach;
 use rialto_host::memory_node::NearMemory;
@@ -210,7 +209,7 @@ impl Venue {
 
     /// Starts everything; returns when the venue serves.
     pub fn start(config: &Config, clock: SystemClock) -> Result<Venue, StartError> {
-        Venue::start_in(config, clock, &mut Sandbox::new(SandboxWish::Off, Vec::new()))
+        Venue::start_in(config, clock, &mut Sandbox::new(SandboxPolicy::Off, Vec::new()))
     }
 
     /// As [`Venue::start`]; then the process is inside `sandbox` and can start no further venue. A start that is

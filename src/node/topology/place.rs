@@ -191,7 +191,7 @@ mod tests {
         idle = "spin"
         priority = 50
         [[thread]]
-        agents = ["replayer", "retransmitter"]
+        agents = ["resender", "retransmitter"]
         priority = 20
         [[thread]]
         agents = ["archiver"]

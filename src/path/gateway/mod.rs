@@ -36,10 +36,6 @@ pub use resend::{Resender, ResenderCounters};
 pub use session_auth::Entropy;
 pub use translate::{encode_report, report_of, response_of, write_report};
 
-/// Names until 0.2.
-#[doc(hidden)]
-pub use resend::{self as replay, Replayer, ReplayerCounters};
-
 use rialto_base::limits::Limit;
 use rialto_base::types::*;
 use rialto_base::wire::mold::PAYLOAD_BYTES_MAX;

@@ -39,9 +39,6 @@ counters! {
     }
 }
 
-#[doc(hidden)]
-pub use self::{Resender as Replayer, ResenderCounters as ReplayerCounters};
-
 /// Every so many reports of a session have their position noted.
 pub const STRIDE: u64 = Limit::ReportStride.product() as u64;
 

@@ -36,9 +36,6 @@ pub fn mode_for_feed(mode: Mode, is_lagging: Option<bool>) -> Mode {
     }
 }
 
-#[doc(hidden)]
-pub use self::mode_after as rung;
-
 #[cfg(test)]
 mod tests {
     use super::*;

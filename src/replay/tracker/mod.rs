@@ -5,7 +5,6 @@
 //! No I/O, no clock: the same events always give the same orders.
 
 mod carryover;
-mod compat;
 mod kinds;
 mod order;
 mod slots;
@@ -13,8 +12,6 @@ mod steps;
 mod totals;
 
 pub use carryover::Carryover;
-#[allow(clippy::disallowed_types)] // it keeps its released path
-pub use compat::Lives;
 pub use kinds::{
     Conditions, Kind, NOT_CARRIED, cancel_words, canceled_by_text, liquidity_text, short_mark,
 };

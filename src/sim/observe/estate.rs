@@ -14,7 +14,7 @@ type Holdings = Vec<Vec<u128>>;
 
 /// The deeds in force, oldest first.
 fn deeds(naive: &Naive) -> impl DoubleEndedIterator<Item = Deed> {
-    let all = naive.genesis().admin.standing_records().chain(naive.acts().iter().copied());
+    let all = naive.genesis().admin.standing.iter().chain(naive.acts());
     let done = all.filter(|record| record.is_done()).map(|record| record.deed);
     naive.waiting_deeds().iter().copied().chain(done)
 }

@@ -19,6 +19,7 @@ const SAMPLES: [u64; CORE_VERSION as usize] = [
     0x3268_6d6e_dbe6_32f8,
     0x3268_6d6e_dbe6_32f8,
     0x3268_6d6e_dbe6_32f8,
+    0x3268_6d6e_dbe6_32f8,
 ];
 
 /// The first kind of event that only days with acts have.

@@ -72,7 +72,7 @@ impl Grants {
         for (firm, spec) in self.firms.iter_mut().zip(&genesis.sessions) {
             *firm = Some(genesis.firms[usize::from(spec.firm)]);
         }
-        genesis.admin.standing_records().for_each(|record| self.follow(record.deed, Nanos(0)));
+        genesis.admin.standing.iter().for_each(|record| self.follow(record.deed, Nanos(0)));
         self.all.iter_mut().for_each(|grants| drop(grants.drain(..grants.len() - 1)));
     }
 

@@ -115,7 +115,7 @@ fn the_python_client_trades() {
         return;
     }
     if Command::new("python3").arg("--version").output().is_err() {
-        rialto::testing::skipped("python3 is not installed");
+        rialto_base::testing::skipped("python3 is not installed");
         return;
     }
     let mut fake = exchange();

@@ -330,7 +330,7 @@ fn answer(body: &EventBody) -> Option<Urn> {
 #[test]
 fn a_rebuild_longer_than_the_dead_time_keeps_the_session() {
     let mut venue = Venue::with(Options {
-        rate: rialto::gateway::Rate { per_second: 1_000_000, burst: 100_000 },
+        rate: rialto_path::gateway::Rate { per_second: 1_000_000, burst: 100_000 },
         reports_kept: 512, // nearly all of the day comes from the archive
         replay_rate: 200_000,
         ..Options::default()

@@ -2,13 +2,12 @@
 //!
 //! `tests/released/93ff9f6/auction-feed.json` has what the program of that release made of the same messages. To make it
 //! again, name that program in `RIALTO_RELEASED`.
-#![allow(clippy::disallowed_types)] // it uses released views, as older programs do
 
 use super::command::feed_of;
 use super::*;
 use rialto::config::Config;
 use rialto::exchange::Exchange;
-use rialto::exchange::act::{Act, Deed, Party, Why};
+use rialto::exchange::act::{Act, Deed, Party, Standing, Why};
 use rialto::exchange::command::*;
 use rialto::exchange::event::{Event, EventBody, Executed};
 use rialto::exchange::genesis::{Auctions, Breakers, Pauses, Reference, Room, Trading};
@@ -228,6 +227,7 @@ fn play() -> (Day, [(usize, Value); 3]) {
         quantity: sell.quantity,
         buyer: party(buy.urn),
         seller: party(sell.urn),
+        standing: Standing::NONE,
     });
     // The offer at 11.00 is outside the band.
     day.order(b'B', 600, 1_100, b'Y', none);

@@ -4,10 +4,10 @@ use super::rig::*;
 use super::{by_number, request};
 use rialto::agent::Agent;
 use rialto::net::{MemoryNetwork, MemoryPort, Port};
-use rialto::publisher::{Publisher, Released};
-use rialto::retransmitter::{Rate, Retransmitter, RetransmitterConfig};
 use rialto::wire::mold::Header;
 use rialto_net::memory::Line;
+use rialto_path::publisher::{Publisher, Released};
+use rialto_path::retransmitter::{Rate, Retransmitter, RetransmitterConfig};
 use std::net::{Ipv4Addr, SocketAddrV4};
 
 /// The interfaces of lines A and B. Repair has the first.

@@ -1,12 +1,12 @@
 //! A venue for feed tests: an event log written by hand, and a random but consistent flow of orders.
 
 use rialto::exchange::event::*;
-use rialto::publisher::{PublisherConfig, feed};
-use rialto::retransmitter::RetransmitterConfig;
 use rialto::store::{
     AppendError, Archiver, ArchiverOptions, CommitPolicy, Day, DaySpec, Log, LogIndex, Writer,
 };
 use rialto::types::*;
+use rialto_path::publisher::{PublisherConfig, feed};
+use rialto_path::retransmitter::RetransmitterConfig;
 use std::net::{Ipv4Addr, SocketAddrV4};
 
 pub const HOST: Ipv4Addr = Ipv4Addr::new(127, 0, 0, 1);

@@ -27,13 +27,13 @@ mod sequence;
 
 use crate::venue::{MS, Options, Venue, client::*};
 use rialto::agent::Agent;
-use rialto::counters::CounterSet;
 use rialto::exchange::command::{Command, Phase};
-use rialto::gateway::Rate;
 use rialto::net::Port;
 use rialto::types::*;
 use rialto::wire::ouch::Outbound;
 use rialto::wire::session::*;
+use rialto_base::counters::CounterSet;
+use rialto_path::gateway::Rate;
 use std::net::{Ipv4Addr, SocketAddrV4};
 
 fn counter(venue: &Venue, name: &str) -> u64 {

@@ -1,13 +1,12 @@
 //! Draws the Genesis of a day: few symbols, accounts and sessions, so that everything collides.
-#![allow(clippy::disallowed_types, clippy::disallowed_methods, clippy::disallowed_fields)] // it uses released views, as older programs do
 
 use rialto::exchange::Naive;
-use rialto::exchange::act::{Act, Deed, Record, ShortTest, transfer_marks};
+use rialto::exchange::act::{Act, Deed, Record, ShortTest};
 use rialto::exchange::command::Command;
 use rialto::exchange::genesis::*;
 use rialto::exchange::ticks::TickRange;
-use rialto::sim::{Dice, deeds};
 use rialto::types::*;
+use rialto_sim::{Dice, deeds};
 
 use super::source::Source;
 
@@ -78,8 +77,8 @@ fn administer(genesis: &mut Genesis, source: &mut impl Source) {
         let deed = names.deed(&mut dice).pack();
         apply(2 + id, &Command::Act(&Act { id, by, member, lapse_seconds: 0, deed, why }.bytes()));
     }
-    for record in before.records().iter().filter(|record| record.is_done()) {
-        genesis.admin.transfers.extend(transfer_marks(&record.deed));
+    for record in before.acts().iter().filter(|record| record.is_done()) {
+        genesis.admin.transfers.extend(record.deed.transfer_marks());
         if !record.deed.needs_second() {
             genesis.admin.standing.push(*record);
         }

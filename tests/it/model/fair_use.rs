@@ -6,7 +6,7 @@ use super::pair::Pair;
 use super::source::{Source, Xorshift};
 use super::{login, play, rules, trading};
 use crate::length;
-use rialto::exchange::act::open::{Act, Deed};
+use rialto::exchange::act::{Act, Deed};
 use rialto::exchange::act::{Target, Why};
 use rialto::exchange::command::*;
 use rialto::exchange::genesis::CORE_VERSION;

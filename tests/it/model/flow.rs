@@ -1,12 +1,12 @@
 //! Draws commands: mostly sensible ones, relative to what the model holds now, and every way of
 //! being wrong often enough to matter.
 
-use rialto::exchange::act::open::{Act, Deed, Standing};
+use rialto::exchange::act::{Act, Deed, Standing};
 use rialto::exchange::command::*;
 use rialto::exchange::view::{OrderView, SessionView};
-use rialto::sim::Dice;
-use rialto::sim::deeds::{self, Names};
 use rialto::types::*;
+use rialto_sim::Dice;
+use rialto_sim::deeds::{self, Names};
 
 use super::day::Kind;
 use super::pair::Pair;

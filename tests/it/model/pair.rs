@@ -1,18 +1,17 @@
 //! Both exchanges side by side: the same command to each, and every answer compared.
-#![allow(clippy::disallowed_methods)] // it uses released views, as older programs do
 
 use std::collections::BTreeMap;
 use std::fmt::{self, Debug, Write};
 
 use rialto::broker::{RejectWords, reject_text};
-use rialto::exchange::act::open::{Act, Deed, MatchRange, Party, Standing};
+use rialto::exchange::act::{Act, Deed, MatchRange, Party, Standing};
 use rialto::exchange::closing::Closing;
 use rialto::exchange::command::{COMMAND_BYTES_MAX, Command, MessageBody, Phase};
 use rialto::exchange::event::{Barred, CanceledBy, Event, EventBody, Executed};
 use rialto::exchange::genesis::{Genesis, Register, StoredGenesis, Timetables};
 use rialto::exchange::{Exchange, Naive};
-use rialto::sim::oversight::Oversight;
 use rialto::types::*;
+use rialto_sim::oversight::Oversight;
 
 use super::source::{Source, Xorshift};
 
@@ -293,8 +292,7 @@ impl Pair {
         let listed = fast.roster().symbols.iter().map(|listing| listing.spec);
         assert_eq!(Vec::from_iter(listed), genesis.symbols, "symbols\n{}", self.note);
         assert_eq!(fast.acts().records(), naive.acts(), "acts\n{}", self.note);
-        assert_eq!(fast.journal().records(), naive.records(), "records\n{}", self.note);
-        assert!(fast.journal().waiting(now).eq(naive.requests(now)), "requests\n{}", self.note);
+        assert!(fast.acts().waiting(now).eq(naive.waiting(now)), "requests\n{}", self.note);
         assert_eq!(fast.open_orders(), naive.open_orders(), "open orders\n{}", self.note);
         assert_eq!(fast.open_views(), naive.open_views(), "open views\n{}", self.note);
         assert_eq!(fast.lasting(), naive.lasting(), "lasting orders\n{}", self.note);

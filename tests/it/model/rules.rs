@@ -1,6 +1,5 @@
 //! Draws which rules of `trading.md` a day has, and the orders that it gets from the day before.
 
-#[allow(clippy::disallowed_types)] // standing records have the released deed
 use rialto::exchange::act::Deed;
 use rialto::exchange::fees::{Fees, Schedule};
 use rialto::exchange::genesis::*;
@@ -58,8 +57,6 @@ pub fn draw(genesis: &mut Genesis, source: &mut impl Source) {
     // Both refuse many orders.
     if source.below(3) > 0 {
         genesis.tick_ranges.clear();
-        #[allow(clippy::disallowed_fields, clippy::disallowed_types)]
-        // only tests remove standing deeds
         genesis.admin.standing.retain(|record| record.deed == Deed::short_test_percent(10_000));
     }
 }

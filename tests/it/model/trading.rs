@@ -1,8 +1,6 @@
 //! Draws what the rules of `trading.md` add to a flow: kinds of orders, phases, passing time, acts, and crowds.
 
-use rialto::exchange::act::open::{
-    Act, Deed, Limit, MatchRange, Prevention, Standing, Target, Why,
-};
+use rialto::exchange::act::{Act, Deed, Limit, MatchRange, Prevention, Standing, Target, Why};
 use rialto::exchange::command::*;
 use rialto::exchange::genesis::SymbolSpec;
 use rialto::types::*;

@@ -77,7 +77,8 @@ fn restated_and_broken_are_sent_live_from_memory_and_from_the_log() {
     let (account, user) = (Alpha::new("A00").unwrap(), crate::venue::user(0));
     let [buyer, seller] = [1, 2].map(|urn| Party { fee: 0, urn: Urn(urn), account, user });
     let (symbol, price, quantity) = (Alpha::new("AAPL").unwrap(), Price(1_000), Quantity(40));
-    act(&mut venue, Deed::Bust { number: MatchNumber(1), symbol, price, quantity, buyer, seller });
+    let (number, standing) = (MatchNumber(1), Standing::NONE);
+    act(&mut venue, Deed::Bust { number, symbol, price, quantity, buyer, seller, standing });
     live.extend(blocks(&mut client));
     assert_eq!(words(&live), "A1 A2 E E R1R40 B1:1 B2:1");
     for from_the_log in [0, 7] {

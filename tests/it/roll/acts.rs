@@ -1,5 +1,4 @@
 //! Acts in stored days: what the next day has of them, and what the commands that read a day show.
-#![allow(clippy::disallowed_types)] // it uses released views, as older programs do
 
 use super::market::*;
 use super::trade;
@@ -93,7 +92,13 @@ fn busy_day() -> World {
             band: 0,
             reference,
         },
-        Deed::AddAccount { account, firm: name("F00"), bounds: Bounds::default(), verified: true },
+        Deed::AddAccount {
+            account,
+            firm: name("F00"),
+            bounds: Bounds::default(),
+            verified: true,
+            number: AccountNumber::NONE,
+        },
         Deed::Deposit { account, symbol, amount: 5, id: name("wire-1") },
         Deed::Deposit { account: name("A00"), symbol, amount: 100, id: name("wire-2") },
         Deed::Withdraw { account: name("A01"), symbol: name(""), amount: 7, id: name("wire-3") },
@@ -156,6 +161,7 @@ fn commands_show_fees_hidden_shares_auctions_busts_and_carried_orders() {
         quantity: Quantity(100),
         buyer: party(3_000, "A01", "FIRM01"),
         seller: party(0, "A00", "FIRM00"),
+        standing: Standing::NONE,
     };
     act(&mut world, &[bust, Deed::Call { symbol }]);
     enter(&mut world, Side::Buy, 20, 50_1000, plain);

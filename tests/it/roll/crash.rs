@@ -9,8 +9,9 @@ use rialto::broker::SendError;
 use rialto::exchange::command::kind;
 use rialto::exchange::event::EventBody;
 use rialto::store::{Day, DayView, LogIndex};
-use rialto::topology::{Assembly, close_day};
 use rialto::types::*;
+use rialto_node::day::close_day;
+use rialto_node::topology::Assembly;
 
 /// Orders that rest at the end: four steps of expiry.
 const ORDERS: u32 = 900;

@@ -7,8 +7,9 @@ use rialto::clock::{Clock, ManualClock};
 use rialto::config::date_days;
 use rialto::exchange::command::Phase;
 use rialto::store::{DayView, LogIndex, files};
-use rialto::topology::{Next, StartError, next_day};
 use rialto::types::*;
+use rialto_node::StartError;
+use rialto_node::day::{Next, next_day};
 
 /// An instant of UTC.
 fn utc(date: &str, hour: u64, minute: u64) -> Nanos {
@@ -170,7 +171,7 @@ fn a_clock_that_was_an_hour_ahead_is_corrected_while_the_venue_runs() {
     // As `rialto run` does it, five times a second.
     world.venue().supervisor.follow_clock(&world.clock);
     // An operator confirms the new time.
-    rialto::timekeeper::Timekeeper::confirm(
+    rialto_node::timekeeper::Timekeeper::confirm(
         &rialto::store::FileStorage,
         &world.config.data,
         world.clock.wall(),

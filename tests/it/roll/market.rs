@@ -6,9 +6,9 @@ use rialto::clock::ManualClock;
 use rialto::exchange::Exchange;
 use rialto::exchange::event::Event;
 use rialto::net::MemoryNetwork;
-use rialto::replay::{Until, replay};
 use rialto::store::{DayView, LogIndex};
 use rialto::types::*;
+use rialto_replay::replay::{Until, replay};
 use std::collections::BTreeMap;
 use std::path::Path;
 

@@ -4,8 +4,8 @@ use super::market::*;
 use super::{moved, trade};
 use crate::venue::world::*;
 use rialto::store::files;
-use rialto::topology::{Next, ignored_values, next_day, rehearse};
 use rialto::types::*;
+use rialto_node::day::{Next, ignored_values, next_day, rehearse};
 
 /// Evening of a day with [`trade`] in it.
 fn evening() -> World {
@@ -168,7 +168,7 @@ fn trial_days_follow_each_other_under_the_next_dates() {
         assert!(dir.ends_with(format!("2025-01-0{day}")), "{}", dir.display());
         assert_eq!(holdings(&replayed(&dir).0), moved(day - 1));
         let genesis =
-            rialto::replay::genesis(&rialto::store::DayView::open(&dir).unwrap()).unwrap();
+            rialto_replay::replay::genesis(&rialto::store::DayView::open(&dir).unwrap()).unwrap();
         assert_eq!(genesis.day_of_year as u64, day);
     }
     assert_eq!(world.now().since(MIDNIGHT) / HOUR, 12);

@@ -58,7 +58,7 @@ fn genesis(orders_max: u32, matches_max: u32) -> Genesis {
     let (target, limit, value) = (Target::Market, Limit::Matches, matches_max.into());
     let deeds =
         [Deed::SetLimit { target, limit, value, own: false }, Deed::short_test_percent(100_000)];
-    admin.add_standing(deeds.map(act::Record::configured));
+    admin.standing.extend(deeds.map(act::Record::configured));
     Genesis {
         core_version: CORE_VERSION,
         midnight: Nanos(0),

@@ -47,7 +47,6 @@ macro_rules! deeds {
             pub const BYTES: usize = 80;
 
             /// The first byte of each kind of deed, and its name.
-            #[doc(hidden)]
             pub const KINDS: &'static [(u8, &'static str)] = &[$(($number, stringify!($name))),*];
 
             /// The deed; `None` for bytes that [`Deed::pack`] does not make.
@@ -459,26 +458,26 @@ impl Deed {
         )
     }
 
-    /// True when 0.3.0 has a deed of this kind, perhaps with fewer fields.
-    pub(crate) fn has_released_kind(&self) -> bool {
+    /// True when core version 3 has a deed of this kind, perhaps with fewer fields.
+    pub(crate) fn has_kind_of_version_3(&self) -> bool {
         self.pack().0[0] <= LAST_NUMBER_OF_VERSION_3
     }
 
-    /// True when 0.3.0 can read all of it. A day of core version 3 takes no other deed.
-    pub fn is_released(&self) -> bool {
+    /// True when core version 3 has all of it. A day of that version takes no other deed.
+    pub fn fits_version_3(&self) -> bool {
         match *self {
             Deed::AddAccount { number, .. } => number == AccountNumber::NONE,
             Deed::Approve { standing, .. } | Deed::Bust { standing, .. } => {
                 standing == Standing::NONE
             }
-            _ => self.has_released_kind(),
+            _ => self.has_kind_of_version_3(),
         }
     }
 
     /// True when a day with these rules reads it as an act.
     pub(crate) fn is_act(&self, rules: Rules) -> bool {
         !matches!(self, Deed::PriceOfRecord { .. } | Deed::NextAuction { .. })
-            && (rules.price_of_record() || self.is_released())
+            && (rules.price_of_record() || self.fits_version_3())
     }
 
     /// The deed without the values that the exchange sets, whatever the sender wrote.

@@ -1,6 +1,6 @@
 //! The price test for short sales, as deeds say it.
 //!
-//! Genesis and the closing file hold released deeds only. So the test's two standing values are deeds about the whole market
+//! Genesis and the closing file hold only deeds of core version 3. So the test's two standing values are deeds about the whole market
 //! which the exchange refuses as acts, and which meant nothing before core version 4.
 
 use super::deed::Deed;
@@ -52,7 +52,6 @@ impl Deed {
     }
 
     /// True when it sets a rule that needs a reference price before a symbol's first match: the price test, or a collar.
-    #[doc(hidden)]
     pub fn uses_reference(&self) -> bool {
         match *self {
             Deed::SetLimit { target: Target::Market, limit: Limit::Band, value, .. }

@@ -225,9 +225,7 @@ impl Roster {
             matches_max: 0,
             short_test_percent: 0,
             numbers: AccountNumbers::default(),
-            restrictions: Vec::with_capacity(
-                admin.standing_records().len() + usize::from(admin.room.acts),
-            ),
+            restrictions: Vec::with_capacity(admin.standing.len() + usize::from(admin.room.acts)),
             names: room.map(|count| Names::new(count, genesis.hash_seed)),
             room,
         };
@@ -248,7 +246,7 @@ impl Roster {
             roster.add_account(account.name, account.firm).controls.venue = account.limits.into();
         }
         genesis.sessions.iter().for_each(|&spec| roster.add_session(spec));
-        admin.standing_records().for_each(|record| roster.apply(&record.deed));
+        admin.standing.iter().for_each(|record| roster.apply(&record.deed));
         roster.numbered(&AccountNumbers::default())
     }
 

@@ -97,7 +97,7 @@ pub struct Configured<'a> {
 impl<'a> Configured<'a> {
     /// O(standing deeds).
     pub fn of(genesis: &'a Genesis) -> Configured<'a> {
-        let standing = genesis.admin.standing_records().filter(|record| record.is_configured());
+        let standing = genesis.admin.standing.iter().filter(|record| record.is_configured());
         let standing = standing.filter_map(|record| Setting::set_by(&record.deed)).collect();
         Configured { genesis, standing }
     }
@@ -140,10 +140,9 @@ impl<'a> Configured<'a> {
 
 /// An act that is in force when its day closes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[allow(clippy::disallowed_types, clippy::disallowed_fields)] // the product uses `new` and `record()`
 pub struct Lasting {
     /// Who, when, what and why. It has no id and names no request.
-    pub record: crate::compat::act::Record,
+    pub record: Record,
     /// What the configuration said about its [`Setting`]. Another value means that somebody has edited it.
     pub configured: u64,
 }
@@ -152,7 +151,7 @@ pub struct Lasting {
 pub(super) fn lasting(exchange: &Exchange) -> Vec<Lasting> {
     let (genesis, roster) = (exchange.genesis(), exchange.roster());
     let configured = Configured::of(genesis);
-    let earlier = genesis.admin.standing_records().filter(|record| !record.is_configured());
+    let earlier = genesis.admin.standing.iter().copied().filter(|record| !record.is_configured());
     let today = exchange.acts().records().iter().filter(|record| record.is_done());
     let today = today.map(|record| match record.deed {
         // The price of record is the next reference, whatever an operator has set before.
@@ -172,7 +171,7 @@ pub(super) fn lasting(exchange: &Exchange) -> Vec<Lasting> {
         let configured =
             replaced.map_or(configured.value(roster, setting), |keys| keys.configured.into());
         let lasts = seen.insert(setting) && matters(exchange, setting, value, configured)?;
-        lasts.then(|| Lasting::new(record, configured))
+        lasts.then_some(Lasting { record, configured })
     });
     let mut lasting: Vec<Lasting> = newest.collect();
     lasting.reverse();
@@ -182,10 +181,12 @@ pub(super) fn lasting(exchange: &Exchange) -> Vec<Lasting> {
             Some([keys.in_force, keys.configured, configured.value(roster, setting) as u32])
         });
         let new = marks.flatten().filter(|mark| *mark != 0).map(Deed::revocation);
-        let old = genesis.admin.standing_records().map(|r| r.deed).filter(Deed::is_revocation);
+        let old = genesis.admin.standing.iter().map(|r| r.deed).filter(Deed::is_revocation);
         let mut seen = BTreeSet::new();
         let revoked = old.chain(new).filter(|deed| seen.insert(Setting::set_by(deed)));
-        lasting.extend(revoked.map(|deed| Lasting::new(Record::configured(deed), 0)));
+        lasting.extend(
+            revoked.map(|deed| Lasting { record: Record::configured(deed), configured: 0 }),
+        );
     }
     for listing in &roster.symbols {
         let test = match listing.short_test {
@@ -195,7 +196,7 @@ pub(super) fn lasting(exchange: &Exchange) -> Vec<Lasting> {
             _ => ShortTest::Off,
         };
         let record = Record::configured(Deed::standing_short_test(listing.spec.symbol, test));
-        lasting.extend((test != ShortTest::Off).then_some(Lasting::new(record, 0)));
+        lasting.extend((test != ShortTest::Off).then_some(Lasting { record, configured: 0 }));
     }
     lasting
 }
@@ -234,7 +235,8 @@ fn single_values(record: &Record) -> Vec<Record> {
             let prevention = std::mem::replace(prevention, Prevention::None);
             deeds.push(Deed::SetPrevention { firm: *firm, prevention });
         }
-        Deed::AddAccount { account, bounds, verified, .. } => {
+        Deed::AddAccount { account, number, bounds, verified, .. } => {
+            *number = AccountNumber::NONE; // the register has it
             deeds.extend(std::mem::take(bounds).set_limits(Target::Account(*account)));
             let verified = std::mem::replace(verified, true);
             deeds.push(Deed::Verify { account: *account, verified });
@@ -260,7 +262,7 @@ fn single_values(record: &Record) -> Vec<Record> {
 impl Lasting {
     /// The fields of its line. The first one is for people; programs read the deed's bytes.
     pub(super) fn line(&self) -> String {
-        let Record { acted, deed, why } = self.record();
+        let Record { acted, deed, why } = self.record;
         let Acted { number, time, by, asked_by, member, .. } = acted;
         let (time, number, configured, hex) =
             (time.0, number.0, self.configured, hex(&deed.pack().0));
@@ -276,6 +278,6 @@ impl Lasting {
         let bytes = read_hex(fields.next()?)?;
         let acted = Acted { number, time, by, asked_by, member, ..Acted::NONE };
         let record = Record { acted, deed: Packed(bytes).open()?, why };
-        record.can_last().then(|| Lasting::new(record, configured))
+        record.can_last().then_some(Lasting { record, configured })
     }
 }

@@ -3,7 +3,7 @@
 //! Consumes the exchange at its close; produces the lines `number`, `renamed`, `next`, `held` and `repriced`, those of the history, and the balances
 //! under the next day's names. Must not know the next configuration.
 
-use super::{Closing, ClosingError, Lasting, history, orders};
+use super::{Closing, ClosingError, history, orders};
 use crate::Exchange;
 use crate::day::genesis::Register;
 use rialto_base::types::*;
@@ -113,12 +113,7 @@ impl Handover {
             closing.references.iter().filter_map(|(of, n)| Some((next(*of)?, *n))).collect();
         closing.symbols.retain_mut(|(symbol, _)| rename(symbol));
         closing.actions.retain_mut(|action| rename(&mut action.symbol));
-        closing.acts.retain_mut(|lasting| {
-            let mut act = lasting.record();
-            let stays = act.deed.rename(next, |account| account);
-            *lasting = Lasting::new(act, lasting.configured);
-            stays
-        });
+        closing.acts.retain_mut(|act| act.record.deed.rename(next, |account| account));
         for open in &mut closing.orders {
             open.void |= next_names.contains_key(&open.order.symbol);
             rename(&mut open.order.symbol);

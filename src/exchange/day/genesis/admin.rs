@@ -78,7 +78,6 @@ pub struct Band {
 
 /// What a day begins with for the sake of acts: room for what they add, and what earlier ones have left.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-#[allow(clippy::disallowed_types, clippy::disallowed_fields)] // the product uses `standing_records` and `add_standing`
 pub struct Administration {
     /// Spare places.
     pub room: Room,
@@ -86,8 +85,7 @@ pub struct Administration {
     pub bands: Vec<Band>,
     /// Deeds that apply from the start, in this order: what the configuration says beyond the other lists of Genesis, and
     /// acts of earlier days. They add nothing and move nothing.
-    // the product uses `standing_records` and `add_standing`
-    pub standing: Vec<crate::compat::act::Record>,
+    pub standing: Vec<Record>,
     /// `transfer_marks` of the newest transfers of earlier days, oldest first; at most [`TRANSFERS_KEPT`].
     pub transfers: Vec<[u64; 2]>,
     /// By slot, for the configured sessions; may be empty.
@@ -132,8 +130,8 @@ impl Administration {
             w.put_u32_le(band.price_min.0);
             w.put_u32_le(band.price_max.0);
         }
-        w.put_u32_le(self.standing_records().len() as u32);
-        self.standing_records().for_each(|record| w.put_slice(&record.bytes()));
+        w.put_u32_le(self.standing.len() as u32);
+        self.standing.iter().for_each(|record| w.put_slice(&record.bytes()));
         w.put_u16_le(self.transfers.len() as u16);
         self.transfers.as_flattened().iter().for_each(|&mark| w.put_u64_le(mark));
         w.put_u16_le(self.sessions.len() as u16);
@@ -152,7 +150,7 @@ impl Administration {
         }
         for _ in 0..r.u32()? {
             let record = Record::read(&r.take()?).filter(Record::can_last);
-            admin.add_standing([record.ok_or(GenesisError::Inconsistent("an unknown deed"))?]);
+            admin.standing.push(record.ok_or(GenesisError::Inconsistent("an unknown deed"))?);
         }
         for _ in 0..r.u16()? {
             admin.transfers.push([r.u64()?, r.u64()?]);

@@ -22,7 +22,6 @@ pub(crate) const FAILOVER_NS: u64 = 2_000_000_000;
 
 impl Auctions {
     /// The longest time that members get after an outage before a call ends, ns: that of a re-opening call, else a minute.
-    #[doc(hidden)]
     pub fn grace_ns(&self) -> u64 {
         let seconds = if self.reopening_seconds > 0 { self.reopening_seconds } else { 60 };
         u64::from(seconds) * 1_000_000_000

@@ -388,7 +388,6 @@ impl StoredGenesis {
     }
 
     /// The same with the identities of its carried orders and its register, which need core version 4.
-    #[doc(hidden)]
     pub fn continuing(
         genesis: &Genesis,
         identities: Identities,
@@ -399,7 +398,6 @@ impl StoredGenesis {
     }
 
     /// The same with the format of its seal. A day without a link, or before core version 5, has the first one.
-    #[doc(hidden)]
     pub fn sealed_as(
         genesis: &Genesis,
         identities: Identities,
@@ -516,7 +514,6 @@ impl StoredGenesis {
     }
 
     /// Those of its carried orders.
-    #[doc(hidden)]
     pub fn identities(&self) -> &Identities {
         &self.0.annex.identities
     }
@@ -683,8 +680,7 @@ mod tests {
                     price_min: Price(100),
                     price_max: Price(20_000_000),
                 }],
-                #[allow(clippy::disallowed_methods, clippy::disallowed_fields)]
-                standing: vec![Record::configured(Deed::Close {}).released().unwrap()],
+                standing: vec![Record::configured(Deed::Close {})],
                 transfers: vec![[7, 8]],
                 sessions: vec![SessionMarks { rate: 9, burst: 10, key: 11 }],
             },

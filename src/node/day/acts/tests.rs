@@ -306,8 +306,8 @@ fn an_edit_of_one_value_ends_the_act_about_that_value() {
         assert_eq!(values("percent = 10", "percent = 5"), ([11, 12, 13, 5_0000, 1], 1));
         assert_eq!(values("key = \"01", "key = \"02"), ([11, 12, 13, 20_0000, 0], 1));
         let verified = day.next(&TEXT.must_replace("verified = false", "")).closing().closing.acts;
-        let is_verify = |act: &&Lasting| matches!(act.record().deed, Deed::Verify { .. });
-        assert_eq!(verified.iter().find(is_verify).unwrap().record().acted.by, name("ANNA"));
+        let is_verify = |act: &&Lasting| matches!(act.record.deed, Deed::Verify { .. });
+        assert_eq!(verified.iter().find(is_verify).unwrap().record.acted.by, name("ANNA"));
     }
 }
 
@@ -590,7 +590,7 @@ fn a_prevention_that_becomes_binding_ends_the_act_that_turned_it_off() {
         let off = Deed::SetPrevention { firm: name("ALFA"), prevention: Prevention::None };
         assert_eq!(day.outcome("ALFA", off), Outcome::Done);
         let next = day.next(next);
-        next.exchange.genesis().admin.standing_records().any(|record| record.deed == off)
+        next.exchange.genesis().admin.standing.iter().any(|record| record.deed == off)
     };
     assert_eq!([stands(&text), stands(&binding)], [true, false]);
 }

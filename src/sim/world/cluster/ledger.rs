@@ -149,8 +149,7 @@ impl Ledger {
             (LogIndex::Command, None) => {
                 let whole = records.parts.push(payload);
                 records.genesis = whole.map_err(|error| (UNREADABLE, error.to_string()))?;
-                let standing =
-                    records.genesis.iter().flat_map(|g| g.genesis().admin.standing_records());
+                let standing = records.genesis.iter().flat_map(|g| &g.genesis().admin.standing);
                 records.key_numbers.extend(standing.filter_map(|record| new_key(record.deed)));
                 Ok(())
             }

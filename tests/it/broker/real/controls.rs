@@ -1,5 +1,4 @@
 //! Members' controls, and what the library does when an operator ends its session.
-#![allow(clippy::disallowed_types, clippy::disallowed_methods)] // it uses released views, as older programs do
 
 use super::*;
 use crate::venue::{GATEWAY_KEY, genesis};
@@ -32,7 +31,7 @@ fn act(venue: &mut Venue, deed: Deed) -> Deed {
     let act =
         Act { id, by, member: Alpha::BLANK, lapse_seconds: 0, deed: deed.pack(), why: Why::NONE };
     venue.command(&Command::Act(&act.bytes()));
-    let record = *venue.engine.exchange().journal().records().last().unwrap();
+    let record = *venue.engine.exchange().acts().records().last().unwrap();
     assert_eq!((record.acted.id, record.acted.outcome()), (id, Outcome::Done));
     record.deed
 }
@@ -165,7 +164,7 @@ fn no_order_waits_for_the_end_of_a_block_or_for_a_new_key() {
         match deed {
             Deed::Block { .. } => _ = act(&mut venue, Deed::Unblock { firm, own: false }),
             Deed::NewKey { key, .. } => {
-                firms[0].broker.set_key(rialto::gateway::derived_key(&GATEWAY_KEY, &user, key))
+                firms[0].broker.set_key(rialto_path::gateway::derived_key(&GATEWAY_KEY, &user, key))
             }
             _ => {}
         }

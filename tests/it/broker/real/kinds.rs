@@ -1,10 +1,9 @@
 //! The kinds of orders through the library.
-#![allow(clippy::disallowed_types)] // it uses released views, as older programs do
 
 use super::*;
 use crate::requests::kinds::with_kinds;
 use crate::sessions::act;
-use rialto::exchange::act::{Deed, Party};
+use rialto::exchange::act::{Deed, Party, Standing};
 use rialto::exchange::command::{Conditions, Enter};
 use rialto::exchange::genesis::{Carried, Genesis};
 use rialto::wire::ouch::{Cross, GoodTill, Instructions, Notice};
@@ -89,7 +88,8 @@ fn own_orders_follow_a_stop_and_a_bust() {
     assert_eq!((own.get(Urn(2)).unwrap().open.0, own.instructions(Urn(2)).stop), (7, None));
     let (account, user) = (Alpha::new("A00").unwrap(), user(0));
     let [buyer, seller] = [4, 3].map(|urn| Party { fee: 0, urn: Urn(urn), account, user });
-    act(&mut venue, Deed::Bust { number: MatchNumber(1), symbol, price, quantity, buyer, seller });
+    let (number, standing) = (MatchNumber(1), Standing::NONE);
+    act(&mut venue, Deed::Bust { number, symbol, price, quantity, buyer, seller, standing });
     let lines = heard(&mut venue, &mut firm, &mut own);
     assert!(lines.starts_with("broken: match 1 of order 4 is undone"), "{lines}");
     assert_eq!(

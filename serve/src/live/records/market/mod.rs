@@ -184,7 +184,7 @@ impl Market {
             market.add(listing, reference.or(closes.get(&listing.spec.symbol).copied()));
             market.follow_measures(Seq(0), listing.spec.symbol, roster);
         }
-        genesis.admin.standing_records().for_each(|record| market.enact(Seq(0), &record, roster));
+        genesis.admin.standing.iter().for_each(|record| market.enact(Seq(0), record, roster));
         market
     }
 

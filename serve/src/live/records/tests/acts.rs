@@ -35,7 +35,7 @@ impl Day {
     pub(crate) fn with_room(seed: u64, standing: &[Record]) -> Day {
         let mut day = Day::with(seed, |genesis| {
             genesis.admin.room = Room { symbols: 2, accounts: 2, sessions: 2, acts: 200 };
-            genesis.admin.add_standing(standing.iter().copied());
+            genesis.admin.standing.extend(standing.iter().copied());
         });
         day.records = day.new_records();
         day.log.iter().for_each(|(seq, time, event)| day.records.apply(*seq, *time, event));

@@ -468,7 +468,7 @@ fn the_price_test_is_followed_with_and_without_an_act() {
     ];
     let mut day = Day::with(1, |genesis| {
         offer_all(genesis, false, Vec::new());
-        genesis.admin.add_standing(standing.map(Record::configured));
+        genesis.admin.standing.extend(standing.map(Record::configured));
     });
     day.records = day.watching_all();
     assert_eq!(measures(&day).1, ShortTest::Continues);
