@@ -90,6 +90,9 @@ mod tests {
 
     #[test]
     fn each_version_has_its_formula() {
-        assert_eq!([1, 2, 3, 4, 5, 6].map(|version| sample(Rules::of(version).unwrap())), SAMPLES);
+        assert_eq!(
+            [1, 2, 3, 4, 5, 6, 7].map(|version| sample(Rules::of(version).unwrap())),
+            SAMPLES
+        );
     }
 }
