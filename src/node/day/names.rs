@@ -53,6 +53,7 @@ pub(crate) fn next_day(
     let mut faults = rows_of_other_companies(&known.history, &rows, &named.register().renamed);
     let mut genesis = fresh(&named);
     let withheld = withhold(&known.history, (&rows, named.register()), &closing, &mut genesis);
+    faults.extend(second_rows(&named, &closing, &genesis));
     let mut genesis = match carry(&named, &closing, genesis, notes) {
         Ok(genesis) if faults.is_empty() => genesis,
         Ok(_) => return Err(CarryError::NoPlace(faults)),
@@ -259,6 +260,27 @@ fn rows_of_other_companies(
         }
     };
     rows.iter().filter_map(fault).collect()
+}
+
+/// A sentence for each new symbol that has holders in `genesis`, and the name of a company that `closing` lists. Its shares would
+/// exist twice. That follows a `rename` that a restore has lost, if the table has both tickers.
+fn second_rows(config: &Config, closing: &Closing, genesis: &Genesis) -> Vec<String> {
+    let (listed, companies) = (closing.symbols(), &config.register().companies);
+    let name_of = |symbol: &Symbol| Some(companies.get(symbol)?.to_uppercase());
+    let tickers =
+        BTreeMap::from_iter(listed.iter().filter_map(|symbol| Some((name_of(symbol)?, symbol))));
+    let holdings = genesis.accounts.iter().flat_map(|account| &account.positions);
+    let held = BTreeSet::from_iter(holdings.filter(|(_, shares)| *shares > 0).map(|(at, _)| *at));
+    let fault = |locate: Locate| {
+        let new = genesis.symbols[usize::from(locate.0) - 1].symbol;
+        let old = tickers.get(&name_of(&new)?).filter(|_| !listed.contains(&new))?;
+        Some(format!(
+            "the new row {new} has the company name of {old}, which is listed, so the table would create that company's shares \
+             again. To change the ticker, use `rialto admin rename {old} {new}`. For another class of shares, give the row a \
+             name of its own"
+        ))
+    };
+    held.into_iter().filter_map(fault).collect()
 }
 
 /// Takes the cash and shares out of `genesis` that its rows have given on an earlier day, and says so. What `closing` has

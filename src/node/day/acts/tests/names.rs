@@ -164,6 +164,16 @@ fn a_company_keeps_its_id_also_when_an_older_table_comes_back() {
 }
 
 #[test]
+fn a_second_ticker_of_a_listed_company_gets_no_shares_from_the_table() {
+    let old = with_symbol("GAMA", "company = \"Gamma\"");
+    let both = |company| format!("{old}[[symbol]]\nname = \"GAMX\"\ncompany = \"{company}\"\n");
+    let day = Day::first(&old);
+    assert!(day.refusal(&both("GAMMA")).contains("`rialto admin rename GAMA GAMX`"));
+    assert!(day.next(&both("Gamma, class B")).created().is_some());
+    assert_eq!(day.act(&[rename("GAMA", "GAMX")]).next(&both("Gamma")).created(), None);
+}
+
+#[test]
 fn holdings_under_their_new_ticker_are_no_changed_holdings() {
     let old = with_symbol("GAMA", "")
         + &account("name = \"A7\"", "ALFA").must_replace("ALPH = 7", "BETA = 3, GAMA = 7");
