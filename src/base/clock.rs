@@ -3,6 +3,7 @@
 //! Produces [`Nanos`]; consumes the host's clocks. A runner reads it once per cycle and passes the
 //! value down; the exchange never sees it. Must not know what time is used for.
 
+pub mod kernel;
 mod stopwatch;
 
 pub use stopwatch::Stopwatch;
@@ -10,7 +11,7 @@ pub use stopwatch::Stopwatch;
 pub use stopwatch::monotonic_ns;
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering};
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use crate::types::Nanos;
@@ -24,6 +25,11 @@ pub trait Clock {
     /// for what must stay in order.
     fn wall(&self) -> Nanos {
         self.now()
+    }
+
+    /// Whether the kernel says that a daemon keeps the wall clock right; `None` if it cannot be asked. Cold.
+    fn is_synchronised(&self) -> Option<bool> {
+        None
     }
 
     /// What this clock shows minus what the host's monotonic clock shows, in ns, modulo 2^64. It turns an
@@ -103,6 +109,10 @@ impl Clock for SystemClock {
         Nanos(wall_ns())
     }
 
+    fn is_synchronised(&self) -> Option<bool> {
+        kernel::KernelClock::read().ok().map(|clock| clock.synchronised)
+    }
+
     fn monotonic_offset(&self) -> u64 {
         self.wall_at_anchor_ns.wrapping_sub(self.anchor_ns)
     }
@@ -125,6 +135,7 @@ pub struct ManualClock {
     now: Arc<AtomicU64>,
     /// The wall clock's lead over `now`, ns.
     wall_ahead: Arc<AtomicI64>,
+    is_synchronised: Arc<AtomicBool>,
     /// What this handle is ahead of the others, ns.
     ahead: u64,
 }
@@ -151,6 +162,11 @@ impl ManualClock {
     pub fn step_wall(&self, ns: i64) {
         self.wall_ahead.fetch_add(ns, Ordering::Relaxed);
     }
+
+    /// Sets what [`Clock::is_synchronised`] says. At first that is false.
+    pub fn set_synchronised(&self, is_synchronised: bool) {
+        self.is_synchronised.store(is_synchronised, Ordering::Relaxed);
+    }
 }
 
 impl Clock for ManualClock {
@@ -162,6 +178,10 @@ impl Clock for ManualClock {
     fn wall(&self) -> Nanos {
         let now = self.now.load(Ordering::Relaxed);
         Nanos(now.saturating_add_signed(self.wall_ahead.load(Ordering::Relaxed)))
+    }
+
+    fn is_synchronised(&self) -> Option<bool> {
+        Some(self.is_synchronised.load(Ordering::Relaxed))
     }
 
     fn ahead_by(mut self, ns: u64) -> ManualClock {

@@ -9,7 +9,8 @@
 //! | 6 | bit 0 is set; bit 1 `unsynchronised`, bit 2 `stepped`, bit 3 `led`, bit 4 `unmeasured` |
 //! | 7 | low byte of the CRC-32C of the bytes before |
 
-use super::kernel_clock::{Evidence, GROWTH_US, KernelClock, UNKNOWN_US};
+use super::kernel_clock::{Evidence, GROWTH_US};
+use rialto_base::clock::kernel::{KernelClock, UNKNOWN_US};
 
 /// Size of a second's place.
 pub const SAMPLE_BYTES: usize = 8;

@@ -12,6 +12,7 @@
 //!
 //! So only a maximum error above 0 is a measurement. The kernel adds to it each second, and [`Watch`] takes that off again.
 
+use rialto_base::clock::kernel::{KernelClock, NTPD_START_US, UNKNOWN_US};
 use rialto_base::clock::{Clock, SystemClock};
 use std::io;
 use std::time::Duration;
@@ -20,55 +21,6 @@ use std::time::Duration;
 pub const ERROR_US_MAX: u32 = 100;
 /// The kernel adds this to the maximum error each second, us.
 pub const GROWTH_US: u32 = 500;
-/// The kernel's errors end here, us. It is also their value if no daemon has set them.
-pub const UNKNOWN_US: u32 = 16_000_000;
-/// What some releases of ntpd give as both errors when they start: 16 s, in the wrong unit.
-const NTPD_START_US: u32 = 16;
-
-/// One reading.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub struct KernelClock {
-    /// Something disciplines the clock.
-    pub synchronised: bool,
-    /// `esterror`, us, up to [`UNKNOWN_US`].
-    pub estimated_us: u32,
-    /// `maxerror`, us, up to [`UNKNOWN_US`].
-    pub maximum_us: u32,
-    /// What is still to be slewed, ns.
-    pub offset_ns: i64,
-}
-
-impl KernelClock {
-    /// Needs no privilege, but a filter of system calls may refuse it. The running venue's sandbox does.
-    pub fn read() -> io::Result<KernelClock> {
-        // SAFETY: zeroes are a valid value of this plain C structure; modes 0 changes nothing.
-        let mut time: libc::timex = unsafe { std::mem::zeroed() };
-        // SAFETY: the kernel fills the structure that we own.
-        let state = unsafe { libc::adjtimex(&raw mut time) };
-        if state < 0 {
-            return Err(io::Error::last_os_error());
-        }
-        Ok(KernelClock::of(state, &time))
-    }
-
-    fn of(state: libc::c_int, time: &libc::timex) -> KernelClock {
-        let micros = |us| u32::try_from(us).map_or(UNKNOWN_US, |us| us.min(UNKNOWN_US));
-        let has = |flag| time.status & flag != 0;
-        let (estimated_us, maximum_us) = (micros(time.esterror), micros(time.maxerror));
-        let is_flagged = state != libc::TIME_ERROR && !has(libc::STA_UNSYNC);
-        // Without `rtcsync`, chronyd never clears STA_UNSYNC. It still gives both errors, and uses no loop of the kernel.
-        let is_told = has(libc::STA_UNSYNC)
-            && !has(libc::STA_PLL)
-            && estimated_us.max(maximum_us) < UNKNOWN_US
-            && estimated_us != NTPD_START_US;
-        KernelClock {
-            synchronised: is_flagged || is_told,
-            estimated_us,
-            maximum_us,
-            offset_ns: time.offset * if has(libc::STA_NANO) { 1 } else { 1_000 },
-        }
-    }
-}
 
 /// What is known of the clock's error.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]

@@ -2,7 +2,8 @@
 //!
 //! Plain facts, so that tests write them down instead of having the host.
 
-use super::kernel_clock::{Evidence, KernelClock, UNKNOWN_US, Watch};
+use super::kernel_clock::{Evidence, Watch};
+use rialto_base::clock::kernel::{KernelClock, UNKNOWN_US};
 use std::io;
 use std::os::fd::AsRawFd;
 use std::path::{Path, PathBuf};

@@ -2,18 +2,21 @@
 //!
 //! Consumes the host's two clocks, and what an operator or the other voters confirm. Produces the *trusted time*, by which
 //! hours, days and elections go. After a jump it continues from the last good reading. Must not know what depends on it.
+//!
+//! The kernel's "not synchronised" counts only on a host whose clock it has called synchronised before. On many hosts nothing ever
+//! tells the kernel, for example where a hypervisor sets the clock. Waiting would never end there.
 
 use rialto_base::clock::Clock;
 use rialto_base::planted::{self, Bug};
 use rialto_base::types::Nanos;
-use rialto_store::{Storage, data_dir};
+use rialto_store::{Storage, data_dir, day_names};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 const SECOND: u64 = 1_000_000_000;
 /// Two times that are no further apart count as the same, as in a login.
 pub const TOLERANCE_NS: u64 = 5 * SECOND;
-/// A doubtful clock is believed after so long, unless other voters contradict it.
+/// A doubtful clock is believed after so long, unless other voters contradict it, or it has lost its synchronisation.
 pub const DOUBT_NS: u64 = 300 * SECOND;
 /// A start so long after the last record is doubtful.
 pub const ABSENCE_NS: u64 = 30 * 86_400 * SECOND;
@@ -34,17 +37,30 @@ pub struct Reading {
     pub waits: bool,
     /// Other voters have vouched for `time`.
     pub is_agreed: bool,
+    /// See [`has_lost_sync`].
+    pub has_lost_sync: bool,
 }
 
 impl Reading {
+    /// A start so long after the last record is doubtful, ns.
+    fn absence_ns(&self) -> u64 {
+        if self.has_lost_sync { DOUBT_NS } else { ABSENCE_NS }
+    }
+
     /// True if `time` does not fit the last record, and `host` does.
     fn is_corrected(&self) -> bool {
         let behind = if self.is_agreed { 0 } else { self.last_record.since(self.time) };
         // Hours behind may also mean that the record has a wrong clock's time. Then only that time is no new risk.
-        let leeway = if self.waits || behind > ABSENCE_NS { ABSENCE_NS } else { DOUBT_NS };
+        let leeway = if self.waits || behind > ABSENCE_NS { self.absence_ns() } else { DOUBT_NS };
         (self.waits || behind > DOUBT_NS)
             && (self.last_record..self.last_record.plus(leeway)).contains(&self.host)
     }
+}
+
+/// True if the kernel says that the host's clock is not synchronised, and has told the venue of `data` before that it is.
+pub fn has_lost_sync(clock: &dyn Clock, storage: &dyn Storage, data: &Path) -> bool {
+    clock.is_synchronised() == Some(false)
+        && storage.exists(&data.join(data_dir::CLOCK_SYNCHRONISED))
 }
 
 /// How far `time` is ahead of `base`, ns.
@@ -64,22 +80,32 @@ struct State {
     /// By the steady clock: since when the host's clock is doubtful, and what the file says of that.
     doubt: Option<Nanos>,
     noted: Option<Nanos>,
+    /// By the steady clock: when the kernel was last asked about the host's clock.
+    asked: Option<Nanos>,
 }
 
 impl Timekeeper {
     /// Trusts `clock.now()`, unless a process before has left a doubt in the data directory `data`. `may_wait`: a time
-    /// long after `last_record` is not trusted either.
+    /// long after `last_record` is not trusted either. For a clock that [`has_lost_sync`], minutes are long.
     pub fn open(
         clock: impl Clock + Send + 'static,
         (storage, data): (Arc<dyn Storage>, &Path),
         last_record: Nanos,
         may_wait: bool,
     ) -> Timekeeper {
+        let has_lost_sync = has_lost_sync(&clock, &*storage, data);
         let (now, host) = (clock.now(), clock.wall());
-        let last =
-            Reading { steady: now, host, time: now, last_record, waits: false, is_agreed: false };
+        let last = Reading {
+            steady: now,
+            host,
+            time: now,
+            last_record,
+            waits: false,
+            is_agreed: false,
+            has_lost_sync,
+        };
         let (clock, data) = (Box::new(clock), data.into());
-        let mut state = State { clock, storage, data, last, doubt: None, noted: None };
+        let mut state = State { clock, storage, data, last, doubt: None, noted: None, asked: None };
         if let [since, time] = state.times_in(data_dir::CLOCK_DOUBT)[..] {
             state.noted = Some(Nanos(0));
             // After a shorter jump nobody can tell whether the clock has come back meanwhile.
@@ -89,8 +115,9 @@ impl Timekeeper {
                 state.begin_doubt(Nanos(now.0.saturating_sub(host.since(since))));
             }
         }
-        state.last.waits =
-            may_wait && last_record.0 != 0 && state.last.time.since(last_record) > ABSENCE_NS;
+        state.last.waits = may_wait
+            && last_record.0 != 0
+            && state.last.time.since(last_record) > last.absence_ns();
         Timekeeper(Arc::new(Mutex::new(state)))
     }
 
@@ -101,6 +128,7 @@ impl Timekeeper {
     /// Reads the clocks and judges them. Logs when a doubt begins or ends. Call it several times a second.
     pub fn read(&self) -> Reading {
         let mut state = self.lock();
+        state.ask_kernel();
         state.read();
         state.note();
         state.last
@@ -141,6 +169,23 @@ fn is_same(one: Nanos, other: Nanos) -> bool {
 }
 
 impl State {
+    /// Asks once a second. It must come before the reading of the clock, which a daemon may set in between.
+    fn ask_kernel(&mut self) {
+        let steady = self.clock.now();
+        if self.asked.is_some_and(|at| steady.since(at) < SECOND) {
+            return;
+        }
+        self.asked = Some(steady);
+        let (storage, path) = (&*self.storage, self.data.join(data_dir::CLOCK_SYNCHRONISED));
+        self.last.has_lost_sync = has_lost_sync(&*self.clock, storage, &self.data);
+        // A first start that fails must leave nothing behind.
+        let has_days = || day_names(storage, &self.data).is_ok_and(|days| !days.is_empty());
+        if self.clock.is_synchronised() == Some(true) && !storage.exists(&path) && has_days() {
+            // If the disk refuses it, the next call tries again.
+            let _ = storage.write_durably(&path, b"");
+        }
+    }
+
     fn read(&mut self) {
         let (steady, host, before) = (self.clock.now(), self.clock.wall(), self.last);
         let [expected, time] =
@@ -152,7 +197,9 @@ impl State {
         let end = match self.doubt.filter(|_| is_same(host, expected)) {
             _ if is_back || planted::is(Bug::TrustsClock) => "is no longer in doubt",
             None => return self.begin_doubt(steady),
-            Some(since) if steady.since(since) >= DOUBT_NS => "has kept its time for five minutes",
+            Some(since) if steady.since(since) >= DOUBT_NS && !before.has_lost_sync => {
+                "has kept its time for five minutes"
+            }
             // Other voters contradict it.
             Some(since) if before.is_agreed && steady.since(since) < TOLERANCE_NS => return,
             Some(_) if self.take_confirmation(host) => "was confirmed by an operator",
@@ -171,18 +218,25 @@ impl State {
 
     fn begin_doubt(&mut self, since: Nanos) {
         (self.doubt, self.noted) = (Some(since), self.noted.and(Some(Nanos(0))));
-        let Reading { host, time, last_record, waits, .. } = self.last;
-        let (days, seconds) =
-            (host.since(last_record) / (86_400 * SECOND), lead(host, time) / SECOND as i64);
-        let fault = match waits {
-            true => format!("shows {days} days after the venue's last record, so the start waits"),
-            false => {
+        let Reading { host, time, last_record, waits, has_lost_sync, .. } = self.last;
+        let (minutes, seconds) =
+            (host.since(last_record) / (60 * SECOND), lead(host, time) / SECOND as i64);
+        let fault = match (waits, has_lost_sync) {
+            (true, true) => format!(
+                "is not synchronised, and shows {minutes} minutes after the venue's last record, so the start waits"
+            ),
+            (true, false) => format!(
+                "shows {} days after the venue's last record, so the start waits",
+                minutes / (24 * 60)
+            ),
+            (false, _) => {
                 format!("is {seconds:+} s from the trusted time, by which hours and days go on")
             }
         };
+        let when = if has_lost_sync { "once it is synchronised" } else { "after five minutes" };
         tracing::error!(
             "this host's clock {fault}. Correct the clock, or run `rialto days confirm-clock` if it is right. It \
-             counts as right after five minutes, unless other voters have another time"
+             counts as right {when}, unless other voters have another time"
         );
     }
 
@@ -233,6 +287,7 @@ mod tests {
     /// is then ahead of the trusted time, s; `None` = the start waits.
     fn doubt(late: i64, steps: &[(&str, i64)]) -> Option<i64> {
         let (storage, data) = (Arc::new(MemoryStorage::new(1, "/memory".as_ref())), Path::new("/"));
+        storage.create_dir_all(&data.join("2027-01-04")).unwrap();
         let start = |at| {
             let clock = ManualClock::new(at);
             (clock.clone(), Timekeeper::open(clock, (storage.clone(), data), LAST, true))
@@ -244,6 +299,10 @@ mod tests {
             match step {
                 "jump" => clock.step_wall(ns),
                 "wait" => _ = clock.advance(ns as u64),
+                "synchronised" | "unsynchronised" => {
+                    clock.set_synchronised(step == "synchronised");
+                    clock.advance(SECOND);
+                }
                 "agree" => keeper.agree(ns),
                 "confirm" => Timekeeper::confirm(&*storage, data, host).unwrap(),
                 _ => (clock, keeper) = start(Nanos(host.0.saturating_add_signed(ns))),
@@ -281,6 +340,25 @@ mod tests {
             Some(0),
             "a time before the log is corrected at once"
         );
+    }
+
+    #[test]
+    fn a_clock_that_has_lost_its_synchronisation_is_not_believed_by_waiting() {
+        let boot = |ahead, steps: &[_]| {
+            doubt(0, &[&[("synchronised", 0), ("restart", ahead)], steps].concat())
+        };
+        assert_eq!(boot(60, &[]), Some(0), "a quick restart");
+        assert_eq!(boot(36_000, &[("wait", 86_400)]), None);
+        assert_eq!(boot(36_000, &[("restart", 0), ("jump", -18_000)]), None);
+        for end in [("synchronised", 0), ("jump", -35_900), ("confirm", 0), ("agree", 0)] {
+            assert_eq!(boot(36_000, &[end]), Some(0), "{end:?}");
+        }
+        assert_eq!(boot(YEAR, &[("synchronised", 0)]), None, "that is still too long");
+        assert_eq!(doubt(36_000, &[]), Some(0), "this host never had a source of time");
+
+        let set = [("synchronised", 0), ("unsynchronised", 0), ("jump", 36_000), ("wait", 3_600)];
+        assert_eq!(doubt(0, &set), Some(36_000));
+        assert_eq!(doubt(0, &[&set[..], &[("synchronised", 0)]].concat()), Some(0));
     }
 
     #[test]

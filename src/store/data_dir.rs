@@ -11,6 +11,10 @@ pub const LOCK: &str = "lock";
 pub const HOT: &str = "hot";
 /// Tells the directory from its copies.
 pub const ORIGINAL: &str = "original";
+/// `rialto days adopt` has made this copy an original: a random number. Also in a day's directory.
+pub const ADOPTED: &str = "adopted";
+/// The name of the venue's last day, which this directory lacks. An operator has accepted that.
+pub const LOST_DAY: &str = "lost_day";
 /// The gateway's common key, unless the configuration has one.
 pub const GATEWAY_KEY: &str = "gateway.key";
 /// Each public key that has signed a seal here.
@@ -25,6 +29,8 @@ pub const RESTORE_STAGE: &str = "restore.partial";
 pub const CLOCK_DOUBT: &str = "clock.doubt";
 /// An operator's confirmation of the clock that the venue has not taken yet: the host's time, in ns.
 pub const CLOCK_CONFIRMED: &str = "clock.confirmed";
+/// The kernel has said that the host's clock is synchronised, so this host has a source of time. The file is empty.
+pub const CLOCK_SYNCHRONISED: &str = "clock.synchronised";
 
 // In the data directory of a cluster's node.
 
@@ -55,8 +61,8 @@ pub const INCARNATION: &str = "incarnation";
 pub const MEMORY: &str = "memory";
 /// In a cluster: the disk has every binding command that this node has proposed.
 pub const QUIET: &str = "quiet";
-/// An operator has accepted that the day's end is lost. Three letters: the incarnation; `K` if orders are kept; `E` if the day had
-/// ended. Otherwise `-`.
+/// An operator has accepted that the day's end is lost. Three letters: the incarnation; `H` if the market begins halted, or `K`
+/// if orders are kept too; `E` if the day had ended. Otherwise `-`.
 pub const LOST: &str = "lost";
 /// In a cluster: where the day before it ended.
 pub const PREVIOUS: &str = "previous";

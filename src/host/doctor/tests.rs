@@ -80,6 +80,10 @@ pub(crate) const TUNED: &[(&str, &str)] = &[
     ("/proc/irq/41/eth1-rx-0/keep", ""),
     ("/proc/net/tcp", "  sl  local_address rem_address   st\n   0: 0900000A:0016 00000000:0000 0A"),
     ("/proc/77/comm", "chronyd"),
+    ("/run/systemd/system/keep", ""),
+    ("/usr/lib/systemd/system/rialto.service", ""),
+    ("/etc/systemd/system/multi-user.target.wants/systemd-timesyncd.service", ""),
+    ("/etc/systemd/system/rialto.service.wants/systemd-time-wait-sync.service", ""),
     ("/proc/sys/kernel/nmi_watchdog", "0"),
     ("/proc/sys/kernel/soft_watchdog", "0"),
     ("/proc/sys/kernel/timer_migration", "1"),
@@ -145,6 +149,7 @@ pub(crate) const UNTUNED: &[(&str, &str)] = &[
     ("/proc/irq/41/smp_affinity_list", "0-3"),
     ("/proc/net/tcp", "   0: 00000000:0016 00000000:0000 0A"),
     ("/proc/88/comm", "irqbalance"),
+    ("/etc/systemd/system/multi-user.target.wants/chrony.service", ""),
     ("/proc/sys/kernel/nmi_watchdog", "1"),
     ("/proc/sys/kernel/soft_watchdog", "1"),
     ("/proc/sys/kernel/timer_migration", "0"),
@@ -233,7 +238,7 @@ fn a_tuned_host_has_nothing_to_mend() {
         left,
         [&[("host.card_cpus", none), ("members of the bond", none)], &measured[..]].concat()
     );
-    assert_eq!(report.rows.len(), 67, "a row was lost, or is new: then count it here");
+    assert_eq!(report.rows.len(), 68, "a row was lost, or is new: then count it here");
 }
 
 #[test]
@@ -306,6 +311,7 @@ fn an_untuned_host_is_told_row_by_row() {
         "link",
         "MTU",
         "channels",
+        "wait for the clock at boot",
     ];
     assert_eq!(fails, failed);
     let fine: Vec<&str> =

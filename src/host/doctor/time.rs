@@ -2,10 +2,19 @@
 
 use super::Host;
 use super::row::{Row, ask};
-use crate::kernel_clock::{ERROR_US_MAX, UNKNOWN_US};
+use crate::kernel_clock::ERROR_US_MAX;
+use rialto_base::clock::kernel::UNKNOWN_US;
+
+/// The units of the daemons that set the clock, each with the unit that makes `time-sync.target` wait for it.
+const WAIT_UNITS: [(&str, &str); 4] = [
+    ("chrony.service", "chrony-wait.service"),
+    ("chronyd.service", "chrony-wait.service"),
+    ("ntpsec.service", "ntpsec-wait.service"),
+    ("systemd-timesyncd.service", "systemd-time-wait-sync.service"),
+];
 
 pub(super) fn rows(host: &Host) -> Vec<Row> {
-    vec![source(host), steady(host), kept(host), precise(host)]
+    vec![source(host), steady(host), kept(host), awaited(host), precise(host)]
 }
 
 fn source(host: &Host) -> Row {
@@ -69,6 +78,32 @@ fn kept(host: &Host) -> Row {
     };
     let good = clock.synchronised && clock.error_us_max < ERROR_US_MAX.into();
     ask.warn_unless(good, format!("{word}, offset {} ns, error {error}", clock.offset_ns))
+}
+
+fn awaited(host: &Host) -> Row {
+    let ask = |unit: &str| {
+        ask(
+            "wait for the clock at boot",
+            "rialto.service waits",
+            "time-sync.target waits for nothing unless a unit makes it. The venue could then start with a wrong time",
+            format!("systemctl add-wants rialto.service {unit}"),
+        )
+    };
+    let units = std::path::Path::new("/etc/systemd/system");
+    let wants = host.surface.names(units).into_iter().filter(|name| name.ends_with(".wants"));
+    let enabled = Vec::from_iter(wants.flat_map(|dir| host.surface.names(&units.join(dir))));
+    let is_enabled = |unit: &str| enabled.iter().any(|name| name == unit);
+    let is_installed = ["/etc", "/usr/lib"]
+        .iter()
+        .any(|dir| host.surface.exists(&format!("{dir}/systemd/system/rialto.service")));
+    if !is_installed || !host.surface.is_dir("/run/systemd/system") {
+        return ask("").none("systemd does not start the venue on this host");
+    }
+    match WAIT_UNITS.into_iter().find(|(daemon, _)| is_enabled(daemon)) {
+        Some((_, wait)) if is_enabled(wait) => ask(wait).ok(wait),
+        Some((_, wait)) => ask(wait).fail(format!("{wait} is off")),
+        None => ask("").none("neither chrony, ntpsec nor systemd-timesyncd is enabled"),
+    }
 }
 
 fn precise(host: &Host) -> Row {

@@ -23,6 +23,8 @@ const ALLOWED: &[c_long] = &[
     SYS_restart_syscall,
     // Time, where the vDSO does not give it, and random numbers.
     SYS_clock_gettime, SYS_clock_getres, SYS_gettimeofday, SYS_getrandom,
+    // Whether the clock is synchronised. Setting it needs CAP_SYS_TIME.
+    SYS_adjtimex, SYS_clock_adjtime,
     // Files of the logs: which ones, Landlock says.
     SYS_openat, SYS_close, SYS_read, SYS_pread64, SYS_readv, SYS_preadv, SYS_write, SYS_pwrite64,
     SYS_writev, SYS_pwritev, SYS_lseek, SYS_fsync, SYS_fdatasync, SYS_sync_file_range, SYS_ftruncate,

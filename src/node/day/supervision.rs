@@ -6,7 +6,7 @@
 use super::{Ending, close_sealed_day};
 use crate::cluster::home::Mark;
 use crate::cluster::{DayState, Shared};
-use crate::timekeeper::{ABSENCE_NS, Timekeeper, lead};
+use crate::timekeeper::{ABSENCE_NS, Timekeeper, has_lost_sync, lead};
 use rialto_base::clock::Clock;
 use rialto_base::types::Nanos;
 use rialto_control::config::{Config, DayEnd, date_days};
@@ -29,7 +29,9 @@ pub fn timekeeper(
     // The start itself reports a day that cannot be read. A restart during a recent day must not wait for the disk.
     let newest = newest_days(&**storage, &config.data).ok().and_then(|days| days.0).filter(|day| {
         let date = day.date.get(..10).and_then(date_days).unwrap_or(0);
-        day.ended.is_some() || clock.now().since(config.midnight(date)) > ABSENCE_NS / 2
+        day.ended.is_some()
+            || has_lost_sync(&clock, &**storage, &config.data)
+            || clock.now().since(config.midnight(date)) > ABSENCE_NS / 2
     });
     let last = newest.and_then(|day| believed_time(config, storage, &day)).unwrap_or_default();
     Timekeeper::open(clock, (storage.clone(), &config.data), last, !config.test_keys)

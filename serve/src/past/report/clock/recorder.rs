@@ -1,9 +1,10 @@
 //! Asks the kernel for the clock's error once in each second, day and night, and stores the answer.
 
 use super::{SECOND_NS, Sample, store};
+use rialto_base::clock::kernel::KernelClock;
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::Nanos;
-use rialto_host::kernel_clock::{KernelClock, Watch};
+use rialto_host::kernel_clock::Watch;
 use std::collections::VecDeque;
 use std::io;
 use std::path::PathBuf;

@@ -1,6 +1,6 @@
 use super::*;
+use rialto_base::clock::kernel::{KernelClock, UNKNOWN_US};
 use rialto_base::types::Nanos;
-use rialto_host::kernel_clock::{KernelClock, UNKNOWN_US};
 use std::ops::Range;
 use std::path::Path;
 
