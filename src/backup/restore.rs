@@ -3,14 +3,14 @@
 use super::manifest::{self, Entry, Manifest, draft_of, transfer};
 use super::update::CLOCK;
 use super::{Progress, beside_config, comparison, end_of, history, services_dir};
+use crate::days::accept::create_mark;
 use crate::days::compress::plain;
 use crate::days::{names, refuse_running, sum, sync};
 use anyhow::{Context, bail, ensure};
 use rialto_control::config::{Config, ConfigError};
 use rialto_host::clock_sample;
 use rialto_node::cluster::day_number;
-use rialto_node::day::Loss;
-use rialto_node::day::RESTORE_STAGE;
+use rialto_node::day::{AfterLoss, Loss, RESTORE_STAGE, last_day};
 use rialto_node::say;
 use rialto_node::topology::hot_place;
 use rialto_store::{DayView, FileStorage, LogIndex, all_days, day_names, is_day};
@@ -25,8 +25,8 @@ pub struct Restore {
     pub config: PathBuf,
     /// The directory of the backup.
     pub from: PathBuf,
-    /// Carry the orders that are good till canceled.
-    pub keep_orders: bool,
+    /// How the market begins.
+    pub market: AfterLoss,
     /// Use the configuration that is there, also if it does not fit the backup.
     pub keep_config: bool,
 }
@@ -88,7 +88,7 @@ pub fn restore(
         }
     }
     let config = load(&a.config)?;
-    check(&config, a.keep_orders)?;
+    check(&config, a.market)?;
     comparison::compare(&config, (&a.from, &manifest), a.keep_config)?;
     let (data, stage, serve) =
         (&config.data, config.data.join(RESTORE_STAGE), services_dir(&config)?);
@@ -125,8 +125,11 @@ pub fn restore(
         clear_group_marks(&newest.dir)?;
     }
     let end = end_of(&newest.dir, &newest.date)?;
+    // A mark that cannot be read names no letter.
+    let served = last_day::read(&config, &FileStorage).unwrap_or_default();
+    let served = served.map_or(0, |day| day_number(&day) as u8);
     let used = set_memory_aside(&config)?.max(manifest.restored_as).max(config.incarnation);
-    let letter = Loss { incarnation: used + 1, keeps_orders: a.keep_orders }
+    let letter = Loss { incarnation: used.max(served) + 1, market: a.market }
         .declare(&FileStorage, newest)?;
     manifest.restored_as = letter;
     let is_checked = manifest.checksum.is_some() && !is_damaged;
@@ -147,8 +150,9 @@ pub fn restore(
     entries.iter().rev().try_for_each(|name| std::fs::rename(stage.join(name), data.join(name)))?;
     std::fs::remove_dir(&stage)?;
     sync(data)?;
+    create_mark(&config)?;
     say!("restored and checked {}, up to {end}", progress.text());
-    tell(&config, char::from(letter), a.keep_orders);
+    tell(&config, char::from(letter), a.market);
     if has_services {
         say!(
             "the files in {} were kept. Their reports and history may show trades that are lost",
@@ -197,7 +201,7 @@ fn add_readings(saved: &Path, entry: &Entry, own: &Path) -> anyhow::Result<()> {
     written.with_context(|| format!("cannot write {}", own.display()))
 }
 
-fn check(config: &Config, keeps_orders: bool) -> anyhow::Result<()> {
+fn check(config: &Config, market: AfterLoss) -> anyhow::Result<()> {
     refuse_running(config)?;
     if let Some(day) = day_names(&FileStorage, &config.data)?.pop() {
         bail!(
@@ -205,11 +209,11 @@ fn check(config: &Config, keeps_orders: bool) -> anyhow::Result<()> {
             config.data.display()
         );
     }
-    Loss::cannot_keep(config).filter(|_| keeps_orders).map_or(Ok(()), |why| bail!(why))
+    market.refusal(config).map_or(Ok(()), |why| bail!(why))
 }
 
 /// Renames what the lost data has left in shared memory. Returns the highest incarnation there; 0 = none.
-fn set_memory_aside(config: &Config) -> anyhow::Result<u8> {
+pub(crate) fn set_memory_aside(config: &Config) -> anyhow::Result<u8> {
     let (hot, mut highest) = (hot_place(config), 0);
     rialto_node::cluster::home::forget(&FileStorage, &config.data, &hot)?;
     for entry in std::fs::read_dir(&hot).into_iter().flatten() {
@@ -231,7 +235,8 @@ fn set_memory_aside(config: &Config) -> anyhow::Result<u8> {
     Ok(highest)
 }
 
-fn tell(config: &Config, letter: char, keeps_orders: bool) {
+fn tell(config: &Config, letter: char, market: AfterLoss) {
+    let keeps_orders = market == AfterLoss::HaltedWithOrders;
     if config.cluster.is_some() {
         say!(
             "if the other voters run, start this node: it fetches the rest from them, and nothing is lost"
@@ -242,13 +247,17 @@ fn tell(config: &Config, letter: char, keeps_orders: bool) {
     say!(
         "lost: all orders, trades and acts after that time. Brokers must reconcile from their own records"
     );
-    say!(
-        "warning: a key that was replaced after that time works again. Replace it again, and repeat any block"
-    );
-    match keeps_orders {
-        true => say!(
-            "orders that are good till canceled are kept. The market is halted until `rialto admin resume --market`"
+    match market {
+        AfterLoss::Open => say!(
+            "warning: the market trades at once. A key that was replaced after that time works again, and a later block is lost"
         ),
+        AfterLoss::Halted | AfterLoss::HaltedWithOrders => say!(
+            "the market begins halted. Replace each key again that was replaced after that time, and repeat any block. Then run \
+             `rialto admin resume --market`"
+        ),
+    }
+    match keeps_orders {
+        true => say!("orders that are good till canceled are kept"),
         false => say!(
             "all open orders end. `--keep-orders` would keep those that are good till canceled"
         ),

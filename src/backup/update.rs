@@ -34,7 +34,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// Files that describe a process or a machine, and would be wrong after a restore.
-const LOCAL: [&str; 10] = [
+const LOCAL: [&str; 13] = [
     data_dir::LOCK,
     data_dir::HOT,
     data_dir::STATUS,
@@ -43,8 +43,11 @@ const LOCAL: [&str; 10] = [
     data_dir::INCOMPLETE,
     data_dir::QUIET,
     data_dir::ORIGINAL,
+    data_dir::ADOPTED,
+    data_dir::LOST_DAY,
     data_dir::CLOCK_DOUBT,
     data_dir::CLOCK_CONFIRMED,
+    data_dir::CLOCK_SYNCHRONISED,
 ];
 /// Where a configuration goes that cannot replace the backup's earlier one yet.
 pub(super) const PENDING_CONFIG: &str = "config-pending/";

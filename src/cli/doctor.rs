@@ -8,9 +8,12 @@ use rialto_host::hiccup::Hiccups;
 use rialto_host::machine::{ClockState, Machine};
 use rialto_host::{HostOptions, Live, Needs};
 use rialto_net::xdp::PathWish;
+use rialto_node::day::{admission, last_day};
 use rialto_node::say;
 use rialto_node::text::grouped;
-use rialto_node::topology::hot_place;
+use rialto_node::topology::{Joining, hot_place};
+use rialto_store::FileStorage;
+use rialto_store::original::FileIdentity;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
@@ -83,11 +86,71 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
         why: "other hosts reach this venue, and can use the key".into(),
         mend: fault,
     }));
+    report.rows.extend([mark_row(&config), identity_row(&config)]);
+    report.rows.extend(refusal_row(&config));
     match a.json {
         true => say!("{}", serde_json::to_string_pretty(&report)?),
         false => print(&report),
     }
     Ok(ExitCode::from(u8::from(report.count(State::Fail) > 0)))
+}
+
+/// Can a start notice that the data disk is missing?
+fn mark_row(config: &Config) -> Row {
+    let dir = last_day::dir(config).display().to_string();
+    let (state, seen) = match last_day::place_fault(config) {
+        _ if config.test_keys => (State::NotApplicable, "a practice venue has none".into()),
+        Some(fault) => (State::Fail, fault),
+        None => (State::Ok, "has a lasting place".into()),
+    };
+    Row {
+        group: "days",
+        name: "mark of the last day".into(),
+        state,
+        seen,
+        wanted: "a lasting place".into(),
+        why: "without the mark, a start that finds no days gives all accounts their opening balances again".into(),
+        mend: format!(
+            "make {dir} a directory of the venue's user, or a link to one, on a disk and outside the data directory"
+        ),
+    }
+}
+
+/// Can a start notice that the data directory is a copy?
+fn identity_row(config: &Config) -> Row {
+    let lacking = if config.test_keys { State::Warn } else { State::Fail };
+    let (state, seen) = match FileIdentity::of(&config.data) {
+        FileIdentity::Lasting => (State::Ok, "inode and time of creation"),
+        FileIdentity::NumberOnly => (lacking, "no time of creation"),
+        FileIdentity::Changing => (lacking, "inode numbers may change"),
+    };
+    Row {
+        group: "days",
+        name: "identity of files".into(),
+        state,
+        seen: seen.into(),
+        wanted: "inode and time of creation".into(),
+        why: "otherwise a start may take an old copy for the data directory, and give a match number twice".into(),
+        mend: "put venue.data on ext4, XFS or Btrfs".into(),
+    }
+}
+
+/// The row of a data directory that a start would refuse.
+fn refusal_row(config: &Config) -> Option<Row> {
+    // Another user may not read the days.
+    let is_alone = Joining::applies(config, &FileStorage).is_ok_and(|joins| !joins);
+    let refusal = admission::check(config, &FileStorage)
+        .err()
+        .filter(|error| is_alone && !matches!(error, rialto_node::StartError::Store(_)))?;
+    Some(Row {
+        group: "days",
+        name: "data directory".into(),
+        state: State::Fail,
+        seen: "is refused".into(),
+        wanted: "the venue's newest state".into(),
+        why: "the venue does not start".into(),
+        mend: refusal.to_string(),
+    })
 }
 
 /// How long the CPUs are measured unless `--seconds` says it.

@@ -199,6 +199,48 @@ pub enum StartError {
         /// The letter that agrees to it, or a later one. Behind `Z` there is none.
         wanted: char,
     },
+    /// The venue has had days, and the data directory has none.
+    #[error(
+        "{data} has no day, but this venue has had days, up to {last} (file {mark}). A start would \
+         give all accounts their opening balances again. Mount the data disk, correct venue.data, \
+         or run `rialto restore`. To found the venue again without its past, stop it and run \
+         `rialto days new`"
+    )]
+    NoDays {
+        /// The data directory.
+        data: PathBuf,
+        /// The day that the venue opened last.
+        last: String,
+        /// The file that says so.
+        mark: PathBuf,
+    },
+    /// The data directory has only days before the venue's last one.
+    #[error(
+        "{data} is an old copy or snapshot: it lacks day {last}, which this venue has served. Mount \
+         the right disk, or correct venue.data. If that day was only a trial, run `rialto days \
+         adopt`. If it is lost, so are its trades and acts. {}",
+        agreement(*wanted)
+    )]
+    DayMissing {
+        /// The data directory.
+        data: PathBuf,
+        /// The day that the venue opened last.
+        last: String,
+        /// The letter that declares the loss, or a later one.
+        wanted: char,
+    },
+    /// The data directory is a copy, and no operator has said whether it is the newest state.
+    #[error(
+        "the data directory {data} is a copy. If the venue has not run since the copy was made, as \
+         after a move, run `rialto days adopt`. Otherwise its later trades and acts are lost. {}",
+        agreement(*wanted)
+    )]
+    Copy {
+        /// The data directory.
+        data: PathBuf,
+        /// The letter that declares the loss, or a later one.
+        wanted: char,
+    },
     /// At level `disk`, commands of the run before cannot be committed.
     #[error(
         "the records of the last run cannot be written to the archive: {0}. Free space on its \
@@ -241,7 +283,7 @@ fn address_hint(cause: &std::io::Error) -> &'static str {
     }
 }
 
-/// How to continue after a loss of memory.
+/// How to continue after a loss of data.
 fn agreement(wanted: char) -> String {
     match wanted {
         'A'..='Z' => format!(
@@ -249,7 +291,8 @@ fn agreement(wanted: char) -> String {
              again with new session names"
         ),
         _ => "All letters for venue.incarnation are used up. To continue trading, set venue.data \
-              to a new directory, and write the accounts' cash and shares into the configuration"
+              to a new directory, write the accounts' cash and shares into the configuration, and \
+              run `rialto days new`"
             .into(),
     }
 }

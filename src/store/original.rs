@@ -8,6 +8,8 @@ use super::{OpenMode, Storage, data_dir};
 use rialto_base::agent::Agent;
 use rialto_base::planted::{self, Bug};
 use rialto_base::types::Nanos;
+use rustix::fs::{FsWord, statfs};
+use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -36,25 +38,66 @@ pub fn copy_id(storage: &dyn Storage, dir: &Path) -> Option<u64> {
 /// Marks `dir` as the original, with a new file: an earlier copy that is written over it is then recognised too. If the disk
 /// is full, the old mark stays.
 pub fn renew(storage: &dyn Storage, dir: &Path) {
-    let (path, draft) =
-        (dir.join(data_dir::ORIGINAL), dir.join(data_dir::ORIGINAL).with_extension("tmp"));
-    let _ = storage.open(&draft, OpenMode::Create).and_then(|file| {
-        let mark = text(storage.birth(&draft)?);
-        file.write_all_at(&mark, 0)?;
-        file.backdate(u64::from(crc32c::crc32c(&mark)) % AGE_MAX_S);
-        file.sync_all()?;
-        storage.rename(&draft, &path)?;
-        storage.sync_dir(dir)
-    });
+    let _ = write_mark(storage, dir);
 }
 
-/// Marks `dir` as a copy, because the directory above it is one. Err: the disk does not take the file.
-pub fn mark_as_copy(storage: &dyn Storage, dir: &Path) -> std::io::Result<()> {
-    storage.write_durably(&dir.join(data_dir::ORIGINAL), b"copy\n")
+/// Makes the copy `dir` an original, with a [`branch_id`] of its own.
+pub fn adopt(storage: &dyn Storage, dir: &Path) -> io::Result<()> {
+    storage.write_durably(&dir.join(data_dir::ADOPTED), &text(storage.random()?))?;
+    write_mark(storage, dir)
+}
+
+/// A number that tells `dir` from the directory of which it is a copy, also after it was adopted. `None`: it never was a copy.
+pub fn branch_id(storage: &dyn Storage, dir: &Path) -> Option<u64> {
+    copy_id(storage, dir).or_else(|| {
+        let noted = storage.read(&dir.join(data_dir::ADOPTED)).ok()?;
+        u64::from_str_radix(String::from_utf8_lossy(&noted).trim(), 16).ok()
+    })
+}
+
+fn write_mark(storage: &dyn Storage, dir: &Path) -> io::Result<()> {
+    let path = dir.join(data_dir::ORIGINAL);
+    let draft = path.with_extension("tmp");
+    let file = storage.open(&draft, OpenMode::Create)?;
+    let mark = text(storage.birth(&draft)?);
+    file.write_all_at(&mark, 0)?;
+    file.backdate(u64::from(crc32c::crc32c(&mark)) % AGE_MAX_S);
+    file.sync_all()?;
+    storage.rename(&draft, &path)?;
+    storage.sync_dir(dir)
 }
 
 fn text(birth: u64) -> Vec<u8> {
     format!("{birth:016x}\n").into()
+}
+
+/// How well a file system of this host tells a file from its copy.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum FileIdentity {
+    /// A file keeps the number of its inode, and has a time of creation.
+    Lasting,
+    /// It has no time of creation, and numbers are used again. So a copy can look like the original.
+    NumberOnly,
+    /// The number may change with each mount. So the original can look like a copy.
+    Changing,
+}
+
+impl FileIdentity {
+    /// FAT, exFAT, FUSE, 9P, CIFS, SMB 2 and VirtualBox's shared folders. Sources: linux/magic.h, fs/vboxsf/super.c.
+    const CHANGING: [FsWord; 7] =
+        [0x4D44, 0x2011_BAB0, 0x6573_5546, 0x0102_1997, 0xFF53_4D42, 0xFE53_4D42, 0x786F_4256];
+
+    /// That of the file system that has `dir`, or will have it.
+    pub fn of(dir: &Path) -> FileIdentity {
+        let dir = dir.ancestors().find(|dir| dir.exists()).unwrap_or(Path::new("."));
+        if statfs(dir).is_ok_and(|stat| FileIdentity::CHANGING.contains(&stat.f_type)) {
+            FileIdentity::Changing
+        } else if dir.metadata().and_then(|meta| meta.created()).is_ok() {
+            FileIdentity::Lasting
+        } else {
+            FileIdentity::NumberOnly
+        }
+    }
 }
 
 /// Renews the mark of a directory every [`RENEW_NS`]. It waits for the disk, so it needs a thread of its own.
@@ -119,7 +162,9 @@ mod tests {
             assert_eq!(copy_id(&*files, dir), None);
             put_back(&path, &old, &was);
             assert!(copy_id(&*files, dir).is_some());
-            assert!(Marker::new(files, dir).is_none(), "a copy stays one");
+            assert!(Marker::new(files.clone(), dir).is_none(), "a copy stays one");
+            adopt(&*files, dir).unwrap();
+            assert!(copy_id(&*files, dir).is_none() && branch_id(&*files, dir).is_some());
         }
     }
 }

@@ -365,6 +365,7 @@ def test_days_of_a_release_are_exported_and_the_chain_begins_or_continues(releas
         assert [row["match"] for row in rows if row["kind"] == "execution"] == sides != []
         assert all(row["received"] for row in rows if row["kind"] == "order")
 
+        node.rialto("days", "adopt")
         node.env = faketime(datetime.fromisoformat(f"{following.name}T08:00Z").timestamp() + 86_400)
         node.start()
         until("the end of the old day", (following / "ended").exists)

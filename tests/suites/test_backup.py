@@ -1,4 +1,4 @@
-"""Backup and restore, data that was copied with other tools, and a day that a wrong clock has begun."""
+"""Backup and restore, a missing disk, data that was copied with other tools, and a day that a wrong clock has begun."""
 
 import copy
 import json
@@ -79,8 +79,8 @@ def test_each_restore_begins_a_new_incarnation_with_the_balances_of_the_backup(n
         node.start()
         assert node.days()[-1].name.endswith(letter) and shares(node) == 1010
         node.applies(3)
-        assert ("77 ALPH" in node.rialto("order", "list")) == node.status()["admin"]["market_halted"] == keeps
-    node.rialto("admin", "resume", "--market")
+        assert ("77 ALPH" in node.rialto("order", "list")) == keeps and node.status()["admin"]["market_halted"]
+        node.rialto("admin", "resume", "--market")
     node.rialto("days", "verify")
     node.rialto("backup", "--to", backup)
 
@@ -114,7 +114,8 @@ def test_a_backup_beside_trading_has_all_that_was_acknowledged():
             node.rialto("backup", "--to", "b")
         brokers.stop()
         lose(node)
-        node.rialto("restore", "--from", "b")
+        assert "nobody could resume it" in refusal(node, "restore", "--from", "b") and not node.days()
+        node.rialto("restore", "--from", "b", "--open")
         node.start()
         node.rialto("days", "verify")
         assert json.loads(rialto("replay", node.days()[0], "--json"))["commands"] >= acknowledged
@@ -128,16 +129,66 @@ def move(node):
     shutil.rmtree(node.hot)
 
 
-def test_a_copy_continues_with_a_warning_until_a_loss_is_declared(node):
+def test_a_copy_continues_once_it_is_adopted_or_a_loss_is_declared(node):
     signed_for = node.status()["admin"]["day"]
+    assert "runs" in refusal(node, "days", "adopt")
     node.stop()
     move(node)
+    assert "is a copy" in refusal(node, "run")
+    node.rialto("days", "adopt")
     node.start()
-    node.process.expect("the data directory is a copy")
     assert len(node.days()) == 1 and node.status()["admin"]["day"] != signed_for
+    assert "77 ALPH" in node.rialto("order", "list")
+    node.stop()
+    move(node)
+    assert 'incarnation = "B"' in refusal(node, "run")
     node.config["venue"]["incarnation"] = "B"
-    restart(node, 0)
+    node.start()
     assert node.days()[-1].name.endswith("-B")
+
+
+@pytest.mark.parametrize("at_night", [False, True])
+def test_a_real_venue_starts_without_its_days_only_after_days_new(node, at_night):
+    node.config["venue"]["test_keys"] = False
+    # This start finds days, and so writes the mark.
+    restart(node, *((DAY // 3, "^waiting for day") if at_night else (0,)))
+    node.stop()
+    assert "removes nothing" in refusal(node, "days", "new")
+    disk = node.data_directory().rename(node.directory / "disk")
+    node.data_directory().mkdir()
+    assert "has had days" in refusal(node, "run") and not list(node.data_directory().iterdir())
+    disk.replace(node.data_directory())
+    node.env = faketime(time.time() + DAY)
+    node.start(wait=False)
+    node.process.expect("(?s)^carried.*^ready")
+    last = node.days()[-1].name
+    lose(node, memory=False)
+    assert f"up to {last}" in refusal(node, "run")
+    node.rialto("days", "new")
+    node.start()
+    assert [day.name for day in node.days()] == [f"{last}-B"] and shares(node) == 1000
+
+
+def test_a_cluster_whose_disks_are_all_missing_founds_no_day():
+    settings = config.with_every_kind(["ALPH"])
+    settings["venue"]["test_keys"] = False
+    with cluster_of(settings) as cluster:
+        cluster.start()
+        cluster[3].stop()
+        cluster.erase(3, disk=True)
+        cluster[3].start()
+        cluster.stop()
+        for node in cluster.nodes:
+            shutil.rmtree(node.hot)
+            shutil.rmtree(node.data_directory())
+            node.start(wait=False)
+        cluster[1].process.expect("has had days")
+        cluster.stop()
+        for node in cluster.nodes:
+            assert not node.days()
+            node.rialto("days", "new")
+        cluster.start()
+        assert cluster.status()["day"].endswith("-B")
 
 
 # By default rsync skips a file of the same size and second, and a test can take less than a second.
@@ -176,8 +227,7 @@ def test_data_that_are_put_back_over_themselves_are_recognised(how):
         trade(node, 5)
         node.kill()
         put_back(node, how)
-        node.start(wait=False)
-        node.process.expect("the data directory is a copy")
+        assert "is a copy" in refusal(node, "run")
 
 
 def test_a_whole_day_that_rsync_has_removed_is_noticed(node):
@@ -186,10 +236,11 @@ def test_a_whole_day_that_rsync_has_removed_is_noticed(node):
     restart(node, DAY)
     node.stop()
     put_back(node, "rsync")
-    for _ in range(2):  # the day remembers it
-        node.start(wait=False)
-        node.process.expect("(?s)the data directory is a copy.*^ready")
-        node.stop()
+    for _ in range(2):  # a refused start changes nothing
+        assert "is a copy" in refusal(node, "run")
+    node.config["venue"]["incarnation"] = "B"
+    node.start()
+    assert node.days()[-1].name.endswith("-B")
 
 
 @pytest.mark.parametrize("how", ["rsync", "cp"])
@@ -416,6 +467,7 @@ def test_a_restored_day_begins_again_whatever_the_tables_say_for_tomorrow(node, 
     lose(node)
     node.rialto("restore", "--from", "b")
     node.start()
+    node.rialto("admin", "resume", "--market")
     until("the market opens", lambda: node.status()["phase"] == "open")
     trade(node, 1)
     assert node.days()[-1].name.endswith("-B") and shares(node) == 1011

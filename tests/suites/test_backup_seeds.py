@@ -65,6 +65,7 @@ def past():
 
         # The venue was put back and traded on. It started without its disk. And it is the test venue.
         copy(own[1], node.directory)
+        node.rialto("days", "adopt")
         others = [serve("fork")]
         shutil.rmtree(node.directory / "data")
         others += [serve("twin-0"), serve("twin-1", ends_day=True)]
@@ -132,7 +133,7 @@ def restore(node, backup, at_least):
     machine = node.venue.directory / "restored"
     shutil.rmtree(machine, ignore_errors=True)
     machine.mkdir()
-    code, said = run(machine, "restore", "--from", copy(backup, node.venue.directory / "taken"))
+    code, said = run(machine, "restore", "--open", "--from", copy(backup, node.venue.directory / "taken"))
     assert code == 0, said
     days = {day.name: day for day in machine.glob("data/2*")}
     for name, (command, state) in at_least.items():

@@ -107,6 +107,7 @@ class Site:
     def carry_over(self, yesterday):
         for node in self.venue.nodes:
             run("cp", "-a", yesterday, node.data_directory())
+            node.rialto("days", "adopt")
 
     def log_in(self):
         """Returns the buyer and the seller."""

@@ -1,7 +1,8 @@
 //! The stored days: what a data directory holds, whether it is good, copies of it, and what may go.
 //!
-//! Only [`remove`], [`take_back`] and [`pack`] change a day. Days that an exchange still writes are read and never touched.
+//! Only [`accept`], [`remove`], [`take_back`] and [`pack`] change a day. Days that an exchange still writes are read and never touched.
 
+pub mod accept;
 pub mod chain;
 pub mod compress;
 pub mod copy;

@@ -8,7 +8,7 @@ use rialto_control::config::spoken as hours;
 use rialto_node::cluster::home::{self, Force, Identity};
 use rialto_node::cluster::view::NoForce;
 use rialto_node::cluster::{Group, Place, day_name};
-use rialto_node::day::{Loss, last_time};
+use rialto_node::day::{AfterLoss, Loss, last_time};
 use rialto_node::say;
 use rialto_node::text::grouped;
 use rialto_node::topology::{Joining, hot_place};
@@ -20,7 +20,7 @@ pub(super) fn run(
     cluster: &mut Cluster<'_>,
     (accepts_loss, keeps_orders): (bool, bool),
 ) -> anyhow::Result<()> {
-    if let Some(why) = Loss::cannot_keep(config).filter(|_| keeps_orders) {
+    if let Some(why) = AfterLoss::HaltedWithOrders.refusal(config).filter(|_| keeps_orders) {
         bail!(why);
     }
     let (storage, data, id) = (files(), &config.data, cluster.config.node);
@@ -87,11 +87,18 @@ pub(super) fn run(
         );
     }
     if let Some(day) = newest_days(&*storage, data)?.0.filter(|_| force.with_loss != 0) {
-        Loss { incarnation: 0, keeps_orders }.declare(&*storage, &day)?;
+        // A restore has left its halt there.
+        let market = match Loss::read(&*storage, &day.dir, day.ended.is_some())? {
+            _ if keeps_orders => AfterLoss::HaltedWithOrders,
+            Some(earlier) if earlier.market != AfterLoss::Open => AfterLoss::Halted,
+            _ => AfterLoss::Open,
+        };
+        Loss { incarnation: 0, market }.declare(&*storage, &day)?;
         if keeps_orders {
-            say!(
-                "orders that are good till canceled are kept. The market is halted until `rialto admin resume --market`"
-            );
+            say!("orders that are good till canceled are kept");
+        }
+        if market != AfterLoss::Open {
+            say!("the market is halted until `rialto admin resume --market`");
         }
     }
     force.write(&*storage, data)?;

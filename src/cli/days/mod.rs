@@ -6,7 +6,7 @@ use anyhow::{Context, bail};
 use clap::{Args, Subcommand};
 use rialto_backup::days::found::{self, FoundDay};
 use rialto_backup::days::remove::{self, Removal};
-use rialto_backup::days::{chain, compress, copy, pack, take_back, verify};
+use rialto_backup::days::{accept, chain, compress, copy, pack, take_back, verify};
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_control::config::Config;
 use rialto_control::practice;
@@ -33,7 +33,8 @@ use std::process::ExitCode;
   rialto days compress 2026-01-30 --to /backup       one file, 2026-01-30.tar.gz
   rialto days copy 2026-01-30 --to /backup           the directory; continues where it was interrupted
   rialto days remove --older-than 90                 shows what it would remove
-  rialto days remove --older-than 90 --yes")]
+  rialto days remove --older-than 90 --yes
+  rialto days adopt                                  after a move: this copy is the venue's newest state")]
 pub struct Arguments {
     /// Configuration file, which names the data directory
     #[arg(long, default_value = practice::DEFAULT_PATH, global = true)]
@@ -108,9 +109,9 @@ enum Verb {
     /// Never removes an open day, the newest ended day (the next day needs its balances), or a day that a service of
     /// `rialto serve` has not finished. The age counts from the venue's trusted time.
     Remove(RemoveArguments),
-    /// Tells the venue that this host's clock is right, after a jump or at a start after more than 30 days
+    /// Tells the venue that this host's clock is right, when the venue doubts it
     ///
-    /// Without it the venue waits for five minutes. In a cluster the time of most voters counts instead.
+    /// Without it the venue waits for five minutes, and until a clock that was synchronised is so again. In a cluster the time of most voters counts instead.
     ConfirmClock,
     /// Takes back the newest day, if no shares and no cash have moved in it. The venue must be stopped
     ///
@@ -119,6 +120,15 @@ enum Verb {
         /// Its name, such as 2027-01-30
         day: String,
     },
+    /// Founds the venue again, if it has had days and its data directory has none. The venue must be stopped
+    ///
+    /// The next start begins with the cash and shares of the configuration. All earlier trades and acts are left behind. In a
+    /// cluster, run it on each node.
+    New,
+    /// Says that the data directory, which is a copy, is the venue's newest state. The venue must be stopped
+    ///
+    /// For a venue that has moved. If the venue has run since the copy was made, set venue.incarnation to a new letter instead.
+    Adopt,
 }
 
 #[derive(Args, Debug)]
@@ -143,7 +153,7 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
     };
     let data = a.data.clone().or(config.as_ref().map(|config| config.data.clone()));
     let data = data.unwrap_or_default();
-    if !data.is_dir() {
+    if !data.is_dir() && !matches!(a.verb, Some(Verb::New)) {
         bail!(
             "{} is no directory: there are no days yet, or --data or --config name another place",
             data.display()
@@ -164,6 +174,14 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
         Verb::Copy { days, to } => each(&over(&data, &days)?, |day| copy::copy(day, &to)),
         Verb::TakeBack { day } => {
             take_back::run(&config.context("take-back needs --config in place of --data")?, &day)?;
+            Ok(ExitCode::SUCCESS)
+        }
+        Verb::New => {
+            accept::found_again(&config.context("new needs --config in place of --data")?)?;
+            Ok(ExitCode::SUCCESS)
+        }
+        Verb::Adopt => {
+            accept::adopt(&config.context("adopt needs --config in place of --data")?)?;
             Ok(ExitCode::SUCCESS)
         }
         Verb::ConfirmClock => {

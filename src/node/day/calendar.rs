@@ -4,9 +4,9 @@
 //! to wait for. A trading day is a date in the venue's zone: each one, or those of `venue.calendar`. Must not
 //! know zones, or logs beyond "begun" and "closed".
 
-use super::closing;
 use super::loss::Loss;
 use super::plan::DayPlan;
+use super::{admission, closing};
 use crate::StartError;
 use crate::cluster::{Group, Place};
 use rialto_base::types::*;
@@ -52,8 +52,12 @@ impl DayPlan {
         }
     }
 
-    /// Moves on to an incarnation that was not taken back: clients may have seen that one.
-    pub(crate) fn skip_taken_back(&mut self, config: &Config, storage: &dyn Storage) {
+    /// Moves on to an incarnation that was neither lost nor taken back: clients may have seen those.
+    pub(crate) fn skip_used_names(&mut self, config: &Config, storage: &dyn Storage) {
+        let lost = admission::lost_day(storage, &config.data).map(|name| DayPlan::of_name(&name));
+        if let Some(lost) = lost.filter(|lost| lost.days == self.days) {
+            self.incarnation = self.incarnation.max(lost.incarnation + 1).min(b'Z');
+        }
         while self.incarnation < b'Z' && storage.exists(&taken_back(&config.data, &self.name())) {
             self.incarnation += 1;
         }
@@ -126,7 +130,7 @@ pub fn taken_back(data: &Path, name: &str) -> PathBuf {
     data.join(format!("{name}{}", data_dir::TAKEN_BACK))
 }
 
-/// As [`by_the_hours`]. The names of a day that was taken back are not used again.
+/// As [`by_the_hours`]. No name is used again.
 fn new_day(
     config: &Config,
     storage: &dyn Storage,
@@ -135,7 +139,7 @@ fn new_day(
 ) -> Result<Next, StartError> {
     let mut next = by_the_hours(config, now, plan)?;
     let (Next::Open(plan) | Next::Wait { plan, .. }) = &mut next;
-    plan.skip_taken_back(config, storage);
+    plan.skip_used_names(config, storage);
     Ok(next)
 }
 
@@ -173,7 +177,7 @@ pub(crate) fn next_of_cluster(
     } else {
         plan.incarnation = plan.incarnation.max(incarnation);
     }
-    plan.skip_taken_back(config, storage);
+    plan.skip_used_names(config, storage);
     Ok(next)
 }
 

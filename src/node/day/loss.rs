@@ -20,18 +20,53 @@ use std::sync::Arc;
 pub struct Loss {
     /// The next day has this incarnation, or a later one.
     pub incarnation: u8,
-    /// Orders that last several days are carried, and the market begins halted.
-    pub keeps_orders: bool,
+    /// How its market begins.
+    pub market: AfterLoss,
+}
+
+/// How the market begins after a loss.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum AfterLoss {
+    /// It trades at once.
+    Open,
+    /// It is halted, so that operators can repeat the acts that were lost, such as a block or a new key.
+    Halted,
+    /// It is halted, and orders that last several days are carried.
+    HaltedWithOrders,
+}
+
+impl AfterLoss {
+    /// Why `config` cannot begin so.
+    pub fn refusal(self, config: &Config) -> Option<&'static str> {
+        match self {
+            _ if config.admin.is_some() => None,
+            AfterLoss::Open => None,
+            AfterLoss::Halted => Some(
+                "a restored market begins halted, and without [admin] nobody could resume it. Add \
+                 [admin] and an operator, or let it trade at once with --open",
+            ),
+            AfterLoss::HaltedWithOrders => Some(
+                "--keep-orders needs [admin]: the market begins halted, and an operator resumes it",
+            ),
+        }
+    }
+
+    /// Its letter in the file `lost`.
+    fn letter(self) -> u8 {
+        match self {
+            AfterLoss::Open => b'-',
+            AfterLoss::Halted => b'H',
+            AfterLoss::HaltedWithOrders => b'K',
+        }
+    }
+
+    fn of_letter(letter: u8) -> Option<AfterLoss> {
+        let all = [AfterLoss::Open, AfterLoss::Halted, AfterLoss::HaltedWithOrders];
+        all.into_iter().find(|market| market.letter() == letter)
+    }
 }
 
 impl Loss {
-    /// Why `config` cannot keep orders.
-    pub fn cannot_keep(config: &Config) -> Option<&'static str> {
-        config.admin.is_none().then_some(
-            "--keep-orders needs [admin]: the market begins halted, and an operator resumes it",
-        )
-    }
-
     /// Declares the loss of all that followed `day`. Returns the incarnation, which is none that the day has seen.
     pub fn declare(self, storage: &dyn Storage, day: &FoundDay) -> Result<u8, StartError> {
         let unseen = consent::wanted(storage, &day.dir, &DayPlan::of_name(&day.date))? as u8;
@@ -42,8 +77,8 @@ impl Loss {
         if letter > b'Z' {
             return Err(StoreError::NotALog { path, why: "no incarnation follows Z".into() }.into());
         }
-        let flag = |is, letter| if is { letter } else { b'-' };
-        let text = [letter, flag(self.keeps_orders, b'K'), flag(day.ended.is_some(), b'E'), b'\n'];
+        let ended = if day.ended.is_some() { b'E' } else { b'-' };
+        let text = [letter, self.market.letter(), ended, b'\n'];
         storage
             .write_durably(&path, &text)
             .map_err(|error| StoreError::io("write", &path, error))?;
@@ -51,17 +86,22 @@ impl Loss {
     }
 
     /// What the file of the day in `dir` declares. A node that has completed the day from the others has lost nothing.
-    pub(super) fn read(
+    pub fn read(
         storage: &dyn Storage,
         dir: &Path,
         has_ended: bool,
     ) -> Result<Option<Loss>, StoreError> {
         let path = dir.join(data_dir::LOST);
+        let damaged = || StoreError::NotALog {
+            path: path.clone(),
+            why: "it must contain three letters".into(),
+        };
         match storage.read(&path).as_deref() {
-            Ok(&[incarnation @ b'B'..=b'Z', keeps, ended, b'\n']) => Ok((!has_ended
-                || ended == b'E')
-                .then_some(Loss { incarnation, keeps_orders: keeps == b'K' })),
-            Ok(_) => Err(StoreError::NotALog { path, why: "it must contain three letters".into() }),
+            Ok(&[incarnation @ b'B'..=b'Z', market, ended, b'\n']) => {
+                let market = AfterLoss::of_letter(market).ok_or_else(damaged)?;
+                Ok((!has_ended || ended == b'E').then_some(Loss { incarnation, market }))
+            }
+            Ok(_) => Err(damaged()),
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(None),
             Err(error) => Err(StoreError::io("read", &path, error.kind().into())),
         }
@@ -80,8 +120,8 @@ impl Loss {
             && incarnation > noted.map_or(b'A', |loss| loss.incarnation)
             && char::from(incarnation)
                 >= consent::wanted(storage, &day.dir, &DayPlan::of_name(&day.date))?;
-        let keeps_orders = noted.is_some_and(|loss| loss.keeps_orders);
-        Ok(if is_configured { Some(Loss { incarnation, keeps_orders }) } else { noted })
+        let market = noted.map_or(AfterLoss::Open, |loss| loss.market);
+        Ok(if is_configured { Some(Loss { incarnation, market }) } else { noted })
     }
 
     /// Changes `left`, which `day` leaves to a day that begins at `time`. Cost: to keep the orders of a day that was given
@@ -93,16 +133,18 @@ impl Loss {
         left: &mut Closing,
         time: Nanos,
     ) -> Result<(), StartError> {
-        if !self.keeps_orders {
+        if self.market != AfterLoss::HaltedWithOrders {
             left.orders.iter_mut().for_each(|order| order.void = true);
-            return Ok(());
-        }
-        if day.ended.is_none() {
+        } else if day.ended.is_none() {
             left.keep_orders(closing::applied(storage, day)?.0.exchange());
         }
+        let why = match self.market {
+            AfterLoss::Open => return Ok(()),
+            AfterLoss::Halted => "restored from a backup: later acts are lost",
+            AfterLoss::HaltedWithOrders => "orders were kept after a loss: brokers must reconcile",
+        };
         let acted = Acted { time, by: Alpha::new("RECOVERY").unwrap_or_default(), ..Acted::NONE };
-        let why =
-            Why::new("orders were kept after a loss: brokers must reconcile").unwrap_or_default();
+        let why = Why::new(why).unwrap_or_default();
         let deed = Deed::Halt { target: Target::Market, code: Alpha::BLANK };
         left.acts.push(Lasting { record: Record::new(acted, deed, why), configured: 0 });
         Ok(())

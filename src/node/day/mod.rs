@@ -2,6 +2,7 @@
 //!
 //! | step | modules |
 //! |---|---|
+//! | the data directory is the venue's newest state | `admission`, with the mark of `last_day` |
 //! | which day is due | `calendar`, which makes a `plan` |
 //! | a new day begins | `genesis`, with what `names`, `carry`, `acts` and `lasting` bring from the day before; in a cluster `joined` |
 //! | an open day continues | `recover` |
@@ -14,6 +15,7 @@
 //! files. Must not know ports or threads.
 
 pub(crate) mod acts;
+pub mod admission;
 pub(crate) mod calendar;
 pub(crate) mod carry;
 pub(crate) mod changes;
@@ -27,6 +29,7 @@ pub(crate) mod identities;
 pub(crate) mod ignored;
 mod joined;
 mod key_changes;
+pub mod last_day;
 mod names;
 mod openings;
 pub(crate) mod loss;
@@ -46,7 +49,7 @@ pub use ending::Ending;
 pub use genesis::{Preview, act_notes, preview, rehearse, rehearse_after};
 pub use identities::{Carrier, IDENTITIES_FILE, identities_bytes};
 pub use ignored::ignored_values;
-pub use loss::Loss;
+pub use loss::{AfterLoss, Loss};
 pub use plan::DayPlan;
 pub use recover::RecoveredDay;
 pub use start::{GATEWAY_RING_SLOTS, Node, NodeLinks, StartTimes};
@@ -146,7 +149,7 @@ pub fn open_day(
                 );
             }
             if !is_joined {
-                note_original(&opened, &config.data);
+                renew_marks(&*storage, dir, &config.data);
             }
             Ok(opened)
         }
@@ -156,7 +159,7 @@ pub fn open_day(
                 spec(config, &storage, hot, &plan),
             );
             let mut anew = plan.anew(config, now, left);
-            anew.skip_taken_back(config, &*storage);
+            anew.skip_used_names(config, &*storage);
             // The last seal is final. A configuration that cannot continue the day may be another venue's, and so may its key.
             genesis::accept(config, &storage, &anew, now)?;
             give_up::complete(&given_up, config, clock.clone(), SealState::GivenUp)?;
@@ -172,30 +175,10 @@ pub fn open_day(
     }
 }
 
-/// Warns if the day, the one from which it begins, or the data directory `data` is a copy. A cluster has its own rules for that.
-fn note_original(opened: &OpenDay, data: &Path) {
-    let (storage, dir) = (&*opened.storage, opened.recovered.day.dir());
-    let is_copy = |dir: &Path| original::copy_id(storage, dir).is_some();
-    let is_new = opened.found == 0;
-    let follows_loss = is_new && opened.plan.incarnation != b'A';
-    // Only the mark of the data directory shows that whole days were put back. The day keeps that for its later starts.
-    let is_put_back = is_copy(data) && !follows_loss;
-    let begins_from_copy = opened.plan.from.as_ref().is_some_and(|day| is_copy(&day.dir));
-    if is_copy(dir) || is_put_back || begins_from_copy && is_new && !follows_loss {
-        tracing::warn!(
-            "the data directory is a copy. If the venue has run since it was made, numbers are used twice: stop \
-             the venue, and declare the loss with a new letter as venue.incarnation"
-        );
-    }
-    match is_copy(dir) {
-        true => {}
-        // After a move the day before is a copy too, and says so for as long as that matters.
-        false if is_put_back && !(begins_from_copy && is_new) => {
-            if original::mark_as_copy(storage, dir).is_err() {
-                return; // the next start finds the same
-            }
-        }
-        false => original::renew(storage, dir),
+/// From here on, earlier copies of the data directory `data` and of the day in `dir` are recognised. A day that is a copy stays one.
+fn renew_marks(storage: &dyn Storage, dir: &Path, data: &Path) {
+    if original::copy_id(storage, dir).is_none() {
+        original::renew(storage, dir);
     }
     original::renew(storage, data);
 }

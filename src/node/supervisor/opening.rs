@@ -6,7 +6,7 @@ use super::waiting::{
 };
 use super::{Options, STATUS_INTERVAL, load, node, room};
 use crate::StartError;
-use crate::day::{Next, next_day, rehearse, timekeeper};
+use crate::day::{Next, admission, last_day, next_day, rehearse, timekeeper};
 use crate::say;
 use crate::topology::{Joining, Venue, missing_address};
 use rialto_base::clock::{Clock, SystemClock};
@@ -40,6 +40,7 @@ pub(super) fn open(
     };
     let (mut waiting, mut announced, mut looked) = (!first, String::new(), Nanos(0));
     let (mut keeper, mut night) = (None, None);
+    let mut has_mark = false;
     // `is_unwatched`: the files may have changed while `reader` did not look.
     let (mut reader, mut is_unwatched) = (Reader::new(options), !first);
     while !stop.load(Ordering::Acquire) {
@@ -54,6 +55,13 @@ pub(super) fn open(
         }
         refuse_partial(config)?;
         let joins = Joining::applies(config, &FileStorage)?;
+        // At each look, because the disk may go away at night.
+        if !joins {
+            admission::check(config, &FileStorage)?;
+        }
+        if !std::mem::replace(&mut has_mark, true) {
+            last_day::create(config, &FileStorage);
+        }
         // A node of a cluster has a timekeeper of its own.
         if !joins {
             let reading = keeper.get_or_insert_with(|| timekeeper(config, &files(), clock)).read();
@@ -107,6 +115,8 @@ pub(super) fn open(
                     continue;
                 }
             }
+            // The file may name another data directory.
+            admission::check(config, &FileStorage)?;
         }
         leave_order_path(config);
         is_unwatched = joins;

@@ -72,7 +72,7 @@ impl Parts {
         .with_timetables(exchange.stored_genesis().timetables());
         // What is signed for a copy of the day must not hold for the original.
         let copy =
-            original::copy_id(day.storage(), day.dir()).map_or(0, |id| (id ^ id >> 32) << 32);
+            original::branch_id(day.storage(), day.dir()).map_or(0, |id| (id ^ id >> 32) << 32);
         let links = Links {
             commands: self.commands,
             events: self.events,

@@ -190,6 +190,9 @@ impl Joining {
                     return Ok(Joined::Waits { until, day: plan.name() });
                 }
             };
+        if plan.from.is_none() {
+            day::admission::check_founding(config, &*self.storage)?;
+        }
         if !self.member.is_core_known() {
             return Err(StartError::OlderVoters);
         }

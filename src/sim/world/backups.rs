@@ -15,7 +15,7 @@ use rialto_base::types::*;
 use rialto_control::config::{Config, ConfigError};
 use rialto_exchange::Naive;
 use rialto_exchange::genesis::StoredGenesis;
-use rialto_node::day::open_day;
+use rialto_node::day::{AfterLoss, open_day};
 use rialto_node::{StartError, voice};
 use rialto_store::{DayView, Storage, data_dir, files};
 use std::collections::BTreeSet;
@@ -154,7 +154,7 @@ impl Machine<'_> {
         let wish = Restore {
             config: other.join("rialto.toml"),
             from: backup,
-            keep_orders: false,
+            market: AfterLoss::Open,
             keep_config: true,
         };
         restore(&wish, |path| self.load(path)).context("the restore fails")?;

@@ -213,7 +213,7 @@ class Week:
         self.force([machine], keeps_orders)
         for other in others:
             other.boot()
-        self.add_voters(others, keeps_orders)
+        self.add_voters(others, resumes=True)
 
     def power_fails_by_day(self) -> None:
         self.any_machine()

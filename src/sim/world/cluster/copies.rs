@@ -4,7 +4,7 @@ use super::{Cluster, Machine, World};
 use rialto_node::cluster::Survivor;
 use rialto_node::cluster::home::{self, Identity};
 use rialto_node::cluster::rules::BIRTH_AT;
-use rialto_node::day::Loss;
+use rialto_node::day::{AfterLoss, Loss};
 use rialto_store::original::{self, RENEW_NS};
 use rialto_store::{Storage, day_names, make_dir, newest_days};
 use std::collections::BTreeMap;
@@ -72,7 +72,7 @@ impl World<'_, Cluster> {
             }
             Way::Restored => {
                 if let Some(day) = newest_days(files, data).expect(NO_FAULTS).0 {
-                    Loss { incarnation: 0, keeps_orders: false }
+                    Loss { incarnation: 0, market: AfterLoss::Open }
                         .declare(files, &day)
                         .expect(NO_FAULTS);
                     home::set_incomplete(files, data, true).expect(NO_FAULTS);
