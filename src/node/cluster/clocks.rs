@@ -17,11 +17,10 @@ pub(super) struct Clocks {
 impl Clocks {
     /// Those of a report that was made at `steady`.
     pub fn of(report: &Report, steady: Nanos) -> Clocks {
-        let trusted = if report.is_of_0_3() { report.clock } else { report.time };
         Clocks {
             host: lead(report.clock, steady),
-            trusted: lead(trusted, steady),
-            is_agreed: report.clock_unchecked == 0 && (!report.is_of_0_3() || report.serves()),
+            trusted: lead(report.time, steady),
+            is_agreed: report.clock_unchecked == 0,
             waits: report.clock_waits != 0,
         }
     }

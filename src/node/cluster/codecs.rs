@@ -35,9 +35,8 @@ pub fn recode(bytes: &[u8], out: &mut [u8], mut found: impl FnMut(&'static str))
             };
             (name, answer.encode(out))
         }
-        // Those of 0.3.0 are shorter.
-        Kind::Ask => ("ask", put(Ask::get(body)?, out).min(body.len())),
-        Kind::Report => ("report", put(Report::get(body)?, out).min(body.len())),
+        Kind::Ask => ("ask", put(Ask::get(body)?, out)),
+        Kind::Report => ("report", put(Report::get(body)?, out)),
         Kind::Query => ("query", 0),
         Kind::Instruction => ("instruction", put(Instruction::get(body)?, out)),
     };

@@ -133,7 +133,7 @@ pub(super) fn encode(message: &Message, file: u64, out: &mut [u8]) -> usize {
 }
 
 /// Fills a nearly full append of `len` bytes up with zeros, and returns its length. Those of a burst then have one size, and
-/// can pass the kernel as a bundle. 0.3.0 refuses such an append.
+/// can pass the kernel as a bundle.
 pub(super) fn pad(out: &mut [u8], len: usize) -> usize {
     if !(FULL_BYTES - PADDING_MAX..FULL_BYTES).contains(&len) {
         return len;

@@ -29,7 +29,7 @@ pub(super) struct Path {
 
 impl Path {
     pub fn on_report(&mut self, report: &Report, is_long: bool, now: Nanos) {
-        self.short = if is_long || report.is_of_0_3() { 0 } else { self.short.saturating_add(1) };
+        self.short = if is_long { 0 } else { self.short.saturating_add(1) };
         let round_trip = now.0.abs_diff(report.returned.0);
         let is_timely = round_trip <= ROUND_TRIP_NS_MAX;
         if is_timely {
@@ -37,7 +37,7 @@ impl Path {
             self.samples.push_front(round_trip);
         }
         self.last = Some((report.sent, now));
-        self.clocks = (is_timely || report.is_of_0_3()).then(|| Clocks::of(report, now));
+        self.clocks = is_timely.then(|| Clocks::of(report, now));
     }
 
     /// The value of `Report::returned` for a report that leaves now.

@@ -46,7 +46,7 @@ field!(Level: NoLeader, Halted, CancelsOnly, NoSpare, Full);
 
 layout! {
     /// The state of a node. Flags are 0 or 1.
-    pub struct Report: 478, first 337 {
+    pub struct Report: 478 {
         /// The node.
         0 id: u8,
         /// What it does.
@@ -131,7 +131,7 @@ layout! {
         334 core_version: u16,
         /// It could not make or write the next day.
         336 day_failed: u8,
-        /// Its steady clock. This field and all later ones are 0 in a report of 0.3.0.
+        /// Its steady clock.
         337 sent: Nanos,
         /// For a node: the last `sent` that came from it, plus the time since then.
         345 returned: Nanos,
@@ -185,7 +185,7 @@ layout! {
         472 restored: u8,
         /// Appends that may be on their way to it, or from it to one follower; 0 = not known.
         473 window: u16,
-        /// Its disk has every binding command of its day that it has proposed. This field and all later ones are 0 before 0.6.0.
+        /// Its disk has every binding command of its day that it has proposed.
         475 quiet: u8,
         /// The [`Protocols`] over which its host takes orders if it leads.
         476 protocols: u8,
@@ -364,11 +364,6 @@ impl Report {
     /// True if it meets the criteria that always count.
     pub(super) fn is_eligible(&self) -> bool {
         self.criteria().iter().all(|criterion| criterion.is_met() || !criterion.is_strict)
-    }
-
-    /// True for a report without the fields from `sent` on.
-    pub(super) fn is_of_0_3(&self) -> bool {
-        self.sent.0 == 0
     }
 
     /// True if the two nodes are not of one cluster. Until both are part of one, `venue.name` decides: it can change later.

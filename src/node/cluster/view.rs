@@ -160,7 +160,7 @@ impl<'a> View<'a> {
         let has_time = report.applied_time.0 != 0 || newest.0 == 0;
         row.lag_ms = has_time.then(|| newest.since(report.applied_time) / 1_000_000);
         row.clock_offset_ms = Some(report.clock_offset_ms.into());
-        row.round_trip_ms = (!report.is_of_0_3()).then_some(report.round_trip_ms.into());
+        row.round_trip_ms = Some(report.round_trip_ms.into());
         if row.voter {
             self.judge(report, &mut row);
         } else {

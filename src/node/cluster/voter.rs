@@ -4,7 +4,6 @@
 
 use super::entry::{self, Entry, VoterChange};
 use super::file::{Point, RaftFile, State};
-use super::group::Voters;
 use super::link::{Kind, Link};
 use super::log::DayLog;
 use super::message::{self, EntryPool};
@@ -44,8 +43,6 @@ pub(super) struct Voter {
     pub is_contradicted: bool,
     /// Messages that may be on their way to one follower.
     in_flight_max: usize,
-    /// The voters that have said that they take a padded append.
-    pub take_padding: Voters,
     /// For the entries that it proposes or receives.
     pub pool: EntryPool,
 }
@@ -61,7 +58,6 @@ impl Voter {
             beyond_log: 0,
             is_contradicted: false,
             in_flight_max: Limit::RaftInFlight.get(),
-            take_padding: Voters::default(),
             pool: EntryPool::default(),
         }
     }
@@ -343,12 +339,12 @@ impl Voter {
             self.take_snapshot(log);
         }
         // Not through Raft's `Ready`: that copies each new entry, and reads each committed one back from the file.
-        let (take_padding, raft) = (self.take_padding, &mut self.node_mut().raft);
+        let raft = &mut self.node_mut().raft;
         let is_stored = is_stored(raft);
         if is_stored && raft.msgs.is_empty() {
             return Ok(0);
         }
-        let mut outbox = Outbox { link, config, may_ask, take_padding, sent: 0 };
+        let mut outbox = Outbox { link, config, may_ask, sent: 0 };
         if !is_stored {
             // A leader's entries travel while it waits for its disk. In memory it stores them first: if it is killed, it
             // then has all that the others have, and can be elected again.
@@ -466,7 +462,6 @@ struct Outbox<'a> {
     config: &'a ClusterConfig,
     /// Requests for votes may leave.
     may_ask: bool,
-    take_padding: Voters,
     /// Datagrams so far.
     sent: usize,
 }
@@ -488,10 +483,9 @@ impl Outbox<'_> {
                 let is_held = message.msg_type == MessageType::MsgRequestPreVote && !self.may_ask
                     || own.peek().is_some_and(|next| is_implied(message, next));
                 if !is_held {
-                    let is_padded = self.take_padding.has(to.id);
                     self.link.send((to.id, to.raft), Kind::Raft, |out| {
                         let len = message::encode(message, id, out);
-                        if is_padded { message::pad(out, len) } else { len }
+                        message::pad(out, len)
                     });
                     self.sent += 1;
                 }

@@ -27,15 +27,12 @@ struct Heard {
     keys: Option<(u64, u32)>,
     /// When each of [`Protocols::EACH`] was last named.
     protocols: [Option<u32>; Protocols::EACH.len()],
-    /// False while only services before 0.6.0 were heard, which name none.
-    names_protocols: bool,
 }
 
 impl Heard {
     /// Takes what follows the token in a datagram.
     fn take(&mut self, text: &str) {
         if let Some(named) = Protocols::of_text(text) {
-            self.names_protocols = true;
             let each = self.protocols.iter_mut().zip(Protocols::EACH);
             each.filter(|(_, one)| named.has(*one)).for_each(|(at, _)| *at = Some(self.looks));
         } else if let Ok(digest) = text.parse() {
@@ -47,12 +44,11 @@ impl Heard {
         self.looks - at < MISSED_MAX
     }
 
-    /// `None` while the services may still be about to report, or cannot name any.
+    /// `None` while the services may still be about to report.
     fn protocols(&self) -> Option<Protocols> {
         let each = self.protocols.iter().zip(Protocols::EACH);
         let named = each.filter(|(at, _)| at.is_some_and(|at| self.is_recent(at)));
-        let is_known = !self.is_recent(0) && (self.names_protocols || self.keys.is_none());
-        is_known.then(|| named.map(|(_, one)| one).collect())
+        (!self.is_recent(0)).then(|| named.map(|(_, one)| one).collect())
     }
 }
 
@@ -109,6 +105,5 @@ mod tests {
             Some([http, fix].into_iter().collect())
         );
         assert_eq!(after(&mut heard, MISSED_MAX, &["7", &texts[0]]), Some(http));
-        assert_eq!(after(&mut Heard::default(), MISSED_MAX, &["7"]), None, "services of 0.5.0");
     }
 }

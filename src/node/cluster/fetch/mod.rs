@@ -48,7 +48,7 @@ layout! {
 
 layout! {
     /// A request. If `place` is not open, it asks for the next day.
-    pub struct Ask: 67, first 65 {
+    pub struct Ask: 67 {
         /// The end of the asking node's log.
         0 place: Place,
         /// How many void commands of that day it knows.

@@ -109,9 +109,6 @@ impl Member {
         }
         self.review_group()?;
         self.remember()?;
-        self.voter.take_padding = Voters::of(
-            self.other_voters().filter(|voter| !voter.is_of_0_3()).map(|voter| voter.id),
-        );
         self.watch_commits(instruction);
         self.watch_gateway();
         self.voter.commit_last_removal();
