@@ -187,7 +187,7 @@ mod tests {
     #[test]
     fn what_a_request_would_meet_is_known_beforehand() {
         let status: Status =
-            serde_json::from_str(include_str!("../control/status/0.2.0.json")).unwrap();
+            serde_json::from_str(include_str!("../control/status/last_release.json")).unwrap();
         let captures = Some(Capture { on: false, error: None });
         for (state, capture, seconds, refusal) in [
             (State::Running, &captures, 0, None),

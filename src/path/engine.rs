@@ -26,7 +26,6 @@ counters! {
     /// What the engine did.
     pub struct EngineCounters("engine") {
         commands: "commands applied since start",
-        undecodable: "always 0: a record that is no command ends the run; rialto 0.1 counted them",
         waits: "cycles in which the event log had no room",
         apply_batch_max: "most commands applied in one cycle",
     }

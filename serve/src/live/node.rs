@@ -351,7 +351,7 @@ pub(crate) mod tests {
         let data = tempfile::tempdir().unwrap();
         let write = |day: &str| {
             let mut status: Value =
-                serde_json::from_str(include_str!("../../../src/control/status/0.1.0.json"))
+                serde_json::from_str(include_str!("../../../src/control/status/last_release.json"))
                     .unwrap();
             (status["state"], status["cluster"]) = (json!("running"), json!(view(Some(1), 5)));
             std::fs::create_dir(data.path().join(day)).unwrap();

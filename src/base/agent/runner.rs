@@ -75,6 +75,8 @@ pub struct RunnerCounters {
     pub cycles: AtomicU64,
     /// Cycles in which at least one agent did something.
     pub busy_cycles: AtomicU64,
+    /// The time that these cycles have taken, ns.
+    pub busy_ns: AtomicU64,
     /// Items handled by all agents.
     pub work: AtomicU64,
     /// Longest busy cycle, ns (start of a busy cycle to the start of the next one).
@@ -89,11 +91,12 @@ pub struct RunnerCounters {
 
 impl RunnerCounters {
     /// Names and values, in the order of the fields, for whoever prints them.
-    pub fn values(&self) -> [(&'static str, u64); 7] {
+    pub fn values(&self) -> [(&'static str, u64); 8] {
         let get = |counter: &AtomicU64| counter.load(Ordering::Relaxed);
         [
             ("cycles", get(&self.cycles)),
             ("busy_cycles", get(&self.busy_cycles)),
+            ("busy_ns", get(&self.busy_ns)),
             ("work", get(&self.work)),
             ("longest_cycle_ns", get(&self.longest_cycle_ns)),
             ("overruns", get(&self.overruns)),
@@ -141,8 +144,6 @@ pub struct Runner {
     agents: Vec<Box<dyn Agent + Send>>,
     options: RunnerOptions,
     counters: Arc<RunnerCounters>,
-    /// Not among the counters, because programs may construct that released type.
-    busy_ns: Arc<AtomicU64>,
     stages: Arc<Stages>,
     watch: Stopwatch,
     /// For each agent: the stopwatch's ticks behind it if it has worked in this cycle, else 0.
@@ -173,7 +174,6 @@ impl Runner {
             ends: vec![0; agents.len()].into(),
             agents,
             counters: Arc::new(RunnerCounters::default()),
-            busy_ns: Arc::default(),
             stages,
             watch: Stopwatch::new(options.clock),
             parking: Parking::new(&options.park_fds),
@@ -221,7 +221,6 @@ impl Runner {
         let mut runner = self;
         let (name, whole_cycles) = (runner.name.clone(), runner.options.stages);
         let (counters, stages) = (runner.counters(), runner.stages.clone());
-        let busy_ns = runner.busy_ns.clone();
         let (prepared_tx, prepared_rx) = mpsc::channel();
         let thread = std::thread::Builder::new().name(name.clone()).spawn(move || {
             let prepared = runner.prepare_thread();
@@ -240,7 +239,6 @@ impl Runner {
             scheduling,
             idle,
             counters,
-            busy_ns,
             stages,
             whole_cycles,
             thread,
@@ -298,7 +296,7 @@ impl Runner {
         if let Some(start) = self.busy_since {
             self.busy_since = None;
             let took = now.since(start);
-            add(&self.busy_ns, took);
+            add(&self.counters.busy_ns, took);
             raise(&self.counters.longest_cycle_ns, took);
             if took > self.options.cycle_budget_ns {
                 add(&self.counters.overruns, 1);
@@ -416,7 +414,6 @@ pub struct RunnerHandle {
     scheduling: Scheduling,
     idle: IdleStrategy,
     counters: Arc<RunnerCounters>,
-    busy_ns: Arc<AtomicU64>,
     stages: Arc<Stages>,
     whole_cycles: bool,
     thread: JoinHandle<Result<(), AgentPanic>>,
@@ -446,11 +443,6 @@ impl RunnerHandle {
     /// The counters, shared.
     pub fn counters(&self) -> Arc<RunnerCounters> {
         self.counters.clone()
-    }
-
-    /// The time that all cycles with work have taken, ns.
-    pub fn busy_ns(&self) -> u64 {
-        self.busy_ns.load(Ordering::Relaxed)
     }
 
     /// Where the time of a cycle goes; `None` when whole cycles are not measured ([`RunnerOptions::stages`]).

@@ -10,8 +10,7 @@ use sha2::{Digest, Sha256};
 pub struct Cluster {
     /// `None` unless a leader serves, or waits for the next day.
     pub leader: Option<u8>,
-    /// The nodes that serve. Two mean that the venue has two histories. Since 0.5.0.
-    #[serde(default)]
+    /// The nodes that serve. Two mean that the venue has two histories.
     pub serving: Vec<u8>,
     pub term: u64,
     pub generation: u32,
@@ -39,7 +38,7 @@ pub struct Member {
     pub lag_ms: Option<u64>,
     /// The largest difference between its clock and that of another node.
     pub clock_offset_ms: Option<u64>,
-    /// Its longest round trip to a voter. Since 0.4.0.
+    /// Its longest round trip to a voter.
     pub round_trip_ms: Option<u64>,
     pub may_lead: bool,
     /// Sentences; empty if it may lead.
@@ -71,13 +70,12 @@ pub struct Node {
     /// All members, this node included.
     #[serde(default)]
     pub members: Vec<Member>,
-    /// Since 0.4.0.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pulse: Option<Pulse>,
 }
 
 /// How the services of this host tell the node that they run: a datagram with the token, a blank, and a digest of their API keys.
-/// Since 0.6.0 a second one has [`Protocols::text`] in place of the digest.
+/// A second one has [`Protocols::text`] in place of the digest.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Pulse {
     pub to: std::net::SocketAddr,

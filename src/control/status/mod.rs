@@ -1,7 +1,7 @@
 //! `status.json`: the state of a venue, as `rialto run` writes it and other programs read it.
 //!
 //! The field names are the keys of the file; docs/monitor.md explains them to operators. Readers must accept the files
-//! of other releases. So a new field is an `Option` or has a default, and unknown keys are ignored. Must not know where
+//! of the last release and of later ones. So a new field is an `Option` or has a default, and unknown keys are ignored. Must not know where
 //! the values come from.
 
 #![allow(missing_docs)] // a field has a comment only where its name does not say enough
@@ -17,9 +17,8 @@ use std::path::Path;
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Status {
     pub state: State,
-    /// Since 0.2.0.
     pub hours: Option<Hours>,
-    /// `pre_open`, `opening_call`, `open`, `closing_call` or `closed`. Since 0.3.0.
+    /// `pre_open`, `opening_call`, `open`, `closing_call` or `closed`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub phase: Option<String>,
     /// The command that crashed the exchange, while the venue waits for operators.
@@ -28,30 +27,30 @@ pub struct Status {
     pub pid: u32,
     /// How datagrams travel.
     pub path: String,
-    /// How Raft's datagrams travel. Only on a node of a cluster. Since 0.3.0.
+    /// How Raft's datagrams travel. Only on a node of a cluster.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub raft_path: Option<String>,
-    /// The feed's lines `a` and `b`. Empty unless one of them has an interface or a path of its own. Since 0.4.0.
+    /// The feed's lines `a` and `b`. Empty unless one of them has an interface or a path of its own.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub lines: BTreeMap<String, Line>,
-    /// Repair of the feed since the start, by the address that asked. 0.0.0.0 has the sums of those without a row. Since 0.6.0.
+    /// Repair of the feed since the start, by the address that asked. 0.0.0.0 has the sums of those without a row.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub repair_hosts: BTreeMap<Ipv4Addr, RepairUse>,
-    /// `None` with sockets. Since 0.2.0.
+    /// `None` with sockets.
     pub packets_on_huge_pages: Option<bool>,
     pub scheduling: String,
     pub commands_applied: u64,
     pub open_orders: u64,
-    /// The tables that all firms share and that can run out, by name. Since 0.6.0.
+    /// The tables that all firms share and that can run out, by name.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub tables: BTreeMap<String, TableUse>,
     /// By name: every firm while the venue limits the load, and otherwise those that have had an order refused for their
-    /// allowance. Since 0.6.0.
+    /// allowance.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub allowances: BTreeMap<String, FirmAllowance>,
     pub state_hash: StateHash,
     pub snapshot: Snapshot,
-    /// `None` if the file system reports no size. Since 0.2.0.
+    /// `None` if the file system reports no size.
     pub disk: Option<Disk>,
     /// The state of each layer, `full` if it is complete. `None` without a sandbox.
     pub sandbox: Option<BTreeMap<String, String>>,
@@ -69,31 +68,29 @@ pub struct Status {
     pub hot_tier_waits: Option<i32>,
     /// From a datagram's arrival to handing over its report.
     pub inside_ns: Percentiles,
-    /// The same of the last 5 s that are complete. Since 0.3.0.
+    /// The same of the last 5 s that are complete.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub inside_recent_ns: Option<Recent>,
-    /// From a datagram's arrival until the gateway takes it. `None` while no datagram had a time of arrival. Since 0.4.0.
-    #[serde(default)]
+    /// From a datagram's arrival until the gateway takes it. `None` while no datagram had a time of arrival.
     pub queue_wait_ns: Option<Percentiles>,
-    /// The same of the last 5 s that are complete. Since 0.4.0.
+    /// The same of the last 5 s that are complete.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub queue_wait_recent_ns: Option<Recent>,
     /// By stage; empty unless stages are measured.
     pub stages_ns: BTreeMap<String, Percentiles>,
-    /// By agent. Since 0.2.0.
-    #[serde(default)]
+    /// By agent.
     pub duty_cycles_ns: BTreeMap<String, DutyCycles>,
     pub memory_locked: String,
     /// Counters by agent and name.
     pub agents: BTreeMap<String, BTreeMap<String, u64>>,
     pub threads: BTreeMap<String, Thread>,
-    /// Only while the host's clock is in doubt: how far it is ahead of the trusted time. Since 0.4.0.
+    /// Only while the host's clock is in doubt: how far it is ahead of the trusted time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub clock_doubt_s: Option<i64>,
-    /// Only on a node of a cluster. Since 0.3.0.
+    /// Only on a node of a cluster.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cluster: Option<cluster::Node>,
-    /// Only with an admin port. Since 0.3.0.
+    /// Only with an admin port.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub admin: Option<Admin>,
 }
@@ -207,8 +204,7 @@ pub struct Admin {
     pub listen: std::net::SocketAddrV4,
     /// The id of the day in requests, as 16 hexadecimal digits.
     pub day: String,
-    /// A digest of the operators' keys. Since 0.4.0.
-    #[serde(default)]
+    /// A digest of the operators' keys.
     pub operators: u32,
     pub market_halted: bool,
     /// Those that are halted themselves.
@@ -335,13 +331,13 @@ mod tests {
     use serde_json::{Value, from_str, from_value, json, to_value};
 
     #[test]
-    fn the_keys_of_released_versions_are_read_and_written_again() {
-        let mut full: Value = from_str(include_str!("0.2.0.json")).unwrap();
-        let released = [from_str(include_str!("0.1.0.json")).unwrap(), full.clone()];
+    fn the_keys_of_the_last_release_are_read_and_written_again() {
+        let released: Value = from_str(include_str!("last_release.json")).unwrap();
+        let mut full = released.clone();
         full["capture"] = json!({ "on": true, "error": 28 });
         full["hours"]["next"] = json!({ "what": "the day ends", "at": "2026-12-21T17:00:00Z" });
         full["mode"] = json!("cancel_only");
-        for file in released.into_iter().chain([full]) {
+        for file in [released, full] {
             let written = to_value(from_value::<Status>(file.clone()).unwrap()).unwrap();
             for (key, value) in file.as_object().unwrap() {
                 assert_eq!(written.get(key), Some(value), "{key}");
@@ -351,7 +347,7 @@ mod tests {
 
     #[test]
     fn the_file_of_a_later_release_is_read() {
-        let mut file: Value = from_str(include_str!("0.2.0.json")).unwrap();
+        let mut file: Value = from_str(include_str!("last_release.json")).unwrap();
         for key in ["state", "mode", "new_key"] {
             file[key] = json!("new");
         }

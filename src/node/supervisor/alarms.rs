@@ -450,7 +450,7 @@ mod tests {
         let config =
             Config::parse("rialto.toml".as_ref(), rialto_control::practice::EXAMPLE).unwrap();
         let mut status: Status =
-            serde_json::from_str(include_str!("../../control/status/0.2.0.json")).unwrap();
+            serde_json::from_str(include_str!("../../control/status/last_release.json")).unwrap();
         let mut alarms = Alarms::default();
         for (seconds, is_told) in
             [(5, false), (6, true), (9, false), (4, false), (6, false), (2, false), (6, true)]

@@ -87,7 +87,6 @@ pub(super) fn status(
                 .counters()
                 .values()
                 .into_iter()
-                .chain([("busy_ns", runner.busy_ns())])
                 .map(|(name, value)| (name.into(), value))
                 .collect(),
         };

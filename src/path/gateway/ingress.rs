@@ -79,7 +79,6 @@ counters! {
         asks_lost: "asks to egress that found their ring full",
         halted: "blocks, logins and logoffs dropped: the exchange stands halted before a command",
         not_leader: "datagrams dropped, and logins refused with J 'E': this node does not lead",
-        no_entropy: "always 0: no login needs random numbers; rialto 0.1 counted those that got none",
     }
 }
 

@@ -1,4 +1,4 @@
-//! The exchange's status file as metrics. What the file does not say, such as that of an older release, is absent.
+//! The exchange's status file as metrics. What the file does not say is absent.
 
 use super::family::Family;
 use rialto_control::status::{Mode, Percentiles, Recent, Status, Thread};

@@ -34,12 +34,14 @@ pub(super) fn has(text: &str, line: &str) {
 #[test]
 fn the_status_file_in_numbers() {
     let mut file: Value =
-        serde_json::from_str(include_str!("../../../../src/control/status/0.1.0.json")).unwrap();
+        serde_json::from_str(include_str!("../../../../src/control/status/last_release.json"))
+            .unwrap();
     let changes = json!({
         "mode": "cancel_only",
         "feed_next": 12,
         "lines": { "b": { "interface": "10.3.0.1", "path": "udp", "is_up": false } },
         "halted_before": null,
+        "disk": null,
         "archive_waits": 28,
         "command_log": { "written": 5, "committed": 4, "archived": 3, "backlog_percent": 25 },
         "stages_ns": { "engine": { "p50": 1, "p90": 2, "p99": 3, "p999": 4, "max": 5, "samples": 7 } },
@@ -74,7 +76,7 @@ fn the_status_file_in_numbers() {
     ] {
         has(&text, line);
     }
-    // Keys that an older exchange has not: no number is better than a wrong one.
+    // What the file does not say: no number is better than a wrong one.
     for absent in ["rialto_disk_full_in_seconds", "rialto_capture", "cpu", "queue_wait_recent"] {
         assert!(!text.contains(absent), "{absent} in\n{text}");
     }

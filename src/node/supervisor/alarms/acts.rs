@@ -73,7 +73,7 @@ mod tests {
         let mut look = |seconds: u64, wrong_keys: u64, acts: u64| {
             let admin = serde_json::json!({
                 "listen": "127.0.0.1:9003", "day": "", "market_halted": false, "symbols_halted": [],
-                "firms_blocked": [], "closed": false, "requests_waiting": 0, "acts": acts, "acts_max": 80,
+                "firms_blocked": [], "operators": 0, "closed": false, "requests_waiting": 0, "acts": acts, "acts_max": 80,
             });
             let counted = |name: &str| if name == "wrong_key" { wrong_keys } else { 0 };
             let now = Nanos(seconds * 1_000_000_000);

@@ -18,7 +18,6 @@ pub(super) fn expect_everything(tally: &mut Tally) {
     for row in ["refused", "let in", "burst"] {
         tally.expect(format!("datagrams {row}"));
     }
-    tally.excuse("gateway_ingress no_entropy", "kept for readers of status.json");
     tally.excuse(
         "gateway_ingress late_messages",
         "only time makes an order late, and this venue has no wait_max_ms",
