@@ -283,10 +283,6 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
                  and log in here, use --take-over. On the exchange's host `list` needs no login: \
                  name the venue's configuration with --config"
             ),
-            (RefusedCode::NotAuthorised, Verb::List { take_over: false }) => eprintln!(
-                "rialto: login at {gateway} refused: {}. An exchange before rialto 0.2 needs --take-over",
-                refusal_text(why)
-            ),
             _ => eprintln!("rialto: login at {gateway} refused: {}", refusal_text(why)),
         }
         return Ok(ExitCode::from(REFUSED));

@@ -4,7 +4,7 @@ use super::driver::{Books, Tally};
 use super::{Timing, Wrong};
 use hdrhistogram::Histogram;
 use rialto_base::types::{RejectCode, RejectReason};
-use rialto_client::broker::{RejectWords, reject_text};
+use rialto_client::broker::RejectWords;
 use rialto_client::subscriber::FeedCounters;
 use serde_json::{Value, json};
 
@@ -20,8 +20,6 @@ pub struct Figures {
     pub lost: u64,
     /// Reports that said something a second time.
     pub doubled: u64,
-    /// The words for the usual cause of `reject_reason`. Programs written against 0.4.0 read this field.
-    pub rejection: Option<&'static str>,
     /// The most frequent reason of a rejection. It prints all the causes that share its number.
     pub reject_reason: Option<RejectWords>,
     /// Orders that were rejected because their session sent more than it may, or the venue was overloaded.
@@ -95,7 +93,6 @@ impl Figures {
             length_ns: length_ns.max(timing.last_answer.since(timing.begun)).max(1),
             lost: unanswered + lost.count,
             doubled: orders.doubled.count,
-            rejection: reason.map(reject_text),
             reject_reason: reason.map(RejectWords),
             throttled: [RejectReason::PortRate as u16, RejectCode::OVERLOADED.0]
                 .iter()

@@ -19,7 +19,7 @@ const STEP_NS_MAX: u64 = 20_000_000;
 
 /// The counter of the control page that has [`Mark::message`].
 pub const RELEASED_COUNTER: usize = 0;
-/// The one that has [`Mark::pulse`]. Before 0.6.0 it stays 0.
+/// The one that has [`Mark::pulse`].
 pub const PULSE_COUNTER: usize = 1;
 
 /// How far the feed has left.

@@ -228,7 +228,7 @@ impl Follower {
     }
 
     /// The event up to which the venue's feed has left. A program that tells members of later events is ahead of the public.
-    /// `None`: there is nothing to wait for, because the day is read from its archive, or an earlier release writes it. No
+    /// `None`: there is nothing to wait for, because the day is read from its archive, or its writer sends no feed. No
     /// system call.
     #[inline]
     pub fn published(&self) -> Option<Seq> {

@@ -86,8 +86,7 @@ impl<P: Port> Broker<P> {
     }
 
     /// As [`Broker::enter`], for a program that sends orders for others: the exchange's logs and reports keep `origin`
-    /// with the order. No report repeats it. A day that began before release 0.3 takes the order and drops its origin;
-    /// an exchange before 0.3 rejects the order with 0x000F.
+    /// with the order. No report repeats it. A day that began before release 0.3 takes the order and drops its origin.
     pub fn enter_from(&mut self, order: &NewOrder, origin: &Origin) -> Result<Sent, SendError> {
         self.enter_with(order, Instructions::default(), Some(origin))
     }
@@ -259,8 +258,7 @@ impl<P: Port> Broker<P> {
 
     /// From the next login on: while another program is logged in as this user, the exchange refuses with
     /// `BoundElsewhere` instead of ending that program's connection. For who only looks; a program that trades
-    /// would wait for its own lost connection, too, until that is dead. Exchanges before 0.2 refuse such a
-    /// login as `NotAuthorised`.
+    /// would wait for its own lost connection, too, until that is dead.
     pub fn give_way(&mut self) {
         self.core.gives_way = true;
     }

@@ -113,33 +113,30 @@ pub fn stored_history(
     Ok(ExitCode::SUCCESS)
 }
 
-/// The symbols that are held or under the price test; `None` if the venue is of a release that does not tell.
-struct Measures(Option<BTreeMap<Symbol, MeasureRow>>);
+/// The symbols that are held or under the price test.
+struct Measures(BTreeMap<Symbol, MeasureRow>);
 
 impl Measures {
     fn ask(client: &mut Client) -> Result<Measures, Error> {
-        let by_name =
-            |rows: Vec<MeasureRow>| rows.into_iter().map(|row| (row.symbol, row)).collect();
-        Ok(Measures(client.measures()?.map(by_name)))
+        Ok(Measures(client.measures()?.into_iter().map(|row| (row.symbol, row)).collect()))
     }
 
     fn of(&self, symbol: Symbol) -> Option<&MeasureRow> {
-        self.0.as_ref()?.get(&symbol)
+        self.0.get(&symbol)
     }
 
-    fn held(&self, symbol: Symbol) -> Option<bool> {
-        self.0.as_ref().map(|_| self.of(symbol).is_some_and(|row| row.held))
+    fn held(&self, symbol: Symbol) -> bool {
+        self.of(symbol).is_some_and(|row| row.held)
     }
 
-    fn short_test(&self, symbol: Symbol) -> Option<ShortTest> {
-        self.0.as_ref().map(|_| self.of(symbol).map_or(ShortTest::Off, |row| row.short_test))
+    fn short_test(&self, symbol: Symbol) -> ShortTest {
+        self.of(symbol).map_or(ShortTest::Off, |row| row.short_test)
     }
 }
 
 fn list_symbols(client: &mut Client, form: Form) -> Result<(), Error> {
     let (symbols, measures) = (client.symbols()?, Measures::ask(client)?);
-    let has_measures = measures.0.as_ref().is_some_and(|rows| !rows.is_empty());
-    let columns = [SYMBOLS, if has_measures { MEASURES } else { &[] }].concat();
+    let columns = [SYMBOLS, if measures.0.is_empty() { &[] } else { MEASURES }].concat();
     let rows = symbols.into_iter().map(|row| form.symbol(row, &measures)).collect();
     form.print("symbols", &columns, rows, |_, row| row);
     Ok(())
@@ -157,7 +154,7 @@ fn list_halts(client: &mut Client, form: Form) -> Result<(), Error> {
     };
     for row in &symbols {
         let (held, measure) = (measures.held(row.symbol), measures.of(row.symbol));
-        if matches!(row.call, b'P' | b'Q') || held == Some(true) {
+        if matches!(row.call, b'P' | b'Q') || held {
             let act = measure.map_or(Seq(0), |measure| measure.hold_act);
             halts.push(with_act(call_row(row, held), act)?);
         }
@@ -167,7 +164,6 @@ fn list_halts(client: &mut Client, form: Form) -> Result<(), Error> {
     }
     if form.json {
         // Programs take a row of `halts` to mean that something does not trade. A symbol under the test trades.
-        let short_tests = measures.0.is_some().then_some(short_tests);
         say!("{:#}", json!({ "halts": halts, "short_tests": short_tests }));
     } else {
         form.print("halts", HALTS, [halts, short_tests].concat(), |_, row| row);
@@ -180,11 +176,11 @@ fn breaker_row(row: &SymbolRow) -> Value {
     json!({ "state": "breaker", "breaker": row.breaker, "deed": deed })
 }
 
-fn call_row(row: &SymbolRow, held: Option<bool>) -> Value {
+fn call_row(row: &SymbolRow, held: bool) -> Value {
     let cause = if row.call == b'P' { " after a pause by its band" } else { "" };
     let deed = match held {
-        Some(true) => format!("{} is held in a call{cause}, until uncross", row.symbol),
-        _ => format!("{} is in a call{cause}", row.symbol),
+        true => format!("{} is held in a call{cause}, until uncross", row.symbol),
+        false => format!("{} is in a call{cause}", row.symbol),
     };
     json!({ "state": state(row), "symbol": row.symbol.text(), "held": held, "deed": deed })
 }
@@ -293,7 +289,7 @@ impl Form<'_> {
             "state": state(&row),
             "halted": row.halted,
             "held": measures.held(row.symbol),
-            "short_test": measures.short_test(row.symbol).map(short_test_text),
+            "short_test": short_test_text(measures.short_test(row.symbol)),
             "price_min": money(row.price_min.0.into()),
             "price_max": money(row.price_max.0.into()),
             "reference": (row.reference.0 != 0).then(|| money(row.reference.0.into())),

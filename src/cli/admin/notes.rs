@@ -65,7 +65,7 @@ fn ask(client: &mut Client, record: &Record) -> Result<Vec<String>, Error> {
             Outcome::Done,
         ) => left_by_repair(client, symbol)?,
         (Deed::Close {}, Outcome::Done) => {
-            let held = client.measures()?.into_iter().flatten().filter(|row| row.held);
+            let held = client.measures()?.into_iter().filter(|row| row.held);
             let note = |symbol| {
                 format!(
                     "{symbol} is held. It has no closing auction without `rialto admin uncross {symbol}`."
@@ -102,7 +102,7 @@ fn ask(client: &mut Client, record: &Record) -> Result<Vec<String>, Error> {
 
 /// What a wrong price may have caused, and a repair of `symbol` has not ended.
 fn left_by_repair(client: &mut Client, symbol: Symbol) -> Result<Vec<String>, Error> {
-    let mut measures = client.measures()?.into_iter().flatten();
+    let mut measures = client.measures()?.into_iter();
     let is_tested =
         measures.any(|row| row.symbol == symbol && row.short_test == ShortTest::Started);
     let mut notes = Vec::from_iter(is_tested.then(|| {

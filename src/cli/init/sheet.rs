@@ -122,8 +122,8 @@ pub fn of(
     Ok(sheet)
 }
 
-/// The lines with the price steps, which the feed does not have. They are no table, because libraries of release 0.4.0 refuse
-/// any but `[accounts]`. Tickers stand in values, because such a library also refuses a key with `=`.
+/// The lines with the price steps, which the feed does not have. They are no table, because a sheet's reader takes none but
+/// `[accounts]`. Tickers stand in values, because a ticker may have `=`, and a key may not.
 fn ticks(day: &Genesis) -> String {
     let mut ranges = BTreeMap::<Locate, Vec<String>>::new();
     for range in &day.tick_ranges {

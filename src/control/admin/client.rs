@@ -178,13 +178,10 @@ impl<T: Transport> Client<T> {
         self.list(Topic::Symbols)
     }
 
-    /// The symbols that are held or under the price test, by locate. `None`: the venue is of a release that does not tell.
+    /// The symbols that are held or under the price test, by locate.
     /// [`Client::record`] gives the acts, but not to a risk officer.
-    pub fn measures(&mut self) -> Result<Option<Vec<MeasureRow>>, Error> {
-        match self.list(Topic::Measures) {
-            Err(Error::Denied(Denial::Unreadable)) => Ok(None),
-            rows => rows.map(Some),
-        }
+    pub fn measures(&mut self) -> Result<Vec<MeasureRow>, Error> {
+        self.list(Topic::Measures)
     }
 
     /// All firms.
@@ -197,12 +194,10 @@ impl<T: Transport> Client<T> {
         self.list(Topic::Accounts)
     }
 
-    /// The numbers of the accounts. A venue of an older release has none.
+    /// The numbers of the accounts.
     pub fn numbers(&mut self) -> Result<AccountNumbers, Error> {
-        match self.list::<NumberRow>(Topic::Numbers) {
-            Err(Error::Denied(Denial::Unreadable)) => Ok(AccountNumbers::default()),
-            rows => Ok(rows?.into_iter().map(|row| (row.account, row.number)).collect()),
-        }
+        let rows = self.list::<NumberRow>(Topic::Numbers)?;
+        Ok(rows.into_iter().map(|row| (row.account, row.number)).collect())
     }
 
     /// After [`Denial::DayEnded`]: gives a `Deed::Block` to each node for the next day. Returns those that have not stored

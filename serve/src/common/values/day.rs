@@ -56,9 +56,9 @@ impl Day {
         self.0 * MATCHES + match_number.0
     }
 
-    /// The reverse of [`Day::trade_id`]. A bare match number, the id of release 0.2, is one of `today`.
-    pub fn of_trade_id(id: u64, today: Day) -> (Day, MatchNumber) {
-        (if id < MATCHES { today } else { Day(id / MATCHES) }, MatchNumber(id % MATCHES))
+    /// The reverse of [`Day::trade_id`].
+    pub fn of_trade_id(id: u64) -> (Day, MatchNumber) {
+        (Day(id / MATCHES), MatchNumber(id % MATCHES))
     }
 }
 
@@ -129,8 +129,7 @@ mod tests {
         let trades = trades.as_flattened();
         let ids: Vec<u64> = trades.iter().map(|(day, number)| day.trade_id(*number)).collect();
         assert!(ids.is_sorted_by(|one, next| one < next) && ids[ids.len() - 1] < 1 << 53);
-        assert!(ids.iter().map(|id| Day::of_trade_id(*id, days[0])).eq(trades.iter().copied()));
-        assert_eq!(Day::of_trade_id(7, days[3]), (days[3], MatchNumber(7)));
+        assert!(ids.iter().map(|id| Day::of_trade_id(*id)).eq(trades.iter().copied()));
         for bad in ["", "2026-02-30", "2026-12-22-A", "2026-12-22-", "2026-12-2é", "../../../x"] {
             assert_eq!(Day::of(bad), None, "{bad}");
         }

@@ -1,6 +1,6 @@
 //! The exchange's hours and calendar, from the file that it leaves in its data directory.
 //!
-//! Until there is one, as beside an exchange of release 0.2, the services' own configuration counts.
+//! Until there is one, the services' own configuration counts.
 
 use rialto_control::config::{Config, HOURS_FILE};
 use std::io::ErrorKind;

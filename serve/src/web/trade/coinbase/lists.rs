@@ -212,7 +212,7 @@ pub async fn fills(
     let mut query = params.query(&trading, limit, |text| {
         // Clients also send the id of the last trade that they have.
         Cursor::of(text).or_else(|| {
-            trade = Some(Day::of_trade_id(text.parse().ok()?, today));
+            trade = Some(Day::of_trade_id(text.parse().ok()?));
             Some(Cursor { day: trade?.0, seq: Seq(if is_older { u64::MAX } else { 0 }) })
         })
     })?;

@@ -77,7 +77,7 @@ pub async fn trades(
     let newest_first = before.is_none() || after.is_some();
     let (query, recent) = trading.company(&id, |records, company| {
         let place = |id| {
-            let (day, number) = Day::of_trade_id(id, records.today());
+            let (day, number) = Day::of_trade_id(id);
             Place(day, Key::Match, number.0)
         };
         let (after, before) = (before.map(place), after.map(place));

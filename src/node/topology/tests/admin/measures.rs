@@ -25,7 +25,7 @@ const EARLIER: u64 = u64::MAX;
 
 /// Of each row: symbol, the act that holds it, its test, and the act that has started the test.
 fn check(b: &Bench, expected: &[(&str, u64, ShortTest, u64)]) {
-    let rows = b.client(ANNA).measures().unwrap().unwrap();
+    let rows = b.client(ANNA).measures().unwrap();
     let holds =
         |row: &MeasureRow| if row.held && row.hold_act.0 == 0 { EARLIER } else { row.hold_act.0 };
     assert!(rows.iter().all(|row| row.held == (holds(row) > 0)), "{rows:?}");
@@ -55,7 +55,7 @@ fn a_hold_is_listed_until_uncross_and_a_plain_call_is_not() {
     check_lasts(&b, &[("ALPH", hold, Off, 0)]);
 
     let mut officer = b.client(RISK);
-    assert!(officer.measures().unwrap().unwrap()[0].held);
+    assert!(officer.measures().unwrap()[0].held);
     assert_eq!(officer.record(Seq(hold)).unwrap(), None);
 
     done(&b, 5, Deed::Resume { target: Target::Symbol(symbol) });
