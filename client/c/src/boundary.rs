@@ -85,49 +85,30 @@ pub(crate) unsafe fn name<const N: usize>(
     found.ok_or_else(|| invalid(format!("{what}: must have 1 to {N} printable ASCII characters")))
 }
 
-/// No program has a structure that is smaller than in the first release that had it: `first_size`.
-fn check_size(size: usize, first_size: usize, what: &str) -> Result<usize, Error> {
-    let is_valid = (first_size..=SIZE_MAX).contains(&size);
-    if is_valid {
+/// The caller's structure is this library's `T`, or that of a later release.
+fn check_size<T>(size: usize, what: &str) -> Result<usize, Error> {
+    if (size_of::<T>()..=SIZE_MAX).contains(&size) {
         Ok(size)
     } else {
-        Err(invalid(format!("{what}: its size is {size}; set it with sizeof")))
+        Err(invalid(format!(
+            "{what}: its size is {size}; set it with sizeof, and compile with this library's rialto.h"
+        )))
     }
 }
 
 /// The size that the caller's structure states in its first field.
 pub(crate) unsafe fn size_field<T>(given: *const T, what: &str) -> Result<usize, Error> {
-    // SAFETY: the caller's.
-    unsafe { size_field_grown(given, size_of::<T>(), what) }
-}
-
-unsafe fn size_field_grown<T>(
-    given: *const T,
-    first_size: usize,
-    what: &str,
-) -> Result<usize, Error> {
     // SAFETY: each such structure begins with its size.
     let size = unsafe { given.cast::<usize>().as_ref() }.ok_or_else(|| null(what))?;
-    check_size(*size, first_size, what)
+    check_size::<T>(*size, what)
 }
 
-/// Copies the caller's structure, which had `first_size` bytes in an earlier release. Fields that the caller lacks
-/// become 0. Fields of a later release must be 0, because they could not be obeyed.
+/// Copies the caller's structure. Fields of a later release must be 0, because they could not be obeyed.
 #[inline]
-pub(crate) unsafe fn read_grown<T: Copy>(
-    given: *const T,
-    first_size: usize,
-    what: &str,
-) -> Result<T, Error> {
+pub(crate) unsafe fn read<T: Copy>(given: *const T, what: &str) -> Result<T, Error> {
     // SAFETY: the structure has as many bytes as it states. Any bytes are a valid `T`.
     unsafe {
-        let size = size_field_grown(given, first_size, what)?;
-        if size < size_of::<T>() {
-            let mut value = std::mem::MaybeUninit::<T>::zeroed();
-            value.as_mut_ptr().cast::<u8>().copy_from_nonoverlapping(given.cast(), size);
-            return Ok(value.assume_init());
-        }
-        let bytes = std::slice::from_raw_parts(given.cast::<u8>(), size);
+        let bytes = std::slice::from_raw_parts(given.cast::<u8>(), size_field(given, what)?);
         match bytes[size_of::<T>()..].iter().all(|&byte| byte == 0) {
             true => Ok(given.read()),
             false => Err(invalid(format!(
@@ -137,15 +118,11 @@ pub(crate) unsafe fn read_grown<T: Copy>(
     }
 }
 
-/// Fills the caller's structure of `size` bytes. Fields of a later release become 0, and those that its release lacks are
-/// left out.
+/// Fills the caller's structure of `size` bytes, which are at least those of `T`. Fields of a later release become 0.
 #[inline]
 pub(crate) unsafe fn write<T: Copy>(to: *mut T, size: usize, value: T) {
-    // SAFETY: `to` has `size` bytes, and no structure has padding.
+    // SAFETY: `to` has `size` bytes.
     unsafe {
-        if size < size_of::<T>() {
-            return to.cast::<u8>().copy_from_nonoverlapping((&raw const value).cast(), size);
-        }
         to.write_unaligned(value);
         to.add(1).cast::<u8>().write_bytes(0, size - size_of::<T>());
     }
@@ -158,19 +135,7 @@ pub(crate) unsafe fn write_all<T: Copy>(
     capacity: usize,
     items: impl Iterator<Item = T>,
 ) -> Result<i64, Error> {
-    // SAFETY: the caller's.
-    unsafe { write_all_grown(to, size, size_of::<T>(), capacity, items) }
-}
-
-/// [`write_all`] for a structure that had `first_size` bytes in an earlier release.
-pub(crate) unsafe fn write_all_grown<T: Copy>(
-    to: *mut T,
-    size: usize,
-    first_size: usize,
-    capacity: usize,
-    items: impl Iterator<Item = T>,
-) -> Result<i64, Error> {
-    check_size(size, first_size, "an item")?;
+    check_size::<T>(size, "an item")?;
     if to.is_null() && capacity > 0 {
         return Err(null("the array"));
     }
@@ -192,26 +157,14 @@ mod tests {
     }
 
     #[test]
-    fn an_earlier_item_gets_only_its_own_fields() {
-        let mut two_earlier_items = [0u32; 5];
-        let to = two_earlier_items.as_mut_ptr().cast::<[u32; 3]>();
-        let items = || [[1, 2, 3], [4, 5, 6]].into_iter();
-        // SAFETY: the array has two items of 8 bytes.
-        unsafe {
-            assert!(write_all_grown(to, 4, 8, 2, items()).is_err());
-            assert_eq!(write_all_grown(to, 8, 8, 2, items()).unwrap(), 2);
-        }
-        assert_eq!(two_earlier_items, [1, 2, 4, 5, 0]);
-    }
-
-    #[test]
-    fn a_field_that_an_earlier_structure_lacks_is_zero() {
-        let earlier = [16usize, 7, 9];
+    fn a_structure_that_is_too_small_is_refused_and_not_touched() {
+        let mut small = [16usize, 7, 9];
         // SAFETY: the array has more bytes than its first word states.
         unsafe {
-            assert_eq!(read_grown(&raw const earlier, 16, "it").unwrap(), [16, 7, 0]);
-            assert!(read_grown(&raw const earlier, 24, "it").is_err());
+            assert!(read(&raw const small, "it").is_err());
+            assert!(write_all(&raw mut small, 16, 1, [[1, 2, 3]].into_iter()).is_err());
         }
+        assert_eq!(small, [16, 7, 9]);
     }
 
     #[test]
@@ -220,10 +173,10 @@ mod tests {
         let old = |words: &mut [usize]| words.as_mut_ptr().cast::<[usize; 2]>();
         // SAFETY: each array has as many bytes as its first word states.
         unsafe {
-            assert_eq!(read_grown(old(&mut later), 16, "it").unwrap(), [24, 7]);
+            assert_eq!(read(old(&mut later), "it").unwrap(), [24, 7]);
             later[2] = 1;
-            assert!(read_grown(old(&mut later), 16, "it").is_err());
-            assert!(read_grown(old(&mut unset), 16, "it").is_err());
+            assert!(read(old(&mut later), "it").is_err());
+            assert!(read(old(&mut unset), "it").is_err());
             write(old(&mut later), 24, [24, 8]);
         }
         assert_eq!(later, [24, 8, 0]);

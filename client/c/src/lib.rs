@@ -37,7 +37,7 @@ pub unsafe extern "C" fn rialto_open(
     guard(|| unsafe {
         let place = client.as_mut().ok_or_else(|| null("client"))?;
         *place = std::ptr::null_mut();
-        let config = read_grown(config, std::mem::offset_of!(rialto_config, sources), "config")?;
+        let config = read(config, "config")?;
         *place = Box::into_raw(Box::new(rialto_client::open(&config)?));
         Ok(0)
     }) as c_int
@@ -98,7 +98,7 @@ pub unsafe extern "C" fn rialto_enter(
     // SAFETY: see `rialto_open`.
     unsafe {
         with(client, |client| {
-            let given = read_grown(order, ORDER_FIRST_SIZE, "order")?;
+            let given = read(order, "order")?;
             let order = given.order(&client.accounts)?;
             Ok(client
                 .send(given.flags & RIALTO_MORE == 0, |session| session.enter(&order))?
@@ -204,7 +204,7 @@ pub unsafe extern "C" fn rialto_get_orders(
             let live =
                 own.live().map(|order| events::open_order(order, own.instructions(order.urn)));
             let count = live.len() as i64;
-            write_all_grown(orders, item_size, OPEN_ORDER_FIRST_SIZE, capacity, live).map(|_| count)
+            write_all(orders, item_size, capacity, live).map(|_| count)
         })
     }
 }

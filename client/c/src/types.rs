@@ -137,9 +137,6 @@ pub struct rialto_order {
     pub self_match_group: *const c_char,
 }
 
-/// Bytes of `rialto_order` in releases 0.4.0 and 0.5.0, where it ended with `reserved`.
-pub(crate) const ORDER_FIRST_SIZE: usize = std::mem::offset_of!(rialto_order, self_match_group);
-
 /// Event: the session is logged in, has delivered the earlier reports of the day, and takes orders.
 pub const RIALTO_READY: u32 = 1;
 /// Event: a report, exactly once and in order. `letter` is that of OUCH: `'A'` accepted, `'U'` replaced, `'C'` canceled, `'E'`
@@ -268,9 +265,6 @@ pub struct rialto_open_order {
     /// `RIALTO_HIDDEN`, `RIALTO_POST_ONLY`.
     pub flags: u32,
 }
-
-/// Bytes of `rialto_open_order` in release 0.4.0, where it ended with `id`.
-pub(crate) const OPEN_ORDER_FIRST_SIZE: usize = 40;
 
 /// A symbol of the day.
 #[repr(C)]
