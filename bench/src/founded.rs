@@ -29,7 +29,7 @@ const UNFIT_KEYS: [(&str, &str); 4] = [
 pub struct Founded(Table);
 
 impl Founded {
-    /// Lets `program` found a venue of so many voters, and keeps the first node's configuration. Err: it has no `init`.
+    /// Lets `program` found a venue of so many voters, and keeps the first node's configuration.
     pub fn by(program: &Path, voters: u64) -> Result<Founded, String> {
         let parent = tempfile::tempdir().map_err(|e| format!("make a temporary directory: {e}"))?;
         let dir = parent.path().join("venue");
@@ -38,7 +38,7 @@ impl Founded {
         let output = output.map_err(|e| format!("start {}: {e}", program.display()))?;
         if !output.status.success() {
             let (program, errors) = (program.display(), String::from_utf8_lossy(&output.stderr));
-            return Err(format!("{program} init (it needs 0.4.0 or later): {}", errors.trim()));
+            return Err(format!("{program} init: {}", errors.trim()));
         }
         let file = dir.join(if voters > 1 { "node1" } else { "" }).join(CONFIG);
         let text = std::fs::read_to_string(&file).map_err(|e| e.to_string());
@@ -52,11 +52,6 @@ impl Founded {
             all.get_mut(table).and_then(Value::as_table_mut).map(|table| table.remove(key));
         }
         Ok(Founded(all))
-    }
-
-    /// True if this release's `init` writes `key` into `table`.
-    pub fn has(&self, table: &str, key: &str) -> bool {
-        self.0.get(table).is_some_and(|table| table.get(key).is_some())
     }
 
     /// The configuration `own`, and each key of the founded one that it does not set.

@@ -24,7 +24,7 @@ mod ticks;
 mod timed;
 mod wire;
 
-// Tests, not measurements. They need an optimised program, and their commands are released.
+// Tests, not measurements. They need an optimised program.
 #[path = "../../tests/attacks/abuse/mod.rs"]
 mod abuse;
 #[path = "../../tests/attacks/flood.rs"]

@@ -1,6 +1,6 @@
 //! The real venue: the one market with fees, limits, bands and further order types that all benchmarks can run.
 //!
-//! Produces its tables of `rialto.toml`, and says which new orders are unusual. It uses only keys that rialto 0.3.0
+//! Produces its tables of `rialto.toml`, and says which new orders are unusual. It uses only keys that the last release
 //! knows, so that `--against` can run that release. Must not know who sends orders, or how.
 
 use std::fmt::Write;

@@ -37,9 +37,8 @@ pub struct ReplayArgs {
     #[arg(long, value_name = "FILE")]
     against: Option<PathBuf>,
     /// Core version of the day that both programs read. `--program` also reads a day of this release's core version
-    /// [default: 1 against rialto 0.1, else 2]
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=i64::from(CORE_VERSION)))]
-    core_version: Option<u16>,
+    #[arg(long, value_name = "N", default_value_t = 2, value_parser = clap::value_parser!(u16).range(1..=i64::from(CORE_VERSION)))]
+    core_version: u16,
     /// How often each command is timed
     #[arg(long, value_name = "N", default_value_t = 5)]
     rounds: usize,
@@ -111,12 +110,7 @@ pub fn run(args: &ReplayArgs) -> Result<(), String> {
 fn rows(args: &ReplayArgs) -> Result<Vec<Row>, String> {
     let beside = || std::env::current_exe().ok()?.parent().map(|dir| dir.join("rialto"));
     let own = args.program.clone().or_else(beside).ok_or("--program: which one?")?;
-    let is_first_release = |program: &PathBuf| {
-        let said = std::process::Command::new(program).arg("--version").output();
-        said.is_ok_and(|said| said.stdout.starts_with(b"rialto 0.1."))
-    };
-    let known = if args.against.as_ref().is_some_and(is_first_release) { 1 } else { 2 };
-    let older = args.core_version.unwrap_or(known);
+    let older = args.core_version;
     let mut rows = vec![(own.clone(), CORE_VERSION), (own, older)];
     rows.dedup();
     rows.extend(args.against.clone().map(|other| (other, older)));

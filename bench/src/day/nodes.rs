@@ -51,7 +51,7 @@ pub struct Shape {
     pub voters: u64,
     /// Up to 255. Each has the firm and the account of its number.
     pub sessions: u32,
-    /// `gateway.wait_max_ms`. A release without that key lets orders wait for any time.
+    /// `gateway.wait_max_ms`.
     pub wait_max_ms: u64,
     /// The length of the opening call.
     pub opening_seconds: u64,
@@ -170,14 +170,11 @@ impl<'a> Nodes<'a> {
         let (hot, secret) =
             (self.place.hot.join(node.to_string()), |byte: u8| format!("{byte:02x}").repeat(32));
         let storage = if self.shape.packs { "" } else { "[storage]\npack = false\n" };
-        let overload = match self.founded.has("gateway", "wait_max_ms") {
-            true => format!("wait_max_ms = {}\n", self.shape.wait_max_ms),
-            false => String::new(),
-        };
+        let wait_max_ms = self.shape.wait_max_ms;
         let mut text = format!(
             "[venue]\ndata = \"data\"\nhot = {hot:?}\ntest_keys = true\ntrial_day_seconds = {day_seconds}\nlinger_seconds = 1\n{}\
              [capacity]\norders_max = 400000\n{storage}\
-             [gateway]\nlisten = \"{gateway}\"\nkey = \"{}\"\n{overload}\
+             [gateway]\nlisten = \"{gateway}\"\nkey = \"{}\"\nwait_max_ms = {wait_max_ms}\n\
              [feed]\na = \"{}\"\nb = \"{}\"\nrepair = \"{repair}\"\ninterface = \"127.0.0.1\"\nrepair_bytes_per_second = {REPAIR_RATE}\n\
              [admin]\nlisten = \"{admin}\"\ntwo_people = false\n[[operator]]\nname = \"OP-1\"\nkey = \"{}\"\n[serve]\npublic = \"{public}\"\n",
             real::VENUE_KEYS,

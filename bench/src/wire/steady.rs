@@ -127,9 +127,7 @@ impl Served {
     fn disturbed(&self) -> Result<Record, &str> {
         let all = self.classified.as_ref().map_err(String::as_str)?;
         let causes = Cause::ALL.into_iter().zip(all.disturbed);
-        // A released field. The client's priority rules that cause out.
-        let record = Record::new("  disturbed").field("server_on_client_cpu", 0);
-        Ok(causes.fold(record, |record, (cause, orders)| {
+        Ok(causes.fold(Record::new("  disturbed"), |record, (cause, orders)| {
             record.column(cause.name(), Percent, all.share(orders)).field(cause.name(), orders)
         }))
     }
@@ -147,7 +145,6 @@ impl Served {
         self.record(Orders::All)
             .field("wire", self.record(Orders::AtTheWire))
             .field("undisturbed", self.record(Orders::Undisturbed))
-            .field("with_background", self.record(Orders::Undisturbed))
             .field("disturbed", self.disturbed().map_or_else(Value::from, Value::from))
             .field("occupied", occupied.map_or_else(Value::from, Occupied::as_json))
             .field("path", self.run.path.as_str())
@@ -187,7 +184,6 @@ impl Compared {
         at_most(&what, self.ratio(Orders::AtTheWire, P99), self.way.aim, "")
     }
 
-    /// The fields `with_background` are released, and now have the undisturbed orders.
     fn record(&self) -> Record {
         let rounds = self.echo.iter().zip(self.venue.iter());
         let rounds = rounds
@@ -197,7 +193,6 @@ impl Compared {
             .field("ratios_at_the_wire", self.ratios(Orders::AtTheWire))
             .field("ratios", self.ratios(Orders::All))
             .field("ratios_undisturbed", self.ratios(Orders::Undisturbed))
-            .field("ratios_with_background", self.ratios(Orders::Undisturbed))
     }
 
     fn lost(&self) -> u64 {

@@ -78,7 +78,7 @@ impl std::fmt::Display for Goal {
 /// The exchange's thread, between two looks.
 #[derive(Clone, Copy, Default, Debug)]
 struct Share {
-    /// Part of the time that went into cycles without work. `None`: a release before 0.4 does not say.
+    /// Part of the time that went into cycles without work. `None` for the echo.
     idle: Option<f64>,
     /// Duty cycles with work.
     busy_cycles: u64,

@@ -46,7 +46,7 @@ pub fn report(args: &SubscribersArgs, cpu: usize, measured: &Measured) -> Record
     let ns = |rounds: &Series<Outcome>, quantile| rounds.median(|out| out.ns(quantile));
     let medians = [("without subscribers", without), ("with them", with)]
         .map(|(name, rounds)| Record::new(name).quantiles(&QUANTILES, Time, |q| ns(rounds, q)));
-    // The released field is the ratio of the medians, not the median of the rounds' ratios.
+    // The ratio of the medians, not the median of the rounds' ratios.
     let ratios =
         Record::new("ratio").quantiles(&QUANTILES, Ratio, |q| ratio(ns(with, q), ns(without, q)));
     print!("\n{}", table("medians", medians.iter().chain([&ratios])));
