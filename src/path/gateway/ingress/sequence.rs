@@ -118,8 +118,7 @@ impl<C: Commands> IngressState<C> {
         if self.overload.is_some() && self.is_screened(slot, header, received, now) {
             return self.sequence_screened(Datagram { taken: skip, ..datagram }, now);
         }
-        // The log has no receipt after the time of its command.
-        let (defaults, received) = (self.defaults, received.min(now));
+        let defaults = self.defaults;
         let mut blocks = Blocks::of_parsed(bytes, header.count);
         if skip > 0 {
             blocks.nth(usize::from(skip) - 1);
@@ -129,7 +128,7 @@ impl<C: Commands> IngressState<C> {
                 return Turn::NoRoom(at);
             }
             let client_seq = header.sequence.saturating_add(u64::from(at));
-            let (head, is_throttled) = self.begin_message(slot, client_seq, received);
+            let (head, is_throttled) = self.begin_message(slot, client_seq, received, now);
             let commands = &mut self.commands;
             let plain = match is_throttled {
                 false => with_body(
@@ -154,6 +153,7 @@ impl<C: Commands> IngressState<C> {
         slot: SessionSlot,
         client_seq: u64,
         received: Nanos,
+        now: Nanos,
     ) -> (MessageHead, bool) {
         let session = &mut self.sessions[slot.0 as usize];
         let is_throttled = !session.throttle.admit_block();
@@ -164,7 +164,7 @@ impl<C: Commands> IngressState<C> {
             body: 0, // written with the body
             generation: session.binding.generation,
             client_seq,
-            received,
+            received: received.min(now), // the log has no receipt after the time of its command
         };
         self.counters.messages.add(1);
         (head, is_throttled)
@@ -191,7 +191,7 @@ impl<C: Commands> IngressState<C> {
                 self.counters.late_messages.add(1);
                 continue;
             }
-            let (head, is_throttled) = self.begin_message(slot, client_seq, received.min(now));
+            let (head, is_throttled) = self.begin_message(slot, client_seq, received, now);
             let is_late = admission == Some(Admission::Refused);
             let put = self.put_any(head, bytes, (is_throttled, is_late), now);
             debug_assert!(put, "there was room");

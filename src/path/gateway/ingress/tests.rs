@@ -201,39 +201,51 @@ fn for_a_second_after_a_take_over_a_client_catches_up_in_order_and_above_its_bur
 }
 
 const MS: u64 = 1_000_000;
+/// Of a pause that began at `NOW`.
+const PAUSE_END: Nanos = Nanos(NOW.0 + 500 * MS);
+
+/// A hundred datagrams arrive `apart_ms` from each other while the venue pauses. A cycle then takes them at `now`.
+fn counted_after_a_pause(
+    now: Nanos,
+    wait_max_ns: Option<u64>,
+    apart_ms: u64,
+) -> Arc<IngressCounters> {
+    let mut gate = Gate::with_rate(10_000, Rate { per_second: 1_000, burst: 4 });
+    gate.config.wait_max_ns = wait_max_ns;
+    gate.ingress.state.overload = Overload::new(&gate.config);
+    let from = gate.clients[0].local();
+    let Ingress { state, bytes, .. } = &mut gate.ingress;
+    let offset = PAUSE_END.0 - rialto_base::clock::monotonic_ns();
+    state.arrivals.offset = offset;
+    for number in 1..=100 {
+        let mut datagram = [0; 64];
+        let mut packet = PacketBuilder::new(&mut datagram, token(0), number);
+        assert!(packet.push(1, |block| block[0] = b'Q'));
+        let arrival = Arrival((NOW.0 + number * apart_ms * MS).wrapping_sub(offset));
+        let length = packet.finish();
+        state.on_datagram(&datagram[..length], (from, arrival), now, bytes);
+        // A datagram behind a dropped one waits for the end of its burst.
+        state.order_burst();
+        state.sequence_burst(bytes, now);
+        state.burst.begin(now);
+    }
+    gate.ingress.counters()
+}
+
+#[track_caller]
+fn check_judged_by_arrival(now: Nanos, wait_max_ns: Option<u64>) {
+    let paced = counted_after_a_pause(now, wait_max_ns, 2);
+    assert_eq!((paced.throttled_messages.get(), paced.floods.get()), (0, 0));
+    let at_once = counted_after_a_pause(now, wait_max_ns, 0);
+    assert_eq!((at_once.throttled_messages.get(), at_once.floods.get()), (4, 92));
+}
 
 #[test]
 fn what_arrives_during_a_pause_is_judged_by_the_pace_of_its_arrival() {
-    // The pause began at NOW, half a second ago. The cycle has read the clock after it, or before it.
-    let (after, before) = (NOW.plus(500 * MS), NOW);
-    let cases = [(after, None), (before, None), (before, Some(10 * MS))]
-        .into_iter()
-        .flat_map(|cycle| [(cycle, 2, 0, 0), (cycle, 0, 4, 92)]);
-    for ((now, wait_max_ns), apart_ms, throttled, dropped) in cases {
-        let mut gate = Gate::with_rate(10_000, Rate { per_second: 1_000, burst: 4 });
-        gate.config.wait_max_ns = wait_max_ns;
-        gate.ingress.state.overload = Overload::new(&gate.config);
-        let (Ingress { state, bytes, .. }, from) = (&mut gate.ingress, gate.clients[0].local());
-        let offset = after.0 - rialto_base::clock::monotonic_ns();
-        state.arrivals.offset = offset;
-        for number in 1..=100 {
-            let mut datagram = [0; 64];
-            let mut packet = PacketBuilder::new(&mut datagram, token(0), number);
-            assert!(packet.push(1, |block| block[0] = b'Q'));
-            let arrival = Arrival((NOW.0 + number * apart_ms * MS).wrapping_sub(offset));
-            let length = packet.finish();
-            state.on_datagram(&datagram[..length], (from, arrival), now, bytes);
-            // A datagram behind a dropped one waits for the end of its burst.
-            state.order_burst();
-            state.sequence_burst(bytes, now);
-            state.burst.begin(now);
-        }
-        let counters = gate.ingress.counters();
-        assert_eq!(
-            (counters.throttled_messages.get(), counters.floods.get()),
-            (throttled, dropped)
-        );
-    }
+    // The cycle has read the clock after the pause, or before it.
+    check_judged_by_arrival(PAUSE_END, None);
+    check_judged_by_arrival(NOW, None);
+    check_judged_by_arrival(NOW, Some(10 * MS));
 }
 
 const ENTER: &[u8] = b"O\0\0\0\x01B\0\0\0\x0aALPH    \0\0\0\0\0\0\x27\x100YPNNone           \0\0";
