@@ -172,7 +172,7 @@ pub enum Happening {
         reports: u64,
     },
     /// Ingress found the ring to egress full. So it may have dropped a request for reports that it has just received.
-    AskLost,
+    ReplayDropped,
     /// The exchange serves, on this day.
     Up {
         /// Directory of its logs.

@@ -235,8 +235,8 @@ impl DayWatch {
         self.power_lost = false;
     }
 
-    /// Ingress could not hand something on to egress.
-    pub fn lost_ask(&mut self, at: Nanos) {
+    /// The gateway may have dropped the requests for reports that it received `at` this time.
+    pub fn replay_dropped(&mut self, at: Nanos) {
         self.requests.push_back((at, Recovery::ReplayDropped));
     }
 
@@ -284,7 +284,7 @@ impl DayWatch {
                     self.sessions.iter_mut().for_each(|s| s.asked(from, &bytes, at));
                 }
                 (Recovery::ReplayDropped, _) => {
-                    self.sessions.iter_mut().for_each(|s| s.request_dropped(at));
+                    self.sessions.iter_mut().for_each(|s| s.replay_dropped(at));
                 }
                 (Recovery::ReplayCaughtUp, _) => {
                     self.sessions.iter_mut().for_each(SessionWatch::resender_caught_up);

@@ -378,7 +378,9 @@ impl Observer for Observers {
                     day.counted_ahead += reports;
                 }
             }
-            Happening::AskLost => self.day().into_iter().for_each(|day| day.lost_ask(now)),
+            Happening::ReplayDropped => {
+                self.day().into_iter().for_each(|day| day.replay_dropped(now))
+            }
             Happening::Voided { command } => {
                 if let Some(day) = self.day() {
                     day.ledger.void(*command);

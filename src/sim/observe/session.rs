@@ -444,7 +444,7 @@ impl SessionWatch {
     }
 
     /// The gateway may have dropped the requests for reports that it received `at` this time.
-    pub fn request_dropped(&mut self, at: Nanos) {
+    pub fn replay_dropped(&mut self, at: Nanos) {
         self.replays.dropped(at);
     }
 

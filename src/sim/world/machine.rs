@@ -394,7 +394,7 @@ impl<'p> Machine<'p> {
             observer.on_datagram(&Tap { sent, local, peer, bytes, archived }, now);
         });
         if self.exchange.as_mut().is_some_and(|exchange| exchange.asks_lost.take() > 0) {
-            observer.on(&Happening::AskLost, now);
+            observer.on(&Happening::ReplayDropped, now);
         }
         if let Some(since) = self.unread_since.filter(|_| read) {
             self.unread_since = None;
