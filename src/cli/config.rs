@@ -7,7 +7,7 @@ use clap::{Args, Subcommand};
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::Nanos;
 use rialto_control::config::spoken as hours;
-use rialto_control::config::{ClusterConfig, Config, Durability, VOTERS_MAX};
+use rialto_control::config::{ClusterConfig, Config, Durability, LevelConfig, VOTERS_MAX};
 use rialto_control::practice;
 use rialto_exchange::act::FirmName;
 use rialto_exchange::genesis::Trading;
@@ -167,7 +167,7 @@ fn check(path: PathBuf) -> anyhow::Result<ExitCode> {
     for note in keys
         .chain(config.doubts().iter().cloned())
         .chain(config.calendar_warnings(now))
-        .chain(config.name_warning())
+        .chain(name_warnings(&path, &config))
         .chain(config.pages_warning())
         .chain(config.unreachable_warnings())
         .chain(config.fair_use_warning().map(Into::into))
@@ -281,6 +281,13 @@ fn repair_note(config: &Config) -> Option<String> {
              all clients together (feed.repair_total_bytes_per_second)"
         )
     })
+}
+
+/// Those of the services' feeds. Errors in `[serve]` are left to `rialto serve --check`.
+fn name_warnings(path: &Path, config: &Config) -> Vec<String> {
+    let values = sheet::values(path).ok();
+    let levels = values.and_then(|values| LevelConfig::of_values(path, values, &config.feed).ok());
+    levels.iter().flatten().filter_map(|level| level.name_warning(config)).collect()
 }
 
 /// What the days in the data directory mean for this file, where they can be read: holdings without a place, values that

@@ -42,12 +42,7 @@ impl Level {
 /// The feed that a session belongs to by its sixth character; `None`: that of all orders. A venue's name may end in
 /// the same character.
 fn of_session(session: SessionName) -> Option<FeedLevel> {
-    match session.0[5] {
-        b'1' => Some(FeedLevel::One),
-        b'2' => Some(FeedLevel::Two),
-        b'C' => Some(FeedLevel::Candles),
-        _ => None,
-    }
+    FeedLevel::ALL.into_iter().find(|level| level.session_character() == session.0[5])
 }
 
 /// Why a session is not of the feed that is wanted. `None` also where only the messages can tell.

@@ -42,6 +42,15 @@ impl FeedLevel {
         }
     }
 
+    /// The sixth character of its session name. The others are those of the exchange's own feed.
+    pub fn session_character(self) -> u8 {
+        match self {
+            FeedLevel::One => b'1',
+            FeedLevel::Two => b'2',
+            FeedLevel::Candles => b'C',
+        }
+    }
+
     /// What sets its addresses apart from those of `[feed]` where nothing else is said.
     fn step(self) -> u8 {
         match self {
@@ -49,20 +58,6 @@ impl FeedLevel {
             FeedLevel::Two => 2,
             FeedLevel::Candles => 3,
         }
-    }
-}
-
-impl Config {
-    /// A sentence if `venue.name` gives one of the feeds with snapshots the session name of the exchange's own feed.
-    pub fn name_warning(&self) -> Option<String> {
-        let last = self.name.0[5];
-        matches!(last, b'1' | b'2').then(|| {
-            format!(
-                "venue.name ends in {0}, as the session name of the feed of level {0} does. So subscribers of that feed \
-                 cannot ask for its snapshot. Give the name another sixth character",
-                char::from(last)
-            )
-        })
     }
 }
 
@@ -82,6 +77,24 @@ pub struct LevelConfig {
 }
 
 impl LevelConfig {
+    /// True if it is sent and has books, so that subscribers ask for snapshots of it.
+    pub fn has_snapshots(&self) -> bool {
+        self.on && self.level != FeedLevel::Candles
+    }
+
+    /// A sentence if this feed has snapshots, and `venue.name` gives it the session name of the exchange's own feed.
+    pub fn name_warning(&self, exchange: &Config) -> Option<String> {
+        let character = self.level.session_character();
+        (self.has_snapshots() && exchange.name.0[5] == character).then(|| {
+            format!(
+                "venue.name ends in {}, as the session name of the feed {} does. So subscribers of that feed \
+                 cannot ask for its snapshot. Give the name another sixth character",
+                char::from(character),
+                self.level.key()
+            )
+        })
+    }
+
     /// True when `address` may request repair.
     pub fn allows(&self, address: Ipv4Addr) -> bool {
         is_allowed(&self.allow, address)
@@ -373,14 +386,21 @@ mod tests {
     }
 
     #[test]
-    fn a_name_that_a_level_also_has_gets_a_warning() {
+    fn a_name_that_a_feed_with_snapshots_also_has_gets_a_warning() {
         let example = include_str!("../../../rialto.toml");
         let mut config = Config::parse("rialto.toml".as_ref(), example).unwrap();
-        let warned = ["RIALTO", "VENUE1", "VENUE2", "VENUE3", "X1"].map(|name| {
+        let levels = parse(
+            "[serve.feeds.level1]
+on = false",
+        )
+        .unwrap();
+        for (name, expected) in
+            [("RIALTO", 0), ("VENUE1", 0), ("VENUE2", 1), ("VENUEC", 0), ("X2", 0)]
+        {
             config.name = rialto_base::types::Alpha::new(name).unwrap();
-            config.name_warning().is_some()
-        });
-        assert_eq!(warned, [false, true, true, false, false]);
+            let warnings = levels.iter().filter_map(|level| level.name_warning(&config));
+            assert_eq!(warnings.count(), expected, "{name}");
+        }
     }
 
     #[test]

@@ -59,11 +59,7 @@ pub fn start(
 /// Session of a feed: that of the exchange's own feed with another sixth character.
 pub fn session_name(genesis: &Genesis, level: FeedLevel) -> SessionName {
     let mut name = genesis.feed_session();
-    name.0[5] = match level {
-        FeedLevel::One => b'1',
-        FeedLevel::Two => b'2',
-        FeedLevel::Candles => b'C',
-    };
+    name.0[5] = level.session_character();
     name
 }
 

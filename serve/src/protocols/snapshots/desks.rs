@@ -20,7 +20,7 @@ pub struct LevelDesk {
 impl LevelDesk {
     /// One for each feed that is sent and has books.
     pub fn of(levels: &[LevelConfig]) -> Vec<LevelDesk> {
-        let levels = levels.iter().filter(|level| level.on && level.level != FeedLevel::Candles);
+        let levels = levels.iter().filter(|level| level.has_snapshots());
         let desk =
             |config: &LevelConfig| LevelDesk { config: config.clone(), desk: Arc::default() };
         levels.map(desk).collect()
