@@ -30,7 +30,7 @@ ruff format --no-cache --check .
 mypy --strict --ignore-missing-imports --cache-dir "$TMPDIR/mypy" \
     examples/{certify,client}.py client/python/rialto.pyi interop/python/itchfeed_dump.py tests/sim.py \
     tests/suites/cases/users.py \
-    tests/{cache,harness,interface,runner} tests/booted/{image,guest,flow,appliance,trunk}.py
+    tests/{cache,harness,runner} tests/booted/{image,guest,flow,appliance,trunk}.py
 
 cargo fmt --all --check
 # Some packages would change the features of shared crates, which the tests would then compile again. The suite `peers`

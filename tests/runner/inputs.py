@@ -22,7 +22,6 @@ SUITES_OWN = (
     "tests/suites/",
     "tests/page/",
     "tests/booted/",
-    "tests/interface/",
     "tests/docs.py",
     "tests/sim.py",
     "tests/seeds.txt",

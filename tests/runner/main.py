@@ -16,8 +16,6 @@ from .suite import LOGS, REPOSITORY
 from .table import CI, GROUPS, QUICK
 
 SUITES = {suite.name: suite for group in GROUPS.values() for suite in group}
-RENAMED = {"rate": "volume"}
-"""Former names of suites, which scripts may still use."""
 EPILOG = """Arguments after -- go to the suite: tests/run crash -- -k af_xdp.
 RIALTO_PROGRAMS=DIRECTORY uses the programs there, and builds none. KEEP=1 keeps the suites' temporary files.
 RIALTO_CACHE=DIRECTORY keeps the builds there (default: ~/.cache/rialto), at most RIALTO_CACHE_GB gigabytes of them."""
@@ -53,8 +51,6 @@ def main() -> int:
     if given.list:
         print_list()
         return 0
-    former = [name for name in given.names if name in RENAMED]
-    given.names = [RENAMED.get(name, name) for name in given.names]
     given.names += QUICK * given.quick + list(CI) * given.ci
     if unknown := [name for name in given.names if name not in SUITES]:
         parser.error(f"no suite is named {', '.join(unknown)}. The suites: {' '.join(SUITES)}")
@@ -69,8 +65,6 @@ def main() -> int:
         suites = [replace(suite, release=False) for suite in suites]
     if not is_in_mirror():
         return run_in_mirror(REPOSITORY, [sys.executable, "tests/run", *sys.argv[1:]])
-    for name in former:
-        print(f"note: the suite {name} is now named {RENAMED[name]}: {SUITES[RENAMED[name]].shows}", file=sys.stderr)
 
     began = time.monotonic()
     try:

@@ -26,8 +26,8 @@ NO_OPTION = re.compile(
     r"RIALTO_(CACHE|CACHE_GB|CLONE_TARGET|COMMIT|PROGRAMS|SHARED|STEPS|VERDICTS)|CARGO_(TARGET_DIR|TERM_\w+)"
     r"|KEEP|OLDPWD|PWD|SHLVL|TERM|XDG_CACHE_HOME|_"
 )
-# These name programs whose content is in no key.
-OTHER_PROGRAMS = ("RIALTO_PACKAGES", "RIALTO_RELEASED")
+# This names programs whose content is in no key.
+OTHER_PROGRAMS = "RIALTO_PACKAGES"
 
 
 def variables(inputs: Inputs) -> dict[str, str]:
@@ -78,7 +78,7 @@ class Memory:
 
     def key(self, suite: Suite) -> str | None:
         """Of the files and programs as they are now, so those must be built. None if the suite is never remembered."""
-        if suite.random or any(os.environ.get(name) for name in OTHER_PROGRAMS):
+        if suite.random or os.environ.get(OTHER_PROGRAMS):
             return None
         inputs = self.tree.inputs(suite)
         recording = sorted(mirror.walk(SHARED / "data")) if (SHARED / "data").is_dir() else []

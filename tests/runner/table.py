@@ -133,7 +133,7 @@ GROUPS = {
               "pytest tests/suites/test_real_size.py", ALONE, 150, programs=SERVICES, debian="faketime", root=True),
         Suite("released", "days, answers, reports, a cluster, a founded venue and its backup, as released versions stored them: read, continued, followed",
               "pytest tests/suites/test_released.py", seconds=65, programs=SERVICES, debian="faketime xz-utils"),
-        Suite("upgrade", "a cluster of the last release is upgraded under load; programs that use its library still compile; its examples trade",
+        Suite("upgrade", "a cluster of the last release is upgraded under load, and changes from `memory` to `disk`; its examples compile and trade",
               "pytest tests/suites/test_upgrade*.py", ALONE, 600, programs=SERVICES,
               build="tests/last_release.sh && tests/suites/kit/prepare.sh", debian="git g++", pypi="quickfix-tls", long=True),
         Suite("backup", "backup and restore of one machine and of a cluster; data that are put back; two leaders; a day that is taken back; 12 seeds of damaged files (--long: 200)",

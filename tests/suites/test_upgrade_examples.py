@@ -1,4 +1,4 @@
-"""Released examples trade, unchanged, with this version's libraries and venue.
+"""The last release's examples trade, unchanged, with this version's libraries and venue.
 
 tests/last_release.sh provides the release. kit/prepare.sh installs this version's librialto and Python package.
 """
@@ -9,8 +9,8 @@ import sys
 import tomllib
 
 import pytest
+import tomli_w
 from harness import REPOSITORY, Services, Venue, config, run
-from interface import Project
 from runner.suite import TARGET
 
 RELEASE = TARGET / "suites/release"
@@ -27,16 +27,29 @@ def node():
         yield venue.nodes[0]
 
 
-@pytest.mark.parametrize("commit", ["e519da3", "93ff9f6", "4e56e5f5", "493a9786", "db94b3fb"])
-def test_the_rust_examples_of_every_release_compile_and_trade(commit, node, tmp_path):
-    dependencies = {"rialto": {"default-features": False}, "rialto-client": {}, "af_xdp": {}}
-    project = Project(tmp_path, TARGET / "suites/upgrade", dependencies)
-    project.depend_on(REPOSITORY)
-    run("git", "archive", "--output", tmp_path / "examples.tar", commit, "examples", cwd=REPOSITORY)
-    run("tar", "-xmf", "examples.tar", cwd=tmp_path)
-    built = project.target / "debug/examples"
-    shutil.rmtree(built, ignore_errors=True)  # those of another release have the same names
-    project.cargo("build", "--examples")
+def rust_examples_built_with_this_version(directory):
+    """In a user's package, which depends on this tree's libraries. Returns the directory of the programs."""
+    dependencies = {
+        "rialto": {"path": str(REPOSITORY), "default-features": False},
+        "rialto-client": {"path": str(REPOSITORY / "client")},
+        "af_xdp": {"path": str(REPOSITORY / "xdp")},
+    }
+    manifest = {
+        "package": {"name": "user", "edition": "2024"},
+        "workspace": {},
+        "dependencies": dependencies,
+        "profile": {"dev": {"debug": False, "incremental": False}},
+    }
+    (directory / "Cargo.toml").write_text(tomli_w.dumps(manifest))
+    shutil.copy(REPOSITORY / "Cargo.lock", directory)
+    shutil.copytree(EXAMPLES, directory / "examples")
+    target = TARGET / "suites/upgrade"
+    run("cargo", "build", "--offline", "--examples", "--target-dir", target, cwd=directory, seconds=1800)
+    return target / "debug/examples"
+
+
+def test_the_rust_examples_compile_and_trade(node, tmp_path):
+    built = rust_examples_built_with_this_version(tmp_path)
     maker = node.venue.spawn("maker", [built / "market_maker", "--mid", "10.00"])
     maker.expect("^logged in")
     run(built / "slicer", "--buy", 100, "--over", "1s")

@@ -389,11 +389,7 @@ mod tests {
     fn a_name_that_a_feed_with_snapshots_also_has_gets_a_warning() {
         let example = include_str!("../../../rialto.toml");
         let mut config = Config::parse("rialto.toml".as_ref(), example).unwrap();
-        let levels = parse(
-            "[serve.feeds.level1]
-on = false",
-        )
-        .unwrap();
+        let levels = parse("[serve.feeds.level1]\non = false").unwrap();
         for (name, expected) in
             [("RIALTO", 0), ("VENUE1", 0), ("VENUE2", 1), ("VENUEC", 0), ("X2", 0)]
         {

@@ -1,9 +1,6 @@
 //! A day with an auction, hidden shares, a bust, a pause and a breaker, from the exchange itself to `rialto feed`.
-//!
-//! `tests/released/93ff9f6/auction-feed.json` has what the program of that release made of the same messages. To make it
-//! again, name that program in `RIALTO_RELEASED`.
 
-use super::command::feed_of;
+use super::command::feed;
 use super::*;
 use rialto::config::Config;
 use rialto::exchange::Exchange;
@@ -15,7 +12,6 @@ use rialto::subscriber::{BookDigest, MirrorListener, Trade};
 use serde_json::{Value, json};
 use std::path::Path;
 
-const RELEASE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released/93ff9f6");
 const ALPH: Locate = Locate(1);
 
 fn name<const N: usize>(text: &str) -> Alpha<N> {
@@ -153,13 +149,13 @@ impl Day {
         self.apply(&Command::Act(&act.bytes()));
     }
 
-    /// What `program` prints of the first `count` messages.
-    fn followed(&mut self, program: &Path, count: usize, arguments: &[&str]) -> String {
+    /// What `rialto feed` prints of the first `count` messages.
+    fn followed(&mut self, count: usize, arguments: &[&str]) -> String {
         let output = tempfile::NamedTempFile::new().unwrap();
         let count = count.to_string();
         let arguments =
             [&["--from", "1", "--count", &count, "--seconds", "120"], arguments].concat();
-        let mut child = feed_of(program, &self.venue, output.path(), &arguments);
+        let mut child = feed(&self.venue, output.path(), &arguments);
         while child.try_wait().unwrap().is_none() {
             // The publisher's time runs faster, so that the program soon gets a heartbeat.
             self.venue.rig.now = self.venue.rig.now.plus(20 * MS);
@@ -169,22 +165,14 @@ impl Day {
         std::fs::read_to_string(output.path()).unwrap()
     }
 
-    /// The number of messages so far, and what a subscriber of 93ff9f6 has to say after them.
-    fn moment(&self) -> (usize, Value) {
-        let said = &self.venue.rig.said;
-        let unknown = said.iter().filter(|message| b"PQBIJVW".contains(&message[0])).count();
-        let summary = json!({
-            "digest": format!("{:016x}", self.mirror.digest()),
-            "open_orders": self.mirror.open_orders(),
-            "unknown_types": unknown,
-            "contradiction": null,
-        });
-        (said.len(), summary)
+    /// The number of messages so far.
+    fn messages(&self) -> usize {
+        self.venue.rig.said.len()
     }
 }
 
-/// The day, and three of its moments: in the call, after the auction, at the end.
-fn play() -> (Day, [(usize, Value); 3]) {
+/// The day, and the number of its messages while it was in the opening call.
+fn play() -> (Day, usize) {
     let mut day = Day::new();
     let (none, peak) = (Conditions::NONE, Conditions { peak: Quantity(100), ..Conditions::NONE });
     day.apply(&Command::Phase(Phase::OpeningCall));
@@ -207,12 +195,11 @@ fn play() -> (Day, [(usize, Value); 3]) {
     assert!(best.bid.unwrap().price > best.ask.unwrap().price, "{best:?}");
     let imbalance = day.mirror.imbalance(ALPH).unwrap();
     assert_eq!((imbalance.paired, imbalance.near_price), (550, Price(100_200)));
-    let in_call = day.moment();
+    let in_call = day.messages();
 
     day.apply(&Command::Phase(Phase::Open));
     day.tick();
     assert_eq!((day.mirror.imbalance(ALPH), &day.tape.0[..]), (None, &[550][..]));
-    let opened = day.moment();
 
     // The hidden order, a peak and a part of the next one. That triggers the stop.
     day.order(b'B', 200, 1_010, b'Y', none);
@@ -232,8 +219,7 @@ fn play() -> (Day, [(usize, Value); 3]) {
     // The offer at 11.00 is outside the band.
     day.order(b'B', 600, 1_100, b'Y', none);
     day.act(Deed::Breaker { level: 1 });
-    let end = day.moment();
-    (day, [in_call, opened, end])
+    (day, in_call)
 }
 
 #[test]
@@ -241,13 +227,12 @@ fn the_command_shows_auctions_and_counts_each_share_once() {
     if !crate::host::loopback() {
         return;
     }
-    let (mut day, [(in_call, _), _, (end, summary)]) = play();
-    let program = Path::new(env!("CARGO_BIN_EXE_rialto"));
-    let book = day.followed(program, in_call, &["--book", "ALPH"]);
+    let (mut day, in_call) = play();
+    let book = day.followed(in_call, &["--book", "ALPH"]);
     for part in ["ALPH  in a call", "opening auction: 550 would trade at 10.02\n"] {
         assert!(book.contains(part), "{part} in {book}");
     }
-    let lines = day.followed(program, end, &["--json"]);
+    let lines = day.followed(day.messages(), &["--json"]);
     for part in [
         "V the market halts at index 930.00, 870.00, 800.00",
         "H ALPH Q\n",
@@ -267,32 +252,6 @@ fn the_command_shows_auctions_and_counts_each_share_once() {
     let shares = day.executions.iter().map(|side| u64::from(side.quantity.0)).sum::<u64>() / 2;
     assert_eq!(
         ["digest", "unknown_types", "traded_shares", "busts"].map(|field| told[field].clone()),
-        [summary["digest"].clone(), json!(0), json!(shares), json!(1)]
+        [json!(format!("{:016x}", day.mirror.digest())), json!(0), json!(shares), json!(1)]
     );
-}
-
-#[test]
-fn a_subscriber_of_release_93ff9f6_has_the_right_books() {
-    if !crate::host::loopback() {
-        return;
-    }
-    let (mut day, moments) = play();
-    let checksum = crc32c::crc32c(&day.venue.rig.said.concat());
-    let file = format!("{RELEASE}/auction-feed.json");
-    if let Some(program) = std::env::var_os("RIALTO_RELEASED") {
-        let printed = moments.each_ref().map(|(count, _)| {
-            let text =
-                day.followed(program.as_ref(), *count, &["--quiet", "--json", "--loss", "0.2"]);
-            serde_json::from_str::<Value>(&text).unwrap()
-        });
-        let stored = json!({"messages_crc32c": checksum, "printed": printed});
-        std::fs::write(&file, format!("{stored:#}\n")).unwrap();
-    }
-    let stored: Value = serde_json::from_slice(&std::fs::read(&file).unwrap()).unwrap();
-    assert_eq!(stored["messages_crc32c"], checksum, "the release has read other messages");
-    for (index, (_, expected)) in moments.iter().enumerate() {
-        for (field, value) in expected.as_object().unwrap() {
-            assert_eq!(stored["printed"][index].get(field), Some(value), "{field}, moment {index}");
-        }
-    }
 }

@@ -5,19 +5,10 @@ use std::fs::{File, read_to_string};
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
-fn feed(venue: &KernelVenue, output: &Path, arguments: &[&str]) -> Child {
-    feed_of(env!("CARGO_BIN_EXE_rialto").as_ref(), venue, output, arguments)
-}
-
 /// Output goes to a file: a pipe that nobody reads would stop the command.
-pub(super) fn feed_of(
-    program: &Path,
-    venue: &KernelVenue,
-    output: &Path,
-    arguments: &[&str],
-) -> Child {
+pub(super) fn feed(venue: &KernelVenue, output: &Path, arguments: &[&str]) -> Child {
     let at = &venue.addresses;
-    Command::new(program)
+    Command::new(env!("CARGO_BIN_EXE_rialto"))
         .arg("feed")
         .args(["--group-a", &at.group_a.to_string(), "--group-b", &at.group_b.to_string()])
         .args(["--request", &at.repair[0].to_string(), "--interface", &at.interface.to_string()])

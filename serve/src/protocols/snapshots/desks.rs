@@ -4,7 +4,7 @@
 
 use super::desk::Desk;
 use rialto_base::wire::soup::{LoginRequest, NOT_AUTHORIZED, SESSION_NOT_AVAILABLE};
-use rialto_control::config::{FeedLevel, LevelConfig, SnapshotsConfig};
+use rialto_control::config::{LevelConfig, SnapshotsConfig};
 use std::net::IpAddr;
 use std::sync::Arc;
 

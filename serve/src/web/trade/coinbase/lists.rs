@@ -206,7 +206,6 @@ pub async fn fills(
     Extension(caller): Extension<Caller>,
     Strict(params): Strict<ListParams>,
 ) -> Page {
-    let today = trading.read(|records| records.today())?;
     let (is_older, mut trade, mut key) = (params.before.is_none(), None, None);
     let limit = if params.order_id.is_some() { ALL_MAX } else { ENTRIES_MAX };
     let mut query = params.query(&trading, limit, |text| {
