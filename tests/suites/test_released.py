@@ -17,7 +17,7 @@ from harness import REPOSITORY, Api, Venue, config, faketime, rialto, run, until
 
 RELEASES = sorted((REPOSITORY / "tests/released").iterdir())
 FOUNDED = [release for release in RELEASES if (release / "founded.tar.xz").exists()]
-CORE_VERSION = 6  # of days that begin now
+CORE_VERSION = 7  # of days that begin now
 DAY_IS_OVER = 10  # exit code
 # An order with a display letter and tags, by the client that brokers' developers start from.
 ORDER = """
@@ -54,6 +54,12 @@ def set_clock(node, day, hours):
     now = (datetime.fromisoformat(day.name).replace(tzinfo=UTC) + timedelta(hours=hours)).timestamp()
     node.env = faketime(now)
     return round(now - time.time())
+
+
+def start_copy(node):
+    """Starts a node on a directory that was unpacked, and so is a copy."""
+    node.rialto("days", "adopt")
+    node.start()
 
 
 def start_next_day(node):
@@ -143,7 +149,7 @@ def test_the_day_continues_and_the_next_one_follows(release, data):
     with stored(release, data) as node:
         last = node.days()[-1]
         set_clock(node, last, 21)
-        node.start()
+        start_copy(node)
         # The first release accepted hidden orders, and its days keep that rule.
         hidden = "accepted" if node.config.get("orders", {}).get("hidden") else "refused 0003"
         assert hidden_order(node) == ("accepted" if core_version(last) == 1 else hidden)
@@ -269,7 +275,7 @@ def test_a_founded_venue_continues_and_carries_its_orders_to_the_next_day(releas
         founded = Founded(venue, release)
         node = founded.node
         last = node.days()[-1]
-        node.start()
+        start_copy(node)
         assert founded.balances() == founded.said["balances"]
         founded.sell_to_an_open_order()
         balances = founded.balances()
@@ -306,7 +312,7 @@ def test_its_past_follows_a_rename_and_a_corrected_number(release):
             return [row["id"] for row in trades], [row["id"] for row in executions]
 
         node.config["admin"]["two_people"] = node.config["admin"]["two_people_keys"] = False
-        node.start()
+        start_copy(node)
         before = past("ALPH", 21)
         assert len({one[:10] for one in before[1]}) == 2, "it has traded on both days"
         founded.admin("rename", "ALPH", "ALFX")
@@ -404,7 +410,7 @@ def test_the_services_answer_as_they_did(release, data):
     with stored(release, data) as node:
         assert node.days()[-1].name == then["day"]
         offset = set_clock(node, node.days()[-1], 21)
-        node.start()
+        start_copy(node)
         node.services.start()
         url = node.services.url("trading")
         api = {key["id"]: Api(url, key["id"], key["secret"], offset) for key in node.config["serve"]["key"]}

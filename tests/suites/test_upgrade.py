@@ -1,5 +1,6 @@
 """This version in one cluster with the last release, which tests/last_release.sh builds."""
 
+import re
 import time
 
 import pytest
@@ -14,9 +15,9 @@ RELEASED_RIALTO = TARGET / "suites/release/release/rialto"
 
 @pytest.fixture
 def cluster():
-    """Three voters and their services, with the release's programs. None is started."""
+    """Three voters at level `memory` and their services, with the release's programs. None is started."""
     settings = gateways.settings()
-    settings["venue"] |= {"trial_day_seconds": 3600, "linger_seconds": 1}
+    settings["venue"] |= {"trial_day_seconds": 3600, "linger_seconds": 1, "durability": "memory"}
     settings["session"][0] |= {"rate": 100_000, "burst": 100_000}
     settings["snapshot"]["every_seconds"] = 1
     with served(settings) as cluster:
@@ -27,6 +28,12 @@ def cluster():
 
 def promote(cluster, id):
     until(f"node {id} leads", lambda: cluster.command("cluster", "promote", id)[0] == 0)
+
+
+def upgrade(node):
+    """As the changelog says. The node is stopped."""
+    node.program = program("rialto")
+    del node.config["venue"]["durability"]
 
 
 def start_with_days_of(seconds, node):
@@ -54,9 +61,7 @@ def test_three_voters_and_their_services_are_upgraded_under_load(cluster):
             until("a snapshot of the release", lambda node=node: list(node.days()[0].glob("snapshot*")))
             node.services.process.stop()
             node.stop()
-            node.program = program("rialto")
-            node.config["audit"] = {"seal": 2}
-            node.config["snapshot"]["shadow"] = "leader"
+            upgrade(node)
             node.start()
             node.services.start()
             assert "snapshot" in node.process.output()
@@ -82,7 +87,7 @@ def test_three_voters_and_their_services_are_upgraded_under_load(cluster):
     for node in cluster.nodes:
         until("the day's report", (node.directory / f"serve/private/reports/{day.name}/summary.csv").exists)
     cluster.stop()
-    # Each node has changed its release and its key at another command of that day.
+    # Each node has changed its release at another command of that day. The day keeps the release's default seal.
     (seal,) = {(node.days()[0] / "audit.seal").read_text() for node in cluster.nodes}
     assert seal.startswith("rialto seal 1\n")
     assert "sealed, digest" in run(RELEASED_RIALTO, "days", "--data", day.parent, "verify", day.name)
@@ -91,6 +96,36 @@ def test_three_voters_and_their_services_are_upgraded_under_load(cluster):
         node.rialto("days", "verify")
         assert core_version(node.days()[1]) == core_version(day) + 1
         assert holdings(node.days()[1], "A001") == holdings(day, "A001")
+
+
+def test_after_the_change_to_disk_a_power_cut_of_all_voters_loses_no_order(cluster):
+    prices = []
+
+    def rest_an_order():
+        prices.append(f"9.{len(prices):02}")
+        code, text = cluster.command("order", "buy", "ALPH", 10, prices[-1])
+        assert code == 0, text
+
+    cluster.start()
+    rest_an_order()
+    for id in (3, 2, 1):
+        promote(cluster, 1 if id != 1 else 2)
+        cluster[id].stop()
+        upgrade(cluster[id])
+        cluster[id].start()
+        until("level full", lambda: cluster.status()["level"] == "full")
+        rest_an_order()
+        promote(cluster, id)
+        rest_an_order()
+
+    for node in cluster.nodes:
+        node.freeze()
+    for id in (1, 2, 3):
+        cluster[id].kill()
+        cluster.erase(id)
+    cluster.start()
+    assert cluster.status()["generation"] == 1
+    assert re.findall(r"10 ALPH at ([\d.]+)", cluster.command("order", "list")[1]) == prices
 
 
 def test_new_rules_wait_for_a_majority_and_a_late_voter_follows_after_its_upgrade(cluster):
