@@ -8,7 +8,7 @@ import sys
 from collections.abc import Iterable
 from pathlib import Path
 
-from .suite import REPOSITORY, SHARED, TARGET, VENV, Suite
+from .suite import REPOSITORY, SHARED, TARGET, Suite
 
 # The runner itself needs ip, mount, unshare and setpriv; most suites need pgrep, and some a time zone.
 DEBIAN = "iproute2 mount util-linux procps tzdata"
@@ -58,20 +58,18 @@ def install_debian(suites: list[Suite]) -> None:
     call(*apt, "install", "--no-install-recommends", *missing)
 
 
-def install_pypi(suites: list[Suite]) -> None:
-    """Makes the virtual environment, with the versions of tests/requirements.txt."""
+def install_pypi(suite: Suite) -> None:
+    """Makes the suite's virtual environment, with the versions of tests/requirements.txt."""
     lines = (REPOSITORY / "tests/requirements.txt").read_text().splitlines()
     pins = {line.partition("==")[0]: line for line in lines}
-    wanted = {pins[name] for name in words([PYPI, *(suite.pypi for suite in suites)])}
-    record = VENV / "installed"
-    installed = set(record.read_text().split()) if record.exists() else set()
-    if not installed or not installed <= set(lines):  # it is new, half made, or of other requirements
-        call(sys.executable, "-m", "venv", "--clear", VENV)
-        installed = set()
-    if not wanted <= installed:
+    wanted = [pins[name] for name in words([PYPI, suite.pypi])]
+    directory = suite.python_directory()
+    record = directory / "installed"
+    if not record.exists() or record.read_text().split() != wanted:  # it is new, half made, or of other versions
         record.unlink(missing_ok=True)
-        call(VENV / "bin/python", "-m", "pip", "install", "--quiet", *sorted(wanted | installed))
-        record.write_text("\n".join(wanted | installed))
+        call(sys.executable, "-m", "venv", "--clear", directory)
+        call(directory / "bin/python", "-m", "pip", "install", "--quiet", *wanted)
+        record.write_text("\n".join(wanted))
 
 
 def install(suites: list[Suite]) -> None:
@@ -79,4 +77,5 @@ def install(suites: list[Suite]) -> None:
     with open(TARGET / "install.lock", "w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         install_debian(suites)
-        install_pypi(suites)
+        for suite in suites:
+            install_pypi(suite)

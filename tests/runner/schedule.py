@@ -16,7 +16,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from .memory import Memory
-from .suite import LOGS, REPOSITORY, SHARED, UNPRIVILEGED, VENV, Lane, Suite
+from .suite import LOGS, REPOSITORY, SHARED, UNPRIVILEGED, Lane, Suite
 
 # After SIGINT a suite has this long to restore what it changed, such as a frozen disk.
 CLEAN_UP_SECONDS = 30
@@ -79,7 +79,7 @@ class Job:
         self.directory.chmod(0o1777)  # some suites start programs as other users
         self.log, self.shown = LOGS / f"{suite.name}.log", 0
         environment = os.environ | {
-            "PATH": f"{VENV / 'bin'}:{os.environ['PATH']}:/usr/sbin:/sbin",
+            "PATH": f"{suite.python_directory() / 'bin'}:{os.environ['PATH']}:/usr/sbin:/sbin",
             "PYTHONPATH": str(REPOSITORY / "tests"),
             "PYTHONDONTWRITEBYTECODE": "1",
             "PYTHONUNBUFFERED": "1",

@@ -8,7 +8,6 @@ from pathlib import Path
 REPOSITORY = Path(__file__).resolve().parents[2]
 """While suites run, this is the cache's mirror of the clone."""
 TARGET = REPOSITORY / os.environ.get("CARGO_TARGET_DIR", "target")
-VENV = TARGET / "suites/venv"
 CLONE_TARGET = Path(os.environ.get("RIALTO_CLONE_TARGET", TARGET))
 LOGS = CLONE_TARGET / "suites/logs"
 READY_PROGRAMS = os.environ.get("RIALTO_PROGRAMS")
@@ -62,6 +61,10 @@ class Suite:
 
     def program_directory(self) -> Path:
         return RELEASE_PROGRAMS if self.release else PROGRAMS
+
+    def python_directory(self) -> Path:
+        """Its virtual environment. Only suites that name the same packages share one, so none can use another's."""
+        return TARGET / "suites" / "-".join(["python", *sorted(self.pypi.split())])
 
     def needs(self) -> str:
         """What it needs beside Rust and Python, for people."""

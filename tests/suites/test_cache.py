@@ -1,6 +1,7 @@
 """tests/cached and tests/run with real Cargo, on a workspace that compiles in a second."""
 
 import fcntl
+import importlib.metadata
 import json
 import os
 import re
@@ -10,7 +11,7 @@ import time
 
 import pytest
 from harness import REPOSITORY, run, until
-from runner import schedule
+from runner import prepare, schedule
 from runner.suite import Suite
 
 # One by one: a suite that names their directory depends on the files of all suites.
@@ -272,6 +273,12 @@ def test_a_builds_time_limit_does_not_count_the_wait_for_another_build(clone, tm
     until("Cargo has ended", lambda: "Finished" in job.log.read_text())
     job.deadline = 0
     assert until("the result", lambda: job.poll(some_build_runs=True)).fault == "over its time limit"
+
+
+def test_this_suite_has_no_package_that_only_other_suites_name():
+    pinned = set(re.findall(r"(?m)^(.+)==", (REPOSITORY / "tests/requirements.txt").read_text()))
+    installed = {name for name in pinned if list(importlib.metadata.distributions(name=name))}
+    assert installed == set(prepare.PYPI.split())
 
 
 def test_each_run_is_recorded(clone, cache):

@@ -340,9 +340,9 @@ def check_files(game, days):
     for day in days:
 
         def table(part, name, day=day):
-            return pyarrow.parquet.read_table(
-                game.node.directory / f"serve/{part}/days/{day}/{name}.parquet"
-            ).to_pylist()
+            """Without its times: Python has no type for nanoseconds."""
+            rows = pyarrow.parquet.read_table(game.node.directory / f"serve/{part}/days/{day}/{name}.parquet")
+            return rows.drop([it.name for it in rows.schema if pyarrow.types.is_timestamp(it.type)]).to_pylist()
 
         companies = {row["symbol"]: row["company_id"] for row in table("public", "companies")}
         accounts = {row["account"]: row["account_id"] for row in table("private", "accounts")}

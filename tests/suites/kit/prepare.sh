@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Installs librialto below target/suites/kit, with its Debian package, and the Python package in the suites' environment.
+# Installs librialto below target/suites/kit, with its Debian package, and the Python package in the suite's environment.
 set -euo pipefail
 cd "$(dirname "$0")/../../.."
 place=${CARGO_TARGET_DIR:-target}/suites/kit

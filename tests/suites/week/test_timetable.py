@@ -83,10 +83,10 @@ class Market:
         date, units = date_of(day), int(Decimal(close) * 10_000)
         public, private = (machine.home / "serve" / part / "days" / date for part in ("public", "private"))
         until("the day's files", public.exists, 60)
-        trades = pq.read_table(public / "trades.parquet", filters=[("symbol", "=", "BETA")]).to_pylist()
-        assert [trade["auction"] for trade in trades] == ["reopening", "reopening", "closing"]
-        for trade, hour in zip(trades, HOURS, strict=True):
-            assert 0 <= trade["time"].timestamp() - (MONDAY + day * DAY + hour * HOUR) < LATE, trade
+        trades = pq.read_table(public / "trades.parquet", filters=[("symbol", "=", "BETA")])
+        assert trades["auction"].to_pylist() == ["reopening", "reopening", "closing"]
+        for ns, hour in zip(trades["time"].cast("int64").to_pylist(), HOURS, strict=True):
+            assert 0 <= ns / 1e9 - (MONDAY + day * DAY + hour * HOUR) < LATE, (ns, hour)
 
         daily = [("symbol", "=", "BETA"), ("seconds", "=", DAY)]
         (candle,) = pq.read_table(public / "candles.parquet", filters=daily).to_pylist()
