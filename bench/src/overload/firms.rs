@@ -116,7 +116,7 @@ impl Outcome {
     }
 }
 
-/// A socket that can drop each W. Its session is then a client of 0.5.0, which knows no allowance.
+/// A socket that can drop each W. Its session is then a client that ignores its allowance.
 struct Socket {
     port: UdpPort,
     drops_allowances: Rc<Cell<bool>>,
