@@ -8,7 +8,7 @@ use super::line::{Error, Failure, Line, Socket, Transport};
 use super::rows::{
     self, AccountRow, FirmRow, MeasureRow, NumberRow, Row, SessionRow, SymbolRow, Venue,
 };
-use super::wire::{Denial, Head, Sequel, Settled, Topic, Wish, mask};
+use super::wire::{Head, Sequel, Settled, Topic, Wish, mask};
 use crate::config::Config;
 use rialto_base::types::*;
 use rialto_exchange::act::{
@@ -200,7 +200,7 @@ impl<T: Transport> Client<T> {
         Ok(rows.into_iter().map(|row| (row.account, row.number)).collect())
     }
 
-    /// After [`Denial::DayEnded`]: gives a `Deed::Block` to each node for the next day. Returns those that have not stored
+    /// After [`DayEnded`](super::Denial::DayEnded): gives a `Deed::Block` to each node for the next day. Returns those that have not stored
     /// it, and how many have. The client then knows only the last node.
     pub fn block_next_day(
         &mut self,
