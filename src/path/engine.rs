@@ -333,6 +333,7 @@ fn note_phase(exchange: &Exchange, status: &EngineStatus) {
 #[cold]
 fn note_tick(exchange: &Exchange, seq: Seq, status: &EngineStatus) {
     status.set_calls(exchange.calls() > 0);
+    status.set_wants_pace(exchange.wants_pace());
     if status.wants_ticks() {
         status.note_tick(seq, exchange.state_hash());
     }
