@@ -12,6 +12,7 @@ use rialto::subscriber::{BookDigest, MirrorListener, Trade};
 use serde_json::{Value, json};
 use std::path::Path;
 
+const RELEASE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released/93ff9f6");
 const ALPH: Locate = Locate(1);
 
 fn name<const N: usize>(text: &str) -> Alpha<N> {
