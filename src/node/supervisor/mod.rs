@@ -204,9 +204,6 @@ fn for_open_day(options: &Options) -> Option<Config> {
 }
 
 fn with_arguments(options: &Options, mut config: Config) -> Config {
-    // Without a service manager a process that has dropped its privileges is the only one: its day goes on.
-    config.day.ends_unasked = options.one_day || config.host.sandbox != SandboxPolicy::Auto;
-    config.day.ends_unasked |= config.cluster.is_some();
     config.loss_ppm = options.loss_ppm;
     config.audit.seals = true;
     if let Some(dir) = &options.pcap {
@@ -273,7 +270,7 @@ fn serve(
     let mut minutes = Recorder::new(&venue, clock.now());
     tell(config, &venue, &run.sandbox);
     let mut supervisor = venue.supervisor.clone();
-    let (mut over, mut ended, mut memory_gone, mut long) = (false, false, false, false);
+    let (mut over, mut ended, mut memory_gone) = (false, false, false);
     let goes_on = |alarms: &Alarms| {
         !stop.load(Ordering::Acquire) && venue.is_running() && !alarms.must_stop()
     };
@@ -307,14 +304,6 @@ fn serve(
             tracing::error!("{line}");
         }
         minutes.look(&venue, clock.now());
-        if begins(&mut long, is_endless(config, &venue)) {
-            tracing::warn!(
-                "day {} has run for three days, as the configuration has no venue.end. 78 h after \
-                 the day's midnight, the times on the feed stop advancing. Stop and start the \
-                 venue to begin the next day",
-                day_name(&venue)
-            );
-        }
         // A difference stays on record, whatever role the node gets.
         if run.shadows.has_diverged() {
             venue.bar_snapshots();
@@ -416,12 +405,6 @@ fn watch_disk(config: &Config, run: &mut Run, clock: &dyn Clock) {
     if let Some(line) = run.disk.look(&config.data, clock.wall()) {
         tracing::error!("{line}");
     }
-}
-
-/// True when a day that does not end by itself has run for as long as one that does would.
-fn is_endless(config: &Config, venue: &Venue) -> bool {
-    let midnight = config.trading_day(venue.facts.times.begins).1;
-    venue.facts.ends.is_none() && venue.clock().now().since(midnight) >= 72 * 3_600 * SECOND
 }
 
 /// Name of the day's directory.

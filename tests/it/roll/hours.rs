@@ -112,11 +112,6 @@ fn a_day_without_an_end_ends_before_the_times_of_the_feed_run_out() {
     assert!(world.roll_off().ends_with("2026-03-05"));
     world.start().unwrap();
     assert!(world.venue().facts.day.ends_with("2026-03-08"));
-    // Where no next day could be opened, it goes on.
-    world.kill();
-    world.config.day.ends_unasked = false;
-    world.start().unwrap();
-    assert_eq!(world.venue().facts.ends, None);
 }
 
 /// Time of the last command in the log.
