@@ -202,7 +202,7 @@ fn symbols(
     let flow = |&(symbol, price): &(Symbol, Option<Price>)| {
         let Some(at) = day.symbols.iter().position(|spec| spec.symbol == symbol) else {
             let price = price.with_context(|| format!("--symbol {symbol} is not known. If an act has added it, give its price: {symbol}=10.00"))?;
-            return Ok((symbol, near(price, 100, 1, [Price(0), Price::MAX])));
+            return Ok((symbol, SymbolFlow::near(price, 100, 1, [Price(0), Price::MAX])));
         };
         let (spec, locate) = (&day.symbols[at], Locate(at as u16 + 1));
         let band = [spec.price_min, spec.price_max];
@@ -228,20 +228,15 @@ fn symbols(
         });
         Ok((
             symbol,
-            near(start, ranges.map(|range| range.tick).max().unwrap_or(spec.tick), spec.lot, band),
+            SymbolFlow::near(
+                start,
+                ranges.map(|range| range.tick).max().unwrap_or(spec.tick),
+                spec.lot,
+                band,
+            ),
         ))
     };
     (if wanted.is_empty() { &all } else { wanted }).iter().map(flow).collect()
-}
-
-/// A flow within 4% of `price`, or 20 ticks, so that collars and moving bands let it pass.
-fn near(price: Price, tick: u32, lot: u32, [lowest, highest]: [Price; 2]) -> SymbolFlow {
-    let (ticks, bottom, top) = (price.0 / tick, lowest.0.div_ceil(tick).max(1), highest.0 / tick);
-    let (start, room) = (ticks.min(top.saturating_sub(2)).max(bottom + 2), (ticks / 25).max(20));
-    let [start, lowest, highest] =
-        [start, start.saturating_sub(room).max(bottom), (start + room).min(top)]
-            .map(|ticks| Price(ticks * tick));
-    SymbolFlow { start, tick: Price(tick), lowest, highest, lot: Quantity(lot), weight: 1 }
 }
 
 #[cfg(test)]

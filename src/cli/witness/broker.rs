@@ -18,7 +18,7 @@ use rialto_base::types::*;
 use rialto_base::wire::ouch::{self, REPORT_BYTES_MAX};
 use rialto_client::broker::*;
 use rialto_control::config::Config;
-use rialto_load::flow::{FlowCommand, FlowOp, Synthetic, SyntheticOptions};
+use rialto_load::flow::{FlowCommand, FlowOp, SymbolFlow, Synthetic, SyntheticOptions};
 use rialto_net::UdpPort;
 use rialto_node::say;
 use std::collections::BTreeMap;
@@ -98,8 +98,13 @@ pub fn run(a: Arguments, interrupt: &Interrupt) -> anyhow::Result<ExitCode> {
     let clock = SystemClock::new();
     let mut sessions = sessions(&a, &config)?;
     let symbols: Vec<Symbol> = config.symbols.iter().map(|s| s.symbol).collect();
-    let options =
+    let mut options =
         SyntheticOptions::random_symbols(MARKET_SEED, symbols.len() as u16, a.rate, SECONDS);
+    for flow in &mut options.symbols {
+        let near =
+            SymbolFlow::near(flow.start, flow.tick.0, flow.lot.0, [flow.lowest, flow.highest]);
+        *flow = SymbolFlow { weight: flow.weight, ..near };
+    }
     let mut flow = Synthetic::new(&SyntheticOptions { seed: a.seed, ..options })?.peekable();
     let mut orders: BTreeMap<u64, Order> = BTreeMap::new();
     say!("trading as {} sessions", sessions.len());

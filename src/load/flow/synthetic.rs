@@ -29,6 +29,17 @@ pub struct SymbolFlow {
 }
 
 impl SymbolFlow {
+    /// A flow within 4% of `price`, or two ticks, so that the default moving band never stops it.
+    pub fn near(price: Price, tick: u32, lot: u32, [lowest, highest]: [Price; 2]) -> SymbolFlow {
+        let (ticks, bottom, top) =
+            (price.0 / tick, lowest.0.div_ceil(tick).max(1), highest.0 / tick);
+        let (start, room) = (ticks.min(top.saturating_sub(2)).max(bottom + 2), (ticks / 25).max(2));
+        let [start, lowest, highest] =
+            [start, start.saturating_sub(room).max(bottom), (start + room).min(top)]
+                .map(|ticks| Price(ticks * tick));
+        SymbolFlow { start, tick: Price(tick), lowest, highest, lot: Quantity(lot), weight: 1 }
+    }
+
     /// A symbol about `start` with a tick of 0.01, a lot of 1, a band of a fifth either way and
     /// weight 1. `start` is cut to the tick; below 0.10 it becomes 0.10.
     pub fn about(start: Price) -> SymbolFlow {
