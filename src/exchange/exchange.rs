@@ -14,7 +14,7 @@ use crate::auction::{breakers, calls};
 use crate::book::aside::Aside;
 use crate::book::matching::Books;
 use crate::day::genesis::{
-    Carried, Genesis, GenesisError, SPARE_PAGES_MAX, StoredGenesis, SymbolSpec,
+    Carried, Genesis, GenesisError, SPARE_PAGES_MAX, StoredGenesis, SymbolSpec, Trading,
 };
 use crate::day::rules::Rules;
 use crate::money::wallet::Wallet;
@@ -69,7 +69,7 @@ impl Exchange {
             ..listing.spec
         });
         // One slot more: for the order that is being worked while the venue is full.
-        let may_cross = genesis.trading.auctions.is_some();
+        let may_cross = genesis.trading.calls().is_some();
         let mut books = Books::of_day(
             &widest.collect::<Vec<_>>(),
             &genesis.tick_ranges,
@@ -100,7 +100,11 @@ impl Exchange {
             journal: Journal::of(genesis),
             sweeps: Sweeps::new(),
             unwinding: Unwinding::new(genesis),
-            trading: genesis.trading.clone(),
+            trading: Trading {
+                breakers: genesis.trading.breakers_after_splits(),
+                splits: Vec::new(),
+                ..genesis.trading.clone()
+            },
             has_trading: genesis.trading.any(),
             seed: genesis.hash_seed,
             aside: Aside::new(genesis, genesis.rules()?),
@@ -325,10 +329,11 @@ impl Exchange {
         &self.state.market.roster
     }
 
-    /// True in a day whose outages prolong calls, until a timer has promised regular Ticks.
+    /// True in a day whose outages prolong calls, until a timer has promised regular Ticks. A day without auctions asks
+    /// at its first pause.
     pub fn wants_pace(&self) -> bool {
         let State { rules, trading, agenda, .. } = &self.state;
-        rules.usable_calls() && trading.auctions.is_some() && !agenda.is_paced
+        rules.usable_calls() && (trading.auctions.is_some() || agenda.calls > 0) && !agenda.is_paced
     }
 
     /// The day's acts.

@@ -233,7 +233,11 @@ impl Names {
             lot: mostly(dice, like.lot, &[0, 100_000, 100_001]),
             price_min: Price(mostly(dice, min, &[0, min + 1, max, max + tick])),
             price_max: Price(mostly(dice, max, &[max + 1, Price::MAX.0, u32::MAX])),
-            protection: mostly(dice, like.protection.min(Price::MAX.0), &[u32::MAX]),
+            protection: mostly(
+                dice,
+                like.protection_max().min(Price::MAX.0),
+                &[u32::MAX, SymbolSpec::DEFAULT_PROTECTION],
+            ),
             band: mostly(dice, band, &[WHOLE + 1]),
             reference: Price(mostly(dice, reference, &[1, Price::MAX.0, u32::MAX])),
         }

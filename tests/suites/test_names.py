@@ -78,7 +78,11 @@ class Play:
     def write_tables(self):
         rows = [company for company in self.companies if company.written]
         accounts = [account for account in self.accounts if account.open]
-        self.node.config["symbol"] = [{"name": one.written, "company": f"Company {one.id}"} for one in rows]
+        self.node.config["symbol"] = [
+            # The prices number the trades, whatever a split has made of the last close.
+            {"name": one.written, "company": f"Company {one.id}", "pause_percent": 0}
+            for one in rows
+        ]
         self.node.config["account"] = [
             {"number": one.number, "firm": one.firm, "cash": CASH}
             | {"positions": {company.written: SHARES for company in one.holdings if company.written}}

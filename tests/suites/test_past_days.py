@@ -21,6 +21,7 @@ def settings():
     """A001 has cash only. B001 has shares."""
     tables = config.market(["ALPH"])
     tables["venue"] |= {"trial_day_seconds": 3600, "linger_seconds": 2}
+    tables["symbol"][0]["pause_percent"] = 0  # the prices jump from day to day, so that average prices are round
     tables["host"] = {"sandbox": "off"}
     config.add_firm(tables, "ALFA", "A001", "ALFA01", cash="1000000.00")
     config.add_firm(tables, "BRVO", "B001", "BRVO01", cash="1000000.00", shares=100_000)

@@ -152,6 +152,7 @@ function specification(entry) {
   const next = entry.next_day;
   return {
     symbol: entry.symbol, lot: entry.lot, ticks, places: placesOf(ticks), protection: units(entry.protection),
+    protectionPercent: entry.protection_percent == null ? null : Number(entry.protection_percent),
     priceMin: units(entry.price_min), priceMax: units(entry.price_max), lacksBand: entry.has_band === false, company: entry.company,
     nextDay: next && { symbol: next.symbol, splitNew: next.split_new, splitOld: next.split_old, perShare: units(next.per_share) },
   };

@@ -14,7 +14,7 @@ let state = {
   delay: 0, // seconds by which this viewer's market data is late
   depth: Infinity, // price levels of each side that this viewer sees
   hours: null, // /v1/hours
-  symbols: new Map(), // name -> {symbol, lot, ticks, places, priceMin, priceMax, protection, company, nextDay}
+  symbols: new Map(), // name -> {symbol, lot, ticks, places, priceMin, priceMax, protection, protectionPercent, company, nextDay}
   statistics: new Map(), // name -> {last, change, percent, ..., state}
   symbol: null,
   resolution: "5m",

@@ -8,6 +8,8 @@ import { feeOfShare, forceOf, kindWords, shownShares, stopOf, wrongKind } from "
 import { elsewhere, levelWords, opening } from "./words.js";
 
 const SHARES_MAX = 999_999; // the exchange's largest order
+const NO_CEILING = 199_000_0000; // a highest price above this is the exchange's own, not the symbol's
+const UNPRICED_LIMIT = 2_000_0000; // of a market buy for an auction in such a symbol, while it has no price
 const strong = (text) => ({ strong: true, text });
 
 /** Why nothing can be sent now: {button, title, text}, or null. */
@@ -81,16 +83,29 @@ function resources(state, buying, old) {
 /** Market orders trade up to this price: the best or the stop price moved by the symbol's protection; for an auction see `auctionLimit`. */
 function marketLimit(ticket, figures, spec, best) {
   const buying = ticket.side === "buy";
-  if (forceOf(ticket, figures?.call).startsWith("on_")) return buying ? auctionLimit(spec, figures?.price) : spec.priceMin;
+  if (forceOf(ticket, figures?.call).startsWith("on_")) return auctionLimit(spec, figures?.price, buying);
   const from = ticket.more?.kind === "stop" ? stopOf(ticket) : best;
   if (from == null || spec.protection == null) return null;
-  return Math.max(from + (buying ? spec.protection : -spec.protection), 0);
+  return protectionPrice(spec, from, buying);
 }
 
-/** The limit of a market buy for an auction: the band's top. Without a band, the last price plus a fifth or plus the protection. */
-function auctionLimit(spec, last) {
-  if (!spec.lacksBand || last == null) return spec.priceMax;
-  return Math.min(last + Math.max(Math.floor(last / 5), spec.protection), spec.priceMax);
+/** The price that lies the symbol's protection beyond `from`. A percentage is rounded away from it to a price step. */
+function protectionPrice(spec, from, buying) {
+  let distance = spec.protection;
+  if (spec.protectionPercent != null) {
+    const tick = tickAt(spec.ticks, from);
+    distance = Math.min(distance, tick * Math.max(Math.ceil(from * spec.protectionPercent / 100 / tick), 5));
+  }
+  return Math.max(from + (buying ? distance : -distance), 0);
+}
+
+/** The limit of a market order for an auction: the band's end. Without a band, a fifth or the protection beyond the last price. */
+function auctionLimit(spec, last, buying) {
+  if (!spec.lacksBand) return buying ? spec.priceMax : spec.priceMin;
+  if (last == null) return buying ? (spec.priceMax > NO_CEILING ? UNPRICED_LIMIT : spec.priceMax) : spec.priceMin;
+  const fifth = Math.floor(last / 5);
+  const reach = protectionPrice(spec, last, buying);
+  return buying ? Math.min(Math.max(last + fifth, reach), spec.priceMax) : Math.max(Math.min(last - fifth, reach), spec.priceMin);
 }
 
 function wrongShares(text, count, spec, buying, cost, { available }) {

@@ -247,11 +247,13 @@ impl Plan {
             node.gateway.ip(),
             self.path
         );
+        // Each generated day draws new prices, and a recording has the pauses of its own market.
         for symbol in &self.symbols {
             let [tick, top] = [self.market.tick, self.market.price_max].map(|p| money(p.into()));
             let _ = write!(
                 t,
-                "\n[[symbol]]\nname = \"{symbol}\"\nprotection = \"5.00\"\ntick = \"{tick}\"\nprice_max = \"{top}\"\n"
+                "\n[[symbol]]\nname = \"{symbol}\"\nprotection = \"5.00\"\ntick = \"{tick}\"\nprice_max = \"{top}\"\n\
+                 pause_percent = 0\n"
             );
         }
         for broker in 0..BROKERS {

@@ -6,7 +6,7 @@
 use super::accounts::{BURST_DEFAULT, RATE_DEFAULT};
 use super::controls::read_bounds;
 use super::prevention::read_mode;
-use super::symbols::read_symbol;
+use super::symbols::{SymbolTable, read_symbol};
 use super::table::{Fault, Section, may_be_thousands};
 use super::value::Table;
 use rialto_base::types::*;
@@ -51,7 +51,7 @@ const ELSEWHERE: [(&str, &str); 10] = [
     ),
     (
         "auctions",
-        "an added symbol trades continuously. For a timetable, put it into the configuration for the next day",
+        "an added symbol has no timetable. For one, put it into the configuration for the next day",
     ),
     (
         "self_match_scope",
@@ -135,7 +135,7 @@ fn session(s: &mut Section) -> Option<Deed> {
 }
 
 fn symbol(s: &mut Section) -> Option<Deed> {
-    let (spec, _, band) = read_symbol(s, Locate(1), true)?;
+    let SymbolTable { spec, band, .. } = read_symbol(s, Locate(1))?;
     let (band, reference) = band.map_or((0, Price(0)), |band| (band.percent, band.reference));
     if band > WHOLE {
         s.fault("band_percent", None, "must be at most 100 for an added symbol");
@@ -222,12 +222,7 @@ mod tests {
         use Addition::*;
         let nine = format!("firm=F account=A allow={}", ["10.0.0.1"; 9].join(","));
         for (kind, name, keys, expected) in [
-            (
-                Symbol,
-                "BRK.B",
-                "",
-                "Add symbol BRK.B, tick 0.01, lot 1, prices 0.01 to 2000.00, protection 5.00",
-            ),
+            (Symbol, "BRK.B", "", "Add symbol BRK.B, tick 0.01, lot 1, prices 0.01 to 199999.99"),
             (Symbol, "newc", "ticks=1 price_min=0.015", "ticks name price_min"),
             (Symbol, "NEWC", "band_percent=10", "reference"),
             (Symbol, "NEWC", "band_percent=200 reference=1", "band_percent"),

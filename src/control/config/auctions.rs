@@ -25,39 +25,36 @@ pub(super) fn read_pause(s: &mut Section) -> Option<u32> {
     percent.map(|percent| percent as u32)
 }
 
-/// `hours`: `None` if they have faults.
+/// `table`: `None` if the file lacks it; the moving bands need none. `hours`: `None` if they have faults.
 pub(super) fn read_auctions(
-    table: Table,
+    table: Option<Table>,
     (hours, symbols): (Option<&Hours>, &Symbols),
     trading: &mut TradingConfig,
     faults: &mut Vec<Fault>,
 ) {
-    let mut s = Section::new("auctions", table);
+    let (has_auctions, default) = (table.is_some(), Auctions::DEFAULT);
+    let mut s = Section::new("auctions", table.unwrap_or_default());
     let [opening, closing] = ["opening_seconds", "closing_seconds"]
         .map(|key| s.number_or(key, 0, 0..=DAY_S - 1, "seconds"));
-    let reopening = s.number("reopening_seconds", Some(0), 0..=DAY_S.into(), "seconds");
-    let spread_ms = s.number_or("random_ms", 5_000, 0..=RANDOM_MS_MAX, "ms");
-    let extensions_max = s.number_or("extensions_max", 2, 0..=100, "extensions") as u8;
-    let percent = read_pause(&mut s).unwrap_or(0);
+    let reopening_seconds =
+        s.number_or("reopening_seconds", default.reopening_seconds, 0..=DAY_S, "seconds");
+    let spread_ms = s.number_or("random_ms", default.spread_ms, 0..=RANDOM_MS_MAX, "ms");
+    let extensions_max =
+        s.number_or("extensions_max", default.extensions_max.into(), 0..=100, "extensions") as u8;
+    let percent = read_pause(&mut s).unwrap_or(Pauses::BY_DEFAULT);
     let window_seconds = s.number_or("window_seconds", 300, 1..=DAY_S, "seconds");
     let pauses = Pauses { percent, symbols: symbols.pauses.clone(), window_seconds };
     if pauses.any() {
-        if reopening == Some(0) {
-            let allowed =
-                "must be above 0 with pause_percent: a pause ends with a call of this length";
-            s.fault("reopening_seconds", None, allowed);
-        }
         trading.rules.pauses = pauses;
     }
-    let reopening_seconds = reopening.unwrap_or(0) as u32;
     let auctions = Auctions { reopening_seconds, spread_ms, extensions_max };
-    if let Some(hours) = hours {
+    if let Some(hours) = hours.filter(|_| has_auctions) {
         check_calls(&mut s, hours, opening, closing);
         for (index, times) in &symbols.timetables {
             check_times((*index, &times.seconds), hours, &auctions, faults);
         }
     }
-    trading.rules.auctions = Some(auctions);
+    trading.rules.auctions = has_auctions.then_some(auctions);
     (trading.opening_seconds, trading.closing_seconds) = (opening, closing);
     s.finish(faults);
 }

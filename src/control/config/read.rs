@@ -16,7 +16,6 @@ use super::table::{Fault, Section, directory};
 use super::trading::read_orders;
 use super::value::Table;
 use super::*;
-use rialto_exchange::act::Limit;
 use rialto_exchange::genesis::SealFormat;
 
 /// One second of the peak (215,000 orders/s, about 1.4 feed messages of 38 bytes each) repaired
@@ -140,7 +139,7 @@ fn read_root(path: &Path, table: Table, purpose: Purpose, faults: &mut Faults) -
 
     let base = path.parent().filter(|p| !p.as_os_str().is_empty()).unwrap_or(Path::new("."));
     let venue = read_venue(base, venue, faults);
-    let capacity = read_capacity(capacity, faults);
+    let mut capacity = read_capacity(capacity, faults);
     let has_gateway_key = gateway.contains_key("key");
     let services_key = gateway.remove_entry("services_key").map(|entry| {
         let mut s = Section::new("gateway", [entry].into());
@@ -221,21 +220,14 @@ fn read_root(path: &Path, table: Table, purpose: Purpose, faults: &mut Faults) -
                     .into(),
         });
     }
-    let mut market_deeds = venue.iter().flat_map(|venue| &venue.market);
-    let uses_reference = has_auctions
-        || has_breakers
-        || market_deeds.any(Deed::uses_reference)
-        || firms.iter().chain(&accounts).any(|table| table.contains_key(Limit::Collar.text()));
     let symbols = match reads_symbols {
-        true => read_symbols(symbols, [has_auctions, uses_reference], faults),
+        true => read_symbols(symbols, has_auctions, faults),
         false => Symbols::default(),
     };
     let mut trading = TradingConfig::default();
     let market = (venue.as_ref().map(|venue| &venue.hours), &symbols);
     read_orders(orders, &mut trading.rules, faults);
-    if has_auctions {
-        read_auctions(auctions, market, &mut trading, faults);
-    }
+    read_auctions(has_auctions.then_some(auctions), market, &mut trading, faults);
     if has_breakers {
         read_breakers(breakers, market, &mut trading, faults);
     }
@@ -244,6 +236,9 @@ fn read_root(path: &Path, table: Table, purpose: Purpose, faults: &mut Faults) -
     let FirmTables { names: mut firms, binding: binding_prevention, prevention, weights } =
         read_firms(firms, (&symbols.specs, defaults), &mut standing, faults);
     let by_name = Firms::new(&firms);
+    if let Some(Capacities { price_pages_max, .. }) = capacity.as_mut().map(|it| &mut it.tables) {
+        *price_pages_max = symbols.price_pages(*price_pages_max);
+    }
     let Symbols { specs: symbols, ranges: tick_ranges, bands, companies, timetables, .. } = symbols;
     let (mut names, mut doubts) = (Names::default(), Vec::new());
     names.register.companies = companies;

@@ -10,13 +10,17 @@ use super::value::Table;
 use rialto_base::types::*;
 use rialto_exchange::act::WHOLE;
 use rialto_exchange::genesis::{
-    COMPANY_BYTES_MAX, Genesis, Reference, SYMBOLS_MAX, SymbolSpec, ladders,
+    COMPANY_BYTES_MAX, Genesis, Reference, SYMBOLS_MAX, SymbolSpec, ladders, pages_needed,
 };
 use rialto_exchange::ticks::{LEVELS_MAX, Ladder, RANGES_MAX, TickRange};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Highest limit price where nothing else is said: 2,000.00.
-const PRICE_MAX: u32 = 20_000_000;
+/// The price pages of a symbol without `price_max` and `band_percent` are counted for the prices up to this one, 2,000.00, or up
+/// to [`EXPECTED_RISE`] times its reference price.
+const EXPECTED_PRICE: u32 = 20_000_000;
+const EXPECTED_RISE: u32 = 10;
+/// `price_pages_max` always counts up to here.
+const PAGES_GRANTED: u32 = 512;
 /// Tick where nothing else is said: 0.01.
 const TICK: u32 = 100;
 /// Signs of share classes, preferred shares, warrants, units and rights, as tickers of markets have them.
@@ -44,6 +48,16 @@ pub(super) struct Symbols {
     /// Each with the index of its table.
     pub(super) timetables: Vec<(usize, AuctionTimes)>,
     pub(super) companies: BTreeMap<Symbol, String>,
+    /// The most price pages that one of them is expected to use.
+    pages_expected: u32,
+}
+
+impl Symbols {
+    /// What counts of `capacity.price_pages_max`. A book takes memory only for the pages that its prices have. The default
+    /// `price_max` has tens of thousands, so a generous value would take hundreds of MB for each symbol.
+    pub(super) fn price_pages(&self, written: u32) -> u32 {
+        written.min(self.pages_expected.max(PAGES_GRANTED))
+    }
 }
 
 /// A symbol as markets write it: `BRK.B`, `BF/B`, `BAC-L`. 1 to 8 characters: A-Z, 0-9, and signs behind the first.
@@ -55,10 +69,10 @@ pub fn symbol_name(text: &str) -> Option<Symbol> {
     Symbol::new(text).filter(|_| good)
 }
 
-/// `has_auctions`: the file has that table. `uses_reference`: see [`read_symbol`].
+/// `has_auctions`: the file has that table.
 pub(super) fn read_symbols(
     tables: Vec<Table>,
-    [has_auctions, uses_reference]: [bool; 2],
+    has_auctions: bool,
     faults: &mut Vec<Fault>,
 ) -> Symbols {
     let mut symbols = Symbols::default();
@@ -74,7 +88,7 @@ pub(super) fn read_symbols(
         let mut s = Section::new(format!("symbol[{i}]"), table);
         // Faulty ones are not counted: then nothing comes of the file.
         let locate = Locate(symbols.specs.len() as u16 + 1);
-        let read = read_symbol(&mut s, locate, uses_reference);
+        let read = read_symbol(&mut s, locate);
         let company = s.optional(
             "company",
             "must be the company's name: one line of at most 120 bytes",
@@ -84,15 +98,8 @@ pub(super) fn read_symbols(
             },
         );
         let pause = read_pause(&mut s);
-        if pause.is_some() && !has_auctions {
-            s.fault(
-                "pause_percent",
-                None,
-                "needs the table [auctions]: a pause ends with an auction",
-            );
-        }
         let seconds = read_times(&mut s, has_auctions);
-        if let Some((spec, ranges, band)) = read {
+        if let Some(SymbolTable { spec, ranges, band, pages_expected }) = read {
             if !taken.insert(spec.symbol) {
                 s.fault(
                     "name",
@@ -101,6 +108,7 @@ pub(super) fn read_symbols(
                 );
             }
             symbols.specs.push(spec);
+            symbols.pages_expected = symbols.pages_expected.max(pages_expected);
             symbols.companies.extend(company.map(|company| (spec.symbol, company)));
             symbols.ranges.extend(ranges);
             symbols.bands.extend(band);
@@ -114,14 +122,15 @@ pub(super) fn read_symbols(
     symbols
 }
 
-type Symbol3 = (SymbolSpec, Vec<TickRange>, Option<BandConfig>);
+/// What the table of one symbol says of its prices.
+pub(super) struct SymbolTable {
+    pub(super) spec: SymbolSpec,
+    ranges: Vec<TickRange>,
+    pub(super) band: Option<BandConfig>,
+    pages_expected: u32,
+}
 
-/// `uses_reference`: the reference price has an effect also without a band.
-pub(super) fn read_symbol(
-    s: &mut Section,
-    locate: Locate,
-    uses_reference: bool,
-) -> Option<Symbol3> {
+pub(super) fn read_symbol(s: &mut Section, locate: Locate) -> Option<SymbolTable> {
     let highest = u64::from(Price::MAX.0);
     let allowed = "must be the symbol, 1 to 8 characters such as \"BRK.B\": A-Z and 0-9, after \
                    the first character also . / - + = ^ # * $ @ % ! ~";
@@ -140,19 +149,17 @@ pub(super) fn read_symbol(
         (Ladder::new(tick as u32, ranges), ranges.first().map_or(tick as u32, |range| range.tick))
     });
     let (lowest, top) = match &ladder {
-        None => (TICK, PRICE_MAX),
+        None => (TICK, Price::MAX.0),
         Some((ladder, first)) => {
             let from = ranges.as_ref().and_then(|ranges| ranges.first()).map_or(0, |r| r.from.0);
-            // With a band around a reference, these only bound it.
-            let banded = percent.is_some_and(|percent| percent > 0);
-            let is_high = reference.is_some_and(|reference| reference > u64::from(PRICE_MAX / 2));
-            let top = if banded || is_high { Price::MAX } else { Price(PRICE_MAX) };
-            (from.max(*first), ladder.price(ladder.floor(top).min(LEVELS_MAX)).0)
+            (from.max(*first), ladder.top().0)
         }
     };
     let min = s.money("price_min", Some(lowest.into()), 1..=highest);
+    let has_max = s.has("price_max");
     let max = s.money("price_max", Some(top.into()), 1..=highest);
-    let protection = s.money("protection", Some(50_000), 0..=highest);
+    let protection =
+        s.money("protection", Some(SymbolSpec::DEFAULT_PROTECTION.into()), 0..=highest);
     let ((ladder, _), ranges) = (ladder?, ranges?);
     let (min, max) = (Price(min? as u32), Price(max? as u32));
     check_band(s, &ladder, &ranges, (min, max));
@@ -160,9 +167,11 @@ pub(super) fn read_symbol(
     if percent > 0 && reference.0 == 0 {
         s.fault("reference", None, "is missing: band_percent needs it on the symbol's first day");
     }
-    if percent == 0 && reference.0 > 0 && !uses_reference {
-        s.fault("band_percent", None, "is missing: reference has no effect without it");
-    }
+    let expected = match has_max || percent > 0 {
+        true => max,
+        false => max.min(Price(reference.0.saturating_mul(EXPECTED_RISE).max(EXPECTED_PRICE))),
+    };
+    let pages_expected = pages_needed(&ladder, min.min(expected), expected) as u32;
     let spec = SymbolSpec {
         symbol: symbol?,
         tick: ranges.iter().map(|range| range.tick).min().unwrap_or(tick? as u32),
@@ -173,7 +182,7 @@ pub(super) fn read_symbol(
     };
     let band =
         (percent > 0 || reference.0 > 0).then_some(BandConfig { locate, percent, reference });
-    Some((spec, ranges, band))
+    Some(SymbolTable { spec, ranges, band, pages_expected })
 }
 
 fn check_band(s: &mut Section, ladder: &Ladder, ranges: &[TickRange], (min, max): (Price, Price)) {

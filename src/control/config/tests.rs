@@ -611,7 +611,7 @@ fn ticks_by_price_range() {
     let penny = "ticks = [{ from = 0.0001, tick = 0.0001 }, { from = \"1.00\", tick = \"0.01\" }]";
     let config = parse(penny).unwrap();
     let spec = config.symbols[0];
-    assert_eq!((spec.tick, spec.price_min, spec.price_max), (1, Price(1), Price(20_000_000)));
+    assert_eq!((spec.tick, spec.price_min, spec.price_max), (1, Price(1), Price(199_999_9900)));
     let ranges: Vec<_> = config.tick_ranges.iter().map(|r| (r.from.0, r.tick)).collect();
     assert_eq!(ranges, [(1, 1), (10_000, 100)]);
     for (keys, why) in [
@@ -648,7 +648,6 @@ fn a_price_band_is_made_around_the_last_price() {
     assert_eq!(genesis.check(), Ok(()));
     for (keys, why) in [
         ("band_percent = 10", "symbol[0].reference: is missing"),
-        ("reference = 10", "symbol[0].band_percent: is missing"),
         ("band_percent = 1001\nreference = 1", "symbol[0].band_percent = 1001: must be"),
     ] {
         let told = faults(&with_symbol(keys));

@@ -197,8 +197,13 @@ fn is_possible<S: EventSink>(
             let prices = [market.symbol(locate).last, market.roster.listing(locate).reference];
             (prices.iter().all(|&price| price.0 == 0 || per_share < price), Refusal::AbovePrice)
         }
-        Deed::Call { .. } | Deed::Uncross { .. } | Deed::Hold { .. }
-            if state.trading.auctions.is_none() =>
+        Deed::Call { .. } | Deed::Hold { .. } if state.trading.auctions.is_none() => {
+            (false, Refusal::NoAuctions)
+        }
+        // A pause can be ended on any venue.
+        Deed::Uncross { symbol }
+            if state.trading.auctions.is_none()
+                && state.call(locate(state, symbol)).stage == Stage::None =>
         {
             (false, Refusal::NoAuctions)
         }
@@ -309,7 +314,7 @@ fn perform<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, record: &Re
         Deed::AddSymbol { symbol, lot, .. } => {
             let locate = locate(state, symbol);
             out.public(Directory { locate, zero: [0; 2], lot, symbol });
-            calls::set(state, out, locate, calls::of_phase(state, out, locate));
+            calls::set(state, out, locate, calls::of_new_listing(state, out, locate));
         }
         Deed::SetLimit { target: Target::Symbol(symbol), limit: Limit::Reference, .. } => {
             repair::follow_reference(state, out, locate(state, symbol));

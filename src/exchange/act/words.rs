@@ -1,6 +1,7 @@
 //! Deeds as sentences and by their kinds: the command line, the page and the report show the same words.
 
 use super::deeds::*;
+use crate::day::genesis::SymbolSpec;
 use rialto_base::types::*;
 use std::fmt::{Display, Formatter, Result};
 
@@ -105,10 +106,11 @@ impl Display for Deed {
                 band,
                 reference,
             } => {
-                let [tick, min, max, protection] =
-                    [Price(tick), price_min, price_max, Price(protection)].map(price);
+                let [tick, min, max] = [Price(tick), price_min, price_max].map(price);
                 write!(f, "Add symbol {symbol}, tick {tick}, lot {lot}, prices {min} to {max}")?;
-                write!(f, ", protection {protection}")?;
+                if protection != SymbolSpec::DEFAULT_PROTECTION {
+                    write!(f, ", protection {}", price(Price(protection)))?;
+                }
                 if band != 0 {
                     write!(f, ", band {}", Limit::Band.value_text(band.into()))?;
                 }

@@ -20,8 +20,14 @@ use rialto_base::types::*;
 
 const NANOS_PER_SECOND: u64 = 1_000_000_000;
 
-/// The end of a re-opening call that begins now; `None` = the day has no such calls.
-fn reopening<S: EventSink>(state: &State, out: &Output<'_, S>, locate: Locate) -> Option<Nanos> {
+/// The end of the call after a pause, or of an extension, that begins now.
+fn after_pause<S: EventSink>(state: &State, out: &Output<'_, S>, locate: Locate) -> Nanos {
+    let rules = state.trading.calls().expect("a day with bands has calls");
+    shortly_after(state, out, locate, out.time().plus(rules.pause_ns()))
+}
+
+/// The end of the call after a halt that ends now; `None` = the day has no such calls.
+fn after_halt<S: EventSink>(state: &State, out: &Output<'_, S>, locate: Locate) -> Option<Nanos> {
     let seconds = state.trading.auctions.map(|rules| rules.reopening_seconds).filter(|&s| s > 0)?;
     Some(shortly_after(state, out, locate, out.time().plus(u64::from(seconds) * NANOS_PER_SECOND)))
 }
@@ -75,6 +81,21 @@ pub(crate) fn of_phase<S: EventSink>(state: &State, out: &Output<'_, S>, locate:
             if call.ends == LAPSED { Call::NONE } else { call }
         }
         _ => Call::NONE,
+    }
+}
+
+/// The call with which a symbol begins that an act has added.
+pub(crate) fn of_new_listing<S: EventSink>(
+    state: &State,
+    out: &Output<'_, S>,
+    locate: Locate,
+) -> Call {
+    match state.market.phase {
+        _ if !state.market.roster.listing(locate).held => of_phase(state, out, locate),
+        Phase::PreOpen | Phase::OpeningCall => Call::until(b'O', HELD),
+        Phase::Open => Call::until(b'H', HELD),
+        Phase::ClosingCall => Call::until(b'C', HELD),
+        Phase::Closed => Call::until(b'C', LAPSED),
     }
 }
 
@@ -156,7 +177,7 @@ pub(crate) fn watch_pace<S: EventSink>(state: &mut State, out: &Output<'_, S>) {
 /// If members could not trade for longer than a failover takes, they get as much time before any timed call ends, at most
 /// that of a re-opening call.
 pub(crate) fn follow_outage<S: EventSink>(state: &mut State, out: &Output<'_, S>) {
-    let Some(auctions) = state.trading.auctions.filter(|_| state.rules.usable_calls()) else {
+    let Some(auctions) = state.trading.calls().filter(|_| state.rules.usable_calls()) else {
         return;
     };
     let away_ns = out.time().since(state.agenda.served);
@@ -181,7 +202,12 @@ pub(crate) fn follow_halt<S: EventSink>(
     was_halted: bool,
 ) -> TradingAction {
     let (halted, usable_calls) = (state.market.symbol(locate).halted, state.rules.usable_calls());
-    let (phase, ends) = (state.market.phase, reopening(state, out, locate));
+    // A call that a band has begun or extended gives members their time also where a halt has no call of its own.
+    let ends = match state.call(locate).passed {
+        Price(0) => after_halt(state, out, locate),
+        _ => Some(after_pause(state, out, locate)),
+    };
+    let phase = state.market.phase;
     let call = state.call_mut(locate);
     match (call.stage, phase, ends.filter(|_| was_halted && !halted)) {
         (Stage::None, Phase::Open, Some(ends)) => *call = Call::until(b'H', ends),
@@ -220,7 +246,7 @@ pub(crate) fn pause<S: EventSink>(
 ) {
     let action = state.market.trading_action(locate);
     out.public(TradingAction { state: b'P', reason: Alpha(*b"LUDP"), ..action });
-    let ends = reopening(state, out, locate).expect("Genesis was checked");
+    let ends = after_pause(state, out, locate);
     let (lower, upper) = state.around(locate, passed);
     let call = Call { passed, lower, upper, ..Call::until(b'H', ends) };
     say_collars(state, out, locate, &call);
@@ -272,13 +298,13 @@ pub(crate) fn extend<S: EventSink>(
     mut call: Call,
     clearing: &Clearing,
 ) -> bool {
-    let most = state.trading.auctions.map_or(0, |rules| rules.extensions_max);
+    let most = state.trading.calls().map_or(0, |rules| rules.extensions_max);
     // After an operator's close nobody could send the orders for which an extension waits.
     let is_final = state.market.roster.closed && state.rules.close_keeps_collars();
-    let may_extend = call.extensions < most && !is_final;
-    let Some(ends) = reopening(state, out, locate).filter(|_| may_extend) else {
+    if call.extensions >= most || is_final {
         return false;
-    };
+    }
+    let ends = after_pause(state, out, locate);
     let is_pause = call.cross == b'H' && state.call(locate).passed.0 > 0;
     let [buys, sells] = clearing.market.map(|shares| is_pause && shares > clearing.volume());
     let outside = clearing.price.filter(|&price| {

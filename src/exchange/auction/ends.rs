@@ -12,7 +12,7 @@ pub(super) fn shortly_after<S: EventSink>(
     locate: Locate,
     time: Nanos,
 ) -> Nanos {
-    let delay = state.trading.auctions.map(|rules| rules.delay(state.seed, out.command(), locate));
+    let delay = state.trading.calls().map(|rules| rules.delay(state.seed, out.command(), locate));
     time.max(state.agenda.usable).plus(delay.unwrap_or(0))
 }
 

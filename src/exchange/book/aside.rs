@@ -207,10 +207,10 @@ pub(crate) struct Aside {
 impl Aside {
     /// Slots of the conditions, and of the three forests: none for what a day does not offer.
     fn slots(trading: &Trading, orders_max: u32) -> [usize; 4] {
-        let auctions = trading.auctions.is_some();
+        let (auctions, calls) = (trading.auctions.is_some(), trading.calls().is_some());
         let queued = auctions || trading.icebergs || trading.hidden || trading.stops;
-        let any = queued || trading.good_till || trading.lasting.orders_max > 0;
-        [any, queued, auctions || trading.hidden, trading.good_till]
+        let any = queued || calls || trading.good_till || trading.lasting.orders_max > 0;
+        [any, queued, calls || trading.hidden, trading.good_till]
             .map(|on| usize::from(on) * (orders_max as usize + 1))
     }
 

@@ -103,6 +103,11 @@ impl Ladder {
         Price(step.from + (level - step.level) * step.tick)
     }
 
+    /// The highest admitted price that a book can have.
+    pub fn top(&self) -> Price {
+        self.price(self.floor(Price::MAX).min(LEVELS_MAX))
+    }
+
     /// The last step that is `at_or_below`; the first one always is.
     fn step(&self, at_or_below: impl Fn(&Step) -> bool) -> Step {
         self.steps[self.steps.partition_point(at_or_below) - 1]

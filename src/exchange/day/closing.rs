@@ -11,11 +11,13 @@ mod handover;
 mod history;
 mod orders;
 mod volumes;
+mod weights;
 
 pub use acts::{Configured, Lasting, Setting};
 pub use corporate::{Adjustment, CorporateAction};
 pub use handover::Handover;
 pub use orders::OpenOrder;
+pub use weights::IndexWeight;
 
 use super::genesis::{Opening, TRANSFERS_KEPT, Volume};
 use crate::Exchange;
@@ -79,6 +81,8 @@ pub struct Closing {
     pub orders: Vec<OpenOrder>,
     /// What firms have executed on this day and in the period before it, oldest first.
     pub volumes: Vec<Volume>,
+    /// The symbols of the breakers' index. Empty before core version 7.
+    pub weights: BTreeMap<Symbol, IndexWeight>,
 }
 
 /// Why bytes are no closing balances.
@@ -144,6 +148,7 @@ impl Closing {
             acts: acts::lasting(exchange),
             transfers,
             volumes: volumes::volumes(exchange),
+            weights: weights::weights(exchange),
             ..Closing::empty()
         };
         closing.add_corporate_actions(roster);
@@ -176,6 +181,7 @@ impl Closing {
             transfers: Vec::new(),
             orders: Vec::new(),
             volumes: Vec::new(),
+            weights: BTreeMap::new(),
         }
     }
 
@@ -226,6 +232,9 @@ impl Closing {
         out.extend(self.orders.iter().map(|order| format!("order\t{}\n", order.line())));
         for Volume { firm, date, shares } in &self.volumes {
             let _ = writeln!(out, "volume\t{firm}\t{date}\t{shares}");
+        }
+        for (symbol, weight) in &self.weights {
+            let _ = writeln!(out, "weight\t{symbol}\t{}", weight.line());
         }
         out += more;
         let sum = crc32c::crc32c(out.as_bytes());
@@ -307,6 +316,9 @@ impl Closing {
                 date: fields.next()?.parse().ok()?,
                 shares: fields.next()?.parse().ok()?,
             }),
+            "weight" => {
+                self.weights.insert(Symbol::new(fields.next()?)?, IndexWeight::read(fields)?);
+            }
             _ => {}
         }
         Some(())

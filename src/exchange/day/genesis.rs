@@ -9,6 +9,7 @@ mod calls;
 mod history;
 mod lasting;
 mod register;
+mod splits;
 mod stored;
 mod timetables;
 mod trading;
@@ -18,12 +19,13 @@ pub use admin::{
     ACTS_MAX, Administration, Band, Room, SPARE_PAGES_MAX, SessionMarks, TRANSFERS_KEPT,
 };
 pub(crate) use calls::FAILOVER_NS;
-pub use calls::{Auctions, Breakers, Pauses};
+pub use calls::{Auctions, BandWidth, Breakers, Pauses};
 pub use history::{
     CompanyId, Created, FormerName, KnownAccount, ListingRow, NameHistory, RenamedFirm, Ticker,
 };
 pub use lasting::{Carried, LASTING_MAX, LastingOrders};
 pub use register::{COMPANY_BYTES_MAX, Register};
+pub use splits::SplitRatio;
 pub use stored::{GenesisReader, Link, SealFormat, StoredGenesis, begun_by};
 pub use timetables::Timetables;
 pub use trading::{Trading, Volume};
@@ -59,8 +61,25 @@ pub struct SymbolSpec {
     pub price_min: Price,
     /// Highest limit price admitted (band), on the tick.
     pub price_max: Price,
-    /// Market orders trade at most this far from the best opposite price, in price units.
+    /// Market orders trade at most this far from the best opposite price, in price units; or
+    /// [`SymbolSpec::DEFAULT_PROTECTION`].
     pub protection: u32,
+}
+
+impl SymbolSpec {
+    /// In place of a `protection`: the smaller of [`SymbolSpec::DEFAULT_PROTECTION_MAX`] and the width of the moving band.
+    /// From core version 7 on.
+    pub const DEFAULT_PROTECTION: u32 = u32::MAX - 1;
+    /// 5.00.
+    pub const DEFAULT_PROTECTION_MAX: u32 = 50_000;
+
+    /// The farthest that a market order may trade from the best opposite price, whatever that is.
+    pub fn protection_max(&self) -> u32 {
+        match self.protection {
+            SymbolSpec::DEFAULT_PROTECTION => SymbolSpec::DEFAULT_PROTECTION_MAX,
+            fixed => fixed,
+        }
+    }
 }
 
 /// Limits of an account. 0 = no limit.

@@ -247,6 +247,27 @@ impl Rules {
         self.at_least(6) && !planted::is(Bug::HoldEndsAtNight)
     }
 
+    /// Genesis and `AddSymbol` can ask for the default moving band and the default protection, and a pause needs neither
+    /// auctions nor `reopening_seconds`. Before, each symbol had fixed values.
+    pub fn has_default_guards(self) -> bool {
+        self.at_least(7)
+    }
+
+    /// A market order for an auction has a limit near the price of record on both sides. Before, a sell accepted any price.
+    pub(crate) fn protects_auction_sells(self) -> bool {
+        self.at_least(7)
+    }
+
+    /// In a day with auctions, a symbol that an act adds is held in a call. Before, it traded at once.
+    pub(crate) fn holds_new_listings(self) -> bool {
+        self.at_least(7)
+    }
+
+    /// Genesis and the closing file keep the splits of the index's symbols. Before, a weight stayed as it was configured.
+    pub(crate) fn index_follows_splits(self) -> bool {
+        self.at_least(7)
+    }
+
     /// False when a day that has issued so many references has no further one. From version 4 on every reference fits
     /// the 63 bits that databases have for it.
     #[inline(always)]

@@ -49,7 +49,8 @@ impl Genesis {
         let later = references.len() + openings + self.tick_ranges.len();
         ensure(strict || later == 0, "values that core version 1 does not have")?;
         ensure(self.rules()?.acts() || !self.trading.any(), "trading rules before core version 3")?;
-        self.trading_fault().map_or(Ok(()), |fault| Err(GenesisError::Inconsistent(fault)))?;
+        self.trading_fault(self.rules()?)
+            .map_or(Ok(()), |fault| Err(GenesisError::Inconsistent(fault)))?;
         self.check_admin()
     }
 

@@ -394,7 +394,7 @@ impl Naive {
             Deed::AddSymbol { symbol, lot, .. } => {
                 let locate = Locate(self.books.len() as u16);
                 self.say(Directory { locate, zero: [0; 2], lot, symbol });
-                self.begin_by_phase(locate);
+                self.begin_listing(locate);
                 self.say_state(locate);
             }
             Deed::AddSession { .. } => {

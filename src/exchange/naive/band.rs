@@ -2,6 +2,7 @@
 
 use super::auction::Outcome;
 use super::{Naive, SECOND};
+use crate::act::Limit;
 use crate::event::{Collars, TradingAction};
 use rialto_base::types::*;
 
@@ -9,17 +10,32 @@ use rialto_base::types::*;
 const PARTS: u64 = 10;
 
 impl Naive {
-    /// The prices that lie a symbol's `pause_percent` around `middle`.
+    /// The prices that lie the width of a symbol's moving band around `middle`.
     pub(super) fn around(&self, locate: Locate, middle: u32) -> (u32, u32) {
-        let percent = self.genesis.trading.pauses.percent_of(locate);
-        self.band(locate, self.book_prices[locate.0 as usize - 1], middle, percent)
+        let width = self.genesis.trading.pauses.width_of(locate);
+        let (lowest, highest) = self.book_prices[locate.0 as usize - 1];
+        let (low, high) = self.band(locate, (lowest, highest), middle, width.percent);
+        let [mut below, mut above] = self.valid_around(locate, middle.clamp(lowest, highest));
+        for _ in 0..width.ticks_min {
+            below = self.valid_around(locate, below - 1)[0].max(lowest);
+            above = self.valid_around(locate, above + 1)[1].min(highest);
+        }
+        (low.min(below), high.max(above))
+    }
+
+    fn has_band(&self, locate: Locate) -> bool {
+        let reference = Price(self.of_symbol(locate, Limit::Reference));
+        self.genesis.trading.pauses.has_band(locate, reference)
     }
 
     /// Lowest and highest price of a match in continuous trading.
     pub(super) fn moving_band(&self, locate: Locate) -> (u32, u32) {
-        let (middle, percent) =
-            (self.market(locate).middle, self.genesis.trading.pauses.percent_of(locate));
-        if middle == 0 || percent == 0 { (0, u32::MAX) } else { self.around(locate, middle) }
+        let middle = self.market(locate).middle;
+        if middle == 0 || !self.has_band(locate) {
+            (0, u32::MAX)
+        } else {
+            self.around(locate, middle)
+        }
     }
 
     /// Lowest and highest price of any match.
@@ -40,7 +56,7 @@ impl Naive {
     }
 
     pub(super) fn count_in_window(&mut self, locate: Locate, price: u32) {
-        if self.genesis.trading.pauses.percent_of(locate) == 0 {
+        if !self.has_band(locate) {
             return;
         }
         let part = self.part(self.ticked);
@@ -72,7 +88,7 @@ impl Naive {
         let [reference, upper, lower] = [passed, upper, lower].map(Price);
         let collars = Collars { symbol, reference, upper, lower, locate, extension: 0, zero: 0 };
         self.say(collars);
-        self.begin_call(locate, b'H', Some(self.after_reopening(locate)));
+        self.begin_call(locate, b'H', Some(self.after_pause(locate)));
         self.call_mut(locate).collars = Some(collars);
         self.say_state(locate);
     }
@@ -95,7 +111,7 @@ impl Naive {
     /// Extends a call, if its auction would have this outcome. False when it does not.
     pub(super) fn extend(&mut self, locate: Locate, outcome: &Outcome) -> bool {
         let call = *self.call_mut(locate);
-        let most = self.genesis.trading.auctions.map_or(0, |auctions| auctions.extensions_max);
+        let most = self.genesis.trading.calls().map_or(0, |auctions| auctions.extensions_max);
         let Some(mut collars) = self.collars(locate).filter(|c| c.extension < most) else {
             return false;
         };
@@ -117,7 +133,7 @@ impl Naive {
             return false;
         }
         collars.extension += 1;
-        let end = self.after_reopening(locate);
+        let end = self.after_pause(locate);
         let call = self.call_mut(locate);
         (call.collars, call.end) = (Some(collars), Some(end));
         if !self.rules.auctions_wait() {

@@ -85,7 +85,8 @@ impl Naive {
             let last = prices.get(locate.0 as usize - 1).map_or(0, |price| price.1);
             u128::from(weight) * u128::from(if last == 0 { self.base(locate) } else { last })
         };
-        self.breakers().weights.iter().map(part).sum()
+        let breakers = self.genesis.trading.breakers_after_splits().expect("a day with breakers");
+        breakers.weights.iter().map(part).sum()
     }
 
     /// The highest level that the index reaches at `time` with these prices; 0 = none.

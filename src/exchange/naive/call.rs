@@ -88,7 +88,7 @@ impl Naive {
 
     /// `time`, but not before members have had their time after an outage; plus the random part.
     pub(super) fn shortly_after(&self, locate: Locate, time: u64) -> u64 {
-        let auctions = self.genesis.trading.auctions.expect("a day with calls");
+        let auctions = self.genesis.trading.calls().expect("a day with calls");
         time.max(self.usable) + auctions.delay(self.genesis.hash_seed, self.seq, locate)
     }
 
@@ -100,8 +100,9 @@ impl Naive {
         self.genesis.trading.auctions.map_or(0, |a| u64::from(a.reopening_seconds) * SECOND)
     }
 
-    pub(super) fn after_reopening(&self, locate: Locate) -> u64 {
-        self.shortly_after(locate, self.now + self.reopening())
+    pub(super) fn after_pause(&self, locate: Locate) -> u64 {
+        let length = if self.reopening() > 0 { self.reopening() } else { 300 * SECOND };
+        self.shortly_after(locate, self.now + length)
     }
 
     /// When a closing call ends once the market is closed.
@@ -117,8 +118,7 @@ impl Naive {
 
     /// Prolongs the calls if there was an outage.
     pub(super) fn come_back(&mut self) {
-        let (away, auctions) =
-            (self.now.saturating_sub(self.served), self.genesis.trading.auctions);
+        let (away, auctions) = (self.now.saturating_sub(self.served), self.genesis.trading.calls());
         let counts = self.rules.usable_calls() && self.served != 0 && !self.controls.closed;
         let Some(auctions) = auctions.filter(|_| counts && away > FAILOVER_NS) else { return };
         self.usable = self.usable.max(self.now + away.min(auctions.grace_ns()));
@@ -157,6 +157,22 @@ impl Naive {
             }
             _ => {}
         }
+    }
+
+    /// Begins the call of a symbol that an act has added.
+    pub(super) fn begin_listing(&mut self, locate: Locate) {
+        if !self.rules.holds_new_listings() || self.genesis.trading.auctions.is_none() {
+            return self.begin_by_phase(locate);
+        }
+        self.market_mut(locate).is_held = true;
+        let cross = match self.phase {
+            Phase::PreOpen | Phase::OpeningCall => b'O',
+            Phase::Open => b'H',
+            Phase::ClosingCall | Phase::Closed => b'C',
+        };
+        let lapsed = self.phase == Phase::Closed;
+        self.begin_call(locate, cross, (!lapsed).then_some(u64::MAX));
+        self.call_mut(locate).lapsed = lapsed;
     }
 
     /// The phase has changed, or an operator has closed the market.
@@ -216,10 +232,11 @@ impl Naive {
             }
             return;
         }
-        if self.reopening() == 0 {
+        let has_collars = self.market(locate).call.is_some_and(|call| call.collars.is_some());
+        if self.reopening() == 0 && !has_collars {
             return;
         }
-        let later = self.after_reopening(locate);
+        let later = self.after_pause(locate);
         match (&mut self.market_mut(locate).call, phase) {
             (None, Phase::Open) => self.begin_call(locate, b'H', Some(later)),
             (Some(call), Phase::Open) => call.end = call.end.map(|end| end.max(later)),

@@ -6,6 +6,7 @@ use super::sweep::Asker;
 use crate::act::Refusal::*;
 use crate::act::*;
 use crate::command::{Mode, Phase};
+use crate::day::genesis::SymbolSpec;
 use crate::day::genesis::TOTAL_MAX;
 use rialto_base::types::*;
 
@@ -165,7 +166,9 @@ impl Naive {
                 self.check_new(Target::Symbol(symbol))?;
                 refuse_if(self.other_names(symbol).any(|[_, next]| next == symbol), NameTaken)?;
                 let (min, max) = (price_min.0, price_max.0);
-                let prices = [tick, min, max, protection, reference.0];
+                let is_default =
+                    protection == SymbolSpec::DEFAULT_PROTECTION && self.rules.has_default_guards();
+                let prices = [tick, min, max, if is_default { 0 } else { protection }, reference.0];
                 refuse_if(prices.iter().any(|&price| price > Price::MAX.0), BadValue)?;
                 refuse_if(
                     band > WHOLE || [tick, min, lot].contains(&0) || lot > LOT_MAX,
@@ -324,7 +327,8 @@ impl Naive {
             }
             Deed::Call { symbol } | Deed::Uncross { symbol } | Deed::Hold { symbol } => {
                 let locate = self.locate(symbol).expect("it is known");
-                refuse_if(self.genesis.trading.auctions.is_none(), NoAuctions)?;
+                let ends_call = matches!(deed, Deed::Uncross { .. }) && self.call(locate).is_some();
+                refuse_if(self.genesis.trading.auctions.is_none() && !ends_call, NoAuctions)?;
                 refuse_if(self.has_closed(locate) && !matches!(deed, Deed::Call { .. }), NoCall)?;
                 let is_closing = self.phase == Phase::Closed
                     && self.market(locate).call.is_some_and(|call| !call.lapsed)

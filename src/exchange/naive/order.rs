@@ -4,6 +4,7 @@ use super::kinds::{NO_CAPACITY, TIF_DAY, TIF_IOC, Way};
 use super::{Cause, Naive, Order, SECOND};
 use crate::act::Limit;
 use crate::command::*;
+use crate::day::genesis::SymbolSpec;
 use crate::event::{Accepted, Barred, CancelRefused, CanceledBy, Replaced};
 use rialto_base::types::*;
 
@@ -255,10 +256,22 @@ impl Naive {
             stop => Some(stop),
         };
         let Some(from) = from else { return Ok(Pricing::MarketAlone) };
+        let (below, above) = self.protected(order.locate, from);
         Ok(Pricing::Market(match order.side {
-            Side::Buy => from.saturating_add(spec.protection).min(high),
-            Side::Sell => from.saturating_sub(spec.protection).max(low),
+            Side::Buy => above.min(high),
+            Side::Sell => below.max(low),
         }))
+    }
+
+    /// The prices that lie a symbol's protection around `from`.
+    fn protected(&self, locate: Locate, from: u32) -> (u32, u32) {
+        match self.spec(locate).protection {
+            SymbolSpec::DEFAULT_PROTECTION => {
+                let (low, high) = self.around(locate, from);
+                (low.max(from.saturating_sub(50_000)), high.min(from + 50_000))
+            }
+            fixed => (from.saturating_sub(fixed), from.saturating_add(fixed)),
+        }
     }
 
     /// How far a market order for an auction may trade if the symbol's price is `last`.
@@ -266,9 +279,16 @@ impl Naive {
         let spec = self.spec(locate);
         let is_near =
             self.rules.market_orders_in_calls() && self.of_symbol(locate, Limit::Band) == 0;
+        let (below, above) = self.protected(locate, last);
+        let next = self.valid_around(locate, spec.price_max.0 + 1)[1];
+        let is_top = next > Price::MAX.0 || self.prices_below(locate, next) > 1 << 25;
         match side {
-            Side::Buy if is_near && last != 0 => {
-                spec.price_max.0.min(last.saturating_add(spec.protection.max(last / 5)))
+            Side::Buy if is_near && last != 0 => spec.price_max.0.min(above.max(last + last / 5)),
+            Side::Sell if is_near && last != 0 && self.rules.protects_auction_sells() => {
+                spec.price_min.0.max(below.min(last - last / 5))
+            }
+            Side::Buy if is_near && is_top && self.rules.has_default_guards() => {
+                spec.price_max.0.min(20_000_000)
             }
             Side::Buy => spec.price_max.0,
             Side::Sell => spec.price_min.0,

@@ -88,12 +88,16 @@ impl Naive {
         self.note_stale(locate, Stale { buys: (0, u32::MAX), buy, sell: Some(sell) });
     }
 
-    /// The market buys that have taken their limit from the price `wrong` need a new one.
+    /// The market buys that have taken their limit from the price `wrong` need a new one, and without a day's band all sells.
     fn repair_limits(&mut self, locate: Locate, wrong: u32) {
         let [taken, buy] = [wrong, self.price_of(locate)]
             .map(|price| self.limit_for_auction(locate, Side::Buy, price));
         let (buys, sell) =
             self.market(locate).stale.map_or(((taken, taken), None), |it| (it.buys, it.sell));
+        let follows =
+            self.rules.protects_auction_sells() && self.of_symbol(locate, Limit::Band) == 0;
+        let now = self.limit_for_auction(locate, Side::Sell, self.price_of(locate));
+        let sell = if follows { Some(now) } else { sell };
         self.note_stale(locate, Stale { buys: (buys.0.min(taken), buys.1.max(taken)), buy, sell });
     }
 

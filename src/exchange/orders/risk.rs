@@ -6,8 +6,10 @@
 
 mod kinds;
 mod members;
+mod protection;
 
 pub(crate) use members::collar;
+pub(crate) use protection::{auction_limit, follows_price};
 
 use super::room::{self, Tenure};
 use super::session::Session;
@@ -26,8 +28,6 @@ use crate::state::market::{LAPSED, Stage};
 use RejectReason as R;
 use rialto_base::types::*;
 
-/// Without a band, a market buy for an auction pays at least up to this part above the last price.
-const AUCTION_REACH: u32 = 5;
 /// Time in force: day.
 pub(crate) const DAY: u8 = b'0';
 /// Time in force: immediate or cancel.
@@ -296,17 +296,15 @@ pub(crate) fn check_order(
         check_price(book, band, m.price)?
     } else if shape.is(kind::STOP | kind::AUCTION) {
         shape.kind |= kind::MARKET;
-        let from = if shape.is(kind::STOP) {
-            stop
-        } else {
-            auction_end(state, locate, side, state.market.price(locate))
-        };
-        protection(book, spec, side, from)
+        match shape.is(kind::STOP) {
+            true => protection::limit(state, locate, side, stop),
+            false => protection::for_auction(state, locate, side, state.market.price(locate)),
+        }
     } else {
         ensure(m.tif == IOC, R::Price)?;
         let best = first_resting(state, locate, side.opposite());
         let price = |slot| state.books.arena.order(slot).price;
-        best.map_or(Limit::NoOpposite, |slot| protection(book, spec, side, price(slot)))
+        best.map_or(Limit::NoOpposite, |slot| protection::limit(state, locate, side, price(slot)))
     };
 
     let account = match old {
@@ -465,25 +463,6 @@ fn may_be_odd(
     state.rules.sells_odd_lots() && (has_its_rest(before) || seller.is_some_and(sells_rest))
 }
 
-/// The limit that a market order for an auction would get now, if the symbol's price were `last`.
-pub(crate) fn auction_limit(state: &State, locate: Locate, side: Side, last: Price) -> Price {
-    let (spec, book) = (&state.market.symbol(locate).spec, state.book(locate));
-    let limit = protection(book, spec, side, auction_end(state, locate, side, last));
-    book.price(book.nearest(limit.level().expect("it has a protection price")))
-}
-
-/// The price from which the protection of a market order for an auction counts.
-fn auction_end(state: &State, locate: Locate, side: Side, Price(last): Price) -> Price {
-    let listing = state.market.roster.listing(locate);
-    match side {
-        Side::Buy if listing.band == 0 && last > 0 && state.rules.market_orders_in_calls() => {
-            Price(last + (last / AUCTION_REACH).saturating_sub(listing.spec.protection))
-        }
-        Side::Buy => listing.spec.price_max,
-        Side::Sell => listing.spec.price_min,
-    }
-}
-
 /// Checks 10b and 10c. `price` is the 8 bytes of the wire.
 #[inline(always)]
 fn check_price(
@@ -496,21 +475,6 @@ fn check_price(
     let level = book.ladder().level(price).ok_or(R::Price)?;
     ensure((low..=high).contains(&price), R::FatFinger)?;
     Ok(Limit::Price(price, level))
-}
-
-/// How far a market order may trade: a distance from the price `best`, inside the band.
-#[inline(never)]
-fn protection(book: &OrderBook, spec: &SymbolSpec, side: Side, best: Price) -> Limit {
-    match side {
-        Side::Buy => {
-            let price = best.0.saturating_add(spec.protection).min(spec.price_max.0);
-            Limit::Protected(Price(price), book.ladder().floor(Price(price)))
-        }
-        Side::Sell => {
-            let price = best.0.saturating_sub(spec.protection).max(spec.price_min.0);
-            Limit::Protected(Price(price), book.ladder().ceil(Price(price)))
-        }
-    }
 }
 
 /// Checks 12 and 13: the account's limits, then its funds. A replace frees what `old` held and counted.

@@ -130,7 +130,8 @@ impl Limits {
         for order in self.waiting.values_mut().filter(|order| order.is_repaired) {
             let (listing, (_, last)) = (roster.listing(order.locate), prices.record(order.locate));
             let price = if last.0 > 0 { last } else { listing.reference };
-            let can_trade = last.0 > 0 || listing.around(price, 0) == (price, price);
+            let can_trade =
+                last.0 > 0 || listing.ladder().band(listing.book, price, 0) == (price, price);
             let is_inside = (listing.spec.price_min..=listing.spec.price_max).contains(&price);
             let accepts =
                 if order.side == Side::Buy { order.limit >= price } else { order.limit <= price };

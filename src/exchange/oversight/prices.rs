@@ -65,6 +65,7 @@ pub(super) struct Prices {
     /// From core version 6 on holds last, references are corrected, and later prices confirm a level.
     is_sixth: bool,
     has_auctions: bool,
+    holds_new_listings: bool,
     /// The prices from which the index starts.
     references: BTreeMap<Locate, Price>,
     /// The symbols that begin a day with a price test without a reference price.
@@ -88,9 +89,10 @@ impl Prices {
             roster.symbols.iter().filter(|it| roster.short_test_percent > 0 && it.reference.0 == 0);
         let mut prices = Prices {
             pauses: genesis.trading.pauses.clone(),
-            breakers: genesis.trading.breakers.clone().unwrap_or_default(),
+            breakers: genesis.trading.breakers_after_splits().unwrap_or_default(),
             is_sixth: genesis.core_version >= 6,
             has_auctions: genesis.trading.auctions.is_some(),
+            holds_new_listings: genesis.core_version >= 7 && genesis.trading.auctions.is_some(),
             references: genesis.references.iter().map(|it| (it.locate, it.price)).collect(),
             untested: untested.map(|listing| listing.spec.symbol).collect(),
             is_over: false,
@@ -233,6 +235,7 @@ impl Prices {
             Deed::PriceOfRecord { price, .. } => symbol.printed = price,
             Deed::SetLimit { limit: Limit::Reference, .. } | Deed::AddSymbol { .. } => {
                 symbol.restart_band(reference, true);
+                symbol.is_held |= self.holds_new_listings && matches!(deed, Deed::AddSymbol { .. });
                 if self.is_sixth && reference.0 > 0 {
                     self.references.insert(locate, reference);
                     self.has_repair = true;
@@ -262,11 +265,12 @@ impl Prices {
 
     /// The widest moving band that a symbol can have; `None` = it has none.
     fn band(&self, locate: Locate, roster: &Roster) -> Option<Span> {
-        let (listing, percent) = (roster.listing(locate), self.pauses.percent_of(locate));
-        let middles = self.symbols.get(&locate)?.middles.filter(|_| percent > 0)?;
+        let (listing, width) = (roster.listing(locate), self.pauses.width_of(locate));
+        let has_band = self.pauses.has_band(locate, listing.reference);
+        let middles = self.symbols.get(&locate)?.middles.filter(|_| has_band)?;
         join(
             Some(middles),
-            (listing.around(middles.0, percent).0, listing.around(middles.1, percent).1),
+            (listing.around(middles.0, width).0, listing.around(middles.1, width).1),
         )
     }
 

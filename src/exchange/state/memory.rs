@@ -54,7 +54,7 @@ impl Capacities {
     }
 
     /// What the rules of `trading.md` add to [`Capacities::order_bytes_with`] and [`Capacities::room_bytes`], bytes: the
-    /// conditions of orders, and with auctions the price pages a second time.
+    /// conditions of orders, and with calls the price pages a second time.
     pub fn trading_bytes(
         &self,
         trading: &Trading,
@@ -70,7 +70,7 @@ impl Capacities {
         let pages = pages.sum::<usize>() as u64
             + u64::from(room.symbols) * u64::from(most.min(SPARE_PAGES_MAX));
         Aside::bytes(trading, self.orders_max)
-            + trading.auctions.map_or(0, |_| pages * Self::PAGE_BYTES)
+            + trading.calls().map_or(0, |_| pages * Self::PAGE_BYTES)
     }
 
     /// Cash and shares of `accounts` accounts in `symbols` symbols, bytes.

@@ -109,14 +109,17 @@ impl State {
     pub(crate) fn add_symbol(&mut self) {
         let locate = Locate(self.calls.len() as u16 + 1);
         self.calls.push(Call::NONE);
-        self.windows.push(Window::new(self.trading.pauses.percent_of(locate) > 0));
+        self.windows.push(Window::NONE);
         self.agenda.busy.push(false);
         self.aside.add_symbol();
         self.centre(locate, self.market.roster.listing(locate).reference);
     }
 
-    /// Puts the moving band of a symbol of ours around `middle`. Also call it when the day's band has changed.
+    /// Puts the moving band of a symbol of ours around `middle`. Also call it when the day's band or the reference price has
+    /// changed.
     pub(crate) fn centre(&mut self, locate: Locate, middle: Price) {
+        let reference = self.market.roster.listing(locate).reference;
+        self.window_mut(locate).on = self.trading.pauses.has_band(locate, reference);
         self.window_mut(locate).middle = middle;
         let ((low, high), moving) = (self.day_band(locate), self.moving_band(locate));
         self.window_mut(locate).band =
@@ -203,8 +206,7 @@ impl State {
 
     /// Lowest and highest price of the moving band if it lay around `middle`.
     pub(crate) fn around(&self, locate: Locate, middle: Price) -> (Price, Price) {
-        let prices = self.market.roster.listing(locate).book;
-        self.book(locate).ladder().band(prices, middle, self.trading.pauses.percent_of(locate))
+        self.market.roster.listing(locate).around(middle, self.trading.pauses.width_of(locate))
     }
 
     /// Cash that a buy of an account of ours holds for each share at this limit.

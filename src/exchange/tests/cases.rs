@@ -420,7 +420,7 @@ fn cents(Price(price): Price) -> String {
 }
 
 /// Runs the table with this head. Its columns behind "steps" are results.
-fn run_steps(genesis: &Genesis, head: &str) {
+pub(super) fn run_steps(genesis: &Genesis, head: &str) {
     run_steps_of_day(&StoredGenesis::new(genesis).unwrap(), head);
 }
 

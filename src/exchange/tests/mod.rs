@@ -3,6 +3,7 @@
 mod acts;
 mod cases;
 mod day;
+mod guards;
 mod keep;
 mod members;
 mod market;

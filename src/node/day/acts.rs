@@ -4,6 +4,8 @@
 //! ends when somebody edits the configured value that it replaced. Produces the lists and standing deeds of the Genesis,
 //! and a sentence for each difference. Must not know where a day lies.
 
+mod defaults;
+
 use rialto_base::planted::{self, Bug};
 use rialto_base::types::*;
 use rialto_control::config::{Config, date_text};
@@ -54,7 +56,7 @@ pub(super) fn list_added(
     configured.extend(genesis.symbols.iter().map(|spec| Target::Symbol(spec.symbol)));
     configured.extend(genesis.sessions.iter().map(|spec| Target::Session(spec.user)));
     let mut added = BTreeSet::new();
-    for record in closing.acts.iter().map(|act| &act.record) {
+    for record in closing.acts.iter().map(|act| defaults::record(closing, act)) {
         let Some((Setting::Added(target), _)) = Setting::set_by(&record.deed) else { continue };
         match record.deed {
             _ if configured.contains(&target) => {
@@ -101,34 +103,15 @@ pub(super) fn list_added(
     added
 }
 
-/// Gives a reference price to the symbols that have none in the configuration, but one from an act or a split. In a day
-/// with auctions, breakers, a price test or a collar, every symbol with a closing price gets one.
+/// Gives the symbols that have no reference price in the configuration the one that they bring from the day before.
 pub(super) fn add_references(closing: &Closing, genesis: &mut Genesis) {
-    let banded: BTreeSet<Locate> = genesis.references.iter().map(|r| r.locate).collect();
-    let mut brought: BTreeSet<Symbol> = closing.references.keys().copied().collect();
-    brought.extend(closing.actions.iter().map(|action| action.symbol));
-    // A split that waits for the end of another incarnation pays its fractions at this price.
-    brought.extend(closing.acts.iter().filter_map(|act| match act.record.deed {
-        Deed::Split { symbol, .. } | Deed::Dividend { symbol, .. } => Some(symbol),
-        _ => None,
-    }));
-    let configured = Price(0);
-    let mut records =
-        genesis.admin.standing.iter().chain(closing.acts.iter().map(|act| &act.record));
-    let for_all = genesis.trading.auctions.is_some()
-        || genesis.trading.breakers.is_some()
-        || (records.any(|record| record.deed.uses_reference())
-            && !planted::is(Bug::TestWithoutReference));
-    drop(records);
-    let price_of = |symbol| match for_all {
-        true => closing.next_price(symbol),
-        false => brought.get(&symbol).and_then(|_| closing.next_reference(symbol, configured)),
-    };
+    let configured: BTreeSet<Locate> = genesis.references.iter().map(|r| r.locate).collect();
     for (locate, spec) in (1u16..).map(Locate).zip(&genesis.symbols) {
-        if !banded.contains(&locate)
-            && let Some(price) = price_of(spec.symbol)
+        if !configured.contains(&locate)
+            && let Some(price) = closing.next_price(spec.symbol)
+            && !planted::is(Bug::TestWithoutReference)
         {
-            genesis.references.push(Reference { locate, price, configured });
+            genesis.references.push(Reference { locate, price, configured: Price(0) });
         }
     }
     genesis.references.sort_by_key(|reference| reference.locate);
@@ -164,7 +147,7 @@ pub(super) fn keep(
     }
     let revoked = crate::day::keys::revoked_sessions(config, &kept);
     for act in acts {
-        let (record, configured) = (act.record, act.configured);
+        let (record, configured) = (defaults::record(closing, &act), act.configured);
         let Some((setting, value)) = Setting::set_by(&record.deed) else { continue };
         let now = values.value(&roster, setting);
         let action = |symbol| closing.actions.iter().find(|action| action.symbol == symbol);
@@ -185,7 +168,7 @@ pub(super) fn keep(
             // Who verified the account stays on record when the configuration follows.
             (Setting::Verified(_), _) if now == value => true,
             (Setting::Key(user), _) if revoked.contains(&user) => true,
-            _ if now != configured => {
+            _ if now != configured && !defaults::has_only_new_default(closing, &act, &roster) => {
                 let now =
                     value_text(setting, now).map_or(String::new(), |now| format!(" to {now}"));
                 notes.end(&record, &format!("the configuration was changed{now}"));

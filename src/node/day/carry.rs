@@ -14,7 +14,7 @@ use rialto_base::types::*;
 use rialto_control::config::Config;
 use rialto_exchange::act::Deed;
 use rialto_exchange::closing::{Closing, ClosingAccount};
-use rialto_exchange::genesis::{Genesis, Opening, TOTAL_MAX};
+use rialto_exchange::genesis::{Genesis, Opening, SplitRatio, TOTAL_MAX};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Missing accounts that are named at most.
@@ -55,6 +55,7 @@ pub(crate) fn carry(
     config.set_bands(&mut genesis, |symbol, configured| closing.next_reference(symbol, configured));
     acts::add_references(closing, &mut genesis);
     acts::keep(config, closing, &added, &mut genesis, notes);
+    follow_splits(closing, &mut genesis);
     genesis.trading.volumes.clone_from(&closing.volumes);
     config.trading.tiers.assign(&genesis.firms, &mut genesis.trading);
     lasting::carry_orders(closing, &mut genesis, notes);
@@ -70,6 +71,15 @@ pub(crate) fn carry(
         notes.iter_mut().for_each(|note| *note = config.register().numbers.in_text(note));
     }
     if faults.is_empty() { Ok(genesis) } else { Err(CarryError::NoPlace(faults)) }
+}
+
+/// Lets the weights of the breakers' index follow the splits of their symbols.
+fn follow_splits(closing: &Closing, genesis: &mut Genesis) {
+    let weights = genesis.trading.breakers.iter().flat_map(|breakers| &breakers.weights);
+    let splits = weights.map(|&(locate, weight)| {
+        (locate, closing.next_splits(genesis.symbols[usize::from(locate.0) - 1].symbol, weight))
+    });
+    genesis.trading.splits = splits.filter(|(_, split)| *split != SplitRatio::NONE).collect();
 }
 
 /// Says which configured shares existing accounts get, and which they do not. `genesis` has the configured holdings. Its

@@ -14,7 +14,7 @@ use crate::day::{Next, keys};
 use crate::{CarryError, StartError};
 use rialto_base::types::*;
 use rialto_control::config::{Config, PreventionConfig};
-use rialto_exchange::act::{Deed, Target};
+use rialto_exchange::act::{Deed, Limit, Target};
 use rialto_exchange::closing::{Close, Closing, Handover, Lasting};
 use rialto_exchange::genesis::{Genesis, Link, Register, StoredGenesis, Timetables};
 use rialto_exchange::identity::DayCode;
@@ -154,7 +154,10 @@ fn from_midnight(timetables: &Timetables, midnight: Nanos) -> Timetables {
 /// A sentence if the day has a price test, and symbols in which no match can start it.
 pub(super) fn untested(genesis: &Genesis) -> Option<String> {
     let is_test = |deed: Deed| {
-        matches!(deed, Deed::SetLimit { target: Target::Market, .. }) && deed.uses_reference()
+        matches!(
+            deed,
+            Deed::SetLimit { target: Target::Market, limit: Limit::Band, value: 1.., .. }
+        )
     };
     genesis.admin.standing.iter().find(|record| is_test(record.deed))?;
     let has_one = BTreeSet::from_iter(genesis.references.iter().map(|reference| reference.locate));

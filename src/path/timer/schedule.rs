@@ -24,7 +24,8 @@ pub enum Schedule {
 /// it, and every extension, each with its random end. There is a limit because an operator may hold a call.
 pub fn end_wait_ns(auctions: Auctions) -> u64 {
     let spread_ns = u64::from(auctions.spread_ms) * 1_000_000;
-    10_000_000_000 + (2 + u64::from(auctions.extensions_max)) * (auctions.grace_ns() + spread_ns)
+    let extensions_ns = u64::from(auctions.extensions_max) * (auctions.pause_ns() + spread_ns);
+    10_000_000_000 + 2 * (auctions.grace_ns() + spread_ns) + extensions_ns
 }
 
 impl Schedule {

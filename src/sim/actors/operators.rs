@@ -146,7 +146,7 @@ impl Operators {
             guest: user(config.sessions.len()),
             may_close: has_trial_days,
             day_must_end: has_trial_days && config.cluster.is_some(),
-            has_trading: config.trading.rules.any(),
+            has_trading: config.trading.rules.auctions.is_some(),
             day: None,
             current: None,
             agenda: Vec::new(),

@@ -42,6 +42,8 @@ pub struct Hours {
     had_calls: bool,
     /// A symbol is in a call.
     is_in_call: bool,
+    /// A symbol has been in a call today.
+    has_paused: bool,
     /// Time of the last command before which the end of the day had to wait.
     waited: Nanos,
     /// When it began by itself.
@@ -77,6 +79,7 @@ impl Hours {
             calls: scene.calls,
             had_calls: false,
             is_in_call: false,
+            has_paused: false,
             waited: Nanos(0),
             begun: Nanos(0),
             up_since: Nanos(0),
@@ -159,7 +162,8 @@ impl Hours {
         let is_normal =
             self.said[MODE].as_ref().is_none_or(|said| said.1 == Command::Mode(Mode::Normal));
         let is_repeat = is_normal && *command == Command::Mode(Mode::Normal);
-        if is_repeat && self.calls.is_some() && self.promise.is_none() {
+        // A day without auctions promises regular Ticks at its first pause.
+        if is_repeat && (self.calls.is_some() || self.has_paused) && self.promise.is_none() {
             self.promise = Some(seq);
             return;
         }
@@ -213,6 +217,7 @@ impl Hours {
             self.waited = time;
         }
         self.is_in_call = calls > 0;
+        self.has_paused |= calls > 0;
         self.had_calls = calls > 0 || self.had_calls && !matches!(command, Command::Tick);
     }
 

@@ -183,7 +183,10 @@ pub fn config_text(plan: &Plan, incarnation: u8) -> String {
         let price_max = dice.pick(&["200.00", "200.00", "10.40", "3000.00"]);
         // A protection price off the tick is a limit as it stands.
         let mut own = Dice::new(plan.seed ^ (symbol as u64) << 32, "protection");
-        let protection = own.pick(&["1.00", "1.00", "0.0333", "0.0007"]);
+        let protection = match own.pick(&["1.00", "", "0.0333", "0.0007"]) {
+            "" => String::new(),
+            fixed => format!("protection = \"{fixed}\"\n"),
+        };
         // Some have twice the tick from the middle of the market on, some a band around the last price.
         let mut own = Dice::new(plan.seed ^ (symbol as u64) << 32, "ticks");
         let ticks = match own.percent(20) {
@@ -202,7 +205,7 @@ pub fn config_text(plan: &Plan, incarnation: u8) -> String {
         let _ = write!(
             text,
             "[[symbol]]\nname = \"SYM{symbol}\"\nlot = {lot}\n{ticks}\n\
-             price_max = \"{price_max}\"\nprotection = \"{protection}\"\n{band}"
+             price_max = \"{price_max}\"\n{protection}{band}"
         );
         if symbol == plan.symbols - 1 && plan.has(Feature::Trading) && plan.night.is_none() {
             text += &match (plan.has(Feature::Roll), plan.has(Feature::Schedule)) {

@@ -78,10 +78,12 @@ pub(crate) fn trading_text(
         dice.pick(&[0, 50, 400]),
     );
     if dice.percent(80) {
-        let (extensions, percent) = (dice.below(3), dice.pick(&["0.3", "0.3", "1", "5"]));
+        let (extensions, percent) = (dice.below(3), dice.pick(&["0.3", "0.3", "1", ""]));
+        let band =
+            if percent.is_empty() { String::new() } else { format!("pause_percent = {percent}") };
         let _ = writeln!(
             text,
-            "reopening_seconds = 1\nextensions_max = {extensions}\npause_percent = {percent}\n\
+            "reopening_seconds = 1\nextensions_max = {extensions}\n{band}\n\
              window_seconds = {}",
             dice.pick(&[1, 10]),
         );

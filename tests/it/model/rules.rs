@@ -29,6 +29,9 @@ pub fn draw(genesis: &mut Genesis, source: &mut impl Source) {
         let symbols = Vec::from_iter(source.once_in(2).then_some((Locate(1), own)));
         trading.pauses = Pauses { percent, symbols, window_seconds: source.pick(&[3, 1, 20]) };
     }
+    if genesis.core_version >= 7 {
+        draw_guards(genesis, &mut trading, source);
+    }
     trading.fees = (source.below(3) > 0).then(|| fees(genesis, source));
     trading.breakers = source.once_in(2).then(|| Breakers {
         percents: source.pick(&[
@@ -42,6 +45,10 @@ pub fn draw(genesis: &mut Genesis, source: &mut impl Source) {
             genesis.references.iter().map(|r| (r.locate, source.pick(&[1, 7, u32::MAX]))),
         ),
     });
+    if genesis.core_version >= 7 && trading.breakers.is_some() {
+        let mut ratio = || SplitRatio { new: source.pick(&[1, 3, 10]), old: source.pick(&[1, 2]) };
+        trading.splits = genesis.references.iter().map(|r| (r.locate, ratio())).collect();
+    }
     if lasting {
         let (orders_max, days) = (source.pick(&[1_000, 1_000, 5]), source.pick(&[3, 1, 0]));
         trading.lasting = LastingOrders { orders_max, days, date: 20_000, carried: Vec::new() };
@@ -81,6 +88,19 @@ fn fees(genesis: &Genesis, source: &mut impl Source) -> Fees {
         .map(|at| at as u16 % schedules.len() as u16);
     let account = AccountSlot(source.below(genesis.accounts.len() as u64) as u16);
     Fees { account, of_amount: source.once_in(2), firms: firms.collect(), schedules }
+}
+
+/// The default band, bands without auctions or `reopening_seconds`, and the default protection.
+fn draw_guards(genesis: &mut Genesis, trading: &mut Trading, source: &mut impl Source) {
+    if source.once_in(3) || (!trading.pauses.any() && source.once_in(2)) {
+        let percent = source.pick(&[Pauses::BY_DEFAULT, Pauses::BY_DEFAULT, 8_000]);
+        trading.pauses = Pauses { percent, window_seconds: 3, ..trading.pauses.clone() };
+    }
+    for spec in &mut genesis.symbols {
+        if source.once_in(3) {
+            spec.protection = SymbolSpec::DEFAULT_PROTECTION;
+        }
+    }
 }
 
 /// The day after `before`, with the orders that it has left. Some days have other rules, and some orders are damaged.

@@ -15,7 +15,7 @@ def node():
         config.add_firm(settings, firm, account, f"{firm}01", cash="100000000.00", positions={symbol: 1_000_000})
     config.trading(settings, KEYS)
     settings["serve"]["key"].append({"id": "read-key", "secret": SECRET, "account": "B001", "role": "read"})
-    settings["symbol"][1]["price_min"] = "1.00"
+    settings["symbol"][1] |= {"price_min": "1.00", "price_max": "2000.00"}
     settings["serve"]["metrics"] = "127.0.0.1:0"
     with Venue(settings) as venue:
         (node,) = venue.nodes

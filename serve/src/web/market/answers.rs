@@ -152,6 +152,9 @@ pub struct SymbolInfo {
     pub has_band: bool,
     /// Market orders trade at most this far from the best opposite price.
     pub protection: Money,
+    /// If not null, they also stop this many per cent from that price, or five price steps from it if that is further.
+    #[schema(example = "10")]
+    pub protection_percent: Option<String>,
     /// Price steps.
     pub ticks: Vec<Tick>,
     /// `open`, `call`, `halted` or `cancels only`.
@@ -532,7 +535,8 @@ impl SymbolInfo {
             price_min: spec.price_min.into(),
             price_max: spec.price_max.into(),
             has_band: state.has_band,
-            protection: Money(spec.protection.into()),
+            protection: Money(spec.protection_max().into()),
+            protection_percent: None,
             ticks: if ticks.is_empty() { one() } else { ticks },
             state: state_text(state.itch),
             halt: state.halt.map(HaltInfo::from),

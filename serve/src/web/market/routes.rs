@@ -15,6 +15,7 @@ use crate::web::http::{NoParams, Problem, Strict};
 use axum::extract::{Extension, Path, State};
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::{Locate, Seq, Side};
+use rialto_exchange::genesis::SymbolSpec;
 use serde::Deserialize;
 use std::sync::Arc;
 use utoipa::IntoParams;
@@ -181,8 +182,12 @@ pub async fn symbols(
             tick: crate::common::values::Money(range.tick.into()),
         };
         let company = register.companies.get(&spec.symbol).cloned();
+        let width = genesis.trading.pauses.width_of(Locate(locate));
+        let protection_percent = (spec.protection == SymbolSpec::DEFAULT_PROTECTION)
+            .then(|| (f64::from(width.percent) / 10_000.0).to_string());
         SymbolInfo {
             company,
+            protection_percent,
             company_id: id.map(|id| id.0),
             next_day,
             ..SymbolInfo::new(&spec, state, ranges.iter().map(tick).collect())

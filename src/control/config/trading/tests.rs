@@ -6,7 +6,7 @@ use crate::config::hours::SECOND_NS;
 use rialto_base::testing::MustReplace;
 use rialto_base::types::*;
 use rialto_exchange::command::Phase;
-use rialto_exchange::genesis::Volume;
+use rialto_exchange::genesis::{BandWidth, SymbolSpec, Volume};
 use std::path::Path;
 
 const EXAMPLE: &str = include_str!("../../../../rialto.toml");
@@ -43,19 +43,63 @@ fn config(text: &str) -> Config {
 }
 
 #[test]
-fn the_example_offers_every_order_type_and_a_file_without_the_tables_nothing() {
+fn the_example_offers_every_order_type_and_a_file_without_the_tables_only_pauses() {
     let rules = config(EXAMPLE).genesis_of(20_000, Nanos(0), b'A', 1).trading;
     assert_eq!([rules.icebergs, rules.hidden, rules.stops, rules.good_till], [true; 4]);
     assert_eq!((rules.lasting.date, rules.lasting.days), (20_000, 90));
     assert_eq!(rules.auctions.unwrap().reopening_seconds, 0);
-    assert!(rules.fees.is_none() && !rules.pauses.any());
+    assert!(rules.fees.is_none());
     assert_eq!(rules.breakers.unwrap().weights, []);
     let (from, to) = (EXAMPLE.find("[orders]").unwrap(), EXAMPLE.find("[admin]").unwrap());
     let plain = format!("{}{}", &EXAMPLE[..from], &EXAMPLE[to..]);
-    assert!(!config(&plain).genesis_of(20_000, Nanos(0), b'A', 1).trading.any());
-    let text = plain.must_replace("name = \"BETA\"", "name = \"BETA\"\npause_percent = 5");
-    let told = Config::parse(Path::new("x.toml"), &text).err().unwrap().to_string();
-    assert!(told.contains("symbol[1].pause_percent: needs the table [auctions]"), "{told}");
+    let only_pauses = Trading { pauses: rules.pauses, ..Trading::default() };
+    assert_eq!(config(&plain).genesis_of(20_000, Nanos(0), b'A', 1).trading, only_pauses);
+}
+
+#[test]
+fn a_reference_price_brings_the_guards_unless_the_file_says_otherwise() {
+    let (from, to) = (EXAMPLE.find("[orders]").unwrap(), EXAMPLE.find("[admin]").unwrap());
+    let plain = format!("{}{}", &EXAMPLE[..from], &EXAMPLE[to..]);
+    // The width of BETA's band, the seconds of its pause, and those of the call after a halt.
+    let default = Some(BandWidth { percent: 100_000, ticks_min: 5 });
+    let five = Some(BandWidth { percent: 50_000, ticks_min: 0 });
+    for (keys, tables, expected) in [
+        ("", "", (None, 300, 0)),
+        ("reference = 10", "", (default, 300, 0)),
+        ("reference = 10", "[auctions]\nreopening_seconds = 0", (default, 300, 0)),
+        ("reference = 10", "[auctions]\nreopening_seconds = 20", (default, 20, 20)),
+        ("reference = 10\npause_percent = 0", "", (None, 300, 0)),
+        ("pause_percent = 5", "", (five, 300, 0)),
+        ("reference = 10", "[auctions]\npause_percent = 5", (five, 300, 0)),
+    ] {
+        let text = plain.must_replace("name = \"BETA\"", &format!("name = \"BETA\"\n{keys}"));
+        let day = config(&(text + tables)).genesis(Nanos(0), b'A', 1);
+        let reference = day.references.first().map_or(Price(0), |reference| reference.price);
+        let (pauses, calls) = (&day.trading.pauses, day.trading.calls().unwrap());
+        let width = pauses.has_band(Locate(2), reference).then(|| pauses.width_of(Locate(2)));
+        let found = (width, calls.pause_ns() / SECOND_NS, calls.reopening_seconds);
+        assert_eq!(found, expected, "{keys} {tables}");
+        assert_eq!(day.trading.auctions.is_some(), !tables.is_empty());
+        assert_eq!(day.symbols[1].protection, SymbolSpec::DEFAULT_PROTECTION);
+        assert_eq!(day.symbols[1].price_max, Price(199_999_9900));
+    }
+    let none = config(&text(HOURS, "pause_percent = 0", "")).genesis(Nanos(0), b'A', 1);
+    assert!(!none.trading.pauses.any());
+}
+
+#[test]
+fn the_default_price_max_takes_no_pages_that_nobody_expects() {
+    let pages = |written: u32, keys: &str| {
+        let text = EXAMPLE.must_replace("name = \"BETA\"", &format!("name = \"BETA\"\n{keys}"));
+        let mut file: toml::Table = text.parse().unwrap();
+        let capacity = file.entry("capacity").or_insert(toml::Table::new().into());
+        capacity.as_table_mut().unwrap().insert("price_pages_max".into(), written.into());
+        config(&file.to_string()).capacities.price_pages_max
+    };
+    assert_eq!([64, 512, 60_000].map(|written| pages(written, "")), [64, 512, 512]);
+    assert_eq!(pages(60_000, "reference = 950"), 1_856 + 8);
+    assert_eq!(pages(60_000, "price_max = 10240"), 2_001 + 8);
+    assert_eq!(pages(30_000, "reference = 10\nband_percent = 10"), 30_000);
 }
 
 #[test]
@@ -65,12 +109,13 @@ fn bands_and_breakers_name_symbols_by_locate() {
         .must_replace("name = \"BETA\"", "name = \"BETA\"\npause_percent = 0");
     let genesis = config(&text).genesis(Nanos(0), b'A', 1);
     let Trading { pauses, breakers, .. } = &genesis.trading;
-    assert_eq!([1, 2].map(|locate| pauses.percent_of(Locate(locate))), [50_000, 0]);
+    assert_eq!([1, 2].map(|locate| pauses.has_band(Locate(locate), Price(1))), [true, false]);
+    assert_eq!(pauses.width_of(Locate(1)), BandWidth { percent: 50_000, ticks_min: 0 });
     let breakers = breakers.as_ref().unwrap();
     assert_eq!(breakers.percents, [50_000, 75_000, 200_000]);
     assert_eq!(breakers.weights, [(Locate(1), 3)]);
     assert_eq!(genesis.references[0].price, Price(10_0000));
-    assert_eq!(genesis.symbols[0].price_max, Price(2000_0000), "a reference is no band");
+    assert_eq!(genesis.symbols[0].price_min, Price(100), "a reference is no band of the day");
     assert!(genesis.admin.bands.is_empty());
 }
 
@@ -112,7 +157,6 @@ fn every_fault_is_told_at_once() {
     let expected = [
         "orders.lasting_max = 100001: must be a whole number of orders, 0 to 100000",
         "auctions.random_ms = 30001: must be",
-        "auctions.reopening_seconds: must be above 0 with pause_percent",
         "auctions.closing_seconds = 23400: must be less than the 23400 s from the opening",
         "breakers.percents = [7, 7, 20]: must be three rising",
         "breakers.until = \"16:01\": must be between",

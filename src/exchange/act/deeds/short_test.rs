@@ -51,18 +51,6 @@ impl Deed {
         }
     }
 
-    /// True when it sets a rule that needs a reference price before a symbol's first match: the price test, or a collar.
-    pub fn uses_reference(&self) -> bool {
-        match *self {
-            Deed::SetLimit { target: Target::Market, limit: Limit::Band, value, .. }
-            | Deed::SetLimit { limit: Limit::Collar, value, .. } => value > 0,
-            Deed::AddFirm { bounds, .. } | Deed::AddAccount { bounds, .. } => {
-                bounds.of(Limit::Collar) > 0
-            }
-            _ => false,
-        }
-    }
-
     /// The standing deed with which a symbol begins a day in the state `test`.
     pub fn standing_short_test(symbol: Symbol, test: ShortTest) -> Deed {
         let (on, own) = (test != ShortTest::Off, test == ShortTest::Started);

@@ -110,8 +110,12 @@ impl Roster {
             } => {
                 self.judge_name(SYMBOLS, symbol)?;
                 ensure(self.others(symbol).all(|other| other.next_name != symbol), NameTaken)?;
-                let prices = [Price(tick), price_min, price_max, Price(protection), reference];
-                let in_range = prices.iter().all(|&price| price <= Price::MAX) && band <= WHOLE;
+                let is_default =
+                    protection == SymbolSpec::DEFAULT_PROTECTION && self.has_default_guards;
+                let prices = [Price(tick), price_min, price_max, reference];
+                let in_range = prices.iter().all(|&price| price <= Price::MAX)
+                    && (is_default || protection <= Price::MAX.0)
+                    && band <= WHOLE;
                 ensure(
                     in_range && tick > 0 && price_min.0 > 0 && (1..=LOT_MAX).contains(&lot),
                     BadValue,

@@ -9,7 +9,8 @@ mod judge;
 
 use super::*;
 use crate::book::ticks::Ladder;
-use crate::day::genesis::{Genesis, SessionSpec, StoredGenesis, SymbolSpec, ladders};
+use crate::day::genesis::{BandWidth, Genesis, SessionSpec, StoredGenesis, SymbolSpec, ladders};
+use crate::day::rules::Rules;
 use crate::state::names::Names;
 use rialto_base::types::*;
 
@@ -38,7 +39,7 @@ pub struct Listing {
     pub next_name: Symbol,
     /// Cash for each share when it is delisted.
     pub payout: Price,
-    /// From [`Deed::Hold`] until [`Deed::Uncross`].
+    /// From [`Deed::Hold`], or from the listing in a day with auctions, until [`Deed::Uncross`].
     pub(crate) held: bool,
     ladder: Ladder,
 }
@@ -66,9 +67,14 @@ impl Listing {
         }
     }
 
-    /// The prices of its book that lie `percent`, in 1/10,000 %, around `middle`.
-    pub(crate) fn around(&self, middle: Price, percent: u32) -> (Price, Price) {
-        self.ladder.band(self.book, middle, percent)
+    /// The prices of its book that lie `width` around `middle`.
+    pub(crate) fn around(&self, middle: Price, width: BandWidth) -> (Price, Price) {
+        width.around(&self.ladder, self.book, middle)
+    }
+
+    /// The admitted prices of its ticks.
+    pub fn ladder(&self) -> &Ladder {
+        &self.ladder
     }
 
     /// True while an operator holds it in a call. `state`: that of its last `TradingAction`, because in a day of core
@@ -186,6 +192,10 @@ pub struct Roster {
     pub short_test_percent: u32,
     /// The accounts' numbers. Those of earlier days are there only after [`Roster::numbered`].
     pub numbers: AccountNumbers,
+    /// [`Rules::has_default_guards`].
+    has_default_guards: bool,
+    /// A symbol that an act adds is held.
+    holds_new_listings: bool,
     /// Firm or account, symbol, and whether it is the member's own restriction; sorted.
     restrictions: Vec<(Place, Locate, bool)>,
     /// Symbols, firms, accounts, sessions: names and how many there may be.
@@ -225,6 +235,9 @@ impl Roster {
             matches_max: 0,
             short_test_percent: 0,
             numbers: AccountNumbers::default(),
+            has_default_guards: genesis.rules().is_ok_and(Rules::has_default_guards),
+            holds_new_listings: genesis.rules().is_ok_and(Rules::holds_new_listings)
+                && genesis.trading.auctions.is_some(),
             restrictions: Vec::with_capacity(admin.standing.len() + usize::from(admin.room.acts)),
             names: room.map(|count| Names::new(count, genesis.hash_seed)),
             room,
@@ -416,6 +429,7 @@ impl Roster {
                     let spec = SymbolSpec { symbol, tick, lot, price_min, price_max, protection };
                     let mut listing =
                         Listing { band, reference, ..Listing::new(spec, Ladder::new(tick, &[])) };
+                    listing.held = self.holds_new_listings;
                     listing.set_band();
                     self.add_symbol(listing);
                 }

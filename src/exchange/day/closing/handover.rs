@@ -111,6 +111,8 @@ impl Handover {
         }
         closing.references =
             closing.references.iter().filter_map(|(of, n)| Some((next(*of)?, *n))).collect();
+        closing.weights =
+            closing.weights.iter().filter_map(|(of, n)| Some((next(*of)?, *n))).collect();
         closing.symbols.retain_mut(|(symbol, _)| rename(symbol));
         closing.actions.retain_mut(|action| rename(&mut action.symbol));
         closing.acts.retain_mut(|act| act.record.deed.rename(next, |account| account));

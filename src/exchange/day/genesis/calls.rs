@@ -1,12 +1,13 @@
 //! When a day's symbols stop matching: calls, moving bands, and the breakers of the market.
 
+use crate::book::ticks::Ladder;
 use crate::state::state_hash::mix;
 use rialto_base::types::*;
 
 layout! {
     /// Calls and their auctions.
     pub struct Auctions: 9 {
-        /// Length of the call after a halt or a pause, s. 0 = trading goes on at once after a halt.
+        /// Length of the call after a halt or a pause, s. 0 = none after a halt, and 300 s after a pause.
         0 reopening_seconds: u32,
         /// A timed call ends up to this much later, ms.
         4 spread_ms: u32,
@@ -20,7 +21,21 @@ nested!(Auctions);
 /// An outage up to this long is taken for a failover, and prolongs no call, ns.
 pub(crate) const FAILOVER_NS: u64 = 2_000_000_000;
 
+/// Length of the call after a pause unless `reopening_seconds` says another, s: as under the US limit up-limit down plan.
+const PAUSE_SECONDS: u32 = 300;
+
 impl Auctions {
+    /// Those of an empty table `[auctions]`. The pauses of a day without auctions have them too.
+    pub const DEFAULT: Auctions =
+        Auctions { reopening_seconds: 0, spread_ms: 5_000, extensions_max: 2 };
+
+    /// Length of the call after a pause, and of an extension, ns.
+    pub fn pause_ns(&self) -> u64 {
+        let seconds =
+            if self.reopening_seconds > 0 { self.reopening_seconds } else { PAUSE_SECONDS };
+        u64::from(seconds) * 1_000_000_000
+    }
+
     /// The longest time that members get after an outage before a call ends, ns: that of a re-opening call, else a minute.
     pub fn grace_ns(&self) -> u64 {
         let seconds = if self.reopening_seconds > 0 { self.reopening_seconds } else { 60 };
@@ -36,10 +51,42 @@ impl Auctions {
     }
 }
 
+/// How far a moving band reaches to each side of its middle.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct BandWidth {
+    /// In 1/10,000 %.
+    pub percent: u32,
+    /// It reaches so many ticks at least.
+    pub ticks_min: u32,
+}
+
+impl BandWidth {
+    /// 10%. The five ticks let a share that costs a few ticks move without a pause.
+    pub const DEFAULT: BandWidth = BandWidth { percent: 100_000, ticks_min: 5 };
+
+    /// The ends of a band around `middle`, inside `lowest..=highest`, which are prices of `ladder`.
+    pub fn around(
+        self,
+        ladder: &Ladder,
+        (lowest, highest): (Price, Price),
+        middle: Price,
+    ) -> (Price, Price) {
+        let (low, high) = ladder.band((lowest, highest), middle, self.percent);
+        if self.ticks_min == 0 {
+            return (low, high);
+        }
+        let middle = middle.clamp(lowest, highest);
+        let below = ladder.floor(middle).saturating_sub(self.ticks_min);
+        let above = (ladder.ceil(middle) + self.ticks_min).min(ladder.floor(highest));
+        (low.min(ladder.price(below)).max(lowest), high.max(ladder.price(above)))
+    }
+}
+
 /// Moving bands.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Pauses {
-    /// Distance of the band's ends from its middle, in 1/10,000 %; 0 = no band. Also for symbols that an act adds.
+    /// Distance of the band's ends from its middle, in 1/10,000 %; 0 = no band; or [`Pauses::BY_DEFAULT`]. Also for symbols
+    /// that an act adds.
     pub percent: u32,
     /// Symbols with another distance, by locate.
     pub symbols: Vec<(Locate, u32)>,
@@ -48,8 +95,26 @@ pub struct Pauses {
 }
 
 impl Pauses {
-    /// The distance of a symbol.
-    pub fn percent_of(&self, locate: Locate) -> u32 {
+    /// In place of [`Pauses::percent`]: [`BandWidth::DEFAULT`] for each symbol that has a reference price. From core version 7 on.
+    pub const BY_DEFAULT: u32 = u32::MAX;
+
+    /// True when a symbol with this reference price, 0 = none, has a band.
+    pub fn has_band(&self, locate: Locate, reference: Price) -> bool {
+        match self.percent_of(locate) {
+            Pauses::BY_DEFAULT => reference.0 > 0,
+            percent => percent > 0,
+        }
+    }
+
+    /// The width of a symbol's band. One without a band has the default, which still bounds its default protection.
+    pub fn width_of(&self, locate: Locate) -> BandWidth {
+        match self.percent_of(locate) {
+            0 | Pauses::BY_DEFAULT => BandWidth::DEFAULT,
+            percent => BandWidth { percent, ticks_min: 0 },
+        }
+    }
+
+    fn percent_of(&self, locate: Locate) -> u32 {
         let own = self.symbols.binary_search_by_key(&locate, |entry| entry.0);
         own.map_or(self.percent, |at| self.symbols[at].1)
     }
@@ -69,6 +134,7 @@ pub struct Breakers {
     pub halt_seconds: u32,
     /// From this time on the index no longer brings levels 1 and 2; 0 = it always does.
     pub until: Nanos,
-    /// Shares of each symbol in the index, by locate. Without any, only an operator declares a level.
+    /// Shares of each symbol in the index, by locate, before [`Trading::splits`](super::Trading::splits). Without any, only an
+    /// operator declares a level.
     pub weights: Vec<(Locate, u32)>,
 }

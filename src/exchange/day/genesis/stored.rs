@@ -144,7 +144,7 @@ impl Genesis {
                 self.admin.encode(&mut w);
             }
             if has_trading {
-                self.trading.encode(&mut w);
+                self.trading.encode(&mut w, self.core_version);
             }
             if Genesis::has_identities(self.core_version, &self.trading) {
                 identities.encode(&mut w);
@@ -255,7 +255,7 @@ impl Genesis {
             false => Administration::default(),
         };
         let trading = match core_version > 2 && r.0.has_remaining() {
-            true => Trading::decode(&mut r)?,
+            true => Trading::decode(&mut r, core_version)?,
             false => Trading::default(),
         };
         let identities = match Genesis::has_identities(core_version, &trading) {

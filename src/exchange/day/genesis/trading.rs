@@ -38,10 +38,12 @@ pub struct Trading {
     pub auctions: Option<Auctions>,
     /// Fees and rebates.
     pub fees: Option<Fees>,
-    /// Moving bands. They need `auctions` with `reopening_seconds`.
+    /// Moving bands. Before core version 7 they need `auctions` with `reopening_seconds`.
     pub pauses: Pauses,
     /// Halts of the whole market.
     pub breakers: Option<Breakers>,
+    /// Of the symbols of the breakers' index that were split since their weight was configured, by locate.
+    pub splits: Vec<(Locate, SplitRatio)>,
     /// Orders that last several days.
     pub lasting: LastingOrders,
     /// Of earlier days, as far as tiers of fees need them, oldest first. The exchange only passes them on to the closing
@@ -61,13 +63,22 @@ fn by_locate(r: &mut Reader<'_>) -> Result<Vec<(Locate, u32)>, GenesisError> {
     (0..r.u16()?).map(|_| Ok((Locate(r.u16()?), r.u32()?))).collect()
 }
 
+fn has_splits(core_version: u16) -> bool {
+    Rules::of(core_version).is_some_and(Rules::index_follows_splits)
+}
+
 impl Trading {
     /// True when the day has any of these rules.
     pub fn any(&self) -> bool {
         *self != Trading::default()
     }
 
-    pub(super) fn encode(&self, w: &mut Vec<u8>) {
+    /// The rules of its calls; `None` = no symbol can be in one. Without `auctions`, only a pause begins a call.
+    pub fn calls(&self) -> Option<Auctions> {
+        self.auctions.or_else(|| self.pauses.any().then_some(Auctions::DEFAULT))
+    }
+
+    pub(super) fn encode(&self, w: &mut Vec<u8>, core_version: u16) {
         let parts = [self.auctions.is_some(), self.fees.is_some(), self.breakers.is_some()];
         w.extend([self.icebergs, self.hidden, self.stops, self.good_till].map(u8::from));
         w.extend(parts.map(u8::from));
@@ -85,6 +96,14 @@ impl Trading {
             w.put_u32_le(breakers.halt_seconds);
             w.put_u64_le(breakers.until.0);
             put_by_locate(w, &breakers.weights);
+            if has_splits(core_version) {
+                w.put_u16_le(self.splits.len() as u16);
+                for &(locate, SplitRatio { new, old }) in &self.splits {
+                    w.put_u16_le(locate.0);
+                    w.put_u32_le(new);
+                    w.put_u32_le(old);
+                }
+            }
         }
         w.put_u32_le(self.pauses.percent);
         put_by_locate(w, &self.pauses.symbols);
@@ -102,7 +121,7 @@ impl Trading {
         self.volumes.iter().for_each(|&volume| put(w, volume));
     }
 
-    pub(super) fn decode(r: &mut Reader<'_>) -> Result<Trading, GenesisError> {
+    pub(super) fn decode(r: &mut Reader<'_>, core_version: u16) -> Result<Trading, GenesisError> {
         let [icebergs, hidden, stops, good_till, auctions, fees, breakers] =
             r.take()?.map(|byte| byte != 0);
         let mut trading = Trading { icebergs, hidden, stops, good_till, ..Trading::default() };
@@ -124,6 +143,9 @@ impl Trading {
                 until: r.field()?,
                 weights: by_locate(r)?,
             });
+            for _ in 0..if has_splits(core_version) { r.u16()? } else { 0 } {
+                trading.splits.push((r.field()?, SplitRatio { new: r.u32()?, old: r.u32()? }));
+            }
         }
         trading.pauses =
             Pauses { percent: r.u32()?, symbols: by_locate(r)?, window_seconds: r.u32()? };
@@ -145,23 +167,35 @@ impl Trading {
 
 impl Genesis {
     /// The first contradiction in [`Genesis::trading`], as a text for people.
-    pub(crate) fn trading_fault(&self) -> Option<&'static str> {
-        let Trading { auctions, fees, pauses, breakers, lasting, .. } = &self.trading;
+    pub(crate) fn trading_fault(&self, rules: Rules) -> Option<&'static str> {
+        let Trading { auctions, fees, pauses, breakers, splits, lasting, .. } = &self.trading;
         let by_locate = |list: &[(Locate, u32)]| {
             let known = |locate: Locate| (1..=self.symbols.len()).contains(&locate.0.into());
             list.is_sorted_by(|a, b| a.0 < b.0) && list.iter().all(|entry| known(entry.0))
         };
         let narrow = |percent: u32| percent < WHOLE;
-        let reopens = auctions.is_some_and(|auctions| auctions.reopening_seconds > 0);
+        let by_default = pauses.percent == Pauses::BY_DEFAULT && rules.has_default_guards();
+        let reopens = rules.has_default_guards()
+            || auctions.is_some_and(|auctions| auctions.reopening_seconds > 0);
+        let is_of_index = |&(locate, split): &(Locate, SplitRatio)| {
+            let mut weights = breakers.iter().flat_map(|breakers| &breakers.weights);
+            weights.any(|weight| weight.0 == locate) && split.new > 0 && split.old > 0
+        };
         let sessions = lasting.carried.iter().map(|carried| usize::from(carried.session.0));
         let mut checks = vec![
             (by_locate(&pauses.symbols), "moving bands by symbol"),
             (
-                narrow(pauses.percent) && pauses.symbols.iter().all(|entry| narrow(entry.1)),
+                (by_default || narrow(pauses.percent))
+                    && pauses.symbols.iter().all(|entry| narrow(entry.1)),
                 "a moving band of 100% or more",
             ),
             (!pauses.any() || reopens, "a moving band without a re-opening call"),
             (!pauses.any() || pauses.window_seconds > 0, "a moving band without a window"),
+            (splits.is_empty() || rules.index_follows_splits(), "splits before core version 7"),
+            (
+                splits.is_sorted_by(|a, b| a.0 < b.0) && splits.iter().all(is_of_index),
+                "splits of the index by symbol",
+            ),
             (lasting.orders_max <= LASTING_MAX, "more than 100000 orders that last several days"),
             (lasting.carried.len() <= LASTING_MAX as usize, "more than 100000 carried orders"),
             (lasting.date.checked_add(lasting.days).is_some(), "the last date of orders"),

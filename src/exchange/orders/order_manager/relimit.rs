@@ -16,16 +16,17 @@ fn limit_now(state: &State, locate: Locate, side: Side) -> Price {
     risk::auction_limit(state, locate, side, state.market.price(locate))
 }
 
-/// Follows a repair of the price `wrong`. Only buys take their limit from the price of record.
+/// Follows a repair of the price `wrong`. The buys that took their limit from it get a new one, and so do all sells that take
+/// theirs from the price of record.
 pub(crate) fn follow_price(state: &mut State, locate: Locate, wrong: Price) {
     let (taken, before) =
         (risk::auction_limit(state, locate, Side::Buy, wrong), *stale_mut(state, locate));
     let (low, high) = (before.low.min(taken), before.high.max(taken));
-    note(
-        state,
-        locate,
-        StaleLimits { low, high, buy: limit_now(state, locate, Side::Buy), ..before },
-    );
+    let sell = match risk::follows_price(state, locate, Side::Sell) {
+        true => limit_now(state, locate, Side::Sell),
+        false => before.sell,
+    };
+    note(state, locate, StaleLimits { low, high, buy: limit_now(state, locate, Side::Buy), sell });
 }
 
 /// Follows a new reference price. The limits of both sides may come from the band around the old one.

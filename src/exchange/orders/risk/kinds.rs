@@ -29,7 +29,7 @@ pub(super) fn check_offered(
         (kind::AUCTION, matches!(m.cross, b'O' | b'H' | b'C') && trading.auctions.is_some()),
         (kind::TIMED, m.tif == GOOD_TILL_TIME && trading.good_till),
         (kind::LASTING, m.tif == GOOD_TILL_CANCELED && lasting.orders_max > 0),
-        (kind::POSTED, post_only && trading.auctions.is_some()),
+        (kind::POSTED, post_only && trading.calls().is_some()),
     ];
     let kind = kinds.into_iter().fold(0, |all, (bit, has)| if has { all | bit } else { all });
     let is = |kinds: u16| kind & kinds != 0;

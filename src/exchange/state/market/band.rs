@@ -19,9 +19,12 @@ pub(crate) struct Window {
 }
 
 impl Window {
-    pub(crate) fn new(on: bool) -> Window {
-        Window { on, middle: Price(0), band: (Price(0), Price::MAX), parts: [[0; 2]; PARTS] }
-    }
+    pub(crate) const NONE: Window = Window {
+        on: false,
+        middle: Price(0),
+        band: (Price(0), Price::MAX),
+        parts: [[0; 2]; PARTS],
+    };
 
     /// True unless all parts are empty.
     pub(crate) fn has_matches(&self) -> bool {

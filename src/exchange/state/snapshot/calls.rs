@@ -57,7 +57,7 @@ pub(super) fn read(bytes: &mut &[u8], exchange: &mut Exchange) -> Result<u32, Re
     let mut sound = state.market.breaker.level <= 3 && state.agenda.usable.0 < 1 << 63;
     for locate in state.locates() {
         let (call, middle): (Call, Price) = (get(bytes)?, get(bytes)?);
-        let is_call = state.trading.auctions.is_some() && b"OHC".contains(&call.cross);
+        let is_call = state.trading.calls().is_some() && b"OHC".contains(&call.cross);
         sound &= if call.stage == Stage::None { call == Call::NONE } else { is_call };
         sound &= call.price <= Price::MAX && call.volume < 1 << 62;
         *state.call_mut(locate) = call;

@@ -53,7 +53,8 @@ impl Kept {
             (kind::HIDDEN, trading.hidden),
             (kind::ICEBERG, trading.icebergs),
             (kind::STOP | kind::ENTERED | kind::MARKET, trading.stops),
-            (kind::AUCTION | kind::POSTED | kind::MARKET, trading.auctions.is_some()),
+            (kind::AUCTION | kind::MARKET, trading.auctions.is_some()),
+            (kind::POSTED, trading.calls().is_some()),
             (kind::TIMED, trading.good_till),
             (kind::LASTING, trading.lasting.orders_max > 0),
         ];

@@ -1,6 +1,7 @@
 //! Acts from day to day: an exchange, its closing file, and the next Genesis.
 
 mod again;
+mod guards;
 mod names;
 mod references;
 

@@ -209,7 +209,7 @@ fn a_day_that_offers_nothing_still_reports_the_end_of_each_order() {
     exchange.apply(Seq(1), Nanos(1), &Command::Genesis(&genesis.encode()), &mut events);
     let canceled = events.iter().filter(|event| matches!(event.body, EventBody::Canceled(_)));
     assert_eq!((canceled.count(), exchange.open_orders()), (3, 0));
-    assert_eq!((genesis.trading.volumes.len(), genesis.references.len()), (0, 0));
+    assert_eq!(genesis.trading.volumes, []);
 }
 
 #[test]

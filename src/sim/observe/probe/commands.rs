@@ -201,8 +201,10 @@ fn at_the_edge(
     let (shares, counted) = position.map_or((0, 0), |p| (p.free, p.counted));
     // A market order is reckoned with the price that its protection lets it reach (exchange.md).
     let reach = match (m.side, naive.best(locate)) {
-        (b'B', [_, Some((best, _))]) => (best.0 + spec.protection).min(spec.price_max.0),
-        (_, [Some((best, _)), _]) => best.0.saturating_sub(spec.protection).max(spec.price_min.0),
+        (b'B', [_, Some((best, _))]) => (best.0 + spec.protection_max()).min(spec.price_max.0),
+        (_, [Some((best, _)), _]) => {
+            best.0.saturating_sub(spec.protection_max()).max(spec.price_min.0)
+        }
         _ => spec.price_min.0,
     };
     let market = m.price == u64::from(Price::MARKET.0);

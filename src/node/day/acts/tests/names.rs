@@ -258,7 +258,11 @@ fn rows_without_name_and_price_can_pass_a_ticker_on() {
 fn the_first_day_of_version_5_knows_what_the_day_before_had() {
     let old = TEXT.to_string() + &account("number = \"10002\"", "ALFA");
     let config = config(&old);
-    let genesis = Genesis { core_version: 4, ..config.genesis(Nanos(0), b'A', 1) };
+    let genesis = Genesis {
+        core_version: 4,
+        trading: Trading::default(),
+        ..config.genesis(Nanos(0), b'A', 1)
+    };
     let last = Day::of(&genesis, config.register().clone(), ActNotes::default());
     let first = last.emptied("10002").act(&[rename("BETA", "BETX")]).next(TEXT);
     assert_eq!((first.company("BETX"), first.created()), (Some(2), None));

@@ -28,13 +28,8 @@ fn second_day(text: &str) -> (Day, Oversight) {
 }
 
 #[test]
-fn the_last_close_is_the_reference_of_a_price_test_or_a_collar() {
-    let reference = |text: &str| second_day(text).0.band("BETA")[1];
-    let with_collar = TEXT.must_replace("open_orders_max = 50", "collar_percent = 5");
-    assert_eq!(
-        [TEXT, &with_collar, &format!("{TEXT}{PRICE_TEST}")].map(reference),
-        [0, 9_8000, 9_8000]
-    );
+fn the_last_close_is_the_next_reference() {
+    assert_eq!(second_day(TEXT).0.band("BETA")[1], 9_8000);
 }
 
 #[test]
