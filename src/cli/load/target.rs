@@ -67,7 +67,7 @@ impl Target {
         let named: Vec<_> = named.collect::<anyhow::Result<_>>()?;
         if !a.gateway.is_empty() {
             let near = |&(_, price): &(Symbol, Option<Price>)| {
-                near(price.unwrap_or(PRICE), 100, 1, [Price(0), Price::MAX])
+                SymbolFlow::near(price.unwrap_or(PRICE), 100, 1, [Price(0), Price::MAX])
             };
             return Ok(Target {
                 is_practice: false,
