@@ -31,6 +31,9 @@ REQUESTS: list[tuple[str, Json | None, list[str]]] = [
      ["Cash900,000,000,000,100.01 → 900,000,000,002,600.51+2,500.50"]),
     (f"Withdraw 40 ALPH from account {ACCOUNT}", CASH | {"shares_of": "ALPH", "amount": "40", "withdraws": True},
      ["Shares of ALPH0 → \u221240", "too little"]),
+    (f"Deposit 2800000000 ALPH to account {ACCOUNT}",
+     CASH | {"shares_of": "ALPH", "amount": "2800000000", "outstanding": "101000"},
+     ["Shares outstanding101,000 → 2,800,101,000", "at least doubles"]),
     ("Split ALPH 2 for 1 on the next day", NEXT | {"after": SAME | {"split": [2, 1], "reference": "25.00"}},
      ["stays ALPH", "Splitnone → 2 for 1", "50.00 → 25.00"]),
     ("Delist ALPH on the next day", NEXT | {"after": SAME | {"symbol": None, "per_share": "12.50", "reference": None}},
@@ -159,7 +162,7 @@ def on_a_real_exchange(browser: Browser) -> None:
             sign_in(shown, "OP-2")
             ask("price symbol=ALPH price=10.50", "Alpha Mills", "10.00 → 10.50+0.50 (+5.00%)")
             ask("deposit account=B001 amount=0.50 id=a", "Cash100,596.00 → 100,596.50")
-            ask("withdraw account=B001 symbol=ALPH amount=40 id=b", "Shares of ALPH940 → 900")
+            ask("withdraw account=B001 symbol=ALPH amount=40 id=b", "Shares of ALPH940 → 900", "Shares outstanding")
             ask("split symbol=ALPH new=2 old=1", "none → 2 for 1", "10.00 → 5.00")
             ask("dividend symbol=ALPH per_share=0.25", "none → 0.25", "10.00 → 9.75")
             ask("add kind=firm name=NEWF", "Firm NEWFdoes not exist → exists")

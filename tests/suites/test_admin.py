@@ -66,6 +66,10 @@ def test_the_practice_venue_needs_no_set_up():
             ("order buy ALPH 10 10.00", 0, "accepted"),
             ("admin add symbol NEWC", 0, "^done"),
             ("admin deposit B001 --shares 100 --symbol NEWC", 0, r"100 NEWC to account B001 \(id \w{16}\)"),
+            ("admin deposit B001 --shares 100 --symbol NEWC", 1, r"act \d+ has made an equal transfer"),
+            ("admin deposit B001 --shares 900 --symbol NEWC --id a", 0, "^Warning: .* NEWC went from 100 to 1,000"),
+            ("admin deposit B001 --shares 900 --symbol NEWC", 1, "give it an --id of its own"),
+            ("admin withdraw B001 --shares 900 --symbol NEWC", 0, "^The shares .* NEWC went from 1,000 to 100"),
             ("order sell NEWC 100 5.00 --user BRVO01", 0, "accepted"),
             ("order buy NEWC 100 5.00", 0, "executed"),
             ("admin history", 0, r"done +Halt ALPH +test$"),
@@ -186,7 +190,7 @@ class Desk:
 
     def act(self, line, outcome="done", by="ANNA", why=WHY):
         code, output = call("/", *self.words(line, by, why))
-        assert code == (outcome == "refused"), f"{line}: exit code {code}\n{output}"
+        assert code == (outcome in ("refused", "failed")), f"{line}: exit code {code}\n{output}"
         return self.keep(output, outcome)
 
     def agreed(self, line):
@@ -305,11 +309,11 @@ def stops(desk):
         desk.order("buy ALPH 1 9.00", "accepted")
     assert desk.act("cancel --firm F000")["canceled"] > 0
     desk.throw_out("disconnect ALFA02", "ALFA02")
-    assert desk.throw_out("block ALFA --cancel", "ALFA02", by="RISK")["canceled"] == 3
+    assert desk.throw_out("block ALFA", "ALFA02", by="RISK")["canceled"] == 3
     desk.order("buy ALPH 1 9.00", "refused")
     desk.act("unblock ALFA", by="RISK")
     key = desk.throw_out("new-key ALFA02", "ALFA02")["key"]
-    desk.throw_out("block BRVO", "BRVO01")
+    desk.throw_out("block BRVO --cancel", "BRVO01")
     return key
 
 
@@ -506,6 +510,24 @@ def test_a_start_from_a_snapshot_keeps_sessions_and_requests():
         assert re.search(
             r"cash free +10005.00\n", node.rialto("replay", node.days()[0], "--verify", "--account", "A001")
         )
+
+
+def test_an_approver_sees_the_shares_outstanding():
+    settings = config.market(["BETA"])
+    config.add_firm(settings, "CHLY", "C001", "CHLY01", positions={"BETA": 100_000})
+    with Venue(settings) as venue:
+        (node,) = venue.nodes
+        add_operators(node)
+        node.start()
+        desk = Desk(venue)
+        desk.agreed("deposit A001 --shares 1000 --symbol BETA")
+        node.kill()
+        node.start()
+        deposit = "deposit A001 --shares 2800000000 --symbol BETA"
+        warning = "Warning: the shares outstanding of BETA would go from 101,000 to 2,800,101,000."
+        assert desk.act(deposit, "requested")["notes"] == [warning]
+        assert warning in node.rialto("admin", "requests", "--operator", "BERT")
+        assert "waits for the approval of an equal transfer" in desk.act(deposit, "failed")["refusal"]
 
 
 def test_holds_and_price_tests_are_listed_with_their_acts():

@@ -50,14 +50,17 @@ function transfer({ terms, details: balances }) {
   const places = terms.shares_of ? 0 : 2;
   const by = money(terms.amount) * (terms.withdraws ? -1n : 1n);
   const what = terms.shares_of ? `Shares of ${terms.shares_of}` : "Cash";
-  if (!balances) return { changes: [change(what, null, null, signed(by, places))] };
+  const moved = (now) => [decimal(now, places), decimal(now + by, places)];
+  const all = money(terms.outstanding);
+  const outstanding = all == null ? [] : [change("Shares outstanding", ...moved(all))];
+  const doubles = all > 0n && by >= all && `This at least doubles the shares outstanding of ${terms.shares_of}.`;
+  if (!balances) return { changes: [change(what, null, null, signed(by, places)), ...outstanding], warning: doubles };
   // The exchange lists only the shares that an account has.
   const row = balances.find(({ asset }) => asset === (terms.shares_of ?? "cash")) ?? { free: "0", held: "0" };
   const [free, held] = [money(row.free), money(row.held)];
-  const moved = (now) => [decimal(now, places), decimal(now + by, places)];
   return {
-    changes: [change(what, ...moved(free + held), signed(by, places)), change("Not held by open orders", ...moved(free))],
-    warning: free + by < 0n && "The account has too little that is free. The exchange refuses this as things stand.",
+    changes: [change(what, ...moved(free + held), signed(by, places)), change("Not held by open orders", ...moved(free)), ...outstanding],
+    warning: free + by < 0n ? "The account has too little that is free. The exchange refuses this as things stand." : doubles,
   };
 }
 

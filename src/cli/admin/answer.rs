@@ -1,6 +1,6 @@
 //! Sends acts, and says what became of them: as sentences, or as one JSON object.
 
-use super::{Console, notes};
+use super::{Console, notes, transfer};
 use crate::cli::text::money;
 use rialto_base::types::{Alpha, Nanos};
 use rialto_control::admin::{self, Answer, Denial, Sequel, Sweep};
@@ -21,9 +21,12 @@ pub fn perform(console: &mut Console, deeds: &[Deed]) -> anyhow::Result<ExitCode
             match console.client.act(console.id.wrapping_add(n), *deed, console.why) {
                 Ok(answer) => {
                     failed = matches!(answer.record.acted.outcome(), Outcome::Refused(_))
+                        || transfer::needs_id(&answer.record)
                         || answer.range().is_some_and(|range| range.refusal != 0);
                     let (mut object, mut text) = (answer_json(&answer), sentences(&answer));
-                    let notes = notes::of(console, &answer.record);
+                    let mut notes = notes::of(console, &answer.record);
+                    notes.extend(transfer::note(&mut console.client, &answer.record));
+                    notes.extend(refused_block(&answer.record));
                     if let Some(matches) = console.matches.take() {
                         object["matches"] = matches;
                     }
@@ -75,6 +78,14 @@ pub fn perform(console: &mut Console, deeds: &[Deed]) -> anyhow::Result<ExitCode
         None => not_sent.iter().for_each(|deed| complain(&format!("not sent: {deed}"))),
     }
     Ok(ExitCode::from(u8::from(failed)))
+}
+
+/// How to stop a firm whose block has no room for its mass cancel.
+fn refused_block(record: &Record) -> Option<String> {
+    let Deed::Block { firm, .. } = record.deed else { return None };
+    (record.acted.outcome() == Outcome::Refused(Refusal::TooManyCancels)).then(|| {
+        format!("{firm} is not blocked. Run `rialto admin block {firm} --keep-orders` now, and then `cancel --firm {firm}`.")
+    })
 }
 
 fn has_day_ended(error: &admin::Error) -> bool {

@@ -1,7 +1,7 @@
 //! Commands -> deeds, through the reader that the operator's page uses too.
 
 use super::verbs::{Act, Add, Flags};
-use super::{Console, bust};
+use super::{Console, bust, transfer};
 use anyhow::{Context, anyhow};
 use rialto_base::types::*;
 use rialto_control::admin::form::{self, Asked, Fields};
@@ -9,7 +9,7 @@ use rialto_control::config::{Addition, Fault, Table, Value};
 use rialto_exchange::act::{Deed, Target};
 use serde::Serialize;
 
-/// The deed of a command. Only an approval and an account's number ask the port.
+/// The deed of a command. Only an approval, a transfer without an id and an account's number ask the port.
 pub fn of(act: &Act, console: &mut Console) -> anyhow::Result<Deed> {
     let mut more: Vec<(&str, String)> = Vec::new();
     // The fields that have another name on the command line.
@@ -34,8 +34,8 @@ pub fn of(act: &Act, console: &mut Console) -> anyhow::Result<Deed> {
         }
         Act::Deposit(it) | Act::Withdraw(it) => {
             more.extend(it.shares.clone().or(it.cash.clone()).map(|amount| ("amount", amount)));
-            // Made of the act's id, so that a repeat with `--act-id` is the same deed.
-            more.push(("id", it.id.clone().unwrap_or_else(|| format!("{:016x}", console.id))));
+            // The form needs one. It is replaced below.
+            more.push(("id", it.id.clone().unwrap_or_else(|| "-".into())));
             let amount = if it.shares.is_some() { "--shares" } else { "--cash" };
             options.extend([("amount", amount), ("symbol", "--symbol"), ("id", "--id")]);
         }
@@ -49,7 +49,12 @@ pub fn of(act: &Act, console: &mut Console) -> anyhow::Result<Deed> {
     }
     match form::read(fields, &console.names).map_err(|faults| refusal_with(&faults, option))? {
         Asked::Deed(Deed::Approve { request, .. }) => Ok(bust::approval(request, console)),
-        Asked::Deed(deed) => Ok(deed),
+        Asked::Deed(deed) => match act {
+            Act::Deposit(it) | Act::Withdraw(it) if it.id.is_none() => {
+                transfer::with_derived_id(deed, console)
+            }
+            _ => Ok(deed),
+        },
         Asked::Bust(..) | Asked::Range(_) => unreachable!("a bust is a verb of its own"),
     }
 }

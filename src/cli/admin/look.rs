@@ -2,9 +2,9 @@
 //!
 //! Each makes its rows once, as JSON objects. The table for people shows some of their fields.
 
-use super::Console;
 use super::answer::{name, plain, record_json, utc};
 use super::verbs::{Listed, Look};
+use super::{Console, transfer};
 use crate::cli::text::{money, time_of_day};
 use anyhow::{Context, anyhow};
 use rialto_base::types::{AccountNumbers, Nanos, Seq, Symbol};
@@ -65,7 +65,7 @@ pub fn run(look: Look, console: &mut Console) -> anyhow::Result<ExitCode> {
         Look::History { last, .. } => {
             form.print("acts", ACTS, client.history(Seq(0), last.unwrap_or(usize::MAX))?, Form::act)
         }
-        Look::Requests => form.print("requests", REQUESTS, client.requests()?, Form::act),
+        Look::Requests => list_requests(client, form)?,
         Look::Who => form.print("sessions", SESSIONS, client.sessions()?, Form::session),
         Look::List { what } => match what {
             Listed::Halts => list_halts(client, form)?,
@@ -80,6 +80,24 @@ pub fn run(look: Look, console: &mut Console) -> anyhow::Result<ExitCode> {
         },
     }
     Ok(ExitCode::SUCCESS)
+}
+
+/// With what an approver should know about each transfer of shares.
+fn list_requests(client: &mut Client, form: Form<'_>) -> Result<(), Error> {
+    let (mut rows, mut lines) = (Vec::new(), Vec::new());
+    for record in client.requests()? {
+        let mut row = form.act(record);
+        if let Some(note) = transfer::note(client, &record) {
+            lines.push(format!("request {}: {note}", record.acted.number.0));
+            row["notes"] = json!([note]);
+        }
+        rows.push(row);
+    }
+    form.print("requests", REQUESTS, rows, |_, row| row);
+    if !form.json {
+        lines.iter().for_each(|line| say!("{line}"));
+    }
+    Ok(())
 }
 
 /// The acts of a day, from its event log. `day` is a directory, or the name of one in the data directory.

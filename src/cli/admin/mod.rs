@@ -1,7 +1,7 @@
 //! `rialto admin`: an operator, or a member's risk officer, changes and inspects a running venue.
 //!
 //! This file finds out who signs and where the admin port is. `verbs` has the commands, `deeds`, `bust`, `limit` and `file` make deeds
-//! of them, `answer` prints what became of an act with its `notes`, and `look` prints lists.
+//! of them, `transfer` guards deposits and withdrawals, `answer` prints what became of an act with its `notes`, and `look` prints lists.
 
 mod answer;
 mod bust;
@@ -10,6 +10,7 @@ mod file;
 mod limit;
 mod look;
 mod notes;
+mod transfer;
 mod verbs;
 
 use super::cluster::Cluster;
@@ -46,7 +47,7 @@ use verbs::Verb;
   rialto admin price ALPH 10.00
   rialto admin add symbol NEWC
   rialto admin deposit B001 --shares 100 --symbol NEWC
-  rialto admin block ALFA --cancel
+  rialto admin block ALFA
   rialto admin limit A001 --order-quantity-max 5000
   rialto admin rename ALPH ALFX
   rialto admin apply acts.csv

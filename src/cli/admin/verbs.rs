@@ -91,13 +91,18 @@ pub enum Act {
     Deposit(Transfer),
     /// Takes cash or shares from an account, except what its open orders hold
     Withdraw(Transfer),
-    /// The kill switch: ends all sessions of a firm, and refuses its logins; between two days, those of the next one
+    /// The kill switch: cancels a firm's orders, ends its sessions, and refuses its logins; between two days, for the next one
     Block {
         /// The firm
         firm: String,
-        /// Also cancel its open orders
-        #[arg(long)]
+        /// Cancel its open orders [default]
+        #[arg(long, conflicts_with = "keep_orders")]
+        #[serde(skip)]
         cancel: bool,
+        /// Leave its open orders in the market, where they can still trade
+        #[arg(long)]
+        #[serde(rename = "cancel", serialize_with = "opposite")]
+        keep_orders: bool,
     },
     /// Lets a blocked firm log in again
     Unblock {
@@ -280,8 +285,8 @@ pub struct Transfer {
     /// Symbol of the shares
     #[arg(long)]
     pub symbol: Option<String>,
-    /// Your reference, at most 48 characters. A second transfer with it changes nothing [default: a
-    /// new one, which is printed]
+    /// Your reference, at most 48 characters. A second transfer with it changes nothing. Without it,
+    /// a transfer that equals an earlier one is refused
     #[arg(long, value_name = "TEXT")]
     pub id: Option<String>,
 }

@@ -6,7 +6,8 @@
 use super::bust::Match;
 use super::line::{Error, Failure, Line, Socket, Transport};
 use super::rows::{
-    self, AccountRow, FirmRow, MeasureRow, NumberRow, Row, SessionRow, SymbolRow, Venue,
+    self, AccountRow, FirmRow, MeasureRow, NumberRow, OutstandingRow, Row, SessionRow, SymbolRow,
+    Venue,
 };
 use super::wire::{Head, Sequel, Settled, Topic, Wish, mask};
 use crate::config::Config;
@@ -182,6 +183,16 @@ impl<T: Transport> Client<T> {
     /// [`Client::record`] gives the acts, but not to a risk officer.
     pub fn measures(&mut self) -> Result<Vec<MeasureRow>, Error> {
         self.list(Topic::Measures)
+    }
+
+    /// The shares outstanding of `symbol`: what all accounts together hold. A risk officer gets no symbol.
+    pub fn outstanding(&mut self, symbol: Symbol) -> Result<u64, Error> {
+        let day = self.venue()?.day;
+        let find = |rows: &[OutstandingRow]| {
+            rows.iter().find(|row| row.symbol == symbol).map(|row| row.shares)
+        };
+        let rows = self.pages((Topic::Outstanding, day, 0), &[], |rows| find(rows).is_some())?;
+        find(&rows).ok_or(Error::Refused(Refusal::UnknownSymbol))
     }
 
     /// All firms.

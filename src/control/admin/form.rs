@@ -173,7 +173,9 @@ impl Form<'_> {
                 }
             }
             "block" => {
-                Deed::Block { firm: self.name("firm")?, cancel: self.flag("cancel")?, own: false }
+                // A blocked firm cannot cancel its orders, so they stay only if the operator says so.
+                let cancel = !self.0.contains_key("cancel") || self.flag("cancel")?;
+                Deed::Block { firm: self.name("firm")?, cancel, own: false }
             }
             "unblock" => Deed::Unblock { firm: self.name("firm")?, own: false },
             "cancel" => Deed::Cancel { target: self.target()? },
@@ -365,6 +367,8 @@ mod tests {
                 "act=withdraw account=A amount=15 symbol=S id=7",
                 "Withdraw 15 S from account A (id 7)",
             ),
+            ("act=block firm=F", "Block firm F and cancel its orders"),
+            ("act=block firm=F cancel=no", "cancel = \"no\": must be true or false"),
             ("act=block firm=F cancel=true", "Block firm F and cancel its orders"),
             ("act=cancel user=U", "Cancel the orders of session U"),
             ("act=limit symbol=S limit=band_percent value=2.5", "Set band_percent of S to 2.5%"),

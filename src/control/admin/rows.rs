@@ -99,6 +99,16 @@ layout! {
     }
 }
 
+layout! {
+    /// What all accounts together hold of one symbol.
+    pub struct OutstandingRow: 16 {
+        /// Its name.
+        0 symbol: Symbol,
+        /// Their shares.
+        8 shares: u64,
+    }
+}
+
 /// The state of the price test, as lists and the services' answers say it.
 pub fn short_test_text(test: ShortTest) -> &'static str {
     match test {
@@ -217,6 +227,7 @@ rows!(
     Venue,
     SymbolRow,
     MeasureRow,
+    OutstandingRow,
     FirmRow,
     AccountRow,
     NumberRow,

@@ -324,6 +324,7 @@ impl Service {
             Topic::Halts => state.halts(cursor),
             Topic::Symbols => state.symbols(cursor),
             Topic::Measures => state.measures(cursor),
+            Topic::Outstanding => state.outstanding(member, cursor),
             Topic::Firms => state.firms(member, cursor),
             Topic::Accounts => state.accounts(member, cursor),
             Topic::Numbers => state.numbers(member, cursor),

@@ -3,7 +3,10 @@
 //! Consumes events; produces pages of rows. A risk officer's pages have the own firm only. Must not know keys or sockets.
 
 use super::calls::Trading;
-use super::rows::{AccountRow, FirmRow, MeasureRow, NumberRow, Page, SessionRow, SymbolRow};
+use super::outstanding::Outstanding;
+use super::rows::{
+    AccountRow, FirmRow, MeasureRow, NumberRow, OutstandingRow, Page, SessionRow, SymbolRow,
+};
 use rialto_base::types::*;
 use rialto_exchange::act::*;
 use rialto_exchange::event::{EventBody, Looked, Shown, TradingAction};
@@ -38,6 +41,7 @@ pub struct State {
     short_tests: BTreeMap<Symbol, Seq>,
     /// Who last said whether an account is verified, and when.
     verifications: BTreeMap<AccountName, (Operator, Nanos)>,
+    outstanding: Outstanding,
     recorder: Recorder,
     shown: Vec<Shown>,
 }
@@ -62,6 +66,7 @@ impl State {
             holds: BTreeMap::new(),
             short_tests: BTreeMap::new(),
             verifications: BTreeMap::new(),
+            outstanding: Outstanding::of(genesis, journal.records()),
             recorder: Recorder::default(),
             shown: Vec::new(),
         };
@@ -125,6 +130,7 @@ impl State {
     /// Follows a deed that took effect. It may have no record: the exchange starts and ends price tests by itself, too.
     fn enact(&mut self, deed: &Deed) {
         self.roster.apply(deed);
+        self.outstanding.apply(*deed);
         if let Deed::ShortTest { symbol, test, .. } = deed
             && *test != ShortTest::Started
         {
@@ -287,6 +293,15 @@ impl State {
         };
         let shown = from(cursor, self.roster.numbers.all()).filter(|(_, row)| is_shown(row.0));
         Page::of(shown.map(|(at, &(account, number))| (at, NumberRow { account, number })))
+    }
+
+    /// Empty for a risk officer: its changes would tell of other firms' transfers.
+    pub(super) fn outstanding(&self, member: Option<FirmName>, cursor: u64) -> Page {
+        let shown = from(cursor, &self.roster.symbols).filter(|_| member.is_none());
+        Page::of(shown.map(|(at, listing)| {
+            let symbol = listing.spec.symbol;
+            (at, OutstandingRow { symbol, shares: self.outstanding.get(symbol) })
+        }))
     }
 
     /// `rates`: those of the configuration.

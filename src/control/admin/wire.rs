@@ -209,6 +209,8 @@ pub enum Topic {
     NextDay,
     /// The symbols that are held, or under the price test for short sales.
     Measures,
+    /// The shares outstanding of each symbol.
+    Outstanding,
 }
 
 impl Topic {
@@ -216,8 +218,19 @@ impl Topic {
     pub fn from_byte(byte: u8) -> Option<Topic> {
         use Topic::*;
         let all = [
-            Venue, Act, History, Requests, Halts, Symbols, Firms, Accounts, Sessions, Numbers,
-            NextDay, Measures,
+            Venue,
+            Act,
+            History,
+            Requests,
+            Halts,
+            Symbols,
+            Firms,
+            Accounts,
+            Sessions,
+            Numbers,
+            NextDay,
+            Measures,
+            Outstanding,
         ];
         all.into_iter().find(|topic| *topic as u8 == byte)
     }

@@ -8,7 +8,7 @@ use super::state::named;
 use crate::common::values::{Money, Time};
 use anyhow::{Context, bail};
 use rialto_base::types::*;
-use rialto_control::admin::{NoMatch, Selection};
+use rialto_control::admin::{NoMatch, Outstanding, Selection};
 use rialto_exchange::act::Deed;
 use rialto_exchange::closing::CorporateAction;
 use rialto_exchange::event::{Event, EventBody, Executed};
@@ -20,7 +20,12 @@ use serde_json::{Value, json};
 const LISTED_MAX: usize = 10_000;
 
 /// The values of a deed that needs approval; null for any other. `price_of`: a symbol's present price.
-pub fn terms(deed: Deed, roster: &Roster, price_of: impl Fn(Locate) -> Option<Price>) -> Value {
+pub fn terms(
+    deed: Deed,
+    roster: &Roster,
+    outstanding: &Outstanding,
+    price_of: impl Fn(Locate) -> Option<Price>,
+) -> Value {
     let add = |what: String, exists: bool| json!({"kind": "add", "what": what, "exists": exists});
     match deed {
         Deed::Close {} => json!({"kind": "close"}),
@@ -45,6 +50,7 @@ pub fn terms(deed: Deed, roster: &Roster, price_of: impl Fn(Locate) -> Option<Pr
                 "shares_of": named(symbol),
                 "amount": amount,
                 "withdraws": withdraws,
+                "outstanding": (!symbol.is_blank()).then(|| outstanding.get(symbol).to_string()),
             })
         }
         Deed::Price { symbol, price, .. } => {

@@ -9,12 +9,12 @@ use crate::live::records::market::Call;
 use crate::live::records::{MarketState, Records};
 use rialto_base::types::*;
 use rialto_client::broker::reject_text;
-use rialto_control::admin::short_test_text;
+use rialto_control::admin::{Outstanding, ShareTransfer, short_test_text};
 use rialto_control::status::Status;
 use rialto_exchange::act::{Limit, Outcome, Record};
 use rialto_exchange::closing::CorporateAction;
 use rialto_exchange::event::Barred;
-use rialto_exchange::genesis::Register;
+use rialto_exchange::genesis::{Genesis, Register};
 use rialto_exchange::roster::{Place, Roster};
 use rialto_store::data_dir;
 use serde::Deserialize;
@@ -130,6 +130,9 @@ struct Day {
     acts_total: usize,
     acts: Vec<Record>,
     requests: Vec<Record>,
+    genesis: Arc<Genesis>,
+    /// The day's acts that move shares, if such a request waits.
+    share_transfers: Option<Vec<Record>>,
 }
 
 impl Day {
@@ -146,7 +149,12 @@ impl Day {
         {
             *venue += tally.fees;
         }
+        let moves_shares = |act: &&Record| ShareTransfer::of(act.deed).is_some();
+        let is_asked = journal.waiting(now).any(|act| moves_shares(&act));
         Day {
+            genesis: records.genesis().clone(),
+            share_transfers: is_asked
+                .then(|| journal.records().iter().filter(moves_shares).copied().collect()),
             cash,
             name: records.day().clone(),
             market: records.state(),
@@ -202,19 +210,25 @@ impl Day {
             "symbols": self.symbols(),
             "acts_total": self.acts_total,
             "acts": self.acts.iter().map(|act| record(act, &self.roster.numbers)).collect::<Value>(),
-            "requests": self.requests.iter().map(|act| self.request(act)).collect::<Value>(),
+            "requests": self.requests(),
         })
     }
 
-    /// A record with its terms.
-    fn request(&self, act: &Record) -> Value {
+    /// The records that wait, each with its terms.
+    fn requests(&self) -> Value {
+        let outstanding =
+            self.share_transfers.as_ref().map(|acts| Outstanding::of(&self.genesis, acts));
+        let outstanding = outstanding.unwrap_or_default();
         let price_of = |locate: Locate| {
             let trading = self.symbols.get(usize::from(locate.0) - 1)?;
             trading.last.or(trading.previous_close)
         };
-        let mut row = record(act, &self.roster.numbers);
-        row["terms"] = preview::terms(act.deed, &self.roster, price_of);
-        row
+        let with_terms = |act: &Record| {
+            let mut row = record(act, &self.roster.numbers);
+            row["terms"] = preview::terms(act.deed, &self.roster, &outstanding, price_of);
+            row
+        };
+        self.requests.iter().map(with_terms).collect()
     }
 
     /// Sessions, firms, and the orders a second and rejects of all.
