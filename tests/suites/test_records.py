@@ -383,6 +383,40 @@ def test_a_client_order_id_that_a_change_has_replaced_places_no_second_order(bro
     assert broker.alfa.insist("PATCH", "/v1/orders/client:d", {"client_order_id": "a", "price": "9"})[0] == 409
 
 
+@pytest.mark.parametrize("without_services", [False, True])
+def test_a_request_that_is_repeated_after_a_night_is_not_done_twice(broker, without_services):
+    wish = {"symbol": "ALPH", "side": "buy", "type": "limit"}
+    posts = {
+        "/v1/orders": wish | {"client_order_id": "é" * 64, "shares": 1, "price": "9"},
+        "/v2/orders": wish | {"client_order_id": "b", "qty": 1, "limit_price": 9, "time_in_force": "day"},
+        "/orders": {"client_oid": "c", "product_id": "ALPH-USD", "side": "buy", "size": "1", "price": "9"}
+        | {"time_in_force": "DAY"},
+    }
+    assert [broker.alfa.insist("POST", route, body)[0] for route, body in posts.items()] == [201, 200, 200]
+    lasting = wish | {"client_order_id": "d", "shares": 100, "price": "10", "time_in_force": "gtc"}
+    assert broker.alfa.insist("POST", "/v1/orders", lasting)[0] == 201
+    sell(broker, 40)
+    assert broker.alfa.insist("PATCH", "/v1/orders/client:d", {"shares": 80})[0] == 200
+    deposit = "admin", "deposit", "A001", "--cash", "5.00"
+    broker.node.rialto(*deposit)
+
+    broker.next_day(without_services)
+    for route, body in posts.items():
+        _, answer = broker.alfa.insist("POST", route, body)
+        assert "client_order_id_used" in (answer["code"], answer.get("reason")), answer
+    for change, code in (
+        ({"shares": 80}, "may_be_repeat"),
+        ({"price": "9", "client_order_id": "b"}, "client_order_id_used"),
+    ):
+        status, answer = broker.alfa.insist("PATCH", "/v1/orders/client:d", change)
+        assert (status, answer["code"]) == (409, code)
+    (order,) = broker.alfa.get("/v1/orders")["orders"]
+    assert order["shares"] == 40
+    assert broker.alfa.insist("PATCH", f"/v1/orders/{order['id']}", {"shares": 80})[0] == 200
+    with pytest.raises(AssertionError, match="repeats one of an earlier day"):
+        broker.node.rialto(*deposit)
+
+
 def test_an_order_over_http_has_one_quantity(broker):
     def change(qty, price):
         return broker.alfa.insist("PATCH", f"/v2/orders/{order['id']}", {"qty": qty, "limit_price": price})

@@ -108,7 +108,7 @@ pub struct KeyConfig {
     pub capacity: Capacity,
     /// It may fetch the statements of its firm, with all accounts.
     pub firm_statements: bool,
-    /// `gtc` of its stock clients makes an order that lasts several days. Else it means "for the day".
+    /// `gtc` of its stock clients makes an order that lasts several days, or is refused. Else it means "for the day".
     pub gtc_lasts: bool,
 }
 
@@ -220,7 +220,7 @@ pub(super) fn read_keys(
         if firm_statements && role == Some(Role::Market) {
             s.fault("firm_statements", Some("true".into()), "needs the role \"read\" or \"trade\"");
         }
-        let gtc_lasts = s.flag("gtc_lasts", false);
+        let gtc_lasts = s.flag("gtc_lasts", true);
         let entitled = entitlement::read(&mut s, "level", "delayed", everybody);
         serve.end_inner(s);
         if let (Some(id), Some(secret), Some((account, firm)), Some(role)) =

@@ -11,6 +11,7 @@ mod live;
 mod rewatch;
 mod standing;
 
+pub use hours::{Hours, next_opening};
 pub use live::Live;
 pub use standing::{ExchangeState, Standing};
 
@@ -178,7 +179,7 @@ impl Service for Following {
             self.looked = now;
             let (day, time) = (self.day.as_deref(), self.read(Records::time));
             let waiting = (self.queue.len() + progress.pending) as u64;
-            self.live.hours.iter().for_each(hours::Hours::look);
+            self.live.hours.iter().for_each(Hours::look);
             let standing = Standing::look(progress.follower, &self.data, day, time, now);
             let standing = standing.with(waiting, progress.fault.map(String::from));
             let standing = standing.by_the_hours(&self.live.hours(), self.clock.wall());

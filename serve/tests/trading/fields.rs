@@ -1,6 +1,6 @@
 //! No field or parameter of an order, a change or a cancel is ignored.
 
-use super::host::{Host, SECRET_TEXT, order};
+use super::host::{Host, SECRET_TEXT, order, signed};
 use super::text;
 use serde_json::{Value, json};
 
@@ -70,6 +70,32 @@ fn what_is_not_offered_is_refused_by_name_and_changes_nothing() {
     refused("DELETE /v2/positions/ALPH", r#"{"qty":1}"#, "qty");
     refused("DELETE /v2/positions", r#"{"symbol":"BETA"}"#, "symbol");
     assert_eq!(host.ask("a", "GET /v1/orders", "").1["orders"], json!([one]));
+}
+
+#[test]
+fn good_till_canceled_is_refused_where_no_order_lasts() {
+    let host = Host::new();
+    for (route, word) in [("/v1/orders", "gtc"), ("/orders", "GTC"), ("/v2/orders", "gtc")] {
+        let (status, answer) = place(&host, "a", route, json!({ "time_in_force": word }));
+        assert!(status == 400 && text(&answer, "message").contains("gtc"), "{route}: {answer}");
+    }
+    assert_eq!(place(&host, "a", "/orders", json!({})).1["time_in_force"], "DAY");
+}
+
+#[test]
+fn a_copy_of_a_signed_request_makes_no_second_order() {
+    let host = Host::new();
+    assert_eq!(place(&host, "a", "/orders", json!({})).0, 200, "the service has logged in");
+    let body = new_order("/orders", &json!({}));
+    let signature = || signed("POST", "/orders", &body);
+    // Until both were sent within one second, and so with one signature.
+    loop {
+        let before = signature();
+        let [first, copy] = [(); 2].map(|()| host.ask("a", "POST /orders", &body));
+        if signature() == before && first.0 == 200 {
+            return assert_eq!(first, copy);
+        }
+    }
 }
 
 #[test]

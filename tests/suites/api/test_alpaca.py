@@ -146,7 +146,7 @@ def test_alpaca(url):
     assert (answer.symbol, answer.status, answer.body.existing_qty) == ("ALPH", 422, 1000000)
     assert answer.body.code == 42210000
 
-    dear = LimitOrderRequest(symbol="ALPH", qty=900000, side="buy", time_in_force="gtc", limit_price=1999.99)
+    dear = LimitOrderRequest(symbol="ALPH", qty=900000, side="buy", time_in_force="day", limit_price=1999.99)
     refused(422, 40310000, "aggregate_exposure", client.submit_order, dear)
     part = MarketOrderRequest(symbol="ALPH", qty=0.5, side="buy", time_in_force="day")
     refused(400, 40010001, "bad_request", client.submit_order, part)

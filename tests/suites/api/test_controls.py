@@ -22,7 +22,7 @@ def test_ccxt(url):
     assert [order["remaining"] for order in exchange.fetch_open_orders("BETA/USD")] == [6]
     exchange.request("order-entry", api=["private"], method="POST", params={"enabled": False})
     with pytest.raises(ccxt.ExchangeError, match="order entry is disabled"):
-        exchange.create_order("BETA/USD", "limit", "buy", 1, 2)
+        exchange.create_order("BETA/USD", "limit", "buy", 2, 2)
     assert exchange.request("order-entry", api=["private"], method="POST", params={"enabled": True})["enabled"]
     exchange.cancel_all_orders()
 

@@ -23,8 +23,8 @@ def node():
     settings = config.with_every_kind(["ALPH", "BETA"])
     settings["venue"] |= {"trial_day_seconds": 3600, "linger_seconds": 1}
     settings["host"] = {"sandbox": "off"}
-    lasting = {"id": "lasting", "secret": config.SECRET, "account": "A001", "role": "trade", "gtc_lasts": True}
-    settings["serve"]["key"].append(lasting)
+    key = {"secret": config.SECRET, "account": "A001", "role": "trade"}
+    settings["serve"]["key"] += [key | {"id": "lasting"}, key | {"id": "daily", "gtc_lasts": False}]
     with Venue(settings) as venue:
         (node,) = venue.nodes
         node.start()
@@ -114,8 +114,9 @@ def test_alpaca_places_stops_and_shows_fees(url):
         alfa.submit_order(MarketOrderRequest(**sell | {"time_in_force": "opg"}, qty=1))
 
 
-def test_gtc_lasts_for_the_key_that_says_so(node, url):
-    old, new = (TradingClient(key, config.SECRET, url_override=url) for key in ("alfa", "lasting"))
+def test_gtc_lasts_unless_the_key_says_otherwise(node, url):
+    Api(url, "alfa").insist("DELETE", "/v1/orders")
+    old, new = (TradingClient(key, config.SECRET, url_override=url) for key in ("daily", "lasting"))
 
     def place(client, name):
         buy = {"symbol": "ALPH", "side": "buy", "qty": 10, "limit_price": 5, "time_in_force": "gtc"}
@@ -138,6 +139,8 @@ def test_gtc_lasts_for_the_key_that_says_so(node, url):
     orders = [(o["client_order_id"], o["price"], o["carried"]) for o in api.get("/v1/orders")["orders"]]
     assert sorted(orders) == [("by default", "4.00", True), ("changed", "5.50", True), ("kept", "5.00", True)]
     assert place(new, "kept").id == new.get_order_by_id(kept.id).id != kept.id
+    with pytest.raises(APIError, match="belongs to an order of"):
+        place(new, "for the day")
     assert place(new, "of today").status == "new"
     new.cancel_order_by_id(kept.id)
     status, answer = api.insist("PATCH", "/v1/orders/client:changed", {"price": "5.60"})

@@ -2,12 +2,13 @@
 //!
 //! Until there is one, the services' own configuration counts.
 
+use rialto_base::types::Nanos;
 use rialto_control::config::{Config, HOURS_FILE};
 use std::io::ErrorKind;
 use std::sync::{Arc, Mutex, PoisonError, RwLock};
 
 /// See the module's head.
-pub(super) struct Hours {
+pub struct Hours {
     config: RwLock<Arc<Config>>,
     /// What the last look found: the file, or why it cannot be read.
     seen: Mutex<Result<Vec<u8>, ErrorKind>>,
@@ -24,6 +25,7 @@ impl Hours {
         hours
     }
 
+    /// As of the last look.
     pub fn get(&self) -> Arc<Config> {
         self.config.read().unwrap_or_else(PoisonError::into_inner).clone()
     }
@@ -50,10 +52,32 @@ impl Hours {
     }
 }
 
+/// When the market opens on the trading day after that of `now`. `None` if this day has no time for its end, or if the next two dates
+/// have no trading: an order that is good till time lives for less than 24 hours.
+pub fn next_opening(hours: &Config, now: Nanos) -> Option<Nanos> {
+    let date = hours.date_at(now);
+    hours.open_day_times(date).ends?;
+    let next = (date + 1..=date + 2).find_map(|date| hours.day_times(date))?;
+    Some(next.market.map_or(next.begins, |(opens, _)| opens))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
     use rialto_base::testing::MustReplace;
+
+    #[test]
+    fn only_a_day_that_ends_has_a_next_opening() {
+        let opening = |keys: &str| {
+            let text =
+                include_str!("../../../../rialto.toml").must_replace("open = \"immediate\"", keys);
+            let hours = Config::parse("rialto.toml".as_ref(), &text).unwrap();
+            let noon = hours.midnight(20_521).plus(12 * 3_600 * 1_000_000_000);
+            next_opening(&hours, noon).map(|opens| opens.since(noon) / 60_000_000_000)
+        };
+        assert_eq!(opening("open = \"09:30\"\nclose = \"16:00\""), Some(21 * 60 + 30));
+        assert_eq!(opening("open = \"immediate\""), None);
+    }
 
     #[test]
     fn the_hours_are_those_that_the_exchange_has_read() {

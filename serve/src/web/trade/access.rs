@@ -1,6 +1,7 @@
 //! Before any handler: who asks, whether that one may ask again already, and what the body says.
 
 use super::Trading;
+use super::client_ids::SignedId;
 use super::keys::{Caller, Credentials};
 use crate::web::http::{Allowance, BODY_BYTES_MAX, Problem};
 use axum::body::{Body, Bytes, to_bytes};
@@ -13,13 +14,13 @@ use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use std::sync::Arc;
 
-/// Lets signed requests pass, with their [`Caller`] as an extension.
+/// Lets signed requests pass, with their [`Caller`] and their [`SignedId`] as extensions.
 pub async fn authorise(
     State(trading): State<Arc<Trading>>,
     request: Request,
     next: Next,
 ) -> Response {
-    let (parts, body) = request.into_parts();
+    let (mut parts, body) = request.into_parts();
     let Ok(body) = to_bytes(body, BODY_BYTES_MAX).await else {
         let detail = "a request has at most 65,536 bytes";
         return Problem::new(StatusCode::PAYLOAD_TOO_LARGE, "too_large", detail).into_response();
@@ -27,10 +28,12 @@ pub async fn authorise(
     let now = trading.clock.wall();
     let path = parts.uri.path_and_query().map_or("/", |path| path.as_str());
     let signed = (parts.method.as_str(), path, &body[..]);
-    let caller = Credentials::of(&parts.headers)
-        .and_then(|credentials| trading.keys.check(credentials, signed, now));
-    match caller {
-        Ok(caller) => {
+    let checked = Credentials::of(&parts.headers).and_then(|credentials| {
+        Ok((trading.keys.check(credentials, signed, now)?, SignedId::of(credentials.signature)))
+    });
+    match checked {
+        Ok((caller, id)) => {
+            parts.extensions.insert(id);
             admit(&trading, caller, Request::from_parts(parts, Body::from(body)), next).await
         }
         Err(problem) => problem.into_response(),

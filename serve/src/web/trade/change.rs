@@ -71,7 +71,13 @@ impl Trading {
         // A replace repeats the time in force, without its seconds or its date.
         instructions.good_till =
             instructions.good_till.and_then(|till| GoodTill::new(till.letter(), 0));
-        let known = desk.begin(account, id, terms, Ask::Replace(replace, instructions, origin))?;
+        // The id of a change without one of the client's is made of a reference, which other orders had on earlier days.
+        let past = match request.client_order_id {
+            Some(_) => Some(self.past_ids().await),
+            None => None,
+        };
+        let ask = Ask::Replace(replace, instructions, origin);
+        let known = desk.begin(account, id, terms, ask, past)?;
         if let Some(client) = &client_id {
             self.note_id(id, client, origin);
         }

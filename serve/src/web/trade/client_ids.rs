@@ -47,7 +47,19 @@ pub fn is_client_id(text: &str) -> bool {
     (1..=CLIENT_ID_MAX).contains(&text.chars().count()) && !text.chars().any(char::is_control)
 }
 
-/// An id for an order that its client gave none. The same request again is then a new order, as with any exchange.
+/// The id for an order that its client gave none, in a request with this signature. That covers the time and the body, so only a
+/// copy of the request has the same id.
+#[derive(Clone, Debug)]
+pub struct SignedId(pub String);
+
+impl SignedId {
+    /// It shows nothing of the signature: other keys of the account see the id.
+    pub fn of(signature: &str) -> SignedId {
+        SignedId(Sha256::digest(signature)[..8].iter().map(|byte| format!("{byte:02x}")).collect())
+    }
+}
+
+/// An id for an order that its client gave none, in a request without a signature. Nothing tells a repeat of it from a new order.
 pub fn random_id() -> Result<String, Problem> {
     let random = getrandom::u64().map(|id| format!("{id:016x}"));
     random.map_err(|_| Problem::bad_request("give the order a client order id"))

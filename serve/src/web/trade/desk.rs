@@ -4,6 +4,8 @@
 //! repeated request finds it here and waits with the first one, so equal requests never make two orders. An order
 //! leaves this table only when the log has it, or when the exchange will never apply it.
 
+use super::past_ids::PastIds;
+use crate::common::values::Day;
 use crate::live::follow::Live;
 use crate::live::records::Records;
 use crate::live::records::accounts::{Order, Terms};
@@ -155,7 +157,7 @@ pub fn is_blocked(records: &Records, user: User) -> bool {
         .is_some_and(|access| records.roster().firms[usize::from(access.spec.firm)].blocked())
 }
 
-/// Why nothing was sent. The request can be repeated as it is.
+/// Why nothing was sent.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum NotSent {
     /// Another order of the same client order id is under way.
@@ -174,6 +176,10 @@ pub enum NotSent {
     Closing,
     /// See [`Way::Lost`].
     Lost,
+    /// An order of this earlier day had the client order id.
+    UsedOn(Day),
+    /// It is not known yet whether an earlier day has used the client order id.
+    PastUnread,
 }
 
 /// What became of a request for an order.
@@ -222,13 +228,14 @@ impl Desk {
     }
 
     /// Sends an order or a replace unless the exchange has one of this id, or it is under way. `Ok(Some)` = it has.
-    /// Once this returned `Ok(None)`, [`Desk::outcome`] tells more.
+    /// Once this returned `Ok(None)`, [`Desk::outcome`] tells more. `past`: `None` for an id that no client can repeat on another day.
     pub fn begin(
         &self,
         account: AccountName,
         id: ClOrdId,
         terms: Terms,
         ask: Ask,
+        past: Option<&PastIds>,
     ) -> Result<Option<Order>, NotSent> {
         let mut state = self.state();
         match state.under_way.get(&id) {
@@ -252,7 +259,10 @@ impl Desk {
             let is_ready = state.open && state.is_whole(records, self.user);
             let closed =
                 state.lockout(records, self.user).or((!is_ready).then_some(NotSent::NotReady));
-            (known, closed.or(records.accounts.is_full(account).then_some(NotSent::DayFull)))
+            let full = records.accounts.is_full(account).then_some(NotSent::DayFull);
+            // In the same look as `known`: the day must not change between the two.
+            let used = past.and_then(|past| past.check(records.today(), id).err());
+            (known, closed.or(full).or(used))
         });
         match seen {
             Some((Some(known), _)) => return Ok(Some(known)),
@@ -365,12 +375,12 @@ mod tests {
         assert_eq!(desk.look_up(account, id), Some(Outcome::Never), "none of today");
         let enter = || {
             let order = client::Order::buy(terms.symbol, terms.shares.0).limit(terms.price);
-            desk.begin(account, id, terms, Ask::Enter(order))
+            desk.begin(account, id, terms, Ask::Enter(order), None)
         };
         let refusal = Refusal::from(enter().unwrap_err()).0;
         assert_eq!((refusal.status, refusal.code), (409, "day_ended"), "no second order");
         desk.state().begin_day();
-        assert_eq!(enter(), Ok(None), "a day later the id is free");
+        assert_eq!(enter(), Ok(None), "a day later only the log of its day counts");
     }
 
     #[tokio::test]

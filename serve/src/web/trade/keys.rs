@@ -39,7 +39,7 @@ pub struct Caller {
     pub capacity: Capacity,
     /// It may fetch the statements of its firm.
     pub firm_statements: bool,
-    /// `gtc` of its stock clients makes an order that lasts several days, where the day offers that.
+    /// `gtc` of its stock clients makes an order that lasts several days, or is refused. Else it means "for the day".
     pub gtc_lasts: bool,
     /// Nothing is sent: it is closed when the key is dropped.
     valid: watch::Receiver<()>,

@@ -3,6 +3,7 @@
 use super::Trading;
 use super::answers::Names;
 use super::keys::Caller;
+use super::past_ids::CLIENT_ID_DAYS;
 use super::refusals::{PAST_DAY, past_day};
 use crate::common::values::{Day, Time};
 use crate::config::Role;
@@ -13,9 +14,6 @@ use crate::past::history::not_ready;
 use crate::web::http::Problem;
 use axum::http::StatusCode;
 use rialto_base::types::*;
-
-/// A client order id that today lacks is looked for on so many past days.
-const CLIENT_ID_DAYS: usize = 5;
 
 /// Pages of the records that a request looks through at most. One page looks at 10,000 rows, or ends when it is full.
 const PAGES_MAX: usize = 50;

@@ -27,6 +27,7 @@ mod lasting;
 mod lists;
 mod order_lists;
 mod orders;
+mod past_ids;
 mod place;
 mod positions;
 mod reasons;
@@ -66,6 +67,7 @@ use keys::{Caller, Keys};
 use kinds::Offers;
 use lasting::Lasting;
 use orders::order_routes;
+use past_ids::PastIds;
 use reasons::halt_reason;
 use refusals::no_account;
 use rialto_base::clock::SystemClock;
@@ -89,6 +91,7 @@ pub struct Trading {
     keys: Keys,
     firms: Firms,
     ids: ClientIds,
+    past_ids: PastIds,
     lasting: Lasting,
     chains: Chains,
     deadlines: Arc<Deadlines>,
@@ -129,6 +132,8 @@ pub fn start(
         keys: Keys::new(&config.keys).following(live.clone()),
         firms,
         ids: ClientIds::new(data),
+        past_ids: PastIds::start(live.clone(), config.exchange.data.clone(), data.clone())
+            .context("start a thread")?,
         lasting: Lasting::new(data, config.store),
         chains: Chains::default(),
         deadlines,
@@ -179,6 +184,7 @@ impl Trading {
             keys: Keys::new(keys),
             firms: Firms::default(),
             ids: ClientIds::new(dir),
+            past_ids: PastIds::default(),
             lasting: Lasting::new(dir, false),
             chains: Chains::default(),
             deadlines: Arc::new(Deadlines::open(dir).unwrap()),
@@ -241,12 +247,6 @@ impl Trading {
     /// The kinds of orders that the day offers.
     fn offers(&self) -> Offers {
         self.live.read(Offers::of).unwrap_or(Offers::ALL)
-    }
-
-    /// The same for a stock client, to whom `gtc` means "for the day" unless its key says otherwise.
-    fn offers_to_stock(&self, caller: &Caller) -> Offers {
-        let offers = self.offers();
-        Offers { gtc: offers.gtc && caller.gtc_lasts, ..offers }
     }
 
     /// What turns records into answers.

@@ -153,7 +153,7 @@ async fn look_up(
     if !id.starts_with("client:") {
         return found.map(|(names, order)| Json(OrderAnswer::new(&names, &order)));
     }
-    // An id may be used again on the next day, and 404 tells its client that the order may be sent.
+    // The order of an earlier day is not in the market, so it must not look like one of today.
     match (trading.find(&caller, &id), found) {
         (Err(Problem { status: 404, .. }), Ok((names, order))) => {
             let (day, id) = (&names.day, names.id(order.key));

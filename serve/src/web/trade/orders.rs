@@ -64,6 +64,12 @@ async fn change(
     Input(request): Input<ChangeRequest>,
 ) -> Result<Json<OrderAnswer>, Refusal> {
     let old = trading.find_any(&caller, &id).await?;
+    if request.may_repeat_an_earlier_day(&old) && trading.order_answer(&old)?.id != id {
+        let detail = "this may repeat a change of an earlier day, when `shares` included what the order had executed by \
+                      then. Today it would open those shares again, so nothing was sent. To raise the shares, name the \
+                      order by today's id";
+        return Err(Problem::new(StatusCode::CONFLICT, "may_be_repeat", detail).into());
+    }
     let order = trading.change_order(&caller, old, &request).await?;
     Ok(Json(trading.order_answer(&order)?))
 }

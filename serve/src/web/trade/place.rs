@@ -8,15 +8,19 @@ use super::entry::has_controls;
 use super::keys::Caller;
 use super::kinds::{has_groups, has_short_sales, instruct, lifetime_in_call};
 use super::lasting::Marks;
+use super::past_ids::PastIds;
 use super::reasons::{self, Wish};
 use super::refusals::{
     OUTCOME_UNKNOWN, Refusal, conflict_with, do_not_repeat, never, not_today, past_day, unknown,
 };
 use super::requests::NewOrderRequest;
+use crate::common::values::Time;
 use crate::config::{Capacity, Role};
+use crate::live::follow::next_opening;
 use crate::live::records::Records;
 use crate::live::records::accounts::*;
 use crate::web::http::Problem;
+use rialto_base::clock::Clock;
 use rialto_base::types::*;
 use rialto_base::wire::ouch::Instructions;
 use rialto_client as client;
@@ -81,6 +85,13 @@ impl Trading {
             true => self.inner_id(account, client_id),
             false => self.lasting_inner_id(caller, client_id).await?,
         };
+        // A repeat that comes later must still find its order.
+        if let Err(problem) = self.must_expire_in_its_day(&terms)
+            && desk.look_up(account, id) == Some(Outcome::Never)
+        {
+            return Err(problem.into());
+        }
+        let past = self.past_ids().await;
         // Only what is sent depends on the call: a copy of the request that comes after its end is the same request.
         let in_call = |records: &Records| lifetime_in_call(records, &terms);
         let joins = request.may_join_auction().then(|| self.live.read(in_call)?).flatten();
@@ -89,7 +100,7 @@ impl Trading {
         let order = client::Order::of_parts(order, instruct(instructions, &sent));
         let origin = self.origin(caller, client_id);
         let order = origin.map_or(order, |origin| order.origin(origin));
-        let known = desk.begin(account, id, terms, Ask::Enter(order))?;
+        let known = desk.begin(account, id, terms, Ask::Enter(order), Some(past))?;
         // Also of a known order, which another host may have placed.
         self.note_id(id, client_id, origin);
         if known.is_none() && terms.lifetime.is_some_and(Lifetime::spans_days) {
@@ -122,6 +133,30 @@ impl Trading {
             503 if request.is_id_made => do_not_repeat(client_id).into(),
             _ => problem.into(),
         })
+    }
+
+    /// The ids of the last days, after a short wait if they are still being read.
+    pub(super) async fn past_ids(&self) -> &PastIds {
+        if let Some(today) = self.live.read(Records::today) {
+            self.past_ids.wait_for(today, PATIENCE).await;
+        }
+        &self.past_ids
+    }
+
+    /// The exchange ends an order that is good till time with its day. So one that asks to trade on the next day too is refused.
+    fn must_expire_in_its_day(&self, terms: &Terms) -> Result<(), Problem> {
+        let Some(Lifetime::Seconds(seconds)) = terms.lifetime else { return Ok(()) };
+        let now = self.clock.wall();
+        match next_opening(&self.live.hours(), now) {
+            Some(opens) if now.plus(u64::from(seconds) * 1_000_000_000) > opens => {
+                Err(Problem::bad_request(format!(
+                    "time_in_force gtt: the order would end with this trading day, but its time reaches into the next one, \
+                     which opens at {}. Give it a shorter time, or use gtc. Nothing was sent to the exchange",
+                    Time(opens)
+                )))
+            }
+            _ => Ok(()),
+        }
     }
 
     /// [`Trading::inner_id`], also if a change of an earlier day has given the order another client order id. Only the files of

@@ -39,6 +39,20 @@ impl From<NotSent> for Refusal {
                               client_order_id";
                 return Problem::new(StatusCode::CONFLICT, "day_ended", detail).into();
             }
+            NotSent::UsedOn(day) => {
+                let detail = format!(
+                    "this client_order_id belongs to an order of {day}, so nothing was sent. If you repeat a request of that \
+                     day, it has had its effect: that day's list has the order. Give each new order an id of its own"
+                );
+                return Problem::new(StatusCode::CONFLICT, CLIENT_ID_USED, detail).into();
+            }
+            NotSent::PastUnread => (
+                StatusCode::SERVICE_UNAVAILABLE,
+                "day_being_read",
+                "the service is still reading which client order ids the last days have used. Nothing was sent: send the \
+                 same request again",
+                1,
+            ),
             NotSent::Blocked => {
                 let detail = "your firm is blocked, by the venue or by its own risk officer. Nothing was sent. Orders and \
                               cancels work again when it is unblocked; its risk officer can cancel open orders";
@@ -148,8 +162,8 @@ pub fn unknown(why: &str) -> Problem {
     Problem::new(StatusCode::SERVICE_UNAVAILABLE, OUTCOME_UNKNOWN, detail)
 }
 
-/// The order may be in the market, and its client gave it no id: `id` was made here, so the same request would be a
-/// second order. Of the statuses whose body `ccxt` and `alpaca-py` show, they repeat neither 422 nor 400.
+/// The order may be in the market, and its client gave it no id: `id` was made here, and a client that signs the
+/// request again gets a second order. Of the statuses whose body `ccxt` and `alpaca-py` show, they repeat neither 422 nor 400.
 pub fn do_not_repeat(id: &str) -> Problem {
     let detail = format!(
         "outcome unknown: the order may be in the market. Do not repeat the request: it has no client order id, so it \

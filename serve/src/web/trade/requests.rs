@@ -20,8 +20,8 @@ use utoipa::ToSchema;
 #[derive(Clone, Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NewOrderRequest {
-    /// Your own name for the order, 1 to 64 characters, never used before today. The same request again finds the same
-    /// order.
+    /// Your own name for the order, 1 to 64 characters, not used today or on the last five trading days. The same request
+    /// again never makes a second order.
     #[schema(
         example = "my-order-1",
         min_length = 1,
@@ -85,7 +85,7 @@ pub struct NewOrderRequest {
     /// True = nobody else sees the order. It trades after the shown orders of its price.
     #[serde(default)]
     pub hidden: Option<bool>,
-    /// Of `gtt`: it is canceled so many seconds after its entry, or when the day ends.
+    /// Of `gtt`: it is canceled so many seconds after its entry, or when the day ends. The time must end before the market opens again.
     #[serde(default, deserialize_with = "whole_or_none")]
     #[schema(minimum = 1, maximum = 86399)]
     pub seconds: Option<u32>,
@@ -367,4 +367,15 @@ pub struct ChangeRequest {
     /// Another name for the order. With it the change always makes a new order; the names before it name that one too.
     #[serde(default)]
     pub client_order_id: Option<String>,
+}
+
+impl ChangeRequest {
+    /// True if `shares` may be the total that a change of an earlier day has given `order`. That total included executions which
+    /// today's does not. A change with a client order id is recognised by that id.
+    pub fn may_repeat_an_earlier_day(&self, order: &Order) -> bool {
+        let added = self.shares.map_or(0, |shares| shares.saturating_sub(order.shares.0));
+        self.client_order_id.is_none()
+            && order.is_open()
+            && (1..=order.executed_before.0).contains(&added)
+    }
 }

@@ -46,8 +46,8 @@ fn shares(qty: &Digits) -> Result<u32, Problem> {
 }
 
 impl NewOrder {
-    /// `offers.gtc`: gtc means several days.
-    fn request(mut self, offers: Offers) -> Result<NewOrderRequest, Problem> {
+    /// Without `gtc_lasts`, gtc means "for the day".
+    fn request(mut self, offers: Offers, gtc_lasts: bool) -> Result<NewOrderRequest, Problem> {
         let stop_price = self.others.take("stop_price", offers.stop);
         self.others.refuse(|_, _| false)?;
         let qty = self.qty.ok_or_else(|| Problem::bad_request("qty is missing"))?;
@@ -69,7 +69,7 @@ impl NewOrder {
         // A market order waits only for an auction, whatever these clients say.
         let time_in_force = match (self.time_in_force.as_str(), self.kind.as_str()) {
             ("day" | "gtc", "market") => None,
-            ("gtc", _) if offers.gtc => Some("gtc"),
+            ("gtc", _) if gtc_lasts => Some("gtc"),
             ("day" | "gtc", _) => Some("day"),
             (word @ ("ioc" | "fok"), _) => Some(word),
             ("opg", _) if offers.auction => Some("on_open"),
@@ -105,7 +105,7 @@ pub async fn place(
         Some(records.market.symbol(locate(records, &new.symbol)?)?.spec.symbol.text())
     });
     new.symbol = symbol.flatten().unwrap_or(new.symbol);
-    let placed = trading.place(&caller, &new.request(trading.offers_to_stock(&caller))?).await?;
+    let placed = trading.place(&caller, &new.request(trading.offers(), caller.gtc_lasts)?).await?;
     Ok(Json(order_json(&placed.order, placed.answer)))
 }
 
@@ -125,8 +125,7 @@ pub async fn change(
     Path(id): Path<String>,
     Input(mut change): Input<Change>,
 ) -> Result<Json<Value>, Refusal> {
-    let offers = trading.offers_to_stock(&caller);
-    let stop = change.others.take("stop_price", offers.stop);
+    let stop = change.others.take("stop_price", trading.offers().stop);
     change.others.refuse(|_, _| false)?;
     let qty = change.qty.as_ref().map(shares).transpose()?;
     let old = trading.find_any(&caller, &id).await?;
@@ -138,7 +137,7 @@ pub async fn change(
     };
     let own = if old.is_open() { lifetime_text(&old) } else { "day" };
     let is_own = |word: &str| {
-        word == own || word == "gtc" && (!old.is_open() || own == "day" && !offers.gtc)
+        word == own || word == "gtc" && (!old.is_open() || own == "day" && !caller.gtc_lasts)
     };
     if !change.time_in_force.as_deref().is_none_or(is_own) {
         return Err(

@@ -49,6 +49,7 @@ pub fn order_json(order: &Order, answer: &OrderAnswer) -> Value {
         Some("ioc") => "IOC",
         Some("fok") => "FOK",
         Some("gtt") => "GTT",
+        Some("day" | "on_open" | "on_close") => "DAY",
         _ => "GTC",
     };
     json!({

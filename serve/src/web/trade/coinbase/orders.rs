@@ -2,7 +2,7 @@
 
 use super::super::Trading;
 use super::super::access::{Input, OptionalBody};
-use super::super::client_ids::random_id;
+use super::super::client_ids::SignedId;
 use super::super::keys::Caller;
 use super::super::kinds::Offers;
 use super::super::reasons::SHARES_MAX;
@@ -57,8 +57,14 @@ fn holds(name: &str, value: &Value, size: Option<u64>) -> bool {
 }
 
 impl NewOrder {
-    /// `offers.gtc`: GTC means several days.
-    fn request(mut self, symbol: Symbol, offers: Offers) -> Result<NewOrderRequest, Problem> {
+    /// `made`: its id if it has none. Without `gtc_lasts`, GTC means "for the day".
+    fn request(
+        mut self,
+        symbol: Symbol,
+        made: SignedId,
+        offers: Offers,
+        gtc_lasts: bool,
+    ) -> Result<NewOrderRequest, Problem> {
         if self.funds.is_some() {
             let detail =
                 "funds is not offered: give a market order its size in shares, and no price";
@@ -102,11 +108,16 @@ impl NewOrder {
             }
         };
         let time_in_force = match self.time_in_force.as_deref() {
-            None | Some("GTC") => (offers.gtc && rests).then(|| "gtc".into()),
+            // GTC is Coinbase's default. Where no order lasts, only a request that names it is refused.
+            None => (gtc_lasts && offers.gtc && rests).then(|| "gtc".into()),
+            Some("GTC") => (gtc_lasts && rests).then(|| "gtc".into()),
+            Some("DAY") => rests.then(|| "day".into()),
             Some("GTT") if offers.gtt => Some("gtt".into()),
             Some("IOC") => Some("ioc".into()),
             Some("FOK") => Some("fok".into()),
-            Some(_) => return Err(Problem::bad_request("time_in_force must be GTC, IOC or FOK")),
+            Some(_) => {
+                return Err(Problem::bad_request("time_in_force must be GTC, DAY, IOC or FOK"));
+            }
         };
         let peak = |shown: String| {
             let detail = "max_floor and display_amount must be whole shares";
@@ -121,7 +132,7 @@ impl NewOrder {
         };
         Ok(NewOrderRequest {
             is_id_made: self.client_oid.is_none(),
-            client_order_id: self.client_oid.map_or_else(random_id, Ok)?,
+            client_order_id: self.client_oid.unwrap_or(made.0),
             symbol: symbol.text(),
             side: self.side,
             kind,
@@ -157,10 +168,11 @@ fn cause(code: &str, terms: &Terms, spec: &SymbolSpec) -> Option<&'static str> {
 pub async fn place(
     State(trading): State<Arc<Trading>>,
     Extension(caller): Extension<Caller>,
+    Extension(made): Extension<SignedId>,
     Input(new): Input<NewOrder>,
 ) -> Answer {
     let spec = trading.product(&new.product_id, |_, symbol| symbol.spec)?;
-    let request = new.request(spec.symbol, trading.offers_to_stock(&caller))?;
+    let request = new.request(spec.symbol, made, trading.offers(), caller.gtc_lasts)?;
     match trading.place(&caller, &request).await {
         Ok(placed) => Ok(Json(order_json(&placed.order, &placed.answer))),
         Err(Refusal(mut problem, after)) => {
