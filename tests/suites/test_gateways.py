@@ -193,7 +193,7 @@ def test_cancel_on_disconnect_acts_when_the_client_of_a_dead_gateway_stays_away(
 
 
 def test_a_reset_without_the_replay_and_the_age_of_orders(node):
-    node.config["serve"]["login"][0] |= {"replay_on_reset": False, "order_age_seconds": 1}
+    node.config["serve"]["login"][0] |= {"replay_on_reset": False}
     node.start()
     node.services.start(*ONLY)
     fix = Fix()
@@ -204,7 +204,8 @@ def test_a_reset_without_the_replay_and_the_age_of_orders(node):
     time.sleep(0.5)
     fix.settle()
     stale = fix.ask("D", "old", order("B", 1, 100) | {43: "Y", 122: first_sent})
-    assert (stale[103], stale[58]) == ("8", "it was first sent more than 1 s ago")
+    assert (stale[103], stale[58]) == ("8", "it was first sent more than 1 s ago, and is stale")
+    assert fix.ask("D", "repeated", order("B", 1, 100) | {97: "Y", 60: first_sent})[58] == stale[58]
     fix.request("D", "not-confirmed", order("B", 1, 100))
     until("the order", lambda: kinds(node, 1).count("Accepted") == 2)
     fix.close()
@@ -361,7 +362,7 @@ def test_an_operator_adds_disconnects_and_blocks(node):
         client.is_closed()
         client.log_in()
     fix.ask("D", "stays", order("B", 10, 1000))
-    node.rialto("admin", "block", "ALFA")
+    node.rialto("admin", "block", "ALFA", "--keep-orders")
     for client in (fix, soup, new):
         client.is_closed()
         assert not client.try_login()

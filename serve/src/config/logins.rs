@@ -109,6 +109,9 @@ pub struct GatewaysConfig {
     pub spins: bool,
 }
 
+/// As long as `gateway.wait_max_ms` lets an order wait by default. Less would refuse fresh orders of engines that write whole seconds.
+const ORDER_AGE_SECONDS: u32 = 1;
+
 const COMP_ID: &str = "must have 1 to 32 printable ASCII characters without a blank";
 
 fn comp_id(text: &str) -> Option<String> {
@@ -234,7 +237,9 @@ fn read_login(s: &mut Section, exchange: &ExchangeConfig) -> Option<Login> {
     let replay_on_reset = s.flag("replay_on_reset", true);
     let has_return = s.has("return_seconds");
     let return_seconds = u64::from(s.number_or("return_seconds", 10, 1..=3_600, "seconds"));
-    let order_age_seconds = s.number_or("order_age_seconds", 0, 0..=86_400, "seconds");
+    let has_age = s.has("order_age_seconds");
+    let order_age_seconds =
+        s.number_or("order_age_seconds", ORDER_AGE_SECONDS, 0..=86_400, "seconds");
     let order_age_seconds = (order_age_seconds > 0).then_some(order_age_seconds.into());
     let allowed = "must be the user of a [[session]] of this firm that has `services = true`";
     let keeper = s.optional("session", allowed, |text| {
@@ -251,7 +256,7 @@ fn read_login(s: &mut Section, exchange: &ExchangeConfig) -> Option<Login> {
         ("replay_on_reset", !replay_on_reset && is_ouch, "is only for FIX"),
         (
             "order_age_seconds",
-            order_age_seconds.is_some() && (is_ouch || is_drop_copy),
+            has_age && order_age_seconds.is_some() && (is_ouch || is_drop_copy),
             "is only for orders over FIX",
         ),
         (
@@ -295,6 +300,13 @@ mod tests {
         assert_eq!(tls("fix = '10.0.0.1:1'\ngateways_tls = false"), Ok(false));
         assert!(tls("fix = '10.0.0.1:1'").unwrap_err().contains("takes passwords without TLS"));
         assert!(tls("gateways_tls = true").unwrap_err().contains("needs tls_certificate"));
+    }
+
+    #[test]
+    fn an_order_over_fix_has_an_age_limit_by_default() {
+        let logins = parse("").unwrap().tcp.logins;
+        let login = logins.iter().find(|login| login.name() == "fix-ALFAFX").unwrap();
+        assert_eq!(login.order_age_seconds, Some(1));
     }
 
     #[test]

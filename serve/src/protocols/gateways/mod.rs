@@ -32,6 +32,7 @@ pub use acceptor::Listener;
 use crate::common::pace::Pace;
 use crate::config::{Config, Login, Protocol};
 use crate::disk::database::private_directory;
+use crate::live::follow::Hours;
 use crate::live::node::Node;
 use crate::web::http::Tls;
 use anyhow::{Context, bail};
@@ -176,6 +177,7 @@ struct Shared {
     services_key: Option<[u8; 32]>,
     comp_id: String,
     currency: String,
+    hours: Hours,
     /// A thread of logins that trade does not sleep while one of them has a client.
     spins: bool,
     /// The venue has `test_keys`.
@@ -250,6 +252,7 @@ impl Gateways {
             services_key: config.exchange.services_key,
             comp_id: config.tcp.comp_id.clone(),
             currency: config.back_office.currency.clone(),
+            hours: Hours::new(&config.exchange),
             spins: config.tcp.spins,
             is_practice: config.exchange.test_keys,
             boot: crc32c::crc32c(

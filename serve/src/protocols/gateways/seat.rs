@@ -11,6 +11,7 @@ use super::venue::Venue;
 use super::{Arrival, Blame, Connected, End, Hello, Io, MS, Refusal, SECOND, Shared, fix, soup};
 use crate::config::{Login, Protocol};
 use crate::live::events::Entry;
+use crate::live::follow::next_opening;
 use crate::live::notes;
 use mio::unix::SourceFd;
 use mio::{Interest, Registry, Token};
@@ -458,11 +459,13 @@ impl Seat {
             }
             Hello::Fix(logon) => {
                 let (boot, currency) = (c.shared.boot, c.shared.currency.clone());
+                c.shared.hours.look();
                 let host = fix::Host {
                     is_cluster: c.shared.node.is_cluster(),
                     alone_since: c.shared.node.alone_since(),
                     boot,
                     currency,
+                    next_opening: next_opening(&c.shared.hours.get(), c.wall),
                 };
                 Session::Fix(fix::Session::new(logon, &pass.login, host, c.now).into())
             }

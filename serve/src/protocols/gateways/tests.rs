@@ -47,7 +47,7 @@ pub fn login() -> Login {
         reset_on_logon: false,
         is_weekly: false,
         replay_on_reset: true,
-        order_age_seconds: None,
+        order_age_seconds: Some(1),
         return_seconds: 10,
         session: User::new("A"),
     }

@@ -36,6 +36,8 @@ pub struct Host {
     pub boot: u32,
     /// Of all prices.
     pub currency: String,
+    /// When the market of the next trading day opens, if that is known and soon.
+    pub next_opening: Option<Nanos>,
 }
 
 /// The two versions differ only in what the venue sends.

@@ -104,14 +104,17 @@ pub fn age(message: &Message<'_>, tag: u32) -> Option<u64> {
     Some(message.time(52)?.since(first))
 }
 
+/// How long it has waited at the client at least, ns. A repeat under a new number has only its TransactTime to show that.
+pub fn waited(message: &Message<'_>) -> u64 {
+    let since_made = age(message, 60).filter(|_| message.flag(97));
+    since_made.max(age(message, 122)).unwrap_or(0)
+}
+
 /// When it was first sent at the latest, by the venue's clock.
 fn first_sent(message: &Message<'_>, wall: Nanos) -> Option<Nanos> {
     // With both flags, OrigSendingTime is only that of the second attempt.
-    let age = match message.flag(97) {
-        true => age(message, 60)?.max(age(message, 122).unwrap_or(0)),
-        false => age(message, 122)?,
-    };
-    Some(Nanos(wall.0.saturating_sub(age)))
+    let tag = if message.flag(97) { 60 } else { 122 };
+    message.time(tag).map(|_| Nanos(wall.0.saturating_sub(waited(message))))
 }
 
 /// False if `report`, which is among `orders`, is surely the answer to another request. Only what a report repeats unchanged is compared.

@@ -6,7 +6,7 @@
 use super::dictionary::not_offered;
 use super::history::History;
 use super::message::{Body, Message};
-use super::repeat::{Recalled, age, checksum, recall};
+use super::repeat::{Recalled, age, checksum, recall, waited};
 use super::reports::{self, Cause};
 use super::status::Subscriptions;
 use super::terms::{self, Scope};
@@ -285,9 +285,9 @@ impl Desk {
             _ if may_trade && is_doubtful => {
                 Err("it was first sent before this gateway took over, and is stale".into())
             }
-            Some(seconds) if may_trade && age > seconds * SECOND => Err(Refusal::of(
+            Some(seconds) if may_trade && waited(message) > seconds * SECOND => Err(Refusal::of(
                 Cause::Stale,
-                format!("it was first sent more than {seconds} s ago"),
+                format!("it was first sent more than {seconds} s ago, and is stale"),
             )),
             _ if io.window.next_urn == 0 => {
                 Err("the session has sent as many requests as a day allows".into())
@@ -310,6 +310,9 @@ impl Desk {
             ("D", _) => {
                 let (order, terms) = terms::new_order(message, self.scope(io), io.wall)?;
                 descriptions::check(message, terms.symbol, &self.host, io)?;
+                if self.host.next_opening.is_some_and(|opens| terms.expires > opens) {
+                    return Err(EXPIRES_TOO_LATE.into());
+                }
                 let ouch = Ouch::new(true, |out| order.id(cl_ord_id).encode(urn, out));
                 Ok(Ouch { terms: Some(terms), ..ouch })
             }
@@ -336,6 +339,8 @@ impl Desk {
     }
 }
 
+const EXPIRES_TOO_LATE: &str =
+    "an order with ExpireTime ends with this trading day: for a later one, send ExpireDate";
 const NOT_ROUTED: &str = "the venue routes for nobody: leave out OnBehalfOf and DeliverTo";
 
 fn is_routed(message: &Message<'_>) -> bool {

@@ -291,6 +291,7 @@ impl World {
                 alone_since: Some(self.serves_since),
                 boot: 1 + self.boots[self.host],
                 currency,
+                next_opening: None,
             };
             *session = Some(Session::new(logon, &self.login, host, now));
         }

@@ -86,7 +86,13 @@ fn fix_answers_every_mutant_with_good_messages() {
         "B|148=news|".into(),
         "A|98=0|108=30|141=Y|95=3|96=a|b|".into(),
     ];
-    let host = fix::Host { is_cluster: false, alone_since: None, boot: 1, currency: "USD".into() };
+    let host = fix::Host {
+        is_cluster: false,
+        alone_since: None,
+        boot: 1,
+        currency: "USD".into(),
+        next_opening: None,
+    };
     let (mut random, mut made) = (Random::new(4), [0; MUTATIONS.len()]);
     let (mut session, mut seen, mut last) = (None, BTreeSet::new(), 0);
     for step in 0..count() {

@@ -42,7 +42,13 @@ impl Case {
         Case {
             logon,
             login: crate::protocols::gateways::tests::login(),
-            host: Host { is_cluster: true, alone_since: None, boot: 1, currency: "USD".into() },
+            host: Host {
+                is_cluster: true,
+                alone_since: None,
+                boot: 1,
+                currency: "USD".into(),
+                next_opening: None,
+            },
             can_note: true,
             stored: Some(Stored { time: NOW, counts }),
             noted: Some(Noted { time: NOW, state }),
