@@ -127,7 +127,7 @@ pub fn restore(
     let end = end_of(&newest.dir, &newest.date)?;
     // A mark that cannot be read names no letter.
     let served = last_day::read(&config, &FileStorage).unwrap_or_default();
-    let served = served.map_or(0, |day| day_number(&day) as u8);
+    let served = served.map_or(0, |last| day_number(&last.name) as u8);
     let used = set_memory_aside(&config)?.max(manifest.restored_as).max(config.incarnation);
     let letter = Loss { incarnation: used.max(served) + 1, market: a.market }
         .declare(&FileStorage, newest)?;

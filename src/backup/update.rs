@@ -34,7 +34,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// Files that describe a process or a machine, and would be wrong after a restore.
-const LOCAL: [&str; 13] = [
+const LOCAL: [&str; 14] = [
     data_dir::LOCK,
     data_dir::HOT,
     data_dir::STATUS,
@@ -45,6 +45,7 @@ const LOCAL: [&str; 13] = [
     data_dir::ORIGINAL,
     data_dir::ADOPTED,
     data_dir::LOST_DAY,
+    data_dir::STARTS,
     data_dir::CLOCK_DOUBT,
     data_dir::CLOCK_CONFIRMED,
     data_dir::CLOCK_SYNCHRONISED,

@@ -231,7 +231,7 @@ pub enum StartError {
     },
     /// The data directory is a copy, and no operator has said whether it is the newest state.
     #[error(
-        "the data directory {data} is a copy. If the venue has not run since the copy was made, as \
+        "the data directory {data} is a copy or a snapshot. If the venue has not run since, as \
          after a move, run `rialto days adopt`. Otherwise its later trades and acts are lost. {}",
         agreement(*wanted)
     )]

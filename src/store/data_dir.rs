@@ -13,6 +13,8 @@ pub const HOT: &str = "hot";
 pub const ORIGINAL: &str = "original";
 /// `rialto days adopt` has made this copy an original: a random number. Also in a day's directory.
 pub const ADOPTED: &str = "adopted";
+/// How often one machine has started with this directory.
+pub const STARTS: &str = "starts";
 /// The name of the venue's last day, which this directory lacks. An operator has accepted that.
 pub const LOST_DAY: &str = "lost_day";
 /// The gateway's common key, unless the configuration has one.

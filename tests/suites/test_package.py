@@ -27,12 +27,14 @@ def install(machine, package, *options):
 
 @contextmanager
 def installed():
-    """Yields an overlay with the package rialto. At the end the package is purged, which must leave no trace."""
+    """Yields an overlay with the package rialto. At the end, a purge without days and keys must leave no trace."""
     with Venue() as venue:
         machine = Overlay(venue)
         assert machine.attempt("dpkg", "--status", "rialto").returncode != 0, "this machine has the package already"
         install(machine, "rialto")
         yield machine
+        machine.run("dpkg", "--remove", "rialto")
+        machine.run("sh", "-c", "rm -rf /var/lib/rialto/* /dev/shm/rialto-* /etc/rialto/*.saved /etc/rialto/state/*")
         machine.run("dpkg", "--purge", "rialto")
         assert machine.attempt("dpkg", "--status", "rialto").returncode != 0
         assert not machine.run("find", "/run", "/tmp", "/dev/shm", "-iname", "*rialto*")
@@ -147,6 +149,8 @@ def test_the_exchange_runs_as_its_own_user_and_drops_the_capabilities_that_af_xd
     with installed() as machine:
         assert ownership(machine, CONFIG) == "rialto:rialto 600"
         assert ownership(machine, "/var/lib/rialto") == "rialto:rialto 750"
+        assert ownership(machine, "/etc/rialto/state") == "rialto:rialto 750"
+        assert machine.path("/etc/needrestart/conf.d/rialto.conf").exists()
         check_units(machine, "rialto", "rialto-configure")
         print_exposure(machine, "rialto")
         with trading(machine) as exchange:
@@ -181,6 +185,8 @@ def test_the_market_maker_quotes_with_the_command_of_its_unit():
         (day,) = machine.path("/var/lib/rialto").glob("20*")
         assert "decrement 500" in exchange.rialto("log", f"/var/lib/rialto/{day.name}", "--no-ticks")
         machine.run("dpkg", "--purge", "rialto-engines")
+        assert machine.path(f"{directory}/market-maker.key").exists()
+        machine.run("rm", "-r", directory)
 
 
 def metrics_with_a_trade():
@@ -211,13 +217,14 @@ def test_the_services_read_the_days_but_not_the_keys_of_brokers_and_are_purged_a
         assert not machine.path("/usr/bin/rialto-serve").exists()
         assert not machine.path(f"{UNITS}/rialto-serve.service").exists()
         assert machine.path(SERVICES_CONFIG).exists()
+        machine.run("sh", "-c", f"rm -rf /var/lib/rialto-serve/* {SERVICES_CONFIG}.saved")
         machine.run("dpkg", "--purge", "rialto-serve")
         left = [name for name in machine.written() if re.search(r"rialto-serve|/serve\.toml$", name)]
         assert not [name for name in left if not name.endswith(".1.gz")]  # the page of `rialto serve` is the exchange's
         assert "rialto-serve" not in machine.run("cat", "/etc/passwd", "/etc/group")
 
 
-def test_configuration_and_days_survive_a_second_installation_and_a_removal():
+def test_configuration_and_days_survive_a_second_installation_a_removal_and_a_purge():
     with installed() as machine:
         with trading(machine):
             (day,) = machine.path("/var/lib/rialto").glob("20*")
@@ -232,3 +239,9 @@ def test_configuration_and_days_survive_a_second_installation_and_a_removal():
         assert not machine.path(f"{UNITS}/rialto.service").exists()
         assert file.read_text() == edited
         assert day.exists()
+
+        assert "stay, in: /etc/rialto /var/lib/rialto" in machine.run("dpkg", "--purge", "rialto")
+        assert file.read_text() == edited and ownership(machine, CONFIG) == "rialto:rialto 600"
+        assert day.exists()
+        machine.run("rm", "-r", "/etc/rialto")
+        install(machine, "rialto")

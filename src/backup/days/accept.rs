@@ -50,7 +50,7 @@ pub fn adopt(config: &Config) -> anyhow::Result<()> {
     if let Some(last) = admission::accept(config, &FileStorage)? {
         say!("warning: this host has served day {last}, which is lost with its trades and acts");
     }
-    let written = [data_dir::ORIGINAL, data_dir::ADOPTED, data_dir::LOST_DAY];
+    let written = [data_dir::ORIGINAL, data_dir::ADOPTED, data_dir::LOST_DAY, data_dir::STARTS];
     for dir in [data, &newest.dir] {
         give_to_owner(dir, written.map(|name| dir.join(name)))?;
     }

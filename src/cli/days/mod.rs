@@ -77,7 +77,7 @@ enum Verb {
         /// Names of days, such as 2026-01-30 [default: all that have ended]
         days: Vec<String>,
     },
-    /// Makes the logs of ended days plain again, for other programs and for releases before 0.4
+    /// Makes the logs of ended days plain again, for other programs
     Unpack {
         /// Names of days, such as 2026-01-30 [default: all that have ended]
         days: Vec<String>,

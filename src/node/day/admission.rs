@@ -5,6 +5,7 @@
 //! | has no day, and the venue has had one | [`last_day`] | `rialto days new` |
 //! | lacks the venue's last day | [`last_day`] | `rialto days adopt`, or a new incarnation |
 //! | is a copy | [`original`] | the same |
+//! | is a snapshot of the disk from before the last start | [`last_day`] | the same |
 //!
 //! Without this, a start would pay the opening balances again, or give a number that clients have seen to another trade. A node of
 //! a cluster gets what it lacks from the other nodes. Only the first row applies to it, when it would begin the cluster's first day.
@@ -16,7 +17,7 @@ use super::{consent, last_day};
 use crate::StartError;
 use rialto_control::config::Config;
 use rialto_store::original::{self, FileIdentity};
-use rialto_store::{FoundDay, Storage, StoreError, data_dir, make_dir, newest_days};
+use rialto_store::{FoundDay, Storage, StoreError, data_dir, is_day, make_dir, newest_days};
 use std::path::Path;
 
 /// Err: one machine must not start with the data directory of `config`. Changes nothing. Cost: reads a few small files.
@@ -27,7 +28,7 @@ pub fn check(config: &Config, storage: &dyn Storage) -> Result<(), StartError> {
     };
     // A damaged mark stops no venue that has its days. The start writes it again.
     let missing = missing_day(config, storage, Some(&newest)).unwrap_or_default();
-    if missing.is_none() && !is_copy(storage, data, &newest) {
+    if missing.is_none() && !is_copy(config, storage, &newest) {
         return Ok(());
     }
     let unseen = consent::wanted(storage, &newest.dir, &DayPlan::of_name(&newest.date))?;
@@ -60,24 +61,30 @@ fn missing_day(
     storage: &dyn Storage,
     newest: Option<&FoundDay>,
 ) -> Result<Option<String>, StoreError> {
-    Ok(last_day::read(config, storage)?.filter(|last| {
+    Ok(last_day::read(config, storage)?.map(|last| last.name).filter(|last| {
         newest.is_none_or(|newest| newest.date < *last)
             && !storage.exists(&taken_back(&config.data, last))
             && lost_day(storage, &config.data).as_ref() != Some(last)
     }))
 }
 
-fn is_copy(storage: &dyn Storage, data: &Path, newest: &FoundDay) -> bool {
+fn is_copy(config: &Config, storage: &dyn Storage, newest: &FoundDay) -> bool {
+    let data = config.data.as_path();
     let dirs = [data, &newest.dir];
     // A backup has no such file, and somebody may have copied its days by hand.
     let is_unmarked = dirs.iter().all(|dir| !storage.exists(&dir.join(data_dir::ORIGINAL)));
     let differs = dirs.iter().any(|dir| original::copy_id(storage, dir).is_some());
-    is_unmarked || differs && FileIdentity::of(data) != FileIdentity::Changing
+    let marked = last_day::read(config, storage).unwrap_or_default();
+    let is_snapshot = marked.is_some_and(|last| {
+        last.name >= newest.date && last.starts > last_day::starts_in(storage, data)
+    });
+    is_unmarked || is_snapshot || differs && FileIdentity::of(data) != FileIdentity::Changing
 }
 
 /// The last day that the venue has had, and whose loss an operator has accepted.
 pub(super) fn lost_day(storage: &dyn Storage, data: &Path) -> Option<String> {
-    last_day::read_day(storage, &data.join(data_dir::LOST_DAY)).unwrap_or_default()
+    let bytes = storage.read(&data.join(data_dir::LOST_DAY)).ok()?;
+    Some(String::from_utf8_lossy(&bytes).trim().to_string()).filter(|name| is_day(name))
 }
 
 /// An operator says that the venue goes on with the data directory as it is, with or without days. Returns the venue's last day,
@@ -99,7 +106,8 @@ pub fn accept(config: &Config, storage: &dyn Storage) -> Result<Option<String>, 
             .write_durably(&path, format!("{day}\n").as_bytes())
             .map_err(|error| StoreError::io("write", &path, error))?;
     }
-    if let Some(newest) = newest.filter(|newest| is_copy(storage, data, newest)) {
+    if let Some(newest) = newest.filter(|newest| is_copy(config, storage, newest)) {
+        last_day::count_start(config, storage)?;
         for dir in [&newest.dir, data] {
             original::adopt(storage, dir).map_err(|error| StoreError::io("adopt", dir, error))?;
         }

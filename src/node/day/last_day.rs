@@ -1,11 +1,11 @@
-//! The mark that a venue has had days: a file with the name of the day that it opened last.
+//! The mark that a venue has had days: a file with the name of the day that it opened last, and the count of its starts.
 //!
 //! It must outlast the data directory, so it lies beside the configuration: `state/rialto.last-day` for `rialto.toml`. A start that
 //! has its configuration then also has the mark, whichever disk is missing and whatever `venue.data` says. A practice venue
 //! (`test_keys`) has none. Must not know what follows from the mark: `admission` decides that.
 
 use rialto_control::config::Config;
-use rialto_store::{FileStorage, Storage, StoreError, is_day, make_dir, newest_days};
+use rialto_store::{FileStorage, Storage, StoreError, data_dir, is_day, make_dir, newest_days};
 use rustix::fs::{Access, FsWord, access, statfs};
 use std::io::ErrorKind;
 use std::os::unix::fs::MetadataExt;
@@ -27,31 +27,71 @@ pub fn path(config: &Config) -> PathBuf {
     dir(config).join(config.path.file_name().unwrap_or_default()).with_extension("last-day")
 }
 
-/// The day in the mark; `None` if the venue has had none. Err: the file is there, and cannot be read.
-pub fn read(config: &Config, storage: &dyn Storage) -> Result<Option<String>, StoreError> {
-    if config.test_keys { Ok(None) } else { read_day(storage, &path(config)) }
+/// What the mark says.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct LastDay {
+    /// The name of the day that the venue opened last.
+    pub name: String,
+    /// The count of starts that the data directory had then. A snapshot of its disk from before that start has a lower one.
+    pub starts: u64,
 }
 
-/// The name of a day in the file at `path`; `None` without the file.
-pub(super) fn read_day(storage: &dyn Storage, path: &Path) -> Result<Option<String>, StoreError> {
-    match storage.read(path) {
-        Ok(bytes) => match String::from_utf8_lossy(&bytes).trim() {
-            name if is_day(name) => Ok(Some(name.into())),
-            _ => Err(StoreError::NotALog {
-                path: path.into(),
-                why: "it must contain the name of a day".into(),
-            }),
-        },
+/// The mark; `None` if the venue has had no day. Err: the file is there, and cannot be read.
+pub fn read(config: &Config, storage: &dyn Storage) -> Result<Option<LastDay>, StoreError> {
+    if config.test_keys {
+        return Ok(None);
+    }
+    let path = path(config);
+    let parse = |text: &str| {
+        let (name, starts) = text.trim().split_once(' ').filter(|(name, _)| is_day(name))?;
+        Some(LastDay { name: name.into(), starts: starts.parse().ok()? })
+    };
+    match storage.read(&path) {
+        Ok(bytes) => parse(&String::from_utf8_lossy(&bytes)).map(Some).ok_or_else(|| {
+            StoreError::NotALog { path, why: "it must contain a day and a number".into() }
+        }),
         Err(error) if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory) => {
             Ok(None)
         }
-        Err(error) => Err(StoreError::io("read", path, error)),
+        Err(error) => Err(StoreError::io("read", &path, error)),
     }
 }
 
-/// Writes the newest day of the data directory into the mark, if there is one. A fault is a warning, and stops no start.
-pub fn update(config: &Config, storage: &dyn Storage) {
-    if let Err(error) = write_newest(config, storage) {
+/// The count of starts in the data directory `data`; 0 if it has none.
+pub(super) fn starts_in(storage: &dyn Storage, data: &Path) -> u64 {
+    let bytes = storage.read(&data.join(data_dir::STARTS)).unwrap_or_default();
+    String::from_utf8_lossy(&bytes).trim().parse().unwrap_or(0)
+}
+
+/// Gives the data directory a count of starts above its own and that of the mark.
+pub(super) fn count_start(config: &Config, storage: &dyn Storage) -> Result<(), StoreError> {
+    let marked = read(config, storage).unwrap_or_default().map_or(0, |last| last.starts);
+    let starts = starts_in(storage, &config.data).max(marked).saturating_add(1);
+    let path = config.data.join(data_dir::STARTS);
+    storage
+        .write_durably(&path, format!("{starts}\n").as_bytes())
+        .map_err(|error| StoreError::io("write", &path, error))
+}
+
+/// Notes that the newest day of the data directory is about to be served. A fault is a warning, and stops no start.
+pub fn note_start(config: &Config, storage: &dyn Storage) {
+    // The voters of a cluster count for each other.
+    if !config.test_keys && config.cluster.is_none() {
+        // A full data disk keeps its count, and the mark gets that one.
+        let _ = count_start(config, storage);
+    }
+    update(config, storage);
+}
+
+/// Writes the mark if the data directory has a day. A mark that is there stays: it may name a day that the directory lacks.
+pub fn create(config: &Config, storage: &dyn Storage) {
+    if !matches!(read(config, storage), Ok(Some(_))) {
+        update(config, storage);
+    }
+}
+
+fn update(config: &Config, storage: &dyn Storage) {
+    if let Err(error) = write(config, storage) {
         tracing::warn!(
             "{error}. Without this file, a start that finds no days begins with the balances of the configuration. \
              `rialto doctor` says how to provide its place"
@@ -59,23 +99,19 @@ pub fn update(config: &Config, storage: &dyn Storage) {
     }
 }
 
-/// As [`update`], but a mark that is there stays. It may name a day that the data directory lacks.
-pub fn create(config: &Config, storage: &dyn Storage) {
-    if !matches!(read(config, storage), Ok(Some(_))) {
-        update(config, storage);
+fn write(config: &Config, storage: &dyn Storage) -> Result<(), StoreError> {
+    if config.test_keys {
+        return Ok(());
     }
-}
-
-fn write_newest(config: &Config, storage: &dyn Storage) -> Result<(), StoreError> {
     let Some(newest) = newest_days(storage, &config.data)?.0 else { return Ok(()) };
-    if config.test_keys || read(config, storage).is_ok_and(|day| day.as_ref() == Some(&newest.date))
-    {
+    let last = LastDay { name: newest.date, starts: starts_in(storage, &config.data) };
+    if read(config, storage).is_ok_and(|marked| marked.as_ref() == Some(&last)) {
         return Ok(());
     }
     let path = path(config);
     make_dir(storage, &dir(config))?;
     storage
-        .write_durably(&path, format!("{}\n", newest.date).as_bytes())
+        .write_durably(&path, format!("{} {}\n", last.name, last.starts).as_bytes())
         .map_err(|error| StoreError::io("write", &path, error))
 }
 

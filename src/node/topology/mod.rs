@@ -275,7 +275,7 @@ impl Venue {
         let (mut assembly, way) =
             host::assemble_here(config, clock, capture.as_ref(), kept, joined)?;
         // The disk has the day's Genesis, and nobody is served yet. The sandbox would refuse this file.
-        day::last_day::update(config, &FileStorage);
+        day::last_day::note_start(config, &FileStorage);
         let restored = cards.map(BeforeAttach::restore);
         if let Some(listening) = &mut listening {
             listening.set_own(way.senders);

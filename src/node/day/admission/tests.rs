@@ -28,7 +28,7 @@ impl Venue {
         fs::create_dir_all(&dir).unwrap();
         Day::note_ended_in(&FileStorage, &dir, 1).unwrap();
         [&dir, &self.config.data].into_iter().for_each(|dir| original::renew(&FileStorage, dir));
-        last_day::update(&self.config, &FileStorage);
+        last_day::note_start(&self.config, &FileStorage);
         FoundDay { date: name.into(), dir, ended: Some(1) }
     }
 
@@ -128,6 +128,18 @@ fn last_nights_state_is_refused_also_if_its_files_are_the_originals() {
 }
 
 #[test]
+fn a_snapshot_from_before_the_last_start_is_a_copy() {
+    let venue = Venue::new();
+    venue.serve(MONDAY);
+    venue.shell("cp data/starts .");
+    venue.serve(MONDAY);
+    // All files are the originals, as they were.
+    venue.shell("cp starts data");
+    assert_eq!(venue.verdict(), "copy: B");
+    assert_eq!(venue.accept(), None);
+}
+
+#[test]
 fn a_day_that_was_taken_back_is_not_missing() {
     let venue = Venue::new();
     let days = [venue.serve(MONDAY), venue.serve(TUESDAY)];
@@ -142,7 +154,7 @@ fn a_damaged_mark_stops_only_a_start_without_days() {
     venue.shell("echo x > state/rialto.last-day");
     assert_eq!(venue.verdict(), "starts");
     venue.shell("rm -r data");
-    assert!(venue.verdict().contains("it must contain the name of a day"));
+    assert!(venue.verdict().contains("it must contain a day and a number"));
     assert_eq!(venue.accept(), None);
 }
 
