@@ -274,7 +274,7 @@ fn read_day(
         return None;
     }
     let linger_ns = linger * SECOND_NS;
-    let whole = |begin, end| Some(DayHours { begin, end, linger_ns, ends_unasked: true });
+    let whole = |begin, end| Some(DayHours { begin, end, linger_ns });
     match schedule {
         Schedule::Immediate if trial > 0 => whole(0, DayEnd::After(trial)),
         Schedule::Immediate => {

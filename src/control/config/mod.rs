@@ -149,9 +149,6 @@ pub struct DayHours {
     pub end: DayEnd,
     /// An ended day is served so much longer, ns: replay, repair, 0xFFFF again.
     pub linger_ns: u64,
-    /// A day without an end ([`DayEnd::Never`]) ends after three days, before the feed's times run out. False where
-    /// the process could not open the next one.
-    pub ends_unasked: bool,
 }
 
 /// Where a thread that never sleeps may be scheduled before everybody else.

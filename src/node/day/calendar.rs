@@ -77,9 +77,7 @@ impl DayPlan {
     pub(crate) fn ends(&self, config: &Config, begun: Nanos) -> Option<Nanos> {
         match config.day.end {
             _ if self.overdue => Some(begun),
-            DayEnd::Never => {
-                config.day.ends_unasked.then(|| config.midnight(self.days + UNENDED_DAYS))
-            }
+            DayEnd::Never => Some(config.midnight(self.days + UNENDED_DAYS)),
             DayEnd::At(_) => config.open_day_times(self.days).ends,
             DayEnd::After(seconds) => Some(begun.plus(seconds * 1_000_000_000)),
         }
