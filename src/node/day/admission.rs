@@ -17,8 +17,7 @@ use super::{consent, last_day};
 use crate::StartError;
 use rialto_control::config::Config;
 use rialto_store::original::{self, FileIdentity};
-use rialto_store::{FoundDay, Storage, StoreError, data_dir, is_day, make_dir, newest_days};
-use std::path::Path;
+use rialto_store::{FoundDay, Storage, StoreError, data_dir, make_dir, newest_days};
 
 /// Err: one machine must not start with the data directory of `config`. Changes nothing. Cost: reads a few small files.
 pub fn check(config: &Config, storage: &dyn Storage) -> Result<(), StartError> {
@@ -64,7 +63,7 @@ fn missing_day(
     Ok(last_day::read(config, storage)?.map(|last| last.name).filter(|last| {
         newest.is_none_or(|newest| newest.date < *last)
             && !storage.exists(&taken_back(&config.data, last))
-            && lost_day(storage, &config.data).as_ref() != Some(last)
+            && last_day::lost(storage, &config.data).as_ref() != Some(last)
     }))
 }
 
@@ -79,12 +78,6 @@ fn is_copy(config: &Config, storage: &dyn Storage, newest: &FoundDay) -> bool {
         last.name >= newest.date && last.starts > last_day::starts_in(storage, data)
     });
     is_unmarked || is_snapshot || differs && FileIdentity::of(data) != FileIdentity::Changing
-}
-
-/// The last day that the venue has had, and whose loss an operator has accepted.
-pub(super) fn lost_day(storage: &dyn Storage, data: &Path) -> Option<String> {
-    let bytes = storage.read(&data.join(data_dir::LOST_DAY)).ok()?;
-    Some(String::from_utf8_lossy(&bytes).trim().to_string()).filter(|name| is_day(name))
 }
 
 /// An operator says that the venue goes on with the data directory as it is, with or without days. Returns the venue's last day,

@@ -6,7 +6,7 @@
 
 use super::loss::Loss;
 use super::plan::DayPlan;
-use super::{admission, closing};
+use super::{closing, last_day};
 use crate::StartError;
 use crate::cluster::{Group, Place};
 use rialto_base::types::*;
@@ -54,7 +54,7 @@ impl DayPlan {
 
     /// Moves on to an incarnation that was neither lost nor taken back: clients may have seen those.
     pub(crate) fn skip_used_names(&mut self, config: &Config, storage: &dyn Storage) {
-        let lost = admission::lost_day(storage, &config.data).map(|name| DayPlan::of_name(&name));
+        let lost = last_day::lost(storage, &config.data).map(|name| DayPlan::of_name(&name));
         if let Some(lost) = lost.filter(|lost| lost.days == self.days) {
             self.incarnation = self.incarnation.max(lost.incarnation + 1).min(b'Z');
         }

@@ -57,6 +57,12 @@ pub fn read(config: &Config, storage: &dyn Storage) -> Result<Option<LastDay>, S
     }
 }
 
+/// A last day that the data directory `data` lacks, and whose loss an operator has accepted.
+pub(super) fn lost(storage: &dyn Storage, data: &Path) -> Option<String> {
+    let bytes = storage.read(&data.join(data_dir::LOST_DAY)).ok()?;
+    Some(String::from_utf8_lossy(&bytes).trim().to_string()).filter(|name| is_day(name))
+}
+
 /// The count of starts in the data directory `data`; 0 if it has none.
 pub(super) fn starts_in(storage: &dyn Storage, data: &Path) -> u64 {
     let bytes = storage.read(&data.join(data_dir::STARTS)).unwrap_or_default();

@@ -5,6 +5,7 @@ use rialto_control::config::date_days;
 use rialto_control::practice::EXAMPLE;
 use rialto_store::{Day, FileStorage};
 use std::fs;
+use std::path::Path;
 
 const MONDAY: &str = "2027-01-04";
 const TUESDAY: &str = "2027-01-05";
