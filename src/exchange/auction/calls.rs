@@ -32,6 +32,14 @@ fn after_halt<S: EventSink>(state: &State, out: &Output<'_, S>, locate: Locate) 
     Some(shortly_after(state, out, locate, out.time().plus(u64::from(seconds) * NANOS_PER_SECOND)))
 }
 
+/// True after the close of a venue that has not asked for `reopening_seconds`. Its hours leave no time for a pause or an
+/// extension, so its closing auctions come at once, inside their collars.
+fn closes_on_time(state: &State) -> bool {
+    state.market.phase == Phase::Closed
+        && state.rules.has_default_guards()
+        && state.trading.calls().is_some_and(|rules| rules.reopening_seconds == 0)
+}
+
 /// Gives a symbol this call, and says its state.
 pub(crate) fn set<S: EventSink>(
     state: &mut State,
@@ -139,7 +147,7 @@ fn in_phase<S: EventSink>(state: &State, out: &Output<'_, S>, locate: Locate, ca
         next.ends = match call.ends {
             _ if market.phase == Phase::Closed && (is_unusable || call.ends == LAPSED) => LAPSED,
             HELD if state.rules.close_keeps_collars() => HELD,
-            _ if market.roster.closed => ends,
+            _ if market.roster.closed || closes_on_time(state) => ends,
             LAPSED if is_held && market.phase != Phase::PreOpen => HELD,
             LAPSED => ends,
             promised => ends.max(promised),
@@ -301,7 +309,7 @@ pub(crate) fn extend<S: EventSink>(
     let most = state.trading.calls().map_or(0, |rules| rules.extensions_max);
     // After an operator's close nobody could send the orders for which an extension waits.
     let is_final = state.market.roster.closed && state.rules.close_keeps_collars();
-    if call.extensions >= most || is_final {
+    if call.extensions >= most || is_final || closes_on_time(state) {
         return false;
     }
     let ends = after_pause(state, out, locate);

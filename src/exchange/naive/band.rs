@@ -115,7 +115,7 @@ impl Naive {
         let Some(mut collars) = self.collars(locate).filter(|c| c.extension < most) else {
             return false;
         };
-        if self.controls.closed && self.rules.close_keeps_collars() {
+        if (self.controls.closed && self.rules.close_keeps_collars()) || self.closes_on_time() {
             return false;
         }
         let Outcome { price, volume, markets, .. } = *outcome;

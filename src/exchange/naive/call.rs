@@ -105,6 +105,11 @@ impl Naive {
         self.shortly_after(locate, self.now + length)
     }
 
+    /// True when no pause and no extension delays the closing auctions.
+    pub(super) fn closes_on_time(&self) -> bool {
+        self.phase == Phase::Closed && self.reopening() == 0 && self.rules.has_default_guards()
+    }
+
     /// When a closing call ends once the market is closed.
     pub(super) fn closing_end(&self, locate: Locate) -> u64 {
         if self.controls.closed { self.now } else { self.soon(locate) }
@@ -208,7 +213,8 @@ impl Naive {
             (Phase::PreOpen, _) => (cross, end),
         };
         let stays_held = end == Some(u64::MAX) && self.rules.close_keeps_collars();
-        let keeps_end = self.rules.usable_calls() && (!self.controls.closed || stays_held);
+        let is_final = self.controls.closed || self.closes_on_time();
+        let keeps_end = self.rules.usable_calls() && (!is_final || stays_held);
         let lapsed = match self.phase {
             Phase::Closed => lapsed || self.has_no_close(locate),
             phase => lapsed && phase == Phase::PreOpen,

@@ -16,7 +16,7 @@ use std::collections::BTreeSet;
 #[test]
 fn small_tables_are_shared_over_several_days() {
     let mut seen = BTreeSet::new();
-    for seed in 0..length(8, 200) {
+    for seed in 0..length(16, 200) {
         let (mut source, kind) =
             (Xorshift::new(seed), [Kind::Scarce, Kind::Wide][seed as usize % 2]);
         let mut genesis = day::draw(kind, &[CORE_VERSION], &mut source);

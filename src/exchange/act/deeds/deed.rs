@@ -6,7 +6,6 @@
 use super::busts::{MatchRange, Standing};
 use super::short_test::ShortTest;
 use super::values::*;
-use crate::day::genesis::SymbolSpec;
 use crate::day::rules::Rules;
 use crate::layout::{Field, Value};
 use rialto_base::types::*;
@@ -136,7 +135,7 @@ deeds! {
         price_min: Price,
         /// Highest limit price that any band may have.
         price_max: Price,
-        /// [`SymbolSpec::protection`].
+        /// How far market orders trade from the best opposite price, or `SymbolSpec::DEFAULT_PROTECTION`.
         protection: u32,
         /// [`Limit::Band`].
         band: u32,
@@ -479,16 +478,6 @@ impl Deed {
     pub(crate) fn is_act(&self, rules: Rules) -> bool {
         !matches!(self, Deed::PriceOfRecord { .. } | Deed::NextAuction { .. })
             && (rules.price_of_record() || self.fits_version_3())
-    }
-
-    /// The deed for a day with these rules. One that began before core version 7 knows only a fixed protection.
-    pub fn under(mut self, rules: Rules) -> Deed {
-        if let Deed::AddSymbol { protection: own @ SymbolSpec::DEFAULT_PROTECTION, .. } = &mut self
-            && !rules.has_default_guards()
-        {
-            *own = SymbolSpec::DEFAULT_PROTECTION_MAX;
-        }
-        self
     }
 
     /// The deed without the values that the exchange sets, whatever the sender wrote.

@@ -12,6 +12,18 @@ const SPLIT_MAX: u32 = 10_000;
 /// Shares of a lot at most, as in the configuration.
 const LOT_MAX: u32 = 100_000;
 
+impl Deed {
+    /// The deed for a day with these rules. One that began before core version 7 knows only a fixed protection.
+    pub fn under(mut self, rules: Rules) -> Deed {
+        if let Deed::AddSymbol { protection: own @ SymbolSpec::DEFAULT_PROTECTION, .. } = &mut self
+            && !rules.has_default_guards()
+        {
+            *own = SymbolSpec::DEFAULT_PROTECTION_MAX;
+        }
+        self
+    }
+}
+
 type Verdict = Result<(), Refusal>;
 
 fn ensure(good: bool, otherwise: Refusal) -> Verdict {
