@@ -242,6 +242,7 @@ impl ClusterPlan {
             name = "{SYMBOL}"
             tick = "0.01"
             price_max = "200.00"
+            protection = "5.00"
             {reference}{timetable}
             [cluster]
             node = {id}

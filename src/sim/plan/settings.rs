@@ -1,6 +1,6 @@
 //! Settings: sizes of a seed's venue, and its configuration as text.
 
-use super::trading::plain_text;
+use super::trading::{NO_PAUSES, plain_text};
 use super::{
     Feature, Features, MS, NetworkFaults, Night, ORDERS_MIN, Plan, REFERENCE, Reduction, Speed,
     firm_keys, keys, limits, market_keys, timetable, trading_text,
@@ -207,6 +207,9 @@ pub fn config_text(plan: &Plan, incarnation: u8) -> String {
             "[[symbol]]\nname = \"SYM{symbol}\"\nlot = {lot}\n{ticks}\n\
              price_max = \"{price_max}\"\n{protection}{band}"
         );
+        if !plan.has(Feature::Trading) {
+            text += NO_PAUSES;
+        }
         if symbol == plan.symbols - 1 && plan.has(Feature::Trading) && plan.night.is_none() {
             text += &match (plan.has(Feature::Roll), plan.has(Feature::Schedule)) {
                 (true, _) => timetable(plan.seed, "00:00", 1..=trial),

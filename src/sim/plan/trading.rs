@@ -58,6 +58,9 @@ pub(crate) fn plain_text(features: Features) -> String {
     }
 }
 
+/// Without `reopening_seconds` a pause lasts 300 s. The first far price would end a symbol's trading for the whole seed.
+pub(crate) const NO_PAUSES: &str = "pause_percent = 0\n";
+
 /// All order types and calls; mostly fees, moving bands and breakers. `timed`: the day has hours, so it can have an opening
 /// and a closing call. `symbol` is the index. `firm` has a schedule of its own.
 pub(crate) fn trading_text(
@@ -87,6 +90,8 @@ pub(crate) fn trading_text(
              window_seconds = {}",
             dice.pick(&[1, 10]),
         );
+    } else {
+        text += NO_PAUSES;
     }
     if dice.percent(60) {
         // No price falls to the last level, which only an operator can end.
