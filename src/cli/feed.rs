@@ -27,7 +27,6 @@ use rialto_control::config::{Config, FeedConfig, LevelConfig, parse_address};
 use rialto_control::practice;
 use rialto_net::{LossyPort, Port, UdpPort};
 use rialto_node::say;
-use std::fs::File;
 use std::io::{self, BufWriter};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::path::{Path, PathBuf};
@@ -102,7 +101,7 @@ pub struct Arguments {
     /// Price levels of each side that --book shows
     #[arg(long, default_value_t = 10, value_parser = clap::value_parser!(u16).range(1..=10_000))]
     levels: u16,
-    /// Write the messages to this file, each as u16 length and bytes: a day file of ITCH 5.0
+    /// Write the messages to this new file, each as u16 length and bytes: a day file of ITCH 5.0
     #[arg(long, value_name = "FILE")]
     record: Option<PathBuf>,
     /// Show no messages, only the summary at the end
@@ -202,9 +201,7 @@ pub fn run(mut a: Arguments) -> anyhow::Result<ExitCode> {
     let record = match &a.record {
         None => None,
         Some(path) => {
-            keep_earlier(path)?;
-            let file = File::create(path)
-                .with_context(|| format!("{} cannot be written", path.display()))?;
+            let file = super::output::new_recording(path)?;
             Some(BufWriter::with_capacity(1 << 20, file))
         }
     };
@@ -259,23 +256,6 @@ pub fn run(mut a: Arguments) -> anyhow::Result<ExitCode> {
         None => say!("{}", outcome.text()),
     }
     Ok(if outcome.is_good() { ExitCode::SUCCESS } else { ExitCode::from(1) })
-}
-
-/// An earlier recording gets another name: it may be the only one of its day.
-fn keep_earlier(path: &Path) -> anyhow::Result<()> {
-    let is_recording = path.metadata().is_ok_and(|found| found.is_file() && found.len() > 0);
-    if !is_recording {
-        return Ok(());
-    }
-    let named = |n: u32| PathBuf::from(format!("{}.{n}", path.display()));
-    let other = (1..)
-        .map(named)
-        .find(|other| !other.exists())
-        .context("no free file name for the earlier recording")?;
-    std::fs::rename(path, &other)
-        .with_context(|| format!("{} cannot be renamed", path.display()))?;
-    eprintln!("{} existed already and was renamed to {}", path.display(), other.display());
-    Ok(())
 }
 
 /// What a configuration says beside addresses.

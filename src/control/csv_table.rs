@@ -1,19 +1,25 @@
 //! Tables of text, plain or gzipped, as spreadsheets, R and pandas save them; errors that name file and line.
 //!
-//! Streams: holds one line of bounded length at a time. Columns are found by their names, so others may stand
-//! beside them. The text is UTF-8, UTF-16 or Windows-1252. Must not know what the columns mean.
-
-mod encoding;
+//! Streams: holds one row of bounded length at a time. Columns are found by their names, so others may stand
+//! beside them. Must not know what the columns mean.
 
 use std::fs::File;
-use std::io::{self, BufRead, BufReader, ErrorKind, Read};
+use std::io::{self, BufRead, BufReader, Cursor, ErrorKind, Read};
 use std::path::Path;
 
-use ::csv::{ByteRecord, Reader, ReaderBuilder, Trim};
+use ::csv::{Reader, ReaderBuilder, StringRecord, Trim};
+pub use encoding_rs::{Encoding, UTF_8};
+use encoding_rs_io::DecodeReaderBytesBuilder;
 use flate2::bufread::MultiGzDecoder;
 
-/// Longest line, bytes: a row takes about 60. Bounds what a file without line ends costs.
-const LINE_BYTES_MAX: usize = 1_024;
+/// Longest row, bytes: one of order flow takes about 60. Bounds what a file without line ends, or an open quote, costs.
+const ROW_BYTES_MAX: usize = 1_024;
+
+/// The header lies within so many bytes of the file's start.
+const HEAD_BYTES: usize = 1 << 16;
+
+/// What may stand between fields. Where a comma is the decimal sign, spreadsheets take semicolons. Exchanges publish lists with bars.
+const DELIMITERS: [u8; 4] = *b",;\t|";
 
 /// Lines of titles that may stand above the header.
 const TITLE_LINES_MAX: usize = 20;
@@ -78,20 +84,29 @@ pub fn open(path: &Path) -> Result<Source, FlowFileError> {
     })
 }
 
+/// `source` as UTF-8. A byte-order mark takes precedence over `encoding`. Bytes that are no character become U+FFFD.
+pub fn decoded(source: Source, encoding: &'static Encoding) -> impl Read + Send {
+    DecodeReaderBytesBuilder::new().encoding(Some(encoding)).bom_override(true).build(source)
+}
+
+/// The name by which a column is found: in small letters, with `_` for a `-` or blanks.
+pub fn column_name(written: &str) -> String {
+    Vec::from_iter(written.split_whitespace()).join("_").replace('-', "_").to_lowercase()
+}
+
 /// Reads `N` columns and remembers where it is.
 pub struct Table<const N: usize> {
-    reader: Reader<ShortLines>,
+    reader: Reader<ShortRows>,
     file: String,
     delimiter: u8,
     /// Where each column stands.
     places: [usize; N],
-    /// Names of all columns, in small letters.
+    /// The lines above the header.
+    titles: Vec<String>,
     header: Vec<String>,
     /// Where the row that was read last begins.
     line: u64,
-    row: ByteRecord,
-    /// The first line that was read as Windows-1252, and its cell.
-    recoded: Option<(u64, String)>,
+    row: StringRecord,
 }
 
 impl<const N: usize> Table<N> {
@@ -102,57 +117,58 @@ impl<const N: usize> Table<N> {
 
     /// Finds the columns of `header`: names with commas between them, each perhaps with other names after `|`.
     pub fn new(source: Source, file: String, header: &str) -> Result<Table<N>, FlowFileError> {
+        Table::in_encoding(source, UTF_8, file, header)
+    }
+
+    /// As [`Table::new`], for text in `encoding`.
+    pub fn in_encoding(
+        mut source: Source,
+        encoding: &'static Encoding,
+        file: String,
+        header: &str,
+    ) -> Result<Table<N>, FlowFileError> {
         let failed = |cause| FlowFileError::Read { file: file.clone(), cause };
-        let mut source = encoding::without_utf16(source).map_err(failed)?;
         let start = source.fill_buf().map_err(failed)?;
         if let Some((_, what, help)) = PACKED.iter().find(|(first, ..)| start.starts_with(first)) {
-            let cause = io::Error::new(ErrorKind::InvalidData, format!("it is {what}: {help}"));
-            return Err(FlowFileError::Read { file, cause });
+            return Err(failed(io::Error::new(
+                ErrorKind::InvalidData,
+                format!("it is {what}: {help}"),
+            )));
         }
-        let mark = if start.starts_with("\u{feff}".as_bytes()) { 3 } else { 0 };
-        let is_mac =
-            !start.contains(&b'\n') && start.iter().filter(|byte| **byte == b'\r').count() > 1;
-        let line_end = if is_mac { b'\r' } else { b'\n' };
-        let lines = || start[mark..].split_inclusive(|&byte| byte == line_end);
-        let has_columns = |line: &[u8], signs: &[char]| {
-            let line = String::from_utf8_lossy(line).to_lowercase();
-            let names = line.split(signs).map(|name| name.trim().trim_matches('"'));
-            places_of::<N>(header, &names.collect::<Vec<_>>()).is_some()
+        let (mut text, mut head) = (decoded(source, encoding), Vec::new());
+        text.by_ref().take(HEAD_BYTES as u64).read_to_end(&mut head).map_err(failed)?;
+        let layout = Layout::find::<N>(&String::from_utf8_lossy(&head), header);
+        if layout.is_none() && head.contains(&0) {
+            let cause =
+                "it is no text, or UTF-16 without a byte-order mark: save it as CSV in UTF-8";
+            return Err(failed(io::Error::new(ErrorKind::InvalidData, cause)));
+        }
+        let Layout { titles, header_at, delimiter } =
+            layout.unwrap_or(Layout { titles: Vec::new(), header_at: 0, delimiter: b',' });
+        head.drain(..header_at);
+        let rows = ShortRows {
+            source: Box::new(BufReader::with_capacity(1 << 16, Cursor::new(head).chain(text))),
+            line: titles.len() as u64,
+            last: b'\n',
+            row_line: None,
+            row_bytes: 0,
+            row_bytes_max: HEAD_BYTES,
         };
-        let is_usual = |line: &[u8]| has_columns(line, &[',', ';', '\t']);
-        let is_header = |line: &[u8]| is_usual(line) || has_columns(line, &['|']);
-        let titles = lines().take(TITLE_LINES_MAX + 1).position(is_header).unwrap_or(0);
-        let first = lines().nth(titles).unwrap_or_default();
-        // Where a comma is the decimal sign, spreadsheets put semicolons between fields. Exchanges publish lists with bars.
-        let delimiter = match !is_usual(first) && first.contains(&b'|') {
-            true => b'|',
-            false => [b';', b'\t'].into_iter().find(|sign| first.contains(sign)).unwrap_or(b','),
-        };
-        let skipped = mark + lines().take(titles).map(<[u8]>::len).sum::<usize>();
-        source.consume(skipped);
         let reader = ReaderBuilder::new()
             .delimiter(delimiter)
             .has_headers(false)
             .flexible(true)
             .trim(Trim::All)
-            .from_reader(ShortLines {
-                source,
-                line_end,
-                line: titles as u64,
-                row_line: 0,
-                line_bytes: 0,
-                line_bytes_max: LINE_BYTES_MAX,
-            });
-        let (places, row) = ([0; N], ByteRecord::new());
+            .from_reader(rows);
         let mut table = Table {
             reader,
             file,
             delimiter,
-            places,
+            places: [0; N],
+            titles,
             header: Vec::new(),
             line: 0,
-            row,
-            recoded: None,
+            row: StringRecord::new(),
         };
         let usual: Vec<_> = header.split(',').filter_map(|names| names.split('|').next()).collect();
         let usual = usual.join(",");
@@ -160,86 +176,73 @@ impl<const N: usize> Table<N> {
             table.line = 1;
             return Err(table.fault(format!("file is empty, must start with {usual:?}")));
         }
-        let found: Vec<String> =
-            table.row.iter().map(|name| String::from_utf8_lossy(name).to_lowercase()).collect();
-        let wrong = || table.fault(format!("header is {:?}, must be {usual:?}", found.join(",")));
+        let found = table.cells();
+        let wrong =
+            || table.fault(format!("header is \"{:.200}\", must be {usual:?}", found.join(",")));
         table.places = places_of(header, &found).ok_or_else(wrong)?;
         table.header = found;
+        table.allow_rows_of(ROW_BYTES_MAX);
         Ok(table)
     }
 
     /// The next row's columns; `None` at the end of the file. Rows without any value are passed over.
     pub fn next_row(&mut self) -> Result<Option<[&str; N]>, FlowFileError> {
-        loop {
-            if !self.read()? {
-                return Ok(None);
-            }
+        if !self.advance()? {
+            return Ok(None);
+        }
+        self.check_fields()?;
+        Ok(Some(self.places.map(|at| &self.row[at])))
+    }
+
+    /// Reads the next row that has a value, whatever its fields. False at the end of the file. Nothing can be read after an error.
+    pub fn advance(&mut self) -> Result<bool, FlowFileError> {
+        while self.read()? {
             // A table that was copied from Markdown ends with a fence.
-            if !self.row.iter().all(|field| field.is_empty() || field == b"```") {
-                break;
+            if !self.row.iter().all(|field| field.is_empty() || field == "```") {
+                return Ok(true);
             }
         }
+        Ok(false)
+    }
+
+    /// Err unless the row read last has the fields of the header.
+    pub fn check_fields(&self) -> Result<(), FlowFileError> {
         let (has, width) = (self.row.len(), self.header.len());
+        if self.hides_rows() {
+            let what = "a quote in this line is not closed, so the rows below it are part of one cell. Close or remove the quote";
+            return Err(self.fault(what.into()));
+        }
         if has != width {
             let help = match has > width {
-                _ if self.hides_rows() => ": a quote in this line is not closed",
                 true => ": put quotes around a value that has the separator in it, as in \"1,50\"",
                 false => "",
             };
             return Err(self.fault(format!("{has} fields, must be {width}{help}")));
         }
-        if self.row.iter().any(|field| std::str::from_utf8(field).is_err()) {
-            return Err(
-                self.fault("neither UTF-8 nor Windows-1252: save the file as UTF-8".to_owned())
-            );
-        }
-        Ok(Some(self.places.map(|at| std::str::from_utf8(&self.row[at]).unwrap_or_default())))
+        Ok(())
     }
 
     fn read(&mut self) -> Result<bool, FlowFileError> {
-        self.reader.get_mut().row_line = 0;
-        let read = self.reader.read_byte_record(&mut self.row);
+        let rows = self.reader.get_mut();
+        (rows.row_line, rows.row_bytes) = (None, 0);
+        let read = self.reader.read_record(&mut self.row);
         // The reader's own number is that of the first blank line before the row.
-        let ShortLines { line, row_line, .. } = *self.reader.get_ref();
-        self.line = if row_line > 0 && read.is_ok() { row_line } else { line };
-        let cause = match read {
-            Ok(found) => {
-                self.recode();
-                return Ok(found);
+        let rows = self.reader.get_ref();
+        self.line = rows.row_line.unwrap_or(rows.line);
+        read.map_err(|error| match error.into_kind() {
+            ::csv::ErrorKind::Io(cause)
+                if cause.get_ref().is_some_and(|it| it.is::<RowTooLong>()) =>
+            {
+                self.fault(cause.to_string())
             }
-            Err(error) => match error.into_kind() {
-                ::csv::ErrorKind::Io(cause) => cause,
-                other => io::Error::other(format!("{other:?}")),
-            },
-        };
-        match cause.get_ref().is_some_and(|cause| cause.is::<LineTooLong>()) {
-            true => Err(self.fault(cause.to_string())),
-            false => Err(FlowFileError::Read { file: self.file.clone(), cause }),
-        }
+            ::csv::ErrorKind::Io(cause) => FlowFileError::Read { file: self.file.clone(), cause },
+            other => self.fault(format!("{other:?}")),
+        })
     }
 
-    /// Makes UTF-8 of the row's cells that are Windows-1252. Each cell decides for itself.
-    fn recode(&mut self) {
-        if self.row.as_slice().is_ascii() {
-            return;
-        }
-        let Some(other) = self.row.iter().position(|cell| str::from_utf8(cell).is_err()) else {
-            return;
-        };
-        if let Some(cells) = self.row.iter().map(encoding::text_of).collect::<Option<Vec<_>>>() {
-            self.recoded.get_or_insert_with(|| (self.line, cells[other].clone()));
-            self.row = cells.into();
-        }
-    }
-
-    /// The first line so far that was read as Windows-1252, with the cell that showed it.
-    pub fn recoded(&self) -> Option<&(u64, String)> {
-        self.recoded.as_ref()
-    }
-
-    /// From now on a line may have so many bytes.
-    pub fn allow_lines_of(&mut self, bytes: usize) {
-        self.reader.get_mut().line_bytes_max = bytes;
+    /// From now on a row may have so many bytes.
+    pub fn allow_rows_of(&mut self, bytes: usize) {
+        self.reader.get_mut().row_bytes_max = bytes;
     }
 
     /// The sign between its fields.
@@ -247,32 +250,37 @@ impl<const N: usize> Table<N> {
         self.delimiter
     }
 
-    /// True if a quoted cell of the row read last has several lines and the separators of a whole row. Its quote is probably a
-    /// stray one.
+    /// True if a quoted cell of the row read last has several lines and the separators of a whole row.
     pub fn hides_rows(&self) -> bool {
         self.row.iter().any(|cell| {
-            cell.iter().any(|byte| b"\r\n".contains(byte))
-                && cell.split(|byte| *byte == self.delimiter).count() >= self.header.len()
+            cell.contains(['\r', '\n'])
+                && cell.split(char::from(self.delimiter)).count() >= self.header.len()
         })
     }
 
-    /// Another column of the row read last, by its name in small letters; `None` when there is none.
+    /// Another column of the row read last, by its [`column_name`]; `None` when there is none.
     pub fn other(&self, name: &str) -> Option<&str> {
-        let at = self.header.iter().position(|found| found == name)?;
-        std::str::from_utf8(self.row.get(at)?).ok()
+        self.row.get(self.header.iter().position(|found| column_name(found) == name)?)
     }
 
-    /// The names of all columns, in small letters.
+    /// The lines above the header.
+    pub fn titles(&self) -> &[String] {
+        &self.titles
+    }
+
+    /// The names of all columns, as they are written.
     pub fn header(&self) -> &[String] {
         &self.header
     }
 
-    /// The line of the row read last, and all its cells.
-    pub fn cells(&self) -> (u64, Vec<String>) {
-        (
-            self.line,
-            self.row.iter().map(|cell| String::from_utf8_lossy(cell).trim().into()).collect(),
-        )
+    /// Where the row read last begins.
+    pub fn line(&self) -> u64 {
+        self.line
+    }
+
+    /// All cells of the row read last.
+    pub fn cells(&self) -> Vec<String> {
+        self.row.iter().map(String::from).collect()
     }
 
     /// An error at the line read last.
@@ -281,59 +289,83 @@ impl<const N: usize> Table<N> {
     }
 }
 
-/// Where each column of `header` stands among the names `found`. A blank, `_` and `-` are the same.
+/// What the header says about a file.
+struct Layout {
+    titles: Vec<String>,
+    /// Bytes before the header.
+    header_at: usize,
+    delimiter: u8,
+}
+
+impl Layout {
+    /// The header is the first line of `head` that has the columns of `header`.
+    fn find<const N: usize>(head: &str, header: &str) -> Option<Layout> {
+        let (mut titles, mut rest) = (Vec::new(), head);
+        while titles.len() <= TITLE_LINES_MAX {
+            let (line, end) = rest.split_at(rest.find(['\r', '\n']).unwrap_or(rest.len()));
+            let separates = |delimiter: &u8| {
+                let names =
+                    line.split(char::from(*delimiter)).map(|name| name.trim().trim_matches('"'));
+                places_of::<N>(header, &Vec::from_iter(names)).is_some()
+            };
+            if let Some(delimiter) = DELIMITERS.into_iter().find(separates) {
+                return Some(Layout { titles, header_at: head.len() - rest.len(), delimiter });
+            }
+            titles.push(line.into());
+            rest = end.strip_prefix("\r\n").or(end.get(1..))?;
+        }
+        None
+    }
+}
+
+/// Where each column of `header` stands among the names `found`.
 fn places_of<const N: usize>(header: &str, found: &[impl AsRef<str>]) -> Option<[usize; N]> {
-    let plain = |name: &str| name.replace([' ', '-'], "_");
-    let found = Vec::from_iter(found.iter().map(|name| plain(name.as_ref())));
-    let place = |names: &str| {
-        names.split('|').find_map(|name| found.iter().position(|found| *found == plain(name)))
-    };
+    let found = Vec::from_iter(found.iter().map(|name| column_name(name.as_ref())));
+    let place =
+        |names: &str| names.split('|').find_map(|name| found.iter().position(|it| it == name));
     header.split(',').map(place).collect::<Option<Vec<_>>>()?.try_into().ok()
 }
 
 #[derive(thiserror::Error, Debug)]
-#[error("longer than {0} bytes")]
-struct LineTooLong(usize);
+#[error("longer than {0} bytes, or a quote in this line is not closed")]
+struct RowTooLong(usize);
 
-/// Gives one line at a time, so that its number is that of the row which was read last. Ends where a line is too long:
-/// a file that is no text may have none that ends.
-struct ShortLines {
+/// Gives one line at a time, so that it knows where the row begins that the reader has asked for. Ends where a row is too long.
+struct ShortRows {
     source: Source,
-    /// Old Macs end lines with a carriage return alone.
-    line_end: u8,
     /// Line given last, from 1.
     line: u64,
-    /// The first line that is not blank, since this was set to 0.
-    row_line: u64,
-    /// What was given of it; 0 when it is complete.
-    line_bytes: usize,
-    line_bytes_max: usize,
+    /// Byte given last.
+    last: u8,
+    /// The first line of the row that is not blank.
+    row_line: Option<u64>,
+    row_bytes: usize,
+    row_bytes_max: usize,
 }
 
-impl Read for ShortLines {
+impl Read for ShortRows {
     fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
-        if self.line_bytes > self.line_bytes_max + 2 {
-            return Err(io::Error::other(LineTooLong(self.line_bytes_max)));
-        }
+        let is_end = |byte: &u8| matches!(byte, b'\r' | b'\n');
         let found = self.source.fill_buf()?;
-        let most = &found[..found.len().min(into.len())];
-        let line = most.split_inclusive(|&byte| byte == self.line_end).next().unwrap_or_default();
-        let (read, ends) = (line.len(), line.ends_with(&[self.line_end]));
-        let is_blank = line.iter().all(|byte| b"\r\n".contains(byte));
-        into[..read].copy_from_slice(line);
+        let piece = found[..found.len().min(into.len())].split_inclusive(is_end).next();
+        let Some(piece) = piece else { return Ok(0) };
+        let read = piece.len();
+        into[..read].copy_from_slice(piece);
         self.source.consume(read);
-        self.line += u64::from(self.line_bytes == 0 && read > 0);
-        if self.row_line == 0 && !is_blank {
-            self.row_line = self.line;
+
+        let is_crlf = (self.last, into[0]) == (b'\r', b'\n');
+        self.line += u64::from(is_end(&self.last) && !is_crlf);
+        self.last = into[read - 1];
+        if !is_end(&into[0]) {
+            self.row_line.get_or_insert(self.line);
         }
-        self.line_bytes += read;
-        if self.line_bytes > self.line_bytes_max + 2 {
-            return Err(io::Error::other(LineTooLong(self.line_bytes_max)));
+        if self.row_line.is_some() {
+            self.row_bytes += read;
         }
-        if ends {
-            self.line_bytes = 0;
+        match self.row_bytes > self.row_bytes_max + 1 {
+            true => Err(io::Error::other(RowTooLong(self.row_bytes_max))),
+            false => Ok(read),
         }
-        Ok(read)
     }
 }
 

@@ -1,6 +1,7 @@
 """`rialto init` with tables as people save them (docs/founding.md)."""
 
 import json
+import re
 import resource
 import subprocess
 
@@ -35,11 +36,14 @@ def western(directory):
     def money(amount):
         return german(f"{amount:,.3f}".removesuffix("0") + " €") if amount else "- €"
 
-    return as_text(directory, USUAL, ";", "cp1252", money, lambda n: german(f"{n:,}"), lambda p: german(f"{p:.1%}"))
+    tables = as_text(directory, USUAL, ";", "cp1252", money, lambda n: german(f"{n:,}"), lambda p: german(f"{p:.1%}"))
+    assert "is not UTF-8" in refusal(directory, *tables)
+    return [*tables, "--encoding", "windows-1252", "--decimal-sign", "comma"]
 
 
 def unicode_text(directory):
-    return as_text(directory, USUAL, "\t", "utf-16", "${:,.4f}".format, "{:,}".format, "{:.1%}".format)
+    tables = as_text(directory, USUAL, "\t", "utf-16", "${:,.4f}".format, "{:,}".format, "{:.1%}".format)
+    return [*tables, "--decimal-sign", "point"]
 
 
 def workbook(directory):
@@ -72,7 +76,7 @@ def founded(form):
         key = "--operator", "OP-1", "--key-file", home / "operators/OP-1.key", "--config", file, "--json"
         balances = [json.loads(rialto("admin", "limit", row[0], *key))["balances"] for row in ACCOUNTS]
         rules = [[row[key] for key in ("symbol", "company", "price_min", "price_max")] for row in symbols]
-        return totals.splitlines()[:4], rules, balances
+        return re.sub(" (USD|EUR)", "", totals).splitlines()[:4], rules, balances
 
 
 def test_the_same_venue_comes_of_each_form():
@@ -93,9 +97,19 @@ def refusal(directory, *tables):
     [
         ("accounts", 'account,firm,cash,note\n00123456,ALFA,1,"old\n20000001,BRVO,2,\n', "accounts line 2: a quote"),
         ("symbols", "symbol,name\nALPH,A\nBRK.B,B\nTotal,\n", "symbols line 4, column symbol"),
-        ("accounts", "account;firm;cash\n00123456;ALFA;250.000\n20000001;BRVO;12.50\n", "only because line 3"),
+        (
+            "accounts",
+            "account;firm;cash\n00123456;ALFA;250.000\n20000001;BRVO;12.50\n",
+            "can mean thousands or decimals",
+        ),
         ("accounts", "account,firm,cash,shares\n00123456,ALFA,1,5\n20000001,BRVO,2,\n", "line 2, column shares"),
-        ("accounts", "account,firm,cash,currency\n00123456,ALFA,1,USD\n20000001,BRVO,2,JPY\n", "line 3 = JPY"),
+        (
+            "accounts",
+            "account,firm,cash,currency\n00123456,ALFA,1,USD\n20000001,BRVO,2,JPY\n",
+            'column currency = "JPY"',
+        ),
+        ("symbols", "symbol,price\nALPH,10 kr\nBRK.B,5 kr\n", "Name the venue's currency with --currency"),
+        ("symbols", "symbol,refrence\nALPH,10\nBRK.B,5\n", "is nearly reference"),
         ("symbols", "symbol\nALPH\nBRK.B\nBAJAJFINSV\n", "Shorten it, or remove the row"),
     ],
 )
@@ -135,25 +149,28 @@ def test_a_start_without_enough_memory_says_how_much_it_needs(tmp_path):
     assert done.returncode > 0 and "GiB of memory" in done.stderr and "ulimit -v" in done.stderr, done.stderr
 
 
-CELLS = [
-    *(("cash", 1234.5, code) for code in ("General", "0", "0.00", "#,##0.00", "#,##0.0000", "#.##", "0.00_);(0.00)")),
-    *(
-        ("cash", 1234.5, code)
-        for code in ('"$"#,##0.00', "[$$-409]#,##0.00", "#,##0.00\\ [$USD]", "#,##0.00\\ [$€-407]")
-    ),
-    *(("cash", 1234.5, code) for code in ("[$CHF-807]\\ #,##0.00", "[$¥-411]#,##0", '#,##0.00" RUB"', "[Blue]0.0")),
-    *(("cash", 2_500_000, code) for code in ("#,##0,", '0.0,," M"', '0" thousand"', "0.00E+00", '[>999]0,"k";0')),
-    *(("cash", 46_519, code) for code in ("yyyy-mm-dd", "d-mmm-yy", 'yyyy"年"m"月"d"日"', "[$-411]ge.m.d", "h:mm:ss")),
-    *(("cash", value, '_("$"* #,##0.00_);_("$"* \\(#,##0.00\\);_("$"* "-"??_);_(@_)') for value in (7.5, 0, -7.5)),
-    ("cash", 1234.565, "0.00"),
-    ("cash", 1.5, "# ?/?"),
-    ("cash", 0.25, "0%"),
-    ("cash", "=1000+234.5", "0.00"),
-    ("cash", "=1/0", "0.00"),
-    *(("account", 123_456, code) for code in ("00000000", "0000\\ 0000", "000\\-00000", '"AC"000000', "General")),
-    ("firm", "=NA()", "General"),
+ACCOUNTING = '_("$"* #,##0.00_);_("$"* \\(#,##0.00\\);_("$"* "-"??_);_(@_)'
+CASH = [
+    *((1234.5, code, "1,234.50 USD") for code in ("General", "0", "#,##0,", "0.00E+00", "# ?/?", "0.00_);(0.00)")),
+    *((1234.5, code, "1,234.50 USD") for code in ('"$"#,##0.00', "[$$-409]#,##0.00", "[Blue]0.0", ACCOUNTING)),
+    (1234.5, "#,##0.00\\ [$€-407]", "1,234.50 EUR"),
+    (1234.5, "[$$-1009]#,##0.00", "1,234.50 CAD"),
+    (1234.5, "[$¥-411]#,##0", "1,234.50 JPY"),
+    (1234.5, "[$R-1C09]\\ #,##0.00", "1,234.50 ZAR"),
+    (1234.5, "[$RM-4409]#,##0.00", "1,234.50 MYR"),
+    (1234.5, "[$Ksh-441]#,##0.00", "1,234.50 KES"),
+    (1234.5, '#,##0" Ft"', "1,234.50 HUF"),
+    (1234.5, '"Rs."#,##0.00', "1,234.50 INR"),
+    (0.005, "0.00", "0.0050 USD"),
+    (0, ACCOUNTING, "0.00 USD"),
+    ("=1000+234.5", "0.00", "1,234.50 USD"),
+    *((2_500_000, code, None) for code in ('0.0,," M"', '0" thousand"', '[>999]0,"k";0')),
+    *((46_519, code, None) for code in ("yyyy-mm-dd", "d-mmm-yy", 'yyyy"年"m"月"d"日"', "[$-411]ge.m.d", "h:mm:ss")),
+    (-7.5, ACCOUNTING, None),
+    (0.25, "0%", None),
+    ("=1/0", "0.00", None),
 ]
-"""A cell of the last account: its column, its value and its format."""
+"""An account's cash: its value, its format, and the total that `init` prints, or None for a refusal."""
 
 
 def libreoffice(files, form, directory):
@@ -161,44 +178,43 @@ def libreoffice(files, form, directory):
     run("soffice", profile, "--headless", "--convert-to", form, "--outdir", directory, *files, seconds=600)
 
 
-def accounts_of(home, table):
-    """Numbers and cash of a new venue, or None if `init` refuses the table."""
+def cash_of(home, table):
+    """The cash of a new venue, or None if `init` refuses the table."""
     done = subprocess.run([program("rialto"), "init", home, "--accounts", table], capture_output=True, text=True)
     if done.returncode:
-        assert done.returncode == 1 and f"{table.name} line 3" in done.stderr, done.stderr
+        assert done.returncode == 1 and f"{table.name} line 2, column cash" in done.stderr, done.stderr
         return None
-    cash = next(line for line in done.stdout.splitlines() if "cash" in line)
-    return cash, rialto("config", "sheet", "BRVO", "--config", home / "rialto.toml").partition("[accounts]")[2]
+    return re.search("  cash +(.*)", done.stdout)[1]
 
 
-def test_a_workbook_gives_the_same_venue_as_the_csv_that_libreoffice_makes_of_it(tmp_path):
-    for number, (column, value, code) in enumerate(CELLS):
+def test_a_cell_that_libreoffice_saved_gives_its_stored_value_and_its_currency(tmp_path):
+    for number, (value, code, _) in enumerate(CASH):
         book = openpyxl.Workbook()
-        for row in ("account", "firm", "cash", "opened"), (10000001, "ALFA", 0.25), (20000001, "BRVO", 5, 46_519):
+        for row in ("account", "firm", "cash", "opened"), (10000001, "ALFA", value, 46_519):
             book.active.append(row)
-        book.active["D3"].number_format = "yyyy-mm-dd"
-        cell = book.active.cell(3, 1 + ("account", "firm", "cash").index(column))
-        cell.value, cell.number_format = value, code
+        book.active["C2"].number_format, book.active["D2"].number_format = code, "yyyy-mm-dd"
         book.save(tmp_path / f"{number}.xlsx")
     libreoffice(tmp_path.glob("*.xlsx"), "xlsx", tmp_path / "saved")
-    as_shown = "csv:Text - txt - csv (StarCalc):44,34,76,1,,1033,false,true,true"
-    libreoffice(tmp_path.glob("saved/*.xlsx"), as_shown, tmp_path / "shown")
-    venues = []
-    for number, cell in enumerate(CELLS):
-        table = tmp_path / f"shown/{number}.csv"
-        venues.append(accounts_of(tmp_path / f"w{number}", tmp_path / f"saved/{number}.xlsx"))
-        assert venues[-1] == accounts_of(tmp_path / f"c{number}", table), (cell, table.read_text())
-    assert len(set(venues)) >= 10 and 10 <= venues.count(None) <= 20, venues
-    never_computed = tmp_path / f"{CELLS.index(('cash', '=1000+234.5', '0.00'))}.xlsx"
-    assert "cell C3: its formula has no stored result" in refusal(tmp_path, "--accounts", never_computed)
+    for number, (value, code, expected) in enumerate(CASH):
+        assert cash_of(tmp_path / f"v{number}", tmp_path / f"saved/{number}.xlsx") == expected, (value, code)
+    never_computed = tmp_path / f"{[row[0] for row in CASH].index('=1000+234.5')}.xlsx"
+    assert "cell C2: its formula has no computed result" in refusal(tmp_path, "--accounts", never_computed)
+
+
+def test_the_currency_of_the_tables_becomes_the_venues(tmp_path):
+    accounts = tmp_path / "accounts"
+    accounts.write_text("account,firm,cash\n10000001,ALFA,€5000.00\n")
+    assert "is not the venue's currency, CHF" in refusal(tmp_path, "--accounts", accounts, "--currency", "CHF")
+    rialto("init", tmp_path / "v", "--accounts", accounts)
+    assert config.read(tmp_path / "v/rialto.toml")["serve"]["settlement"] == {"currency": "EUR"}
 
 
 def test_a_workbook_with_two_currencies_is_refused(tmp_path):
     tables = workbook(tmp_path)
     book = openpyxl.load_workbook(tmp_path / "venue.xlsx")
-    book["Accounts"]["C4"].number_format, book["Accounts"]["C6"].number_format = "0.00 [$USD]", "0 [$JPY]"
+    book["Accounts"]["C4"].number_format, book["Accounts"]["C6"].number_format = "[$$-409]0.00", "[$$-1009]0"
     book.save(tmp_path / "venue.xlsx")
-    assert 'line 6, column cash = "250000 JPY": has another currency than line 4' in refusal(tmp_path, *tables)
+    assert 'line 6, column cash = "CAD": is not the venue' in refusal(tmp_path, *tables)
 
 
 def test_a_workbook_is_refused_where_its_csv_would_say_something_else(tmp_path):

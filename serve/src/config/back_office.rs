@@ -53,15 +53,11 @@ pub(super) fn read(serve: &mut Section) -> BackOffice {
     let default = BackOffice::default();
     let mut s = Section::new("serve.settlement", serve.table("settlement"));
     let days = s.number_or("days", default.days, 0..=30, "business days");
-    let currency =
-        s.optional("currency", "must be three capital letters such as \"EUR\"", |text| {
-            (text.len() == 3 && text.bytes().all(|b| b.is_ascii_uppercase())).then(|| text.into())
-        });
+    let currency = rialto_control::config::serve::currency(&mut s).to_string();
     let allowed = "must be a list of dates in quotes such as [\"2026-10-12\"]";
     let holidays = s.list("holidays", allowed, date_days).into_iter().collect();
     let isins = read_isins(&mut s);
     serve.end_inner(s);
-    let currency = currency.unwrap_or(default.currency);
     BackOffice { days, currency, holidays, isins, owners: read_owners(serve) }
 }
 

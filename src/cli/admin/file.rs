@@ -4,23 +4,25 @@
 //! The price is that both commands must run at the same time.
 
 mod earlier;
+mod fields;
 mod past;
 
 use super::{Console, answer};
+use crate::cli::dialect::DialectOptions;
 use anyhow::{Context, bail, ensure};
 use clap::Args;
 use earlier::{Earlier, Today};
 use rialto_base::types::{Alpha, Seq};
 use rialto_control::admin::form::{self, Asked};
 use rialto_control::config::Fault;
-use rialto_control::config::rows::{Below, RowFaults, Rows, spreadsheet_damage};
-use rialto_exchange::act::{Deed, Limit, Outcome, Record, Standing, Why};
+use rialto_control::config::rows::{RowFaults, spreadsheet_damage};
+use rialto_exchange::act::{Deed, Outcome, Record, Standing, Why};
 use rialto_node::say;
 use rialto_node::text::counted;
 use serde_json::json;
 use sha2::{Digest, Sha256};
 use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
 
@@ -40,15 +42,14 @@ pub struct Arguments {
     /// Approve the requests that another operator makes with the same table, and no others
     #[arg(long)]
     approve: bool,
+    #[command(flatten)]
+    dialect: DialectOptions,
 }
 
 /// Time between two questions whether the other person has acted.
 const POLL: Duration = Duration::from_millis(5);
 /// An approver who has begun gives up after so long without a further request, s.
 const STOPPED_SECONDS: u64 = 15;
-
-/// Columns with a name of the exchange.
-const NAMES: [&str; 6] = ["name", "symbol", "firm", "account", "user", "to"];
 
 /// An act, and its line in the file.
 struct Row {
@@ -59,7 +60,7 @@ struct Row {
 
 pub fn run(a: &Arguments, seed: Option<u64>, console: &mut Console) -> anyhow::Result<ExitCode> {
     console.read_names()?;
-    let (rows, notes) = read(&a.file, console)?;
+    let (rows, notes) = read(a, console)?;
     if seed.is_none() && !a.approve {
         let data = console.venue.as_ref().map(|venue| venue.data.clone());
         let midnight = console.client.venue()?.midnight;
@@ -102,31 +103,19 @@ impl Skipped {
 }
 
 /// The acts, and notes on how the file was read.
-fn read(path: &Path, console: &mut Console) -> anyhow::Result<(Vec<Row>, Vec<Fault>)> {
+fn read(a: &Arguments, console: &mut Console) -> anyhow::Result<(Vec<Row>, Vec<Fault>)> {
     let (mut faults, mut acts) = (RowFaults::default(), Vec::new());
     let mut transfers = BTreeMap::new();
-    let mut rows = Rows::read(path, "act", Below::Date, &mut faults);
-    let numbers = ["amount", "per_share", "price"]
-        .into_iter()
-        .chain(Limit::ALL.iter().map(|limit| limit.text()));
-    numbers
-        .filter(|column| *column != Limit::Restricted.text())
-        .for_each(|column| rows.make_numbers(column, &mut faults));
-    for (line, cells) in &rows.rows {
-        let field = |(column, cell): (&str, &str)| match column {
-            "id" | "why" | "code" => (column.into(), cell.into()),
-            _ if NAMES.contains(&column) => (column.into(), cell.to_uppercase()),
-            _ => (column.into(), cell.to_lowercase()),
-        };
-        let mut fields = form::Fields::from_iter(rows.named(cells).map(field));
+    let (file, currency) =
+        (a.file.display().to_string(), console.venue.as_ref().map(|venue| venue.currency));
+    for (line, mut fields) in fields::read(&a.file, a.dialect.dialect(), currency, &mut faults) {
         let why = fields.remove("why").map_or(Some(console.why), |text| Why::new(&text));
-        let mut note = |column: &str, value, allowed: &str| {
-            faults.add((&rows.file, *line, column), value, allowed)
-        };
+        let mut note =
+            |column: &str, value, allowed: &str| faults.add((&file, line, column), value, allowed);
         // The venue makes only one transfer for an id.
         if let Some(id) = fields.get("id") {
             let damage = spreadsheet_damage(id).filter(|_| id.contains('E')).map(String::from);
-            let earlier = transfers.insert(id.clone(), *line);
+            let earlier = transfers.insert(id.clone(), line);
             let twice = earlier
                 .map(|line| format!("is the id of line {line} too: each transfer needs its own"));
             damage.or(twice).into_iter().for_each(|why| note("id", Some(format!("{id:?}")), &why));
@@ -143,7 +132,7 @@ fn read(path: &Path, console: &mut Console) -> anyhow::Result<(Vec<Row>, Vec<Fau
                         console.names.numbers.insert(account, number);
                     }
                 }
-                acts.push(Row { line: *line, deed, why });
+                acts.push(Row { line, deed, why });
             }
             _ => note(
                 "act",
@@ -153,7 +142,7 @@ fn read(path: &Path, console: &mut Console) -> anyhow::Result<(Vec<Row>, Vec<Fau
         }
     }
     let found = faults.into_findings();
-    let faults = Vec::from_iter(found.errors.iter().chain(&found.doubts).map(ToString::to_string));
+    let faults = Vec::from_iter(found.errors.iter().map(ToString::to_string));
     ensure!(faults.is_empty(), "{}\nNothing was sent", faults.join("\n"));
     Ok((acts, found.notes))
 }

@@ -12,7 +12,7 @@ mod restarts;
 mod stream;
 
 use super::witness::evidence::{EvidenceReader, Witness};
-use anyhow::{Context, ensure};
+use anyhow::ensure;
 use broker_file::BrokerFile;
 use clap::Args;
 pub use day::Book;
@@ -99,8 +99,7 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
     let verdict = compare(&a.dir, &a.evidence, a.kills.as_deref(), a.partial)?;
     print(&verdict);
     if let Some(path) = &a.json {
-        std::fs::write(path, format!("{:#}\n", verdict.figures))
-            .with_context(|| format!("cannot write {}", path.display()))?;
+        super::output::write_figures(path, &format!("{:#}\n", verdict.figures))?;
     }
     let faults = verdict.faults.lines();
     for fault in &faults {

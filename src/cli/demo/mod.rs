@@ -24,7 +24,7 @@ mod viewer;
 use super::audit;
 use super::interrupt::Interrupt;
 use super::witness::evidence::day_directory;
-use anyhow::{Context, bail};
+use anyhow::bail;
 use clap::Args;
 use cluster::Failover;
 use crashes::Crashes;
@@ -385,8 +385,7 @@ fn run_days(a: &Arguments, plan: &Plan, interrupt: &Interrupt) -> anyhow::Result
 /// Writes the figures where `--json` wants them, and prints what is wrong. Exit code 1 when something is.
 fn conclude(a: &Arguments, figures: &Value, faults: &[String]) -> anyhow::Result<ExitCode> {
     if let Some(path) = &a.json {
-        let text = format!("{figures:#}\n");
-        std::fs::write(path, text).with_context(|| format!("cannot write {}", path.display()))?;
+        super::output::write_figures(path, &format!("{figures:#}\n"))?;
     }
     for fault in faults {
         eprintln!("FAULT: {fault}");

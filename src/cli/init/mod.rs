@@ -6,11 +6,12 @@ mod tables;
 mod texts;
 mod workbook;
 
+use super::dialect::DialectOptions;
 use super::text::money;
 use anyhow::{Context, anyhow, bail, ensure};
 use clap::Args;
-use rialto_control::config::lists::LISTS;
-use rialto_control::config::{Config, Fault, MEMBERS_MAX, clock_text};
+use rialto_control::config::lists::{ALLOW, LISTS};
+use rialto_control::config::{Config, Currency, Fault, MEMBERS_MAX, clock_text};
 use rialto_node::say;
 use rialto_node::text::{counted, grouped};
 use std::collections::BTreeSet;
@@ -47,6 +48,11 @@ pub struct Arguments {
     /// Table with the columns firm, and allow for the networks that it logs in from [default: the firms of the accounts]
     #[arg(long, value_name = "FILE")]
     firms: Option<PathBuf>,
+    /// The currency of all cash and prices, such as EUR [default: the one that the tables name, or else USD]
+    #[arg(long, value_name = "CODE", value_parser = |code: &str| Currency::parse(code).ok_or(Currency::FORM))]
+    currency: Option<Currency>,
+    #[command(flatten)]
+    dialect: DialectOptions,
     /// IPv4 address of the venue's host, or of each node of a cluster; the first three vote
     #[arg(long, value_name = "IP", value_delimiter = ',', default_value = "127.0.0.1")]
     nodes: Vec<Ipv4Addr>,
@@ -155,6 +161,7 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
                 market.accounts.len(),
                 &tables.ignored,
                 &tables.networks,
+                tables.currency,
             ),
         )?;
     }
@@ -199,7 +206,7 @@ fn print_totals(config: &Config) {
         config.name,
         counts.map(|(count, what)| counted(count as u64, what)).join(", ")
     );
-    say!("  cash    {}{}", grouped(cash / 10_000), &money(cash % 10_000)[1..]);
+    say!("  cash    {}{} {}", grouped(cash / 10_000), &money(cash % 10_000)[1..], config.currency);
     say!("  shares  {}", grouped(shares.iter().copied().fold(0, u64::saturating_add)));
     let each = Vec::from_iter(
         config
@@ -232,7 +239,7 @@ fn print_next_steps(
     };
     note(
         "these columns are not used",
-        tables.ignored.iter().filter(|column| *column != "allow").cloned().collect(),
+        tables.ignored.iter().filter(|column| *column != ALLOW).cloned().collect(),
     );
     let firms = || config.firms.iter().map(|firm| (keys.members.contains(firm), firm.text()));
     note(

@@ -1,7 +1,7 @@
 //! What the files of a new venue say: example tables, the configuration of each node, and the secrets.
 
 use super::Arguments;
-use rialto_control::config::{Config, VOTERS_MAX};
+use rialto_control::config::{Config, Currency, VOTERS_MAX};
 use rialto_exchange::act::FirmName;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
@@ -18,6 +18,7 @@ pub fn configuration(
     accounts: usize,
     ignored: &BTreeSet<String>,
     networks: &BTreeMap<String, String>,
+    currency: Currency,
 ) -> String {
     let (ip, name, zone) = (a.nodes[index], &a.name, &a.zone);
     let local = if ip.is_loopback() { ip } else { [127, 0, 0, 1].into() };
@@ -33,6 +34,10 @@ pub fn configuration(
     let (acts_max, lasting_max) =
         ((5 * accounts).clamp(10_000, 50_000), (orders_max / 10).min(100_000));
     let (ignored, cluster) = (Vec::from_iter(ignored), cluster(a, index));
+    let decimal_sign = a
+        .dialect
+        .decimal_sign
+        .map_or(String::new(), |sign| format!("decimal_sign = {:?}\n", sign.name()));
     let subscribers = subscribers(a, networks);
     let plain = if ip.is_loopback() {
         ""
@@ -51,7 +56,7 @@ firms = "firms.csv"
 accounts = "accounts.csv"
 holdings = "holdings.csv"
 ignore = {ignored:?}
-
+{decimal_sign}
 [venue]
 name = {name:?}
 durability = {durability}
@@ -108,6 +113,9 @@ lasting_max = {lasting_max}
 [auctions]
 {calls}reopening_seconds = 300
 {cluster}
+[serve.settlement]
+currency = "{currency}"          # of all cash and prices
+
 [serve]
 public = "{ip}:8080"
 trade = "{local}:8081"
@@ -235,6 +243,8 @@ mod tests {
                 accounts: None,
                 holdings: None,
                 firms: None,
+                currency: None,
+                dialect: Default::default(),
                 nodes: (1..=3).map(|last| [10, 0, 0, last].into()).collect(),
                 name: "RIALTO".into(),
                 zone: "UTC".into(),
@@ -242,9 +252,10 @@ mod tests {
                 operators: vec!["ANNA".into()],
             };
             let secrets = Keys::draw(&arguments, &market, &BTreeMap::new()).unwrap().secrets;
-            for text in
-                [configuration(&arguments, 0, 3, &BTreeSet::new(), &BTreeMap::new()), secrets]
-            {
+            for text in [
+                configuration(&arguments, 0, 3, &BTreeSet::new(), &BTreeMap::new(), Currency::USD),
+                secrets,
+            ] {
                 assert_eq!(rialto_sim::Coverage::unknown_keys(&text), [""; 0]);
             }
         }

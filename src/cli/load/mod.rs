@@ -3,7 +3,8 @@
 mod target;
 
 use super::interrupt::Interrupt;
-use anyhow::{Context, ensure};
+use super::output::write_figures;
+use anyhow::ensure;
 use clap::{Args, ValueEnum};
 use rialto_base::clock::SystemClock;
 use rialto_base::types::*;
@@ -209,7 +210,7 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
     };
     // A run of hours must not end with a file that cannot be written, and one that fails must not leave an earlier result.
     for path in [&a.json, &a.chart].into_iter().flatten() {
-        std::fs::write(path, "").with_context(|| format!("cannot write {}", path.display()))?;
+        write_figures(path, "")?;
     }
     let (interrupt, patience_ns) = (Interrupt::watch()?, a.timeout * SECOND);
     let (mut driver, path) = target.connect(&a, SystemClock::new())?;
@@ -264,11 +265,8 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
         (path.into(), limit.is_none().into(), serde_json::to_value(limit)?);
     (json["left_open"], json["faults"]) = (open.into(), faults.clone().into());
     print(&figures, limit, open as u64);
-    let write = |path: &Path, text: String| {
-        std::fs::write(path, text).with_context(|| format!("cannot write {}", path.display()))
-    };
-    a.json.iter().try_for_each(|path| write(path, format!("{json:#}\n")))?;
-    a.chart.iter().try_for_each(|path| write(path, chart(&plan.text, &figures.timing)))?;
+    a.json.iter().try_for_each(|path| write_figures(path, &format!("{json:#}\n")))?;
+    a.chart.iter().try_for_each(|path| write_figures(path, &chart(&plan.text, &figures.timing)))?;
     faults.iter().for_each(|fault| eprintln!("FAULT: {fault}"));
     Ok(ExitCode::from(
         interrupt

@@ -115,6 +115,12 @@ impl Calendar {
                 }
             }
             let (date, hours) = row.map_err(fault)?;
+            for zone in ["zone", "time_zone", "timezone", "tz"]
+                .into_iter()
+                .filter_map(|name| table.other(name))
+            {
+                cells::check_zone(zone, date, ahead_ns).map_err(fault)?;
+            }
             // Also a closed date, said with empty hours, may be there once only.
             if days.insert(date, hours).is_some() {
                 return Err(fault(format!("{} already has a row", date_text(date))));
@@ -198,6 +204,7 @@ mod tests {
             "name,date,open,close\nx,2026-11-25 00:00:00,09:30,16:00\ny,2026-11-26,,\nz,2026-11-27,09:30,13:00",
             "date,open,break_start,break_end,close\n2026-11-25,09:30,,,16:00\n2026-11-27,09:30,,,13:00\n\n",
             "Hours of 2026\r\rdate,open,close\r11/25/26,9:30 AM,4:00 PM\r,,\r11/27/26,9:30:00 am,1:00 PM\r",
+            "date,open,close,tz\n2026-11-25,09:30,16:00,America/New_York\n2026-11-27,09:30,13:00,\n",
             "sep=;\ndate;open;close\n25.11.2026;09:30;16:00\n  \n27/11/2026 00:00;09:30;13:00\n;;\n",
             "```\ndate,open,close\n46351,09:30,16:00\n\"Nov 27, 2026\",09:30,13:00\n```\n",
             "date,open,close\n25-Nov-26,0 days 09:30:00,16:00\n20261127,2026-11-27 09:30:00,13:00",
@@ -264,6 +271,10 @@ mod tests {
                 "line 3: date is",
             ),
             ("date,open,close\n2026-11-25,2026-11-24 14:30:00+00:00,16:00", "is on 2026-11-24"),
+            (
+                "date,open,close,Time Zone\n2026-11-25,14:30,21:00,UTC",
+                "line 2: the zone is \"UTC\"",
+            ),
             ("date,open,close\n2026-11-25,09:30,", "close is \"\""),
             ("date,open,close\n2026-11-25,09:30,09:30", "the same time"),
             (

@@ -6,9 +6,10 @@
 mod columns;
 
 use columns::SHARES_OF_EACH;
-pub use columns::{LISTS, List};
+pub use columns::{ALLOW, LISTS, List};
 
-use super::rows::{Findings, RowFaults, Rows, spreadsheet_damage};
+use super::Currency;
+use super::rows::{DecimalSign, Dialect, Findings, RowFaults, Rows, spreadsheet_damage};
 use super::table::{Fault, Section, directory, name};
 use super::value::{Table, Value};
 use rialto_base::types::parse_decimal;
@@ -26,7 +27,12 @@ pub(super) struct Origins {
 }
 
 /// Takes `[tables]` out of `values`, and adds the rows of its files. O(size of the files x log accounts).
-pub(super) fn expand(base: &Path, values: &mut Table, faults: &mut Vec<Fault>) -> Origins {
+pub(super) fn expand(
+    base: &Path,
+    values: &mut Table,
+    currency: Currency,
+    faults: &mut Vec<Fault>,
+) -> Origins {
     let mut origins = Origins::default();
     // The reader of the whole file reports a value that is no table.
     let Some(Value::Table(table)) = values.get_mut("tables") else { return origins };
@@ -36,12 +42,15 @@ pub(super) fn expand(base: &Path, values: &mut Table, faults: &mut Vec<Fault>) -
     let ignored = s.list("ignore", "must be a list of columns such as [\"isin\"]", |text| {
         Some(text.to_lowercase())
     });
+    let decimal_sign = s.optional("decimal_sign", DecimalSign::FORM, DecimalSign::parse);
+    let dialect = Dialect { decimal_sign, ..Dialect::default() };
     s.finish(faults);
     let (mut shares_of_each, mut has_holdings) = (None, false);
     for (list, path) in LISTS.iter().zip(paths) {
         let Some(path) = path else { continue };
-        let (mut rows, renamed) = list.rows(&path, &ignored, &mut origins.faults);
+        let (mut rows, renamed) = list.rows(&path, &ignored, dialect, &mut origins.faults);
         list.clean(&mut rows, &ignored, &mut origins.faults);
+        rows.check_currency(Some(currency), &mut origins.faults);
         let has_shares = |cells| rows.named(cells).any(|cell| cell.0 == "shares" && cell.1 != "0");
         if list.key == "accounts" && !renamed.contains(&(SHARES_OF_EACH, "shares")) {
             let first = rows.rows.iter().find(|(_, cells)| has_shares(cells));
@@ -72,15 +81,15 @@ pub(super) fn expand(base: &Path, values: &mut Table, faults: &mut Vec<Fault>) -
             "gives an account so many shares of every symbol. If that is meant, call the column {SHARES_OF_EACH}. If it is the \
              account's total, remove the column"
         );
-        let add = if has_holdings { RowFaults::doubt } else { RowFaults::note };
+        let add = if has_holdings { RowFaults::add } else { RowFaults::note };
         add(&mut origins.faults, (&file, line, "shares"), None, &text);
     }
     origins
 }
 
-/// What reading the files of `[tables]` in `values` finds, before their values are checked. O(size of the files x log accounts).
-pub fn findings(mut values: Table) -> Findings {
-    expand(Path::new(""), &mut values, &mut Vec::new()).faults.into_findings()
+/// What was left out, cut or added up in the files of `[tables]` in `values`. O(size of the files x log accounts).
+pub fn notes(mut values: Table, currency: Currency) -> Vec<Fault> {
+    expand(Path::new(""), &mut values, currency, &mut Vec::new()).faults.into_findings().notes
 }
 
 /// The tables of a list.
@@ -107,8 +116,7 @@ fn add_holdings(rows: &Rows, values: &mut Table, Origins { faults, cut, .. }: &m
     // The shares of each row, for the holdings that have several.
     let mut lots = BTreeMap::new();
     for (line, cells) in &rows.rows {
-        let cell =
-            |column| rows.named(cells).find(|cell| cell.0 == column).map_or("", |cell| cell.1);
+        let cell = |column| rows.cell(cells, column).unwrap_or_default();
         let mut add = || {
             let account = accounts.get_mut(&cell("account").to_uppercase());
             let damage = || spreadsheet_damage(cell("account"));

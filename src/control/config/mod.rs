@@ -15,6 +15,7 @@ mod breakers;
 mod calendar;
 mod cluster;
 mod controls;
+mod currency;
 mod dates;
 mod fees;
 #[cfg(feature = "cli")]
@@ -59,6 +60,7 @@ pub use cluster::{
     ClusterConfig, Failover, MEMBERS_MAX, MemberConfig, RAFT_FILE_BYTES, VOTERS_MAX,
 };
 pub use controls::Spare;
+pub use currency::Currency;
 pub use dates::{civil_date, date_days, date_text};
 pub use fees::Tiers;
 #[cfg(feature = "cli")]
@@ -342,6 +344,8 @@ pub struct Config {
     pub path: PathBuf,
     /// Six characters of the feed's session name.
     pub name: Alpha<6>,
+    /// `serve.settlement.currency`: that of all cash and prices.
+    pub currency: Currency,
     /// Incarnation of the session names: `A`, or a later letter after memory was lost.
     pub incarnation: u8,
     /// Directory of the day directories.

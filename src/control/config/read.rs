@@ -69,11 +69,12 @@ pub(super) fn read_partly(
     #[cfg(feature = "cli")]
     let (config, (mut faults, others)) = {
         let (mut values, mut faults) = (values, Vec::new());
-        let origins =
-            lists::expand(path.parent().unwrap_or(Path::new("")), &mut values, &mut faults);
+        let (base, currency) =
+            (path.parent().unwrap_or(Path::new("")), serve::currency_of(&values));
+        let origins = lists::expand(base, &mut values, currency, &mut faults);
         let mut config = read_root(path, values, purpose, &mut faults);
         let (found, others) = origins.place(faults);
-        let warnings = found.doubts.iter().chain(&found.notes).map(Fault::to_string);
+        let warnings = found.notes.iter().map(Fault::to_string);
         if let Some(config) = &mut config {
             config.doubts.extend(warnings);
         }
@@ -109,6 +110,7 @@ fn read_root(path: &Path, table: Table, purpose: Purpose, faults: &mut Faults) -
         ["auctions", "breakers", "fees"].map(|key| table.contains_key(key));
     // Not a copy of all: a file can have a million accounts.
     let addresses = UsedPorts::tables_of(&table);
+    let currency = serve::currency_of(&table);
     let mut root = Section::new("", table);
     let venue = root.table("venue");
     let capacity = root.table("capacity");
@@ -293,6 +295,7 @@ fn read_root(path: &Path, table: Table, purpose: Purpose, faults: &mut Faults) -
     Some(Config {
         path: path.to_path_buf(),
         name: venue.name,
+        currency,
         incarnation: venue.incarnation,
         data: venue.data,
         hot: venue.hot,

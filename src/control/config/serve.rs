@@ -11,7 +11,7 @@ pub use super::table::Section;
 use super::read::{Purpose, read};
 use super::table::{Fault, directory};
 use super::value::{Table, Value};
-use super::{Config, ConfigError};
+use super::{Config, ConfigError, Currency};
 use std::path::{Path, PathBuf};
 
 /// Checks the exchange's tables in a file that is for the services only. It needs no `[gateway]`, `[feed]`, symbols
@@ -36,6 +36,23 @@ pub(super) fn sub_table(values: Table, name: &'static str, faults: &mut Vec<Faul
     let table = alone.table(name);
     alone.finish(faults);
     table
+}
+
+/// Reads `currency` out of `[serve.settlement]`.
+pub fn currency(settlement: &mut Section) -> Currency {
+    settlement.optional("currency", Currency::FORM, Currency::parse).unwrap_or(Currency::USD)
+}
+
+/// The currency of a whole file. The services report a fault in it.
+pub(super) fn currency_of(values: &Table) -> Currency {
+    let settlement = match values.get("serve") {
+        Some(Value::Table(serve)) => serve.get("settlement"),
+        _ => None,
+    };
+    match settlement {
+        Some(Value::Table(table)) => currency(&mut Section::new("serve.settlement", table.clone())),
+        _ => Currency::USD,
+    }
 }
 
 /// A path in `[serve]` of the configuration `file`: `~` is the home directory, and a relative path starts at the file.

@@ -270,8 +270,8 @@ mod tests {
         assert!(open("").starts_with("f line 1: file is empty"));
         let missing = CommandReader::open(Path::new("no/such/file.csv")).err().unwrap();
         assert!(missing.to_string().starts_with("no/such/file.csv: "), "{missing}");
-        let binary = CommandReader::new("f", Cursor::new([0xff, 0xfe, b'\n'])).err().unwrap();
-        assert!(binary.to_string().contains("UTF-16 text, but is cut"), "{binary}");
+        let binary = CommandReader::new("f", Cursor::new([0x7f, 0, 1])).err().unwrap();
+        assert!(binary.to_string().contains("it is no text"), "{binary}");
     }
 
     #[test]

@@ -102,6 +102,30 @@ pub(super) fn time(text: &str, ahead_ns: &dyn Fn(Nanos) -> i64) -> Option<(Optio
     Some((None, clock(text.strip_prefix("0 days ").unwrap_or(text))?))
 }
 
+/// Err unless the cell `zone` is empty, or names a zone that has the venue's time on the date `days`.
+pub(super) fn check_zone(
+    zone: &str,
+    days: u64,
+    ahead_ns: &dyn Fn(Nanos) -> i64,
+) -> Result<(), String> {
+    let noon = days * u64::from(DAY_S) + u64::from(DAY_S / 2);
+    let is_the_venues = || {
+        let offset = jiff::tz::TimeZone::get(zone)
+            .ok()?
+            .to_offset(jiff::Timestamp::from_second(noon as i64).ok()?);
+        Some(
+            i64::from(offset.seconds()) * 1_000_000_000
+                == ahead_ns(Nanos(noon.checked_mul(1_000_000_000)?)),
+        )
+    };
+    match zone.is_empty() || is_the_venues() == Some(true) {
+        true => Ok(()),
+        false => Err(format!(
+            "the zone is {zone:?}, and times are not converted. Write the venue's local times, and remove the column"
+        )),
+    }
+}
+
 /// `9:30`, `09:30:00` or `4:00 PM`.
 fn clock(text: &str) -> Option<u32> {
     let text = text.to_lowercase();

@@ -1,10 +1,12 @@
 //! The four kinds of tables: their columns, the other names that people give these, and what a cell means.
 
-use crate::config::rows::{Below, RowFaults, Rows};
+use crate::config::rows::{Below, Dialect, ROWS_MAX, RowFaults, Rows, Shape, Unit};
 use crate::config::value::Value;
 use rialto_exchange::act::Limit;
-use rialto_exchange::genesis::COMPANY_BYTES_MAX;
+use rialto_exchange::genesis::{ACCOUNTS_MAX, COMPANY_BYTES_MAX, SYMBOLS_MAX};
+use std::collections::BTreeSet;
 use std::path::Path;
+use strsim::damerau_levenshtein;
 
 /// The other names of a column, with `|` between them. Of several in one table, the first one here counts.
 const SYMBOL: &str = "ticker|ticker_symbol|act_symbol|stock_symbol|trading_symbol|nasdaq_symbol|asx_code|stock_code|mnemonic|tidm|code|\
@@ -30,9 +32,8 @@ const TOTALS: [&str; 10] = [
     "somme",
 ];
 
-/// What a spreadsheet shows in place of a result that it cannot compute.
-const ERRORS: [&str; 8] =
-    ["#N/A", "#REF!", "#VALUE!", "#NAME?", "#DIV/0!", "#NUM!", "#NULL!", "#SPILL!"];
+/// The firms' column that only `rialto init` reads.
+pub const ALLOW: &str = "allow";
 
 /// One kind of table.
 pub struct List {
@@ -41,8 +42,9 @@ pub struct List {
     /// The column by which its header is found. It is also the name of the list that its rows join.
     pub first: &'static str,
     required: &'static [&'static str],
-    texts: &'static [&'static str],
-    numbers: &'static [&'static str],
+    /// Beside `first` and the limits.
+    columns: &'static [&'static str],
+    rows_max: usize,
     has_limits: bool,
     /// Columns with their other names. The first one is `first`.
     other_names: &'static [(&'static str, &'static str)],
@@ -54,8 +56,10 @@ pub const LISTS: [List; 4] = [
         key: "symbols",
         first: "symbol",
         required: &[],
-        texts: &["name", "auctions"],
-        numbers: &[
+        rows_max: SYMBOLS_MAX,
+        columns: &[
+            "name",
+            "auctions",
             "reference",
             "band_percent",
             "tick",
@@ -73,6 +77,8 @@ pub const LISTS: [List; 4] = [
             ),
             ("reference", "reference_price|price|closing_price|last_price|previous_close"),
             ("auctions", "auction_times|timetable"),
+            ("tick", "tick_size"),
+            ("lot", "lot_size"),
         ],
         has_limits: false,
     },
@@ -80,8 +86,8 @@ pub const LISTS: [List; 4] = [
         key: "firms",
         first: "firm",
         required: &[],
-        texts: &["restricted", "self_match", "self_match_scope", "self_match_binding"],
-        numbers: &["weight"],
+        rows_max: u16::MAX as usize,
+        columns: &["restricted", "self_match", "self_match_scope", "self_match_binding", "weight"],
         other_names: &[("firm", FIRM)],
         has_limits: true,
     },
@@ -89,8 +95,8 @@ pub const LISTS: [List; 4] = [
         key: "accounts",
         first: "account",
         required: &["firm", "cash"],
-        texts: &["firm", "letters", "restricted", "verified"],
-        numbers: &["cash", "shares"],
+        rows_max: ACCOUNTS_MAX,
+        columns: &["firm", "letters", "restricted", "verified", "cash", "shares"],
         other_names: &[
             ("account", ACCOUNT),
             ("firm", FIRM),
@@ -103,8 +109,8 @@ pub const LISTS: [List; 4] = [
         key: "holdings",
         first: "account",
         required: &["symbol", "shares"],
-        texts: &["symbol"],
-        numbers: &["shares"],
+        rows_max: ROWS_MAX,
+        columns: &["symbol", "shares"],
         other_names: &[
             ("account", ACCOUNT),
             ("symbol", SYMBOL),
@@ -115,26 +121,32 @@ pub const LISTS: [List; 4] = [
 ];
 
 impl List {
-    fn numbers(&self) -> impl Iterator<Item = &'static str> {
-        let limits = Limit::OF_MEMBERS.map(Limit::text).into_iter().filter(|_| self.has_limits);
-        self.numbers.iter().copied().chain(limits)
-    }
-
-    /// True if the column has amounts, and no names.
-    pub fn has_numbers_in(&self, column: &str) -> bool {
-        self.numbers().any(|name| name == column)
-    }
-
     fn columns(&self) -> Vec<&'static str> {
-        [self.first].into_iter().chain(self.texts.iter().copied()).chain(self.numbers()).collect()
+        let limits = Limit::OF_MEMBERS.map(Limit::text).into_iter().filter(|_| self.has_limits);
+        [self.first].into_iter().chain(self.columns.iter().copied()).chain(limits).collect()
     }
 
     /// The columns of `rows` that such a table does not have.
-    pub fn unknown<'a>(&self, rows: &'a Rows) -> impl Iterator<Item = &'a String> + use<'a> {
+    pub fn unknown<'a>(&self, rows: &'a Rows) -> impl Iterator<Item = &'a str> + use<'a> {
         let known = self.columns();
-        rows.columns
-            .iter()
-            .filter(move |column| !column.is_empty() && !known.contains(&column.as_str()))
+        rows.names().filter(move |column| !known.contains(column))
+    }
+
+    /// The column that `rows` lack, and whose name is nearly that of their `unknown` one.
+    pub fn resembles(&self, rows: &Rows, unknown: &str) -> Option<&'static str> {
+        let allow = (self.first == "firm").then_some(ALLOW);
+        let lacking = self
+            .columns()
+            .into_iter()
+            .chain(allow)
+            .filter(|known| rows.names().all(|it| it != *known));
+        let is_near = |known: &&str| {
+            let others = self.other_names.iter().filter(|(usual, _)| usual == known);
+            let mut others = others.flat_map(|(_, others)| others.split('|'));
+            is_misspelled(unknown, known)
+                || others.any(|other| other.len() > 4 && damerau_levenshtein(unknown, other) == 1)
+        };
+        lacking.filter(is_near).min_by_key(|known| damerau_levenshtein(unknown, known))
     }
 
     /// True if `ignored`, the list `tables.ignore`, has the column: by itself, or as `holdings.price`.
@@ -149,37 +161,53 @@ impl List {
         &self,
         path: &Path,
         ignored: &[String],
+        dialect: Dialect,
         faults: &mut RowFaults,
     ) -> (Rows, Vec<(&'static str, &'static str)>) {
-        let mut rows = Rows::read(
-            path,
-            &format!("{}|{}", self.first, self.other_names[0].1),
-            Below::Text,
-            faults,
-        );
+        let first = &format!("{}|{}", self.first, self.other_names[0].1);
+        let shape = Shape { first, below: Below::Text, rows_max: self.rows_max };
+        let mut rows = Rows::read(path, &shape, dialect, faults);
         let mut renamed = Vec::new();
-        for &(usual, others) in self.other_names {
+        for usual in self.columns() {
             let is_needed = usual == self.first || self.required.contains(&usual);
             let others =
-                others.split('|').filter(|other| is_needed || !self.ignores(ignored, other));
-            let place = |name| Some((rows.columns.iter().position(|found| found == name)?, name));
-            if let Some((at, name)) = [usual].into_iter().chain(others).find_map(place) {
-                rows.columns[at] = usual.into();
-                renamed.extend((name != usual).then_some((name, usual)));
-            }
+                self.other_names.iter().filter(|it| it.0 == usual).flat_map(|it| it.1.split('|'));
+            let is_ignored =
+                |column: &str| !is_needed && column != usual && self.ignores(ignored, column);
+            let found = rows.rename(usual, [usual].into_iter().chain(others), is_ignored);
+            renamed.extend(found.filter(|name| *name != usual).map(|name| (name, usual)));
         }
         (rows, renamed)
     }
 
     /// Makes plain numbers in `rows`, and checks its columns. Those that such a table does not have lose their names.
-    pub(super) fn clean(&self, rows: &mut Rows, ignored: &[String], faults: &mut RowFaults) {
-        let unknown = Vec::from_iter(self.unknown(rows).cloned());
-        for column in unknown.iter().filter(|column| !self.ignores(ignored, column)) {
-            let allowed = format!(
-                "is not known. Add it to tables.ignore, or rename it to one of: {}",
-                self.columns().join(", ")
-            );
-            faults.add((&rows.file, 0, column), None, &allowed);
+    pub fn clean(&self, rows: &mut Rows, ignored: &[String], faults: &mut RowFaults) {
+        let unknown = BTreeSet::from_iter(self.unknown(rows).map(String::from));
+        for column in &unknown {
+            let place = (&*rows.file, 0, column.as_str());
+            match (self.ignores(ignored, column), self.resembles(rows, column)) {
+                (true, None) => {}
+                (true, Some(known)) => {
+                    faults.note(
+                        place,
+                        None,
+                        &format!("is in tables.ignore. If it means {known}, correct its name"),
+                    );
+                }
+                (false, Some(known)) => {
+                    faults.add(place, None, &format!("is not known, but is nearly {known}. Correct its name, or remove the column"));
+                }
+                (false, None) => {
+                    let known = self.columns().join(", ");
+                    faults.add(
+                        place,
+                        None,
+                        &format!(
+                            "is not known. Add it to tables.ignore, or rename it to one of: {known}"
+                        ),
+                    );
+                }
+            }
         }
         for column in
             self.required.iter().filter(|column| !rows.columns.iter().any(|found| found == *column))
@@ -194,17 +222,17 @@ impl List {
             rows.rows.clear();
             rows.is_whole = false;
         }
-        rows.columns.iter_mut().filter(|column| unknown.contains(column)).for_each(String::clear);
-        self.numbers().for_each(|column| rows.make_numbers(column, faults));
+        rows.columns.iter_mut().filter(|column| unknown.contains(*column)).for_each(String::clear);
+        rows.find_errors(faults);
+        rows.make_numbers(|_, column, _| Unit::of(column), faults);
         self.find_totals(rows, faults);
-        find_errors(rows, faults);
         cut_names(rows, faults);
     }
 
     /// `SUM` and `TOTAL` are also tickers, but those are in capitals and have a company's name.
     fn find_totals(&self, rows: &Rows, faults: &mut RowFaults) {
         for (at, (line, cells)) in rows.rows.iter().enumerate() {
-            let cell = |column| rows.named(cells).find(|cell| cell.0 == column).map(|cell| cell.1);
+            let cell = |column| rows.cell(cells, column);
             let is_total = |text: &&str| {
                 TOTALS.iter().any(|word| text.trim_end_matches(':').eq_ignore_ascii_case(word))
             };
@@ -215,13 +243,17 @@ impl List {
                 && text == text.to_uppercase()
                 && (cell("name").is_some() || is_among_others);
             if !is_ticker {
-                let doubt = match self.first {
+                let allowed = match self.first {
                     "symbol" => {
                         "seems to be a row of totals. Remove it, or write a ticker in capitals and with its name"
                     }
                     _ => "seems to be a row of totals. Remove it",
                 };
-                faults.doubt((&rows.file, *line, self.first), Some(format!("{text:?}")), doubt);
+                faults.add_unread(
+                    (&rows.file, *line, self.first),
+                    Some(format!("{text:?}")),
+                    allowed,
+                );
             }
         }
     }
@@ -256,13 +288,18 @@ impl List {
     }
 }
 
-fn find_errors(rows: &Rows, faults: &mut RowFaults) {
-    for (line, cells) in &rows.rows {
-        for (column, cell) in rows.named(cells).filter(|(_, cell)| ERRORS.contains(cell)) {
-            let doubt = "is a spreadsheet's error. Correct its formula";
-            faults.doubt((&rows.file, *line, column), Some(format!("{cell:?}")), doubt);
-        }
-    }
+/// True if `unknown` is `known` with a slip, with a unit in brackets, or with most of its words: `max_order_quantity`.
+fn is_misspelled(unknown: &str, known: &str) -> bool {
+    let slips_max = match known.len() {
+        ..=3 => 0,
+        4..=8 => 1,
+        _ => 2,
+    };
+    let name = unknown.split(['(', '[']).next().unwrap_or(unknown).trim_end_matches('_');
+    let has_word = |word: &&str| {
+        name.split('_').any(|own| own.trim_end_matches('s') == word.trim_end_matches('s'))
+    };
+    damerau_levenshtein(name, known) <= slips_max || known.split('_').filter(has_word).count() >= 2
 }
 
 /// Makes each company's name one line that Genesis has room for.

@@ -77,24 +77,67 @@ fn tables_as_people_save_them_give_the_same_venue() {
             "s.csv",
             "ACT Symbol|Security Name|Reference\nALPH|Älph, Inc.|$10.50\nBRK.B|Berk|$3,200.00\nFile Creation Time: 1231202621:31|\n",
         ),
+        (
+            "a.csv",
+            "All amounts in USD\rAccount,Firm,Cash (US$),Ccy\r00123456,ALFA,6.8214754E+05,usd\nA1,ALFA,5E+03,\r\n",
+        ),
         ("a.csv", "Account No.,Member,Balance\n00123456,ALFA,\"$682,147.54\"\nA1,ALFA,$5000\n"),
         (
             "h.csv",
             "Account Number,Ticker,Qty\n00123456,ALPH,\"4,000\"\nA1,BRK.B,1234567\n00123456,ALPH,\"1,000\"\n",
         ),
     ] {
-        let utf16 =
-            |unit: fn(u16) -> [u8; 2]| Vec::from_iter(changed.1.encode_utf16().flat_map(unit));
+        let marked = format!("\u{feff}{}", changed.1.trim_start_matches('\u{feff}'));
+        let utf16 = |unit: fn(u16) -> [u8; 2]| Vec::from_iter(marked.encode_utf16().flat_map(unit));
         for bytes in [changed.1.into(), utf16(u16::to_le_bytes), utf16(u16::to_be_bytes)] {
             let config = load(&[(changed.0, &bytes)]).0.unwrap();
             assert_eq!(market(&config), market(&plain), "{changed:?}");
         }
     }
-    let western = load(&[(
-        "s.csv",
-        b"Ticker;Company;Price\r\nALPH;\xc4lph, Inc.;10,50 \x80\r\nBRK.B;Berk;3.200,00\xa0\x80\r\n",
-    )]);
-    assert_eq!(market(&western.0.unwrap()), market(&plain));
+}
+
+#[test]
+fn the_configuration_can_name_the_decimal_sign() {
+    let holdings = ("h.csv", b"account;symbol;shares\n00123456;ALPH;5.000".as_slice());
+    assert!(load(&[holdings]).0.err().unwrap().contains("tables.decimal_sign"));
+    let main = MAIN.replace("ignore", "decimal_sign = \"comma\", ignore");
+    let config = load(&[holdings, ("rialto.toml", main.as_bytes())]).0.unwrap();
+    assert_eq!(config.accounts[0].positions, [(Locate(1), 5_000)]);
+}
+
+#[test]
+fn each_currency_that_a_table_names_is_the_venues() {
+    let main = MAIN.replace("\"ISIN\"", "\"ccy\"") + "[serve.settlement]\ncurrency = \"GBP\"";
+    let symbols = |text: &str| {
+        let text = format!("{text}\nBRK.B,,\n");
+        load(&[("rialto.toml", main.as_bytes()), ("s.csv", text.as_bytes())]).0
+    };
+    assert!(symbols("symbol,Price (£),ccy\nALPH,£10,GBP").is_ok());
+    for (text, expected) in [
+        ("symbol,price,ccy\nALPH,1078,GBX", "line 2, column ccy = \"GBX\""),
+        ("symbol,price,Trading Currency\nALPH,1078,GBp", "column trading_currency = \"GBp\""),
+        ("symbol,Price (p),name\nALPH,1078,", "column reference = \"p\""),
+        ("symbol,price,name\nALPH,€10,", "line 2, column reference = \"€\""),
+        ("Prices in pence\nsymbol,price,name\nALPH,1078,", "line 1 = \"pence\""),
+    ] {
+        let told = symbols(text).err().unwrap();
+        assert!(told.contains(&format!("{expected}: is not the venue's currency, GBP")), "{told}");
+    }
+}
+
+#[test]
+fn a_column_that_is_nearly_a_known_one_is_named() {
+    for column in
+        ["order_quantiy_max", "max_order_quantity", "order_qty_max", "order_quantity_max_(shares)"]
+    {
+        let firms = format!("firm,{column}\nALFA,1000");
+        let told = load(&[("f.csv", firms.as_bytes())]).0.err().unwrap();
+        assert!(told.contains("is nearly order_quantity_max"), "{told}");
+        let main = MAIN.replace("ISIN", column);
+        let config =
+            load(&[("f.csv", firms.as_bytes()), ("rialto.toml", main.as_bytes())]).0.unwrap();
+        assert!(config.doubts().concat().contains("If it means order_quantity_max"), "{column}");
+    }
 }
 
 fn market(of: &Config) -> impl PartialEq + std::fmt::Debug {
@@ -102,59 +145,43 @@ fn market(of: &Config) -> impl PartialEq + std::fmt::Debug {
 }
 
 #[test]
-fn a_table_that_earlier_releases_took_is_read_as_then_and_its_line_is_named() {
+fn what_can_be_read_in_two_ways_is_refused() {
     let first = "account,firm,cash,isin\n00123456,ALFA,1,\nA1,ALFA,2,";
-    for (file, text, accounts, expected) in [
+    for (file, text, expected) in [
         (
             "a.csv",
             format!("{first}\"old client\nA2,ALFA,3,\n"),
-            2,
             "a.csv line 3: a quote in this line is not closed",
         ),
-        (
-            "a.csv",
-            format!("{first}\"old\r\nA2,ALFA,3,\"\r\nA3,ALFA,4,"),
-            3,
-            "a.csv line 3: a quote",
-        ),
+        ("a.csv", format!("{first}\"old\r\nA2,ALFA,3,\"\r\nA3,ALFA,4,"), "a.csv line 3: a quote"),
         (
             "a.csv",
             "account,isin,firm,cash\n00123456,,ALFA,1\nA1,\"5 inch,ALFA,2\nA2,\"x,ALFA,3".into(),
-            2,
             "a.csv line 3: a quote",
         ),
         (
             "a.csv",
             format!("{first}\nTotal,ALFA,3,"),
-            3,
             "line 4, column account = \"Total\": seems to be a row of totals",
         ),
         (
             "s.csv",
             format!("{}TOTAL,,35", FILES[2].1),
-            2,
             "s.csv line 4, column symbol = \"TOTAL\": seems",
         ),
         (
             "a.csv",
             "account;firm;cash\n00123456;ALFA;250.000\nA1;ALFA;12.50".into(),
-            2,
-            "only because line 3 has \"12.50\"",
+            "line 2, column cash = \"250.000\": can mean",
         ),
         (
             "a.csv",
             "account,firm,cash,shares\n00123456,ALFA,1,\nA1,ALFA,2,500".into(),
-            2,
             "line 3, column shares: gives",
         ),
     ] {
-        let config = load(&[(file, text.as_bytes())]).0.unwrap();
-        assert_eq!(config.accounts.len(), accounts, "{text}");
-        assert!(
-            matches!(config.doubts(), [doubt] if doubt.contains(expected)),
-            "{:?}",
-            config.doubts()
-        );
+        let told = load(&[(file, text.as_bytes())]).0.err().unwrap();
+        assert!(told.contains(expected), "{told}");
     }
     for (file, text) in [
         ("a.csv", format!("{first}\"two lines,\nwith a comma\"")),
@@ -191,11 +218,11 @@ fn the_first_error_is_that_of_the_first_table() {
 
 #[test]
 fn an_error_names_file_line_and_column_once() {
-    let many = String::from_iter((0..2_000).map(|n| format!("{},ALFA,1 MIO\n", 10_000 + n)));
+    let many = String::from_iter((0..2_000).map(|n| format!("{},ALFA,1 M\n", 10_000 + n)));
     let many = format!("{}{many}", FILES[4].1);
     let more = |text: &str| format!("{}{text}\n", FILES[4].1).into_bytes();
     for (file, bytes, expected) in [
-        ("a.csv", many.into(), "a.csv line 4, column cash = \"1 MIO\": must be a number"),
+        ("a.csv", many.into(), "a.csv line 4, column cash = \"1 M\": must be a number"),
         (
             "a.csv",
             more("00123456,ALFA,1"),
@@ -219,9 +246,19 @@ fn an_error_names_file_line_and_column_once() {
         (
             "s.csv",
             b"symbol,name\nALPH,\x81lph\nBRK.B,Berk".into(),
-            "s.csv line 2: neither UTF-8 nor Windows-1252: save",
+            "s.csv line 2: \"\u{fffd}lph\" is not UTF-8. Save",
         ),
-        ("s.csv", b"\xff\xfes\0y".into(), "s.csv: it begins as UTF-16 text, but is cut"),
+        ("s.csv", b"s\0y\0".into(), "s.csv: it is no text, or UTF-16 without"),
+        (
+            "s.csv",
+            format!("symbol\n\"{}", "x\n".repeat(40_000)).into(),
+            "s.csv line 2: longer than 65536 bytes, or a quote",
+        ),
+        (
+            "s.csv",
+            format!("symbol\n{}", "X\n".repeat(20_000)).into(),
+            "s.csv line 10002: the table is too large",
+        ),
         ("a.csv", more("A2;ALFA;1234567.00 wire"), "a.csv line 4: 1 fields"),
         ("f.csv", b"PK\x03\x04".into(), "f.csv: it is a workbook or a zip archive: save"),
         (
@@ -232,7 +269,7 @@ fn an_error_names_file_line_and_column_once() {
         (
             "a.csv",
             b"account,firm,cash\n00123456,\"ALFA,5\nA1,ALFA,5\n".into(),
-            "a.csv line 2: 2 fields, must be 3: a quote in this line is not closed",
+            "a.csv line 2: a quote in this line is not closed",
         ),
         (
             "s.csv",
@@ -242,7 +279,7 @@ fn an_error_names_file_line_and_column_once() {
         (
             "s.csv",
             b"symbol,refernce\nALPH,1\nBRK.B,1".into(),
-            "s.csv, column refernce: is not known",
+            "s.csv, column refernce: is not known, but is nearly reference",
         ),
         ("h.csv", b"account,symbol\nA1,ALPH".into(), "h.csv, column shares: is missing"),
         (
@@ -310,16 +347,16 @@ fn text_below_a_table_is_skipped_and_a_broken_row_is_not() {
         let text = FILES.iter().find(|file| file.0 == name).unwrap().1.to_string() + more;
         load(&[(name, text.as_bytes())]).0
     };
-    let legal = format!("\"{}\"", "Prices are delayed, and are no advice. ".repeat(100));
+    let legal = format!("\n\"{}\"", "Prices are delayed, and are no advice. ".repeat(100));
     for text in [
         "\nSource: the exchange,,",
-        "© 2027 Exchange, Inc. All rights reserved.",
-        "Prices are as of December 31, 2026.",
-        "\n1) In dollars\n*** END ***\nwww.example.com",
-        "As of,2026-12-31,",
-        "\nDisclaimer\nALL RIGHTS ARE RESERVED BY THE EXCHANGE",
-        ",© 2027 The Exchange,",
-        "This list is for information only, is not complete, and may change",
+        "File Creation Time: 1231202621:31,,",
+        "\n© 2027 Exchange, Inc. All rights reserved.",
+        "\nPrices are as of December 31, 2026.",
+        "\n1) In dollars\n*** END ***",
+        "\nDisclaimer:\nALL RIGHTS ARE RESERVED BY THE EXCHANGE",
+        ",,\n,© 2027 The Exchange,",
+        "\nThis list is for information only, is not complete, and may change",
         &legal,
     ] {
         assert_eq!(with("s.csv", text).unwrap().symbols.len(), 2, "{text}");
@@ -337,7 +374,7 @@ fn text_below_a_table_is_skipped_and_a_broken_row_is_not() {
             "{row}"
         );
     }
-    for row in ["GAMA Gamma 12.00", ",Gamma Mining Ltd,", "\nTotal cash 999.00"] {
+    for row in ["GAMA Gamma 12.00", ",Gamma Mining Ltd,", "\nPrices are in EUR"] {
         assert!(with("s.csv", row).is_err(), "{row}");
     }
 }

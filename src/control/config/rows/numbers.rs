@@ -1,242 +1,311 @@
-//! A column of numbers as people save it -> plain numbers with a decimal point.
+//! Numbers as people save them -> plain numbers with a decimal point.
 //!
-//! `5.000` can mean five or five thousand. The other cells of its column decide that, or else the file's separator. Where a
-//! few odd cells would decide for many, the column gets a doubt.
+//! A file has one decimal sign. Most numbers can be read in only one way. `5.000` and `5,000` cannot, and [`Evidence::read`] has
+//! all cases in which they are taken.
 
-use super::{RowFaults, Rows, spreadsheet_damage};
+use super::currencies::Mark;
+use super::{RowFaults, Rows, SHORTENED};
+use crate::config::Currency;
 use rialto_base::types::parse_decimal;
 
-/// What may stand before or behind an amount, besides the signs below. Only known ones: `MIO` and `M€` say how large it is.
-const CURRENCIES: [&str; 34] = [
-    "USD", "EUR", "GBP", "CHF", "JPY", "CNY", "HKD", "SGD", "INR", "CAD", "AUD", "NZD", "SEK",
-    "NOK", "DKK", "PLN", "CZK", "HUF", "RON", "TRY", "ZAR", "BRL", "MXN", "KRW", "ILS", "AED",
-    "SAR", "NGN", "KES", "kr", "kr.", "Fr.", "zł", "Kč",
-];
-const CURRENCY_SIGNS: [&str; 18] = [
-    "$", "€", "£", "¥", "₹", "₩", "₺", "₪", "₦", "US$", "C$", "CA$", "A$", "AU$", "NZ$", "HK$",
-    "S$", "R$",
-];
 /// Accountants write these for zero.
 const DASHES: [char; 3] = ['-', '–', '—'];
+/// What separates thousands, besides the sign that is not the decimal one.
+const SEPARATORS: [char; 6] = [' ', '\u{a0}', '\u{2009}', '\u{202f}', '\'', '’'];
+/// From 10 to this power on, a spreadsheet saves only the first digits of a number.
+const SHORTENED_POWER: usize = 11;
 
-/// What a column counts.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Unit {
+/// What a number counts.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Unit {
+    /// An amount of money.
     Cash,
-    /// Shares or orders.
+    /// Shares, orders or messages.
     Count,
+    /// Money for one share.
     Price,
+    /// A percentage.
     Percent,
 }
 
 impl Unit {
-    fn of(column: &str) -> Unit {
-        let has = |words: &[&str]| words.iter().any(|word| column.contains(word));
-        match () {
-            () if column.ends_with("percent") => Unit::Percent,
-            () if has(&["cash", "amount", "notional"]) => Unit::Cash,
-            () if has(&["shares", "quantity", "orders", "lot"]) => Unit::Count,
-            () => Unit::Price,
-        }
+    /// That of a key of the configuration, or of a field of an act; `None` if it is no number.
+    pub fn of(key: &str) -> Option<Unit> {
+        Some(match key {
+            "cash" | "order_notional_max" => Unit::Cash,
+            "shares" | "lot" | "weight" | "rate" | "burst" | "new" | "old" => Unit::Count,
+            "order_quantity_max" | "day_shares_max" | "open_orders_max" | "matches_max" => {
+                Unit::Count
+            }
+            "reference" | "tick" | "protection" | "price" | "price_min" | "price_max"
+            | "per_share" => Unit::Price,
+            _ if key.ends_with("_percent") => Unit::Percent,
+            _ => return None,
+        })
     }
 
-    /// True if three decimals are rare, and thousands are usual.
+    /// True if thousands are usual, and three decimals are not.
     fn is_amount(self) -> bool {
         matches!(self, Unit::Cash | Unit::Count)
     }
-}
 
-/// One cell that is not empty.
-struct Cell<'a> {
-    row: usize,
-    /// Without its currency.
-    text: &'a str,
-    /// Empty if it has none.
-    currency: &'a str,
-    /// Its value if the decimal sign is a point, and if that is a comma.
-    values: [Option<String>; 2],
-}
-
-/// The index into [`Cell::values`] of each decimal sign.
-const SIGNS: [char; 2] = ['.', ','];
-
-impl<'a> Cell<'a> {
-    fn new(row: usize, cell: &'a str, unit: Unit) -> Cell<'a> {
-        let (text, currency) = match unit {
-            Unit::Cash | Unit::Price => split_currency(cell),
-            Unit::Percent => (cell.strip_suffix('%').map_or(cell, str::trim_end), ""),
-            Unit::Count => (cell, ""),
-        };
-        let values = match text.strip_prefix(DASHES) {
-            Some("") => [(); 2].map(|()| Some(if unit.is_amount() { "0" } else { "" }.into())),
-            _ => SIGNS.map(|sign| plain(text, sign)),
-        };
-        Cell { row, text, currency, values }
-    }
-
-    /// True if it is a number only with this decimal sign.
-    fn shows(&self, sign: usize) -> bool {
-        self.values[sign].is_some() && self.values[1 - sign].is_none()
-    }
-
-    fn is_ambiguous(&self) -> bool {
-        matches!(&self.values, [Some(one), Some(other)] if one != other)
+    fn is_money(self) -> bool {
+        matches!(self, Unit::Cash | Unit::Price)
     }
 }
 
-/// What the cells of a column show together.
-struct Column<'a> {
-    unit: Unit,
-    delimiter: u8,
-    /// The decimal sign of most cells that show one, and the first of these cells.
-    sign: Option<(usize, &'a Cell<'a>)>,
-    /// More cells show that sign than are ambiguous.
-    is_usual: bool,
-    /// One of them has a thousands separator.
-    has_thousands: bool,
-    /// One of them has three decimals.
-    has_three_decimals: bool,
+/// What stands before the decimals.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum DecimalSign {
+    /// `1,234.50`
+    Point,
+    /// `1.234,50`
+    Comma,
 }
 
-impl<'a> Column<'a> {
-    fn new(cells: &'a [Cell<'a>], unit: Unit, delimiter: u8) -> Column<'a> {
-        let showing = |sign| cells.iter().filter(move |cell| cell.shows(sign));
-        let sign = usize::from(showing(0).count() <= showing(1).count());
-        let decimals =
-            |cell: &Cell<'_>| cell.text.split_once(SIGNS[sign]).map_or(0, |of| of.1.len());
-        Column {
-            unit,
-            delimiter,
-            sign: showing(sign).next().map(|first| (sign, first)),
-            is_usual: showing(sign).count()
-                > cells.iter().filter(|cell| cell.is_ambiguous()).count(),
-            has_thousands: showing(sign).any(|cell| cell.text.contains(SIGNS[1 - sign])),
-            has_three_decimals: showing(sign).any(|cell| decimals(cell) == 3),
+impl DecimalSign {
+    /// What [`DecimalSign::parse`] takes, as the end of a fault.
+    pub const FORM: &str = "must be \"point\" or \"comma\"";
+
+    /// The sign with this name.
+    pub fn parse(name: &str) -> Option<DecimalSign> {
+        [DecimalSign::Point, DecimalSign::Comma].into_iter().find(|sign| sign.name() == name)
+    }
+
+    /// Its name in a configuration.
+    pub fn name(self) -> &'static str {
+        match self {
+            DecimalSign::Point => "point",
+            DecimalSign::Comma => "comma",
         }
     }
 
-    fn value(&self, cell: &Cell<'_>) -> Result<String, &'static str> {
-        // Where semicolons separate the fields, a point separates the thousands.
-        let usual = usize::from(self.delimiter == b';');
-        let (sign, otherwise) = match self.sign {
-            _ if cell.values == [None, None] => {
-                let damage = spreadsheet_damage(cell.text);
-                return Err(
-                    damage.unwrap_or("must be a number of 0 or more, such as 1234.50 or 1.234,50")
-                );
-            }
-            Some((0, _)) => (0, "does not have the decimal point of most rows"),
-            Some(_) => (1, "does not have the decimal comma of most rows"),
-            None if !cell.is_ambiguous() => (0, ""),
-            None if self.unit.is_amount() && cell.text.contains(SIGNS[1 - usual]) => (usual, ""),
-            None => {
-                return Err(
-                    "can mean thousands or decimals, and no row of the column shows which. Save it without \
-                            thousands separators, and not with three decimals",
-                );
-            }
-        };
-        cell.values[sign].clone().ok_or(otherwise)
+    fn letter(self) -> char {
+        match self {
+            DecimalSign::Point => '.',
+            DecimalSign::Comma => ',',
+        }
     }
 
-    /// The cell that has decided how `cell` is read, if that may be wrong. With how it is read.
-    fn doubt(&self, cell: &Cell<'_>) -> Option<(&'a Cell<'a>, &'static str)> {
-        let (sign, decides) = self.sign.filter(|_| cell.is_ambiguous())?;
-        let is_certain = match cell.text.contains(SIGNS[sign]) {
-            true if self.unit.is_amount() => self.has_three_decimals,
-            true => {
-                let is_shown = self.has_three_decimals || self.has_thousands || self.is_usual;
-                is_shown || (sign, self.delimiter) == (0, b',')
+    fn other(self) -> DecimalSign {
+        match self {
+            DecimalSign::Point => DecimalSign::Comma,
+            DecimalSign::Comma => DecimalSign::Point,
+        }
+    }
+}
+
+/// What one cell says by itself. A value is a plain number.
+enum Reading {
+    /// The same with both decimal signs.
+    Plain(String),
+    /// A number only with this decimal sign.
+    Shows(DecimalSign, String),
+    /// Another number with each sign.
+    Ambiguous,
+}
+
+/// A cell that is not empty, without its currency or its `%`.
+struct Number<'a> {
+    text: &'a str,
+    unit: Unit,
+    currency: Option<&'a str>,
+    reading: Reading,
+}
+
+impl<'a> Number<'a> {
+    /// Err: what the cell must be.
+    fn new(cell: &'a str, unit: Unit) -> Result<Number<'a>, &'static str> {
+        let (mut text, currency) = split_currency(cell);
+        if currency.is_some() && !unit.is_money() {
+            return Err(if unit == Unit::Count {
+                NO_MONEY
+            } else {
+                "is money, and must be a percentage"
+            });
+        }
+        if unit == Unit::Percent {
+            text = text.strip_suffix('%').map_or(text, str::trim_end);
+        }
+        let reading = match (plain(text, DecimalSign::Point), plain(text, DecimalSign::Comma)) {
+            _ if text.strip_prefix(DASHES) == Some("") => {
+                Reading::Plain(if unit.is_amount() { "0" } else { "" }.into())
             }
-            false => self.has_thousands || self.is_usual || self.unit.is_amount(),
+            (None, None) => {
+                return Err("must be a number of 0 or more, such as 1234.50 or 1.234,50");
+            }
+            _ if is_shortened(text) => return Err(SHORTENED),
+            (Some(point), Some(comma)) if point == comma => Reading::Plain(point),
+            (Some(_), Some(_)) => Reading::Ambiguous,
+            (Some(value), None) => Reading::Shows(DecimalSign::Point, value),
+            (None, Some(value)) => Reading::Shows(DecimalSign::Comma, value),
         };
-        let how = if cell.text.contains(SIGNS[sign]) { "three decimals" } else { "thousands" };
-        (!is_certain).then_some((decides, how))
+        Ok(Number { text, unit, currency, reading })
+    }
+}
+
+/// The fault of money in the place of shares.
+pub const NO_MONEY: &str = "is money, and must be a number of shares or orders";
+
+/// What is known of a file's numbers.
+#[derive(Default)]
+struct Evidence {
+    /// What its owner says.
+    stated: Option<DecimalSign>,
+    /// Commas separate its fields.
+    has_commas: bool,
+    /// The sign of the first number that shows one, and its line.
+    shown: Option<(DecimalSign, u64)>,
+    /// A number that shows the sign separates its thousands with the other one.
+    has_thousands: bool,
+    /// Such a number has three decimals.
+    has_three_decimals: bool,
+}
+
+impl Evidence {
+    fn add(&mut self, number: &Number<'_>, line: u64) {
+        if let Reading::Shows(sign, value) = &number.reading
+            && self.shown.get_or_insert((*sign, line)).0 == *sign
+        {
+            self.has_thousands |= number.text.contains(sign.other().letter());
+            self.has_three_decimals |=
+                value.split_once('.').is_some_and(|(_, rest)| rest.len() == 3);
+        }
+    }
+
+    /// The plain number. One such as `5.000` is taken
+    /// - if the owner has stated the decimal sign, and the file shows no other;
+    /// - if another number shows the sign, and it then is an amount with thousands, or a price with three decimals;
+    /// - if another number has the same form: `1.234.567` for thousands, `0.125` for three decimals;
+    /// - if it is an amount such as `"5,000"` between commas, and the file shows no sign.
+    fn read(&self, number: &Number<'_>) -> Result<String, String> {
+        match (&number.reading, self.shown) {
+            (Reading::Shows(own, _), Some((sign, line))) if *own != sign => {
+                return Err(format!("does not have the decimal {} of line {line}", sign.name()));
+            }
+            (Reading::Plain(value) | Reading::Shows(_, value), _) => return Ok(value.clone()),
+            (Reading::Ambiguous, _) => {}
+        }
+        let is_amount = number.unit.is_amount();
+        let sign = match self.shown {
+            Some((sign, _)) => {
+                let is_certain = match number.text.contains(sign.letter()) {
+                    true => !is_amount || self.has_three_decimals,
+                    false => is_amount || self.has_thousands,
+                };
+                (is_certain || self.stated == Some(sign)).then_some(sign)
+            }
+            None => {
+                let is_standard = self.has_commas && is_amount && number.text.contains(',');
+                self.stated.or(is_standard.then_some(DecimalSign::Point))
+            }
+        };
+        sign.and_then(|sign| plain(number.text, sign)).ok_or_else(|| {
+            "can mean thousands or decimals. Save it without thousands separators, and not with three decimals. Or name the \
+             file's decimal sign: --decimal-sign, or tables.decimal_sign in a configuration"
+                .into()
+        })
     }
 }
 
 impl Rows {
-    /// Makes plain numbers of the cells in a column, if the table has it. A cell with a fault becomes 0. The column's name says
-    /// whether it has cash, a count, a price or a percentage.
-    pub fn make_numbers(&mut self, column: &str, faults: &mut RowFaults) {
-        let Some(at) = self.columns.iter().position(|name| name == column) else { return };
-        let unit = Unit::of(column);
-        let texts = self.rows.iter().map(|row| &row.1[at]).enumerate();
-        let cells = texts.filter(|(_, text)| !text.is_empty());
-        let cells = Vec::from_iter(cells.map(|(row, text)| Cell::new(row, text, unit)));
-        let all = Column::new(&cells, unit, self.delimiter);
-        let first_currency = cells.iter().find(|cell| !cell.currency.is_empty());
-        let line = |cell: &Cell<'_>| self.rows[cell.row].0;
-        let number = |cell: &Cell<'_>| {
-            let place = (&*self.file, line(cell), column);
-            let written = || Some(format!("{:?}", self.rows[cell.row].1[at]));
-            if let Some(first) =
-                first_currency.filter(|first| !["", first.currency].contains(&cell.currency))
-            {
-                let other =
-                    format!("has another currency than line {}: a venue has only one", line(first));
-                faults.add(place, written(), &other);
-            }
-            if let Some((decides, how)) = all.doubt(cell) {
-                let doubt = format!(
-                    "can mean thousands or decimals. It is read with {how} only because line {} has {:?}. Write all rows in \
-                     one form, without thousands separators, and not with three decimals",
-                    line(decides),
-                    decides.text
-                );
-                faults.doubt(place, written(), &doubt);
-            }
-            let value =
-                all.value(cell).inspect_err(|allowed| faults.add_unread(place, written(), allowed));
-            (cell.row, value.unwrap_or_else(|_| "0".into()))
+    /// Makes plain numbers of the cells to which `unit_of` gives a unit, and notes their currencies. It gets a column's name and
+    /// a row's cells. A cell with a fault becomes 0. O(cells).
+    pub fn make_numbers(
+        &mut self,
+        unit_of: impl Fn(&Rows, &str, &[String]) -> Option<Unit>,
+        faults: &mut RowFaults,
+    ) {
+        let mut evidence = Evidence {
+            stated: self.decimal_sign,
+            has_commas: self.delimiter == b',',
+            ..Evidence::default()
         };
-        for (row, number) in Vec::from_iter(cells.iter().map(number)) {
-            self.rows[row].1[at] = number;
+        let mut places = Vec::new();
+        for (row, (line, cells)) in self.rows.iter().enumerate() {
+            for (at, cell) in cells.iter().enumerate().filter(|(_, cell)| !cell.is_empty()) {
+                let Some(unit) = unit_of(self, &self.columns[at], cells) else { continue };
+                Number::new(cell, unit).iter().for_each(|number| evidence.add(number, *line));
+                places.push((row, at, unit));
+            }
+        }
+        for (row, at, unit) in places {
+            let (line, column) = (self.rows[row].0, self.columns[at].clone());
+            let cell = std::mem::take(&mut self.rows[row].1[at]);
+            let value = Number::new(&cell, unit).map_err(String::from).and_then(|number| {
+                if let Some(text) = number.currency {
+                    self.add_mark(Mark { text: text.into(), line, column: column.clone() });
+                }
+                match !unit.is_money() && self.has_currency_in_header(&column) {
+                    true => Err(format!("{NO_MONEY}: the header names a currency")),
+                    false => evidence.read(&number),
+                }
+            });
+            self.rows[row].1[at] = value.unwrap_or_else(|allowed| {
+                faults.add_unread((&self.file, line, &column), Some(format!("{cell:?}")), &allowed);
+                "0".into()
+            });
         }
     }
 }
 
-/// The amount and the currency of `cell`; the whole cell if it has no currency.
-fn split_currency(cell: &str) -> (&str, &str) {
-    let is_beside = |c: char| !c.is_ascii_digit() && !DASHES.contains(&c);
-    let amount = cell.trim_matches(is_beside);
-    let currency =
-        cell.strip_prefix(amount).or(cell.strip_suffix(amount)).unwrap_or_default().trim();
-    let is_known = CURRENCIES.contains(&currency) || CURRENCY_SIGNS.contains(&currency);
-    if is_known { (amount, currency) } else { (cell, "") }
+/// The amount of `cell`, and the currency before or behind it. Any three capitals count, as a venue may have a code of its own.
+fn split_currency(cell: &str) -> (&str, Option<&str>) {
+    let amount =
+        cell.trim_matches(|letter: char| !letter.is_ascii_digit() && !DASHES.contains(&letter));
+    let mark = cell.strip_prefix(amount).or(cell.strip_suffix(amount)).unwrap_or_default().trim();
+    // In `$.50` the point belongs to the number, and in `Rs.50` to the mark.
+    let cuts_number =
+        mark.strip_suffix('.').is_some_and(|rest| !rest.ends_with(char::is_lowercase));
+    let is_currency = !mark.is_empty()
+        && !cuts_number
+        && (Currency::parse(mark).is_some() || !Currency::meant_by(mark).is_empty());
+    if is_currency && !amount.is_empty() { (amount, Some(mark)) } else { (cell, None) }
 }
 
-/// `cell` without separators and with a point, if it is a number whose decimal sign is `sign`.
-fn plain(cell: &str, sign: char) -> Option<String> {
-    let (whole, fraction) = cell.split_once(sign).unzip();
-    let other = if sign == '.' { ',' } else { '.' };
-    let groups =
-        Vec::from_iter(whole.unwrap_or(cell).split([other, ' ', '\u{a0}', '\u{202f}', '\'', '’']));
-    let is_grouped = groups[0].len() <= 3 && !groups[0].starts_with('0') && !groups[0].is_empty();
-    let fits = groups.len() == 1 || is_grouped && groups[1..].iter().all(|group| group.len() == 3);
-    let text = groups.concat() + &fraction.map_or(String::new(), |digits| format!(".{digits}"));
-    // R writes 1e+05 only where that is exact. A spreadsheet's 1.23457E+11 has lost digits.
-    let is_number =
-        !text.contains('E') && (0..=18).any(|decimals| parse_decimal(&text, decimals).is_some());
-    (fits && is_number).then_some(text)
+/// `text` without separators and with a point, if it is a number whose decimal sign is `sign`.
+fn plain(text: &str, sign: DecimalSign) -> Option<String> {
+    let (whole, fraction) = text.split_once(sign.letter()).unzip();
+    let is_separator = |letter| letter == sign.other().letter() || SEPARATORS.contains(&letter);
+    let groups = Vec::from_iter(whole.unwrap_or(text).split(is_separator));
+    let is_grouped = match &groups[..] {
+        [first, middle @ .., last] => {
+            // India writes 1,00,000.
+            let has_width =
+                |width| first.len() <= width && middle.iter().all(|it| it.len() == width);
+            first.starts_with(|digit| ('1'..='9').contains(&digit))
+                && last.len() == 3
+                && (has_width(3) || has_width(2))
+                && !text.contains(['e', 'E'])
+        }
+        _ => true,
+    };
+    let value = groups.concat() + &fraction.map_or(String::new(), |digits| format!(".{digits}"));
+    let is_number = (0..=18).any(|decimals| parse_decimal(&value, decimals).is_some());
+    (is_grouped && is_number).then_some(value)
+}
+
+/// True for a number such as `1.23457E+11`, whose last digits a spreadsheet has dropped. R writes `1e+11` only where that is exact.
+fn is_shortened(text: &str) -> bool {
+    let Some((digits, power)) = text.split_once("E+") else { return false };
+    let written = digits.bytes().filter(u8::is_ascii_digit).count();
+    power.parse().is_ok_and(|power: usize| power >= SHORTENED_POWER && written <= power)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    /// The numbers, or the only fault, or the only doubt after a `?`.
-    fn read(column: &str, delimiter: u8, cells: &str) -> String {
+    /// The numbers of one column, or its only fault.
+    fn read(column: &str, delimiter: u8, decimal_sign: Option<DecimalSign>, cells: &str) -> String {
         let rows = (2..).zip(cells.split('|').map(|cell| vec![cell.to_string()])).collect();
-        let columns = vec![column.into()];
-        let mut rows = Rows { file: "a.csv".into(), columns, rows, delimiter, ..Rows::default() };
+        let (file, columns) = ("a.csv".into(), vec![column.into()]);
+        let mut rows = Rows { file, columns, rows, delimiter, decimal_sign, ..Rows::default() };
         let mut faults = RowFaults::default();
-        rows.make_numbers(column, &mut faults);
-        let found = faults.into_findings();
-        match (&found.errors[..], &found.doubts[..]) {
-            ([], []) => Vec::from_iter(rows.rows.iter().map(|row| &*row.1[0])).join("|"),
-            ([error], []) => error.to_string(),
-            ([], [doubt]) => format!("? {doubt}"),
+        rows.make_numbers(|_, column, _| Unit::of(column), &mut faults);
+        match &faults.into_findings().errors[..] {
+            [] => Vec::from_iter(rows.rows.iter().map(|row| &*row.1[0])).join("|"),
+            [error] => error.to_string(),
             all => panic!("{cells}: {all:?}"),
         }
     }
@@ -248,68 +317,66 @@ mod tests {
             ("cash", b';', "682.147,54|5.000|7", "682147.54|5000|7"),
             ("cash", b',', "5.000|1.234.567", "5000|1234567"),
             ("cash", b',', "10.125|0.125|1e+05", "10.125|0.125|1e+05"),
+            (
+                "cash",
+                b',',
+                "1E+05|6.8214754E+05|1.23456789012E+11",
+                "1E+05|6.8214754E+05|1.23456789012E+11",
+            ),
+            ("cash", b',', "1,00,000|12,34,567.50", "100000|1234567.50"),
             ("cash", b';', "1 234,5|1'000|2\u{a0}000", "1234.5|1000|2000"),
             ("cash", b',', "$1,234.50|$ 5|$ -|7", "1234.50|5|0|7"),
             ("cash", b';', "1.000,50\u{a0}€|- €|2.000 €", "1000.50|0|2000"),
-            ("cash", b';', "CHF 1'000.50", "1000.50"),
-            ("cash", b';', "250.000|7", "250000|7"),
+            ("cash", b';', "CHF 1'000.50|R 1|RM2|Ksh3|4 Ft|Rs.5", "1000.50|1|2|3|4|5"),
             ("shares", b',', "50,000|-|7", "50000|0|7"),
-            ("shares", b'\t', "50,000", "50000"),
-            ("reference", b',', "10.125|25.00|-", "10.125|25.00|"),
-            ("reference", b';', "1.500|12,50|13,50", "1500|12.50|13.50"),
+            ("reference", b',', "10.125|25.00|-|7.5E-01", "10.125|25.00||7.5E-01"),
+            ("reference", b';', "1.500|1.234,50", "1500|1234.50"),
             ("band_percent", b';', "7,5 %|10%", "7.5|10"),
         ] {
-            assert_eq!(read(column, delimiter, cells), expected);
+            assert_eq!(read(column, delimiter, None, cells), expected);
         }
     }
 
     #[test]
-    fn what_is_wrong_or_unclear_is_named() {
-        for (column, delimiter, cells, expected) in [
+    fn a_number_with_two_meanings_needs_the_decimal_sign() {
+        use DecimalSign::*;
+        for (column, delimiter, cells, sign, expected) in [
+            ("cash", b',', "5.000|7", Comma, "5000|7"),
+            ("cash", b';', "5.000|7", Point, "5.000|7"),
+            ("shares", b';', "50.000", Comma, "50000"),
+            ("shares", b'\t', "50,000", Point, "50000"),
+            ("cash", b';', "250.000|12.50", Point, "250.000|12.50"),
+            ("reference", b',', "2,500", Point, "2500"),
+            ("reference", b';', "10.125|12,50", Comma, "10125|12,50"),
+        ] {
+            let told = read(column, delimiter, None, cells);
+            assert!(
+                told.contains("line 2") && told.contains("can mean thousands"),
+                "{cells}: {told}"
+            );
+            assert_eq!(read(column, delimiter, Some(sign), cells), expected.replace(',', "."));
+        }
+        assert!(read("cash", b';', Some(Comma), "250.000|12.50").contains("can mean thousands"));
+    }
+
+    #[test]
+    fn what_is_wrong_is_named() {
+        for (column, cells, expected) in [
             (
                 "cash",
-                b',',
-                "5.000|7|6.000",
-                "a.csv line 2, column cash = \"5.000\": can mean thousands",
-            ),
-            ("cash", b';', "5,000|7|6,000", "(the same in line 4)"),
-            ("reference", b';', "1.500", "no row of the column shows which"),
-            (
-                "cash",
-                b',',
                 "1.50|2,50|3.50",
-                "line 3, column cash = \"2,50\": does not have the decimal point",
+                "line 3, column cash = \"2,50\": does not have the decimal point of line 2",
             ),
-            ("cash", b',', "1.23457E+11", "a spreadsheet has shortened"),
+            ("cash", "1.23457E+11", "a spreadsheet has shortened"),
             (
                 "cash",
-                b',',
-                "-5|(5)|12,34,567|5%|5 MIO|2 M€|-$5",
+                "-5|(5)|1,2,567|5%|$.50|2 M€|-$5",
                 "(the same in line 3, 4, 5, 6, 7, and 1 more)",
             ),
-            ("shares", b',', "$5", "must be a number"),
-            (
-                "cash",
-                b',',
-                "$5|5 €",
-                "line 3, column cash = \"5 €\": has another currency than line 2",
-            ),
-            (
-                "cash",
-                b';',
-                "250.000|1.500|12.50",
-                "? a.csv line 2, column cash = \"250.000\": can mean",
-            ),
-            (
-                "cash",
-                b';',
-                "250.000|1.50|12.50",
-                "with three decimals only because line 3 has \"1.50\"",
-            ),
-            ("cash", b';', "250.000|12.5000", "only because line 3"),
-            ("reference", b';', "10.125|11.375|12,50", "with thousands only because line 4"),
+            ("shares", "$5", "is money"),
+            ("band_percent", "5 €", "is money"),
         ] {
-            let told = read(column, delimiter, cells);
+            let told = read(column, b',', None, cells);
             assert!(told.contains(expected), "{cells}: {told}");
         }
     }
