@@ -192,6 +192,7 @@ def test_a_cell_that_libreoffice_saved_gives_its_stored_value_and_its_currency(t
         book = openpyxl.Workbook()
         for row in ("account", "firm", "cash", "opened"), (10000001, "ALFA", value, 46_519):
             book.active.append(row)
+        book.create_sheet("Read me").append(["Opening balances"])
         book.active["C2"].number_format, book.active["D2"].number_format = code, "yyyy-mm-dd"
         book.save(tmp_path / f"{number}.xlsx")
     libreoffice(tmp_path.glob("*.xlsx"), "xlsx", tmp_path / "saved")

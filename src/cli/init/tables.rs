@@ -64,7 +64,7 @@ impl Given {
         match (&origin, a.dialect.encoding) {
             (Origin::Text(text), _) => made.write(&path, text)?,
             (Origin::File(file), _) if workbook::is_workbook(file) => {
-                let sheet = workbook::to_csv(file, list.key)?;
+                let sheet = workbook::to_csv(file, list)?;
                 made.write(&path, sheet.csv)?;
                 decimals = sheet.decimals;
             }

@@ -6,8 +6,9 @@
 mod format;
 
 use anyhow::{Context, ensure};
-use calamine::{DataRef, Reader, SheetType, Xlsx, XlsxError};
+use calamine::{DataRef, Reader, SheetType, Xlsx};
 use rialto_control::config::clock_text;
+use rialto_control::config::lists::List;
 use rialto_control::config::rows::{BYTES_MAX, CELLS_MAX, ROWS_MAX, UNREAD};
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -56,8 +57,8 @@ pub fn is_workbook(path: &Path) -> bool {
     archive(path).is_ok_and(|archive| archive.index_for_name(MAIN_PART).is_some())
 }
 
-/// The sheet called `wanted`, or else the only one with cells. Err: there is no such sheet, or the file is damaged or too large.
-pub fn to_csv(path: &Path, wanted: &str) -> anyhow::Result<Converted> {
+/// The sheet with the name of the table `list`, or else the only one with its header. Err: there is no such sheet, or the file is damaged or too large.
+pub fn to_csv(path: &Path, list: &List) -> anyhow::Result<Converted> {
     let convert = || {
         let mut archive = archive(path)?;
         check_sizes(&mut archive)?;
@@ -66,11 +67,23 @@ pub fn to_csv(path: &Path, wanted: &str) -> anyhow::Result<Converted> {
         let lacks_results =
             ["fullCalcOnLoad=\"1\"", "fullCalcOnLoad=\"true\""].iter().any(|it| main.contains(it));
         let mut book: Workbook = calamine::open_workbook(path).context("it is damaged")?;
-        let name = sheet_name(&mut book, wanted)?;
-        let mut sheet = Sheet::read(&mut book, &name)?;
-        sheet.mark_formulas(&mut book, &name, lacks_results)?;
-        sheet.mark_merged(&mut book, &name)?;
-        anyhow::Ok(Converted { csv: sheet.csv()?, decimals: sheet.decimals })
+        let (names, mut found) = (sheet_names(&book, list.key), Vec::new());
+        for name in &names {
+            let mut sheet = Sheet::read(&mut book, name)?;
+            sheet.mark_formulas(&mut book, name, lacks_results)?;
+            sheet.mark_merged(&mut book, name)?;
+            let csv = sheet.csv()?;
+            if names.len() == 1 || list.has_header_in(csv.clone()) {
+                found.push(Converted { csv, decimals: sheet.decimals });
+            }
+            if found.len() > 1 {
+                break;
+            }
+        }
+        let only = found.pop().filter(|_| found.is_empty());
+        only.with_context(|| {
+            format!("it has the sheets {names:?}: call the right one {:?}", list.key)
+        })
     };
     convert().with_context(|| path.display().to_string())
 }
@@ -92,30 +105,14 @@ fn check_sizes(archive: &mut ZipArchive<File>) -> anyhow::Result<()> {
     Ok(())
 }
 
-fn sheet_name(book: &mut Workbook, wanted: &str) -> anyhow::Result<String> {
+/// The worksheet called `wanted`, or else all.
+fn sheet_names(book: &Workbook, wanted: &str) -> Vec<String> {
     let sheets = book.sheets_metadata().iter().filter(|sheet| sheet.typ == SheetType::WorkSheet);
     let names = Vec::from_iter(sheets.map(|sheet| sheet.name.clone()));
-    if let Some(name) = names.iter().find(|name| name.trim().eq_ignore_ascii_case(wanted)) {
-        return Ok(name.clone());
+    match names.iter().find(|name| name.trim().eq_ignore_ascii_case(wanted)) {
+        Some(name) => vec![name.clone()],
+        None => names,
     }
-    let mut filled = Vec::new();
-    for name in names {
-        if has_values(book, &name)? {
-            filled.push(name);
-        }
-    }
-    ensure!(filled.len() <= 1, "it has the sheets {filled:?}: call the right one {wanted:?}");
-    filled.pop().context("it has no values")
-}
-
-fn has_values(book: &mut Workbook, name: &str) -> Result<bool, XlsxError> {
-    let mut cells = book.worksheet_cells_reader(name)?;
-    while let Some(cell) = cells.next_cell()? {
-        if *cell.get_value() != DataRef::Empty {
-            return Ok(true);
-        }
-    }
-    Ok(false)
 }
 
 /// The text of a cell with the format `code`. Err: why it cannot be taken.
@@ -223,7 +220,7 @@ impl Sheet {
     }
 
     fn csv(&self) -> anyhow::Result<Vec<u8>> {
-        let last_column = self.cells.keys().map(|at| at.1).max().context("the sheet is empty")?;
+        let last_column = self.cells.keys().map(|at| at.1).max().unwrap_or(0);
         let (mut csv, mut lines, mut cells) = (Vec::new(), 0, 0);
         while let Some((&(row, _), _)) = self.cells.range((lines, 0)..).next() {
             cells += last_column as usize + 1;
@@ -247,6 +244,7 @@ impl Sheet {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use rialto_control::config::lists::LISTS;
     use std::io::Write;
 
     /// The CSV of a workbook with these rows. `main`: more for its main part.
@@ -280,7 +278,7 @@ mod tests {
             archive.write_all(text.as_bytes())?;
         }
         archive.finish()?;
-        Ok(String::from_utf8(to_csv(file.path(), "a")?.csv)?)
+        Ok(String::from_utf8(to_csv(file.path(), &LISTS[0])?.csv)?)
     }
 
     #[test]

@@ -2,9 +2,11 @@
 
 use crate::config::rows::{Below, Dialect, ROWS_MAX, RowFaults, Rows, Shape, Unit};
 use crate::config::value::Value;
+use crate::csv_table::Table;
 use rialto_exchange::act::Limit;
 use rialto_exchange::genesis::{ACCOUNTS_MAX, COMPANY_BYTES_MAX, SYMBOLS_MAX};
 use std::collections::BTreeSet;
+use std::io::Cursor;
 use std::path::Path;
 use strsim::damerau_levenshtein;
 
@@ -126,6 +128,15 @@ impl List {
         [self.first].into_iter().chain(self.columns.iter().copied()).chain(limits).collect()
     }
 
+    fn first_names(&self) -> String {
+        format!("{}|{}", self.first, self.other_names[0].1)
+    }
+
+    /// True if this text has the header of such a table.
+    pub fn has_header_in(&self, csv: Vec<u8>) -> bool {
+        Table::<1>::new(Box::new(Cursor::new(csv)), String::new(), &self.first_names()).is_ok()
+    }
+
     /// The columns of `rows` that such a table does not have.
     pub fn unknown<'a>(&self, rows: &'a Rows) -> impl Iterator<Item = &'a str> + use<'a> {
         let known = self.columns();
@@ -164,7 +175,7 @@ impl List {
         dialect: Dialect,
         faults: &mut RowFaults,
     ) -> (Rows, Vec<(&'static str, &'static str)>) {
-        let first = &format!("{}|{}", self.first, self.other_names[0].1);
+        let first = &self.first_names();
         let shape = Shape { first, below: Below::Text, rows_max: self.rows_max };
         let mut rows = Rows::read(path, &shape, dialect, faults);
         let mut renamed = Vec::new();
