@@ -64,14 +64,16 @@ def test_the_practice_venue_needs_no_set_up():
             ("order buy ALPH 10 10.00", 3, "halted"),
             ("admin resume ALPH", 0, "^done"),
             ("order buy ALPH 10 10.00", 0, "accepted"),
-            ("admin add symbol NEWC", 0, "^done"),
+            ("admin add symbol NEWC --price-max 2000", 0, "^NEWC is held in a call until"),
             ("admin deposit B001 --shares 100 --symbol NEWC", 0, r"100 NEWC to account B001 \(id \w{16}\)"),
             ("admin deposit B001 --shares 100 --symbol NEWC", 1, r"act \d+ has made an equal transfer"),
             ("admin deposit B001 --shares 900 --symbol NEWC --id a", 0, "^Warning: .* NEWC went from 100 to 1,000"),
             ("admin deposit B001 --shares 900 --symbol NEWC", 1, "give it an --id of its own"),
             ("admin withdraw B001 --shares 900 --symbol NEWC", 0, "^The shares .* NEWC went from 1,000 to 100"),
             ("order sell NEWC 100 5.00 --user BRVO01", 0, "accepted"),
-            ("order buy NEWC 100 5.00", 0, "executed"),
+            ("order buy NEWC 100 5.00", 0, "accepted"),
+            ("admin list symbols", 0, "^NEWC +call .* yes +off$"),
+            ("admin uncross NEWC", 0, "^The auction matched 100 at 5.00"),
             ("admin history", 0, r"done +Halt ALPH +test$"),
             ("admin limit ALFA", 0, r"^open_orders_max +- +- +1 "),
             ("admin limit ALFA01", 0, "^rate +5000$"),
@@ -553,7 +555,7 @@ def test_holds_and_price_tests_are_listed_with_their_acts():
 
 
 def test_the_answer_to_a_repair_or_a_close_says_what_is_left_to_do():
-    settings = config.market([]) | {"auctions": {}, "breakers": {}}
+    settings = config.market([]) | {"auctions": {"pause_percent": 0}, "breakers": {}}
     settings["venue"]["short_test_percent"] = 10
     with Venue(settings) as venue:
         (node,) = venue.nodes

@@ -85,7 +85,7 @@ export const ACTS = {
       says: (it, v) => [`From the next day on, ${it} is called ${v.to || "…"}.`, "Holdings, price and limits follow it. Orders that last several days end."] },
     { label: "Delist", act: "delist", second: true, typed: true, fields: [{ name: "per_share", label: "Cash for each share, or 0" }],
       says: (it, v) => [`From the next day on, ${it} does not exist, and nobody has shares of it.`, `Who holds it at the close gets ${v.per_share || "…"} for each share.`] },
-    add("It trades at once. Nobody has shares of it until they are deposited.",
+    add("If the venue has auctions, it is held in a call until Uncross. Nobody has shares of it until they are deposited.",
       ...optional("default", "tick", "lot", "price_min", "price_max", "protection"), ...optional("none", "reference", "band_percent"))],
   firm: [
     { label: "Block", act: "block", typed: true, fields: [choice("cancel", "Open orders", ["true", "Cancel all"], ["false", "Keep"])],

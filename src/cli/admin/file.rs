@@ -255,7 +255,12 @@ fn approve(rows: &[Row], console: &mut Console, skipped: &mut Skipped) -> anyhow
     while let Some(next) = rest.first() {
         let now = console.client.venue()?.time;
         let place = |request: Record| {
-            Some((rest.iter().position(|row| row.deed.as_asked() == request.deed)?, request))
+            Some((
+                rest.iter().position(|row| {
+                    rialto_control::admin::is_recorded_as(row.deed, request.deed)
+                })?,
+                request,
+            ))
         };
         let Some((at, request)) =
             console.client.requests()?.into_iter().filter_map(place).min_by_key(|found| found.0)

@@ -3,7 +3,6 @@
 use super::Console;
 use rialto_base::types::*;
 use rialto_control::admin::{Client, Error};
-use rialto_control::practice;
 use rialto_exchange::act::{Deed, Limit, Outcome, Prevention, Record, Refusal, ShortTest, Target};
 
 /// Sentences for the answer. A question that fails changes nothing about the act, so it becomes a note too.
@@ -21,16 +20,6 @@ pub fn of(console: &mut Console, record: &Record) -> Vec<String> {
              `rialto admin limit --firm {firm} --self-match MODE` sets one."
         ));
     }
-    if let (Deed::Split { symbol, new, old }, Outcome::Done | Outcome::Requested) =
-        (record.deed, record.acted.outcome())
-        && new != old
-        && practice::load(&console.config).ok().is_none_or(|config| config.is_in_index(symbol))
-    {
-        notes.push(format!(
-            "Warning: the index of the breakers does not follow a split. If breakers.weights has {symbol}, multiply its weight by \
-             {new}/{old} before the next day."
-        ));
-    }
     notes
 }
 
@@ -43,6 +32,12 @@ fn ask(client: &mut Client, record: &Record) -> Result<Vec<String>, Error> {
         (Deed::Rename { symbol, to }, Outcome::Done) if symbol != to => vec![format!(
             "The configuration may go on calling it {symbol}. Orders in {symbol} that last several days end with this day."
         )],
+        (Deed::AddSymbol { symbol, .. }, Outcome::Done) => {
+            let is_held = client.measures()?.iter().any(|row| row.symbol == symbol && row.held);
+            Vec::from_iter(is_held.then(|| {
+                format!("{symbol} is held in a call until `rialto admin uncross {symbol}`.")
+            }))
+        }
         (Deed::Delist { .. }, Outcome::Refused(Refusal::BadValue)) => {
             vec!["A venue keeps at least one symbol.".into()]
         }

@@ -16,6 +16,7 @@ use rialto_exchange::act::{
     Deed, MatchRange, Operator, Outcome, Record, Refusal, Standing, Target, Why,
 };
 use rialto_exchange::event::Shown;
+use rialto_exchange::genesis::SymbolSpec;
 use std::net::SocketAddrV4;
 use std::time::Duration;
 
@@ -357,18 +358,30 @@ fn answer(body: &[u8]) -> Option<Answer> {
 
 /// False when `record` is that of another deed with the same id.
 fn is_record_of(asked: Deed, record: &Record) -> bool {
-    // A repeated command may find another price that stands.
-    let plain = |mut deed: Deed| {
-        if let Deed::Bust { standing, .. } | Deed::BustRange { standing, .. } = &mut deed {
-            *standing = Standing::NONE;
-        }
-        deed.as_asked()
-    };
     let decides = !record.acted.asked_by.is_blank();
     let is_declined = record.acted.outcome() == Outcome::Declined;
     match asked {
         Deed::Approve { request, .. } if decides => request == record.acted.request && !is_declined,
         Deed::Decline { request } if decides => request == record.acted.request && is_declined,
-        _ => plain(asked) == plain(record.deed),
+        _ => is_recorded_as(asked, record.deed),
     }
+}
+
+/// True if `recorded` is what the port and the exchange make of the deed `asked`.
+pub fn is_recorded_as(asked: Deed, recorded: Deed) -> bool {
+    let plain = |mut deed: Deed| {
+        match &mut deed {
+            // A repeated command may find another price that stands.
+            Deed::Bust { standing, .. } | Deed::BustRange { standing, .. } => {
+                *standing = Standing::NONE;
+            }
+            // See `Deed::under`.
+            Deed::AddSymbol { protection: own @ SymbolSpec::DEFAULT_PROTECTION, .. } => {
+                *own = SymbolSpec::DEFAULT_PROTECTION_MAX;
+            }
+            _ => {}
+        }
+        deed.as_asked()
+    };
+    plain(asked) == plain(recorded)
 }

@@ -29,7 +29,7 @@ pub mod wire;
 
 pub use access::AdminCounters;
 pub use bust::{Match, NoMatch};
-pub use client::{Answer, Client, Sweep, new_id};
+pub use client::{Answer, Client, Sweep, is_recorded_as, new_id};
 pub use line::{Error, Socket, Transport, running};
 pub use outstanding::{Outstanding, ShareTransfer};
 pub use relay::{Prepared, Relay};

@@ -22,6 +22,7 @@ use rialto_exchange::act::{Act, Deed, Outcome, Record, Refusal, Why};
 use rialto_exchange::command::Command;
 use rialto_exchange::event::{Event, EventBody};
 use rialto_exchange::genesis::Genesis;
+use rialto_exchange::rules::Rules;
 use rialto_net::Port;
 use rialto_path::board::{EngineStatus, SessionBoard};
 use rialto_path::gateway::{Rate, derived_key};
@@ -92,6 +93,8 @@ pub struct Service {
     venue: Venue,
     /// Why the day takes no acts.
     no_acts: Option<Denial>,
+    /// Of the day; `None` if this release does not know them.
+    rules: Option<Rules>,
     rates: BTreeMap<User, Rate>,
     has_services_key: bool,
     /// `None` in a day of core version 3.
@@ -139,6 +142,7 @@ impl Service {
             access: Access::new(&admin.operators),
             venue,
             no_acts,
+            rules: genesis.rules().ok(),
             rates: rates
                 .map(|s| (s.spec.user, Rate { per_second: s.rate, burst: s.burst }))
                 .collect(),
@@ -375,7 +379,7 @@ impl Service {
         Ok(None)
     }
 
-    /// What the exchange gets for `act`, with what only the port knows: the keys, and who is an operator.
+    /// What the exchange gets for `act`, with what only the port knows: the keys, who is an operator, and the day's rules.
     fn commands_of(&self, act: Act, now: Nanos) -> Vec<Act> {
         match (act.deed.open(), &self.keys) {
             (Some(Deed::NewKey { user, .. }), Some(keys)) => {
@@ -401,6 +405,9 @@ impl Service {
                 // The request ends first, so the approval finds none.
                 let why = Why::new(&format!("{gone} is no longer an operator")).unwrap_or_default();
                 vec![Act { id: !act.id, deed: Deed::Decline { request }.pack(), why, ..act }, act]
+            }
+            (Some(deed @ Deed::AddSymbol { .. }), _) if let Some(rules) = self.rules => {
+                vec![Act { deed: deed.under(rules).pack(), ..act }]
             }
             _ => vec![act],
         }

@@ -83,12 +83,6 @@ fn read_weights(s: &mut Section, symbols: &Symbols) -> Vec<(Locate, u32)> {
 }
 
 impl Config {
-    /// True when `breakers.weights` names `symbol`. O(weights).
-    pub fn is_in_index(&self, symbol: Symbol) -> bool {
-        let mut weights = self.trading.rules.breakers.iter().flat_map(|breakers| &breakers.weights);
-        weights.any(|(locate, _)| self.symbols[usize::from(locate.0) - 1].symbol == symbol)
-    }
-
     /// [`Breakers::until`] of a trading date. On a half day it keeps its distance from the close.
     pub fn breakers_until(&self, days: u64) -> Nanos {
         let Some(until) = self.trading.breakers_until else { return Nanos(0) };
