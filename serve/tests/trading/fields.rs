@@ -89,13 +89,14 @@ fn a_copy_of_a_signed_request_makes_no_second_order() {
     let body = new_order("/orders", &json!({}));
     let signature = || signed("POST", "/orders", &body);
     // Until both were sent within one second, and so with one signature.
-    loop {
+    for _ in 0..20 {
         let before = signature();
         let [first, copy] = [(); 2].map(|()| host.ask("a", "POST /orders", &body));
         if signature() == before && first.0 == 200 {
             return assert_eq!(first, copy);
         }
     }
+    panic!("no two requests were answered within one second");
 }
 
 #[test]
