@@ -80,6 +80,7 @@ def test_the_practice_venue_needs_no_set_up():
             ("admin find ALFA01:2", 0, "ALPH"),
             ("admin cancel --firm ALFA", 0, "^1 order canceled"),
             ("admin add symbol NEWD --price_max 50 --price-min 1", 0, "prices 1.00 to 50.00"),
+            ("admin uncross NEWD", 0, "^done"),
             ("admin limit NEWD --price-min 2 --price_max 3", 0, "price_max of NEWD to 3.00"),
             ("admin limit NEWD --price-min 20 --price_max 30 --band-percent 5 --reference 25", 0, "to 5%"),
             ("admin limit NEWD", 0, r"^price_min +20.00 +23.75$"),
