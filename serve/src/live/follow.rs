@@ -6,12 +6,11 @@
 
 mod closes;
 mod companies;
-mod hours;
 mod live;
 mod rewatch;
 mod standing;
 
-pub use hours::{Hours, next_opening};
+use crate::live::hours::Hours;
 pub use live::Live;
 pub use standing::{ExchangeState, Standing};
 

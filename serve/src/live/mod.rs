@@ -5,4 +5,5 @@ pub mod driver;
 pub(crate) mod notes;
 pub mod records;
 pub mod follow;
+pub mod hours;
 pub mod node;

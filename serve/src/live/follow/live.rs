@@ -1,8 +1,8 @@
 //! The newest records, for everybody who shows them.
 
 use super::Standing;
-use super::hours::Hours;
 use crate::live::events::Entry;
+use crate::live::hours::Hours;
 use crate::live::node::Node;
 use crate::live::records::Records;
 use crate::live::records::accounts::Watch;

@@ -32,7 +32,7 @@ pub use acceptor::Listener;
 use crate::common::pace::Pace;
 use crate::config::{Config, Login, Protocol};
 use crate::disk::database::private_directory;
-use crate::live::follow::Hours;
+use crate::live::hours::Hours;
 use crate::live::node::Node;
 use crate::web::http::Tls;
 use anyhow::{Context, bail};

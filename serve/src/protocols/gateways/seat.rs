@@ -11,7 +11,7 @@ use super::venue::Venue;
 use super::{Arrival, Blame, Connected, End, Hello, Io, MS, Refusal, SECOND, Shared, fix, soup};
 use crate::config::{Login, Protocol};
 use crate::live::events::Entry;
-use crate::live::follow::next_opening;
+use crate::live::hours::next_opening;
 use crate::live::notes;
 use mio::unix::SourceFd;
 use mio::{Interest, Registry, Token};

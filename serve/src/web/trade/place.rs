@@ -16,7 +16,7 @@ use super::refusals::{
 use super::requests::NewOrderRequest;
 use crate::common::values::Time;
 use crate::config::{Capacity, Role};
-use crate::live::follow::next_opening;
+use crate::live::hours::next_opening;
 use crate::live::records::Records;
 use crate::live::records::accounts::*;
 use crate::web::http::Problem;

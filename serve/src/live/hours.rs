@@ -70,7 +70,7 @@ mod tests {
     fn only_a_day_that_ends_has_a_next_opening() {
         let opening = |keys: &str| {
             let text =
-                include_str!("../../../../rialto.toml").must_replace("open = \"immediate\"", keys);
+                include_str!("../../../rialto.toml").must_replace("open = \"immediate\"", keys);
             let hours = Config::parse("rialto.toml".as_ref(), &text).unwrap();
             let noon = hours.midnight(20_521).plus(12 * 3_600 * 1_000_000_000);
             next_opening(&hours, noon).map(|opens| opens.since(noon) / 60_000_000_000)
@@ -84,7 +84,7 @@ mod tests {
         let home = tempfile::tempdir().unwrap();
         let config = |keys: &str| {
             let text =
-                include_str!("../../../../rialto.toml").must_replace("open = \"immediate\"", keys);
+                include_str!("../../../rialto.toml").must_replace("open = \"immediate\"", keys);
             Config::parse(&home.path().join("rialto.toml"), &text).unwrap()
         };
         let rows = "date,open,close\n2026-03-06,18:00,17:00\n2026-03-09,18:00,17:00\n2026-03-10,18:00,12:00";
