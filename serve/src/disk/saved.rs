@@ -23,7 +23,7 @@ const PIECE_BYTES: usize = 1 << 20;
 const MAGIC: &str = "rialto-serve state";
 /// Version of all states; a file of another version is not used. Raise it when the layout or the meaning of a state
 /// changes.
-const VERSION: &str = "14";
+const VERSION: &str = "15";
 
 /// A state as bytes.
 pub fn encode(state: &impl Serialize) -> Vec<u8> {
@@ -170,9 +170,9 @@ pub(crate) mod tests {
     /// Fails when the state of a fixed day has other bytes than it had when [`VERSION`] was set.
     pub(crate) fn assert_layout(service: &str, state: &[u8]) {
         let known = [
-            ("14", "records", 0xe01d309f),
-            ("14", "books", 0x37096d7b),
-            ("14", "feeds", 0x3828202a),
+            ("15", "records", 0x65be4a5a),
+            ("15", "books", 0x37096d7b),
+            ("15", "feeds", 0x3828202a),
         ];
         let sum = crc32c::crc32c(state);
         assert!(

@@ -167,7 +167,7 @@ impl Day {
                     state: s.state,
                     held: s.held,
                     last: s.statistics.last,
-                    previous_close: s.statistics.previous_close,
+                    previous_close: s.statistics.reference(),
                     volume: s.statistics.volume,
                     call: s.auctions.call,
                 })

@@ -41,9 +41,9 @@ pub fn value(price: Price, shares: u64) -> u64 {
     u64::from(price.0).saturating_mul(shares)
 }
 
-/// What a share is worth now: the last price, or else the previous close.
+/// What a share is worth now: the last price, or else the one with which the day began.
 pub fn worth(symbol: &SymbolRecords) -> Option<Price> {
-    symbol.statistics.last.or(symbol.statistics.previous_close)
+    symbol.statistics.last.or(symbol.statistics.reference())
 }
 
 impl Trading {
@@ -89,7 +89,7 @@ fn valued(records: &Records, account: &Account, morning: Option<&Averages>) -> V
                 // As today's file of costs will have it.
                 let reference = references.binary_search_by_key(locate, |known| known.locate);
                 let reference = reference.ok().map(|index| references[index].price);
-                let first = reference.or(previous_close).or(symbol.statistics.open);
+                let first = reference.or(symbol.statistics.reference()).or(symbol.statistics.open);
                 first.filter(|_| !averages.has_gap).map(Average::from)
             })
         });

@@ -24,7 +24,7 @@ impl Listing {
     /// `ticks`: the symbol's tick table, empty if it has none. O(log levels).
     pub fn new(symbol: &SymbolRecords, ticks: &[TickRange]) -> Listing {
         let best = |side| symbol.book.best(side).map(|(price, _)| price);
-        let known = symbol.statistics.last.or(symbol.statistics.previous_close);
+        let known = symbol.statistics.last.or(symbol.statistics.reference());
         let price = known.or_else(|| best(Side::Sell)).or_else(|| best(Side::Buy));
         let tick = tick_near(ticks, price, symbol.spec.price_max).unwrap_or(symbol.spec.tick);
         Listing { spec: symbol.spec, state: symbol.state, tick }

@@ -222,8 +222,9 @@ impl Market {
             | Deed::SetLimit { target: Target::Symbol(symbol), .. } => {
                 let Some(locate) = roster.locate(symbol) else { return };
                 let listing = roster.listing(locate);
-                if usize::from(locate.0) > self.symbols.len() {
-                    self.add(listing, Some(listing.reference).filter(|price| price.0 > 0));
+                let is_new = usize::from(locate.0) > self.symbols.len();
+                if is_new {
+                    self.add(listing, None);
                 }
                 if let Some(symbol) = self.symbol_mut(locate) {
                     (symbol.spec, symbol.has_band, symbol.stated) =
@@ -231,8 +232,12 @@ impl Market {
                     let is_reference =
                         matches!(record.deed, Deed::SetLimit { limit: Limit::Reference, .. });
                     // An act of an earlier day is in Genesis, and the close since then has replaced it.
-                    if is_reference && seq.0 > 0 && listing.reference.0 > 0 {
-                        symbol.statistics.previous_close = Some(listing.reference);
+                    if (is_new || is_reference && seq.0 > 0) && listing.reference.0 > 0 {
+                        let statistics = &mut symbol.statistics;
+                        match is_new || statistics.listed_at.is_some() {
+                            true => statistics.listed_at = Some(listing.reference),
+                            false => statistics.previous_close = Some(listing.reference),
+                        }
                     }
                 }
                 self.listed = seq;

@@ -9,6 +9,8 @@ use serde::{Deserialize, Serialize};
 pub struct Statistics {
     /// Last price of the day before; `None` = not known.
     pub previous_close: Option<Price>,
+    /// The reference price of a symbol that an act has added today. It has no previous close.
+    pub listed_at: Option<Price>,
     /// First price.
     pub open: Option<Price>,
     /// Highest.
@@ -33,9 +35,18 @@ impl Statistics {
         Statistics { previous_close, ..Statistics::default() }
     }
 
+    /// The price with which the day began.
+    pub fn reference(&self) -> Option<Price> {
+        self.previous_close.or(self.listed_at)
+    }
+
     /// Takes the figures of the day's candle, which the event `seq` has changed. `None` = no trade is left.
     pub fn set(&mut self, seq: Seq, day: Option<&Candle>) {
-        *self = Statistics { changed: seq, ..Statistics::new(self.previous_close) };
+        *self = Statistics {
+            changed: seq,
+            listed_at: self.listed_at,
+            ..Statistics::new(self.previous_close)
+        };
         if let Some(day) = day {
             [self.open, self.high, self.low, self.last] =
                 [day.open, day.high, day.low, day.close].map(Some);

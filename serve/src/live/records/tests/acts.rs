@@ -31,10 +31,11 @@ fn watch() -> Watch {
 }
 
 impl Day {
-    /// An open day with room for acts, which begins with the `standing` ones.
+    /// An open day with room for acts and without moving bands, which begins with the `standing` ones.
     pub(crate) fn with_room(seed: u64, standing: &[Record]) -> Day {
         let mut day = Day::with(seed, |genesis| {
             genesis.admin.room = Room { symbols: 2, accounts: 2, sessions: 2, acts: 200 };
+            genesis.trading.pauses = Default::default();
             genesis.admin.standing.extend(standing.iter().copied());
         });
         day.records = day.new_records();
@@ -120,6 +121,7 @@ impl Day {
         let mut day = Day::with_room(seed, &[]);
         (0..100).for_each(|_| day.step());
         day.add_names();
+        day.done(Deed::Uncross { symbol: name("NEWC") });
         day.done(deposit("N001", "NEWC", 100, "d1"));
         day.act(deposit("N001", "NEWC", 100, "d1"), "again");
         let request = day.act_as("ann", 60, deposit("N001", "", 500_0000, "=d2"), "=wire, \"x\"");
@@ -184,8 +186,8 @@ fn added_names_and_transfers_are_as_the_exchange_has_them() {
     let locate = records.market.locate("NEWC").unwrap();
     let added = records.market.symbol(locate).unwrap();
     assert_eq!(
-        (added.statistics.volume, added.statistics.previous_close),
-        (30, Some(Price(10_0000)))
+        (added.statistics.volume, added.statistics.previous_close, added.statistics.reference()),
+        (30, None, Some(Price(10_0000)))
     );
     assert_eq!(added.book.best(Side::Sell).map(|(_, level)| level.shares), Some(15));
     assert_eq!(records.tally.logged_in(), [true; SESSIONS + 1]);

@@ -36,7 +36,7 @@ fn equity_before(records: &Records, name: AccountName) -> u64 {
     let Some(begun) = accounts.iter().find(|account| account.name == name) else { return 0 };
     begun.positions.iter().fold(begun.cash.0, |sum, (locate, shares)| {
         let statistics = records.market.symbol(*locate).map(|symbol| symbol.statistics);
-        let price = statistics.and_then(|found| found.previous_close.or(found.open));
+        let price = statistics.and_then(|found| found.reference().or(found.open));
         sum.saturating_add(value(price.unwrap_or_default(), *shares))
     })
 }
