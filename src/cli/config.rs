@@ -163,14 +163,15 @@ fn check(path: PathBuf) -> anyhow::Result<ExitCode> {
         let most = capture.file_bytes_max * capture.files_max as u64;
         say!("    disk    {:>9}  files of the capture, at most", size(most));
     }
-    let keys = config.weak_keys().into_iter().chain(config.two_people_warning().map(Into::into));
-    for note in keys
+    for note in config
+        .weak_keys()
+        .into_iter()
+        .chain(config.unprotected())
         .chain(config.doubts().iter().cloned())
         .chain(config.calendar_warnings(now))
         .chain(name_warnings(&path, &config))
         .chain(config.pages_warning())
         .chain(config.unreachable_warnings())
-        .chain(config.fair_use_warning().map(Into::into))
         .chain(config.open_repair_note().map(Into::into))
     {
         say!("  warning: {note}");
@@ -243,6 +244,7 @@ fn print_next_day(config: &Config) -> Vec<String> {
     }
     let notes = next.acts;
     for (title, notes) in [
+        ("rules that change on the next day (write an old value to keep it)", next.rules),
         ("acts that count before this file", notes.kept),
         ("acts that do not apply on the next day", notes.ended),
         ("open orders that end without a report", notes.orders),

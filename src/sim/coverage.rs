@@ -8,7 +8,7 @@ use rialto_exchange::act::Packed;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
-/// The keys that both worlds must set: those that `rialto init` writes, `require_mac` and `auctions`.
+/// The keys that both worlds must set: those that `rialto init` writes, the protections, `require_mac` and `auctions`.
 const KEYS: &str = "venue.name venue.durability venue.zone venue.open venue.close venue.end venue.matches_max \
     venue.self_match venue.self_match_scope symbol.auctions \
     capacity.orders_max capacity.fair_use capacity.acts_max capacity.segment_mib capacity.hot_segments_max \

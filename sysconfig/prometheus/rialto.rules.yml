@@ -143,7 +143,7 @@ groups:
         annotations:
           summary: A table that all firms share is filling up. At 1, the firm with the most places is refused
           description: >-
-            The operator's page and `tables` in status.json name that firm. If its program is faulty, use `rialto admin block FIRM --cancel`.
+            The operator's page and `tables` in status.json name that firm. If its program is faulty, use `rialto admin block FIRM`.
       - alert: RialtoTableFull
         expr: rialto_table_places{what="used"} >= ignoring (what) rialto_table_places{what="all"}
         labels: { severity: critical }

@@ -158,6 +158,7 @@ fn kinds_of_orders_by_hand() {
     let home = tempfile::tempdir().unwrap();
     let dir = home.path();
     let settings = with_operator()
+        .set("venue.self_match", "none")
         .funds("A001", "5000.00", 500)
         .account("FEES", "ALFA")
         .fees("FEES")

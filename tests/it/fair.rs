@@ -164,6 +164,7 @@ fn after_a_restart_sessions_stay_alive_while_their_reports_wait_for_a_slow_feed(
         world.firms[0].broker.enter(&order(Side::Sell, "AAPL", 1, 50_0000)).unwrap();
         world.run(15 * MS);
     }
+    world.until(|world| world.firms[0].reports.len() > MATCHES as usize);
     let before = world.firms[0].reports.len();
     world.firms[1].broker.enter(&order(Side::Buy, "AAPL", MATCHES, 50_0000)).unwrap();
     world.run(10 * MS);

@@ -26,6 +26,7 @@ mod by_hand;
 mod capture;
 mod codecs;
 mod counting;
+mod defaults;
 mod fair;
 mod feed;
 mod golden;

@@ -42,6 +42,8 @@ fn settings(ports: [u16; 4]) -> Settings {
         .set("capacity.orders_max", 1_000)
         .set("capacity.price_pages_max", 16)
         .set("snapshot.every_seconds", 0)
+        .set("venue.self_match_scope", "firm")
+        .set("gateway.wait_max_ms", 60_000) // an order may wait for a restart
         .set("gateway.listen", format!("127.0.0.1:{gateway}"))
         .set("feed.interface", "127.0.0.1")
         .set("feed.a", format!("239.194.{group}.1:{a}"))

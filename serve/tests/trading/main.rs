@@ -375,9 +375,8 @@ fn the_client_of_the_docs_trades_over_tls() {
         assert!(done.status.success(), "{}", String::from_utf8_lossy(&done.stderr));
         String::from_utf8(done.stdout).unwrap()
     };
-    assert!(run("a").starts_with("201 open\n"));
-    let again = run("a");
-    assert!(again.starts_with("200 open\n") && again.contains("'held': '201.00'"), "{again}");
+    let said = run("a");
+    assert!(said.starts_with("201 open\n") && said.contains("'held': '201.00'"), "{said}");
     let poor = run("r");
     assert!(poor.starts_with("403 this API key"), "{poor}");
 

@@ -70,7 +70,7 @@ fn cluster(voters: u8, node: u8) -> String {
          node = {node}                  # this node; the only key here that differs between the nodes\n\
          key = \"{CLUSTER_KEY}\"\n\
          {:<25} # at the first start, the preferred leader first; other members are copies\n\
-         failover = \"manual\"       # after the loss of the leader, run `rialto cluster promote`; or \"auto\"\n\
+         failover = \"auto\"         # the voters replace a lost leader; \"manual\": you run `rialto cluster promote`\n\
          election_ms = 100         # a leader that is silent for so long counts as lost",
         format!("voters = {ids:?}")
     );

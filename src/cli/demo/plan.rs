@@ -198,7 +198,7 @@ impl Plan {
     fn cluster_text(&self, id: usize, failover: Failover) -> String {
         let voters: Vec<usize> = (1..=self.nodes.len()).collect();
         let mut t = format!(
-            "\n[snapshot]\nshadow = \"leader\"\n\n[cluster]\nnode = {id}\nkey = \"{}\"\nvoters = {voters:?}\nfailover = \"{}\"\n",
+            "\n[cluster]\nnode = {id}\nkey = \"{}\"\nvoters = {voters:?}\nfailover = \"{}\"\n",
             "c1".repeat(32),
             failover.text()
         );
@@ -231,8 +231,10 @@ impl Plan {
             t,
             "# Written by `rialto demo`.\n[venue]\nname = \"RIALTO\"\ndata = {:?}\nhot = {:?}\ndegraded = true\n\
              durability = \"{durability}\"\ntest_keys = true\n\
+             self_match = \"none\" # a few brokers send the orders of a whole market\n\
              zone_offset_minutes = {noon}\ntrial_day_seconds = {}\nlinger_seconds = 1\n\n[capacity]\norders_max = 400000\n\
-             price_pages_max = 256\nsegment_mib = {}\nhot_segments_max = {}\n\n[audit]\nseal = 2\n\n[gateway]\n\
+             price_pages_max = 256\nsegment_mib = {}\nhot_segments_max = {}\n\n[gateway]\n\
+             wait_max_ms = 0 # every order must be carried out, also after a crash\n\
              listen = \"{}\"\n{key}\n[feed]\na = \"{}\"\nb = \"{}\"\nrepair = \"{}\"\n\
              interface = \"{}\"\nrepair_bytes_per_second = 50000000\nallow = [\"{clients}\"]\n\n[network]\npath = \"{}\"\n",
             node.data,

@@ -26,10 +26,6 @@ pub fn configuration(
         Some((open, close)) => (format!("open = {open:?}\nclose = {close:?}"), "opening_seconds = 300\nclosing_seconds = 300\n"),
         None => ("end = \"23:59:59\"          # open all day. For hours: open = \"09:30\" and close = \"16:00\" in its place".into(), ""),
     };
-    let durability = match a.nodes.len() {
-        1 => "\"disk\"       # acknowledged orders survive a power failure",
-        _ => "\"memory\"     # acknowledged orders survive the loss of one machine",
-    };
     let orders_max = (100 * accounts).clamp(200_000, 2_000_000);
     let (acts_max, lasting_max) =
         ((5 * accounts).clamp(10_000, 50_000), (orders_max / 10).min(100_000));
@@ -59,37 +55,18 @@ ignore = {ignored:?}
 {decimal_sign}
 [venue]
 name = {name:?}
-durability = {durability}
 zone = {zone:?}
 {hours}
-matches_max = 1000        # so that no single order holds up the other symbols for long
-self_match = "newest"     # an order that would trade with its own account is canceled,
-self_match_scope = "account"  # but two customers of a broker trade with each other
 # calendar = "days.csv"   # date,open,close. Without it, every day is a trading day
 
 [capacity]
 orders_max = {orders_max}
-fair_use = true           # no firm can fill a table that all firms need
 acts_max = {acts_max}
 segment_mib = 16
 hot_segments_max = 32
 
-[storage]
-pack = true
-
-[audit]
-seal = 2
-
 [gateway]
 listen = "{ip}:9001"
-wait_max_ms = 1000        # an overloaded venue refuses new orders that would wait longer
-
-[network]
-queues = "all"            # with path = "af_xdp", no broker comes through the kernel
-
-[host]
-card_cpus = "auto"        # with a layout, the card's interrupts get a CPU of their own,
-local_memory = true       # and the engine's memory lies on the node of its CPU
 
 [feed]
 interface = "{ip}"
@@ -100,8 +77,6 @@ allow = {subscribers:?}  # only these networks get repair and snapshots: add tho
 
 [admin]
 listen = "{ip}:9152"
-two_people = true
-two_people_keys = true
 
 [orders]
 icebergs = true
@@ -136,10 +111,7 @@ fn cluster(a: &Arguments, index: usize) -> String {
              admin = \"{ip}:9152\" }},\n"
         )
     }));
-    format!(
-        "\n[snapshot]\nshadow = \"leader\"\n\n[cluster]\nnode = {}\nvoters = {voters:?}\nfailover = \"auto\"\nmember = [\n{members}]\n",
-        index + 1
-    )
+    format!("\n[cluster]\nnode = {}\nvoters = {voters:?}\nmember = [\n{members}]\n", index + 1)
 }
 
 /// The networks of `feed.allow`: the nodes, and those that firms are known to log in from.

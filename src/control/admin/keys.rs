@@ -20,7 +20,8 @@ pub(super) struct Keys {
 impl Keys {
     pub fn new(config: &Config, gateway_key: Key) -> Keys {
         let configured = config.sessions.iter().map(|s| (s.spec.user, s.key)).collect();
-        Keys { configured, gateway_key, need_two: config.two_people_keys }
+        let need_two = config.admin.as_ref().is_some_and(|admin| admin.two_people_keys);
+        Keys { configured, gateway_key, need_two }
     }
 
     /// What a new key of `user` would replace now. O(sessions).

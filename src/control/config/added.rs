@@ -5,7 +5,7 @@
 
 use super::accounts::{BURST_DEFAULT, RATE_DEFAULT};
 use super::controls::read_bounds;
-use super::prevention::read_mode;
+use super::prevention::{PreventionKeys, read_mode};
 use super::symbols::{SymbolTable, read_symbol};
 use super::table::{Fault, Section, may_be_thousands};
 use super::value::Table;
@@ -91,7 +91,7 @@ pub fn added(kind: Addition, name: &str, mut keys: Table) -> Result<Deed, Vec<Fa
 
 fn firm(s: &mut Section) -> Option<Deed> {
     let (firm, bounds) = (s.alpha("name", None, "the firm"), read_bounds(s));
-    let prevention = read_mode(s, Prevention::None);
+    let prevention = read_mode(s, PreventionKeys::default().mode);
     Some(Deed::AddFirm { firm: firm?, bounds: bounds?, prevention: prevention? })
 }
 

@@ -19,6 +19,8 @@ pub struct AdminConfig {
     pub listen: SocketAddrV4,
     /// What moves money or cannot be undone waits for a second operator.
     pub two_people: bool,
+    /// One operator ends a session's key, and a new one needs a second person.
+    pub two_people_keys: bool,
     /// How long such a request waits, s.
     pub request_seconds: u32,
     /// Operators of the venue and risk officers, in the order of the file.
@@ -109,7 +111,6 @@ pub(super) fn read_admin(
     table: Option<Table>,
     operators: Vec<OperatorConfig>,
     beside: Option<Beside>,
-    two_people_keys: &mut bool,
     faults: &mut Vec<Fault>,
 ) -> Option<AdminConfig> {
     let own = beside.as_ref().and_then(|beside| beside.cluster?.member(beside.cluster?.node));
@@ -128,8 +129,8 @@ pub(super) fn read_admin(
         (!address.ip().is_multicast() && !address.ip().is_broadcast()).then_some(address)
     });
     let two_people = s.flag("two_people", true);
-    *two_people_keys = s.flag("two_people_keys", false);
-    if *two_people_keys && !two_people {
+    let two_people_keys = s.flag("two_people_keys", two_people);
+    if two_people_keys && !two_people {
         let allowed = "needs two_people = true: one operator could add a session instead";
         s.fault("two_people_keys", Some("true".into()), allowed);
     }
@@ -164,7 +165,7 @@ pub(super) fn read_admin(
         }
     }
     s.finish(faults);
-    Some(AdminConfig { listen: listen?, two_people, request_seconds, operators })
+    Some(AdminConfig { listen: listen?, two_people, two_people_keys, request_seconds, operators })
 }
 
 #[cfg(all(test, feature = "cli"))]
@@ -192,7 +193,10 @@ mod tests {
         assert!(config.operators.iter().map(|operator| &operator.name).eq(["OP-1", "OP-2"]));
         assert_eq!(config.admin_addresses(), []);
         let admin = config.admin.unwrap();
-        assert_eq!((admin.two_people, admin.request_seconds), (true, 900));
+        assert_eq!(
+            (admin.two_people, admin.two_people_keys, admin.request_seconds),
+            (true, true, 900)
+        );
         assert_eq!(admin.operator("ALFA-RISK").unwrap().firm, FirmName::new("ALFA"));
 
         let officer =

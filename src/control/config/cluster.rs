@@ -123,7 +123,7 @@ pub(super) fn read_cluster(
     *second_key = s.secret("second_key", false);
     let voters = read_voters(&mut s);
     let allowed = "must be \"manual\" (an operator runs `rialto cluster promote`) or \"auto\"";
-    let failover = s.text_with("failover", Some(Failover::Manual), allowed, |text| match text {
+    let failover = s.text_with("failover", Some(Failover::Auto), allowed, |text| match text {
         "manual" => Some(Failover::Manual),
         "auto" => Some(Failover::Auto),
         _ => None,

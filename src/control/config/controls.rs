@@ -14,6 +14,9 @@ use std::collections::BTreeMap;
 /// The room of a small venue with an admin port, where nothing else is said. A larger one has a tenth of each list.
 const ROOM_DEFAULT: Room = Room { symbols: 16, accounts: 16, sessions: 16, acts: 10_000 };
 
+/// An order that meets so many holds the other symbols up for 0.5 ms (bench/README.md).
+const MATCHES_MAX_DEFAULT: u64 = 1_000;
+
 /// The keys of `[capacity]` that make a [`Room`]; `None` = the default.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Spare {
@@ -67,9 +70,10 @@ pub(super) fn deeds_of(
     bounds.set_limits(target).chain(restricted.into_iter().map(restrict))
 }
 
-/// `matches_max` and `short_test_percent` of `[venue]`, as far as they are set.
+/// `matches_max` and `short_test_percent` of `[venue]`, unless they are off.
 pub(super) fn read_market(s: &mut Section) -> Vec<Deed> {
-    let most = s.number("matches_max", Some(0), 0..=999_999, "orders, 0 = no limit");
+    let most =
+        s.number("matches_max", Some(MATCHES_MAX_DEFAULT), 0..=999_999, "orders, 0 = no limit");
     let limit =
         |value| Deed::SetLimit { target: Target::Market, limit: Limit::Matches, value, own: false };
     let percent = s.percent("short_test_percent", 990_000).filter(|&percent| percent > 0);
@@ -120,7 +124,6 @@ impl Config {
         }
     }
 
-    /// Empty for a configuration without an admin port and without any of the keys of this module.
     pub(super) fn administration(&self) -> Administration {
         let mut admin = Administration { room: self.room(), ..Administration::default() };
         admin.standing.extend(self.standing.iter().copied().map(Record::configured));

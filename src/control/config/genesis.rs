@@ -116,13 +116,6 @@ impl Config {
         test.into_iter().chain(breakers).map(advice).collect()
     }
 
-    /// A sentence if one of several firms can fill the tables that all need.
-    pub fn fair_use_warning(&self) -> Option<&'static str> {
-        (!self.fair_use && self.firms.len() > 1).then_some(
-            "one firm can fill the table of orders, and then no other firm can enter any. Set capacity.fair_use = true",
-        )
-    }
-
     /// Whether a day can begin with these values, as the exchange judges it. Copies no accounts: they may be hundreds
     /// of MB.
     pub(super) fn check_genesis(&mut self) -> Result<(), GenesisError> {

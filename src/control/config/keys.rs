@@ -46,14 +46,6 @@ impl Config {
         }
         faults.into_iter().map(|fault| fault + ". Make one with `openssl rand -hex 32`").collect()
     }
-
-    /// A warning if the venue asks for two people, and one of them can get a broker's key alone.
-    pub fn two_people_warning(&self) -> Option<&'static str> {
-        (self.admin.as_ref()?.two_people && !self.two_people_keys).then_some(
-            "one operator alone can get a broker's key with `new-key`, and trade with it. Set \
-             admin.two_people_keys = true",
-        )
-    }
 }
 
 #[cfg(all(test, feature = "cli"))]

@@ -78,7 +78,7 @@ impl Config {
         let records = day.admin.standing.iter().filter(|record| record.is_configured());
         let of_tables = records.map(|record| record.deed);
         let of_tables = of_tables.filter(|deed| !is_for_market(deed) && !is_inherited(deed));
-        of_tables.chain(self.standing.iter().copied().filter(is_for_market)).collect()
+        self.standing.iter().copied().filter(is_for_market).chain(of_tables).collect()
     }
 
     /// The width and the outermost prices of each band of `day`. A day without acts has not stored them. Then they are this

@@ -35,6 +35,7 @@ mod network;
 mod placement;
 mod ports;
 mod prevention;
+mod protections;
 mod read;
 #[cfg(feature = "cli")]
 pub mod rows;
@@ -415,8 +416,6 @@ pub struct Config {
     pub weights: Vec<(Alpha<4>, u32)>,
     /// The audit chain.
     pub audit: AuditConfig,
-    /// `audit.seal`: the format of the seals of days that begin.
-    pub seal_format: rialto_exchange::genesis::SealFormat,
     /// Threads.
     pub threads: Vec<ThreadConfig>,
     /// What is measured.
@@ -455,8 +454,6 @@ pub struct Config {
     pub sessions: Vec<SessionConfig>,
     /// The admin port; `None` = there is none.
     pub admin: Option<AdminConfig>,
-    /// `admin.two_people_keys`: one operator ends a key, and a new one needs a second person.
-    pub two_people_keys: bool,
     /// Who may void a command that kills the exchange: the operators of the venue.
     pub operators: Vec<Operator>,
     /// Share of received datagrams to drop, in 1/1,000,000 (test aid).

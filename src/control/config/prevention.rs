@@ -14,11 +14,13 @@ pub struct PreventionKeys {
     pub mode: Prevention,
     /// `self_match_scope = "account"`.
     pub by_account: bool,
+    /// `self_match_scope` stands in this table, or in `[venue]`.
+    has_written_scope: bool,
 }
 
 impl Default for PreventionKeys {
     fn default() -> PreventionKeys {
-        PreventionKeys { mode: Prevention::None, by_account: false }
+        PreventionKeys { mode: Prevention::Newest, by_account: true, has_written_scope: false }
     }
 }
 
@@ -48,11 +50,46 @@ pub(super) fn read_mode(s: &mut Section, default: Prevention) -> Option<Preventi
 }
 
 /// Both keys; `None` if one has a fault.
+///
+/// The default scope lets two customers of a broker trade with each other. Whoever writes a mode and no scope asks for more than
+/// the default, and gets it for the whole firm.
 pub(super) fn read_keys(s: &mut Section, default: PreventionKeys) -> Option<PreventionKeys> {
+    let by_account = default.by_account && (default.has_written_scope || !s.has("self_match"));
+    let has_written_scope = default.has_written_scope || s.has("self_match_scope");
     let mode = read_mode(s, default.mode);
     let allowed = "must be \"firm\" or \"account\"";
-    let by_account = s.text_with("self_match_scope", Some(default.by_account), allowed, |text| {
+    let by_account = s.text_with("self_match_scope", Some(by_account), allowed, |text| {
         ["firm", "account"].contains(&text).then_some(text == "account")
     });
-    Some(PreventionKeys { mode: mode?, by_account: by_account? })
+    Some(PreventionKeys { mode: mode?, by_account: by_account?, has_written_scope })
+}
+
+#[cfg(all(test, feature = "cli"))]
+mod tests {
+    use crate::config::Config;
+    use rialto_base::testing::MustReplace;
+    use rialto_base::types::Alpha;
+
+    #[test]
+    fn a_written_mode_without_a_scope_holds_for_the_whole_firm() {
+        let (mode, scope) = ("self_match = \"oldest\"", "self_match_scope = \"account\"");
+        for (of_venue, of_firm, by_account) in [
+            ("", "", true),
+            (mode, "", false),
+            ("", mode, false),
+            (scope, mode, true),
+            (mode, scope, true),
+            ("self_match_scope = \"firm\"", "", false),
+        ] {
+            let text = include_str!("../../../rialto.toml")
+                .must_replace("\n[venue]\n", &format!("\n[venue]\n{of_venue}\n"))
+                .must_replace("name = \"ALFA\"\n", &format!("name = \"ALFA\"\n{of_firm}\n"));
+            let prevention = Config::parse("x.toml".as_ref(), &text).unwrap().prevention;
+            assert_eq!(
+                prevention.is_by_account(Alpha::new("ALFA")),
+                by_account,
+                "{of_venue}, {of_firm}"
+            );
+        }
+    }
 }

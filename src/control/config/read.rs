@@ -16,11 +16,13 @@ use super::table::{Fault, Section, directory};
 use super::trading::read_orders;
 use super::value::Table;
 use super::*;
-use rialto_exchange::genesis::SealFormat;
 
 /// One second of the peak (215,000 orders/s, about 1.4 feed messages of 38 bytes each) repaired
 /// within 5 s: 215,000 x 1.4 x 38 / 5 = 2.3 MB/s, doubled for headers and retries.
 const REPAIR_RATE_DEFAULT: u64 = 5_000_000;
+
+/// Far above the waits of a healthy venue, a failover included, and short enough that the sender has seen the market.
+const WAIT_MAX_MS_DEFAULT: u64 = 1_000;
 
 type Faults = Vec<Fault>;
 
@@ -186,7 +188,8 @@ fn read_root(path: &Path, table: Table, purpose: Purpose, faults: &mut Faults) -
         };
         read_cluster(cluster, &node, &mut cluster_second_key, faults)
     });
-    let reads_all_queues = network.get("queues").and_then(Value::as_str) == Some(ALL_QUEUES);
+    let reads_all_queues =
+        network.get("queues").is_none_or(|queues| queues.as_str() == Some(ALL_QUEUES));
     let network =
         read_network(network, gateway.as_ref().zip(feed.as_ref()), &mut routes, &mut link, faults);
     if let Some(path) = routes.raft_path.filter(|_| !has_cluster) {
@@ -196,7 +199,7 @@ fn read_root(path: &Path, table: Table, purpose: Purpose, faults: &mut Faults) -
     let capture = read_capture(base, capture, faults);
     let (snapshot_every_seconds, shadow_on_leader_only) = read_snapshot(snapshot, faults);
     let pack = read_storage(storage, faults);
-    let (audit, seal_format) = read_audit(audit, faults);
+    let audit = read_audit(audit, faults);
     let observe = read_observe(observe, faults);
     // First: what else is wrong with the tables may come of it.
     let layout = Layout::chosen(&host).filter(|_| !threads.is_empty());
@@ -244,9 +247,9 @@ fn read_root(path: &Path, table: Table, purpose: Purpose, faults: &mut Faults) -
     let Symbols { specs: symbols, ranges: tick_ranges, bands, companies, timetables, .. } = symbols;
     let (mut names, mut doubts) = (Names::default(), Vec::new());
     names.register.companies = companies;
-    if let Some((firm, _)) = weights.first().filter(|_| reads_gateway && wait_max_ms.is_none()) {
+    if let Some((firm, _)) = weights.first().filter(|_| wait_max_ms.is_none()) {
         doubts.push(format!(
-            "firm {firm} has a weight. That has no effect without gateway.wait_max_ms"
+            "firm {firm} has a weight. That has no effect with gateway.wait_max_ms = 0"
         ));
     }
     let (accounts, openings) = match reads_accounts {
@@ -284,9 +287,7 @@ fn read_root(path: &Path, table: Table, purpose: Purpose, faults: &mut Faults) -
     let operators = of_venue(&signers);
     let beside = (purpose == Purpose::Exchange)
         .then(|| Beside { cluster: cluster.as_ref(), ports: ports() });
-    let mut two_people_keys = false;
-    let admin =
-        read_admin(has_admin.then_some(admin), signers, beside, &mut two_people_keys, faults);
+    let admin = read_admin(has_admin.then_some(admin), signers, beside, faults);
     let (venue, capacity) = (venue?, capacity?);
     if matches!(venue.hours.day.end, DayEnd::After(_)) && !venue.test_keys {
         let doubt = "venue.trial_day_seconds uses up future dates. Set it only with a data directory that you will remove";
@@ -331,7 +332,6 @@ fn read_root(path: &Path, table: Table, purpose: Purpose, faults: &mut Faults) -
         snapshot_every_seconds: snapshot_every_seconds?,
         shadow_on_leader_only: shadow_on_leader_only?,
         audit,
-        seal_format,
         threads,
         observe,
         host: host?,
@@ -350,7 +350,6 @@ fn read_root(path: &Path, table: Table, purpose: Purpose, faults: &mut Faults) -
         standing,
         sessions,
         admin,
-        two_people_keys,
         operators,
         loss_ppm: 0,
         names,
@@ -386,9 +385,9 @@ fn read_venue(base: &Path, table: Table, faults: &mut Faults) -> Option<Venue> {
     });
     let durability = s.text_with(
         "durability",
-        Some(Durability::Memory),
-        "must be \"memory\" (acknowledged orders survive a crash of the process) or \"disk\" \
-         (they survive a power failure)",
+        Some(Durability::Disk),
+        "must be \"disk\" (acknowledged orders survive a power failure) or \"memory\" \
+         (they survive only a crash of the process)",
         |t| match t {
             "memory" => Some(Durability::Memory),
             "disk" => Some(Durability::Disk),
@@ -430,7 +429,7 @@ fn read_capacity(table: Table, faults: &mut Faults) -> Option<Capacity> {
     let mut s = Section::new("capacity", table);
     let orders = s.number("orders_max", Some(1_000_000), 1..=1 << 28, "open orders");
     let pages = s.number("price_pages_max", Some(64), 4..=60_000, "pages of 512 ticks per symbol");
-    let fair_use = s.flag("fair_use", false);
+    let fair_use = s.flag("fair_use", true);
     let segment = s.number("segment_mib", Some(64), 1..=4_096, "MiB per log segment");
     let hot = s.number("hot_segments_max", Some(16), 3..=4_096, "segments per log");
     let day = s.number("orders_per_day", Some(10_000_000), 1..=1 << 40, "messages");
@@ -447,10 +446,18 @@ fn read_capacity(table: Table, faults: &mut Faults) -> Option<Capacity> {
 }
 
 /// The keys of `[gateway]` for which [`GatewayConfig`] has no field.
-#[derive(Default)]
 struct GatewayRules {
     wait_max_ms: Option<u64>,
     required_macs: RequiredMacs,
+}
+
+impl Default for GatewayRules {
+    fn default() -> GatewayRules {
+        GatewayRules {
+            wait_max_ms: Some(WAIT_MAX_MS_DEFAULT),
+            required_macs: RequiredMacs::default(),
+        }
+    }
 }
 
 fn read_gateway(table: Table, faults: &mut Faults) -> (Option<GatewayConfig>, GatewayRules) {
@@ -470,8 +477,9 @@ fn read_gateway(table: Table, faults: &mut Faults) -> (Option<GatewayConfig>, Ga
     let key = s.secret("key", false);
     let required_macs =
         RequiredMacs { by_default: s.flag("require_mac", false), ..RequiredMacs::default() };
-    let wait_max_ms =
-        s.number("wait_max_ms", Some(0), 0..=60_000, "ms (0 = no limit)").filter(|ms| *ms > 0);
+    let wait_max_ms = s
+        .number("wait_max_ms", Some(WAIT_MAX_MS_DEFAULT), 0..=60_000, "ms (0 = no limit)")
+        .filter(|ms| *ms > 0);
     // Read before; a misspelled key is told this name, too.
     s.secret("services_key", false);
     s.finish(faults);
@@ -549,7 +557,7 @@ fn read_capture(base: &Path, table: Table, faults: &mut Faults) -> Option<Captur
 fn read_snapshot(table: Table, faults: &mut Faults) -> (Option<u64>, Option<bool>) {
     let mut s = Section::new("snapshot", table);
     let every = s.number("every_seconds", Some(15), 0..=86_400, "seconds, 0 = no snapshots");
-    let on_leader_only = read_one_of(&mut s, "shadow", false, &[("all", false), ("leader", true)]);
+    let on_leader_only = read_one_of(&mut s, "shadow", true, &[("all", false), ("leader", true)]);
     s.finish(faults);
     (every, on_leader_only)
 }
@@ -557,7 +565,7 @@ fn read_snapshot(table: Table, faults: &mut Faults) -> (Option<u64>, Option<bool
 /// Whether the logs are packed.
 fn read_storage(table: Table, faults: &mut Faults) -> bool {
     let mut s = Section::new("storage", table);
-    let pack = s.flag("pack", false);
+    let pack = s.flag("pack", true);
     s.finish(faults);
     pack
 }
@@ -610,15 +618,15 @@ fn read_network(
     Some(NetworkConfig { path: path?, interface, queues, busy_poll })
 }
 
-fn read_audit(table: Table, faults: &mut Faults) -> (AuditConfig, SealFormat) {
+fn read_audit(table: Table, faults: &mut Faults) -> AuditConfig {
     let mut s = Section::new("audit", table);
     let key = s.secret("key", false);
-    let seal = s.number("seal", Some(1), 1..=2, "a format");
+    if s.number("seal", Some(2), 1..=2, "a format") == Some(1) {
+        let allowed = "new days get seal 2: remove this key. Days that have seal 1 keep it";
+        s.fault("seal", Some("1".into()), allowed);
+    }
     s.finish(faults);
-    (
-        AuditConfig { key, seals: false },
-        if seal == Some(2) { SealFormat::Two } else { SealFormat::One },
-    )
+    AuditConfig { key, seals: false }
 }
 
 fn read_observe(table: Table, faults: &mut Faults) -> ObserveConfig {
@@ -642,7 +650,7 @@ fn read_host(
     let housekeeping = host.as_ref().and_then(|host| host.housekeeping.as_deref());
     let card_cpus =
         read_card_cpus(&mut s, layout.unwrap_or(Layout::Shared), &threads, housekeeping);
-    let locality = Locality { card_cpus, has_local_memory: s.flag("local_memory", false) };
+    let locality = Locality { card_cpus, has_local_memory: s.flag("local_memory", true) };
     s.finish(faults);
     (threads, host, locality)
 }
@@ -655,16 +663,17 @@ fn read_card_cpus(
     housekeeping: Option<&[usize]>,
 ) -> Vec<usize> {
     let is_pinned = threads.iter().any(|thread| thread.cpu.is_some());
-    let allowed = "must be a list of CPUs in quotes, such as \"3\". \"auto\" works with host.layout, and not with pinned [[thread]] tables";
-    let cpus = s.text_with("card_cpus", Some(Vec::new()), allowed, |text| match text {
+    let allowed = "must be a list of CPUs in quotes, such as \"3\", or \"none\". \"auto\" works with host.layout, and not with pinned [[thread]] tables";
+    let is_free = |cpu: &usize| housekeeping.is_none_or(|shared| !shared.contains(cpu));
+    let by_default = Vec::from_iter(layout.card_cpu().filter(|cpu| is_pinned && is_free(cpu)));
+    let cpus = s.text_with("card_cpus", Some(by_default), allowed, |text| match text {
+        "none" => Some(Vec::new()),
         "auto" if layout == Layout::Shared && is_pinned => None,
         "auto" => Some(Vec::from_iter(layout.card_cpu())),
         list => cpu_list(list),
     });
     let cpus = cpus.unwrap_or_default();
-    if let Some(cpu) =
-        cpus.iter().find(|cpu| housekeeping.is_some_and(|shared| shared.contains(cpu)))
-    {
+    if let Some(cpu) = cpus.iter().find(|cpu| !is_free(cpu)) {
         s.fault("card_cpus", None, format!("has CPU {cpu}, which host.housekeeping gives to background work: change one of them"));
     }
     // The kernel's work for the card would wait behind such a thread.

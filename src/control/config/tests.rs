@@ -260,13 +260,16 @@ fn the_host_of_a_venue() {
 }
 
 #[test]
-fn the_card_has_a_cpu_only_where_the_file_says_so() {
+fn the_card_has_the_cpu_of_the_layout_unless_the_file_says_otherwise() {
     let card_cpus = |keys: &str| {
         let config = Config::parse(Path::new("x.toml"), &format!("{GOOD}\n[host]\n{keys}"));
         config.map(|config| config.locality.card_cpus).map_err(|error| error.to_string())
     };
     for (keys, cpus) in [
-        ("layout = \"8\"", &[][..]),
+        ("", &[][..]),
+        ("layout = \"8\"", &[3]),
+        ("layout = \"8\"\nhousekeeping = \"0-3\"", &[]),
+        ("layout = \"8\"\ncard_cpus = \"none\"", &[]),
         ("layout = \"8\"\ncard_cpus = \"auto\"", &[3]),
         ("layout = \"2\"\ncard_cpus = \"auto\"", &[1]),
         ("layout = \"8\"\ncard_cpus = \"1-2\"", &[1, 2]),
@@ -390,6 +393,7 @@ fn the_guide_has_the_sizes_of_this_program() {
     let bytes = RecordBytes::new();
     assert_eq!(bytes.executed, bytes.canceled);
     let mut config = Config::parse(Path::new("x.toml"), GOOD).unwrap();
+    config.pack = false;
     let mut wanted = vec![
         format!("| command log | {} | message", bytes.message),
         format!("| event log | {} | accepted order |", bytes.accepted),
@@ -655,22 +659,12 @@ fn a_price_band_is_made_around_the_last_price() {
     }
 }
 
-/// The file that docs/appliance.md begins with needs a key, and nothing else.
-#[test]
-fn the_appliance_file_is_good_but_for_its_key() {
-    let text = include_str!("../../../sysconfig/appliance.toml");
-    let told = faults(text);
-    assert!(told.len() == 1 && told[0].contains("session[0].key"), "{told:?}");
-    let text = text.must_replace("CHANGE: openssl rand -hex 32", &"0a".repeat(32));
-    Config::parse(Path::new("/etc/rialto/rialto.toml"), &text).unwrap();
-}
-
 #[test]
 fn controls_become_standing_deeds() {
     let genesis = |text: &str| {
         Config::parse(Path::new("x.toml"), text).unwrap().genesis(Nanos(0), b'A', 1).admin
     };
-    assert_eq!(genesis(&with_symbol("band_percent = 5\nreference = 9")), Default::default());
+    assert_eq!(genesis(&with_symbol("band_percent = 5\nreference = 9")), genesis(GOOD));
     let text = GOOD
         .must_replace("test_keys = true", "matches_max = 7")
         .must_replace(
@@ -696,7 +690,7 @@ fn controls_become_standing_deeds() {
         ("[\"ALPH\"]", "[\"NONE\"]", "account[0].restricted = \"NONE\": must be a list of symbols"),
         (
             "self_match = \"oldest\"",
-            "self_match_binding = true",
+            "self_match = \"none\"\nself_match_binding = true",
             "firm[0].self_match_binding = true: needs a self_match",
         ),
         ("oldest", "all", "firm[0].self_match = \"all\": must be one of \"none\", \"newest\""),

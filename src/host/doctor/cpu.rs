@@ -299,7 +299,7 @@ pub(super) fn memory_node(host: &Host) -> Row {
     }
     if has_several_nodes(host.surface) && host.needs.memory_cpu.is_none() {
         let seen = format!("threads on node {}, their memory on any node", cpus::list(&nodes));
-        return Row { mend: "set host.local_memory = true".into(), ..ask.fail(seen) };
+        return Row { mend: "remove host.local_memory = false".into(), ..ask.fail(seen) };
     }
     // A card without a node has -1.
     let node_of_card = |card: &Host| {

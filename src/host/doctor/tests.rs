@@ -178,7 +178,7 @@ pub(crate) fn needs(path: PathWish) -> Needs {
     let text = format!(
         "{}\n[[thread]]\nagents = [\"ingress\", \"sequencer\", \"engine\", \"publisher\", \"egress\", \
          \"timer\"]\ncpu = 2\nidle = \"spin\"\n[[thread]]\nagents = [\"resender\", \
-         \"retransmitter\"]\ncpu = 3\n[[thread]]\nagents = [\"archiver\"]\n",
+         \"retransmitter\"]\ncpu = 3\n[[thread]]\nagents = [\"archiver\"]\n[network]\nqueues = \"0\"\n",
         include_str!("../../../rialto.toml")
     );
     let mut config = Config::parse(Path::new("rialto.toml"), &text).unwrap();
@@ -324,6 +324,7 @@ fn an_untuned_host_is_told_row_by_row() {
             "turbo",
             "real-time throttling",
             "mitigations",
+            "disk of the data directory",
             "busy polling",
             "PTP clocks"
         ]

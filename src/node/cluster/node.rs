@@ -80,9 +80,9 @@ impl Report {
         let mut rules = format!("{} {rules:?}", config.name.text());
         if let Some(admin) = &config.admin {
             rules += &format!(" {} {}", admin.two_people, admin.request_seconds);
-        }
-        if config.two_people_keys {
-            rules += " two_people_keys";
+            if admin.two_people_keys {
+                rules += " two_people_keys";
+            }
         }
         let calls = [config.trading.opening_seconds, config.trading.closing_seconds];
         if calls != [0; 2] {

@@ -183,7 +183,7 @@ impl<'a> View<'a> {
         if let Some(other) =
             reference.filter(|other| other.rules != report.rules).map(|other| other.id)
         {
-            row.notes.push(format!("its venue.name, durability, hours, calendar, failover or election_ms differ from those of node {other}"));
+            row.notes.push(format!("its venue.name, durability, hours, calendar, failover, election_ms or [admin] differ from those of node {other}"));
         }
         row.notes.extend(self.faults(report));
         if report.signs_with != report.accepts {

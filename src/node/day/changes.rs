@@ -3,9 +3,11 @@
 //!
 //! Consumes the configuration and the day's Genesis; produces sentences for an operator. Must not know agents.
 
+pub(super) mod rules;
+
 use rialto_base::types::*;
 use rialto_control::config::{Config, DayEnd};
-use rialto_exchange::act::{Limit, Target};
+use rialto_exchange::act::Target;
 use rialto_exchange::closing::Setting;
 use rialto_exchange::genesis::{
     Breakers, Genesis, Limits, StoredGenesis, SymbolSpec, Timetables, Trading,
@@ -15,40 +17,23 @@ use std::collections::{BTreeMap, BTreeSet};
 /// Names in one list at most.
 const NAMED_MAX: usize = 5;
 
-/// What has changed since `day` began, a sentence each; empty = nothing that matters. Copies the configured accounts.
+/// What has changed since the day began, a sentence each; empty = nothing that matters. Copies the configured accounts.
 pub(crate) fn of_day(stored: &StoredGenesis, config: &Config) -> Vec<String> {
-    let day = stored.genesis();
-    let binding = stored.binding_prevention().iter().map(|&firm| day.firms[usize::from(firm)]);
-    let mut told = since(day, config);
-    if !config.is_partial()
-        && BTreeSet::from_iter(binding) != config.binding_prevention.iter().copied().collect()
-    {
-        told.push("self_match_binding has changed since this day began. That applies from the next day on".into());
-    }
-    let tables = [
-        ("self_match_scope", has_other_scopes(stored, config)),
-        ("a symbol's timetable", has_other_timetables(stored, config)),
-    ];
-    for (what, _) in tables.into_iter().filter(|(_, differs)| *differs && !config.is_partial()) {
-        told.push(format!(
-            "{what} has changed since this day began. That applies from the next day on"
-        ));
-    }
-    if !config.is_partial() && stored.has_fair_use() != config.fair_use {
+    let rules = rules::after(stored, config);
+    let rules = rules.iter().map(|change| format!("from the next day on, {change}"));
+    beside_rules(stored, config).into_iter().chain(rules).collect()
+}
+
+/// [`of_day`] without the values of the market's rules.
+pub(crate) fn beside_rules(stored: &StoredGenesis, config: &Config) -> Vec<String> {
+    let mut told = since(stored.genesis(), config);
+    if !config.is_partial() && has_other_timetables(stored, config) {
         told.push(
-            "capacity.fair_use has changed since this day began. That applies from the next day on"
+            "a symbol's timetable has changed since this day began. That applies from the next day on"
                 .into(),
         );
     }
     told
-}
-
-fn has_other_scopes(stored: &StoredGenesis, config: &Config) -> bool {
-    let by_account = stored.prevention_by_account();
-    let differs = |(at, firm): (u16, &Alpha<4>)| {
-        by_account.binary_search(&at).is_ok() != config.prevention.is_by_account(Some(*firm))
-    };
-    (0..).zip(&stored.genesis().firms).any(differs)
 }
 
 /// Of trial days only the distances between the times are compared, as Genesis does not say when such a day began.
@@ -66,13 +51,12 @@ fn has_other_timetables(stored: &StoredGenesis, config: &Config) -> bool {
         != by_symbol(&config.timetables(date, Nanos(0)), &config.symbols)
 }
 
-/// [`of_day`], as far as the values of Genesis show it.
+/// [`beside_rules`], as far as the values of Genesis show it.
 pub(crate) fn since(day: &Genesis, config: &Config) -> Vec<String> {
     if config.is_partial() {
         return Vec::new();
     }
-    let mut now = config.genesis_of(0, Nanos(0), day.incarnation, 0);
-    set_bands_of_day(config, &mut now, day);
+    let mut now = genesis_beside(day, config);
     let standing = [day, &now].map(Standing::of);
     let symbols = Difference::of([day, &now].map(symbols), &standing, Target::Symbol);
     let firms = Difference::of([day, &now].map(firms), &standing, Target::Firm);
@@ -84,13 +68,6 @@ pub(crate) fn since(day: &Genesis, config: &Config) -> Vec<String> {
     // What acts of earlier days have added may have left less room than the configuration asks for.
     let (room, wanted) = (day.admin.room, now.admin.room.beside(day.counts()));
 
-    let differs_for_market = |limit| {
-        let [before, now] = standing.each_ref().map(|standing| {
-            let all = standing.configured.get(&Target::Market)?;
-            all.iter().find(|one| one.0 == Setting::Limit(Target::Market, limit, false))
-        });
-        before != now
-    };
     let values = [
         ("venue.name", day.feed_name != now.feed_name),
         ("capacity.orders_max", day.capacities.orders_max != now.capacities.orders_max),
@@ -98,8 +75,6 @@ pub(crate) fn since(day: &Genesis, config: &Config) -> Vec<String> {
             "capacity.price_pages_max",
             day.capacities.price_pages_max != now.capacities.price_pages_max,
         ),
-        ("venue.matches_max", differs_for_market(Limit::Matches)),
-        ("venue.short_test_percent", differs_for_market(Limit::Band)),
         ("capacity.spare_symbols", room.symbols != wanted.symbols),
         ("capacity.spare_accounts", room.accounts != wanted.accounts),
         ("capacity.spare_sessions", room.sessions != wanted.sessions),
@@ -279,12 +254,14 @@ fn users(of: &Genesis) -> BTreeMap<User, (Option<Alpha<4>>, Option<AccountName>)
     of.sessions.iter().map(|s| (s.user, (firm(s.firm), account(s.default_account)))).collect()
 }
 
-/// Gives `fresh`, made of `config`, price bands around the reference prices of `day`.
-fn set_bands_of_day(config: &Config, fresh: &mut Genesis, day: &Genesis) {
+/// The Genesis of `config`, with price bands around the reference prices of `day`.
+fn genesis_beside(day: &Genesis, config: &Config) -> Genesis {
+    let mut fresh = config.genesis_of(0, Nanos(0), day.incarnation, 0);
     let references: BTreeMap<Symbol, Price> = day
         .references
         .iter()
         .map(|r| (day.symbols[r.locate.0 as usize - 1].symbol, r.price))
         .collect();
-    config.set_bands(fresh, |symbol, _| references.get(&symbol).copied());
+    config.set_bands(&mut fresh, |symbol, _| references.get(&symbol).copied());
+    fresh
 }

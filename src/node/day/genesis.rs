@@ -16,7 +16,7 @@ use rialto_base::types::*;
 use rialto_control::config::{Config, PreventionConfig};
 use rialto_exchange::act::{Deed, Limit, Target};
 use rialto_exchange::closing::{Close, Closing, Handover, Lasting};
-use rialto_exchange::genesis::{Genesis, Link, Register, StoredGenesis, Timetables};
+use rialto_exchange::genesis::{Genesis, Link, Register, SealFormat, StoredGenesis, Timetables};
 use rialto_exchange::identity::DayCode;
 use rialto_replay::applier::{NoExchange, read_genesis};
 use rialto_replay::chain::{Seal, SealState};
@@ -125,13 +125,8 @@ pub(crate) fn make(
     let link = config.audit.seals.then(|| link_to(&**storage, plan.from.as_ref()));
     let closed = plan.from.as_ref().filter(|_| !fresh.trading.lasting.carried.is_empty());
     let identities = closed.map(|closed| identities::of_day(storage, closed)).unwrap_or_default();
-    let stored = StoredGenesis::sealed_as(
-        &fresh,
-        identities,
-        register,
-        link.transpose()?,
-        config.seal_format,
-    )?;
+    let stored =
+        StoredGenesis::sealed_as(&fresh, identities, register, link.transpose()?, SealFormat::Two)?;
     let timetables = match market.timetables {
         Some(kept) => kept,
         None if config.auction_times.is_empty() => Timetables::default(),
@@ -310,6 +305,8 @@ pub fn rehearse_after(
 pub struct Preview {
     /// How the acts that are in force differ from the configuration, and which of them the next day keeps.
     pub acts: ActNotes,
+    /// The rules of the market that would differ from those of the newest day, each with both values.
+    pub rules: Vec<String>,
     /// The cash and shares that the configuration would create, in words; `None` = none, or the day could not begin.
     pub created: Option<String>,
     /// Why the day could not begin as things stand now, a sentence each.
@@ -334,6 +331,13 @@ pub fn preview(config: &Config, storage: &Arc<dyn Storage>) -> Result<Preview, S
         preview.acts.warnings.extend(untested(&first));
         return Ok(preview);
     };
+    match stored_genesis(&DayView::open_in(storage.clone(), &day.dir)?) {
+        Ok(stored) => preview.rules = changes::rules::after(&stored, &as_of_day(config, &stored)),
+        Err(error) => preview
+            .acts
+            .warnings
+            .push(format!("the rules of day {} are not compared: {error}", day.date)),
+    }
     let left = with_later_acts(&**storage, &day, closing::of_day(storage, &day, false)?)?;
     let days = DayChange { closed: DayCode::of_name(&day.date), next };
     match names::next_day(config, left, days, of, &mut preview.acts) {

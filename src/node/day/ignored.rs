@@ -43,7 +43,7 @@ pub fn ignored_values(
         match read_genesis(&mut view.log(LogIndex::Command).reader()?) {
             Ok((stored, _)) => {
                 let config = &*as_of_day(config, &stored);
-                let mut notes = changes::of_day(&stored, config);
+                let mut notes = changes::beside_rules(&stored, config);
                 notes.extend(of_day(config, &stored));
                 notes.extend(end_passed(config, &plan, now));
                 return Ok(notes);

@@ -46,7 +46,6 @@ struct OpenedWith {
     data: std::path::PathBuf,
     routes: Routes,
     pack: bool,
-    two_people_keys: bool,
 }
 
 impl OpenedWith {
@@ -60,7 +59,6 @@ impl OpenedWith {
             data: config.data.clone(),
             routes: config.routes,
             pack: config.pack,
-            two_people_keys: config.two_people_keys,
         })
     }
 }
@@ -345,7 +343,7 @@ fn faults(view: &View<'_>, own: &Report) -> Vec<String> {
         faults.extend(view.faults(node).iter().map(|fault| format!("node {}: {fault}", node.id)));
     }
     for id in view.members.iter().filter(|other| other.rules != own.rules).map(|other| other.id) {
-        faults.push(format!("venue.name, durability, hours, calendar, failover or election_ms of node {id} differ from this node's"));
+        faults.push(format!("venue.name, durability, hours, calendar, failover, election_ms or [admin] of node {id} differ from this node's"));
     }
     if u64::from(own.clock_offset_ms) > CLOCK_OFFSET_MS_MAX {
         faults.push(format!(

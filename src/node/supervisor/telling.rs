@@ -93,7 +93,7 @@ pub(super) fn tell(config: &Config, venue: &Venue, sandbox: &Sandbox) {
     for fault in config.weak_keys().iter().filter(|_| !config.test_keys) {
         tracing::error!("{fault}");
     }
-    config.two_people_warning().inspect(|warning| tracing::warn!("{warning}"));
+    config.unprotected().iter().for_each(|warning| tracing::warn!("{warning}"));
     let now = venue.clock().wall();
     for note in config.calendar_warnings(now) {
         tracing::warn!("{note}");

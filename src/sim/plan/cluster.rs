@@ -1,7 +1,9 @@
 //! The cluster that a seed draws: its nodes, the configuration of each, and its incidents.
 
 use super::settings::{ROOM_FOR_ACTS, admin_text, hex, threads};
-use super::trading::{REFERENCE, firm_keys, market_keys, plain_text, timetable, trading_text};
+use super::trading::{
+    PLAIN_MARKET_KEYS, REFERENCE, firm_keys, market_keys, plain_text, timetable, trading_text,
+};
 use super::{Feature, Features, Incident, MS, Night, SECOND, What, keys};
 use crate::{Dice, GROUP_A, GROUP_B, user};
 use rialto_control::config::{AgentName, Config, Durability, Failover};
@@ -199,7 +201,7 @@ impl ClusterPlan {
         };
         let durability = if self.durability == Durability::Disk { "disk" } else { "memory" };
         let failover = if self.failover == Failover::Auto { "auto" } else { "manual" };
-        let shadow = if self.shadow_on_leader_only { "shadow = \"leader\"" } else { "" };
+        let shadow = if self.shadow_on_leader_only { "" } else { "shadow = \"all\"" };
         let idle_symbols = keys::idle_symbols(features);
         let room = if self.acts { ROOM_FOR_ACTS } else { "" };
         let reference = if self.trading { REFERENCE } else { "" };
@@ -208,7 +210,7 @@ impl ClusterPlan {
             None if self.trading => timetable(self.seed, "00:00", 1..=*trial_day_seconds),
             _ => String::new(),
         };
-        let market = if self.trading { market_keys(self.seed) } else { String::new() };
+        let market = if self.trading { market_keys(self.seed) } else { PLAIN_MARKET_KEYS.into() };
         let fair_use = keys::fair_use(self.seed);
         let admin = |id| self.acts.then(|| SocketAddrV4::new(host(id), 9_003));
         let mut text = format!(

@@ -22,13 +22,11 @@ pub(super) fn tables(
     require_mac: bool,
 ) -> String {
     let mut dice = Dice::new(seed, "keys");
-    let seal = dice.pick(&["", "seal = 2\n", "seal = 2\n"]);
+    let seal = dice.pick(&["", "", "seal = 2\n"]);
     // The lowest one is above the 60 ms that the observers allow a venue without faults.
     let wait_max_ms = dice.pick(&[100, 100, 200, 1_000]);
     let mut text = String::new();
-    if features.has(Feature::Pack) {
-        text += "[storage]\npack = true\n";
-    }
+    let _ = writeln!(text, "[storage]\npack = {}", features.has(Feature::Pack));
     let _ = write!(
         text,
         "[audit]\nkey = \"{}\"\n{seal}[gateway]\nlisten = \"{listen}\"\nkey = \"{}\"\nservices_key = \"{}\"\n",
@@ -36,9 +34,8 @@ pub(super) fn tables(
         hex(&GATEWAY_KEY),
         hex(&SERVICES_KEY),
     );
-    if features.has(Feature::WaitMax) {
-        let _ = writeln!(text, "wait_max_ms = {wait_max_ms}");
-    }
+    let wait_max_ms = if features.has(Feature::WaitMax) { wait_max_ms } else { 0 };
+    let _ = writeln!(text, "wait_max_ms = {wait_max_ms}");
     if require_mac {
         text += "require_mac = true\n";
     }
@@ -50,9 +47,9 @@ pub(crate) fn has_fair_use(seed: u64) -> bool {
     Dice::new(seed, "fair use").percent(60)
 }
 
-/// The line of `[capacity]` for that key, if it is set.
+/// The line of `[capacity]` for that key.
 pub(super) fn fair_use(seed: u64) -> &'static str {
-    if has_fair_use(seed) { "fair_use = true\n" } else { "" }
+    if has_fair_use(seed) { "" } else { "fair_use = false\n" }
 }
 
 /// The line of `[[session]]` that gives session `slot` its key. The first one is sometimes a session of the services.

@@ -1,6 +1,6 @@
 //! Settings: sizes of a seed's venue, and its configuration as text.
 
-use super::trading::{NO_PAUSES, plain_text};
+use super::trading::{NO_PAUSES, PLAIN_MARKET_KEYS, plain_text};
 use super::{
     Feature, Features, MS, NetworkFaults, Night, ORDERS_MIN, Plan, REFERENCE, Reduction, Speed,
     firm_keys, keys, limits, market_keys, timetable, trading_text,
@@ -146,7 +146,7 @@ pub fn config_text(plan: &Plan, incarnation: u8) -> String {
     let market = if plan.has(Feature::Trading) || is_tested {
         market_keys(plan.seed)
     } else {
-        String::new()
+        PLAIN_MARKET_KEYS.into()
     };
     let requires_mac = plan.has(Feature::PacketMac) && Dice::new(plan.seed, "macs").percent(50);
     let _ = write!(
@@ -301,8 +301,8 @@ pub(crate) fn admin_text(seed: u64, listen: Option<SocketAddrV4>, firm: &str) ->
             operator(("RISK", 0xC0)),
             dice.pick(&[1, 900]),
         );
-        if two_people && dice.percent(50) {
-            text += "two_people_keys = true\n";
+        if two_people && !dice.percent(50) {
+            text += "two_people_keys = false\n";
         }
     }
     text

@@ -8,6 +8,9 @@ use std::ops::RangeInclusive;
 /// Line of each `[[symbol]]` of the index.
 pub(crate) const REFERENCE: &str = "reference = 10\n";
 
+/// Keys of `[venue]` for a market in which every order that crosses trades.
+pub(crate) const PLAIN_MARKET_KEYS: &str = "matches_max = 0\nself_match = \"none\"\n";
+
 /// Keys of `[venue]`: mostly a price test that a few ticks start, often a low `matches_max`, and often prevention by account.
 pub(crate) fn market_keys(seed: u64) -> String {
     let mut dice = Dice::new(seed, "market keys");
@@ -17,10 +20,10 @@ pub(crate) fn market_keys(seed: u64) -> String {
         "short_test_percent = 0.3\n",
         "short_test_percent = 1\n",
     ]);
-    let matches = dice.pick(&["", "", "matches_max = 3\n", "matches_max = 40\n"]);
-    let scope = "self_match_scope = \"account\"\n";
-    let as_founded = "self_match = \"newest\"\nself_match_scope = \"account\"\n";
-    format!("{test}{matches}{}", dice.pick(&["", "", scope, as_founded]))
+    let matches = dice.pick(&["matches_max = 0\n", "", "matches_max = 3\n", "matches_max = 40\n"]);
+    let by_account = "self_match = \"none\"\nself_match_scope = \"account\"\n";
+    let none = "self_match = \"none\"\n";
+    format!("{test}{matches}{}", dice.pick(&[none, none, by_account, ""]))
 }
 
 /// Key of one `[[symbol]]`: in some seeds a timetable. `minute`, such as `09:30`, and `seconds` say which times it may have.

@@ -5,7 +5,7 @@
 
 use super::Machine;
 use crate::plan::keys::AUDIT_KEY;
-use rialto_exchange::genesis::Link;
+use rialto_exchange::genesis::{Link, SealFormat};
 use rialto_replay::chain::{Hasher, Key, Progress, Seal, SealState};
 use rialto_store::{FoundDay, LogIndex, all_days};
 use std::error::Error;
@@ -34,7 +34,7 @@ impl Machine<'_> {
         let seal = Seal::read(self.host.outside(), &day.dir)?.ok_or("it has none")?;
         let statement = &seal.statement;
         let mut commands = self.host.view(&day.dir)?.log(LogIndex::Command).reader()?;
-        let mut hasher = Hasher::behind(Progress::none(self.config.seal_format));
+        let mut hasher = Hasher::behind(Progress::none(SealFormat::Two));
         while let Some(command) = commands.next()? {
             hasher.add(&command);
         }

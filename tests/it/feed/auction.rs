@@ -45,6 +45,7 @@ impl Day {
         let mut genesis = config.genesis(start(), b'A', 1);
         // The release has read the feed of this version, in which one account's orders could begin a pause.
         genesis.core_version = 5;
+        genesis.admin.standing.clear();
         genesis.admin.room = Room { symbols: 0, accounts: 0, sessions: 0, acts: 100 };
         let (locate, price) = (Locate(2), Price(200_000));
         genesis.references = vec![Reference { locate, price, configured: price }];

@@ -176,17 +176,19 @@ fn at_every_step_of_closing_the_day_and_beginning_the_next() {
 
 #[test]
 fn a_day_whose_memory_is_lost_is_not_begun_under_the_same_names_again() {
+    let in_memory = || settings().set("venue.durability", "memory");
     let mut world = world();
     world.firms.clear();
     world.roll_off();
     world.clock.set(MIDNIGHT.plus(33 * HOUR));
+    world.configure(&in_memory());
     world.start().unwrap();
     // The machine's memory is gone before any agent took a step.
     world.kill();
     std::fs::remove_dir_all(world.hot()).unwrap();
     let error = world.start().unwrap_err().to_string();
     assert!(error.contains("set `incarnation = \"B\"` in [venue]"), "{error}");
-    world.configure(&settings().set("venue.incarnation", "B"));
+    world.configure(&in_memory().set("venue.incarnation", "B"));
     for _ in 0..2 {
         world.start().unwrap();
         assert!(world.venue().facts.day.ends_with("2025-01-03-B"));
@@ -208,7 +210,7 @@ fn a_day_whose_memory_is_lost_is_not_begun_under_the_same_names_again() {
         let error = world.start().unwrap_err().to_string();
         assert!(error.contains("set `incarnation = \"C\"` in [venue]"), "{error}");
     }
-    world.configure(&settings().set("venue.incarnation", "C"));
+    world.configure(&in_memory().set("venue.incarnation", "C"));
     world.start().unwrap();
     assert!(world.venue().facts.day.ends_with("2025-01-04-C"));
 }

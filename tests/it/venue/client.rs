@@ -236,7 +236,7 @@ impl RawClient {
                 assert_eq!(from, GATEWAY);
                 heard.push(datagram.to_vec());
                 raw.push(datagram.to_vec());
-                inbox.push(read(datagram, &keys));
+                inbox.extend((!is_allowance(datagram)).then(|| read(datagram, &keys)));
             });
             if count == 0 {
                 return;
@@ -286,6 +286,11 @@ pub fn letter(report: &Outbound) -> char {
         Outbound::QueryResponse(_) => 'Q',
         Outbound::NotApplied(_) => 'N',
     }
+}
+
+/// A client may ignore its allowance, and this one does.
+fn is_allowance(datagram: &[u8]) -> bool {
+    datagram[10..18] == [0; 8] && datagram.get(22) == Some(&b'W')
 }
 
 /// Reads a datagram of the exchange: own blocks never carry a MAC but K, all else does.

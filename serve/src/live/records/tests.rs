@@ -58,7 +58,9 @@ impl Day {
     /// `change`: what its Genesis has otherwise than the configuration.
     pub(crate) fn with(seed: u64, change: impl FnOnce(&mut Genesis)) -> Day {
         let text = include_str!("../../../../rialto.toml");
-        let mut config = Config::parse(Path::new("rialto.toml"), text).unwrap();
+        // Each session stands for many traders.
+        let text = text.replacen("[venue]\n", "[venue]\nself_match = \"none\"\n", 1);
+        let mut config = Config::parse(Path::new("rialto.toml"), &text).unwrap();
         config.sessions.truncate(SESSIONS);
         let begin = 1_772_809_200_000_000_000;
         let mut genesis = config.genesis(Nanos(begin), b'A', seed);

@@ -74,7 +74,7 @@ fn members_are_sorted_and_clients_try_the_voters_first() {
     let config = parse(&good());
     let cluster = config.cluster.as_ref().unwrap();
     assert_eq!((cluster.node, cluster.key, &cluster.voters[..]), (2, [6; 32], &[3, 1, 2][..]));
-    assert_eq!((cluster.failover, cluster.election_ms), (Failover::Manual, 100));
+    assert_eq!((cluster.failover, cluster.election_ms), (Failover::Auto, 100));
     assert_eq!(Vec::from_iter(cluster.members.iter().map(|member| member.id)), [1, 2, 3, 4]);
     assert_eq!(cluster.own().peer.to_string(), "10.0.0.2:9101");
     assert_eq!(cluster.member(5), None);

@@ -46,10 +46,10 @@ fn a_firm_has_a_weight_that_counts_only_with_a_limit_on_waiting() {
     let firms = ("f.csv", b"firm,weight\nALFA,3\nBRVO,1\nCHRL,\n".as_slice());
     let config = load(&[firms]).0.unwrap();
     assert_eq!(config.weights, [(Alpha::new("ALFA").unwrap(), 3)]);
-    assert!(config.doubts().concat().contains("ALFA has a weight. That has no effect"));
-    let main = MAIN.replace(":9001\"", ":9001\", wait_max_ms = 20");
-    let config = load(&[firms, ("rialto.toml", main.as_bytes())]).0.unwrap();
     assert!(!config.doubts().concat().contains("weight"));
+    let main = MAIN.replace(":9001\"", ":9001\", wait_max_ms = 0");
+    let config = load(&[firms, ("rialto.toml", main.as_bytes())]).0.unwrap();
+    assert!(config.doubts().concat().contains("ALFA has a weight. That has no effect"));
     let error = load(&[("f.csv", b"firm,weight\nALFA,0\n")]).0.err().unwrap();
     assert!(error.contains("weight") && error.contains("1 to 1000"), "{error}");
 }

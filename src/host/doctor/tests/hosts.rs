@@ -27,7 +27,8 @@ impl Tuned {
     }
 
     fn polled(layout: &str, files: &[(&str, &str)]) -> Tuned {
-        let mut host = Tuned::with(&format!("layout = \"{layout}\""), "", "eth1", files);
+        let mut host =
+            Tuned::with(&format!("layout = \"{layout}\"\ncard_cpus = \"none\""), "", "eth1", files);
         host.needs.polls_card = true;
         host
     }
@@ -56,14 +57,15 @@ fn has(changes: &[String], change: &str) {
 }
 
 const LAYOUT: &str = "layout = \"4\"";
-const WITH_CARD_CPU: &str = "layout = \"8\"\ncard_cpus = \"auto\"";
+const WITH_CARD_CPU: &str = "layout = \"8\"";
+const FIRST_QUEUE: &str = "queues = \"0\"";
 
 #[test]
 fn a_card_among_background_work_fails_until_it_has_a_cpu() {
-    let released = Tuned::with("layout = \"8\"", "", "eth1", &[]);
-    let row = released.row("interrupts of the card");
+    let without = Tuned::with("layout = \"8\"\ncard_cpus = \"none\"", "", "eth1", &[]);
+    let row = without.row("interrupts of the card");
     assert_eq!((row.state, row.seen.as_str()), (State::Fail, "41 on CPU 1, among background work"));
-    assert!(!released.configure().iter().any(|change| change.contains("/41/")));
+    assert!(!without.configure().iter().any(|change| change.contains("/41/")));
 
     let other =
         [("/proc/irq/9/smp_affinity_list", "0-7"), ("/proc/irq/9/effective_affinity_list", "3")];
@@ -90,7 +92,7 @@ fn the_cards_cpus_exist_and_leave_one_for_the_system() {
 fn a_bond_is_examined_and_configured_in_its_members() {
     let host = Tuned::with(
         WITH_CARD_CPU,
-        "",
+        FIRST_QUEUE,
         "bond0",
         &[
             ("/sys/class/net/bond0/operstate", "up"),
@@ -120,7 +122,7 @@ fn a_bond_is_examined_and_configured_in_its_members() {
 #[test]
 fn a_card_that_keeps_its_queues_spreads_over_those_that_are_read() {
     let eight = [("/ethtool/eth1/channels", "8"), ("/ethtool/eth1/spread", "all")];
-    let host = Tuned::with(LAYOUT, "", "eth1", &eight);
+    let host = Tuned::with(LAYOUT, FIRST_QUEUE, "eth1", &eight);
     assert_eq!(host.row("channels").seen, "8: orders also reach queue 1-7");
     plant(host.dir.path(), &[("/sys/class/net/eth1/device/infiniband/irdma0", "")]);
     has(&host.configure(), "spread of eth1 = 0");
@@ -191,8 +193,9 @@ fn the_mtu_and_the_frames_follow_the_driver_and_its_ring() {
 fn two_memory_nodes_need_local_memory_and_pages_on_the_right_one() {
     let pages = "/sys/devices/system/node/node1/hugepages/hugepages-2048kB/nr_hugepages";
     let files = [("/sys/devices/system/node/has_memory", "0-1"), (pages, "0")];
-    assert_eq!(Tuned::with(LAYOUT, "", "eth1", &files).row("memory node").state, State::Fail);
-    let host = Tuned::with("layout = \"4\"\nlocal_memory = true", "", "eth1", &files);
+    let anywhere = Tuned::with("layout = \"4\"\nlocal_memory = false", "", "eth1", &files);
+    assert_eq!(anywhere.row("memory node").state, State::Fail);
+    let host = Tuned::with(LAYOUT, "", "eth1", &files);
     assert_eq!(host.row("memory node").state, State::Ok);
     assert!(host.configure().iter().any(|change| change.starts_with(pages)));
 }

@@ -418,11 +418,11 @@ fn a_delisting_that_cannot_be_paid_is_named_at_the_start() {
 fn new_keys_of_the_configuration_wait_for_the_next_day() {
     let day = config(TEXT).genesis(Nanos(0), b'A', 1);
     let text = TEXT
-        .must_replace("acts_max = 100", "acts_max = 200\n[venue]\nmatches_max = 5")
+        .must_replace("acts_max = 100", "acts_max = 200")
         .must_replace("open_orders_max = 50", "open_orders_max = 50\nself_match = \"both\"")
         .must_replace("verified = false", "");
     let told = "the configuration has changed since this day began. From the next day on: \
-                venue.matches_max; capacity.acts_max; changed firms ALFA; changed accounts A1";
+                capacity.acts_max; changed firms ALFA; changed accounts A1";
     assert_eq!(changes::since(&day, &config(&text)), [told]);
 }
 

@@ -29,7 +29,7 @@ const CAUSES: [(&str, &str, &str); 19] = [
         answers. The likely cause is an interface that gets its frames from another one. Set network.path = \
         \"af_xdp:generic\", or put the address on the card"),
     ("bypass", "frames_on_other_queues", "frames came on a queue of the card that the venue does not read. Their senders \
-        are slower than others, and lose races. Set network.queues = \"all\" and restart, or steer the venue's ports to \
+        are slower than others, and lose races. Remove network.queues and restart, or steer the venue's ports to \
         its queues"),
     ("bypass", "received_by_kernel", "datagrams came through the kernel, and so later than others. Likely causes: a \
         queue that the venue does not read, a card that removes VLAN tags, another interface, or a sender whose datagrams \

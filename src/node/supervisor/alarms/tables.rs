@@ -60,7 +60,7 @@ impl TableAlarms {
         let [used, places, held] = [used, places, held].map(|count| grouped(count.into()));
         Some(format!(
             "the table of {name} {state}: {used} of {places} places are used, {held} by {firm}. If that firm's program \
-             is faulty, use `rialto admin block {firm} --cancel`{otherwise}"
+             is faulty, use `rialto admin block {firm}`{otherwise}"
         ))
     }
 }

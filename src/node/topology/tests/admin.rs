@@ -24,9 +24,11 @@ const BERT: (&str, u8) = ("BERT", 0x0b);
 const RISK: (&str, u8) = ("RISK", 0x0d);
 
 /// RISK is the risk officer of ALFA, and FAR may come from another network only.
+/// One operator alone makes a new key.
 fn with_admin() -> Settings {
     settings()
         .set("admin.listen", ADMIN)
+        .set("admin.two_people_keys", false)
         .operator("RISK", [0x0d; 32])
         .set("operator[RISK].firm", "ALFA")
         .operator("FAR", [0x0e; 32])

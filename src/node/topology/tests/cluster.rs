@@ -371,7 +371,7 @@ fn a_raft_file_that_was_replaced_is_a_copy_although_the_mark_is_not() {
 /// Nodes of two releases compare these during an upgrade. A node whose keys seem to differ cannot lead.
 #[test]
 fn the_digests_of_a_configuration_are_the_same_in_every_release() {
-    let settings = for_cluster(settings()).market_hours("09:30", "16:00");
+    let settings = for_cluster(at_level("memory")).market_hours("09:30", "16:00");
     let config = settings.node(1, 3).config(Path::new("/disk"));
     let report = cluster::Report::of_config(&config, config.cluster.as_ref().unwrap());
     assert_eq!(
@@ -506,7 +506,7 @@ fn an_only_voter_that_went_back_fetches_from_its_copies_and_does_not_serve() {
 
 #[test]
 fn two_histories_do_not_go_unnoticed() {
-    let mut cluster = trading_cluster(settings());
+    let mut cluster = trading_cluster(at_level("memory"));
     cluster.go_back(0..2, true);
     let mut witness = cluster.machines.pop().unwrap();
     witness.kill();

@@ -46,7 +46,7 @@ fn answers(world: &World) -> (usize, usize) {
 /// What left at level memory is not proven by a configuration that promises more from now on.
 #[test]
 fn a_day_that_lost_memory_is_refused_at_level_disk_too() {
-    let mut world = World::started(&settings());
+    let mut world = World::started(&at_level("memory"));
     world.rest_orders(10);
     world.run(S);
     world.still = Some(AgentName::Archiver);
@@ -69,7 +69,7 @@ fn a_day_served_at_level_disk_needs_no_memory() {
     let before = world.events();
     world.lose_power();
     // A start at another level asks what was promised before.
-    world.configure(&settings());
+    world.configure(&at_level("memory"));
     world.start().unwrap();
     assert!(world.events().starts_with(&before));
     // From here on memory counts; a start at level disk has everything on the disk again.
@@ -86,7 +86,7 @@ fn a_day_served_at_level_disk_needs_no_memory() {
 /// The disk knows that a day has begun before anybody is served, or it is not begun.
 #[test]
 fn a_day_does_not_begin_on_a_disk_that_does_not_take_its_first_record() {
-    let mut world = World::new(&settings());
+    let mut world = World::new(&at_level("memory"));
     let small_files_only = Faults { limit_bytes: 500 << 10, ..Faults::default() };
     world.storage().set_faults(Tier::Disk, small_files_only);
     for _ in 0..2 {
@@ -105,7 +105,7 @@ fn a_day_does_not_begin_on_a_disk_that_does_not_take_its_first_record() {
 
 #[test]
 fn a_full_disk_at_level_memory_causes_backpressure_and_room_brings_everything_back() {
-    let mut world = World::started(&settings());
+    let mut world = World::started(&at_level("memory"));
     world.rest_orders(10);
     world.storage().set_faults(Tier::Disk, NO_SPACE);
     until_mode(&mut world, Mode::CancelOnly);
@@ -135,7 +135,7 @@ fn a_full_disk_at_level_memory_causes_backpressure_and_room_brings_everything_ba
 
 #[test]
 fn a_failed_sync_is_final_for_the_run_and_backpressure_follows() {
-    let mut world = World::started(&settings());
+    let mut world = World::started(&at_level("memory"));
     world.rest_orders(10);
     world.storage().set_faults(Tier::Disk, sync_fails());
     world.rest_orders(10);
@@ -220,7 +220,7 @@ fn a_full_disk_refuses_the_start_at_level_disk() {
 
 #[test]
 fn a_slow_disk_does_not_touch_the_order_path_at_level_memory() {
-    let mut world = World::started(&settings());
+    let mut world = World::started(&at_level("memory"));
     world.storage().set_faults(Tier::Disk, slow(S));
     let settled = world.firms[0].settled.len();
     let mut most = 0;
@@ -245,7 +245,8 @@ fn a_slow_disk_does_not_touch_the_order_path_at_level_memory() {
 
 #[test]
 fn a_slow_disk_at_level_disk_slows_answers_and_ends_no_session() {
-    let mut world = World::new(&at_level("disk"));
+    // With the default, an order that waits for two of these syncs is refused as late.
+    let mut world = World::new(&at_level("disk").set("gateway.wait_max_ms", 10_000));
     world.storage().set_faults(Tier::Disk, slow(S));
     world.start().unwrap();
     world.storage().take_stall_ns(); // the start's own syncs are over

@@ -9,7 +9,8 @@ use rialto_store::{DayView, data_dir};
 
 /// A cluster whose market closes in a few seconds, with one order that is good till canceled.
 fn before_the_close() -> World {
-    let settings = settings().market_hours("09:00", "09:30:03").set("orders.lasting_max", 10);
+    let settings =
+        at_level("memory").market_hours("09:00", "09:30:03").set("orders.lasting_max", 10);
     let mut cluster = trading_cluster(settings);
     let sell = Order::sell(Symbol::new("ALPH").unwrap(), 10).limit(Price(11_0000));
     cluster.firms[0].broker.send(&sell.lifetime(Lifetime::TillCanceled)).unwrap();

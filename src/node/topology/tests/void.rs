@@ -153,10 +153,11 @@ fn twice_dead_it_stands_halted_until_two_people_void_the_command() {
     world.run(2 * S);
     // The poisoned order did not happen, and its sender knows; what stood behind it in the log did.
     assert_eq!(world.firms[0].not_applied(), 1);
-    assert_eq!(world.firms[0].own.live().len(), 5, "and the sixth has traded");
+    assert_eq!(world.firms[0].own.live().len(), 6);
     assert_eq!(world.firms[0].broker.unsettled() + world.firms[1].broker.unsettled(), 0);
-    // The one that was sent into the halt was taken afterwards, and traded.
-    assert!(world.firms[1].reports.iter().any(|(_, r)| matches!(r, Outbound::Executed(_))));
+    // The one that was sent into the halt is too old to trade.
+    let last = world.firms[1].reports.last().unwrap().1;
+    assert!(matches!(last, Outbound::Rejected(late) if late.reason == 0x0028), "{last:?}");
     world.firms.iter().for_each(Firm::check);
     obeyed_everywhere(&mut world, command);
 }

@@ -165,7 +165,8 @@ impl Settings {
         self.row("thread", names[0], &[("agents", &names)])
     }
 
-    /// Makes it node `id` of a cluster of `nodes` on the network in memory. Nodes 1 to 3 vote. It needs `gateway.key`.
+    /// Makes it node `id` of a cluster of `nodes` on the network in memory. Nodes 1 to 3 vote, and the test says who leads.
+    /// It needs `gateway.key`.
     pub fn node(self, id: u8, nodes: u8) -> Settings {
         let mut ports = vec![
             ("raft", RAFT_PORT),
@@ -177,6 +178,7 @@ impl Settings {
             .on_host(id)
             .set("cluster.node", i64::from(id))
             .set("cluster.key", CLUSTER_KEY)
+            .set("cluster.failover", "manual")
             .set("cluster.voters", vec![1, 2, 3]);
         if settings.has("admin") {
             settings = settings.set("admin.listen", SocketAddrV4::new(host(id), ADMIN.port()));

@@ -17,6 +17,7 @@ fn day() -> Day {
         genesis.admin.room = Room { acts: 100, ..Room::default() };
         genesis.accounts[1].positions.clear();
         genesis.openings.clear();
+        genesis.trading.pauses = Default::default(); // a wrong price must trade before it can be corrected
         let (percents, weights) = ([70_000, 130_000, 200_000], vec![(locate, 1)]);
         genesis.trading.breakers =
             Some(Breakers { percents, halt_seconds: 30, until: Nanos(0), weights });

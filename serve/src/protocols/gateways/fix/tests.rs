@@ -41,7 +41,9 @@ impl Day {
     /// Monday is 0.
     fn begin(index: usize, now: Nanos) -> Day {
         let text = include_str!("../../../../../rialto.toml");
-        let genesis = Config::parse(Path::new("rialto.toml"), text).unwrap().genesis(now, b'A', 1);
+        // Both sessions have one account.
+        let text = text.replacen("[venue]\n", "[venue]\nself_match = \"none\"\n", 1);
+        let genesis = Config::parse(Path::new("rialto.toml"), &text).unwrap().genesis(now, b'A', 1);
         let (name, exchange) =
             (format!("2026-03-{:02}", 2 + index), Exchange::new(&genesis).unwrap());
         let mut day = Day { name, exchange, log: Vec::new(), commands: 0, sessions: [(0, 0); 2] };
