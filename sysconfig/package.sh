@@ -33,17 +33,7 @@ gzip -9n "$made"/man/*.1
 sysconfig/pages.sh "$made/doc/rialto" README.md CHANGELOG.md docs/*.md sysconfig/README.md
 sysconfig/pages.sh "$made/doc/rialto-serve" CHANGELOG.md docs/{api,serve,levels,trading-api,reports,monitor,history}.md
 sysconfig/pages.sh "$made/doc/rialto-engines" CHANGELOG.md docs/{connect,certify}.md
-# The admin port is commented out: with the example's keys, every user of the host could halt the market or move cash.
-sed -e 's|^data = "data".*|data = "/var/lib/rialto"  # day directories with the logs|' \
-    -e 's|^# Start it with:.*|# Start it with:  systemctl enable --now rialto-configure rialto|' \
-    -e 's|`rialto config check rialto.toml`|`rialto config check /etc/rialto/rialto.toml`|' \
-    -e '/^\[admin\]/,/^\[\[symbol\]\]/ {
-            s|^key = .*|key = "CHANGE: openssl rand -hex 32"|
-            s|^two_people = false|two_people = true |
-            /^\[\[symbol\]\]/! s|^.|#   &|
-        }' \
-    rialto.toml >"$made/rialto.toml"
-grep -q '^#   \[admin\]' "$made/rialto.toml"
+sysconfig/packaged-config.sh >"$made/rialto.toml"
 grep -q '^data = "/var/lib/rialto"' "$made/rialto.toml"
 "${deb[@]}" -p rialto --output "$made/"
 "${deb[@]}" -p rialto-serve --output "$made/"

@@ -147,7 +147,7 @@ def test_manual_pages_completions_and_documents_are_usable():
 
 def test_the_exchange_runs_as_its_own_user_and_drops_the_capabilities_that_af_xdp_needs():
     with installed() as machine:
-        assert ownership(machine, CONFIG) == "rialto:rialto 600"
+        assert ownership(machine, CONFIG) == ownership(machine, "/etc/rialto/operators.toml") == "rialto:rialto 600"
         assert ownership(machine, "/var/lib/rialto") == "rialto:rialto 750"
         assert ownership(machine, "/etc/rialto/state") == "rialto:rialto 750"
         assert machine.path("/etc/needrestart/conf.d/rialto.conf").exists()
