@@ -12,12 +12,10 @@ use crate::wire::CONFIG;
 
 /// A benchmark has its own keys, market and services' addresses.
 const OWN_TABLES: [&str; 3] = ["include", "tables", "serve"];
-/// Keys that a benchmark leaves at their defaults, by table.
-const UNFIT_KEYS: [(&str, &str); 4] = [
+/// Keys that a benchmark leaves at their defaults, by table. The last two are for `--against` the last release, whose `init` writes them.
+const UNFIT_KEYS: [(&str, &str); 3] = [
     // The day must not end at midnight.
     ("venue", "end"),
-    // For one machine `init` chooses `disk`. Then each figure would be that of the disk's sync.
-    ("venue", "durability"),
     // It excludes threads that the benchmark pins.
     ("host", "card_cpus"),
     // One operator acts alone.

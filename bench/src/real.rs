@@ -22,8 +22,6 @@ pub const ICEBERG_SHARES: RangeInclusive<u32> = PEAK.0 + 1..=50 * PEAK.0;
 /// One new order in so many is unusual.
 const UNUSUAL_ONE_IN: u64 = 20;
 
-/// The rules in the table `[venue]`.
-pub const VENUE_KEYS: &str = "matches_max = 1000\n";
 /// The rules in each `[[firm]]`. Every order is checked against these limits, and none reaches them.
 const FIRM_KEYS: &str = r#"order_quantity_max = 50000
 order_notional_max = "10000000.00"
@@ -103,8 +101,16 @@ pub fn accounts_beside(index: u32) -> impl Iterator<Item = u32> {
     (index % (2 * FIRMS)..ACCOUNTS).step_by(2 * FIRMS as usize)
 }
 
+/// The keys of `[venue]` that go with [`tables`]. In the real venue each trading firm sets its own prevention.
+pub fn venue_keys(rules: Rules) -> &'static str {
+    match rules {
+        Rules::Plain => "matches_max = 0\nself_match = \"none\"\n",
+        Rules::Venue => "self_match = \"none\"\n",
+    }
+}
+
 /// Symbols, firms and accounts, with their rules if `rules` has any. `reference` is each symbol's price before its first
-/// match. The caller adds the sessions and [`VENUE_KEYS`].
+/// match. The caller adds the sessions and [`venue_keys`].
 pub fn tables(rules: Rules, reference: &str) -> String {
     let (symbol_keys, firm_keys, tables) = match rules {
         Rules::Plain => (String::new(), "", ""),

@@ -172,12 +172,12 @@ impl<'a> Nodes<'a> {
         let storage = if self.shape.packs { "" } else { "[storage]\npack = false\n" };
         let wait_max_ms = self.shape.wait_max_ms;
         let mut text = format!(
-            "[venue]\ndata = \"data\"\nhot = {hot:?}\ntest_keys = true\ntrial_day_seconds = {day_seconds}\nlinger_seconds = 1\n{}\
+            "[venue]\ndata = \"data\"\nhot = {hot:?}\ntest_keys = true\ntrial_day_seconds = {day_seconds}\nlinger_seconds = 1\n\
+             durability = \"memory\"\n\
              [capacity]\norders_max = 400000\n{storage}\
              [gateway]\nlisten = \"{gateway}\"\nkey = \"{}\"\nwait_max_ms = {wait_max_ms}\n\
              [feed]\na = \"{}\"\nb = \"{}\"\nrepair = \"{repair}\"\ninterface = \"127.0.0.1\"\nrepair_bytes_per_second = {REPAIR_RATE}\n\
              [admin]\nlisten = \"{admin}\"\ntwo_people = false\n[[operator]]\nname = \"OP-1\"\nkey = \"{}\"\n[serve]\npublic = \"{public}\"\n",
-            real::VENUE_KEYS,
             secret(0xA1),
             feed.group_a,
             feed.group_b,

@@ -33,7 +33,7 @@ pub struct Venue<const RULES: bool>(pub(super) Core);
 
 /// The day's values, made from a configuration as `rialto run` makes them.
 fn genesis(rules: Rules) -> Genesis {
-    let keys = if rules == Rules::Venue { real::VENUE_KEYS } else { "" };
+    let keys = real::venue_keys(rules);
     // Nothing opens these addresses.
     let mut text = format!(
         "[venue]\n{keys}[capacity]\norders_max = 100000\n[gateway]\nlisten = \"127.0.0.1:1\"\n\

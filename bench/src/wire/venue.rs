@@ -319,14 +319,14 @@ pub fn configure_with(
     write(dir, &founded.complete(&(own + &admin)))
 }
 
-/// As [`configure`], with the threads of a venue that is told nothing about its CPUs, and the seal that `rialto init` chooses.
+/// As [`configure`], with the threads of a venue that is told nothing about its CPUs.
 pub fn configure_unpinned(
     dir: &Path,
     hot: &Path,
     client: Ipv4Addr,
     setting: &Setting,
 ) -> Result<(), String> {
-    write(dir, &(text(hot, client, setting, 400_000) + "\n[audit]\nseal = 2\n"))
+    write(dir, &text(hot, client, setting, 400_000))
 }
 
 fn write(dir: &Path, text: &str) -> Result<(), String> {
@@ -379,14 +379,23 @@ fn text(hot: &Path, client: Ipv4Addr, setting: &Setting, orders_max: u32) -> Str
         setting.services.then(|| format!("services_key = \"{}\"\n", "fe".repeat(32)));
     let services_key = services_key.unwrap_or_default();
     let is_real = setting.rules == Rules::Venue;
-    let rules = if is_real { real::VENUE_KEYS } else { "" };
+    // A venue that is not from `init` is the bare path: each benchmark turns on what it measures.
+    let (rules, fair_use, wait_max, pack) = match setting.founded {
+        Some(_) => ("", "", "", ""),
+        None => (
+            real::venue_keys(setting.rules),
+            "fair_use = false\n",
+            "wait_max_ms = 0\n",
+            "[storage]\npack = false\n\n",
+        ),
+    };
     let _ = write!(
         t,
-        "[venue]\nname = \"RIALTO\"\ndata = \"data\"\nhot = {:?}\ntest_keys = true\n{rules}\n\
-         [capacity]\norders_max = {orders_max}\n{segments}\n\
-         [gateway]\nlisten = \"{gateway}\"\n{shared_key}{services_key}\n\
+        "[venue]\nname = \"RIALTO\"\ndata = \"data\"\nhot = {:?}\ntest_keys = true\ndurability = \"memory\"\n{rules}\n\
+         [capacity]\norders_max = {orders_max}\n{fair_use}{segments}\n\
+         [gateway]\nlisten = \"{gateway}\"\n{wait_max}{shared_key}{services_key}\n\
          [feed]\na = \"{}\"\nb = \"{}\"\nrepair = \"{repair}\"\ninterface = \"{}\"\n\n\
-         [network]\npath = \"{path}\"\nqueues = \"0-{}\"\n\n{snapshots}",
+         [network]\npath = \"{path}\"\nqueues = \"0-{}\"\n\n{pack}{snapshots}",
         hot,
         groups[0],
         groups[1],

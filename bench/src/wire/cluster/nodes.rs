@@ -188,7 +188,7 @@ impl Site<'_> {
         let mut settings = Vec::new();
         for id in ids {
             let cluster = format!(
-                "\n[cluster]\nnode = {id}\nkey = \"{}\"\nvoters = {list:?}\n\
+                "\n[cluster]\nnode = {id}\nkey = \"{}\"\nvoters = {list:?}\nfailover = \"manual\"\n\
                  election_ms = {ELECTION_MS}\n{members}",
                 "c1".repeat(32)
             );

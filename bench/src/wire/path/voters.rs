@@ -37,7 +37,10 @@ fn tables(id: u8) -> String {
         )
     };
     let members = String::from_iter(IDS.map(member));
-    format!("\n[cluster]\nnode = {id}\nkey = \"{}\"\nvoters = {IDS:?}\n{members}", "c1".repeat(32))
+    format!(
+        "\n[cluster]\nnode = {id}\nkey = \"{}\"\nvoters = {IDS:?}\nfailover = \"manual\"\n{members}",
+        "c1".repeat(32)
+    )
 }
 
 /// The voters with their first day, in the order of their ids. The first one is elected. Each agent of their order paths passes
