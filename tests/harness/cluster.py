@@ -19,7 +19,7 @@ RAFT_PORT, PEER_PORT = 9150, 9151
 
 
 class Cluster(Venue):
-    """`cluster[ID]` is the node with that id, from 1."""
+    """`cluster[ID]` is the node with that id, from 1. The test says who leads, unless it sets `failover`."""
 
     def __init__(self, settings: Config, hosts: Sequence[Host], clients: Host, voters: list[int]) -> None:
         super().__init__()
@@ -40,6 +40,7 @@ class Cluster(Venue):
         for id, node in enumerate(self.nodes, 1):
             node.config["gateway"]["key"] = "a1" * 32
             node.config["cluster"] = {"node": id, "key": "c1" * 32, "voters": voters, "member": members}
+            node.config["cluster"]["failover"] = "manual"
         self.file = configs.write(self.directory / "operator.toml", self[1].config)
         """What clients and the operator use: the first node's configuration, as it is now."""
 

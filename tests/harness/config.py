@@ -63,9 +63,13 @@ def market(symbols: list[str]) -> Config:
 
 
 def under_load(sessions: int, symbols: list[str]) -> Config:
-    """A venue for generated orders: sessions BRK000 and up, each of its own firm, whose limits refuse nothing."""
+    """A venue for generated orders: sessions BRK000 and up, each of its own firm. It refuses and prevents nothing,
+    and does not wait for a disk that other suites use."""
     config = market(symbols)
     config["capacity"] = {"orders_max": 400_000, "price_pages_max": 256, "segment_mib": 32, "hot_segments_max": 16}
+    config["capacity"]["fair_use"] = False
+    config["venue"] |= {"durability": "memory", "matches_max": 0, "self_match": "none"}
+    config["gateway"]["wait_max_ms"] = 0
     config["feed"]["repair_bytes_per_second"] = 50_000_000
     rich = {"cash": "100000000000.00", "shares": 1_000_000_000, "order_quantity_max": 500_000}
     for n in range(sessions):

@@ -111,7 +111,7 @@ def test_the_practice_venue_needs_no_set_up():
             ("admin dividend NEWC 5", 1, "below the last price"),
             ("admin split NEWC 1:1000", 0, "^Warning: NEWC .* reference price 4750.00, but"),
             ("config check", 0, "warning: NEWC .* reference price 4750.00, but"),
-            ("admin limit ALFA", 0, "^self_match +none "),
+            ("admin limit ALFA", 0, "^self_match +newest "),
             ("admin halt --market", 0, "^done"),
             ("admin halt BETA", 0, "^done"),
             ("admin resume BETA", 0, "^Orders are rejected: the market is halted"),

@@ -112,7 +112,6 @@ def stored():
         node.rialto("admin", "deposit", "B001", "--cash", 222, "--id", "second")
         node.rialto("admin", "add", "firm", "CHLI")
         node.kill()
-        node.config["audit"] = {"seal": 2}
         end_day(node)
         node.start()
         trade(node)
@@ -120,7 +119,7 @@ def stored():
         node.spawn("load", "load", "--rate", 1_500, "--seconds", 2, "--user", "LOAD01").wait(0, 1)
         node.stop()
         end_day(node)
-        node.config["audit"]["key"] = "ad" * 32
+        node.config["audit"] = {"key": "ad" * 32}
         end_day(node)
         node.start()
         node.stop()
@@ -142,7 +141,7 @@ def test_the_public_key_is_enough(stored, copy):
     code, output, _ = days(data, "verify", "--key", stored / "audit.pub")
     digests = re.findall(r"^(\S+): good: .* sealed, digest (\w+)", output, re.MULTILINE)
     assert code == 0 and len(digests) == 3, output
-    assert [(data / name / "audit.seal").read_text().split()[2] for name in names] == ["1", "2", "2", "2"]
+    assert [(data / name / "audit.seal").read_text().split()[2] for name in names] == ["2"] * 4
     own = script(data, stored / "audit.pub", *names[:3])
     assert own.stdout.splitlines() == [" ".join(pair) for pair in digests], own.stderr
     assert f"note: signed with key {old}" in days(data, "verify")[1]
@@ -253,9 +252,8 @@ def test_a_seal_and_a_list_of_keys_that_cannot_be_read():
 
 
 @pytest.mark.parametrize("done", ["nothing", "changed", "changed without its seal", "another key"])
-@pytest.mark.parametrize("seal", [1, 2])
-def test_a_day_that_is_over_while_the_venue_is_down(done, seal):
-    with Venue(settings() | {"audit": {"seal": seal}}) as venue:
+def test_a_day_that_is_over_while_the_venue_is_down(done):
+    with Venue(settings()) as venue:
         (node,) = venue.nodes
         node.start()
         trade(node)
@@ -265,7 +263,7 @@ def test_a_day_that_is_over_while_the_venue_is_down(done, seal):
         node.kill()
         (day,) = node.days()
         if done == "another key":
-            node.config["audit"]["key"] = "5e" * 32
+            node.config["audit"] = {"key": "5e" * 32}
         elif done != "nothing":
             change_command(day, *node.hot.glob("*-2*"))
         if done == "changed without its seal":

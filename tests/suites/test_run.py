@@ -46,7 +46,7 @@ def test_day_after_day_each_in_the_sandbox():
             assert status["state"] == "ended"
             assert status["sandbox"]["system_calls"] == status["sandbox"]["capabilities"] == "full"
         assert "exit code 10" not in node.process.output()
-        assert "durability memory" in node.ready()
+        assert "durability disk" in node.ready()
         until("nothing is left", lambda: not processes(node))
 
 
