@@ -72,7 +72,7 @@ fn assert_protected(config: &Config) {
     assert_eq!(trading.calls().unwrap().pause_ns(), 300_000_000_000);
     for symbol in &config.symbols {
         assert_eq!(symbol.protection, SymbolSpec::DEFAULT_PROTECTION);
-        assert_eq!(symbol.price_max, Price(199_999_9900));
+        assert_eq!(symbol.price_max, Price(1_999_999_900));
     }
 }
 

@@ -71,8 +71,7 @@ impl Given {
             (Origin::File(file), Some(encoding)) => made.write(&path, in_utf8(file, encoding)?)?,
             (Origin::File(file), None) => path = file.to_path_buf(),
         }
-        let name =
-            if let Origin::File(file) = origin { file } else { &*path }.display().to_string();
+        let name = if let Origin::File(file) = origin { file } else { &path }.display().to_string();
         let dialect = Dialect { decimal_sign: a.dialect.decimal_sign, ..Dialect::default() };
         let (rows, renamed) = list.rows(&path, &[], dialect, &mut RowFaults::default());
         let given = Given { list, path, name, rows, renamed };

@@ -615,7 +615,7 @@ fn ticks_by_price_range() {
     let penny = "ticks = [{ from = 0.0001, tick = 0.0001 }, { from = \"1.00\", tick = \"0.01\" }]";
     let config = parse(penny).unwrap();
     let spec = config.symbols[0];
-    assert_eq!((spec.tick, spec.price_min, spec.price_max), (1, Price(1), Price(199_999_9900)));
+    assert_eq!((spec.tick, spec.price_min, spec.price_max), (1, Price(1), Price(1_999_999_900)));
     let ranges: Vec<_> = config.tick_ranges.iter().map(|r| (r.from.0, r.tick)).collect();
     assert_eq!(ranges, [(1, 1), (10_000, 100)]);
     for (keys, why) in [

@@ -11,7 +11,7 @@ use crate::day::rules::Rules;
 fn genesis() -> Genesis {
     let (mut genesis, price) = (acts::genesis(), Price(2_0000));
     let spec = &mut genesis.symbols[0];
-    (spec.price_min, spec.price_max) = (Price(100), Price(199_999_9900));
+    (spec.price_min, spec.price_max) = (Price(100), Price(1_999_999_900));
     spec.protection = SymbolSpec::DEFAULT_PROTECTION;
     genesis.references = vec![Reference { locate: Locate(1), price, configured: price }];
     genesis.trading.pauses =
@@ -25,7 +25,7 @@ fn listing() -> Deed {
         tick: 100,
         lot: 1,
         price_min: Price(100),
-        price_max: Price(1_000_0000),
+        price_max: Price(10_000_000),
         protection: SymbolSpec::DEFAULT_PROTECTION,
         band: 0,
         reference: Price(20_0000),

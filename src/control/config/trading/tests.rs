@@ -81,7 +81,7 @@ fn a_reference_price_brings_the_guards_unless_the_file_says_otherwise() {
         assert_eq!(found, expected, "{keys} {tables}");
         assert_eq!(day.trading.auctions.is_some(), !tables.is_empty());
         assert_eq!(day.symbols[1].protection, SymbolSpec::DEFAULT_PROTECTION);
-        assert_eq!(day.symbols[1].price_max, Price(199_999_9900));
+        assert_eq!(day.symbols[1].price_max, Price(1_999_999_900));
     }
     let none = config(&text(HOURS, "pause_percent = 0", "")).genesis(Nanos(0), b'A', 1);
     assert!(!none.trading.pauses.any());

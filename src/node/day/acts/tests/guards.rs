@@ -16,7 +16,7 @@ fn the_last_close_gives_a_symbol_its_band() {
 
 #[test]
 fn what_had_the_defaults_of_version_6_gets_the_present_ones() {
-    let (top, fixed) = (Price(199_999_9900), Price(2_000_0000));
+    let (top, fixed) = (Price(1_999_999_900), Price(20_000_000));
     let mut genesis = config(TEXT).genesis(Nanos(0), b'A', 1);
     (genesis.core_version, genesis.trading.pauses) = (6, Pauses::default());
     genesis.symbols[1].price_max = fixed;
