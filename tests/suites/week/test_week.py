@@ -2,6 +2,8 @@
 
 After each event the venue must take orders over UDP, FIX and HTTP, and its hosts must agree. Nobody helps it beyond the
 manual's steps, and `force` is used only where an acknowledged order may be lost. `SEED=17 tests/run week` runs one seed.
+
+Odd seeds have the default durability, at which no power cut needs an operator. Even ones have `durability = "memory"`.
 """
 
 import os
@@ -34,6 +36,9 @@ class Week:
     def __init__(self, site: Site, seed: int) -> None:
         self.site, self.members, self.dice = site, Members(site), random.Random(seed)
         self.day, self.events = 0, Counter[str]()
+        self.is_in_memory = seed % 2 == 0
+        if self.is_in_memory:
+            site.edit_all("rialto.toml", r"\[venue\]\n", '[venue]\ndurability = "memory"\n')
         self.off: tuple[Machine, int] | None = None
         """A machine that is off, and the day on which it is booted."""
         self.full: Machine | None = None
@@ -117,7 +122,8 @@ class Week:
     def await_quiet(self) -> str:
         """Returns the day's name."""
         day, running = self.site.settle()["day"], self.site.running()
-        until("the day is quiet", lambda: all((machine.data / day / "quiet").exists() for machine in running))
+        if self.is_in_memory:
+            until("the day is quiet", lambda: all((machine.data / day / "quiet").exists() for machine in running))
         return day
 
     def pass_night(self) -> None:
@@ -220,6 +226,8 @@ class Week:
         self.site.switch_off(self.site.machines, SIGKILL)
         for machine in self.site.machines:
             machine.boot()
+        if not self.is_in_memory:
+            return
         for machine in self.site.machines:
             machine.node.expect("too many voters have lost their Raft file")
         keeps_orders = self.dice.random() < 0.5
@@ -284,7 +292,10 @@ class Week:
         for machine in site.machines:
             if not machine.node:
                 machine.boot()
-        until("the next incarnation", lambda: site.settle()["day"] > day, 90)
+        if self.is_in_memory:
+            until("the next incarnation", lambda: site.settle()["day"] > day, 90)
+        else:
+            assert site.settle()["day"] == day
 
 
 FOR_TOMORROW = ("rename", "delist", "add_account", "typing_error")
