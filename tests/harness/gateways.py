@@ -37,6 +37,7 @@ def settings() -> Config:
     for firm, account, user in (("BRVO", "B001", "BRVO01"), ("ALFA", "A001", "ALFAFX")):
         rich = {"cash": "100000000000.00", "shares": 1_000_000_000, "order_quantity_max": 500_000}
         configs.add_firm(config, firm, account, user, **rich)
+    config["firm"][1]["self_match"] = "none"  # its two brokers share an account, and trade with each other
     del config["session"][1]["key"]
     config["session"][1] |= {"services": True, "rate": 100_000, "burst": 100_000}
     config["session"].append(config["session"][1] | {"user": "ALFASB"})

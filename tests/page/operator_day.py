@@ -20,7 +20,7 @@ def configuration() -> config.Config:
     settings["gateway"]["listen"] = f"127.0.0.1:{gateway}"
     settings["feed"] |= {"repair": f"127.0.0.1:{repair}", "a": f"239.192.7.1:{a}", "b": f"239.192.7.2:{b}"}
     settings["auctions"] = {}
-    settings["admin"] = {"listen": "127.0.0.1:0"}
+    settings["admin"] = {"listen": "127.0.0.1:0", "two_people_keys": False}
     settings["operator"] = [{"name": name, "key": key} for name, key in KEYS.items()]
     settings["operator"][-1]["firm"] = "ALFA"
     settings["serve"] = {"public": "127.0.0.1:0", "operate": "127.0.0.1:0"}

@@ -27,6 +27,7 @@ def configuration() -> config.Config:
     settings["symbol"] = [{"name": name, "reference": previous, "band_percent": 5} for name, _, previous in rows]
     config.add_firm(settings, "ALFA", "A001", "ALFA01", cash="496102.40", shares=2400)
     config.add_firm(settings, "CRWD", "C001", "CRWD01", cash="9000000000.00", shares=100_000_000)
+    settings["firm"][-1]["self_match"] = "none"  # its one account stands for many traders
     config.trading(settings, KEYS)
     return settings
 

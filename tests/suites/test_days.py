@@ -79,6 +79,7 @@ def test_a_venue_without_end_runs_over_a_weekend():
     settings = config.example()
     del settings["venue"]["zone_offset_minutes"]
     settings["capacity"] |= {"segment_mib": 1, "orders_max": 1000}
+    settings["storage"] = {"pack": False}  # to see the size of a segment
     settings["host"] = {"sandbox": "off"}  # libfaketime reads the clock's file
     # It starts at noon UTC, so the same orders fall into each day whenever this runs.
     noon = 43_200 - int(time.time()) % 86_400

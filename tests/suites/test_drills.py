@@ -111,6 +111,7 @@ def full_disk(level):
     """A node under load whose logs have just filled its disk, its witnesses, and the disk."""
     with machine(level) as node, disks.tmpfs(node.data_directory(), size_mib=24, stays_in_use=False) as disk:
         node.config["capacity"]["segment_mib"] = 2
+        node.config["storage"] = {"pack": False}  # packed logs would take ten times as long
         witnesses = start_under_load(node, seconds=0)
         until("the archiver waits for room", lambda: node.status()["archive_waits"], seconds=300)
         yield node, witnesses, disk

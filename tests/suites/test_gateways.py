@@ -279,6 +279,7 @@ def lossy_way(entrance, exchange):
 def test_no_order_is_lost_with_a_datagram_to_the_exchange(node):
     host, port = node.config["gateway"]["listen"].split(":")
     node.config["gateway"]["public"] = node.config["serve"]["gateway"] = f"{host}:9002"
+    node.config["gateway"]["wait_max_ms"] = 0  # each loss delays all later orders
     with lossy_way((host, 9002), (host, int(port))) as dropped:
         fix, soup = start(node)
         for n in range(1500):
@@ -299,6 +300,7 @@ def test_tls_passwords_addresses_and_the_rate(node):
     node.config["serve"] |= {"tls_certificate": "tls.crt", "tls_key": "tls.key"}
     for session in node.config["session"]:
         session |= {"rate": 50, "burst": 10}
+    node.config["gateway"]["wait_max_ms"] = 0  # so there is no allowance, to which the gateways would keep
     node.start()
     node.services.start(*ONLY)
     fix, soup = Fix(version="FIX.4.2"), Soup()

@@ -31,9 +31,12 @@ def programs(tmp_path_factory):
 
 
 @pytest.fixture
-def node():
-    """The venue of rialto.toml, running."""
-    with Venue(config.example()) as venue:
+def node(request):
+    """The venue of rialto.toml, running. An indirect parameter has further keys, by table."""
+    settings = config.example()
+    for table, keys in getattr(request, "param", {}).items():
+        settings[table] |= keys
+    with Venue(settings) as venue:
         venue.nodes[0].start()
         yield venue.nodes[0]
 

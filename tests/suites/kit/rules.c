@@ -48,7 +48,7 @@ int main(void) {
     assert(open.open == 9 && open.price == 48000 && open.stop == 50000 && !strcmp(open.account, "A001"));
     assert(open.lifetime == RIALTO_SECONDS && open.until == 600);
     memset(&open, 0, sizeof open);
-    assert(rialto_get_orders(other, &open, offsetof(rialto_open_order, account), 1) == 1 && open.open == 9 && open.stop == 0);
+    assert(rialto_get_orders(other, &open, offsetof(rialto_open_order, account), 1) == RIALTO_INVALID && open.open == 0);
 
     await(client, RIALTO_DISPLACED, 0);
     assert(rialto_cancel_all(client, NULL) == RIALTO_NOT_READY);

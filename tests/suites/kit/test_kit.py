@@ -297,12 +297,14 @@ def test_each_client_knows_its_allowance_and_a_loop_in_c_that_keeps_to_it_loses_
         assert node.fresh_status()["open_orders"] == 0
 
 
+@pytest.mark.parametrize("node", [{"venue": {"self_match": "none"}}], indirect=True, ids=["with itself"])
 def test_c_tells_of_a_fork_a_lost_login_and_the_kind_of_an_open_order(node, tmp_path):
     flags = run("pkg-config", "--cflags", "--libs", "rialto").split()
     run("cc", "-Wall", "-Wextra", "-Werror", "-o", tmp_path / "rules", REPOSITORY / "tests/suites/kit/rules.c", *flags)
     assert run(tmp_path / "rules") == "passed\n"
 
 
+@pytest.mark.parametrize("node", [{"gateway": {"wait_max_ms": 0}}], indirect=True, ids=["without an allowance"])
 def test_c_keeps_its_session_while_events_wait_and_tells_of_missing_reports(node, reports_dropped, tmp_path):
     flags = run("pkg-config", "--cflags", "--libs", "rialto").split()
     run("cc", "-Wall", "-Wextra", "-Werror", "-o", tmp_path / "it", REPOSITORY / "tests/suites/kit/pressed.c", *flags)
@@ -359,7 +361,9 @@ def test_ctrl_c_ends_a_wait(node):
 def test_round_trip(programs):
     """The benchmark of docs/connect.md: the languages take turns, at 2,000 orders a second. Times are not judged."""
     users = ["RUST", "C", "PYTHON"]
-    with Venue(settings(users)) as venue:
+    made = settings(users)
+    made["venue"]["durability"] = "memory"  # the disk's sync would hide each difference
+    with Venue(made) as venue:
         venue.nodes[0].start()
         # Or else the times depend on which driver happens to share a CPU with the venue.
         *others, own = sorted(os.sched_getaffinity(0))
