@@ -178,8 +178,17 @@ impl Tables {
                 "is empty, so the account opens without cash",
             );
         }
-        let mut all = [symbols, firms, accounts, holdings];
         let (mut ignored, mut notes) = (BTreeSet::new(), Vec::new());
+        let is_unpriced =
+            |row: &&(u64, Vec<String>)| symbols.rows.cell(&row.1, "reference").is_none();
+        if let unpriced @ 1.. = symbols.rows.rows.iter().filter(is_unpriced).count() {
+            notes.push(format!(
+                "give each symbol a price in the column reference. Without one, no moving band stops a mistyped price on its \
+                 first day of trading: {}",
+                rialto_node::text::counted(unpriced as u64, "symbol")
+            ));
+        }
+        let mut all = [symbols, firms, accounts, holdings];
         for table in &all {
             // A column that another table uses is ignored only in this one.
             let is_elsewhere = |column: &str| {

@@ -15,6 +15,8 @@ const SYMBOL: &str = "ticker|ticker_symbol|act_symbol|stock_symbol|trading_symbo
                       ticker_code|symbol_code|security_code|instrument_code|trading_code|share_code|local_code|cqs_symbol|epic";
 const ACCOUNT: &str =
     "account_number|account_no|account_no.|account_#|account_id|acct|acct_no|konto|kontonummer";
+const REFERENCE: &str = "reference_price|price|closing_price|last_price|previous_close|ref_price|share_price|prev_close|\
+                         close_price|close|last|ipo_price|issue_price|listing_price|kurs";
 const FIRM: &str = "firm_id|member|member_id|mpid|participant|broker";
 
 /// The name for the accounts' column `shares` that leaves no doubt.
@@ -77,7 +79,7 @@ pub const LISTS: [List; 4] = [
                 "name",
                 "company|company_name|security_name|name_of_company|issuer_name|issuer|security",
             ),
-            ("reference", "reference_price|price|closing_price|last_price|previous_close"),
+            ("reference", REFERENCE),
             ("auctions", "auction_times|timetable"),
             ("tick", "tick_size"),
             ("lot", "lot_size"),
@@ -157,7 +159,9 @@ impl List {
             is_misspelled(unknown, known)
                 || others.any(|other| other.len() > 4 && damerau_levenshtein(unknown, other) == 1)
         };
-        lacking.filter(is_near).min_by_key(|known| damerau_levenshtein(unknown, known))
+        lacking
+            .filter(is_near)
+            .min_by_key(|known| damerau_levenshtein(&in_order(unknown), &in_order(known)))
     }
 
     /// True if `ignored`, the list `tables.ignore`, has the column: by itself, or as `holdings.price`.
@@ -206,7 +210,17 @@ impl List {
                     );
                 }
                 (false, Some(known)) => {
-                    faults.add(place, None, &format!("is not known, but is nearly {known}. Correct its name, or remove the column"));
+                    let advice = match column.contains(['(', '[']) {
+                        true => {
+                            "Write its numbers in full and without a unit, then correct its name"
+                        }
+                        false => "Correct its name, or remove the column",
+                    };
+                    faults.add(
+                        place,
+                        None,
+                        &format!("is not known, but is nearly {known}. {advice}"),
+                    );
                 }
                 (false, None) => {
                     let known = self.columns().join(", ");
@@ -233,6 +247,7 @@ impl List {
             rows.rows.clear();
             rows.is_whole = false;
         }
+        unknown.iter().for_each(|column| rows.read_if_currencies(column));
         rows.columns.iter_mut().filter(|column| unknown.contains(*column)).for_each(String::clear);
         rows.find_errors(faults);
         rows.make_numbers(|_, column, _| Unit::of(column), faults);
@@ -297,6 +312,14 @@ impl List {
         };
         (key.into(), value)
     }
+}
+
+/// A column's words in the order of the alphabet. For an order's size, people have three words.
+fn in_order(column: &str) -> String {
+    let words = column
+        .split('_')
+        .map(|word| if matches!(word, "qty" | "size") { "quantity" } else { word });
+    String::from_iter(BTreeSet::from_iter(words))
 }
 
 /// True if `unknown` is `known` with a slip, with a unit in brackets, or with most of its words: `max_order_quantity`.

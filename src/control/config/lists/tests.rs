@@ -116,6 +116,7 @@ fn each_currency_that_a_table_names_is_the_venues() {
     for (text, expected) in [
         ("symbol,price,ccy\nALPH,1078,GBX", "line 2, column ccy = \"GBX\""),
         ("symbol,price,Trading Currency\nALPH,1078,GBp", "column trading_currency = \"GBp\""),
+        ("symbol,Share Price,Unit\nALPH,10,EUR", "column unit = \"EUR\""),
         ("symbol,Price (p),name\nALPH,1078,", "column reference = \"p\""),
         ("symbol,price,name\nALPH,€10,", "line 2, column reference = \"€\""),
         ("Prices in pence\nsymbol,price,name\nALPH,1078,", "line 1 = \"pence\""),
@@ -127,9 +128,13 @@ fn each_currency_that_a_table_names_is_the_venues() {
 
 #[test]
 fn a_column_that_is_nearly_a_known_one_is_named() {
-    for column in
-        ["order_quantiy_max", "max_order_quantity", "order_qty_max", "order_quantity_max_(shares)"]
-    {
+    for column in [
+        "order_quantiy_max",
+        "max_order_quantity",
+        "max_order_qty",
+        "max_order_size",
+        "order_quantity_max_(shares)",
+    ] {
         let firms = format!("firm,{column}\nALFA,1000");
         let told = load(&[("f.csv", firms.as_bytes())]).0.err().unwrap();
         assert!(told.contains("is nearly order_quantity_max"), "{told}");
