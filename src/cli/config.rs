@@ -13,7 +13,7 @@ use rialto_exchange::act::FirmName;
 use rialto_exchange::genesis::Trading;
 use rialto_host::doctor::size;
 use rialto_node::StartError;
-use rialto_node::day::{ignored_values, preview};
+use rialto_node::day::{admission, ignored_values, preview};
 use rialto_node::say;
 use rialto_node::service_dirs::has_services;
 use rialto_node::text::{grouped, with_causes};
@@ -182,8 +182,14 @@ fn check(path: PathBuf) -> anyhow::Result<ExitCode> {
     if has_services(&path) {
         say!("  not checked: [serve]. `rialto serve --check --config {}` does it", path.display());
     }
+    let refusal = start_refusal(&config);
+    if let Some(error @ StartError::NoDays { .. }) = &refusal {
+        say!("  error: {error}");
+        return Ok(ExitCode::from(1));
+    }
     let faults = print_next_day(&config);
     let mut notes = host_notes(&config);
+    notes.extend(refusal.map(|error| with_causes(&error.into())));
     let day = day_notes(&config);
     // Somebody's cash or shares have no place in this file.
     let cannot_start = matches!(&day, Err(StartError::Carry { .. }));
@@ -290,6 +296,11 @@ fn name_warnings(path: &Path, config: &Config) -> Vec<String> {
     let values = sheet::values(path).ok();
     let levels = values.and_then(|values| LevelConfig::of_values(path, values, &config.feed).ok());
     levels.iter().flatten().filter_map(|level| level.name_warning(config)).collect()
+}
+
+/// Why one machine would not start with its data directory. A node of a cluster asks the others.
+fn start_refusal(config: &Config) -> Option<StartError> {
+    config.cluster.is_none().then(|| admission::check(config, &*files()).err())?
 }
 
 /// What the days in the data directory mean for this file, where they can be read: holdings without a place, values that

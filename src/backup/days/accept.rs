@@ -47,8 +47,14 @@ pub fn adopt(config: &Config) -> anyhow::Result<()> {
     let data = &config.data;
     let newest = newest_days(&FileStorage, data)?.0;
     let newest = newest.with_context(|| format!("{} has no day to adopt", data.display()))?;
+    let is_outdated = admission::is_outdated(config, &FileStorage, &newest);
     if let Some(last) = admission::accept(config, &FileStorage)? {
         say!("warning: this host has served day {last}, which is lost with its trades and acts");
+    } else if is_outdated {
+        say!(
+            "warning: the venue has run since this copy was made. Its trades and acts since then are lost, and their numbers \
+             would be given again. Unless it had none, set the next letter as venue.incarnation before you start"
+        );
     }
     let written = [data_dir::ORIGINAL, data_dir::ADOPTED, data_dir::LOST_DAY, data_dir::STARTS];
     for dir in [data, &newest.dir] {

@@ -26,6 +26,10 @@ impl Config {
                 "self_match = \"none\": an account can trade with itself, and so move the price and trigger others' stops",
             ),
             (
+                self.trading.rules.pauses.percent == 0,
+                "auctions.pause_percent = 0: a mistyped price trades at once, and can set the close",
+            ),
+            (
                 !self.standing.iter().any(limits_matches),
                 "venue.matches_max = 0: one order can hold up all symbols for as long as it matches",
             ),
@@ -60,6 +64,7 @@ mod tests {
             ("[venue]", "durability = \"memory\""),
             ("[venue]", "self_match = \"none\""),
             ("[[firm]]\nname = \"BRVO\"", "self_match = \"none\""),
+            ("[auctions]", "pause_percent = 0"),
             ("[venue]", "matches_max = 0"),
             ("[capacity]", "fair_use = false"),
             ("[gateway]", "wait_max_ms = 0"),

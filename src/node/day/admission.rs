@@ -73,11 +73,16 @@ fn is_copy(config: &Config, storage: &dyn Storage, newest: &FoundDay) -> bool {
     // A backup has no such file, and somebody may have copied its days by hand.
     let is_unmarked = dirs.iter().all(|dir| !storage.exists(&dir.join(data_dir::ORIGINAL)));
     let differs = dirs.iter().any(|dir| original::copy_id(storage, dir).is_some());
-    let marked = last_day::read(config, storage).unwrap_or_default();
-    let is_snapshot = marked.is_some_and(|last| {
-        last.name >= newest.date && last.starts > last_day::starts_in(storage, data)
-    });
-    is_unmarked || is_snapshot || differs && FileIdentity::of(data) != FileIdentity::Changing
+    is_unmarked
+        || is_outdated(config, storage, newest)
+        || differs && FileIdentity::of(data) != FileIdentity::Changing
+}
+
+/// True if the venue has been started since the data directory, whose last day is `newest`, was copied.
+pub fn is_outdated(config: &Config, storage: &dyn Storage, newest: &FoundDay) -> bool {
+    last_day::read(config, storage).unwrap_or_default().is_some_and(|last| {
+        last.name >= newest.date && last.starts > last_day::starts_in(storage, &config.data)
+    })
 }
 
 /// An operator says that the venue goes on with the data directory as it is, with or without days. Returns the venue's last day,
