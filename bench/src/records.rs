@@ -195,7 +195,7 @@ fn configuration() -> Result<String> {
     let (gateway, repair) = (gateway?, repair?);
     let mut text = format!(
         "[venue]\nname = \"BENCH\"\ndata = \"data\"\nhot = \"hot\"\ndegraded = true\ntest_keys = true\n\
-         durability = \"memory\"\n\
+         durability = \"memory\"\nself_match = \"none\"\n\
          [capacity]\norders_max = 200000\nsegment_mib = 16\nhot_segments_max = 8\n\
          [gateway]\nlisten = \"{gateway}\"\n\
          [feed]\ninterface = \"127.0.0.1\"\na = \"239.192.0.1:9101\"\nb = \"239.192.0.2:9102\"\n\

@@ -97,8 +97,9 @@ def change_events(directory, how):
 
 @pytest.fixture(scope="module")
 def stored():
-    """Three ended days and an open one. The first has a restart and a crash, the third a new key. The first has seal 1."""
+    """Three ended days and an open one. The first has a restart and a crash, the third a new key."""
     made = settings()
+    made["storage"] = {"pack": False}  # tests change the logs' bytes, and the regulator's script reads them
     config.add_firm(made, "LOAD", "L001", "LOAD01", cash="0.00", shares=0)  # all its orders are rejected
     with Venue(made) as venue:
         (node,) = venue.nodes
@@ -150,7 +151,7 @@ def test_the_public_key_is_enough(stored, copy):
     assert "64 hexadecimal digits" in days(data, "verify", "--key", new[1:])[2]
 
 
-@pytest.mark.parametrize("day", [0, 1], ids=["seal 1", "seal 2"])
+@pytest.mark.parametrize("day", [0, 1], ids=["after a crash", "in several pieces"])
 def test_a_changed_command_with_a_correct_checksum(stored, copy, day):
     data, names = copy
     change_command(data / names[day])
@@ -322,7 +323,7 @@ def test_an_export_has_one_firm_and_nothing_of_another(copy):
     assert not re.search("ALFA|A001|CHLI|id first", text), text
     executions = [(row["day"], row["side"], bool(row["received"])) for row in rows if row["kind"] == "execution"]
     assert executions == [(names[0], "S", True), (names[1], "S", True)]
-    assert [row["details"] for row in export(data, "CHLI")[1]] == ["Add firm CHLI, by OP-1: done"]
+    assert [row["details"] for row in export(data, "CHLI")[1]] == ["Add firm CHLI, self_match newest, by OP-1: done"]
 
 
 def test_the_range_of_an_export(stored, copy):

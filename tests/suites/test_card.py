@@ -130,6 +130,7 @@ def test_the_program_stays_over_a_kill_while_the_service_manager_holds_it(node):
 
 
 def test_a_start_that_is_refused_for_its_data_does_not_touch_the_card(node):
+    node.config["venue"]["durability"] = "memory"
     node.start()
     order(node)
     node.kill()

@@ -69,6 +69,7 @@ def end_day(node):
 
 def filled(venue, executions):
     node = venue.add(market())
+    node.config["venue"]["self_match"] = "none"  # each order is to trade, whoever it meets
     node.rialto("fill", "--trades", "--tail", 0, "--commands", executions * 10 // 16 + 20)
     end_day(node)
     return node

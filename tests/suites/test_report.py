@@ -126,6 +126,7 @@ def node():
         undo.callback(shutil.rmtree, memory, ignore_errors=True)
         settings = config.read(Path(directory, "rialto.toml"))
         settings["serve"] = {"public": "127.0.0.1:0", "trade": "127.0.0.1:0"}
+        settings["storage"] = {"pack": False}  # a copy of a day has plain segments, and tests compare the two
         hot = settings["venue"]["hot"]
         node = venue.add(settings)
         settings["venue"]["hot"] = hot  # the open day continues in the demo's memory

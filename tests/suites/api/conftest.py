@@ -11,6 +11,7 @@ KEYS = {"alpaca-key": "A001", "ccxt-key": "B001"} | {f"suite-key-{n}": "C001" fo
 @pytest.fixture(scope="session")
 def node():
     settings = config.market(["ALPH", "BETA", "GAMA"])
+    settings["venue"]["self_match"] = "none"
     for firm, account, symbol in (("ALFA", "A001", "ALPH"), ("BRVO", "B001", "BETA"), ("CHLY", "C001", "GAMA")):
         config.add_firm(settings, firm, account, f"{firm}01", cash="100000000.00", positions={symbol: 1_000_000})
     config.trading(settings, KEYS)
