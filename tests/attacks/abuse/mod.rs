@@ -72,6 +72,7 @@ fn settings() -> Settings {
     let mut settings = Settings::default()
         .set("venue.name", "RIALTO")
         .set("venue.data", "data")
+        .set("venue.self_match", "none")
         .set("auctions.random_ms", 0)
         .set("gateway.listen", "127.0.0.1:9001")
         .set("feed.interface", "127.0.0.1")
