@@ -35,6 +35,7 @@ def installed():
         yield machine
         machine.run("dpkg", "--remove", "rialto")
         machine.run("sh", "-c", "rm -rf /var/lib/rialto/* /dev/shm/rialto-* /etc/rialto/*.saved /etc/rialto/state/*")
+        machine.run("sh", "-c", "rm -rf /etc/rialto/operators* /etc/rialto/sessions.toml")  # the installation's keys
         machine.run("dpkg", "--purge", "rialto")
         assert machine.attempt("dpkg", "--status", "rialto").returncode != 0
         assert not machine.run("find", "/run", "/tmp", "/dev/shm", "-iname", "*rialto*")
