@@ -322,9 +322,8 @@ def overhear(sender, receiver, port):
             packet, (source, _) = raw.recvfrom(2000)
             ports = struct.unpack_from("!HH", packet, 20)
             payload = packet[28:]
-            # Sender, receiver, any number and the origin: the head of each datagram.
-            head = re.escape(payload[2:4]) + b".{8}" + re.escape(payload[12:20])
-            is_alone = len(re.findall(head, payload, re.DOTALL)) == 1
+            # Each datagram begins with its version and its sender's salt.
+            is_alone = payload.count(payload[:17]) == 1
             if source == sender.host.address and ports == (port, port) and is_alone:
                 return payload
 
@@ -337,7 +336,7 @@ def test_bad_datagrams_are_counted_and_dropped(agent, port):
             ("old_number", real),
             ("wrong_mac", real[:-1] + bytes([real[-1] ^ 1])),
             ("wrong_mac", b"?"),
-            ("malformed", overhear(cluster[1], cluster[3], port)),  # signed, but for another node
+            ("malformed", overhear(cluster[1], cluster[3], port)),  # authentic, but for another node
         ]:
 
             def count(counter=counter):

@@ -1,16 +1,28 @@
 """This version in one cluster with the last release, which tests/last_release.sh builds."""
 
+import json
 import re
+import socket
+import subprocess
 import time
+from collections import defaultdict
+from itertools import takewhile
 
 import pytest
-from harness import gateways, program, rialto, run, until
+from harness import cluster_of, gateways, program, rialto, run, until
+from harness.clients import USERS
+from harness.clients import settings as plain_settings
+from harness.cluster import PEER_PORT, RAFT_PORT
 from harness.gateways import FIX, Fix, order
 from runner.suite import TARGET
 from test_gateways_kill import HOSTS, served, trading
 from test_released import core_version, holdings
 
 RELEASED_RIALTO = TARGET / "suites/release/release/rialto"
+# The first byte of a datagram between nodes.
+CLEAR, ENCRYPTED = 1, 2
+END = b"end of the recording"
+SO_RCVBUFFORCE = 33
 
 
 @pytest.fixture
@@ -34,6 +46,35 @@ def upgrade(node):
     """As the changelog says. The node is stopped."""
     node.program = program("rialto")
     del node.config["venue"]["durability"]
+
+
+def between_nodes(cluster, raw):
+    """Sender, port and payload of each datagram that a raw socket gets from a node. A bundle counts as one."""
+    ids = {node.host.address: id for id, node in enumerate(cluster.nodes, 1)}
+    raw.settimeout(60)
+    while True:
+        packet, (source, _) = raw.recvfrom(1 << 16)
+        port = int.from_bytes(packet[22:24])
+        if source in ids and port in (RAFT_PORT, PEER_PORT):
+            yield ids[source], port, packet[28:]
+
+
+def check_encryption(cluster, leader):
+    """Two nodes encrypt all that they send to each other, unless one of them has the release."""
+    for id, node in enumerate(cluster.nodes, 1):
+        others = {1, 2, 3} - {id}
+        ways = [(other, PEER_PORT) for other in others] + [(o, RAFT_PORT) for o in others if leader in (id, o)]
+        forms = defaultdict(list)
+        with node.host.udp_socket(socket.SOCK_RAW) as raw:
+            for sender, port, payload in between_nodes(cluster, raw):
+                forms[sender, port].append(payload[0])
+                if all(len(forms[way]) >= 10 for way in ways):
+                    break
+        for sender, port in ways:
+            has_release = RELEASED_RIALTO in (node.program, cluster[sender].program)
+            assert set(forms[sender, port]) == {CLEAR if has_release else ENCRYPTED}, (sender, id, port)
+    for row, node in zip(cluster.status()["members"], cluster.nodes, strict=True):
+        assert ("not encrypted" in str(row["notes"])) == (node.program == RELEASED_RIALTO), row
 
 
 def start_with_days_of(seconds, node):
@@ -70,6 +111,7 @@ def test_three_voters_and_their_services_are_upgraded_under_load(cluster):
             promote(cluster, id)
             trading_continues()
             cluster.commits(10_000)
+            check_encryption(cluster, leader=id)
 
     (day,) = cluster[1].days()
     # The release reads what this version has added to its day.
@@ -96,6 +138,47 @@ def test_three_voters_and_their_services_are_upgraded_under_load(cluster):
         node.rialto("days", "verify")
         assert core_version(node.days()[1]) == core_version(day) + 1
         assert holdings(node.days()[1], "A001") == holdings(day, "A001")
+
+
+@pytest.mark.parametrize("voters", [[1, 2], [1]], ids=["voter", "copy"])
+def test_orders_are_readable_only_while_the_other_node_has_the_release(voters):
+    with cluster_of(plain_settings(), nodes=2, voters=voters) as cluster:
+        first, second = cluster.nodes
+
+        def is_readable(name):
+            with second.host.udp_socket(socket.SOCK_RAW) as raw:
+                raw.setsockopt(socket.SOL_SOCKET, SO_RCVBUFFORCE, 1 << 26)
+                words = "order", "buy", "SYM000", 10, "1.00", "--user", USERS[0], "--id", name
+                until("an order", lambda: cluster.command(*words)[0] == 0)
+                cluster.catch_up()
+                with first.host.udp_socket() as udp:
+                    udp.sendto(END, (second.host.address, PEER_PORT))
+                heard = takewhile(lambda one: one[2] != END, between_nodes(cluster, raw))
+                return any(name.encode() in payload for _, _, payload in heard)
+
+        def restart(node, release):
+            node.stop()
+            node.program = release
+            node.start()
+            cluster.catch_up()
+
+        def released_console():
+            words = cluster.clients.command(RELEASED_RIALTO, "cluster", "status", "--json", "--config", cluster.file)
+            status = json.loads(subprocess.run(list(map(str, words)), capture_output=True, timeout=60).stdout)
+            return [row["role"] != "unreachable" for row in status["members"]]
+
+        first.program = second.program = RELEASED_RIALTO
+        cluster.start()
+        restart(first, program("rialto"))
+        assert is_readable("MIXED")
+        until("the release's console hears both", lambda: released_console() == [True, True])
+        restart(second, program("rialto"))
+        assert not is_readable("UPGRADED")
+        assert released_console() == [False, False]
+        restart(second, RELEASED_RIALTO)
+        assert is_readable("ROLLED-BACK")
+        restart(second, program("rialto"))
+        assert not is_readable("UPGRADED-AGAIN")
 
 
 def test_after_the_change_to_disk_a_power_cut_of_all_voters_loses_no_order(cluster):

@@ -136,8 +136,10 @@ impl<'a> Cluster<'a> {
         })?;
         let port = UdpPort::bind(SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, 0))
             .context("cannot open a socket")?;
-        let random = getrandom::u64().context("cannot get random numbers")?;
-        let console = Console::new(config, AnyPort::Udp(port), random).with_second_key(whole);
+        let mut random = [0; 16];
+        getrandom::fill(&mut random).context("cannot get random numbers")?;
+        let console = Console::new(config, AnyPort::Udp(port), u128::from_le_bytes(random))
+            .with_second_key(whole);
         Ok(Cluster {
             config,
             own: Report::of_config(whole, config),

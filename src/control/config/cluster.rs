@@ -48,7 +48,7 @@ pub struct MemberConfig {
 pub struct ClusterConfig {
     /// Id of this node; one of `members`.
     pub node: u8,
-    /// Key of the MAC of every datagram between nodes. Never printed, never logged.
+    /// The keys that encrypt all datagrams between nodes are derived from it. Never printed, never logged.
     pub key: [u8; 32],
     /// Ids of the voters at the first start, the preferred leader first: 1 to [`VOTERS_MAX`]. Other members are copies.
     pub voters: Vec<u8>,

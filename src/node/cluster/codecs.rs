@@ -1,14 +1,15 @@
 //! All codecs of the two ports behind one function, for tests with mutants. A node does not use it.
 
+use super::cipher::{Cipher, Envelope, TAG_BYTES};
 use super::entry::Entry;
 use super::fetch::{Answer, Ask};
-use super::link::{self, Head, Kind, put};
+use super::link::{Head, Kind, put};
 use super::message;
 use super::report::{Instruction, Report};
 
-pub use super::link::MAC_BYTES;
+pub use super::link::BODY_BYTES_MAX;
 
-/// Decodes a datagram without its MAC, and encodes it again into `out`, which holds the longest one. Gives `found` the name
+/// Decodes the head and body of a datagram, and encodes it again into `out`, which holds the longest one. Gives `found` the name
 /// of each part. Returns the length in `out`; `None` if a node would count the datagram as malformed.
 pub fn recode(bytes: &[u8], out: &mut [u8], mut found: impl FnMut(&'static str)) -> Option<usize> {
     let head = Head::get(bytes)?;
@@ -74,8 +75,24 @@ fn entry_name(entry: &Entry<'_>) -> &'static str {
     }
 }
 
-/// A function that appends the MAC under this `cluster.key` to a datagram.
-pub fn signer(key: &[u8; 32]) -> impl Fn(&mut Vec<u8>) + use<> {
-    let key = link::datagram_key(key);
-    move |bytes| bytes.extend(link::mac(&key, bytes))
+/// Encrypts and decrypts datagrams as a port does.
+pub struct Keyring(Cipher);
+
+impl Keyring {
+    /// With this `cluster.key`. No other sender may have the same `salt`.
+    pub fn new(key: &[u8; 32], salt: u128) -> Keyring {
+        Keyring(Cipher::new(&[*key; 2], salt))
+    }
+
+    /// The datagram with this head and body.
+    pub fn encrypt(&mut self, text: &[u8]) -> Vec<u8> {
+        let mut datagram = [&[0; Envelope::SIZE], text, &[0; TAG_BYTES]].concat();
+        self.0.seal(&mut datagram, text.len());
+        datagram
+    }
+
+    /// Head and body; `None` unless the datagram is encrypted with the key.
+    pub fn decrypt(&mut self, datagram: &[u8]) -> Option<Vec<u8>> {
+        self.0.open(datagram, &mut vec![0; datagram.len()]).map(Vec::from)
+    }
 }

@@ -1,26 +1,23 @@
-//! Signed datagrams between the nodes of a cluster, and between a node and the operator's console.
+//! Encrypted datagrams between the nodes of a cluster, and between a node and the operator's console.
 //!
-//! Consumes and produces bodies; adds and checks a head, a rising number and a MAC. Must not know what a body says.
+//! Consumes and produces bodies; adds and checks a head and a rising number. Must not know what a body says.
 
-use hmac::{Hmac, Mac};
+use super::cipher::{self, Cipher, Envelope, TAG_BYTES};
+use super::downgrade::Proofs;
+use super::mac::{MAC_BYTES, Mac};
 use rialto_base::counters::{Counter, counters};
+use rialto_base::types::Nanos;
 use rialto_exchange::layout;
 use rialto_net::xdp::PORT_FRAMES;
-use rialto_net::{AnyPort, Port};
-use sha2::Sha256;
-use siphasher::sip128::SipHasher24;
+use rialto_net::{AnyPort, BURST, Port};
 use std::net::SocketAddrV4;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
-use subtle::ConstantTimeEq;
 
 /// Longest datagram: it passes a tunnel such as WireGuard or IPsec in one piece.
 const DATAGRAM_BYTES_MAX: usize = 1_350;
-/// Bytes of the MAC, which ends each datagram.
-pub const MAC_BYTES: usize = 16;
-/// Longest body.
-pub(super) const BODY_BYTES_MAX: usize = DATAGRAM_BYTES_MAX - Head::SIZE - MAC_BYTES;
-const VERSION: u8 = 1;
+/// Longest body that fits both forms.
+pub const BODY_BYTES_MAX: usize = Form::Encrypted.body_bytes_max();
 /// The id of the operator's console.
 pub(super) const CONSOLE: u8 = 0;
 
@@ -28,9 +25,9 @@ counters! {
     /// What arrived at the port `raft`.
     pub struct RaftCounters("cluster_raft") {
         received: "datagrams received",
-        wrong_mac: "datagrams dropped because they are not signed with cluster.key",
+        wrong_mac: "datagrams dropped because they were changed, or not made with cluster.key",
         old_number: "datagrams dropped because they were repeated or overtaken",
-        malformed: "signed datagrams dropped because of their form",
+        malformed: "authentic datagrams dropped because of their form",
     }
 }
 
@@ -38,10 +35,31 @@ counters! {
     /// What arrived at the port `peer`.
     pub struct PeerCounters("cluster_peer") {
         received: "datagrams received",
-        wrong_mac: "datagrams dropped because they are not signed with cluster.key",
+        wrong_mac: "datagrams dropped because they were changed, or not made with cluster.key",
         old_number: "datagrams dropped because they were repeated or overtaken",
-        malformed: "signed datagrams dropped because of their form",
+        malformed: "authentic datagrams dropped because of their form",
+        unencrypted: "queries and instructions in clear that were dropped because no node runs 0.6.0",
         unreadable: "fetches without an answer because a day could not be read",
+    }
+}
+
+/// How a datagram is protected. The number is its first byte.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Form {
+    /// Only signed: to or from 0.6.0.
+    Clear = 1,
+    /// See [`Cipher`].
+    Encrypted = cipher::VERSION as isize,
+}
+field!(Form: Clear, Encrypted);
+
+impl Form {
+    /// The body of a datagram of the full length.
+    pub(super) const fn body_bytes_max(self) -> usize {
+        match self {
+            Form::Clear => DATAGRAM_BYTES_MAX - Head::SIZE - MAC_BYTES,
+            Form::Encrypted => DATAGRAM_BYTES_MAX - Envelope::SIZE - Head::SIZE - TAG_BYTES,
+        }
     }
 }
 
@@ -65,20 +83,27 @@ field!(Kind: Raft, Ask, Answer, Report, Query, Instruction);
 const KINDS: usize = Kind::Instruction as usize + 1;
 
 layout! {
-    /// The beginning of every datagram.
+    /// What precedes every body.
     pub struct Head: 20 {
-        0 version: u8,
+        0 form: Form,
         1 kind: Kind,
         2 from: u8,
         3 to: u8,
-        /// Rises with each datagram of the sender, also across restarts.
+        /// Rises with each datagram of the sender, also across restarts. It is no nonce: it comes from a clock.
         4 number: u64,
         /// `Group::origin` of the sender.
         12 origin: u64,
     }
 }
 
-/// Why a signed datagram is dropped.
+impl Head {
+    /// True for the answer of 0.6.0 to a console's query. At a node's port, that query was a challenge.
+    pub(super) fn is_clear_answer(&self) -> bool {
+        (self.form, self.kind, self.to) == (Form::Clear, Kind::Report, CONSOLE)
+    }
+}
+
+/// Why an authentic datagram is dropped.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Refusal {
     OldNumber,
@@ -88,36 +113,67 @@ pub(super) enum Refusal {
 /// The counters of one port: `received`, `wrong_mac`, `old_number`, `malformed`.
 pub(super) type Counts<'a> = [&'a Counter; 4];
 
+/// What the two ports of a node share.
+#[derive(Default)]
+pub(super) struct Common {
+    /// The next number.
+    pub numbers: AtomicU64,
+    pub proofs: Proofs,
+}
+
 /// One port of a node or of the console.
 pub(super) struct Link {
     pub port: AnyPort,
     /// Goes into each head.
     pub origin: u64,
-    /// Senders of the datagrams with a wrong MAC in the last [`Link::receive`].
+    /// The time of the agent's cycle. Proofs end by it.
+    pub now: Nanos,
+    pub common: Arc<Common>,
+    /// Senders of the datagrams that were not authentic in the last [`Link::receive`].
     pub unsigned: Vec<SocketAddrV4>,
-    /// The first one signs, and both are accepted.
-    keys: [[u8; 16]; 2],
+    /// Nodes of which that call had a report in clear, with any number.
+    pub clear_reports: Vec<u8>,
+    cipher: Cipher,
+    mac: Mac,
+    /// A received datagram is decrypted here, as a port lends its bytes only for reading.
+    decrypted: Box<[u8; DATAGRAM_BYTES_MAX - Envelope::SIZE]>,
     own: u8,
-    /// The next number. Both ports of a node share it.
-    numbers: Arc<AtomicU64>,
     /// The highest number received, by sender and kind. Each kind comes from one thread, so it is sent in order.
     highest: Vec<[u64; KINDS]>,
 }
 
 impl Link {
-    pub fn new(port: AnyPort, keys: &[[u8; 32]; 2], own: u8, numbers: Arc<AtomicU64>) -> Link {
-        let keys = keys.each_ref().map(datagram_key);
-        let unsigned = Vec::with_capacity(rialto_net::BURST);
-        Link { port, origin: 0, unsigned, keys, own, numbers, highest: vec![[0; KINDS]; 256] }
+    /// It sends with the first of the `keys`, and accepts both. `salt`: see [`Cipher::new`].
+    pub fn new(
+        port: AnyPort,
+        keys: &[[u8; 32]; 2],
+        salt: u128,
+        own: u8,
+        common: Arc<Common>,
+    ) -> Link {
+        Link {
+            port,
+            origin: 0,
+            now: Nanos(0),
+            common,
+            unsigned: Vec::with_capacity(BURST),
+            clear_reports: Vec::with_capacity(BURST),
+            cipher: Cipher::new(keys, salt),
+            mac: Mac::new(keys),
+            decrypted: Box::new([0; _]),
+            own,
+            highest: vec![[0; KINDS]; 256],
+        }
     }
 
     pub fn set_keys(&mut self, keys: &[[u8; 32]; 2]) {
-        self.keys = keys.each_ref().map(datagram_key);
+        self.cipher.set_keys(keys);
+        self.mac = Mac::new(keys);
     }
 
-    /// Short digests of the two keys, by which an operator can tell them apart.
+    /// See [`Mac::key_digests`].
     pub fn key_digests(&self) -> [u16; 2] {
-        self.keys.map(|key| u128::from_le_bytes(mac(&key, &[])) as u16)
+        self.mac.key_digests()
     }
 
     /// Full datagrams that the port holds while nobody reads it; 0 = not known. Costs a system call.
@@ -131,61 +187,106 @@ impl Link {
         }
     }
 
-    /// Queues a datagram for node `to`. `fill` gets [`BODY_BYTES_MAX`] bytes and returns the length of the body.
+    /// True while node `id` has proven that it runs 0.6.0.
+    #[inline]
+    pub fn is_clear_to(&self, id: u8) -> bool {
+        self.common.proofs.has(id, self.now)
+    }
+
+    /// Queues a datagram for node `to`. `fill` gets the room for a body, which is at least [`BODY_BYTES_MAX`], and returns the
+    /// length of the body.
     pub fn send(
         &mut self,
         (to, address): (u8, SocketAddrV4),
         kind: Kind,
         fill: impl FnOnce(&mut [u8]) -> usize,
     ) {
-        self.send_numbered((to, address), kind, self.numbers.fetch_add(1, Relaxed), fill);
+        let form = if self.is_clear_to(to) { Form::Clear } else { Form::Encrypted };
+        self.queue(self.next_head(form, to, kind), address, fill);
     }
 
-    /// The same with a number of the caller's.
-    pub fn send_numbered(
+    /// Queues the report for a console, in the form of its query.
+    pub fn answer_console(
         &mut self,
+        form: Form,
+        address: SocketAddrV4,
+        fill: impl FnOnce(&mut [u8]) -> usize,
+    ) {
+        self.queue(self.next_head(form, CONSOLE, Kind::Report), address, fill);
+    }
+
+    /// Queues a query or an instruction, with a number of the caller's.
+    pub fn send_as_console(
+        &mut self,
+        form: Form,
         (to, address): (u8, SocketAddrV4),
         kind: Kind,
         number: u64,
         fill: impl FnOnce(&mut [u8]) -> usize,
     ) {
-        let head = Head { version: VERSION, kind, from: self.own, to, number, origin: self.origin };
+        let head = Head { form, kind, from: CONSOLE, to, number, origin: self.origin };
+        self.queue(head, address, fill);
+    }
+
+    #[inline]
+    fn next_head(&self, form: Form, to: u8, kind: Kind) -> Head {
+        let number = self.common.numbers.fetch_add(1, Relaxed);
+        Head { form, kind, from: self.own, to, number, origin: self.origin }
+    }
+
+    /// The body is written once, into the port's buffer, and encrypted there.
+    #[inline]
+    fn queue(&mut self, head: Head, address: SocketAddrV4, fill: impl FnOnce(&mut [u8]) -> usize) {
         self.port.send(address, |out| {
-            head.put(out);
-            let len = Head::SIZE + fill(&mut out[Head::SIZE..][..BODY_BYTES_MAX]);
-            let mac = mac(&self.keys[0], &out[..len]);
-            out[len..][..MAC_BYTES].copy_from_slice(&mac);
-            len + MAC_BYTES
+            let text =
+                if head.form == Form::Clear { &mut *out } else { &mut out[Envelope::SIZE..] };
+            head.put(text);
+            let len = Head::SIZE + fill(&mut text[Head::SIZE..][..head.form.body_bytes_max()]);
+            match head.form {
+                Form::Clear => self.mac.sign(out, len),
+                Form::Encrypted => self.cipher.seal(out, len),
+            }
         });
     }
 
-    /// Receives one burst, and calls `on` for each datagram that is signed, new and for this node. The numbers of the
-    /// console are for `on` to check: there are many consoles.
+    /// Receives one burst, and calls `on` for each datagram that is authentic, new and for this node. The numbers of the
+    /// console are for `on` to check: there are many consoles. So is a [clear answer](Head::is_clear_answer).
     pub fn receive(
         &mut self,
         [received, wrong_mac, old_number, malformed]: Counts<'_>,
         mut on: impl FnMut(&Head, &[u8], SocketAddrV4) -> Result<(), Refusal>,
     ) -> usize {
-        let Link { port, unsigned, keys, own, highest, .. } = self;
-        let keys = &keys[..1 + usize::from(keys[0] != keys[1])];
+        let Link { port, unsigned, clear_reports, cipher, mac, decrypted, own, highest, .. } = self;
         unsigned.clear();
+        clear_reports.clear();
         port.receive(|datagram, source| {
             received.add(1);
-            let parts = datagram.split_last_chunk::<MAC_BYTES>();
-            let Some((signed, _)) =
-                parts.filter(|(s, tag)| keys.iter().any(|key| is_same(&mac(key, s), tag)))
-            else {
+            let (form, text) = match datagram.first() == Some(&cipher::VERSION) {
+                true => (Form::Encrypted, cipher.open(datagram, &mut decrypted[..])),
+                false => (Form::Clear, mac.verify(datagram)),
+            };
+            let Some(text) = text else {
                 unsigned.push(source);
                 return wrong_mac.add(1);
             };
-            let head = Head::get(signed).filter(|head| head.version == VERSION && head.to == *own);
-            let Some(head) = head else { return malformed.add(1) };
-            let highest = &mut highest[usize::from(head.from)][head.kind as usize];
-            if head.from != CONSOLE && head.number <= *highest {
-                return old_number.add(1);
+            let is_for_us = |head: &Head| head.to == *own || head.is_clear_answer();
+            let Some(head) = Head::get(text).filter(|head| head.form == form && is_for_us(head))
+            else {
+                return malformed.add(1);
+            };
+            // A node of 0.6.0 whose clock was set back needs a report in clear to correct its numbers. So they prevent
+            // neither the challenge nor the proof.
+            if head.from != CONSOLE && head.to == *own {
+                if (form, head.kind) == (Form::Clear, Kind::Report) {
+                    clear_reports.push(head.from);
+                }
+                let highest = &mut highest[usize::from(head.from)][head.kind as usize];
+                if head.number <= *highest {
+                    return old_number.add(1);
+                }
+                *highest = head.number;
             }
-            *highest = head.number;
-            match on(&head, &signed[Head::SIZE..], source) {
+            match on(&head, &text[Head::SIZE..], source) {
                 Ok(()) => {}
                 Err(Refusal::OldNumber) => old_number.add(1),
                 Err(Refusal::Malformed) => malformed.add(1),
@@ -206,30 +307,10 @@ impl Link {
     /// Another node has received `number` from this one. Numbers begin at the clock's time, so after a restart with a
     /// clock that was set back they are too low. They then jump past all that the earlier process can have sent.
     pub fn pass(&self, number: u64) {
-        if number >= self.numbers.load(Relaxed) {
-            self.numbers.fetch_max(number.saturating_add(1 << 32), Relaxed);
+        if number >= self.common.numbers.load(Relaxed) {
+            self.common.numbers.fetch_max(number.saturating_add(1 << 32), Relaxed);
         }
     }
-}
-
-pub(super) fn datagram_key(key: &[u8; 32]) -> [u8; 16] {
-    digest(key, b"datagram")[..16].try_into().expect("16 of 32 bytes")
-}
-
-pub(super) fn mac(key: &[u8; 16], bytes: &[u8]) -> [u8; MAC_BYTES] {
-    SipHasher24::new_with_key(key).hash(bytes).as_bytes()
-}
-
-/// Compares in constant time.
-fn is_same(one: &[u8; MAC_BYTES], other: &[u8; MAC_BYTES]) -> bool {
-    let difference = u128::from_ne_bytes(*one) ^ u128::from_ne_bytes(*other);
-    (difference as u64 | (difference >> 64) as u64).ct_eq(&0).into()
-}
-
-/// HMAC-SHA256.
-pub(super) fn digest(key: &[u8; 32], bytes: &[u8]) -> [u8; 32] {
-    let hmac = Hmac::<Sha256>::new_from_slice(key).expect("HMAC takes keys of any length");
-    hmac.chain_update(bytes).finalize().into_bytes().into()
 }
 
 /// Writes a layout at the start of `out`, and returns its size.

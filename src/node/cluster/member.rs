@@ -480,6 +480,7 @@ impl Agent for Member {
     }
 
     fn duty_cycle(&mut self, now: Nanos) -> usize {
+        self.link.now = now;
         if self.shared.stop().is_some() {
             self.silence();
             return std::mem::take(&mut self.own) + self.link.port.receive(|_, _| {});

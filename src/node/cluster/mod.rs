@@ -44,8 +44,10 @@ macro_rules! field {
 }
 
 pub mod codecs;
+mod cipher;
 mod clocks;
 mod console;
+mod downgrade;
 mod entry;
 mod fetch;
 mod file;
@@ -54,6 +56,7 @@ mod hashes;
 pub mod home;
 mod link;
 mod log;
+mod mac;
 mod member;
 mod message;
 mod node;

@@ -1,9 +1,11 @@
 //! The start of a node: finds its identity and its Raft file, follows a request of `force`, and makes its two agents.
 
+use super::downgrade::Challenges;
 use super::file::{self, RaftFile, State, Survivor};
 use super::group::{Group, Voters};
 use super::home::{self, Force, Identity};
-use super::link::{Link, digest};
+use super::link::{Common, Link};
+use super::mac::digest;
 use super::member::Member;
 use super::peer::Peer;
 use super::place::{Place, day_name};
@@ -19,7 +21,6 @@ use rialto_net::AnyPort;
 use rialto_store::{Storage, StoreError, data_dir, original};
 use std::path::Path;
 use std::sync::Arc;
-use std::sync::atomic::AtomicU64;
 
 /// The two ports of a node.
 pub struct Ports {
@@ -191,18 +192,22 @@ pub fn open(
         quiet: Default::default(),
         in_memory: (!syncs).then(|| file.handle()),
     });
-    let numbers = Arc::new(AtomicU64::new(now.0));
-    let link = |port| Link::new(port, &settings.keys, cluster.node, numbers.clone());
+    let common = Arc::new(Common { numbers: now.0.into(), ..Common::default() });
+    let link = |port| {
+        let salt = u128::from(random()?) << 64 | u128::from(random()?);
+        Ok::<_, StoreError>(Link::new(port, &settings.keys, salt, cluster.node, common.clone()))
+    };
     let member = Member::new(
         cluster,
-        link(ports.raft),
+        link(ports.raft)?,
         file,
         report,
         shared.clone(),
         (tuning, random()?),
         now,
     );
-    Ok((member, Peer::new(settings.clone(), link(ports.peer), kept, shared, keeper)))
+    let challenges = Challenges::new(random()?);
+    Ok((member, Peer::new(settings.clone(), link(ports.peer)?, challenges, kept, shared, keeper)))
 }
 
 impl Force {

@@ -3,11 +3,12 @@
 //! It runs on a background thread, so a slow or lost node costs the order path nothing. Must not know Raft.
 
 use super::clocks::{self, Clocks};
+use super::downgrade::Challenges;
 use super::fetch::{Ask, Server};
 use super::group;
 use super::hashes::Hashes;
 use super::home::{self, Identity, set_incomplete};
-use super::link::{BODY_BYTES_MAX, CONSOLE, Head, Kind, Link, PeerCounters, Refusal, put};
+use super::link::{CONSOLE, Form, Head, Kind, Link, PeerCounters, Refusal, put};
 use super::path::{LONG_EVERY, Path};
 use super::place::Place;
 use super::report::{Instruction, Level, Report, STALLED_MS_MAX};
@@ -55,6 +56,7 @@ enum Heard {
 pub struct Peer {
     settings: Settings,
     link: Link,
+    challenges: Challenges,
     shared: Arc<Shared>,
     server: Server,
     /// These two as they are on the disk.
@@ -83,6 +85,7 @@ impl Peer {
     pub(super) fn new(
         settings: Settings,
         link: Link,
+        challenges: Challenges,
         identity: Identity,
         shared: Arc<Shared>,
         keeper: Timekeeper,
@@ -92,6 +95,7 @@ impl Peer {
             is_incomplete: home::is_incomplete(&*shared.storage, &shared.data),
             settings,
             link,
+            challenges,
             server: Server::new(shared.storage.clone(), shared.data.clone()),
             shared,
             identity,
@@ -222,8 +226,7 @@ impl Peer {
         drop(board);
 
         self.exchanges = self.exchanges.wrapping_add(1);
-        let len =
-            if self.exchanges.is_multiple_of(LONG_EVERY) { BODY_BYTES_MAX } else { Report::SIZE };
+        let is_long = self.exchanges.is_multiple_of(LONG_EVERY);
         (self.report, self.link.origin) = (own, own.group.origin);
         for member in self.settings.cluster.members.iter().filter(|member| member.id != own.id) {
             let of_member = |all: &[(u8, u64)]| {
@@ -236,6 +239,7 @@ impl Peer {
                 if memory.origin == own.group.origin { memory.saves_of(member.id) } else { 0 };
             let report = Report { seen, returned, remembered, echo, ..own };
             self.link.send((member.id, member.peer), Kind::Report, |out| {
+                let len = if is_long { out.len() } else { Report::SIZE };
                 out[..len].fill(0);
                 put(self.settings.outgoing(report), out).max(len)
             });
@@ -318,6 +322,23 @@ impl Peer {
         }
     }
 
+    /// True while a node runs 0.6.0. Only then does a console of 0.6.0 get answers: this node's reports are in clear anyway.
+    fn has_clear_member(&self) -> bool {
+        self.settings.cluster.members.iter().any(|member| self.link.is_clear_to(member.id))
+    }
+
+    /// Asks the nodes whose reports have come in clear to prove that they run 0.6.0.
+    fn challenge(&mut self, now: Nanos) {
+        for member in &self.settings.cluster.members {
+            if self.link.clear_reports.contains(&member.id)
+                && let Some(number) = self.challenges.on_clear_report(member.id, now)
+            {
+                let to = (member.id, member.peer);
+                self.link.send_as_console(Form::Clear, to, Kind::Query, number, |_| 0);
+            }
+        }
+    }
+
     fn take(
         &mut self,
         head: &Head,
@@ -326,12 +347,27 @@ impl Peer {
         now: Nanos,
     ) -> Result<(), Refusal> {
         let (own, member) = (self.report, self.settings.cluster.member(head.from));
+        if (head.form, head.from) == (Form::Clear, CONSOLE) && !self.has_clear_member() {
+            self.counters.unencrypted.add(1);
+            return Ok(());
+        }
         match (head.kind, member) {
+            (Kind::Report, Some(member)) if head.is_clear_answer() => {
+                let report = Report::get(body).filter(|report| report.id == member.id);
+                let proofs = &self.link.common.proofs;
+                if !self.challenges.on_answer(&report.ok_or(Refusal::Malformed)?, proofs) {
+                    return Err(Refusal::OldNumber);
+                }
+            }
             (Kind::Report, Some(member)) => {
                 let report = Report::get(body).filter(|report| report.id == member.id);
                 let mut report = self.settings.incoming(report.ok_or(Refusal::Malformed)?);
+                if head.form == Form::Encrypted {
+                    self.challenges.on_encrypted_report(member.id, &self.link.common.proofs);
+                }
+                let is_long = body.len() == head.form.body_bytes_max();
                 let path = self.paths.entry(member.id).or_default();
-                path.on_report(&report, body.len() == BODY_BYTES_MAX, self.keeper.read().steady);
+                path.on_report(&report, is_long, self.keeper.read().steady);
                 report.round_trip_ms = path.round_trip_ms();
                 self.link.pass(report.echo);
                 let is_foreign = report.is_foreign_to(&own);
@@ -366,7 +402,7 @@ impl Peer {
                 }
                 self.queries.push_front(head.number);
                 let report = Report { echo: head.number, ticket: self.ticket, ..own };
-                self.link.send((CONSOLE, source), Kind::Report, |out| {
+                self.link.answer_console(head.form, source, |out| {
                     put(self.settings.outgoing(report), out)
                 });
             }
@@ -398,6 +434,7 @@ impl Agent for Peer {
         if self.shared.stop().is_some() {
             return self.link.port.receive(|_, _| {});
         }
+        self.link.now = now;
         let interval_ns = REPORT_NS_MAX.min(self.settings.cluster.election_ms * MS / REPORTS);
         if self.reported.is_none_or(|at| now < at || now.since(at) >= interval_ns) {
             self.reported = Some(now);
@@ -431,6 +468,7 @@ impl Agent for Peer {
                 Err(Refusal::Malformed) => counters.malformed.add(1),
             }
         }
+        self.challenge(now);
         self.link.port.flush();
         done
     }

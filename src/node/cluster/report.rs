@@ -117,7 +117,7 @@ layout! {
         258 echo: u64,
         /// An instruction must have a higher number than this.
         266 ticket: u64,
-        /// Nodes whose datagrams have a wrong MAC; 0 = none.
+        /// Nodes whose datagrams are not made with its keys; 0 = none.
         274 unsigned: [u8; 16],
         /// Nodes of another venue or cluster; 0 = none.
         290 foreign: [u8; 16],
@@ -364,6 +364,11 @@ impl Report {
     /// True if it meets the criteria that always count.
     pub(super) fn is_eligible(&self) -> bool {
         self.criteria().iter().all(|criterion| criterion.is_met() || !criterion.is_strict)
+    }
+
+    /// False for a node of 0.6.0, which only signs its datagrams.
+    pub fn encrypts(&self) -> bool {
+        self.core_version >= 7
     }
 
     /// True if the two nodes are not of one cluster. Until both are part of one, `venue.name` decides: it can change later.

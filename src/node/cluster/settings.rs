@@ -42,7 +42,7 @@ pub(super) struct Settings {
     /// Counts the edits.
     pub version: u32,
     pub cluster: ClusterConfig,
-    /// The first one signs, and both are accepted.
+    /// The first one sends, and both are accepted.
     pub keys: [[u8; 32]; 2],
     /// Of the file as it is now; 0 = not known.
     pub market: u64,
@@ -98,7 +98,7 @@ impl Settings {
         Report { venue, keys, rules, ..report }
     }
 
-    /// Another node's report, so that equal settings have equal digests whichever key it signs with.
+    /// Another node's report, so that equal settings have equal digests whichever key it sends with.
     pub fn incoming(&self, mut report: Report) -> Report {
         for (at, digest) in
             [&mut report.venue, &mut report.keys, &mut report.rules].into_iter().enumerate()

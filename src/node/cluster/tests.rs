@@ -3,7 +3,7 @@
 use super::entry::{self, Draft, Entry, VoterChange};
 use super::file::{Point, RaftFile, State, Survivor};
 use super::group::{Change, review};
-use super::link::{Kind, Link, RaftCounters};
+use super::link::{Common, Kind, Link, RaftCounters};
 use super::voter::Voter;
 use super::*;
 use raft::eraftpb::{Message, MessageType};
@@ -13,7 +13,6 @@ use rialto_store::{MemoryStorage, Storage};
 use std::net::SocketAddrV4;
 use std::path::Path;
 use std::sync::Arc;
-use std::sync::atomic::AtomicU64;
 
 const FILE: &str = "/memory/raft";
 
@@ -89,15 +88,16 @@ fn full_appends_are_padded_to_one_size_and_short_ones_are_not() {
 }
 
 #[test]
-fn a_link_drops_and_counts_what_is_not_new_and_signed() {
+fn a_link_drops_and_counts_what_is_not_new_and_authentic() {
     let network = MemoryNetwork::new();
     let [one, two]: [SocketAddrV4; 2] = ["10.0.0.1:1", "10.0.0.2:1"].map(|a| a.parse().unwrap());
-    let link = |address, key: u8, id, number| {
+    let link = |address, key: u8, id, number: u64| {
         Link::new(
             AnyPort::Memory(network.bind(address).unwrap()),
             &[[key; 32]; 2],
+            u128::from(number) << 8 | u128::from(key),
             id,
-            Arc::new(AtomicU64::new(number)),
+            Arc::new(Common { numbers: number.into(), ..Common::default() }),
         )
     };
     let (mut receiver, c) = (link(two, 1, 2, 1), RaftCounters::default());

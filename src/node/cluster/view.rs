@@ -186,10 +186,13 @@ impl<'a> View<'a> {
             row.notes.push(format!("its venue.name, durability, hours, calendar, failover, election_ms or [admin] differ from those of node {other}"));
         }
         row.notes.extend(self.faults(report));
+        if !report.encrypts() {
+            row.notes.push("it runs 0.6.0, so its datagrams are not encrypted".into());
+        }
         if report.signs_with != report.accepts {
             let Report { signs_with, accepts, .. } = report;
             row.notes.push(format!(
-                "it signs with cluster.key {signs_with:04x}, and also accepts {accepts:04x}"
+                "it sends with cluster.key {signs_with:04x}, and also accepts {accepts:04x}"
             ));
         }
         if self.group.generation == 0 && report.group.voters != self.group.voters {

@@ -1,14 +1,14 @@
 //! Mutants of the datagrams that a cluster really sends, on the ports `raft` and `peer`.
 //!
 //! A running node counts each one for the right reason, answers none, and goes on as before. No decoder panics, and what
-//! one accepts is encoded again as it was read. A datagram that is signed, new and well-formed goes to no node: Raft trusts
+//! one accepts is encoded again as it was read. A datagram that is authentic, new and well-formed goes to no node: Raft trusts
 //! whoever has the key.
 
 use super::nodes::{COPY, Heard, Nodes};
 use super::{MUTATIONS, Random, Tally, mutate_some};
 use crate::venue::world::{CLUSTER_KEY, host};
 use rialto_net::{BURST, DATAGRAM_BYTES_MAX, Taps};
-use rialto_node::cluster::codecs::{MAC_BYTES, recode, signer};
+use rialto_node::cluster::codecs::{BODY_BYTES_MAX, Keyring, recode};
 use rialto_node::cluster::{Role, Verb};
 use std::collections::BTreeMap;
 
@@ -27,13 +27,9 @@ fn by_kind<'a>(heard: impl Iterator<Item = &'a Heard>) -> BTreeMap<&'static str,
     let mut kinds: BTreeMap<_, Vec<_>> = BTreeMap::new();
     for one in heard {
         let note = |name| kinds.entry(name).or_default().push(one);
-        recode(unsigned(one), &mut [0; DATAGRAM_BYTES_MAX], note).expect("a node sent it");
+        recode(&one.text, &mut [0; DATAGRAM_BYTES_MAX], note).expect("a node sent it");
     }
     kinds
-}
-
-fn unsigned(heard: &Heard) -> &[u8] {
-    &heard.bytes[..heard.bytes.len() - MAC_BYTES]
 }
 
 /// Runs `count` mutants through the decoders, and a quarter as many through a node. Panics at the first violation.
@@ -52,9 +48,9 @@ pub fn run(seed: u64, count: u64) -> Tally {
     // The answers about other days and voids begin with a place, as the one about the next day does.
     let day = by_kind(heard.iter())["answer: day"][0];
     let others = b"EVFU".map(|letter| {
-        let mut bytes = day.bytes.clone();
-        bytes[BODY] = letter;
-        Heard { bytes, ..*day }
+        let mut text = day.text.clone();
+        text[BODY] = letter;
+        Heard { text, bytes: Vec::new(), ..*day }
     });
     heard.extend(others);
     through_decoders(&heard, &mut random, count, &mut tally);
@@ -73,7 +69,7 @@ fn eventful_day() -> Nodes {
     nodes.instruct(Verb::RemoveVoter, 3, |all| all.report(3).role == Role::Copy);
     nodes.add();
     nodes.run_until("the copy has the day", |all| all.report(COPY).place.is_open());
-    // From now on the copy's id is free for datagrams that are signed here.
+    // From now on the copy's id is free for datagrams that are encrypted here.
     nodes.world.machines.pop();
     nodes.instruct(Verb::AddVoter, 3, |all| {
         all.is_led_by(2) && all.report(3).role == Role::Follower
@@ -88,7 +84,7 @@ fn through_decoders(heard: &[Heard], random: &mut Random, count: u64, tally: &mu
     let kinds: Vec<_> = kinds.into_values().collect();
     let (mut made, mut bytes, mut again) = ([0; MUTATIONS.len()], Vec::new(), [0; 2_048]);
     for _ in 0..count {
-        let [sample, other] = [(); 2].map(|()| unsigned(draw(random, &kinds)));
+        let [sample, other] = [(); 2].map(|()| &draw(random, &kinds).text[..]);
         sample.clone_into(&mut bytes);
         mutate_some(random, &mut bytes, other, &mut made);
         let mut note = |name| *rows.entry(name).or_default() += 1;
@@ -121,7 +117,8 @@ fn through_node(
     let own = *nodes.world.machines[0].config.cluster.as_ref().unwrap().own();
     let kinds = by_kind(heard.iter().filter(|one| *one.to.ip() == host(1)));
     let kinds: Vec<_> = kinds.into_values().collect();
-    let (sign, mut made, mut again) = (signer(&CLUSTER_KEY), [0; MUTATIONS.len()], [0; 2_048]);
+    let mut keyring = Keyring::new(&CLUSTER_KEY, random.draw().into());
+    let (mut made, mut again) = ([0; MUTATIONS.len()], [0; 2_048]);
     let (before, mut number) = (nodes.report(1), (1 << 62) + tally.mutants);
     let (first, mut taps) = (counted(nodes), Taps::default());
     let mut expected = first;
@@ -129,21 +126,22 @@ fn through_node(
         let (sample, other) = (draw(random, &kinds), draw(random, &kinds));
         let mut bytes = sample.bytes.clone();
         mutate_some(random, &mut bytes, &other.bytes, &mut made);
-        bytes.truncate(DATAGRAM_BYTES_MAX - MAC_BYTES);
+        bytes.truncate(DATAGRAM_BYTES_MAX);
         let repeated = [sample, other].into_iter().find(|one| one.bytes == bytes);
         let (mut to, mut reason) =
             repeated.map_or((sample.to, "wrong_mac"), |one| (one.to, "old_number"));
         if random.one_in(2) {
             // What a member with a faulty encoder sends.
-            let mut signed = sample.bytes[..BODY].to_vec();
-            signed.extend(bytes.get(BODY..).unwrap_or_default());
+            let mut mutant = sample.text.clone();
+            mutate_some(random, &mut mutant, &other.text, &mut made);
+            let mut text = sample.text[..BODY].to_vec();
+            text.extend(mutant.get(BODY..).unwrap_or_default());
             number += 1;
-            signed[FROM] = if signed[FROM] == 0 { 0 } else { COPY };
-            signed[NUMBER..][..8].copy_from_slice(&number.to_le_bytes());
-            signed.truncate(bytes.len().saturating_sub(MAC_BYTES));
-            if recode(&signed, &mut again, |_| {}).is_none() {
-                sign(&mut signed);
-                (bytes, to, reason) = (signed, sample.to, "malformed");
+            text[FROM] = if text[FROM] == 0 { 0 } else { COPY };
+            text[NUMBER..][..8].copy_from_slice(&number.to_le_bytes());
+            text.truncate(mutant.len().min(BODY + BODY_BYTES_MAX));
+            if recode(&text, &mut again, |_| {}).is_none() {
+                (bytes, to, reason) = (keyring.encrypt(&text), sample.to, "malformed");
             }
         }
         nodes.world.network.inject(sample.from, to, &bytes);

@@ -1,7 +1,10 @@
-//! A world of three voters and a copy, in which all datagrams of node 1 are kept.
+//! A world of three voters and a copy, in which all encrypted datagrams of node 1 are kept.
 
-use crate::venue::world::{Disk, MS, Machine, PEER_PORT, RAFT_PORT, Settings, World, host};
+use crate::venue::world::{
+    CLUSTER_KEY, Disk, MS, Machine, PEER_PORT, RAFT_PORT, Settings, World, host,
+};
 use rialto_net::{AnyPort, MemoryNetwork, Taps};
+use rialto_node::cluster::codecs::Keyring;
 use rialto_node::cluster::{Console, Instruction, Level, Report, Verb};
 use std::net::SocketAddrV4;
 
@@ -21,12 +24,15 @@ pub struct Heard {
     pub from: SocketAddrV4,
     pub to: SocketAddrV4,
     pub bytes: Vec<u8>,
+    /// Its head and body, decrypted.
+    pub text: Vec<u8>,
 }
 
 pub struct Nodes {
     pub world: World,
     pub heard: Vec<Heard>,
     console: Console,
+    keyring: Keyring,
 }
 
 impl Nodes {
@@ -37,7 +43,8 @@ impl Nodes {
         let port = AnyPort::Memory(network.bind(SocketAddrV4::new(host(9), 0)).unwrap());
         let world = World::on(network, Disk::simulated(1), &settings(1));
         let console = Console::new(world.config.cluster.as_ref().unwrap(), port, 2);
-        let mut all = Nodes { world, heard: Vec::new(), console };
+        let keyring = Keyring::new(&CLUSTER_KEY, 3);
+        let mut all = Nodes { world, heard: Vec::new(), console, keyring };
         all.join_last();
         all.add();
         all.add();
@@ -103,9 +110,11 @@ impl Nodes {
         let mut taps = Taps::default();
         self.world.network.swap_taps(&mut taps);
         taps.each(|is_sent, own, other, bytes| {
-            if [RAFT_PORT, PEER_PORT].contains(&own.port()) {
+            if [RAFT_PORT, PEER_PORT].contains(&own.port())
+                && let Some(text) = self.keyring.decrypt(bytes)
+            {
                 let (from, to) = if is_sent { (own, other) } else { (other, own) };
-                self.heard.push(Heard { from, to, bytes: bytes.to_vec() });
+                self.heard.push(Heard { from, to, bytes: bytes.to_vec(), text });
             }
         });
     }

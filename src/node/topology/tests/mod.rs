@@ -5,6 +5,7 @@ mod accepted;
 mod admin;
 mod cluster;
 mod disks;
+mod encryption;
 mod ending;
 mod joined;
 mod loan;

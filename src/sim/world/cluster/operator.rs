@@ -43,7 +43,7 @@ impl Operator {
         let port = network.bind(SocketAddrV4::new(CONSOLE, 7_000)).expect("a free port");
         Operator {
             own: Report::of_config(venue, &config),
-            console: Console::new(&config, AnyPort::Memory(port), dice.draw()),
+            console: Console::new(&config, AnyPort::Memory(port), dice.draw().into()),
             config,
             patience_ns: dice.magnitude(20 * MS, 600 * MS),
             look_at: now,
