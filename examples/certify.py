@@ -30,10 +30,13 @@ from dataclasses import dataclass
 from datetime import datetime, timezone
 from pathlib import Path
 
+from client import FLAG_PACKET_MAC, packet_key, packet_tag
+
 LINES = {("239.192.0.11", 9201): ("239.192.0.1", 9101), ("239.192.0.12", 9202): ("239.192.0.2", 9102)}
 """Where this venue sends each line of its feed, and where the engine listens."""
 GATEWAY, PUBLIC = ("127.0.0.1", 9011), ("127.0.0.1", 9001)
 """Where this venue takes orders, and where the engine sends them."""
+ENGINE_KEY = bytes([3] * 32)
 WATCH_SECONDS = 3
 """How long the script watches a quiet market, a halt, a low allowance and a silent feed."""
 LOSS_SECONDS = 0.3
@@ -112,7 +115,10 @@ class Loss:
     is_over: bool = False
 
     def let_pass(self, datagram: bytes) -> bytes:
-        """Drops all messages for `LOSS_SECONDS`. Then it lets a later message, if there is one, overtake the lost one."""
+        """Drops all messages for `LOSS_SECONDS`. Then it lets a later message, if there is one, overtake the lost one.
+
+        `datagram` is without its packet MAC.
+        """
         name, first, count = struct.unpack_from(">10sQH", datagram)
         if self.is_over or first == 0 or count in (0, 0xFFFF) or len(datagram) == 20:
             return datagram
@@ -128,8 +134,7 @@ class Loss:
         if time.monotonic() - self.began < LOSS_SECONDS:
             return b""
         self.is_over = True
-        lost, has_mac = self.number + 1 - first, starts[-1] != len(datagram)
-        if has_mac or lost != 1 or count == 1:
+        if self.number != first or count == 1:
             return datagram
         return struct.pack(">10sQH", name, first + 1, count - 1) + datagram[starts[1] :]
 
@@ -146,14 +151,20 @@ class OrderRelay(threading.Thread):
         self.members: dict[socket.socket, tuple[str, int]] = {}
         """Each member has a socket of its own towards the venue."""
         self.engine: tuple[str, int] | None = None
+        self.packet_key = b""
+        """What the engine signs its packets with, if it does."""
 
     def to_venue(self, datagram: bytes, member: tuple[str, int]) -> None:
         if member not in self.members.values():
             self.members[socket.socket(type=socket.SOCK_DGRAM)] = member
         if datagram[22:23] == b"L" and datagram[26:32] == b"BRVO01":
             self.engine = member
-        if (loss := self.loss) and member == self.engine and len(datagram) >= 20:
-            datagram = loss.let_pass(datagram)
+            if any(datagram[78:94]):  # only an L with the server's nonce can log in
+                self.packet_key = packet_key(ENGINE_KEY, b"C", datagram[62:94]) if datagram[24] & FLAG_PACKET_MAC else b""
+        elif (loss := self.loss) and member == self.engine:
+            body = datagram[:-8] if self.packet_key else datagram
+            if len(body) >= 20 and (passed := loss.let_pass(body)) != body:
+                datagram = passed + (packet_tag(self.packet_key, passed) if passed and self.packet_key else b"")
         if datagram:
             next(own for own, it in self.members.items() if it == member).sendto(datagram, GATEWAY)
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """A complete client of rialto's order entry over UDP, as src/base/wire/session.md describes it.
 
-Logs in, sends one order, prints every report in order, logs off. Needs nothing but Python 3:
+Logs in, sends one order, prints every report in order, logs off. It signs its packets. Needs nothing but Python 3:
 
     python3 examples/client.py buy ALPH 100 10.05
     python3 examples/client.py sell ALPH 40 10.05 --user BRVO01 --key 03*32
@@ -23,6 +23,7 @@ Address = tuple[str, int]
 
 BLANK = b" " * 10
 MARKET = 0x7FFFFFFF
+FLAG_PACKET_MAC = 2
 LOGIN_REFUSED = {
     "A": "not authorised: user, key, source address, or the gateway's address is not the public one",
     "S": "no session: the day is over or the user is closed, or its firm is blocked",
@@ -113,10 +114,36 @@ def unpack(data: bytes) -> tuple[bytes, int, int, list[bytes]] | None:
     return (session, sequence, count, blocks) if whole else None
 
 
+def packet_key(key: bytes, direction: bytes, nonces: bytes) -> bytes:
+    """Key of the packet MAC for the client's direction (C) or the exchange's (S). `nonces`: the client's, then the server's."""
+    return hmac.digest(key, b"packet" + direction + nonces, "sha256")[:16]
+
+
+def packet_tag(key: bytes, data: bytes) -> bytes:
+    """SipHash-2-4, which Python's standard library does not offer."""
+    mask = (1 << 64) - 1
+    k0, k1 = struct.unpack("<QQ", key)
+    a, b, c, d = k0 ^ 0x736F6D6570736575, k1 ^ 0x646F72616E646F6D, k0 ^ 0x6C7967656E657261, k1 ^ 0x7465646279746573
+    padded = data + bytes(7 - len(data) % 8) + bytes([len(data) % 256])
+    words = [(word, 0, 2) for (word,) in struct.iter_unpack("<Q", padded)]
+    for word, final, rounds in [*words, (0, 0xFF, 4)]:
+        c, d = c ^ final, d ^ word
+        for _ in range(rounds):
+            a, c = (a + b) & mask, (c + d) & mask
+            b, d = (b << 13 & mask | b >> 51) ^ a, (d << 16 & mask | d >> 48) ^ c
+            a, c = ((a << 32 | a >> 32) + d) & mask, (c + b) & mask
+            b, d = (b << 17 & mask | b >> 47) ^ c, (d << 21 & mask | d >> 43) ^ a
+            c = c << 32 & mask | c >> 32
+        a ^= word
+    return (a ^ b ^ c ^ d).to_bytes(8, "big")
+
+
 class Client:
-    def __init__(self, gateway: Address, user: str, key: bytes) -> None:
+    def __init__(self, gateway: Address, user: str, key: bytes, flags: int = FLAG_PACKET_MAC) -> None:
         self.gateway, self.user, self.key = gateway, user.encode().ljust(6), key
+        self.flags = flags
         self.token = self.name = BLANK  # until A
+        self.sending_key = self.receiving_key = b""  # of the packet MAC, from A on
         self.socket = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
         self.reports: dict[int, bytes] = {}  # number -> bytes, until it is their turn
         self.sequence = self.next_urn = 1  # A says
@@ -128,7 +155,7 @@ class Client:
         self.asked_at = self.sent_at = self.heard_at = 0.0
 
     def send(self, data: bytes) -> None:
-        self.socket.sendto(data, self.gateway)
+        self.socket.sendto(data + (self.sending_key and packet_tag(self.sending_key, data)), self.gateway)
         if data[:10] == self.token:  # a request shows no token and is no sign of life
             self.sent_at = time.monotonic()
 
@@ -139,15 +166,19 @@ class Client:
             data, source = self.socket.recvfrom(2048)
         except OSError:
             return None
+        if self.receiving_key:
+            data, tag = data[:-8], data[-8:]
+            if not hmac.compare_digest(tag, packet_tag(self.receiving_key, data)):
+                return None
         return unpack(data) if source == self.gateway else None
 
     def login(self, seconds: float = 3.0) -> None:
         nonce, challenge, until = os.urandom(16), bytes(16), time.monotonic() + seconds
-        block = None
+        block, self.sending_key, self.receiving_key = None, b"", b""
         while time.monotonic() < until:
             if block is None:  # the same bytes again while nothing new was said
                 now = time.time_ns()
-                block = struct.pack(">cBBB6s2x10sQH", b"L", 1, 0, 0, self.user, BLANK, 0, 0)
+                block = struct.pack(">cBBB6s2x10sQH", b"L", 1, self.flags, 0, self.user, BLANK, 0, 0)
                 block += struct.pack(">Q16s16s", now, nonce, challenge)
                 ip = socket.inet_aton(self.gateway[0]) + struct.pack(">H", self.gateway[1])
                 mac = hmac.new(self.key, block + ip, hashlib.sha256).digest()
@@ -158,8 +189,8 @@ class Client:
                 continue
             answer = got[3][0]
             if answer[:1] == b"H" and len(answer) == 17:
-                if answer[1:] != challenge:
-                    challenge, block = answer[1:], None
+                if answer[1:] != challenge:  # a nonce of ours for each, so that A tells which one the keys rest on
+                    nonce, challenge, block = os.urandom(16), answer[1:], None
             elif answer[:1] == b"J" and answer[8:24] == nonce:
                 code = chr(answer[1])
                 sys.exit("login refused: %s: %s" % (code, LOGIN_REFUSED.get(code, UNKNOWN)))
@@ -169,6 +200,9 @@ class Client:
                     self.token, self.name = answer[4:14], answer[14:24]
                     self.known, self.applied, self.next_urn = struct.unpack(">QQI", answer[24:44])
                     self.sequence, self.heard_at = self.applied + 1, time.monotonic()
+                    if self.flags & FLAG_PACKET_MAC:
+                        self.sending_key = packet_key(self.key, b"C", nonce + challenge)
+                        self.receiving_key = packet_key(self.key, b"S", nonce + challenge)
                     return
         sys.exit("no answer from %s:%d: is the exchange running there?" % self.gateway)
 

@@ -37,7 +37,7 @@
 // Flag of a configuration: the exchange cancels the open orders when the session ends.
 #define RIALTO_CANCEL_ON_DISCONNECT 1
 
-// Flag of a configuration: each datagram is authenticated.
+// Flag of a configuration: each datagram is authenticated. This names the default.
 #define RIALTO_PACKET_MAC 2
 
 // Flag of a configuration: after a lost login, unapplied messages are not sent again.

@@ -60,7 +60,7 @@ class Broker:
         *,
         timeout: float | None = 10.0,
         cancel_on_disconnect: bool = False,
-        packet_mac: bool = False,
+        packet_mac: bool = True,
         **tuning: Unpack[_Tuning],
     ) -> Self: ...
     @staticmethod
@@ -69,7 +69,7 @@ class Broker:
         *,
         timeout: float | None = 10.0,
         cancel_on_disconnect: bool = False,
-        packet_mac: bool = False,
+        packet_mac: bool = True,
         **tuning: Unpack[_Tuning],
     ) -> Broker: ...
     def buy(self, symbol: str, quantity: int, price: _Price | None = None, **options: Unpack[_Options]) -> Order: ...

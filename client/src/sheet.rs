@@ -75,12 +75,10 @@ impl Sheet {
         self.values.get(key).map(String::as_str).ok_or_else(missing)
     }
 
-    /// The member's session over UDP, with the packet MAC if the venue requires it. Errors as those of [`settings::session`].
+    /// The member's session over UDP. Errors as those of [`settings::session`].
     pub fn session(&self) -> Result<BrokerConfig, Error> {
-        let session =
-            settings::session(self.value("gateways")?, self.value("user")?, self.value("key")?)
-                .map_err(|error| self.with_path(error))?;
-        Ok(BrokerConfig { packet_mac: self.requires_mac(), ..session })
+        settings::session(self.value("gateways")?, self.value("user")?, self.value("key")?)
+            .map_err(|error| self.with_path(error))
     }
 
     /// True if the venue refuses this member's logins without the packet MAC.
@@ -140,9 +138,9 @@ mod tests {
         );
         let sheet = read(&text).unwrap();
         assert_eq!(sheet.session().unwrap().gateways.len(), 2);
-        assert!(!sheet.session().unwrap().packet_mac);
+        assert!(sheet.session().unwrap().packet_mac && !sheet.requires_mac());
         let required = text.replacen("gateways", "packet_mac = \"required\"\ngateways", 1);
-        assert!(read(&required).unwrap().session().unwrap().packet_mac);
+        assert!(read(&required).unwrap().requires_mac());
         assert_eq!(sheet.accounts.find("0012345"), AccountName::new("QXRT"));
         assert!(sheet.feed(None).unwrap_err().to_string().ends_with("feed_a is missing"));
         let told = read(format!("user = \"A\"\nkey = {key}")).err().unwrap().to_string();

@@ -83,8 +83,8 @@ pub struct Arguments {
     /// operator has added or given a new key. Without it, $RIALTO_SESSION_KEY can hold the key of --user
     #[arg(long, global = true, value_name = "FILE", requires = "user")]
     key_file: Option<PathBuf>,
-    /// Use the packet MAC. Without this option it is used if the configuration or the sheet requires it
-    #[arg(long, global = true)]
+    /// Sign every packet with the packet MAC; `--mac=false` turns that off
+    #[arg(long, global = true, value_name = "BOOL", default_value_t = true, default_missing_value = "true", num_args = 0..=1, require_equals = true, action = clap::ArgAction::Set)]
     mac: bool,
     /// Give up after this time without an answer
     #[arg(long, global = true, value_name = "MS", default_value_t = 3_000)]
@@ -235,7 +235,7 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
     }
     let output = Output { json: a.json };
     let login = login(&a).and_then(|login| Ok((login.account(&a.verb)?, login)));
-    let (account, Login { user, key, gateways, needs_mac, config, numbers }) = match login {
+    let (account, Login { user, key, gateways, config, numbers }) = match login {
         Ok(login) => login,
         Err(error) => {
             eprintln!("rialto: {}", with_causes(&error));
@@ -267,7 +267,7 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
     let tail = config.as_ref().and_then(details::Tail::open);
     let config = BrokerConfig {
         start_at,
-        packet_mac: a.mac || needs_mac,
+        packet_mac: a.mac,
         ..BrokerConfig::new(user, key, gateways.clone())
     };
     let mut connection = rialto_client::Session::open(config)?;
@@ -338,8 +338,6 @@ struct Login {
     user: User,
     key: [u8; 32],
     gateways: Vec<SocketAddrV4>,
-    /// The venue is known to require the packet MAC.
-    needs_mac: bool,
     /// What says so; `None` when the options did.
     config: Option<Config>,
     /// Those of the sheet, or those with which the day on this host began.
@@ -348,14 +346,13 @@ struct Login {
 
 impl Login {
     fn of_sheet(sheet: Sheet) -> anyhow::Result<Login> {
-        let BrokerConfig { user, key, gateways, packet_mac: needs_mac, .. } = sheet.session()?;
-        Ok(Login { user, key, gateways, needs_mac, config: None, numbers: sheet.accounts })
+        let BrokerConfig { user, key, gateways, .. } = sheet.session()?;
+        Ok(Login { user, key, gateways, config: None, numbers: sheet.accounts })
     }
 
     fn of_config(user: User, key: [u8; 32], config: Config) -> Login {
         let numbers = list::first_numbers(&config).unwrap_or_default();
-        let needs_mac = config.required_macs.of(&user);
-        Login { user, key, gateways: config.gateways(), needs_mac, config: Some(config), numbers }
+        Login { user, key, gateways: config.gateways(), config: Some(config), numbers }
     }
 
     /// The letters of the account that `verb` names.
@@ -391,7 +388,6 @@ fn login(a: &Arguments) -> anyhow::Result<Login> {
             user,
             key,
             gateways: a.gateway.clone(),
-            needs_mac: false,
             config: None,
             numbers: AccountNumbers::default(),
         });

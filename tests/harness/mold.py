@@ -124,11 +124,14 @@ class Line(Receiver):
 
 
 class Broker(Receiver):
-    """Logs in, and has the reports from then on. It repeats no message, and asks for reports only in `ask_for_missing`."""
+    """Logs in, and has the reports from then on. It repeats no message, and asks for reports only in `ask_for_missing`.
+
+    It does without the packet MAC, which Python computes too slowly for a burst.
+    """
 
     def __init__(self, host: Host, gateway: str, session: Config) -> None:
         self.gateway = address(gateway)
-        client = host.call(lambda: _EXAMPLE["Client"](self.gateway, session["user"], bytes.fromhex(session["key"])))
+        client = host.call(lambda: _EXAMPLE["Client"](self.gateway, session["user"], bytes.fromhex(session["key"]), 0))
         client.login(60)
         super().__init__(client.socket, client.name, client.known)
         self._token, self._sequence, self._urn = client.token, client.sequence, client.next_urn

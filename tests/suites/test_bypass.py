@@ -130,6 +130,7 @@ def test_a_session_that_requires_the_mac_refuses_a_client_without_it():
         node.env = {"RIALTO_SESSION_KEY": settings["session"][0]["key"]}
         plain = "order", "buy", "ALPH", 1, "1.00", "--gateway", settings["gateway"]["listen"], "--user", "BRVO01"
         with pytest.raises(AssertionError, match=r"(?s)exit code 3.*packet MAC"):
-            node.rialto(*plain)
+            node.rialto(*plain, "--mac=false")
         node.process.expect("BRVO01.*requires the packet MAC")
+        node.rialto(*plain)
         node.rialto(*plain, "--mac")

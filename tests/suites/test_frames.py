@@ -73,8 +73,8 @@ def test_mutated_frames_raise_alarms_and_change_no_session():
         with_mac = Witnesses(venue, venue.clients, ["BRK000", "BRK001"])
         plain = Witnesses(venue, venue.clients, ["BRK002", "BRK003"])
         plain.subscriber("SUB1")
-        with_mac.brokers(1, RATE // 2, 1, "--mac")
-        (plain_brokers,) = plain.brokers(1, RATE // 2, 2)
+        with_mac.brokers(1, RATE // 2, 1)
+        (plain_brokers,) = plain.brokers(1, RATE // 2, 2, "--no-mac")
 
         def attack_is_over():
             assert node.process.alive(), "the exchange has ended"

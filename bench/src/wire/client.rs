@@ -7,7 +7,8 @@
 use hdrhistogram::Histogram;
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::{Nanos, SessionName};
-use rialto_base::wire::mold::{self, Header, PacketBuilder};
+use rialto_base::wire::mold::{self, Blocks, Header, PacketBuilder};
+use rialto_base::wire::session::{PacketKeys, open_packet, seal_packet};
 use rialto_net::Port;
 use std::net::SocketAddrV4;
 use std::time::Duration;
@@ -193,6 +194,8 @@ pub struct Seat {
     pub sequence: u64,
     /// Its script.
     pub flow: Flow,
+    /// Of the packet MAC. `None` where nobody logs in.
+    keys: Option<PacketKeys>,
     /// By reference and kind of answer; 0 = none waits.
     due: Box<[[Nanos; 2]]>,
 }
@@ -200,7 +203,32 @@ pub struct Seat {
 impl Seat {
     /// A session that goes on at `sequence`.
     pub fn new(token: SessionName, sequence: u64, flow: Flow) -> Seat {
-        Seat { token, sequence, flow, due: vec![[Nanos(0); 2]; REFERENCES].into() }
+        Seat { token, sequence, flow, keys: None, due: vec![[Nanos(0); 2]; REFERENCES].into() }
+    }
+
+    /// The same with the packet MAC.
+    pub fn signing_with(self, keys: PacketKeys) -> Seat {
+        Seat { keys: Some(keys), ..self }
+    }
+
+    /// Signs the first `len` bytes of `out`. Returns the datagram's length.
+    #[inline]
+    pub fn seal(&self, out: &mut [u8], len: usize) -> usize {
+        self.keys.as_ref().map_or(len, |keys| seal_packet(&keys.client, out, len))
+    }
+}
+
+/// The session and the reports of a datagram. `None`: it has none, is for none of `seats`, or has a wrong packet MAC.
+#[inline]
+pub fn reports<'a>(seats: &[Seat], datagram: &'a [u8]) -> Option<(usize, Blocks<'a>)> {
+    let session = session_of(&Header::read(datagram).filter(|head| head.sequence > 0)?.session);
+    let opened = match &seats.get(session)?.keys {
+        Some(keys) => open_packet(&keys.server, datagram)?,
+        None => datagram,
+    };
+    match mold::parse(opened) {
+        Ok((_, mold::Packet::Messages(blocks))) => Some((session, blocks)),
+        _ => None,
     }
 }
 
@@ -274,7 +302,7 @@ impl<P: Port> Client<P> {
         let seat = &mut seats[*turn];
         *turn = if *turn + 1 == count_of_seats { 0 } else { *turn + 1 };
         port.send(*server, |buffer| {
-            let mut packet = PacketBuilder::new(buffer, seat.token, seat.sequence);
+            let mut packet = PacketBuilder::new(&mut *buffer, seat.token, seat.sequence);
             for _ in 0..count {
                 let message = next(&mut seat.flow);
                 // Whoever asks for a count has seen that as many fit.
@@ -292,7 +320,8 @@ impl<P: Port> Client<P> {
             seat.sequence += u64::from(packet.count());
             *waiting += u64::from(packet.count());
             out.sent += u64::from(packet.count());
-            packet.finish()
+            let len = packet.finish();
+            seat.seal(buffer, len)
         });
     }
 
@@ -301,15 +330,8 @@ impl<P: Port> Client<P> {
     fn receive(&mut self) -> usize {
         let Client { port, seats, clock, waiting, out, last_answer, .. } = self;
         port.receive(|bytes, _| {
-            let Ok((Header { session, sequence, .. }, mold::Packet::Messages(blocks))) =
-                mold::parse(bytes)
-            else {
-                return;
-            };
-            if sequence == 0 {
-                return;
-            }
-            let Some(seat) = seats.get_mut(session_of(&session)) else { return };
+            let Some((session, blocks)) = reports(seats, bytes) else { return };
+            let seat = &mut seats[session];
             let now = clock.now();
             out.look(now);
             for block in blocks {

@@ -8,12 +8,12 @@ use clap::Args;
 use hdrhistogram::Histogram;
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::Nanos;
-use rialto_base::wire::mold::{self, Packet, PacketBuilder};
+use rialto_base::wire::mold::PacketBuilder;
 use rialto_net::{Port, UdpPort};
 use std::net::SocketAddrV4;
 
 use super::args::CommonArgs;
-use super::client::{Seat, answer, session_of};
+use super::client::{Seat, answer, reports};
 use super::flow::Message;
 use super::login;
 use super::place::{Place, check_interrupt};
@@ -97,7 +97,7 @@ fn watch(place: &Place, args: &FairnessArgs) -> Result<Seen, String> {
         lines.iter_mut().for_each(|line| while line.receive(|_, _| {}) > 0 {});
         while broker.receive(|_, _| {}) > 0 {}
         let message = send(&mut broker, server, &mut seats[order % 2]);
-        looks.watch(&clock, &mut broker, (order % 2, &message), &mut seen);
+        looks.watch(&clock, &mut broker, (&seats, order % 2, &message), &mut seen);
     }
     Ok(seen)
 }
@@ -105,9 +105,10 @@ fn watch(place: &Place, args: &FairnessArgs) -> Result<Seen, String> {
 fn send(broker: &mut UdpPort, server: SocketAddrV4, seat: &mut Seat) -> Message {
     let message = seat.flow.next();
     broker.send(server, |buffer| {
-        let mut packet = PacketBuilder::new(buffer, seat.token, seat.sequence);
+        let mut packet = PacketBuilder::new(&mut *buffer, seat.token, seat.sequence);
         message.push(&mut packet);
-        packet.finish()
+        let len = packet.finish();
+        seat.seal(buffer, len)
     });
     seat.sequence += 1;
     broker.flush();
@@ -136,7 +137,7 @@ impl Looks {
         &mut self,
         clock: &SystemClock,
         broker: &mut UdpPort,
-        order: (usize, &Message),
+        order: (&[Seat], usize, &Message),
         seen: &mut Seen,
     ) {
         let subscribers = self.0.len() - 1;
@@ -177,12 +178,11 @@ impl Looks {
 
 /// Takes what the broker has; true when the answer to this order is among it. What else comes are blocks of the
 /// session, and executions of orders before.
-fn has_answer(broker: &mut UdpPort, (session, message): (usize, &Message)) -> bool {
+fn has_answer(broker: &mut UdpPort, (seats, session, message): (&[Seat], usize, &Message)) -> bool {
     let mut found = false;
     broker.receive(|bytes, _| {
-        if let Ok((head, Packet::Messages(blocks))) = mold::parse(bytes)
-            && head.sequence > 0
-            && session_of(&head.session) == session
+        if let Some((whose, blocks)) = reports(seats, bytes)
+            && whose == session
         {
             let wanted = Some((message.urn, usize::from(message.cancels)));
             found |= blocks.into_iter().any(|block| answer(block) == wanted);

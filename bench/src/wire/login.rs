@@ -6,7 +6,9 @@
 use rialto_base::clock::Clock;
 use rialto_base::types::{SessionName, User};
 use rialto_base::wire::mold::{HEADER_BYTES, Header, LENGTH_BYTES, PacketBuilder};
-use rialto_base::wire::session::{Accepted, Block, Login, VERSION};
+use rialto_base::wire::session::{
+    Accepted, Block, FLAG_PACKET_MAC, Login, PacketKeys, VERSION, packet_keys,
+};
 use rialto_net::Port;
 use std::net::SocketAddrV4;
 
@@ -30,7 +32,7 @@ pub fn key(session: u32) -> [u8; 32] {
     [session as u8 + 1; 32]
 }
 
-/// Logs `sessions` in. `errand` is called while it waits.
+/// Logs `sessions` in, with the packet MAC. `errand` is called while it waits.
 pub fn seats<P: Port>(
     port: &mut P,
     gateway: SocketAddrV4,
@@ -40,9 +42,9 @@ pub fn seats<P: Port>(
 ) -> Result<Vec<Seat>, String> {
     let mut seats = Vec::new();
     for session in 0..sessions {
-        let accepted = log_in(port, gateway, clock, session, &mut errand)?;
+        let (accepted, keys) = log_in(port, gateway, clock, session, &mut errand)?;
         let flow = Flow::new(session, accepted.next_urn);
-        seats.push(Seat::new(accepted.token, accepted.applied + 1, flow));
+        seats.push(Seat::new(accepted.token, accepted.applied + 1, flow).signing_with(keys));
     }
     Ok(seats)
 }
@@ -53,14 +55,14 @@ fn log_in<P: Port>(
     clock: &impl Clock,
     session: u32,
     errand: &mut impl FnMut(),
-) -> Result<Accepted, String> {
+) -> Result<(Accepted, PacketKeys), String> {
     let user = user(session);
     let mut client_nonce = [0; 16];
     client_nonce[..8].copy_from_slice(&clock.now().0.to_le_bytes());
     client_nonce[8..12].copy_from_slice(&session.to_le_bytes());
     let mut login = Login {
         version: VERSION,
-        flags: 0,
+        flags: FLAG_PACKET_MAC,
         user: User::new(&user).unwrap_or_default(),
         wanted: SessionName::BLANK,
         next_report: 0,
@@ -87,8 +89,9 @@ fn log_in<P: Port>(
                 let own = Header::read(datagram).is_some_and(|head| head.sequence == 0);
                 let block = datagram.get(HEADER_BYTES + LENGTH_BYTES..).filter(|_| own);
                 match block.and_then(Block::read) {
-                    Some(Block::Challenge(challenge)) => {
-                        challenged |= login.server_nonce != challenge.server_nonce;
+                    // The first one holds for a minute, and the packet keys rest on it.
+                    Some(Block::Challenge(challenge)) if login.server_nonce == [0; 16] => {
+                        challenged = true;
                         login.server_nonce = challenge.server_nonce;
                     }
                     Some(Block::Accepted(a)) if a.client_nonce == client_nonce => {
@@ -100,7 +103,7 @@ fn log_in<P: Port>(
             port.flush();
         }
         if let Some(accepted) = accepted {
-            return Ok(accepted);
+            return Ok((accepted, packet_keys(&key(session), &client_nonce, &login.server_nonce)));
         }
     }
     Err(format!("session {user} cannot log in at {gateway}"))

@@ -7,7 +7,7 @@ use af_xdp::packet::{Address, Template, UdpChecksum};
 use af_xdp::{Copying, HugePages, Interface, Socket, SocketConfig, Umem, UmemConfig};
 use clap::Args;
 use rialto_base::clock::{Clock, SystemClock};
-use rialto_base::wire::mold::{self, Packet, PacketBuilder};
+use rialto_base::wire::mold::PacketBuilder;
 use rialto_base::wire::ouch::{Accepted, Outbound};
 use rialto_host::wire::Wire;
 use rialto_net::{Port, UdpPort};
@@ -15,7 +15,7 @@ use std::error::Error;
 use std::net::SocketAddrV4;
 
 use super::args::CommonArgs;
-use super::client::{PATIENCE_NS, Seat, session_of};
+use super::client::{PATIENCE_NS, Seat, reports};
 use super::flow::{Flow, Message};
 use super::login;
 use super::place::{Place, check_interrupt};
@@ -90,7 +90,7 @@ fn race(place: &Place, races: u32) -> Result<[Score; 2], Box<dyn Error>> {
         for queue in [early, late] {
             queues.send(queue, &mut seats[queue], 1, Flow::deep);
         }
-        let accepted = answers(&mut port, &clock)?;
+        let accepted = answers(&mut port, &seats, &clock)?;
         let score = &mut scores[early];
         score.races += 1;
         score.won += u32::from(accepted[early].order_ref < accepted[late].order_ref);
@@ -100,16 +100,16 @@ fn race(place: &Place, races: u32) -> Result<[Score; 2], Box<dyn Error>> {
 }
 
 /// Waits until an order of each of the first two sessions is accepted.
-fn answers(port: &mut UdpPort, clock: &SystemClock) -> Result<[Accepted; 2], &'static str> {
+fn answers(
+    port: &mut UdpPort,
+    seats: &[Seat],
+    clock: &SystemClock,
+) -> Result<[Accepted; 2], &'static str> {
     let (begun, mut found) = (clock.now(), [None, None]);
     while clock.now().since(begun) < PATIENCE_NS {
         port.receive(|bytes, _| {
-            let Ok((head, Packet::Messages(blocks))) = mold::parse(bytes) else { return };
-            let Some(found) =
-                found.get_mut(session_of(&head.session)).filter(|_| head.sequence > 0)
-            else {
-                return;
-            };
+            let Some((session, blocks)) = reports(seats, bytes) else { return };
+            let Some(found) = found.get_mut(session) else { return };
             for block in blocks {
                 if let Ok(Outbound::Accepted(accepted)) = Outbound::decode(block) {
                     *found = Some(accepted);
@@ -172,6 +172,7 @@ impl Queues {
             (0..count).for_each(|_| next(&mut seat.flow).push(&mut packet));
             seat.sequence += u64::from(packet.count());
             let length = packet.finish();
+            let length = seat.seal(&mut frame[headers.payload_at()..], length);
             headers.finish(frame, length).unwrap_or(0)
         });
         tx.kick();

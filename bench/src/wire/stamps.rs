@@ -11,6 +11,7 @@ use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::{Nanos, SessionName};
 use rialto_base::wire::mold::{self, Packet};
 use rialto_base::wire::ouch::Outbound;
+use rialto_base::wire::session::PACKET_TAG_BYTES;
 use rialto_net::{BURST, DATAGRAM_BYTES_MAX, Port};
 
 use super::client::{answer, session_of};
@@ -202,7 +203,9 @@ impl Stamped {
 
 /// Gives `each` the session's name, the reference, the kind and the bytes of every order or answer in a datagram.
 fn orders_in(datagram: &[u8], mut each: impl FnMut(SessionName, u32, u8, &[u8])) {
-    if let Ok((header, Packet::Messages(blocks))) = mold::parse(datagram)
+    // The client checks the packet MAC.
+    let without_tag = |_| mold::parse(&datagram[..datagram.len().saturating_sub(PACKET_TAG_BYTES)]);
+    if let Ok((header, Packet::Messages(blocks))) = mold::parse(datagram).or_else(without_tag)
         && header.sequence != 0
     {
         for block in blocks {

@@ -71,8 +71,6 @@ impl rialto_client {
                 setting(given.key, "key")?,
             )?);
             it.cancel_on_disconnect = given.flags & RIALTO_CANCEL_ON_DISCONNECT != 0;
-            it.packet_mac = given.flags & RIALTO_PACKET_MAC != 0
-                || sheet.as_ref().is_some_and(Sheet::requires_mac);
             it.keep_unsettled = given.flags & RIALTO_DROP_UNSETTLED == 0;
             given.tuning().apply(it)?;
         }

@@ -20,7 +20,7 @@ pub const RIALTO_INTERNAL: c_int = -7;
 
 /// Flag of a configuration: the exchange cancels the open orders when the session ends.
 pub const RIALTO_CANCEL_ON_DISCONNECT: u64 = 1;
-/// Flag of a configuration: each datagram is authenticated.
+/// Flag of a configuration: each datagram is authenticated. This names the default.
 pub const RIALTO_PACKET_MAC: u64 = 2;
 /// Flag of a configuration: after a lost login, unapplied messages are not sent again.
 pub const RIALTO_DROP_UNSETTLED: u64 = 4;

@@ -42,7 +42,7 @@ impl Broker {
 #[pymethods]
 impl Broker {
     #[new]
-    #[pyo3(signature = (gateways, user, key, *, timeout=10.0, cancel_on_disconnect=false, packet_mac=false, **tuning))]
+    #[pyo3(signature = (gateways, user, key, *, timeout=10.0, cancel_on_disconnect=false, packet_mac=true, **tuning))]
     fn new(
         gateways: &Value<'_>,
         user: &str,
@@ -67,7 +67,7 @@ impl Broker {
 
     /// Logs in with a member's sheet. Orders can then name an account by its number.
     #[staticmethod]
-    #[pyo3(signature = (path, *, timeout=10.0, cancel_on_disconnect=false, packet_mac=false, **tuning))]
+    #[pyo3(signature = (path, *, timeout=10.0, cancel_on_disconnect=false, packet_mac=true, **tuning))]
     fn from_sheet(
         py: Python<'_>,
         path: std::path::PathBuf,
@@ -81,7 +81,7 @@ impl Broker {
             let sheet = Sheet::read(path)?;
             let mut config = sheet.session()?;
             config.cancel_on_disconnect = cancel_on_disconnect;
-            config.packet_mac |= packet_mac;
+            config.packet_mac = packet_mac || sheet.requires_mac();
             tuning.apply(&mut config)?;
             Ok(Broker(Arc::new(blocking::Broker::connect_with(config, options)?), sheet.accounts))
         })

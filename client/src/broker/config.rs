@@ -49,7 +49,7 @@ pub struct BrokerConfig {
     pub gateways: Vec<SocketAddrV4>,
     /// Ask the exchange to cancel every open order when the session ends.
     pub cancel_on_disconnect: bool,
-    /// Ask for a MAC on every packet (shared segments).
+    /// Sign every packet, and accept only signed ones; true by default. Without it, a packet that was changed on its way is traded.
     pub packet_mac: bool,
     /// Dead time asked for, ms: 0 = 5,000, else clamped by the exchange into 1,000..=15,000.
     pub dead_time_ms: u16,
@@ -84,14 +84,14 @@ pub struct BrokerConfig {
 }
 
 impl BrokerConfig {
-    /// Defaults for `user`, `key` and `gateways`: no cancel on disconnect, no packet MAC.
+    /// Defaults for `user`, `key` and `gateways`: the packet MAC, and no cancel on disconnect.
     pub fn new(user: User, key: [u8; 32], gateways: Vec<SocketAddrV4>) -> BrokerConfig {
         BrokerConfig {
             user,
             key,
             gateways,
             cancel_on_disconnect: false,
-            packet_mac: false,
+            packet_mac: true,
             dead_time_ms: 0,
             wanted: SessionName::BLANK,
             resend_after_ns: RESEND_AFTER_NS,

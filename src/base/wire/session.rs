@@ -391,7 +391,9 @@ pub fn packet_keys(key: &Key, client_nonce: &Nonce, server_nonce: &Nonce) -> Pac
 /// Tag of the packet MAC: SipHash-2-4 of all bytes of the datagram before it.
 #[inline]
 pub fn packet_tag(key: &[u8; 16], bytes: &[u8]) -> u64 {
-    SipHasher24::new_with_key(key).hash(bytes)
+    // Not `new_with_key`: that is a call into its crate, and hides from the compiler that no bytes are buffered.
+    let key = u128::from_le_bytes(*key);
+    SipHasher24::new_with_keys(key as u64, (key >> 64) as u64).hash(bytes)
 }
 
 /// Appends the tag behind the first `len` bytes of `out`, big-endian; returns the new length.
@@ -407,7 +409,7 @@ pub fn seal_packet(key: &[u8; 16], out: &mut [u8], len: usize) -> usize {
 #[inline]
 pub fn open_packet<'a>(key: &[u8; 16], datagram: &'a [u8]) -> Option<&'a [u8]> {
     let (bytes, tag) = datagram.split_last_chunk::<PACKET_TAG_BYTES>()?;
-    bool::from(packet_tag(key, bytes).to_be_bytes().ct_eq(tag)).then_some(bytes)
+    bool::from(packet_tag(key, bytes).ct_eq(&u64::from_be_bytes(*tag))).then_some(bytes)
 }
 
 /// Digits of base62, least first.

@@ -80,8 +80,8 @@ pub struct Arguments {
     /// The feed's repair server; for a cluster, one for each node
     #[arg(long, value_name = "IP:PORT", requires = "group_a", value_parser = rialto_control::config::parse_address)]
     request: Vec<SocketAddrV4>,
-    /// Use the packet MAC in every session. Without this option it is used where the configuration requires it
-    #[arg(long)]
+    /// Sign every packet with the packet MAC; `--mac=false` turns that off
+    #[arg(long, value_name = "BOOL", default_value_t = true, default_missing_value = "true", num_args = 0..=1, require_equals = true, action = clap::ArgAction::Set)]
     mac: bool,
     /// Do not listen to the feed
     #[arg(long, conflicts_with = "group_a")]

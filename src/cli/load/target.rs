@@ -8,7 +8,7 @@ use rialto_base::clock::SystemClock;
 use rialto_base::types::*;
 use rialto_client::broker::{Broker, BrokerConfig, StartAt};
 use rialto_client::subscriber::{FeedAddresses, FeedHandler, FeedOptions};
-use rialto_control::config::{Config, RequiredMacs, SessionConfig};
+use rialto_control::config::{Config, SessionConfig};
 use rialto_control::practice;
 use rialto_exchange::genesis::Genesis;
 use rialto_load::Driver;
@@ -35,7 +35,6 @@ pub struct Target {
     pub flows: Vec<SymbolFlow>,
     sessions: Vec<(User, [u8; 32])>,
     gateways: Vec<SocketAddrV4>,
-    required_macs: RequiredMacs,
     /// Lines A and B, and the repair servers.
     feed: Option<([SocketAddrV4; 2], Vec<SocketAddrV4>)>,
     /// The configuration, if the addresses come from it.
@@ -75,7 +74,6 @@ impl Target {
                 flows: a.symbol.iter().map(near).collect(),
                 sessions: named,
                 gateways: a.gateway.clone(),
-                required_macs: RequiredMacs::default(),
                 feed: a.group_a.zip(a.group_b).map(|groups| (groups.into(), a.request.clone())),
                 venue: None,
             });
@@ -96,7 +94,6 @@ impl Target {
             flows,
             sessions,
             gateways: config.gateways(),
-            required_macs: config.required_macs.clone(),
             feed,
             venue: Some(config),
         })
@@ -119,7 +116,7 @@ impl Target {
             ports.with_context(|| format!("--path {} cannot be used", a.path))?;
         let config = |&(user, key): &(User, [u8; 32])| BrokerConfig {
             start_at: StartAt::Live,
-            packet_mac: a.mac || self.required_macs.of(&user),
+            packet_mac: a.mac,
             ..BrokerConfig::new(user, key, self.gateways.clone())
         };
         let sessions = self.sessions.iter().map(config).zip(ports).collect();

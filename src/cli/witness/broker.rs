@@ -50,9 +50,9 @@ pub struct Arguments {
     /// Request only reports from the login on, as the day began without this broker
     #[arg(long)]
     live: bool,
-    /// Sign every packet with a MAC
+    /// Do without the packet MAC
     #[arg(long)]
-    mac: bool,
+    no_mac: bool,
     /// Ask for cancel on disconnect, with this session timeout
     #[arg(long, value_name = "MS", value_parser = clap::value_parser!(u16).range(1_000..=15_000))]
     cancel_on_disconnect: Option<u16>,
@@ -181,12 +181,12 @@ fn sessions(a: &Arguments, config: &Config) -> anyhow::Result<Vec<Session>> {
         }
         let mut settings = BrokerConfig::new(user, session.key, config.gateways());
         settings.window = a.window;
-        settings.packet_mac = a.mac || config.required_macs.of(&user);
+        settings.packet_mac = !a.no_mac;
         settings.cancel_on_disconnect = a.cancel_on_disconnect.is_some();
         settings.dead_time_ms = a.cancel_on_disconnect.unwrap_or(0);
         settings.start_at = if a.live { StartAt::Live } else { StartAt::Rebuild };
         let copies = SharedCopies::default();
-        copies.borrow_mut().with_mac(a.mac);
+        copies.borrow_mut().with_mac(settings.packet_mac);
         let port = UdpPort::bind(SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, 0))?;
         sessions.push(Session {
             user: user.text(),

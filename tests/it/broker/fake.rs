@@ -539,7 +539,8 @@ pub struct Bench {
 
 pub fn config() -> BrokerConfig {
     let gateways = GATEWAYS.iter().map(|a| address(a)).collect();
-    BrokerConfig { seed: Some(7), ..BrokerConfig::new(user(), KEY, gateways) }
+    // Without the packet MAC, so that a test can write datagrams by hand.
+    BrokerConfig { seed: Some(7), packet_mac: false, ..BrokerConfig::new(user(), KEY, gateways) }
 }
 
 impl Bench {

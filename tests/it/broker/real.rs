@@ -90,7 +90,7 @@ fn told(events: &[(u64, Event)], slot: u16) -> Vec<Event> {
 #[test]
 fn a_day_of_two_brokers() {
     let mut venue = Venue::new();
-    let mut firms = [firm_of(&venue, 0, |_| {}), firm_of(&venue, 1, |c| c.packet_mac = true)];
+    let mut firms = [firm_of(&venue, 0, |_| {}), firm_of(&venue, 1, |c| c.packet_mac = false)];
     run_until(&mut venue, &mut firms, all_caught_up);
     let ask = firms[0].broker.enter(&limit(Side::Sell, 100, 1_000_000)).unwrap();
     run(&mut venue, &mut firms, MS);

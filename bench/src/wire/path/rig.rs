@@ -16,7 +16,7 @@ use rialto_net::Port;
 use super::node::{CLIENT, CLIENT_MAC, LINES, Node, SESSIONS, Shape, Stage, gateway, mac};
 use super::voters;
 use crate::real::Rules;
-use crate::wire::client::{Seat, answer};
+use crate::wire::client::{Seat, answer, reports};
 use crate::wire::flow::{Flow, Message};
 use crate::wire::login::seats;
 
@@ -167,7 +167,7 @@ impl Rig {
 
     /// The cycles that answer what was sent.
     fn serve(&mut self, measured: Measured, step: &mut impl FnMut(&mut Runner, Nanos) -> usize) {
-        let Rig { link, tally, .. } = self;
+        let Rig { link, seats, tally, .. } = self;
         let count = link.nodes.len();
         let cycles = if count > 1 { 1 + ROUND_TRIPS_MAX * count } else { 1 };
         for (cycle, at) in (0..count).cycle().take(cycles).enumerate() {
@@ -175,7 +175,7 @@ impl Rig {
                 true => link.cycle(at, &mut *step),
                 false => link.cycle(at, Runner::step),
             };
-            link.outside.drain(..).for_each(|frame| tally.note(&frame));
+            link.outside.drain(..).for_each(|frame| tally.note(&frame, seats));
             if at == 0 && cycle > 0 && tally.answered == tally.sent {
                 break;
             }
@@ -187,11 +187,12 @@ impl Rig {
         let seat = &mut self.seats[self.turn % SESSIONS as usize];
         self.turn += 1;
         self.link.send(GATEWAY, |out| {
-            let mut packet = PacketBuilder::new(out, seat.token, seat.sequence);
+            let mut packet = PacketBuilder::new(&mut *out, seat.token, seat.sequence);
             for _ in 0..packed {
                 next(&mut seat.flow).push(&mut packet);
             }
-            packet.finish()
+            let len = packet.finish();
+            seat.seal(out, len)
         });
         seat.sequence += packed as u64;
         self.tally.sent += packed as u64;
@@ -199,25 +200,30 @@ impl Rig {
 }
 
 impl Tally {
-    fn note(&mut self, frame: &[u8]) {
+    fn note(&mut self, frame: &[u8], seats: &[Seat]) {
         let parsed = Parser { verify_udp_checksum: true, ..Parser::default() }.parse(frame).ok();
-        let Some((to, Ok((header, packet)))) =
-            parsed.map(|datagram| (datagram.destination, mold::parse(datagram.payload)))
-        else {
+        let Some(datagram) = parsed else {
             self.faults += 1;
             return;
         };
-        let Packet::Messages(blocks) = packet else { return };
-        if let Some(line) = LINES.iter().position(|line| *line == to) {
-            // The messages before the logins have passed unseen.
-            let last = &mut self.feed[line];
-            self.faults += u64::from(*last != 0 && header.sequence != *last + 1);
-            *last = header.sequence + u64::from(header.count) - 1;
-        } else if header.sequence > 0 {
+        let Some(line) = LINES.iter().position(|line| *line == datagram.destination) else {
+            // A report with a wrong packet MAC leaves its order without an answer.
+            let blocks = reports(seats, datagram.payload).into_iter().flat_map(|(_, all)| all);
             for block in blocks.filter(|block| answer(block).is_some()) {
                 self.answered += 1;
                 self.faults += u64::from(block[0] == b'J');
             }
+            return;
+        };
+        match mold::parse(datagram.payload) {
+            Ok((header, Packet::Messages(_))) => {
+                // The messages before the logins have passed unseen.
+                let last = &mut self.feed[line];
+                self.faults += u64::from(*last != 0 && header.sequence != *last + 1);
+                *last = header.sequence + u64::from(header.count) - 1;
+            }
+            Ok(_) => {}
+            Err(_) => self.faults += 1,
         }
     }
 }

@@ -6,12 +6,12 @@
 
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::Nanos;
-use rialto_base::wire::mold::{self, Packet, PacketBuilder};
+use rialto_base::wire::mold::PacketBuilder;
 use rialto_net::{Port, UdpPort};
 use std::net::SocketAddrV4;
 use std::os::fd::RawFd;
 
-use crate::wire::client::{Outcome, PATIENCE_NS, Seat, answer, session_of};
+use crate::wire::client::{Outcome, PATIENCE_NS, Seat, answer, reports};
 use crate::wire::login;
 use crate::wire::place::check_interrupt;
 use crate::wire::stamps::{receive, stamp_arrivals};
@@ -98,7 +98,7 @@ impl Broker {
         // The kernel's clock, as for the arrival.
         let now = clock.wall();
         port.send(*server, |buffer| {
-            let mut packet = PacketBuilder::new(buffer, seat.token, seat.sequence);
+            let mut packet = PacketBuilder::new(&mut *buffer, seat.token, seat.sequence);
             for _ in 0..count {
                 let message = seat.flow.next();
                 // As many as the caller asks for fit.
@@ -113,7 +113,8 @@ impl Broker {
             seat.sequence += u64::from(packet.count());
             *waiting += u64::from(packet.count());
             out.sent += u64::from(packet.count());
-            packet.finish()
+            let len = packet.finish();
+            seat.seal(buffer, len)
         });
         port.flush();
     }
@@ -124,13 +125,7 @@ impl Broker {
         let (mut buffer, mut any) = ([0; DATAGRAM_BYTES], false);
         while let Some((length, arrived)) = receive(*socket, &mut buffer) {
             any = true;
-            let Ok((head, Packet::Messages(blocks))) = mold::parse(&buffer[..length]) else {
-                continue;
-            };
-            let session = session_of(&head.session);
-            if head.sequence == 0 || session >= seats.len() {
-                continue;
-            }
+            let Some((session, blocks)) = reports(seats, &buffer[..length]) else { continue };
             let arrived = arrived.unwrap_or_else(|| clock.wall());
             for block in blocks {
                 let Some((urn, cancels)) = answer(block) else {

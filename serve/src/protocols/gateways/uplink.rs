@@ -150,8 +150,6 @@ impl Uplink {
             cancel_on_disconnect: cancels,
             keep_unsettled: false,
             start_at: StartAt::Live,
-            // The venue may require it from any day on, and the services' file need not say so.
-            packet_mac: true,
             ..BrokerConfig::new(user, key, gateways.into())
         };
         let port = UdpPort::bind(SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, 0))?;

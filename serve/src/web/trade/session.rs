@@ -52,8 +52,6 @@ pub fn broker_config(user: User, key: [u8; 32], gateways: Vec<SocketAddrV4>) -> 
         keep_unsettled: false,
         // The event log has all reports.
         start_at: StartAt::Live,
-        // The venue may require it from any day on, and the services' file need not say so.
-        packet_mac: true,
         ..BrokerConfig::new(user, key, gateways)
     }
 }
