@@ -2,6 +2,7 @@
 
 use crate::web::http::tls::read_chain;
 use anyhow::{bail, ensure};
+use std::net::IpAddr;
 use std::path::Path;
 use std::sync::Arc;
 use tokio_rustls::rustls::client::danger::{
@@ -20,6 +21,12 @@ use tokio_rustls::rustls::{
 
 /// Where Debian keeps the authorities that the host trusts.
 pub const SYSTEM_AUTHORITIES: &str = "/etc/ssl/certs/ca-certificates.crt";
+
+/// True for `localhost` and the addresses of loopback. Any other name may lead to another host.
+pub fn is_this_host(name: &str) -> bool {
+    name.eq_ignore_ascii_case("localhost")
+        || name.parse().is_ok_and(|address: IpAddr| address.to_canonical().is_loopback())
+}
 
 /// The file's only line, without a byte-order mark and line ends. Blanks belong to the password.
 pub fn password(path: &Path) -> anyhow::Result<String> {

@@ -1,5 +1,6 @@
 //! `[serve.clickhouse]`: the server that gets the files of past days. A faulty URL is never printed: it may hold a password.
 
+use crate::common::remote::is_this_host;
 use axum::http::Uri;
 use rialto_control::config::serve::{self, Section};
 use std::path::{Path, PathBuf};
@@ -30,7 +31,7 @@ impl ClickHouseConfig {
     /// Name or address of the server, and its port.
     pub fn host(&self) -> (&str, u16) {
         let port = self.url.port_u16().unwrap_or(if self.has_tls() { 443 } else { 80 });
-        (self.url.host().unwrap_or_default().trim_matches(['[', ']']), port)
+        (host_of(&self.url), port)
     }
 }
 
@@ -53,13 +54,24 @@ pub(super) fn read(serve: &mut Section, path: &Path, store: bool) -> Option<Clic
     });
     let [password_file, ca_file] = ["password_file", "ca_file"]
         .map(|key| s.optional(key, "must name a file", |text| serve::path(path, text)));
-    if ca_file.is_some() && url.as_ref().is_some_and(|url| url.scheme_str() == Some("http")) {
-        s.fault("ca_file", None, "needs a url with https");
+    let needs_tls = s.flag("require_tls", true);
+    if let Some(url) = url.as_ref().filter(|url| url.scheme_str() == Some("http")) {
+        if ca_file.is_some() {
+            s.fault("ca_file", None, "needs a url with https");
+        } else if needs_tls && !is_this_host(host_of(url)) {
+            let allowed = "would send the password and all orders to another host without TLS: use https, or for a \
+                           private line set require_tls = false";
+            s.fault("url", None, allowed);
+        }
     }
     let timeout_seconds = s.number_or("timeout_seconds", 300, 1..=86_400, "seconds");
     serve.end_inner(s);
     let (database, user) = (database.unwrap_or("rialto".into()), user.unwrap_or("default".into()));
     Some(ClickHouseConfig { url: url?, database, user, password_file, ca_file, timeout_seconds })
+}
+
+fn host_of(url: &Uri) -> &str {
+    url.host().unwrap_or_default().trim_matches(['[', ']'])
 }
 
 fn url(text: &str) -> Option<Uri> {
@@ -90,6 +102,16 @@ mod tests {
         }
         let text = "[serve]\nstore = false\n[serve.clickhouse]\nurl = 'http://a'\nca_file = 'a'\ndatabase = 'a.b'";
         assert_eq!(parse(text).err().unwrap().matches("serve.clickhouse").count(), 3);
+    }
+
+    #[test]
+    fn another_host_gets_plain_http_only_on_request() {
+        let of = |lines: &str| parse(&format!("[serve.clickhouse]\n{lines}")).map(|_| ());
+        for url in ["http://10.1.0.2:8123", "HTTP://localhost.example", "http://[2001:db8::1]"] {
+            assert!(of(&format!("url = '{url}'")).unwrap_err().contains("without TLS"), "{url}");
+            assert_eq!(of(&format!("url = '{url}'\nrequire_tls = false")), Ok(()));
+        }
+        assert_eq!(of("url = 'http://localhost:8123'"), Ok(()));
     }
 
     #[test]

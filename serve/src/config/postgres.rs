@@ -1,7 +1,7 @@
 //! `[serve.postgres]`: the server that gets the reports. The URL is libpq's, and is never printed: it may hold a password.
 
 use super::TlsConfig;
-use crate::common::remote::SYSTEM_AUTHORITIES;
+use crate::common::remote::{SYSTEM_AUTHORITIES, is_this_host};
 use rialto_control::config::Fault;
 use rialto_control::config::serve::{self, Section};
 use std::path::{Path, PathBuf};
@@ -67,6 +67,7 @@ fn of_url(url: &str, path: &Path) -> Result<PostgresConfig, String> {
     let (base, query) = url.split_once('?').unwrap_or((url, ""));
     let (mut known, mut mode, mut given_ports) = (format!("{base}?"), None, 0);
     let [mut authorities, mut certificate, mut key] = [None, None, None];
+    let mut asks_for_tls = false;
     for pair in query.split('&').filter(|pair| !pair.is_empty()) {
         let file = |text| decoded(text).and_then(|text| serve::path(path, &text)).ok_or(URL);
         match pair.split_once('=').ok_or(URL)? {
@@ -78,7 +79,7 @@ fn of_url(url: &str, path: &Path) -> Result<PostgresConfig, String> {
             ("sslrootcert", text) => authorities = Some(file(text)?),
             ("sslcert", text) => certificate = Some(file(text)?),
             ("sslkey", text) => key = Some(file(text)?),
-            ("ssl", "true") => mode = mode.or(Some("require")),
+            ("ssl", "true") => asks_for_tls = true,
             ("host", hosts) => known.extend(hosts.split(',').map(|host| format!("host={host}&"))),
             ("port", ports) => {
                 given_ports = ports.split(',').count();
@@ -116,8 +117,19 @@ fn of_url(url: &str, path: &Path) -> Result<PostgresConfig, String> {
             "must not have a password: put it into a file, and name that in password_file".into()
         );
     }
+    let is_remote = |host: &Host| matches!(host, Host::Tcp(name) if !is_this_host(name));
+    let mode = match mode {
+        Some(written) => written,
+        // Not libpq's default: with that, whoever answers at the address gets the password and all orders.
+        None if login.get_hosts().iter().any(is_remote) => {
+            authorities.get_or_insert(SYSTEM_AUTHORITIES.into());
+            "verify-full"
+        }
+        None if asks_for_tls => "require",
+        None => "prefer",
+    };
     let is_system = authorities.as_deref() == Some(Path::new(SYSTEM_AUTHORITIES));
-    login.ssl_mode(match mode.unwrap_or("prefer") {
+    login.ssl_mode(match mode {
         "verify-full" | "verify-ca" if authorities.is_none() => {
             return Err("needs sslrootcert=FILE or sslrootcert=system to verify the server".into());
         }
@@ -152,7 +164,7 @@ fn of_url(url: &str, path: &Path) -> Result<PostgresConfig, String> {
         login,
         hosts,
         authorities,
-        checks_name: mode == Some("verify-full"),
+        checks_name: mode == "verify-full",
         client: certificate.zip(key).map(|(certificate, key)| TlsConfig { certificate, key }),
         password_file: None,
         schema: String::new(),
@@ -204,6 +216,28 @@ mod tests {
         );
         assert_eq!(of("postgresql://a,b/d?port=1,2").unwrap().hosts, pasted.hosts);
         assert!(of("postgresql://a/d?sslrootcert=system").unwrap().checks_name);
+    }
+
+    #[test]
+    fn a_server_on_another_host_is_verified_unless_the_url_says_otherwise() {
+        let verified = (SslMode::Require, Some(SYSTEM_AUTHORITIES), true);
+        for (rest, expected) in [
+            ("10.1.0.2/d", verified),
+            ("db.example/d?ssl=true", verified),
+            ("localhost.example/d", verified),
+            ("localhost/d?host=db.example", verified),
+            ("127.0.0.1,[2001:db8::1]/d", verified),
+            ("db.example/d?sslrootcert=ca.pem", (SslMode::Require, Some("here/ca.pem"), true)),
+            ("db.example/d?sslmode=require", (SslMode::Require, None, false)),
+            ("db.example/d?ssl=true&sslmode=disable", (SslMode::Disable, None, false)),
+            ("LOCALHOST,127.0.0.2,[::1]/d", (SslMode::Prefer, None, false)),
+            ("localhost/d?ssl=true", (SslMode::Require, None, false)),
+            ("/d?host=/run/postgresql", (SslMode::Prefer, None, false)),
+        ] {
+            let it = of(&format!("postgresql://{rest}")).unwrap();
+            let authorities = it.authorities.as_deref().and_then(Path::to_str);
+            assert_eq!((it.login.get_ssl_mode(), authorities, it.checks_name), expected, "{rest}");
+        }
     }
 
     #[test]
