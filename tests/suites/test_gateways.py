@@ -330,6 +330,22 @@ def test_tls_passwords_addresses_and_the_rate(node):
     assert "too many messages" in why
 
 
+def test_wrong_passwords_from_another_address_lock_no_member_out(node):
+    for table in node.config["serve"]["login"]:
+        table["allow"] = ["127.0.0.0/8"]
+    node.start()
+    node.services.start(*ONLY)
+    for kind, refusal in ((Fix, "is wrong"), (Soup, "JA")):
+        kind("ALFADC").log_in()
+        for _ in range(30):
+            stranger = kind()
+            stranger.source, stranger.password = "127.0.0.9", "wrong"
+            assert not stranger.try_login()
+        member = kind()
+        assert member.try_login() or refusal not in member.last_words()  # its session may not be ready yet
+    node.services.process.expect("too many wrong passwords from this address")
+
+
 def test_an_operator_adds_disconnects_and_blocks(node):
     fix, soup = start(node)
     copy, logins = Fix("ALFADC").log_in(), node.config["serve"]["login"]

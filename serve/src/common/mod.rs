@@ -6,5 +6,6 @@ pub(crate) mod whole_file;
 pub mod digests;
 pub(crate) mod pace;
 pub(crate) mod gate;
+pub(crate) mod guesses;
 pub mod progress;
 pub mod remote;

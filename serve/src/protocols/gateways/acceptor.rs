@@ -5,7 +5,7 @@
 //! fails.
 
 use super::connection::Connection;
-use super::{Arrival, Hello, Pass, Refusal, Shared, fix, soup};
+use super::{Arrival, Hello, Pass, Refusal, Shared, fix, locked, soup};
 use crate::common::gate::Gate;
 use crate::config::{Listen, Protocol};
 use crate::web::http::Tls;
@@ -253,10 +253,13 @@ impl Caller {
             }
             _ if login.password.is_empty() => return Ok(pass),
             _ if password.is_empty() => "there is no password",
-            _ => match pass.guess(digest(&password) == digest(&login.password)) {
-                Ok(()) => return Ok(pass),
-                Err(why) => why,
-            },
+            _ => {
+                let (is_right, now) =
+                    (digest(&password) == digest(&login.password), self.shared.clock.now());
+                let verdict = locked(&pass.wrong_passwords).judge(self.peer.ip(), is_right, now);
+                let Err(why) = verdict else { return Ok(pass) };
+                why
+            }
         };
         Err(format!("{name}: {why}"))
     }

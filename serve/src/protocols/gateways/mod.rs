@@ -29,6 +29,7 @@ mod worker;
 
 pub use acceptor::Listener;
 
+use crate::common::guesses::Guesses;
 use crate::common::pace::Pace;
 use crate::config::{Config, Login, Protocol};
 use crate::disk::database::private_directory;
@@ -75,8 +76,7 @@ struct Pass {
     worker: worker::Handle,
     is_withdrawn: AtomicBool,
     clients: AtomicU32,
-    wrong_passwords: Mutex<Pace>,
-    clock: SystemClock,
+    wrong_passwords: Mutex<Guesses>,
 }
 
 impl Pass {
@@ -87,18 +87,6 @@ impl Pass {
     /// True after a reload has changed or removed it.
     fn is_withdrawn(&self) -> bool {
         self.is_withdrawn.load(Ordering::Relaxed)
-    }
-
-    /// Counts an attempt at its password. After ten wrong ones, only one a second is looked at.
-    fn guess(&self, is_right: bool) -> Result<(), &'static str> {
-        let (mut wrong, now) = (locked(&self.wrong_passwords), self.clock.now());
-        if wrong.wait_ns(now) > 0 {
-            return Err("too many wrong passwords");
-        } else if is_right {
-            return Ok(());
-        }
-        wrong.spend(now);
-        Err("the password is wrong")
     }
 }
 
@@ -309,8 +297,7 @@ impl Gateways {
                     worker: workers[&login.name()].clone(),
                     is_withdrawn: AtomicBool::new(false),
                     clients: AtomicU32::new(0),
-                    wrong_passwords: Mutex::new(Pace::new(1, 10)),
-                    clock: self.shared.clock,
+                    wrong_passwords: Mutex::default(),
                 }));
             }
         }

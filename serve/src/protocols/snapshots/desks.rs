@@ -3,10 +3,12 @@
 //! A login names the session of its feed. So one server is enough for all of them.
 
 use super::desk::Desk;
+use crate::common::guesses::Guesses;
+use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::wire::soup::{LoginRequest, NOT_AUTHORIZED, SESSION_NOT_AVAILABLE};
 use rialto_control::config::{LevelConfig, SnapshotsConfig};
 use std::net::IpAddr;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 
 /// Where snapshots of best prices or price levels are asked for. The thread that sends the feed makes them.
 #[derive(Clone)]
@@ -41,9 +43,16 @@ pub struct Desks {
     pub orders: Arc<Desk>,
     /// Of the feeds with less.
     pub levels: Vec<LevelDesk>,
+    wrong_passwords: Mutex<Guesses>,
+    clock: SystemClock,
 }
 
 impl Desks {
+    /// No password was wrong yet.
+    pub fn new(orders: Arc<Desk>, levels: Vec<LevelDesk>) -> Desks {
+        Desks { orders, levels, wrong_passwords: Mutex::default(), clock: SystemClock::new() }
+    }
+
     /// True when `address` may have snapshots of some feed.
     pub fn admit(&self, address: IpAddr, config: &SnapshotsConfig) -> bool {
         config.admits(address) || self.levels.iter().any(|level| level.admits(address, config))
@@ -56,7 +65,9 @@ impl Desks {
         address: IpAddr,
         config: &SnapshotsConfig,
     ) -> Result<Arc<Desk>, (u8, String)> {
-        if !config.knows(&login.user, &login.password) {
+        let is_known = config.knows(&login.user, &login.password);
+        let mut guesses = self.wrong_passwords.lock().unwrap_or_else(PoisonError::into_inner);
+        if guesses.judge(address, is_known, self.clock.now()).is_err() {
             return Err((NOT_AUTHORIZED, "user or password are wrong".into()));
         }
         let orders = self.orders.session();
@@ -110,7 +121,7 @@ mod tests {
                     [serve.feeds.level2]\nallow = [\"10.2.0.0/16\"]";
         let config = SnapshotsConfig::parse(path, text, &feed).unwrap();
         let levels = LevelDesk::of(&LevelConfig::parse(path, text, &feed).unwrap());
-        let desks = Desks { orders: Arc::default(), levels };
+        let desks = Desks::new(Arc::default(), levels);
         assert_eq!(desks.levels.len(), 2, "candles have no books");
         desks.orders.set_session(SessionName::new("RIALTOA326"));
         desks.levels[0].desk.set_session(SessionName::new("RIALT1A326"));

@@ -59,7 +59,7 @@ impl Listener {
         stop: watch::Receiver<bool>,
         stop_maker: Arc<AtomicBool>,
     ) -> io::Result<[JoinHandle<()>; 2]> {
-        let desks = Desks { orders: Arc::default(), levels };
+        let desks = Desks::new(Arc::default(), levels);
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
         let maker = maker::start(desks.orders.clone(), (data, own), stop_maker)?;
         let connections = move || {

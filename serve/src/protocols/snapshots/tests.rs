@@ -167,7 +167,7 @@ fn log_in(config: SnapshotsConfig, session: Option<&str>, login: &[u8]) -> (Stri
             stream.set_nonblocking(true).unwrap();
             let stream = tokio::net::TcpStream::from_std(stream).unwrap();
             let place = gate.enter(peer.ip());
-            let desks = Arc::new(Desks { orders: desk, levels: Vec::new() });
+            let desks = Arc::new(Desks::new(desk, Vec::new()));
             joiner::serve(stream, place, desks, Arc::new(config)).await;
         });
     });

@@ -2,6 +2,7 @@
 //!
 //! Time is given by the caller. Memory is bounded: addresses beyond the table's size share one row.
 
+use crate::common::guesses::counted_as;
 use crate::config::Limits;
 use rialto_base::types::Nanos;
 use std::collections::BTreeMap;
@@ -41,14 +42,6 @@ pub struct Addresses {
     swept: Nanos,
 }
 
-/// Whoever has one IPv6 address has a network of 2^64.
-pub fn key(address: IpAddr) -> IpAddr {
-    match address.to_canonical() {
-        IpAddr::V6(v6) => IpAddr::V6((v6.to_bits() >> 64 << 64).into()),
-        v4 => v4,
-    }
-}
-
 impl Addresses {
     pub fn new(limits: Limits) -> Addresses {
         Addresses { limits, rows: BTreeMap::new(), connections: 0, swept: Nanos(0) }
@@ -78,8 +71,8 @@ impl Addresses {
     /// It no longer uses a connection that it has entered.
     pub fn leave(&mut self, address: IpAddr) {
         // It may have got a row of its own after the connection was counted in that of the others.
-        let has_own = self.rows.get(&key(address)).is_some_and(|row| row.connections > 0);
-        let address = if has_own { key(address) } else { OTHERS };
+        let has_own = self.rows.get(&counted_as(address)).is_some_and(|row| row.connections > 0);
+        let address = if has_own { counted_as(address) } else { OTHERS };
         if let Some(row) = self.rows.get_mut(&address) {
             row.connections = row.connections.saturating_sub(1);
         }
@@ -111,7 +104,7 @@ impl Addresses {
     }
 
     fn row(&mut self, address: IpAddr, now: Nanos) -> &mut Row {
-        let mut address = key(address);
+        let mut address = counted_as(address);
         if self.rows.len() >= ADDRESSES_MAX && !self.rows.contains_key(&address) {
             if now.since(self.swept) >= SECOND {
                 self.swept = now;

@@ -3,7 +3,7 @@
 //! docs/serve.md states the sum. Must not know what the bytes mean.
 
 use super::Problem;
-use super::addresses::key;
+use crate::common::guesses::counted_as;
 use axum::body::{Body, Bytes};
 use axum::http::StatusCode;
 use hyper::body::{Body as HttpBody, Frame, SizeHint};
@@ -97,7 +97,7 @@ impl Budget {
         if bytes <= SMALL_BYTES {
             return Ok(None);
         }
-        let (address, mut held) = (key(address), self.held());
+        let (address, mut held) = (counted_as(address), self.held());
         let own = held.by_address.get(&address).copied().unwrap_or(0);
         if held.all >= self.bytes_max || own >= self.bytes_max / ADDRESS_PARTS {
             let detail = "too many large requests and answers are under way; nothing was done. Try again in a second";
