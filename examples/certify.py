@@ -160,7 +160,9 @@ class OrderRelay(threading.Thread):
         if datagram[22:23] == b"L" and datagram[26:32] == b"BRVO01":
             self.engine = member
             if any(datagram[78:94]):  # only an L with the server's nonce can log in
-                self.packet_key = packet_key(ENGINE_KEY, b"C", datagram[62:94]) if datagram[24] & FLAG_PACKET_MAC else b""
+                self.packet_key = (
+                    packet_key(ENGINE_KEY, b"C", datagram[62:94]) if datagram[24] & FLAG_PACKET_MAC else b""
+                )
         elif (loss := self.loss) and member == self.engine:
             body = datagram[:-8] if self.packet_key else datagram
             if len(body) >= 20 and (passed := loss.let_pass(body)) != body:

@@ -47,8 +47,7 @@ fn the_order_path_over_af_xdp_allocates_nothing() {
         .must_replace("segment_mib = 4", "segment_mib = 1")
         .must_replace("hot_segments_max = 64", "hot_segments_max = 128")
         .must_replace("allow = [", "rate = 1000000\nburst = 1000000\nallow = [");
-    std::fs::write(&path, text).unwrap();
-    let mut config = Config::load(&path).unwrap();
+    let mut config = Config::parse(&path, &text).unwrap();
     config.hot = rialto::config::HotTier::Directory(dir.path().join("hot"));
     let clock = SystemClock::new();
     let venue = wire.exchange.run(|| Venue::start(&config, clock)).unwrap().unwrap();

@@ -11,6 +11,7 @@ mod clickhouse;
 mod entitlement;
 mod logins;
 mod postgres;
+mod published;
 mod regulation;
 
 pub use access::{Capacity, FirmConfig, KeyConfig, Role};
@@ -207,7 +208,9 @@ impl Config {
             true => exchange(path)?,
             false => check_mode(path).and_then(|()| serve::exchange_part(path, values))?,
         };
-        Config::parse(path, exchange, &text)
+        let config = Config::parse(path, exchange, &text)?;
+        let faults = config.published_secrets();
+        if faults.is_empty() { Ok(config) } else { Err(ConfigError { path: path.into(), faults }) }
     }
 
     /// [`Config::load_for_today`] for a running process. A file without any value is an error then: an editor may be writing it.
@@ -711,7 +714,12 @@ mod tests {
         assert_eq!(config.metrics.unwrap().to_string(), "127.0.0.1:9105");
         assert!(config.keys.is_empty() && config.exchange.accounts.is_empty());
         let lines = text.lines().map(|line| line.strip_prefix("#  ").unwrap_or(line));
-        let config = load(&lines.collect::<Vec<_>>().join("\n"), 0o600).unwrap();
+        let with_secrets = (lines.collect::<Vec<_>>().join("\n"))
+            .replace("<as in rialto.toml>", &format!("{:064}", 1))
+            .replace("<as in its session>", &format!("{:064}", 2))
+            .replace("<openssl rand -base64 32>", &"A".repeat(24))
+            .replace("<openssl rand -hex 16>", "x");
+        let config = load(&with_secrets, 0o600).unwrap();
         assert_eq!((config.keys.len(), config.firms.len()), (1, 1));
         assert_eq!(config.exchange.accounts.len(), 1);
         assert!(config.exchange.symbols.is_empty() && config.exchange.firms.len() == 1);

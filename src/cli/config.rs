@@ -164,7 +164,7 @@ fn check(path: PathBuf) -> anyhow::Result<ExitCode> {
         say!("    disk    {:>9}  files of the capture, at most", size(most));
     }
     for note in config
-        .weak_keys()
+        .shared_keys()
         .into_iter()
         .chain(config.unprotected())
         .chain(config.doubts().iter().cloned())

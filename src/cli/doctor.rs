@@ -77,10 +77,10 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
     let default = || if Host::new(&surface, &machine, &needs).venue_runs() { 0 } else { SECONDS };
     let seconds = a.seconds.unwrap_or_else(default);
     let mut report = examine(&surface, &machine, &needs, seconds * 1_000_000_000);
-    report.rows.extend(config.weak_keys().into_iter().map(|fault| Row {
+    report.rows.extend(config.shared_keys().into_iter().map(|fault| Row {
         group: "keys",
         name: "key".into(),
-        state: if config.test_keys { State::Warn } else { State::Fail },
+        state: State::Fail,
         seen: "known to others".into(),
         wanted: "secret".into(),
         why: "other hosts reach this venue, and can use the key".into(),

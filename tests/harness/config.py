@@ -4,6 +4,7 @@ All but `with_every_kind` use the ports of rialto.toml, because each suite has a
 """
 
 import base64
+import hashlib
 import itertools
 import secrets
 import socket
@@ -19,7 +20,7 @@ from .network import LOOPBACK, Host
 from .process import REPOSITORY
 
 Config = dict[str, Any]
-SECRET = base64.b64encode(b"0123456789abcdef").decode()
+SECRET = base64.b64encode(b"the secret of the suites").decode()
 """The secret of every API key that `trading` adds."""
 ADMIN_PORT = 9152
 """Of a venue that `place` has moved."""
@@ -31,11 +32,31 @@ def read(path: Path) -> Config:
 
 
 def write(path: Path, config: Config) -> Path:
-    """Replaces the file in one step, because a program may be reading it. Only its owner may read it."""
+    """Replaces the file in one step, because a program may be reading it. Only its owner may read it. See `own_keys`."""
+    own_keys(config)
     draft = path.with_suffix(".new")
     draft.touch(0o600)
     draft.write_text(tomli_w.dumps(config))
     return draft.replace(path)
+
+
+def own_keys(config: Config) -> None:
+    """If other hosts reach the venue, replaces each key that only repeats or counts: a venue refuses those as published.
+
+    Equal keys stay equal, also those of several nodes. So a test reads a key from its configuration after `place`.
+    """
+    gateway, admin, cluster, audit, serve = (
+        config.get(it, {}) for it in ("gateway", "admin", "cluster", "audit", "serve")
+    )
+    addresses = [gateway.get("listen"), gateway.get("public"), admin.get("listen"), serve.get("operate")]
+    if "proxies" not in serve and all(str(address).startswith("127.") for address in addresses if address):
+        return
+    for table in (gateway, cluster, audit, *config.get("session", []), *config.get("operator", [])):
+        for name in table.keys() & {"key", "second_key", "services_key"}:
+            with suppress(ValueError):  # a test of a malformed key
+                key = bytes.fromhex(table[name])
+                if len({(later - byte) % 256 for byte, later in zip(key, key[8:], strict=False)}) == 1:
+                    table[name] = hashlib.sha256(key).hexdigest()
 
 
 def example() -> Config:
@@ -140,3 +161,4 @@ def place(config: Config, exchange: Host, clients: Host) -> None:
         config["admin"]["listen"] = f"{exchange.address}:{ADMIN_PORT}"
     for session in config["session"] + config.get("operator", []):
         session["allow"] = [clients.address]
+    own_keys(config)

@@ -38,7 +38,10 @@ fn packaged(dir: &Path) -> Config {
         output(Command::new("chmod").arg("600").arg(dir.join(name)));
     };
     write("operators.toml", operator(1) + &operator(2));
-    write("rialto.toml", output(&mut Command::new(script)));
+    write("sessions.toml", String::new());
+    let text = output(&mut Command::new(script));
+    assert!(!["key = \"", "password = "].iter().any(|secret| text.contains(secret)), "{text}");
+    write("rialto.toml", text);
     Config::load(&dir.join("rialto.toml")).unwrap()
 }
 

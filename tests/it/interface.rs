@@ -41,6 +41,8 @@ fn venue(address: Ipv4Addr, path: &str) -> tempfile::TempDir {
     let dir = if shm.is_dir() { tempfile::tempdir_in(shm) } else { tempfile::tempdir() }.unwrap();
     let text = include_str!("../../rialto.toml")
         .must_replace("127.0.0.1", &address.to_string())
+        // Published keys do not work outside loopback.
+        .must_replace("key = \"0", "key = \"f")
         .must_replace("[venue]\n", &format!("[venue]\nzone_offset_minutes = {}\n", noon()))
         .must_replace("hot = \"auto\"", "hot = \"hot\"")
         .must_replace("degraded = false", "degraded = true")

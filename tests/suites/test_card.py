@@ -205,7 +205,8 @@ def test_reports_over_an_ipv6_next_hop_bypass_the_kernel_or_raise_an_alarm(node,
         assert after["bypass"]["sent_unresolved"] == before["bypass"]["sent_unresolved"]
         return
     example = runpy.run_path(REPOSITORY / "examples/client.py")
-    broker = node.clients.call(lambda: example["Client"]((node.host.address, 9001), "ALFA01", bytes([1] * 32)))
+    key = bytes.fromhex(node.config["session"][0]["key"])
+    broker = node.clients.call(lambda: example["Client"]((node.host.address, 9001), "ALFA01", key))
     broker.login()
     node.host.ip("route", "replace", node.clients.address, "via", "inet6", router, "dev", node.host.interface)
 

@@ -10,7 +10,8 @@ def trade(venue, *options):
     gateway, feed = venue.node.config["gateway"], venue.node.config["feed"]
     command = venue.clients.command(program("examples/bypass"), "--interface", venue.clients.interface)
     command += "--gateway", gateway["listen"], "--repair", feed["repair"], "--feed-a", feed["a"], "--feed-b", feed["b"]
-    command += "--symbol", "SYM000", "--user", "BRK000", "--key", "01*32", "--other", "BRK001", "--other-key", "02*32"
+    key, other_key = (session["key"] for session in venue.node.config["session"][:2])
+    command += "--symbol", "SYM000", "--user", "BRK000", "--key", key, "--other", "BRK001", "--other-key", other_key
     output = run(*command, *options, seconds=120)
     print(output)
     return output

@@ -8,12 +8,13 @@ import urllib.request
 from contextlib import contextmanager
 from pathlib import Path
 
-from harness import REPOSITORY, Venue, run, until
+from harness import REPOSITORY, Venue, config, run, until
 from overlay import Overlay
 
 PACKAGES = REPOSITORY / "target/package"
 UNITS = "/usr/lib/systemd/system"
 CONFIG = "/etc/rialto/rialto.toml"
+SESSIONS = "/etc/rialto/sessions.toml"
 SERVICES_CONFIG = "/etc/rialto/serve.toml"
 BOOKKEEPING = r"/var/(lib/dpkg|log|cache)/.*|/etc/(.*-|\.pwd\.lock|ld\.so\.cache)"
 """The files that dpkg, its triggers and the tools for users may leave changed."""
@@ -132,6 +133,15 @@ def test_no_program_or_library_has_debug_data(tmp_path):
         assert not re.findall(r"\.debug_(?:info|line)", run("readelf", "--sections", "--wide", *files)), pattern
 
 
+def test_no_package_has_a_key_in_its_configuration(tmp_path):
+    for package in PACKAGES.glob("*.deb"):
+        run("dpkg-deb", "--extract", package, tmp_path)
+    files = [*tmp_path.rglob("*.toml"), *tmp_path.rglob("*.conf")]
+    assert len(files) > 3
+    for file in files:
+        assert not re.search(r'[0-9a-f]{64}|(password|secret) = "[^<]', file.read_text()), file
+
+
 def test_manual_pages_completions_and_documents_are_usable():
     with installed() as machine:
         for page in ("rialto", "rialto-run", "rialto-doctor", "rialto-configure-init", "rialto-order-buy"):
@@ -148,7 +158,8 @@ def test_manual_pages_completions_and_documents_are_usable():
 
 def test_the_exchange_runs_as_its_own_user_and_drops_the_capabilities_that_af_xdp_needs():
     with installed() as machine:
-        assert ownership(machine, CONFIG) == ownership(machine, "/etc/rialto/operators.toml") == "rialto:rialto 600"
+        for file in (CONFIG, "/etc/rialto/operators.toml", SESSIONS):
+            assert ownership(machine, file) == "rialto:rialto 600"
         assert ownership(machine, "/var/lib/rialto") == "rialto:rialto 750"
         assert ownership(machine, "/etc/rialto/state") == "rialto:rialto 750"
         assert machine.path("/etc/needrestart/conf.d/rialto.conf").exists()
@@ -175,8 +186,9 @@ def test_the_market_maker_quotes_with_the_command_of_its_unit():
         install(machine, "rialto-engines")
         check_links(machine, "rialto-engines")
         # For LoadCredential=, systemd needs the first file, and gives the command a copy.
+        (key,) = (it["key"] for it in config.read(machine.path(SESSIONS))["session"] if it["user"] == "BRVO01")
         for name in (f"{directory}/market-maker.key", "/tmp/key"):
-            machine.path(name).write_text("03" * 32)
+            machine.path(name).write_text(key)
         check_units(machine, "rialto-engine@market-maker")
         file = machine.path(f"{directory}/market-maker.conf")
         on_loopback = re.sub(r"10\.1\.0\.[17]", "127.0.0.1", file.read_text())

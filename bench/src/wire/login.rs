@@ -7,7 +7,7 @@ use rialto_base::clock::Clock;
 use rialto_base::types::{SessionName, User};
 use rialto_base::wire::mold::{HEADER_BYTES, Header, LENGTH_BYTES, PacketBuilder};
 use rialto_base::wire::session::{
-    Accepted, Block, FLAG_PACKET_MAC, Login, PacketKeys, VERSION, packet_keys,
+    Accepted, Block, FLAG_PACKET_MAC, Login, PacketKeys, VERSION, hmac_sha256, packet_keys,
 };
 use rialto_net::Port;
 use std::net::SocketAddrV4;
@@ -27,9 +27,14 @@ pub fn user(session: u32) -> String {
     format!("W{session:05}")
 }
 
-/// Key of a session: nothing secret between two namespaces.
+/// Key of a session.
 pub fn key(session: u32) -> [u8; 32] {
-    [session as u8 + 1; 32]
+    named_key(&user(session))
+}
+
+/// A key that is the same in each process of a benchmark, and that a venue accepts between two namespaces.
+pub fn named_key(name: &str) -> [u8; 32] {
+    hmac_sha256(&[0; 32], &[b"rialto-bench", name.as_bytes()])
 }
 
 /// Logs `sessions` in, with the packet MAC. `errand` is called while it waits.

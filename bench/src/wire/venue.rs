@@ -1,6 +1,7 @@
 //! Rows d, e and f: the venue, a child process that runs `rialto run` as an operator would, with
 //! logs, funds and limits on.
 
+use rialto_replay::chain::hex;
 use std::fmt::Write;
 use std::io::{BufRead, BufReader};
 use std::net::{Ipv4Addr, SocketAddrV4};
@@ -20,7 +21,7 @@ use crate::real::{self, ACCOUNT_KEYS, Rules};
 use crate::status;
 
 use super::flow::{REFERENCE, symbol};
-use super::login::{key, user};
+use super::login::{key, named_key, user};
 use super::place::{Cpus, HOT_BYTES, Place, check_interrupt};
 use super::rows::GROUPS;
 
@@ -312,7 +313,10 @@ pub fn configure_with(
     let own = text(hot, client, setting, orders_max) + &threads(setting) + tables;
     let Some(founded) = &setting.founded else { return write(dir, &own) };
     let operator = |n| {
-        format!("\n[[operator]]\nname = \"OP-{n}\"\nkey = \"{}\"\n", format!("b{n}").repeat(32))
+        format!(
+            "\n[[operator]]\nname = \"OP-{n}\"\nkey = \"{}\"\n",
+            hex(&named_key(&format!("OP-{n}")))
+        )
     };
     let admin = SocketAddrV4::new(*setting.gateway.ip(), setting.gateway.port() + 2);
     let admin = format!("\n[admin]\nlisten = \"{admin}\"\n{}{}", operator(1), operator(2));
@@ -373,10 +377,11 @@ fn text(hot: &Path, client: Ipv4Addr, setting: &Setting, orders_max: u32) -> Str
             format!("segment_mib = {mib}\nhot_segments_max = {count}\n")
         }
     };
-    let shared_key = setting.cluster.as_ref().map(|_| format!("key = \"{}\"\n", "a1".repeat(32)));
+    let shared_key =
+        setting.cluster.as_ref().map(|_| format!("key = \"{}\"\n", hex(&named_key("gateway"))));
     let (shared_key, mut t) = (shared_key.unwrap_or_default(), String::new());
     let services_key =
-        setting.services.then(|| format!("services_key = \"{}\"\n", "fe".repeat(32)));
+        setting.services.then(|| format!("services_key = \"{}\"\n", hex(&named_key("services"))));
     let services_key = services_key.unwrap_or_default();
     let is_real = setting.rules == Rules::Venue;
     // A venue that is not from `init` is the bare path: each benchmark turns on what it measures.
@@ -410,7 +415,7 @@ fn text(hot: &Path, client: Ipv4Addr, setting: &Setting, orders_max: u32) -> Str
         }
     }
     for session in 0..*sessions {
-        let key: String = key(session).iter().map(|byte| format!("{byte:02x}")).collect();
+        let key = hex(&key(session));
         let key = match setting.services && session >= 2 {
             true => "services = true".to_string(),
             false => format!("key = \"{key}\""),

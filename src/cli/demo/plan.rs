@@ -6,14 +6,17 @@ use super::market::Market;
 use crate::cli::witness::evidence;
 use anyhow::Context;
 use rialto_base::clock::{Clock, SystemClock};
+use rialto_base::wire::session::hmac_sha256;
 use rialto_control::config::Config;
 use rialto_host::wire::Wire;
 use rialto_net::xdp::PathWish;
+use rialto_replay::chain::hex;
 use rialto_store::memory_free_bytes;
 use std::fmt::Write;
 use std::io::ErrorKind;
 use std::net::{Ipv4Addr, SocketAddrV4, UdpSocket};
 use std::path::{Path, PathBuf};
+use std::sync::LazyLock;
 
 /// Brokers of a demo, each a firm with one account and one session.
 pub const BROKERS: usize = 4;
@@ -77,9 +80,19 @@ pub fn user(broker: usize) -> String {
     format!("BRK{:03}", broker + 1)
 }
 
-/// Test key of a broker's session: nothing secret in a demo on loopback.
+/// Key of a broker's session.
 pub fn key(broker: usize) -> [u8; 32] {
-    [broker as u8 + 1; 32]
+    secret(&user(broker))
+}
+
+/// The key with this name, in this process. It is drawn, because the demo may run on a veth pair.
+fn secret(name: &str) -> [u8; 32] {
+    static SEED: LazyLock<[u8; 32]> = LazyLock::new(|| {
+        let mut seed = [0; 32];
+        getrandom::fill(&mut seed).expect("Linux gives random numbers");
+        seed
+    });
+    hmac_sha256(&SEED, &[name.as_bytes()])
 }
 
 /// The evidence files of all brokers and subscribers in `dir`.
@@ -199,7 +212,7 @@ impl Plan {
         let voters: Vec<usize> = (1..=self.nodes.len()).collect();
         let mut t = format!(
             "\n[cluster]\nnode = {id}\nkey = \"{}\"\nvoters = {voters:?}\nfailover = \"{}\"\n",
-            "c1".repeat(32),
+            hex(&secret("cluster")),
             failover.text()
         );
         for (Node { raft, peer, gateway, repair, .. }, id) in self.nodes.iter().zip(1..) {
@@ -223,7 +236,7 @@ impl Plan {
     fn text(&self, node: &Node, durability: &str, noon: i64) -> String {
         // Sessions continue on another node only if all have the same key.
         let key = match self.is_cluster() {
-            true => format!("key = \"{}\"\n", "9a".repeat(32)),
+            true => format!("key = \"{}\"\n", hex(&secret("gateway"))),
             false => String::new(),
         };
         let (mut t, clients) = (String::new(), self.own);
@@ -269,7 +282,7 @@ impl Plan {
                 broker + 1,
                 self.market.quantity_max,
                 broker + 1,
-                format!("{:02x}", broker + 1).repeat(32),
+                hex(&self::key(broker)),
                 self.own,
             );
         }

@@ -1,4 +1,4 @@
-//! The text of `rialto.toml` and of the files that it includes -> its values, and who may read these files.
+//! The text of `rialto.toml` and of the files that it includes -> its values, and who may know the keys in these files.
 //!
 //! Consumes a file or its text; produces a [`Config`]. Must not know keys, except those that name files:
 //! [`Config::of_values`] checks them.
@@ -143,14 +143,14 @@ fn own_values(path: &Path, text: &str) -> Result<Table, ConfigError> {
 impl Config {
     /// Reads and checks a file.
     pub fn load(path: &Path) -> Result<Config, ConfigError> {
-        Config::parse(path, &read_text(path)?)?.if_private()
+        Config::parse(path, &read_text(path)?)?.if_keys_are_secret()
     }
 
     /// For a file that [`Config::load`] refuses: the [partial](Config::is_partial) configuration, if all errors are in lists
     /// that an open day does not take from the file.
     pub fn load_for_open_day(path: &Path) -> Option<Config> {
         let values = values_of(path, &read_text(path).ok()?).ok()?;
-        read_partly(path, values, Purpose::Exchange).0?.if_private().ok()
+        read_partly(path, values, Purpose::Exchange).0?.for_open_day()
     }
 
     /// The same for a command that needs no hours either: it also does without a calendar that has errors.
@@ -159,7 +159,7 @@ impl Config {
             let mut values = values_of(path, &read_text(path).ok()?).ok()?;
             let Some(Value::Table(venue)) = values.get_mut("venue") else { return None };
             venue.remove("calendar")?;
-            let mut config = read_partly(path, values, Purpose::Exchange).0?.if_private().ok()?;
+            let mut config = read_partly(path, values, Purpose::Exchange).0?.for_open_day()?;
             config.is_partial = true;
             Some(config)
         })
@@ -171,9 +171,16 @@ impl Config {
     }
 
     /// Keys are secrets: the file must not be readable by others (session.md, Words), except that
-    /// a venue of test keys says so itself.
-    fn if_private(self) -> Result<Config, ConfigError> {
-        check_mode(&self.path, if self.test_keys { 0 } else { 0o077 }).map(|()| self)
+    /// a venue of test keys says so itself. And no other host may be able to use a published key.
+    fn if_keys_are_secret(self) -> Result<Config, ConfigError> {
+        let mode = check_mode(&self.path, if self.test_keys { 0 } else { 0o077 });
+        let mut faults = mode.err().map_or(Vec::new(), |error| error.faults);
+        faults.extend(self.published_keys());
+        if faults.is_empty() { Ok(self) } else { Err(ConfigError { path: self.path, faults }) }
+    }
+
+    fn for_open_day(self) -> Option<Config> {
+        self.without_published_sessions().if_keys_are_secret().ok()
     }
 }
 

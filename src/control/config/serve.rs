@@ -5,6 +5,7 @@
 
 #[cfg(feature = "cli")]
 pub use super::file::{read_text, values_of};
+pub use super::keys::{is_published, published_fault};
 pub use super::network::Network;
 pub use super::table::Section;
 

@@ -90,7 +90,7 @@ pub(super) fn tell(config: &Config, venue: &Venue, sandbox: &Sandbox) {
     for note in facts.changes.iter().chain(&facts.ignored).chain(config.doubts()) {
         tracing::warn!("{note}");
     }
-    for fault in config.weak_keys().iter().filter(|_| !config.test_keys) {
+    for fault in config.shared_keys() {
         tracing::error!("{fault}");
     }
     config.unprotected().iter().for_each(|warning| tracing::warn!("{warning}"));

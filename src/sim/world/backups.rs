@@ -6,6 +6,7 @@
 
 use super::{MS, Machine};
 use crate::Dice;
+use crate::GATEWAY;
 use crate::observe::{estate, given_up::GivenUp};
 use crate::plan::{Plan, config_text};
 use anyhow::{Context, ensure};
@@ -137,6 +138,8 @@ impl Machine<'_> {
         let (naive, has_ended) = day.read(&DayView::open).map_err(anyhow::Error::msg)?;
 
         let text = config_text(self.plan, self.config.incarnation)
+            // A file may have the simulator's test keys only on loopback.
+            .replace(&format!("\"{}:", GATEWAY.ip()), "\"127.0.0.1:")
             .replace("data = \"/data\"", "data = \"data\"")
             .replace(&format!("hot = {:?}", self.plan.hot_dir()), "hot = \"hot\"");
         // Only a new date can follow a day that has ended, or that waits for its closing auctions after midnight.

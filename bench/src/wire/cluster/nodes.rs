@@ -9,11 +9,13 @@ use rialto_base::clock::{Clock, SystemClock};
 use rialto_host::wire::{Bridge, Side};
 use rialto_net::xdp::PathWish;
 use rialto_net::{Port, UdpPort};
+use rialto_replay::chain::hex;
 use rialto_store::{DayView, LogIndex};
 
 use crate::runner::on_thread;
 use crate::wire::client::{Client, Outcome, SILENCE_NS};
 use crate::wire::login;
+use crate::wire::login::named_key;
 use crate::wire::place::{Cpus, Place, check_interrupt, take_cpu};
 use crate::wire::rows::{Plan, XDP_CLIENT_PORT, enter, with_xdp_port};
 use crate::wire::sustain::THREAD;
@@ -190,7 +192,7 @@ impl Site<'_> {
             let cluster = format!(
                 "\n[cluster]\nnode = {id}\nkey = \"{}\"\nvoters = {list:?}\nfailover = \"manual\"\n\
                  election_ms = {ELECTION_MS}\n{members}",
-                "c1".repeat(32)
+                hex(&named_key("cluster"))
             );
             let own_cpu = match cpus {
                 _ if id == 1 => Some(plan.cpus.server),

@@ -8,9 +8,11 @@ use rialto_base::clock::{Clock, ManualClock};
 use rialto_net::{AnyPort, MemoryNetwork};
 use rialto_node::cluster::{Ports, Tuning};
 use rialto_node::topology::{Joined, Joining};
+use rialto_replay::chain::hex;
 use rialto_store::files;
 
 use super::node::{Home, Node, Shape, Stage, gateway, mac, of_card};
+use crate::wire::login::named_key;
 use crate::wire::venue::repair_server;
 
 const IDS: [u8; 3] = [1, 2, 3];
@@ -39,7 +41,7 @@ fn tables(id: u8) -> String {
     let members = String::from_iter(IDS.map(member));
     format!(
         "\n[cluster]\nnode = {id}\nkey = \"{}\"\nvoters = {IDS:?}\nfailover = \"manual\"\n{members}",
-        "c1".repeat(32)
+        hex(&named_key("cluster"))
     )
 }
 
