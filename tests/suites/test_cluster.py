@@ -336,7 +336,7 @@ def test_bad_datagrams_are_counted_and_dropped(agent, port):
             ("old_number", real),
             ("wrong_mac", real[:-1] + bytes([real[-1] ^ 1])),
             ("wrong_mac", b"?"),
-            ("malformed", overhear(cluster[1], cluster[3], port)),  # authentic, but for another node
+            ("malformed", overhear(cluster[3], cluster[1], port)),  # authentic, but for another node
         ]:
 
             def count(counter=counter):

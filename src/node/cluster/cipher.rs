@@ -6,7 +6,7 @@
 //! |---|---|
 //! | two ports, nodes or consoles have one `cluster.key` | each [`Cipher`] has its own random salt, and so its own keys |
 //! | a process starts again, also with a wrong clock or a restored disk | it draws new salts. No salt or count is stored, or taken from a clock |
-//! | a datagram is sent again, or to several nodes | [`Cipher::seal`] takes a new count at each call |
+//! | a message is sent again, or to another node | [`Cipher::seal`] takes a new count at each call. A copy of its output is no second encryption |
 //! | `cluster.key` changes, and changes back | the count continues |
 //!
 //! Consumes and produces bytes. Must not know what they say, nor who sends them. It allocates only when it is made.

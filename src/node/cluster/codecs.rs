@@ -3,18 +3,18 @@
 use super::cipher::{Cipher, Envelope, TAG_BYTES};
 use super::entry::Entry;
 use super::fetch::{Answer, Ask};
-use super::link::{Head, Kind, put};
+use super::link::{Form, Head, Kind, put};
 use super::message;
 use super::report::{Instruction, Report};
 
 pub use super::link::BODY_BYTES_MAX;
 
-/// Decodes the head and body of a datagram, and encodes it again into `out`, which holds the longest one. Gives `found` the name
+/// Decodes the head and body of a decrypted datagram, and encodes it again into `out`, which holds the longest one. Gives `found` the name
 /// of each part. Returns the length in `out`; `None` if a node would count the datagram as malformed.
 pub fn recode(bytes: &[u8], out: &mut [u8], mut found: impl FnMut(&'static str)) -> Option<usize> {
-    let head = Head::get(bytes)?;
+    let (head, body) = Head::split(Form::Encrypted, bytes)?;
     head.put(out);
-    let (body, out) = (&bytes[Head::SIZE..], &mut out[Head::SIZE..]);
+    let out = &mut out[Head::SIZE..];
     let (name, len) = match head.kind {
         Kind::Raft => {
             let (message, file) = message::decode(body, &mut message::EntryPool::default())?;

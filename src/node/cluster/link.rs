@@ -54,10 +54,17 @@ pub enum Form {
 field!(Form: Clear, Encrypted);
 
 impl Form {
+    const fn head_bytes(self) -> usize {
+        match self {
+            Form::Clear => Head::FIRST,
+            Form::Encrypted => Head::SIZE,
+        }
+    }
+
     /// The body of a datagram of the full length.
     pub(super) const fn body_bytes_max(self) -> usize {
         match self {
-            Form::Clear => DATAGRAM_BYTES_MAX - Head::SIZE - MAC_BYTES,
+            Form::Clear => DATAGRAM_BYTES_MAX - Head::FIRST - MAC_BYTES,
             Form::Encrypted => DATAGRAM_BYTES_MAX - Envelope::SIZE - Head::SIZE - TAG_BYTES,
         }
     }
@@ -83,8 +90,8 @@ field!(Kind: Raft, Ask, Answer, Report, Query, Instruction);
 const KINDS: usize = Kind::Instruction as usize + 1;
 
 layout! {
-    /// What precedes every body.
-    pub struct Head: 20 {
+    /// What precedes every body. In clear it ends after `origin`.
+    pub struct Head: 22, first 20 {
         0 form: Form,
         1 kind: Kind,
         2 from: u8,
@@ -93,10 +100,25 @@ layout! {
         4 number: u64,
         /// `Group::origin` of the sender.
         12 origin: u64,
+        /// A second node that gets the same bytes; 0 = none.
+        20 also_to: u8,
+        /// 0. It makes a follower's answer five whole blocks of AES. A partial block costs 120 instructions more to decrypt.
+        21 padding: u8,
     }
 }
 
 impl Head {
+    /// Splits an authentic datagram of this form, without its envelope and tag, into head and body.
+    #[inline]
+    pub(super) fn split(form: Form, text: &[u8]) -> Option<(Head, &[u8])> {
+        let (head, body) = text.split_at_checked(form.head_bytes())?;
+        Some((Head::get(head).filter(|head| head.form == form)?, body))
+    }
+
+    fn is_for(&self, id: u8) -> bool {
+        self.to == id || self.also_to == id && id != CONSOLE
+    }
+
     /// True for the answer of 0.6.0 to a console's query. At a node's port, that query was a challenge.
     pub(super) fn is_clear_answer(&self) -> bool {
         (self.form, self.kind, self.to) == (Form::Clear, Kind::Report, CONSOLE)
@@ -135,8 +157,8 @@ pub(super) struct Link {
     pub clear_reports: Vec<u8>,
     cipher: Cipher,
     mac: Mac,
-    /// A received datagram is decrypted here, as a port lends its bytes only for reading.
-    decrypted: Box<[u8; DATAGRAM_BYTES_MAX - Envelope::SIZE]>,
+    /// A received datagram is decrypted here, as a port lends its bytes only for reading. One for two nodes is encrypted here.
+    buffer: Box<[u8; DATAGRAM_BYTES_MAX]>,
     own: u8,
     /// The highest number received, by sender and kind. Each kind comes from one thread, so it is sent in order.
     highest: Vec<[u64; KINDS]>,
@@ -160,7 +182,7 @@ impl Link {
             clear_reports: Vec::with_capacity(BURST),
             cipher: Cipher::new(keys, salt),
             mac: Mac::new(keys),
-            decrypted: Box::new([0; _]),
+            buffer: Box::new([0; _]),
             own,
             highest: vec![[0; KINDS]; 256],
         }
@@ -205,6 +227,24 @@ impl Link {
         self.queue(self.next_head(form, to, kind), address, fill);
     }
 
+    /// Queues the same datagram for two nodes, and encrypts it once. Neither may get datagrams in clear.
+    pub fn send_to_both(
+        &mut self,
+        [first, second]: [(u8, SocketAddrV4); 2],
+        kind: Kind,
+        fill: impl FnOnce(&mut [u8]) -> usize,
+    ) {
+        let head = Head { also_to: second.0, ..self.next_head(Form::Encrypted, first.0, kind) };
+        let len = write(head, &mut self.buffer[Envelope::SIZE..], fill);
+        let len = self.cipher.seal(&mut self.buffer[..], len);
+        for (_, address) in [first, second] {
+            self.port.send(address, |out| {
+                out[..len].copy_from_slice(&self.buffer[..len]);
+                len
+            });
+        }
+    }
+
     /// Queues the report for a console, in the form of its query.
     pub fn answer_console(
         &mut self,
@@ -224,14 +264,18 @@ impl Link {
         number: u64,
         fill: impl FnOnce(&mut [u8]) -> usize,
     ) {
-        let head = Head { form, kind, from: CONSOLE, to, number, origin: self.origin };
+        let head = Head { from: CONSOLE, ..self.head(form, to, kind, number) };
         self.queue(head, address, fill);
     }
 
     #[inline]
     fn next_head(&self, form: Form, to: u8, kind: Kind) -> Head {
-        let number = self.common.numbers.fetch_add(1, Relaxed);
-        Head { form, kind, from: self.own, to, number, origin: self.origin }
+        self.head(form, to, kind, self.common.numbers.fetch_add(1, Relaxed))
+    }
+
+    #[inline]
+    fn head(&self, form: Form, to: u8, kind: Kind, number: u64) -> Head {
+        Head { form, kind, from: self.own, to, number, origin: self.origin, also_to: 0, padding: 0 }
     }
 
     /// The body is written once, into the port's buffer, and encrypted there.
@@ -240,8 +284,7 @@ impl Link {
         self.port.send(address, |out| {
             let text =
                 if head.form == Form::Clear { &mut *out } else { &mut out[Envelope::SIZE..] };
-            head.put(text);
-            let len = Head::SIZE + fill(&mut text[Head::SIZE..][..head.form.body_bytes_max()]);
+            let len = write(head, text, fill);
             match head.form {
                 Form::Clear => self.mac.sign(out, len),
                 Form::Encrypted => self.cipher.seal(out, len),
@@ -256,27 +299,28 @@ impl Link {
         [received, wrong_mac, old_number, malformed]: Counts<'_>,
         mut on: impl FnMut(&Head, &[u8], SocketAddrV4) -> Result<(), Refusal>,
     ) -> usize {
-        let Link { port, unsigned, clear_reports, cipher, mac, decrypted, own, highest, .. } = self;
+        let Link { port, unsigned, clear_reports, cipher, mac, buffer, own, highest, .. } = self;
         unsigned.clear();
         clear_reports.clear();
         port.receive(|datagram, source| {
             received.add(1);
             let (form, text) = match datagram.first() == Some(&cipher::VERSION) {
-                true => (Form::Encrypted, cipher.open(datagram, &mut decrypted[..])),
+                true => (Form::Encrypted, cipher.open(datagram, &mut buffer[Envelope::SIZE..])),
                 false => (Form::Clear, mac.verify(datagram)),
             };
             let Some(text) = text else {
                 unsigned.push(source);
                 return wrong_mac.add(1);
             };
-            let is_for_us = |head: &Head| head.to == *own || head.is_clear_answer();
-            let Some(head) = Head::get(text).filter(|head| head.form == form && is_for_us(head))
+            let parts = Head::split(form, text);
+            let Some((head, body)) =
+                parts.filter(|(head, _)| head.is_for(*own) || head.is_clear_answer())
             else {
                 return malformed.add(1);
             };
             // A node of 0.6.0 whose clock was set back needs a report in clear to correct its numbers. So they prevent
             // neither the challenge nor the proof.
-            if head.from != CONSOLE && head.to == *own {
+            if head.from != CONSOLE && head.is_for(*own) {
                 if (form, head.kind) == (Form::Clear, Kind::Report) {
                     clear_reports.push(head.from);
                 }
@@ -286,7 +330,7 @@ impl Link {
                 }
                 *highest = head.number;
             }
-            match on(&head, &text[Head::SIZE..], source) {
+            match on(&head, body, source) {
                 Ok(()) => {}
                 Err(Refusal::OldNumber) => old_number.add(1),
                 Err(Refusal::Malformed) => malformed.add(1),
@@ -311,6 +355,14 @@ impl Link {
             self.common.numbers.fetch_max(number.saturating_add(1 << 32), Relaxed);
         }
     }
+}
+
+/// Writes head and body, and returns their length.
+#[inline]
+fn write(head: Head, out: &mut [u8], fill: impl FnOnce(&mut [u8]) -> usize) -> usize {
+    head.put(out);
+    let at = head.form.head_bytes();
+    at + fill(&mut out[at..][..head.form.body_bytes_max()])
 }
 
 /// Writes a layout at the start of `out`, and returns its size.

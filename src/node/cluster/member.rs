@@ -373,12 +373,15 @@ impl Member {
             [&counters.received, &counters.wrong_mac, &counters.old_number, &counters.malformed];
         let origin = voter.state().group.origin;
         link.receive(counts, |head, body, _| {
-            config.member(head.from).filter(|from| from.id != head.to).ok_or(Refusal::Malformed)?;
+            config
+                .member(head.from)
+                .filter(|from| from.id != config.node)
+                .ok_or(Refusal::Malformed)?;
             match head.kind {
                 Kind::Raft => {
                     let (mut message, file) =
                         message::decode(body, &mut voter.pool).ok_or(Refusal::Malformed)?;
-                    (message.from, message.to) = (head.from.into(), head.to.into());
+                    (message.from, message.to) = (head.from.into(), config.node.into());
                     // What a voter confirmed before it lost its file must not count any more. And its report comes
                     // first: it may remember more of this node than this node does.
                     if head.origin == origin && files.contains(&(head.from, file)) {

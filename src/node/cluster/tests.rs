@@ -121,6 +121,33 @@ fn a_link_drops_and_counts_what_is_not_new_and_authentic() {
     assert_eq!(deliver(restarted, 2), [1, 1, 1, 1]);
 }
 
+#[test]
+fn a_datagram_for_two_nodes_is_taken_once_by_each_and_by_no_other() {
+    let network = MemoryNetwork::new();
+    let address = |id| SocketAddrV4::new([10, 0, 0, id].into(), 1);
+    let mut links = [0, 1, 2, 3, 4].map(|id| {
+        let port = AnyPort::Memory(network.bind(address(9 + id)).unwrap());
+        let common = Common { numbers: 1.into(), ..Common::default() };
+        Link::new(port, &[[1; 32]; 2], id.into(), id, Arc::new(common))
+    });
+    links[1]
+        .send_to_both([(2, address(11)), (3, address(12))], Kind::Raft, |out| link::put(7u8, out));
+    links[1].port.flush();
+    let mut sent = Vec::new();
+    links[2].port.receive(|bytes, _| sent = bytes.to_vec());
+    let counts = [0, 2, 3, 4].map(|id| {
+        let (c, mut taken) = (RaftCounters::default(), Vec::<u8>::new());
+        network.inject(address(10), address(9 + id), &sent);
+        let counts = [&c.received, &c.wrong_mac, &c.old_number, &c.malformed];
+        links[usize::from(id)].receive(counts, |_, body, _| {
+            taken.extend(body);
+            Ok(())
+        });
+        (taken, c.old_number.get(), c.malformed.get())
+    });
+    assert_eq!(counts, [(vec![], 0, 1), (vec![7], 0, 0), (vec![7], 1, 0), (vec![], 0, 1)]);
+}
+
 /// A file of a first voter with the entries 2 to `last` of term 1.
 fn file(storage: &MemoryStorage, voters: &[u8], last: u64) -> RaftFile {
     storage.create_dir_all(Path::new("/memory")).unwrap();

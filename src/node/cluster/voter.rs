@@ -15,6 +15,7 @@ use rialto_base::planted::{self, Bug};
 use rialto_control::config::ClusterConfig;
 use rialto_net::Port;
 use std::io;
+use std::net::SocketAddrV4;
 
 /// Ticks in `cluster.election_ms`. A leader sends a heartbeat at each one.
 pub(super) const ELECTION_TICKS: usize = 10;
@@ -475,6 +476,18 @@ impl Outbox<'_> {
             return;
         }
         assert!(joined != 0, "a voter without its Raft file sends no message of Raft");
+        // What an order that comes alone causes. Each encryption costs about 1,000 instructions.
+        if let [first, second] = &messages[..]
+            && is_same_append(first, second)
+            && let (Some(one), Some(other)) = (self.encrypted_to(first), self.encrypted_to(second))
+        {
+            self.link.send_to_both([one, other], Kind::Raft, |out| {
+                let len = message::encode(first, id, out);
+                message::pad(out, len)
+            });
+            self.sent += 2;
+            return messages.clear();
+        }
         // Those to one node follow each other, as a bundle needs.
         for to in &self.config.members {
             let mut own =
@@ -493,6 +506,18 @@ impl Outbox<'_> {
         }
         messages.clear();
     }
+
+    /// Id and address of the message's receiver, unless it runs 0.6.0.
+    fn encrypted_to(&self, message: &Message) -> Option<(u8, SocketAddrV4)> {
+        let to = self.config.member(u8::try_from(message.to).ok()?)?;
+        (!self.link.is_clear_to(to.id)).then_some((to.id, to.raft))
+    }
+}
+
+/// True for two appends that differ only in their receivers. Within its term a leader has one entry at each index.
+fn is_same_append(one: &Message, other: &Message) -> bool {
+    let content = |m: &Message| (m.msg_type, m.term, m.index, m.commit, m.entries.len());
+    one.msg_type == MessageType::MsgAppend && one.to != other.to && content(one) == content(other)
 }
 
 /// True if `next`, for the same node, confirms all that `message` does. So a burst of appends gets one answer.

@@ -15,7 +15,7 @@ use std::collections::BTreeMap;
 /// Offsets in a datagram's head (cluster.md).
 const FROM: usize = 2;
 const NUMBER: usize = 4;
-const BODY: usize = 20;
+const BODY: usize = 22;
 /// Ten messages of Raft, six entries, six answers, and ask, report, query and instruction.
 const KINDS: usize = 26;
 /// Mutants for the node between two moments in which time passes.

@@ -9,7 +9,7 @@ use rialto_net::{Port, Taps};
 use siphasher::sip128::SipHasher24;
 use std::collections::BTreeSet;
 
-/// Bytes of a head, and its values (cluster.md).
+/// Bytes of a head in clear, and its values (cluster.md).
 const HEAD: usize = 20;
 const CLEAR: u8 = 1;
 const RAFT: u8 = 0;
@@ -130,6 +130,26 @@ fn no_datagram_of_raft_of_a_fetch_or_of_a_console_shows_an_order() {
 }
 
 #[test]
+fn an_append_is_encrypted_once_for_both_followers_unless_one_runs_0_6_0() {
+    let mut cluster = new_cluster(MemoryNetwork::simulated(1), settings());
+    cluster.until(|cluster| cluster.machines[0].report().level == Level::Full);
+    cluster.network.tap(host(1));
+    let sent_twice = |cluster: &mut World| {
+        let (mut taps, mut sent, mut twice) = (Taps::default(), BTreeSet::new(), 0);
+        cluster.network.swap_taps(&mut Taps::default());
+        cluster.run(500 * MS);
+        cluster.network.swap_taps(&mut taps);
+        taps.each(|is_sent, own, _, bytes| {
+            twice += u32::from(is_sent && own.port() == RAFT_PORT && !sent.insert(bytes.to_vec()));
+        });
+        twice
+    };
+    assert!(sent_twice(&mut cluster) > 0);
+    OldNode::replace_third(&mut cluster).run(&mut cluster);
+    assert_eq!(sent_twice(&mut cluster), 0);
+}
+
+#[test]
 fn each_port_of_each_process_has_a_salt_of_its_own() {
     let mut cluster = new_cluster(MemoryNetwork::simulated(1), settings());
     cluster.network.tap(host(1));
@@ -179,9 +199,9 @@ fn the_first_report_of_an_upgraded_node_begins_the_encryption() {
     let mut old = OldNode::replace_third(&mut cluster);
     assert!(kinds(&old.run(&mut cluster)).contains(&RAFT));
 
-    let mut text = signed([REPORT, 3, 1], cluster.now().0, &[0; Report::SIZE]);
+    let mut text = signed([REPORT, 3, 1], cluster.now().0, &[0; 2 + Report::SIZE]);
     text[0] = 2;
-    Report { core_version: 7, ..old.report }.put(&mut text[HEAD..]);
+    Report { core_version: 7, ..old.report }.put(&mut text[HEAD + 2..]);
     let upgraded = Keyring::new(&CLUSTER_KEY, 1).encrypt(&text);
     cluster.network.inject(peer(3), peer(1), &upgraded);
     cluster.run(MS);
