@@ -147,6 +147,8 @@ pub struct Config {
     pub limits: Limits,
     /// What everybody may see of the market, without a key.
     pub everybody: Entitlement,
+    /// What a host may see that may have the feed, without a key.
+    pub subscribers: Entitlement,
     /// Delayed data is so old, s.
     pub delay_seconds: u32,
     /// Feeds of best prices, price levels and candles.
@@ -260,10 +262,7 @@ impl Config {
         let feeds = LevelConfig::of_values(path, values.clone(), &exchange.feed);
         let feeds = feeds.map_err(|error| faults.extend(error.faults)).ok();
         let snapshots = SnapshotsConfig::of_values(path, values.clone(), &exchange.feed);
-        let mut snapshots = snapshots.map_err(|error| faults.extend(error.faults)).ok();
-        if let Some(snapshots) = snapshots.as_mut().filter(|snapshots| snapshots.allow.is_empty()) {
-            snapshots.allow.clone_from(&exchange.link.allow);
-        }
+        let snapshots = snapshots.map_err(|error| faults.extend(error.faults)).ok();
         let beside = feeds.zip(snapshots);
         match read(path, exchange, serve::table(values), beside, &mut faults) {
             Some(config) if faults.is_empty() => Ok(config),
@@ -396,8 +395,11 @@ fn read(
         connections_per_address: limit("connections_per_address", 256, "connections"),
         connections_max: limit("connections_max", 12_000, "connections"),
     };
-    let everybody =
+    let has_public_level = s.has("public_level");
+    let subscribers =
         entitlement::read(&mut s, "public_level", "public_delayed", Entitlement::default());
+    let level = if has_public_level { subscribers.level } else { DataLevel::Best };
+    let everybody = Entitlement { level, ..subscribers };
     let delay_seconds = s.number_or("delay_seconds", 900, 1..=86_400, "seconds");
     let desk = s.optional("desk", "must be a text", |text| Some(text.into()));
     let allowed = "must be \"daily\" (after the day has ended), \"live\" or \"off\"";
@@ -409,7 +411,7 @@ fn read(
         None => exchange.gateways().into_iter().map(SocketAddr::V4).collect(),
     };
     let firms = read_firms(&mut s, &exchange);
-    let keys = read_keys(&mut s, &exchange, everybody);
+    let keys = read_keys(&mut s, &exchange, subscribers);
     check_sessions(&mut s, &firms, &keys);
     let postgres = postgres::read(&mut s, path, faults);
     let taken = [public, trade].into_iter().chain(metrics).chain(operate).collect();
@@ -439,6 +441,7 @@ fn read(
         prefix,
         limits,
         everybody,
+        subscribers,
         delay_seconds,
         feeds: feeds.into(),
         gateways,
@@ -563,7 +566,7 @@ mod tests {
     }
 
     #[test]
-    fn a_key_sees_what_everybody_sees_unless_its_table_says_more() {
+    fn a_key_sees_what_subscribers_see_unless_its_table_says_more() {
         let key = |more: &str| {
             format!(
                 "[[serve.key]]\nid = \"a{}\"\naccount = \"A001\"\nrole = \"market\"\n\
@@ -574,12 +577,14 @@ mod tests {
         let entitled = |level, delayed| Entitlement { level, delayed };
         let open = parse(&key("")).unwrap();
         let all = entitled(DataLevel::Orders, false);
-        assert_eq!((open.everybody, open.keys[0].entitled), (all, all));
+        assert_eq!((open.subscribers, open.keys[0].entitled), (all, all));
+        assert_eq!(open.everybody, entitled(DataLevel::Best, false));
+        assert_eq!(parse("[serve]\npublic_level = \"L3\"").unwrap().everybody, all);
         let public = "[serve]\npublic_level = \"L2-5\"\npublic_delayed = true\n";
         let more = [key(""), key("level = \"L3\""), key("level = \"L2\"\ndelayed = false")];
         let config = parse(&format!("{public}{}", more.concat())).unwrap();
         let found: Vec<Entitlement> = config.keys.iter().map(|key| key.entitled).collect();
-        assert_eq!(config.everybody, entitled(DataLevel::Five, true));
+        assert_eq!([config.everybody, config.subscribers], [entitled(DataLevel::Five, true); 2]);
         assert_eq!(
             found,
             [

@@ -278,7 +278,7 @@ impl Running {
             live,
             delayed,
             history: History::new(config),
-            door: Door::new(entitlements.clone(), None),
+            door: Door::new(entitlements.clone(), self.node.subscribers.clone(), None),
             trading: false,
             desk: config.desk.clone(),
             private: None,
@@ -296,7 +296,8 @@ impl Running {
         if let Some((listener, trading)) = trade.zip(self.trading.clone()) {
             let (counted, tls) = (trading.clone(), self.tls.as_ref().map(watch::Sender::subscribe));
             self.parts.push(Part::trade(listener.traffic(), move || counted.firms_closed(), tls));
-            let door = Door::new(entitlements, Some(trading.clone()));
+            let door =
+                Door::new(entitlements, self.node.subscribers.clone(), Some(trading.clone()));
             let data = MarketData {
                 door: door.clone(),
                 // Requests of the public do not delay those of traders.
@@ -339,6 +340,7 @@ impl Running {
             self.threads.extend(listener.start(
                 data,
                 desks,
+                &self.node.subscribers,
                 self.stop.subscribe(),
                 stop.clone(),
             )?);

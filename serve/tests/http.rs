@@ -395,6 +395,39 @@ fn everybody_sees_the_configured_level() {
 }
 
 #[test]
+fn only_a_host_that_may_have_the_feed_gets_the_book() {
+    let path = "/v1/symbols/ALPH/book";
+    let via = |server: &Server, client: &str, query: &str| {
+        server.ask(&format!(
+            "GET {path}{query} HTTP/1.1\r\nHost: test\r\nX-Forwarded-For: {client}\r\nConnection: close\r\n\r\n"
+        ))
+    };
+    let login = "[[serve.login]]\nuser = \"COPY\"\nprotocol = \"fix\"\ndrop_copy = true\nfirm = \"ALFA\"\n\
+                 password = \"k3Jd9sLq0x\"\nallow = [\"10.1.0.0/16\"]";
+    let server = Server::start(&format!(
+        "proxies = [\"127.0.0.1\"]\nfix = \"127.0.0.1:0\"\nstore = false\n{login}"
+    ));
+    server.begin();
+    let (member, stranger) =
+        (via(&server, "10.1.0.7", "?depth=0"), via(&server, "10.9.0.9", "?depth=0"));
+    assert_eq!((member.status, stranger.status), (200, 403));
+    assert!(stranger.body.contains("not in feed.allow"), "{}", stranger.body);
+    let best = via(&server, "10.9.0.9", "");
+    assert_eq!(best.json()["bids"], json!([["9.99", 100, 1]]));
+    for answer in [member, best] {
+        assert!(answer.headers["cache-control"].starts_with("private"));
+    }
+    server.running.stop();
+
+    // A proxy that nobody has named does not pass on its own rights.
+    let server = Server::start("store = false");
+    server.begin();
+    assert_eq!(server.get(&format!("{path}?depth=0")).status, 200);
+    assert_eq!(via(&server, "127.0.0.1", "?depth=0").status, 403);
+    server.running.stop();
+}
+
+#[test]
 fn delayed_data_does_not_tell_the_present() {
     let server = Server::start("public_delayed = true\nstore = false");
     server.begin();

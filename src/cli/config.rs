@@ -121,6 +121,7 @@ fn check(path: PathBuf) -> anyhow::Result<ExitCode> {
         config.sessions.len()
     );
     say!("  orders on {}, feed {} and {}", config.gateway.listen, config.feed.a, config.feed.b);
+    say!("  {}", subscribers_line(&config));
     if let Some(cluster) = &config.cluster {
         say!("  cluster: {}", cluster_text(cluster));
     }
@@ -172,7 +173,6 @@ fn check(path: PathBuf) -> anyhow::Result<ExitCode> {
         .chain(name_warnings(&path, &config))
         .chain(config.pages_warning())
         .chain(config.unreachable_warnings())
-        .chain(config.open_repair_note().map(Into::into))
     {
         say!("  warning: {note}");
     }
@@ -231,6 +231,13 @@ fn admin_line(admin: &rialto_control::config::AdminConfig) -> String {
         admin.operators.len() - officers,
         admin.two_people
     )
+}
+
+/// Who gets repair, snapshots and the whole book.
+fn subscribers_line(config: &Config) -> String {
+    let networks = rialto_control::config::subscribers_file(&config.subscribers([]));
+    let subnet = if config.link.allow.is_empty() { ", and its own subnet" } else { "" };
+    format!("the feed is for {}{subnet}", Vec::from_iter(networks.lines()).join(", "))
 }
 
 /// Prints what the file creates, and how it differs from what acts have set. Returns why the next day could not begin.

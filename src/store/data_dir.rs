@@ -23,6 +23,8 @@ pub const GATEWAY_KEY: &str = "gateway.key";
 pub const PUBLIC_KEYS: &str = "audit.pub";
 /// The hours of the running venue, for the services.
 pub const HOURS: &str = "hours.json";
+/// The networks that may have the feed, for the services.
+pub const SUBSCRIBERS: &str = "subscribers";
 /// The days that `rialto days remove` has removed.
 pub const REMOVED_DAYS: &str = "removed";
 /// The directory in which `rialto restore` collects the files until it has all of them.

@@ -6,4 +6,5 @@ pub(crate) mod notes;
 pub mod records;
 pub mod follow;
 pub mod hours;
+pub mod subscribers;
 pub mod node;

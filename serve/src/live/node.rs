@@ -4,11 +4,13 @@
 //! written means that the node does not lead. Two hosts can be active together for up to a second. That is safe: the
 //! exchange accepts orders from the last login of a session only, and both hosts send the same messages.
 
+use super::subscribers::PublishedSubscribers;
 use crate::config::{Active, Config};
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::Nanos;
 use rialto_control::status::cluster::{Protocols, Pulse};
 use rialto_control::status::{State, Status, cluster};
+use rialto_path::retransmitter::Subscribers;
 use rialto_store::{data_dir, day_names, files};
 use std::net::{Ipv4Addr, UdpSocket};
 use std::path::{Path, PathBuf};
@@ -48,6 +50,8 @@ impl Turn {
 /// See the module's head. The default is a venue of one machine.
 #[derive(Default)]
 pub struct Node {
+    /// Who may have its feed.
+    pub subscribers: Subscribers,
     active: Active,
     /// The configuration has `[cluster]`.
     is_configured: bool,
@@ -88,6 +92,7 @@ impl Node {
     pub fn new(active: Active, is_cluster: bool) -> Node {
         let seen = RwLock::new(Seen { is_cluster, ..Seen::default() });
         Node {
+            subscribers: Subscribers::default(),
             active,
             is_configured: is_cluster,
             clock: SystemClock::new(),
@@ -211,13 +216,16 @@ pub fn start(
     config: &Config,
     stop: Arc<AtomicBool>,
 ) -> std::io::Result<(Arc<Node>, JoinHandle<()>)> {
-    let node = Arc::new(Node::new(config.active, config.exchange.cluster.is_some()));
+    let mut published = PublishedSubscribers::new(&config.exchange);
+    let node = Node::new(config.active, config.exchange.cluster.is_some());
+    let node = Arc::new(Node { subscribers: published.list.clone(), ..node });
     let mut watcher = Watcher::new(node.clone(), &config.exchange.data);
     let thread = std::thread::Builder::new().name("node".into()).spawn(move || {
         let mut was_active = watcher.node.turn().is_some();
         while !stop.load(Ordering::Acquire) {
             std::thread::sleep(if watcher.node.is_cluster() { LOOK } else { LOOK_ALONE });
             watcher.look();
+            published.look();
             match (was_active, watcher.node.turn().is_some()) {
                 (false, true) => {
                     tracing::info!("active: this host takes orders and sends the feeds")

@@ -36,7 +36,7 @@ fn each_firm_sees_its_level_and_its_use_is_written_down() {
     assert_eq!(ask(&host, "nobody", book).0, 200, "everybody sees everything: keys do not matter");
 
     host.stop_services();
-    host.config.everybody = entitled(DataLevel::Best);
+    host.config.subscribers = entitled(DataLevel::Best);
     for key in &mut host.config.keys {
         let level = if key.id == "b" { DataLevel::Five } else { DataLevel::Levels };
         key.entitled = entitled(level);

@@ -3,7 +3,6 @@
 //! The program rialto-serve sends them, and `rialto feed` receives them: both read the same table here. What it leaves
 //! out comes from `[feed]`. The exchange itself does not use it.
 
-use super::network::is_allowed;
 use super::ports::{UsedPorts, overlap};
 use super::serve::sub_table;
 use super::table::{Fault, Section};
@@ -70,7 +69,7 @@ pub struct LevelConfig {
     pub on: bool,
     /// Groups, interface, repair.
     pub feed: FeedConfig,
-    /// Networks that may request repair; empty = any.
+    /// Networks that may request repair; empty = those of the exchange's feed.
     pub allow: Vec<(Ipv4Addr, u8)>,
     /// Newest messages that can be repaired.
     pub repair_messages: usize,
@@ -93,11 +92,6 @@ impl LevelConfig {
                 self.level.key()
             )
         })
-    }
-
-    /// True when `address` may request repair.
-    pub fn allows(&self, address: Ipv4Addr) -> bool {
-        is_allowed(&self.allow, address)
     }
 
     /// Where subscribers ask for repair: on this host, and in a cluster on the hosts of all members. A member's port is as
@@ -299,7 +293,7 @@ mod tests {
         assert_eq!(one.feed.a.to_string(), "239.192.1.1:9111");
         assert_eq!(two.feed.b.to_string(), "239.192.2.2:9122");
         assert_eq!(candles.feed.repair.to_string(), "127.0.0.1:9133");
-        assert!(one.on && one.allows(Ipv4Addr::new(10, 0, 0, 1)));
+        assert!(one.on && one.allow.is_empty());
     }
 
     #[test]
@@ -380,9 +374,7 @@ mod tests {
         .unwrap();
         assert!(!one.on && two.on && !candles.on);
         assert_eq!((two.feed.a.port(), two.repair_messages), (7, 65_536));
-        let allowed = |text: &str| two.allows(text.parse().unwrap());
-        assert!(allowed("10.1.255.1") && allowed("10.2.0.7"));
-        assert!(!allowed("10.2.0.8") && !allowed("11.1.0.1"));
+        assert_eq!(two.allow, [([10, 1, 0, 0].into(), 16), ([10, 2, 0, 7].into(), 32)]);
     }
 
     #[test]

@@ -14,8 +14,10 @@ pub struct LinkConfig {
     pub line_bytes_per_second: Option<u64>,
     /// `feed.repair_total_bytes_per_second`: of one feed's repair, for all hosts together.
     pub repair_total_bytes_per_second: u64,
-    /// `feed.allow`: the networks that get repair, as address and prefix length. Empty = any.
+    /// `feed.allow`: networks as address and prefix length. Empty = not written: see [`Config::subscribers`](super::Config::subscribers).
     pub allow: Vec<(Ipv4Addr, u8)>,
+    /// The networks of the services' logins.
+    pub(super) login_networks: Vec<(Ipv4Addr, u8)>,
     /// `network.packet_bytes`: the longest UDP payload, without a packet MAC.
     pub packet_bytes: usize,
 }
@@ -26,6 +28,7 @@ impl Default for LinkConfig {
             line_bytes_per_second: None,
             repair_total_bytes_per_second: 40_000_000,
             allow: Vec::new(),
+            login_networks: Vec::new(),
             packet_bytes: PAYLOAD_BYTES_MAX,
         }
     }
@@ -76,6 +79,7 @@ mod tests {
             line_bytes_per_second: Some(12_000_000),
             repair_total_bytes_per_second: 9_000,
             allow: vec![(Ipv4Addr::new(10, 1, 0, 0), 16)],
+            login_networks: Vec::new(),
             packet_bytes: 1_200,
         };
         assert_eq!(read(feed, "packet_bytes = 1200"), Ok(expected));

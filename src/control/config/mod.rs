@@ -44,6 +44,7 @@ mod sizing;
 mod snapshots;
 #[cfg(feature = "cli")]
 pub mod spoken;
+mod subscribers;
 mod symbols;
 mod table;
 #[cfg(feature = "cli")]
@@ -79,6 +80,7 @@ pub use prevention::{PreventionConfig, PreventionKeys};
 pub use read::HOST_STATE;
 pub use sizing::Sizing;
 pub use snapshots::{SnapshotUser, SnapshotsConfig};
+pub use subscribers::{subscribers_file, subscribers_of_file};
 pub use symbols::BandConfig;
 pub use symbols::symbol_name;
 pub use table::may_be_thousands;
@@ -231,16 +233,6 @@ pub struct FeedConfig {
     pub repair_bytes_per_second: u64,
     /// Time to live of multicast datagrams.
     pub ttl: u8,
-}
-
-impl Config {
-    /// A warning, if hosts on a network can get repair although no key lists them.
-    pub fn open_repair_note(&self) -> Option<&'static str> {
-        (self.link.allow.is_empty() && !self.feed.repair.ip().is_loopback()).then_some(
-            "feed.allow is missing: any host gets the whole day by repair, and a forged request sends a third host 70 times its \
-             size. With AF_XDP a firewall does not prevent that. List the subscribers' networks in feed.allow",
-        )
-    }
 }
 
 impl FeedConfig {

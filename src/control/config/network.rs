@@ -42,14 +42,6 @@ impl Network {
     }
 }
 
-/// True when one of the networks (address, prefix length) has `address`, or when there is none.
-pub(super) fn is_allowed(networks: &[(Ipv4Addr, u8)], address: Ipv4Addr) -> bool {
-    let has = |&(network, prefix): &(Ipv4Addr, u8)| {
-        Network { address: network.into(), prefix: prefix.min(32) }.has(address.into())
-    };
-    networks.is_empty() || networks.iter().any(has)
-}
-
 #[cfg(test)]
 mod tests {
     use super::Network;

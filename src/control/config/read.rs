@@ -113,6 +113,7 @@ fn read_root(path: &Path, table: Table, purpose: Purpose, faults: &mut Faults) -
     // Not a copy of all: a file can have a million accounts.
     let addresses = UsedPorts::tables_of(&table);
     let currency = serve::currency_of(&table);
+    let login_networks = subscribers::login_networks(&table);
     let mut root = Section::new("", table);
     let venue = root.table("venue");
     let capacity = root.table("capacity");
@@ -163,7 +164,7 @@ fn read_root(path: &Path, table: Table, purpose: Purpose, faults: &mut Faults) -
         faults.push(Fault { key: "gateway.services_key".into(), value: None, allowed });
     }
     let (mut routes, mut cluster_second_key) = (Routes::default(), None);
-    let mut link = LinkConfig::default();
+    let mut link = LinkConfig { login_networks, ..LinkConfig::default() };
     let feed = if reads_feed {
         read_feed(feed, &mut routes, &mut link, faults)
     } else {

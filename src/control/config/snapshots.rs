@@ -3,14 +3,13 @@
 //! The program rialto-serve gives them, and `rialto feed` takes them: both read the same table here. The exchange itself
 //! does not use it.
 
-use super::network::is_allowed;
 use super::ports::{UsedPorts, overlap};
 use super::serve::sub_table;
 use super::table::{Fault, Section};
 use super::value::Table;
 use super::{ConfigError, FeedConfig};
 use rialto_base::types::{Alpha, User};
-use std::net::{IpAddr, Ipv4Addr, SocketAddrV4};
+use std::net::{Ipv4Addr, SocketAddrV4};
 use std::path::Path;
 use subtle::{Choice, ConstantTimeEq};
 
@@ -30,7 +29,7 @@ pub struct SnapshotsConfig {
     pub listen: SocketAddrV4,
     /// The file names that address, so the server must have it.
     pub is_named: bool,
-    /// Networks that may join; empty = any.
+    /// Networks that may join; empty = those of the exchange's feed.
     pub allow: Vec<(Ipv4Addr, u8)>,
     /// Joiners at once; 0 = there is no server.
     pub joiners_max: u32,
@@ -77,12 +76,6 @@ impl SnapshotsConfig {
             true => SocketAddrV4::new(*feed.repair_address().ip(), self.listen.port()),
             false => self.listen,
         }
-    }
-
-    /// True when `address` may join.
-    pub fn admits(&self, address: IpAddr) -> bool {
-        let IpAddr::V4(address) = address.to_canonical() else { return false };
-        is_allowed(&self.allow, address)
     }
 
     /// True when these may join. Upper and lower case are equal, as the standard has it. Constant time.
@@ -180,7 +173,7 @@ mod tests {
             (config.listen.to_string().as_str(), config.is_named),
             ("127.0.0.1:9104", false)
         );
-        assert!(config.admits(Ipv4Addr::new(10, 0, 0, 1).into()));
+        assert!(config.allow.is_empty());
         assert!(config.knows(&User::BLANK, &Alpha::BLANK));
     }
 
@@ -207,9 +200,7 @@ mod tests {
         )
         .unwrap();
         assert!(config.is_named);
-        let admits = |address: &str| config.admits(address.parse().unwrap());
-        assert!(admits("10.1.255.1") && admits("::ffff:10.2.0.7"));
-        assert!(!admits("10.2.0.8") && !admits("::1"));
+        assert_eq!(config.allow, [([10, 1, 0, 0].into(), 16), ([10, 2, 0, 7].into(), 32)]);
         let knows = |name, password| config.knows(&alpha(name), &alpha(password));
         assert!(knows("ALFA", "s3cr3t") && knows("alfa", "S3CR3T") && knows("BRVO", "other"));
         assert!(!knows("ALFA", "other") && !knows("", "") && !knows("ALFA", "s3cr3"));

@@ -19,6 +19,7 @@ mod recorder;
 mod room;
 mod services;
 mod status;
+mod subscribers;
 mod telling;
 mod waiting;
 mod watched;
@@ -258,6 +259,8 @@ fn serve(
     let shadow_seconds = |is_wanted| if is_wanted { config.snapshot_every_seconds } else { 0 };
     run.shadows.keep(&venue.facts.day, shadow_seconds(has_shadow));
     watch_disk(config, run, &clock);
+    let mut subscribers = subscribers::Publisher::default();
+    subscribers.look(config, &venue);
     // Whoever waits for "ready" finds a status of this life.
     let first = status(
         config,
@@ -300,6 +303,7 @@ fn serve(
         }
         run.alarms.status(write_status(&file, &now));
         run.alarms.look(&venue);
+        subscribers.look(config, &venue);
         if let Some(line) = run.alarms.old_snapshot(config, &now) {
             tracing::error!("{line}");
         }

@@ -26,9 +26,6 @@ pub(super) fn tell(config: &Config, venue: &Venue, sandbox: &Sandbox) {
             _ => tracing::info!("network.path {}: {why}", config.network.path),
         }
     }
-    if let Some(note) = config.open_repair_note() {
-        tracing::warn!("{note}");
-    }
     match venue.packets_on_huge_pages {
         Some(true) => tracing::info!("the memory for packets is on huge pages"),
         Some(false) => tracing::warn!(

@@ -31,7 +31,7 @@ use rialto_net::AnyPort;
 use rialto_path::board::{EngineStatus, SessionBoard};
 use rialto_path::gateway::{self, Entropy, Network, Rate};
 use rialto_path::publisher::{PublisherConfig, Released, Stage};
-use rialto_path::retransmitter::{self, AllowedNetwork, RetransmitterConfig};
+use rialto_path::retransmitter::{self, RetransmitterConfig, Subscribers};
 use rialto_path::sequencer::inbound::Commands;
 use rialto_path::timer;
 use rialto_replay::chain::Sealer;
@@ -119,6 +119,8 @@ pub struct Assembly {
     pub refusals: Arc<gateway::Refusals>,
     /// Repair by address.
     pub repairs: Arc<retransmitter::Uses>,
+    /// Who may have the feed.
+    pub subscribers: Subscribers,
     /// The feed's lag and links.
     pub feed_status: Arc<rialto_path::board::FeedStatus>,
     /// On a node of a cluster. Raft runs inside the sequencer.
@@ -403,6 +405,7 @@ pub(super) fn assemble_late<C: Clock + Clone + Send + 'static>(
         queue_wait,
         refusals,
         repairs,
+        subscribers,
         feed_status,
     } = front;
     let admin = admin.map(|parts| parts.service(config, (&day, &engine), &board, switch, key));
@@ -480,6 +483,7 @@ pub(super) fn assemble_late<C: Clock + Clone + Send + 'static>(
         ending,
         refusals,
         repairs,
+        subscribers,
         feed_status,
         cluster,
         admin,
@@ -563,12 +567,7 @@ fn front_options(
     let mut repair = RetransmitterConfig::new(genesis.feed_session(), genesis.midnight);
     repair.per_client = retransmitter::Rate::of_host(config.feed.repair_bytes_per_second);
     repair.all = retransmitter::Rate::of_all(config.link.repair_total_bytes_per_second);
-    repair.allowed = config
-        .link
-        .allow
-        .iter()
-        .map(|&(address, prefix)| AllowedNetwork { address, prefix })
-        .collect();
+    repair.allowed = Subscribers::new(config.subscribers([]));
     repair.packet_bytes = config.link.packet_bytes;
     FrontOptions {
         gateway: gateway_config(config, genesis, acts, key),

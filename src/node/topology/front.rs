@@ -20,7 +20,7 @@ use rialto_path::board::{FeedStatus, SessionBoard};
 use rialto_path::feed_wait::RELEASED_COUNTER;
 use rialto_path::gateway::{Egress, EgressLinks, GatewayConfig, Ingress, Refusals, Resender};
 use rialto_path::publisher::{Publisher, PublisherConfig, Released, Stage};
-use rialto_path::retransmitter::{Retransmitter, RetransmitterConfig, Uses};
+use rialto_path::retransmitter::{Retransmitter, RetransmitterConfig, Subscribers, Uses};
 use rialto_path::sequencer::inbound::Commands;
 use rialto_path::timer::{Schedule, Timer};
 use std::sync::Arc;
@@ -166,6 +166,7 @@ pub(super) struct PlacedFront {
     pub refusals: Arc<Refusals>,
     /// Repair by address.
     pub repairs: Arc<Uses>,
+    pub subscribers: Subscribers,
     pub feed_status: Arc<FeedStatus>,
 }
 
@@ -192,6 +193,7 @@ where
             (egress.latency(), ingress.waits(), ingress.refusals());
         let (gateway_fd, repair_fd) = (ingress.poll_fd(), retransmitter.port().poll_fd());
         let (repairs, feed_status) = (retransmitter.uses(), publisher.status());
+        let subscribers = retransmitter.subscribers();
         let agent = |name, agent, poll_fd| PlacedAgent { name, agent, poll_fd };
         let agents = vec![
             agent(AgentName::Ingress, switch.before(ingress), gateway_fd),
@@ -210,6 +212,7 @@ where
             queue_wait,
             refusals,
             repairs,
+            subscribers,
             feed_status,
         }
     }

@@ -146,6 +146,17 @@ pub(super) fn lacks_room(config: &Config) -> bool {
     config.hot == HotTier::Auto && !has_room(config, &shm_place(config))
 }
 
+/// The subnets of the interfaces that send the feed. Their hosts can hear it anyway.
+pub(super) fn feed_subnets(config: &Config) -> Vec<(std::net::Ipv4Addr, u8)> {
+    let subnet = |line: rialto_control::config::LineConfig| {
+        let addresses = af_xdp::Interface::with_address(line.interface).ok()?.addresses;
+        let prefix = addresses.iter().find(|address| address.ip == line.interface)?.prefix;
+        let mask = u32::MAX.checked_shl(32 - u32::from(prefix))?;
+        Some(((line.interface.to_bits() & mask).into(), prefix))
+    };
+    config.lines().into_iter().filter_map(subnet).collect()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

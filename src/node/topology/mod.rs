@@ -101,6 +101,10 @@ pub struct Venue {
     pub refusals: Arc<Refusals>,
     /// Repair by address, since the start.
     pub repairs: Arc<rialto_path::retransmitter::Uses>,
+    /// Who may have the feed. At first it has only what the configuration names.
+    pub subscribers: rialto_path::retransmitter::Subscribers,
+    /// The subnets of the interfaces that send the feed, each as an address and the length of its prefix.
+    pub feed_subnets: Vec<(std::net::Ipv4Addr, u8)>,
     /// The way that datagrams take.
     pub path: Path,
     /// The way that Raft's datagrams take, on a node of a cluster.
@@ -268,6 +272,7 @@ impl Venue {
         // Before the day is opened, so that a start that fails here leaves nothing behind.
         let admin_port =
             admin::bind(config).map_err(|error| host::port_in_use(config).unwrap_or(error))?;
+        let feed_subnets = host::feed_subnets(config);
         let capture = capture::capture(config);
         // This thread makes the tables, frames and rings, on whatever CPU it has.
         let near = NearMemory::prefer(config);
@@ -443,6 +448,8 @@ impl Venue {
             board: assembly.board,
             refusals: assembly.refusals,
             repairs: assembly.repairs,
+            subscribers: assembly.subscribers,
+            feed_subnets,
             path: way.path,
             raft_path: cluster.as_ref().map(|_| way.raft),
             path_refusals: way.why,

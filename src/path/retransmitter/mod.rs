@@ -7,7 +7,8 @@
 //!
 //! | module | job |
 //! |---|---|
-//! | `server` | who may ask, and whose turn it is. The services' feeds use it too |
+//! | `server` | whose turn it is. The services' feeds use it too |
+//! | `subscribers` | who may ask |
 //! | `waiting` | the requests of one host |
 //! | `budget` | bytes per second of each host, and of all |
 //! | `uses` | who has had how much |
@@ -18,11 +19,13 @@
 mod budget;
 mod server;
 mod stored;
+mod subscribers;
 mod uses;
 mod waiting;
 
 pub use budget::{Admission, Budget, Rate};
 pub use server::{Answer, Messages, RepairRules, RepairServer};
+pub use subscribers::Subscribers;
 pub use uses::{Use, Uses};
 
 use crate::publisher::Released;
@@ -35,29 +38,12 @@ use rialto_exchange::event::EventHead;
 use rialto_net::Port;
 use rialto_replay::feed_index::FeedIndex;
 use rialto_store::{Log, Reader, StoreError};
-use std::net::Ipv4Addr;
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 use stored::Stored;
 
-/// Sources that may ask: a network and the bits of it that count.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct AllowedNetwork {
-    /// Network.
-    pub address: Ipv4Addr,
-    /// Leading bits that must be equal, 0 ..= 32.
-    pub prefix: u8,
-}
-
-impl AllowedNetwork {
-    fn contains(&self, address: Ipv4Addr) -> bool {
-        let mask = u32::MAX.checked_shl(32 - u32::from(self.prefix.min(32))).unwrap_or(0);
-        u32::from(address) & mask == u32::from(self.address) & mask
-    }
-}
-
 /// What a retransmitter needs to know.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, Debug)]
 pub struct RetransmitterConfig {
     /// Session that requests must name: `Genesis::feed_session`.
     pub session: SessionName,
@@ -69,8 +55,8 @@ pub struct RetransmitterConfig {
     pub all: Rate,
     /// Clients that can be repaired at a time.
     pub clients_max: usize,
-    /// Sources that may ask. Empty: any.
-    pub allowed: Vec<AllowedNetwork>,
+    /// Sources that may ask.
+    pub allowed: Subscribers,
     /// Longest answer, 500 to 1,400 bytes.
     pub packet_bytes: usize,
 }
@@ -87,7 +73,7 @@ impl RetransmitterConfig {
             per_client: Rate::of_host(5_000_000),
             all: Rate::of_all(40_000_000),
             clients_max: Limit::RepairClients.get(),
-            allowed: Vec::new(),
+            allowed: Subscribers::anybody(),
             packet_bytes: PAYLOAD_BYTES_MAX,
         }
     }
@@ -170,6 +156,11 @@ impl<P: Port> Retransmitter<P> {
     /// Who has had how much since the start.
     pub fn uses(&self) -> Arc<Uses> {
         self.server.uses().clone()
+    }
+
+    /// Who may ask.
+    pub fn subscribers(&self) -> Subscribers {
+        self.server.subscribers().clone()
     }
 
     /// Messages that could be repaired now: those indexed that have also left on the lines.

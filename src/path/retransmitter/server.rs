@@ -8,7 +8,7 @@
 use super::budget::{Admission, Budget, Rate};
 use super::uses::Uses;
 use super::waiting::{Pushed, Request, Waiting};
-use super::{AllowedNetwork, RetransmitterCounters};
+use super::{RetransmitterCounters, Subscribers};
 use rialto_base::planted::{self, Bug};
 use rialto_base::types::{Nanos, SessionName};
 use rialto_base::wire::mold::{self, PAYLOAD_BYTES_MAX};
@@ -61,8 +61,8 @@ pub struct RepairRules {
     pub all: Rate,
     /// Hosts that can be repaired at a time.
     pub hosts_max: usize,
-    /// Who may ask. Empty: anybody.
-    pub allowed: Vec<AllowedNetwork>,
+    /// Who may ask.
+    pub allowed: Subscribers,
     /// Longest answer, 500 to 1,400 bytes.
     pub packet_bytes: usize,
 }
@@ -70,7 +70,7 @@ pub struct RepairRules {
 /// See the module's head.
 pub struct RepairServer<P: Port> {
     port: P,
-    allowed: Vec<AllowedNetwork>,
+    allowed: Subscribers,
     packet_bytes: usize,
     budget: Budget,
     /// By the host's place in `budget`.
@@ -112,6 +112,11 @@ impl<P: Port> RepairServer<P> {
         &self.uses
     }
 
+    /// Who may ask.
+    pub fn subscribers(&self) -> &Subscribers {
+        &self.allowed
+    }
+
     /// To park on, and for what it counts.
     pub fn port(&self) -> &P {
         &self.port
@@ -149,7 +154,7 @@ impl<P: Port> RepairServer<P> {
             let header = mold::parse_request(datagram)
                 .filter(|header| header.session == session && header.sequence > 0 && is_answerable);
             let Some(header) = header else { return counters.malformed.add(1) };
-            if !allowed.is_empty() && !allowed.iter().any(|network| network.contains(ip)) {
+            if !allowed.has(ip) {
                 uses.note_stranger(ip);
                 return counters.not_allowed.add(1);
             }

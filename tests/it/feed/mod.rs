@@ -17,7 +17,7 @@ use rialto::subscriber::{BookMirror, FeedAddresses, FeedHandler, FeedListener, F
 use rialto::types::*;
 use rialto::wire::mold::{self, Header, Packet};
 use rialto_path::publisher::{Publisher, PublisherConfig, RESENT_MESSAGES, Released};
-use rialto_path::retransmitter::{AllowedNetwork, Rate, Retransmitter, RetransmitterConfig};
+use rialto_path::retransmitter::{Rate, Retransmitter, RetransmitterConfig, Subscribers};
 use rig::*;
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddrV4};
@@ -625,11 +625,12 @@ fn budgets_and_sources_are_limits() {
     }
     assert!((190_000..=210_000).contains(&bytes), "burst and two seconds of the rate: {bytes}");
 
-    let strangers = AllowedNetwork { address: Ipv4Addr::new(10, 1, 0, 0), prefix: 16 };
-    let neighbours = AllowedNetwork { address: Ipv4Addr::new(127, 0, 0, 9), prefix: 24 };
+    let strangers = (Ipv4Addr::new(10, 1, 0, 0), 16);
+    let neighbours = (Ipv4Addr::new(127, 0, 0, 9), 24);
     for (allowed, answered) in
-        [(vec![strangers], false), (vec![strangers, neighbours], true), (vec![], true)]
+        [(vec![strangers], false), (vec![strangers, neighbours], true), (vec![], false)]
     {
+        let allowed = Subscribers::new(allowed);
         let mut venue = Venue::new(15, RetransmitterConfig { allowed, ..base.clone() });
         venue.rig.open(3);
         venue.step(MS);

@@ -11,7 +11,7 @@ use rialto_base::types::*;
 use rialto_base::wire::{itch, mold};
 use rialto_net::{MemoryPort, Port};
 use rialto_path::publisher::Released;
-use rialto_path::retransmitter::{AllowedNetwork, Rate, Retransmitter, RetransmitterConfig};
+use rialto_path::retransmitter::{Rate, Retransmitter, RetransmitterConfig, Subscribers};
 use rialto_store::{DayView, LogIndex};
 use std::net::{Ipv4Addr, SocketAddrV4};
 
@@ -35,7 +35,7 @@ pub fn run(seed: u64, count: u64) -> Tally {
         per_client: Rate { bytes_per_second: 300_000, burst_bytes: 12_000 },
         all: Rate { bytes_per_second: 600_000, burst_bytes: 30_000 },
         clients_max: 4,
-        allowed: vec![AllowedNetwork { address: Ipv4Addr::new(10, 0, 0, 0), prefix: 8 }],
+        allowed: Subscribers::new(vec![(Ipv4Addr::new(10, 0, 0, 0), 8)]),
         ..RetransmitterConfig::new(feed, MIDNIGHT)
     };
     let port = venue.network.bind(REPAIR).unwrap();

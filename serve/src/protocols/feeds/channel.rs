@@ -14,6 +14,7 @@ use rialto_net::Port;
 use rialto_net::pacing::{Pace, Window};
 use rialto_path::publisher::Heartbeat;
 use rialto_path::retransmitter::RepairServer;
+use rialto_path::retransmitter::Subscribers;
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddrV4};
 
@@ -113,12 +114,18 @@ pub struct Channel<P: Port> {
 
 impl<P: Port> Channel<P> {
     /// Sends both lines on `lines`, and answers requests on `repair`. Silent until a day begins.
-    pub fn new(mut config: LevelConfig, link: &LinkConfig, lines: P, repair: P) -> Channel<P> {
+    pub fn new(
+        mut config: LevelConfig,
+        link: &LinkConfig,
+        subscribers: &Subscribers,
+        lines: P,
+        repair: P,
+    ) -> Channel<P> {
         if config.level == FeedLevel::Candles {
             config.repair_messages = config.repair_messages.max(CANDLES_MIN);
         }
         Channel {
-            repair: repair::server(&config, link, repair),
+            repair: repair::server(&config, link, subscribers, repair),
             config,
             lines,
             b_first: false,

@@ -6,9 +6,7 @@ use super::history::History;
 use rialto_base::types::SessionName;
 use rialto_control::config::{LevelConfig, LinkConfig};
 use rialto_net::Port;
-use rialto_path::retransmitter::{
-    AllowedNetwork, Answer, Messages, Rate, RepairRules, RepairServer,
-};
+use rialto_path::retransmitter::{Answer, Messages, Rate, RepairRules, RepairServer, Subscribers};
 use std::ops::RangeInclusive;
 
 pub use rialto_path::retransmitter::Use;
@@ -16,17 +14,18 @@ pub use rialto_path::retransmitter::Use;
 /// Hosts that can be repaired at a time.
 const HOSTS_MAX: usize = 1_024;
 
-/// The server of a feed, on `port`. A feed that names no networks has those of `feed.allow`.
-pub fn server<P: Port>(config: &LevelConfig, link: &LinkConfig, port: P) -> RepairServer<P> {
-    let networks = if config.allow.is_empty() { &link.allow } else { &config.allow };
+/// The server of a feed, on `port`. A feed that names no networks is for `subscribers`.
+pub fn server<P: Port>(
+    config: &LevelConfig,
+    link: &LinkConfig,
+    subscribers: &Subscribers,
+    port: P,
+) -> RepairServer<P> {
     let rules = RepairRules {
         per_host: Rate::of_host(config.feed.repair_bytes_per_second),
         all: Rate::of_all(link.repair_total_bytes_per_second),
         hosts_max: HOSTS_MAX,
-        allowed: networks
-            .iter()
-            .map(|&(address, prefix)| AllowedNetwork { address, prefix })
-            .collect(),
+        allowed: subscribers.unless(&config.allow),
         packet_bytes: link.packet_bytes,
     };
     RepairServer::new(rules, port)

@@ -48,8 +48,8 @@ pub fn start(
     let counts = Arc::new(Counts::default());
     let written = counts.clone();
     let thread = driver::spawn("feeds", data.clone(), own.clone(), stop.clone(), move || {
-        let channels =
-            ports::open(&levels, &link, &stop).filter(|channels| !channels.is_empty())?;
+        let channels = ports::open(&levels, &link, &node.subscribers, &stop)
+            .filter(|channels| !channels.is_empty())?;
         let (node, counts) = (node.clone(), written.clone());
         Some(Feeds { node, counts, ..Feeds::new(channels, &data, &own, &desks) })
     });

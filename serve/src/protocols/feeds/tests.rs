@@ -24,6 +24,7 @@ use rialto_control::config::{Config, FeedLevel, LevelConfig};
 use rialto_exchange::command::{Command, Phase};
 use rialto_exchange::event::Event;
 use rialto_net::{MemoryNetwork, MemoryPort, Port};
+use rialto_path::retransmitter::Subscribers;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::path::Path;
@@ -347,7 +348,7 @@ impl Rig {
         let channels = self.levels.iter().map(|level| {
             let lines = self.network.multicast_sender(SERVER).unwrap();
             let repair = self.network.bind(level.feed.repair).unwrap();
-            Channel::new(level.clone(), &Default::default(), lines, repair)
+            Channel::new(level.clone(), &Default::default(), &Subscribers::anybody(), lines, repair)
         });
         Feeds::new(channels.collect(), self.data.path(), self.data.path(), &self.desks)
     }
@@ -528,7 +529,13 @@ fn candles_of_all_symbols_displace_none_that_were_not_sent() {
     rig.levels[2].repair_messages = 1 << 16;
     let lines = rig.network.multicast_sender(SERVER).unwrap();
     let repair = rig.network.bind(rig.levels[2].feed.repair).unwrap();
-    let mut channel = Channel::new(rig.levels[2].clone(), &Default::default(), lines, repair);
+    let mut channel = Channel::new(
+        rig.levels[2].clone(),
+        &Default::default(),
+        &Subscribers::anybody(),
+        lines,
+        repair,
+    );
     channel.begin(SessionName::new("RIALTCA007").unwrap(), Some(0));
     while channel.has_room() {
         channel.push(&[0; candle::MESSAGE_BYTES_MAX]);

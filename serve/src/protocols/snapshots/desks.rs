@@ -7,6 +7,7 @@ use crate::common::guesses::Guesses;
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::wire::soup::{LoginRequest, NOT_AUTHORIZED, SESSION_NOT_AVAILABLE};
 use rialto_control::config::{LevelConfig, SnapshotsConfig};
+use rialto_path::retransmitter::Subscribers;
 use std::net::IpAddr;
 use std::sync::{Arc, Mutex, PoisonError};
 
@@ -28,12 +29,9 @@ impl LevelDesk {
         levels.map(desk).collect()
     }
 
-    /// A feed that names no networks has those of all snapshots.
-    fn admits(&self, address: IpAddr, config: &SnapshotsConfig) -> bool {
-        match address.to_canonical() {
-            IpAddr::V4(address) if !self.config.allow.is_empty() => self.config.allows(address),
-            address => config.admits(address),
-        }
+    /// A feed that names no networks is for `subscribers`, who get the snapshots of all orders.
+    fn admits(&self, address: IpAddr, subscribers: &Subscribers) -> bool {
+        subscribers.unless(&self.config.allow).has(address)
     }
 }
 
@@ -43,19 +41,28 @@ pub struct Desks {
     pub orders: Arc<Desk>,
     /// Of the feeds with less.
     pub levels: Vec<LevelDesk>,
+    /// Who may have snapshots of all orders.
+    subscribers: Subscribers,
     wrong_passwords: Mutex<Guesses>,
     clock: SystemClock,
 }
 
 impl Desks {
     /// No password was wrong yet.
-    pub fn new(orders: Arc<Desk>, levels: Vec<LevelDesk>) -> Desks {
-        Desks { orders, levels, wrong_passwords: Mutex::default(), clock: SystemClock::new() }
+    pub fn new(orders: Arc<Desk>, levels: Vec<LevelDesk>, subscribers: Subscribers) -> Desks {
+        Desks {
+            orders,
+            levels,
+            subscribers,
+            wrong_passwords: Mutex::default(),
+            clock: SystemClock::new(),
+        }
     }
 
     /// True when `address` may have snapshots of some feed.
-    pub fn admit(&self, address: IpAddr, config: &SnapshotsConfig) -> bool {
-        config.admits(address) || self.levels.iter().any(|level| level.admits(address, config))
+    pub fn admit(&self, address: IpAddr) -> bool {
+        self.subscribers.has(address)
+            || self.levels.iter().any(|level| level.admits(address, &self.subscribers))
     }
 
     /// Where a login from `address` gets its snapshot; else the reason for the client and for people.
@@ -73,7 +80,7 @@ impl Desks {
         let orders = self.orders.session();
         let wanted = login.session;
         if let Some(level) = self.levels.iter().find(|l| l.desk.session() == Some(wanted)) {
-            return match level.admits(address, config) {
+            return match level.admits(address, &self.subscribers) {
                 true => Ok(level.desk.clone()),
                 false => Err(not_admitted(address)),
             };
@@ -82,21 +89,21 @@ impl Desks {
             None => Err((SESSION_NOT_AVAILABLE, "no day has been read yet: try again soon".into())),
             Some(_) if !wanted.is_blank() && orders != Some(wanted) => {
                 let mut text = format!("{wanted} has no snapshots now");
-                let known = self.sessions(address, config).join(", ");
+                let known = self.sessions(address).join(", ");
                 if !known.is_empty() {
                     text += &format!("; sessions that have them: {known}");
                 }
                 Err((SESSION_NOT_AVAILABLE, text))
             }
-            Some(_) if !config.admits(address) => Err(not_admitted(address)),
+            Some(_) if !self.subscribers.has(address) => Err(not_admitted(address)),
             Some(_) => Ok(self.orders.clone()),
         }
     }
 
     /// Names of the sessions of which `address` may have snapshots now.
-    fn sessions(&self, address: IpAddr, config: &SnapshotsConfig) -> Vec<String> {
-        let orders = self.orders.session().filter(|_| config.admits(address));
-        let levels = self.levels.iter().filter(|level| level.admits(address, config));
+    fn sessions(&self, address: IpAddr) -> Vec<String> {
+        let orders = self.orders.session().filter(|_| self.subscribers.has(address));
+        let levels = self.levels.iter().filter(|level| level.admits(address, &self.subscribers));
         let levels = levels.filter_map(|level| level.desk.session());
         orders.into_iter().chain(levels).map(|session| session.to_string()).collect()
     }
@@ -121,7 +128,7 @@ mod tests {
                     [serve.feeds.level2]\nallow = [\"10.2.0.0/16\"]";
         let config = SnapshotsConfig::parse(path, text, &feed).unwrap();
         let levels = LevelDesk::of(&LevelConfig::parse(path, text, &feed).unwrap());
-        let desks = Desks::new(Arc::default(), levels);
+        let desks = Desks::new(Arc::default(), levels, Subscribers::new(config.allow.clone()));
         assert_eq!(desks.levels.len(), 2, "candles have no books");
         desks.orders.set_session(SessionName::new("RIALTOA326"));
         desks.levels[0].desk.set_session(SessionName::new("RIALT1A326"));
@@ -159,7 +166,7 @@ mod tests {
         two.set_session(None);
         let soon = (SESSION_NOT_AVAILABLE, "RIALT2A326 has no snapshots now".into());
         assert_eq!(refusal("10.2.0.7", "RIALT2A326"), soon);
-        let admit = |address: &str| desks.admit(address.parse().unwrap(), &config);
+        let admit = |address: &str| desks.admit(address.parse().unwrap());
         assert!(admit("10.1.0.7") && admit("10.2.0.7") && !admit("10.3.0.7"));
     }
 }

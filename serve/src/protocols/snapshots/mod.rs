@@ -22,6 +22,7 @@ pub use image::{Image, Packets};
 use crate::common::gate::Gate;
 use crate::config::SnapshotsConfig;
 use desks::Desks;
+use rialto_path::retransmitter::Subscribers;
 use std::io;
 use std::net::{SocketAddr, TcpListener};
 use std::path::PathBuf;
@@ -56,10 +57,11 @@ impl Listener {
         self,
         (data, own): (PathBuf, PathBuf),
         levels: Vec<LevelDesk>,
+        subscribers: &Subscribers,
         stop: watch::Receiver<bool>,
         stop_maker: Arc<AtomicBool>,
     ) -> io::Result<[JoinHandle<()>; 2]> {
-        let desks = Desks::new(Arc::default(), levels);
+        let desks = Desks::new(Arc::default(), levels, subscribers.unless(&self.config.allow));
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
         let maker = maker::start(desks.orders.clone(), (data, own), stop_maker)?;
         let connections = move || {
@@ -84,7 +86,7 @@ async fn accept(listener: Listener, desks: Arc<Desks>, mut stop: watch::Receiver
             _ = stop.wait_for(|stop| *stop) => return,
         };
         match accepted {
-            Ok((stream, peer)) if desks.admit(peer.ip(), &config) => {
+            Ok((stream, peer)) if desks.admit(peer.ip()) => {
                 let place = gate.enter(peer.ip());
                 tokio::spawn(joiner::serve(stream, place, desks.clone(), config.clone()));
                 // A login that is there already is read before newer connections can take its place.

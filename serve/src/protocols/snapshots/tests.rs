@@ -18,6 +18,7 @@ use rialto_client::subscriber::BookMirror;
 use rialto_exchange::act::Target;
 use rialto_exchange::command::{Command, Phase};
 use rialto_path::publisher::feed::message;
+use rialto_path::retransmitter::Subscribers;
 use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::path::Path;
@@ -167,7 +168,7 @@ fn log_in(config: SnapshotsConfig, session: Option<&str>, login: &[u8]) -> (Stri
             stream.set_nonblocking(true).unwrap();
             let stream = tokio::net::TcpStream::from_std(stream).unwrap();
             let place = gate.enter(peer.ip());
-            let desks = Arc::new(Desks::new(desk, Vec::new()));
+            let desks = Arc::new(Desks::new(desk, Vec::new(), Subscribers::anybody()));
             joiner::serve(stream, place, desks, Arc::new(config)).await;
         });
     });

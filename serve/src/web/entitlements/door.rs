@@ -1,13 +1,15 @@
 //! Stands before the routes of a listener: who asks, and who else may keep the answer.
 
 use super::{Entitlements, Viewer};
-use crate::config::DataLevel;
-use crate::web::http::Problem;
+use crate::config::{DataLevel, Entitlement};
+use crate::web::http::{ClientHost, Problem};
 use axum::extract::{Request, State};
 use axum::http::{HeaderMap, HeaderValue, header};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
+use rialto_path::retransmitter::Subscribers;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 /// Knows who signed a request.
 pub trait Signatures: Send + Sync {
@@ -24,13 +26,18 @@ pub trait Signatures: Send + Sync {
 #[derive(Clone, Default)]
 pub struct Door {
     entitlements: Arc<Entitlements>,
+    subscribers: Subscribers,
     signatures: Option<Arc<dyn Signatures>>,
 }
 
 impl Door {
     /// Without `signatures` nobody has a key here.
-    pub fn new(entitlements: Arc<Entitlements>, signatures: Option<Arc<dyn Signatures>>) -> Door {
-        Door { entitlements, signatures }
+    pub fn new(
+        entitlements: Arc<Entitlements>,
+        subscribers: Subscribers,
+        signatures: Option<Arc<dyn Signatures>>,
+    ) -> Door {
+        Door { entitlements, subscribers, signatures }
     }
 
     /// Somebody who has proved to have the key of this name, or has none.
@@ -44,10 +51,21 @@ impl Door {
             Some(signatures) => signatures.key(request.method().as_str(), path, request.headers()),
             None => Ok(None),
         };
+        let host = request.extensions().get().and_then(|host: &ClientHost| host.0);
+        let without_key = match host.is_some_and(|host| self.subscribers.has(host)) {
+            true => self.entitlements.subscriber(),
+            false => self.viewer(None),
+        };
         match signed {
-            Ok(key) => Ok(self.viewer(key.as_deref())),
+            Ok(Some(key)) => Ok(self.viewer(Some(&key))),
+            Ok(None) => Ok(without_key),
             // The key makes no difference.
-            Err(_) if self.entitlements.is_open() => Ok(self.viewer(None)),
+            Err(_)
+                if self.entitlements.is_open()
+                    && without_key.entitled == Entitlement::default() =>
+            {
+                Ok(without_key)
+            }
             Err(problem) => Err(problem),
         }
     }
@@ -55,12 +73,15 @@ impl Door {
 
 /// Gives requests for market data their [`Viewer`] as an extension.
 pub async fn admit(State(door): State<Door>, mut request: Request, next: Next) -> Response {
-    match door.viewer_of(&request) {
-        Ok(viewer) => request.extensions_mut().insert(viewer),
+    let viewer = match door.viewer_of(&request) {
+        Ok(viewer) => viewer,
         Err(problem) => return problem.into_response(),
     };
+    let is_particular = viewer.is_particular.clone();
+    request.extensions_mut().insert(viewer);
     let mut response = next.run(request).await;
-    if door.signatures.is_some() && !door.entitlements.is_open() {
+    let keys_differ = door.signatures.is_some() && !door.entitlements.is_open();
+    if keys_differ || is_particular.load(Ordering::Relaxed) {
         keep_from_others(&mut response);
     }
     response

@@ -14,6 +14,7 @@ use axum::http::StatusCode;
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::Nanos;
 use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError, RwLock};
 use tokio::sync::watch;
 
@@ -42,10 +43,11 @@ impl Grant {
     }
 }
 
-/// What everybody and each key may see. By default everything.
+/// What everybody, the feed's subscribers and each key may see. By default everything.
 #[derive(Default)]
 pub struct Entitlements {
     everybody: Entitlement,
+    subscribers: Entitlement,
     /// By name of the key.
     keys: RwLock<BTreeMap<String, Grant>>,
     delay_seconds: u32,
@@ -60,6 +62,7 @@ impl Entitlements {
         });
         Entitlements {
             everybody: config.everybody,
+            subscribers: config.subscribers,
             keys: RwLock::new(keys.collect()),
             delay_seconds: config.delay_seconds,
             counts: Mutex::default(),
@@ -82,13 +85,13 @@ impl Entitlements {
         (self.has_delay() && !had_delay).then(|| lacks.into())
     }
 
-    /// True when what everybody or some key may see is so.
+    /// True when what subscribers or some key may see is so.
     fn any(&self, is: impl Fn(Entitlement) -> bool) -> bool {
         let keys = self.keys.read().unwrap_or_else(PoisonError::into_inner);
-        is(self.everybody) || keys.values().any(|grant| is(grant.entitled))
+        is(self.subscribers) || keys.values().any(|grant| is(grant.entitled))
     }
 
-    /// True when everybody sees everything.
+    /// True when subscribers and all keys see everything.
     pub fn is_open(&self) -> bool {
         !self.any(|entitled| entitled != Entitlement::default())
     }
@@ -114,7 +117,13 @@ impl Entitlements {
             grant: grant.map(|grant| grant.holds.subscribe()),
             firm,
             entitled,
+            is_particular: Arc::default(),
         }
+    }
+
+    /// Somebody without a key, on a host that may have the feed.
+    fn subscriber(self: &Arc<Entitlements>) -> Viewer {
+        Viewer { entitled: self.subscribers, ..self.viewer(None) }
     }
 
     fn count(&self, key: Use) {
@@ -136,12 +145,24 @@ pub struct Viewer {
     grant: Option<watch::Receiver<()>>,
     firm: Arc<str>,
     entitled: Entitlement,
+    /// Another host could get another answer to the same request.
+    is_particular: Arc<AtomicBool>,
 }
 
 impl Viewer {
     /// What this one may see.
     pub fn entitled(&self) -> Entitlement {
         self.entitled
+    }
+
+    /// How deep this one may look, for an answer that depends on it.
+    pub fn level(&self) -> DataLevel {
+        self.note_level(self.all.subscribers.level);
+        self.entitled.level
+    }
+
+    fn note_level(&self, level: DataLevel) {
+        self.is_particular.fetch_or(level > self.all.everybody.level, Ordering::Relaxed);
     }
 
     /// How old the data is that this one sees; 0 = live.
@@ -164,6 +185,7 @@ impl Viewer {
             let what = format!("this is data of level {}", level.text());
             return Err(self.refused(&what, self.entitled.level.text()));
         }
+        self.note_level(level);
         self.all.count((self.firm.clone(), level, self.entitled.delayed));
         Ok(())
     }
@@ -191,7 +213,11 @@ impl Viewer {
 
     /// `what` is wrong with the request; `seen`: what this one may see instead.
     fn refused(&self, what: &str, seen: &str) -> Problem {
-        let key = if self.grant.is_some() { "with this API key" } else { "without an API key" };
+        let key = match self.grant {
+            Some(_) => "with this API key",
+            None if self.entitled == self.all.subscribers => "without an API key",
+            None => "without an API key, from a host that is not in feed.allow,",
+        };
         let detail = format!("{what}; {key} you see {seen} (docs/api.md, \"Who may see what\")");
         Problem::new(StatusCode::FORBIDDEN, "entitlement", detail)
     }
@@ -205,6 +231,7 @@ mod tests {
         let entitled = |level, delayed| Entitlement { level, delayed };
         Arc::new(Entitlements {
             everybody: entitled(DataLevel::Best, true),
+            subscribers: entitled(DataLevel::Best, true),
             keys: BTreeMap::from([(
                 "a".into(),
                 Grant::new("ALFA".into(), entitled(DataLevel::Ten, false), b""),

@@ -26,6 +26,7 @@ pub use etag::has_tag;
 pub use memory::Capacity;
 pub use params::{NoParams, Params, Strict, StrictBoth};
 pub use problem::Problem;
+pub use proxy::ClientHost;
 pub use tls::Tls;
 pub use traffic::Traffic;
 

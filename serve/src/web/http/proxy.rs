@@ -5,6 +5,9 @@ use crate::config::Network;
 use axum::http::{HeaderMap, Uri};
 use std::net::{IpAddr, SocketAddr};
 
+/// What proxies add to a request.
+const PROXY_HEADERS: [&str; 4] = ["x-forwarded-for", "forwarded", "x-real-ip", "via"];
+
 /// The client of a request that came from `peer`: the last address in `X-Forwarded-For` that is not one of `proxies`.
 /// Each proxy appends the address that it saw, and what stands before that is only the client's claim. 400 if a proxy
 /// wrote something else than an address.
@@ -20,6 +23,26 @@ pub fn client(proxies: &[Network], peer: IpAddr, headers: &HeaderMap) -> Result<
         })?;
     }
     Ok(client)
+}
+
+/// The host of a request's client; an extension of each request. `None`: a proxy that `serve.proxies` does not name has passed the
+/// request on, so it may come from anywhere.
+#[derive(Clone, Copy)]
+pub struct ClientHost(pub Option<IpAddr>);
+
+impl ClientHost {
+    /// Of a request that came from `peer`, and whose [`client`] is `client`.
+    pub(super) fn of(
+        proxies: &[Network],
+        peer: IpAddr,
+        client: IpAddr,
+        headers: &HeaderMap,
+    ) -> ClientHost {
+        let is_told =
+            proxies.iter().any(|proxy| proxy.has(peer)) && headers.contains_key("x-forwarded-for");
+        let is_passed_on = PROXY_HEADERS.iter().any(|name| headers.contains_key(*name));
+        ClientHost((is_told || !is_passed_on).then_some(client))
+    }
 }
 
 /// Some load balancers add the client's port.

@@ -16,13 +16,15 @@ use std::time::Duration;
 const ANSWER_TIME: Duration = Duration::from_secs(30);
 
 /// The answer to a request on the connection of `peer`.
-pub async fn answer(shared: &Shared, peer: &Peer, request: Request<Body>) -> Response {
+pub async fn answer(shared: &Shared, peer: &Peer, mut request: Request<Body>) -> Response {
     let began = shared.clock.now();
     let id = format!("{:x}-{:x}", shared.started, shared.traffic.ask());
     let (access, method, uri) = (&shared.access, request.method().clone(), request.uri().clone());
     let site = origin::allowed(&access.origins, request.headers());
     let client = proxy::client(&access.proxies, peer.address(), request.headers());
     let address = *client.as_ref().unwrap_or(&peer.address());
+    let host = proxy::ClientHost::of(&access.proxies, peer.address(), address, request.headers());
+    request.extensions_mut().insert(host);
     let allowance = shared.addresses().ask(address, began);
     let answered = match (allowance.wait, client.and_then(|client| peer.for_client(client))) {
         (Some(wait), _) => Ok(too_many(&allowance, wait)),

@@ -121,8 +121,7 @@ pub async fn status(
     State(data): State<MarketData>,
     Extension(viewer): Extension<Viewer>,
 ) -> Fresh<Status> {
-    let (level, delay_seconds) =
-        (Some(viewer.entitled().level.text()), Some(viewer.delay_seconds()));
+    let (level, delay_seconds) = (Some(viewer.level().text()), Some(viewer.delay_seconds()));
     Fresh::always(Status { level, delay_seconds, ..data.seen_by(&viewer).status() })
 }
 
@@ -265,7 +264,7 @@ pub async fn book(
     Path(symbol): Path<String>,
     Strict(Depth { depth }): Strict<Depth>,
 ) -> Result<Fresh<BookAnswer>, Problem> {
-    let seen = viewer.entitled().level.depth();
+    let seen = viewer.level().depth();
     let depth = match depth {
         None => DEPTH_DEFAULT.min(seen),
         Some(0) => usize::MAX,

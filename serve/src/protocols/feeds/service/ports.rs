@@ -3,6 +3,7 @@
 use crate::protocols::feeds::channel::Channel;
 use rialto_control::config::{LevelConfig, LinkConfig};
 use rialto_net::UdpPort;
+use rialto_path::retransmitter::Subscribers;
 use std::io::{self, ErrorKind};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -14,12 +15,13 @@ const ADDRESS_WAIT: Duration = Duration::from_secs(1);
 pub(super) fn open(
     levels: &[LevelConfig],
     link: &LinkConfig,
+    subscribers: &Subscribers,
     stop: &AtomicBool,
 ) -> Option<Vec<Channel<UdpPort>>> {
     let mut told = None;
     while !stop.load(Ordering::Acquire) {
         let channels: io::Result<Vec<_>> =
-            levels.iter().map(|level| open_one(level, link)).collect();
+            levels.iter().map(|level| open_one(level, link, subscribers)).collect();
         match channels {
             Ok(channels) => {
                 for channel in &channels {
@@ -46,8 +48,12 @@ pub(super) fn open(
     None
 }
 
-fn open_one(level: &LevelConfig, link: &LinkConfig) -> io::Result<Channel<UdpPort>> {
+fn open_one(
+    level: &LevelConfig,
+    link: &LinkConfig,
+    subscribers: &Subscribers,
+) -> io::Result<Channel<UdpPort>> {
     let repair = UdpPort::bind(level.feed.repair)?.watched();
     let lines = UdpPort::multicast_sender(level.feed.interface, level.feed.ttl.into())?;
-    Ok(Channel::new(level.clone(), link, lines, repair))
+    Ok(Channel::new(level.clone(), link, subscribers, lines, repair))
 }
