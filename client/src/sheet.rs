@@ -56,6 +56,9 @@ impl Sheet {
                 _ if line.is_empty() || line.starts_with('#') => {}
                 "[accounts]" => in_accounts = true,
                 _ => match pair(line).ok_or_else(unreadable)? {
+                    ("tls_certificate", lines) if !in_accounts => {
+                        values.insert("tls_certificate".into(), lines.replace("\\n", "\n"));
+                    }
                     (key, text) if !in_accounts => _ = values.insert(key.into(), text.into()),
                     // An account with a short name has no number.
                     (account, letters) if account == letters => {}

@@ -86,6 +86,7 @@ fn run(a: Arguments) -> anyhow::Result<()> {
         return surveillance::run(&config, day, rules, std::io::stdout(), std::io::stderr());
     }
     let config = if a.check { Config::load(&a.config)? } else { load_for_today()? };
+    config.tcp.unprotected().into_iter().for_each(|text| eprintln!("warning: {text}"));
     let selection = a.only.unwrap_or_default();
     if a.check {
         selection.check(&config)?;

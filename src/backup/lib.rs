@@ -19,6 +19,7 @@ pub use restore::{Restore, restore};
 use anyhow::Context;
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::Nanos;
+use rialto_control::config::serve::{CERTIFICATE_FILE, KEY_FILE};
 use rialto_control::config::{Config, files_named_by};
 use rialto_host::doctor::size;
 use rialto_node::day::last_time;
@@ -65,10 +66,9 @@ fn end_of(dir: &Path, name: &str) -> anyhow::Result<String> {
 fn beside_config(path: &Path) -> Vec<(String, PathBuf)> {
     let named =
         files_named_by(path).into_iter().map(|(part, file)| (format!("config/{part}"), file));
-    [("config/serve.toml".into(), path.with_file_name("serve.toml"))]
-        .into_iter()
-        .chain(named)
-        .collect()
+    let of_services = ["serve.toml", CERTIFICATE_FILE, KEY_FILE]
+        .map(|name| (format!("config/{name}"), path.with_file_name(name)));
+    of_services.into_iter().chain(named).collect()
 }
 
 /// The services' directory: that of the package's own file, unless only the other one is there.

@@ -4,6 +4,7 @@ import base64
 import hmac
 import http.client
 import json
+import ssl
 import time
 import urllib.request
 from contextlib import closing
@@ -26,6 +27,8 @@ class Api:
     """How far the clock of the services is ahead of ours."""
     timestamp: str | None = None
     """Is signed and sent in place of the current time."""
+    certificate: str | None = None
+    """In PEM: the only one that is trusted, for a URL with https."""
 
     def headers(self, method: str, path: str, body: bytes) -> dict[str, str]:
         """The headers that sign a request."""
@@ -40,7 +43,11 @@ class Api:
 
     def connection(self) -> closing[http.client.HTTPConnection]:
         """For `with`: a connection that opens with its first request, and waits 10 s for an answer. It signs nothing."""
-        return closing(http.client.HTTPConnection(urlsplit(self.url).netloc, timeout=10))
+        address = urlsplit(self.url).netloc
+        if self.certificate:
+            trusted = ssl.create_default_context(cadata=self.certificate)
+            return closing(http.client.HTTPSConnection(address, timeout=10, context=trusted))
+        return closing(http.client.HTTPConnection(address, timeout=10))
 
     def ask(self, method: str, path: str, body: object = None) -> tuple[int | None, Any]:
         """One request: the status and the JSON of the answer, or (None, None) if no whole answer came."""

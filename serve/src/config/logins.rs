@@ -112,6 +112,16 @@ pub struct GatewaysConfig {
 /// As long as `gateway.wait_max_ms` lets an order wait by default. Less would refuse fresh orders of engines that write whole seconds.
 const ORDER_AGE_SECONDS: u32 = 1;
 
+impl GatewaysConfig {
+    /// A warning if a gateway takes passwords from a network without TLS.
+    pub fn unprotected(&self) -> Option<&'static str> {
+        let is_on_network = self.listen.iter().any(|listen| !listen.address.ip().is_loopback());
+        (is_on_network && !self.has_tls).then_some(
+            "serve.gateways_tls = false: passwords and orders cross the network readable. Remove the key to prevent that",
+        )
+    }
+}
+
 const COMP_ID: &str = "must have 1 to 32 printable ASCII characters without a blank";
 
 fn comp_id(text: &str) -> Option<String> {

@@ -1,6 +1,8 @@
 //! `rialto init`: tables -> the directory of a new venue. `tables` reads them, `texts` has what the files say, and `sheet` what a
-//! member gets.
+//! member gets. `certificate` and `groups` are what a venue needs on a network.
 
+mod certificate;
+mod groups;
 pub(super) mod sheet;
 mod tables;
 mod texts;
@@ -9,8 +11,11 @@ mod workbook;
 use super::dialect::DialectOptions;
 use super::text::money;
 use anyhow::{Context, anyhow, bail, ensure};
+use certificate::Certificate;
 use clap::Args;
+use groups::Groups;
 use rialto_control::config::lists::{ALLOW, LISTS};
+use rialto_control::config::serve::{CERTIFICATE_FILE, KEY_FILE};
 use rialto_control::config::{Config, Currency, Fault, MEMBERS_MAX, clock_text};
 use rialto_node::say;
 use rialto_node::text::{counted, grouped};
@@ -56,6 +61,9 @@ pub struct Arguments {
     /// IPv4 address of the venue's host, or of each node of a cluster; the first three vote
     #[arg(long, value_name = "IP", value_delimiter = ',', default_value = "127.0.0.1")]
     nodes: Vec<Ipv4Addr>,
+    /// Multicast groups of the feed's lines A and B, each with its port [default: two random ones]
+    #[arg(long, value_name = "A,B", value_parser = Groups::parse)]
+    groups: Option<Groups>,
     /// The venue's name on the feed and in FIX: 1 to 6 characters of A-Z and 0-9
     #[arg(long, default_value = "RIALTO")]
     name: String,
@@ -68,6 +76,13 @@ pub struct Arguments {
     /// The people who run the venue; at least two
     #[arg(long, value_name = "NAME", value_delimiter = ',', default_value = "OP-1,OP-2")]
     operators: Vec<String>,
+}
+
+impl Arguments {
+    /// True if other hosts can reach the venue.
+    fn is_on_network(&self) -> bool {
+        self.nodes.iter().any(|address| !address.is_loopback())
+    }
 }
 
 fn parse_hours(text: &str) -> Result<(String, String), &'static str> {
@@ -148,7 +163,13 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
     let tables = Tables::find(&a, &homes[0], &mut made)?;
     let (market, notes) = tables.read()?;
     let keys = texts::Keys::draw(&a, &market, &tables.networks)?;
+    let groups = a.groups.map_or_else(|| getrandom::u32().map(Groups::draw), Ok)?;
+    let tls = a.is_on_network().then(|| Certificate::new(&a.name, &a.nodes)).transpose()?;
     for (index, home) in homes.iter().enumerate() {
+        if let Some(tls) = &tls {
+            made.write(&home.join(CERTIFICATE_FILE), &tls.certificate)?;
+            made.write(&home.join(KEY_FILE), &tls.key)?;
+        }
         for (list, path) in LISTS.iter().zip(&tables.paths) {
             made.copy(path, &home.join(format!("{}.csv", list.key)))?;
         }
@@ -160,7 +181,7 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
                 index,
                 market.accounts.len(),
                 &tables.ignored,
-                &tables.networks,
+                groups,
                 tables.currency,
             ),
         )?;
@@ -175,6 +196,9 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
     for firm in &keys.members {
         let text = sheet::of(&config, &values, (&first_day, config.register()), *firm)?;
         made.write(&a.dir.join(format!("members/{firm}.toml")), text)?;
+    }
+    if let Some(tls) = &tls {
+        made.write(&a.dir.join("members").join(CERTIFICATE_FILE), &tls.certificate)?;
     }
     made.0.clear();
     print_totals(&config);
@@ -246,19 +270,11 @@ fn print_next_steps(
         "firms without an account have no session and no sheet",
         firms().filter(|firm| !firm.0).map(|firm| firm.1).collect(),
     );
-    if !a.nodes[0].is_loopback() {
+    if a.is_on_network() {
         let open = firms().filter(|firm| firm.0 && !tables.networks.contains_key(&firm.1));
         note(
-            "set `allow` in secrets.toml, as these firms may log in from any address",
+            "set `allow` in secrets.toml, as these firms may log in from any address, and get the feed only on the venue's subnet",
             open.map(|firm| firm.1).collect(),
-        );
-        say!(
-            "note: only the nodes and the networks in the firms' column `allow` get repair and snapshots of the feed. Add the \
-             networks of all other subscribers to feed.allow in rialto.toml"
-        );
-        say!(
-            "note: FIX has no TLS until you set serve.tls_certificate and serve.tls_key, and remove serve.gateways_tls. \
-             The trading API is on loopback until you change serve.trade"
         );
     }
     let dir = a.dir.display();

@@ -30,7 +30,7 @@ fn tables<'a>(serve: &'a Table, key: &str) -> impl Iterator<Item = &'a Table> + 
 }
 
 /// The sheet of `firm`, with the accounts that it has on a day. It has the firm's first session with a key, its first login
-/// over FIX, and the API key whose id is the firm's name. Err: it has no such session. O(accounts + symbols).
+/// over FIX, the API key whose id is the firm's name, and the services' certificate. Err: it has no such session. O(accounts + symbols).
 pub fn of(
     config: &Config,
     serve: &Table,
@@ -108,6 +108,10 @@ pub fn of(
         lines.push(("api_key", firm.text()));
         lines.extend(text(key, "secret").map(|secret| ("api_secret", secret.into())));
     }
+    if let Some(file) = text(serve, "tls_certificate").and_then(|it| serve::path(&config.path, it))
+    {
+        lines.push(("tls_certificate", certificates(&file)?));
+    }
     let mut sheet = format!(
         "# The sheet of member {firm} at {}. It has keys: keep it secret.\n# Try it:  rialto order list --sheet {firm}.toml\n",
         config.name
@@ -120,6 +124,15 @@ pub fn of(
         format!("{:?} = {:?}\n", register.numbers.shown(account.name), account.name)
     }));
     Ok(sheet)
+}
+
+/// The certificates of a PEM file, without the private key that it may also have.
+fn certificates(file: &Path) -> anyhow::Result<String> {
+    let name = || format!("serve.tls_certificate = {}", file.display());
+    let mut blocks = pem::parse_many(std::fs::read(file).with_context(name)?).with_context(name)?;
+    blocks.retain(|block| block.tag() == "CERTIFICATE");
+    let form = pem::EncodeConfig::new().set_line_ending(pem::LineEnding::LF);
+    Ok(pem::encode_many_config(&blocks, form))
 }
 
 /// The lines with the price steps, which the feed does not have. They are no table, because a sheet's reader takes none but

@@ -1,10 +1,11 @@
 //! What the files of a new venue say: example tables, the configuration of each node, and the secrets.
 
 use super::Arguments;
+use super::groups::Groups;
+use rialto_control::config::serve::{CERTIFICATE_FILE, KEY_FILE};
 use rialto_control::config::{Config, Currency, VOTERS_MAX};
 use rialto_exchange::act::FirmName;
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::Ipv4Addr;
 
 pub const SYMBOLS: &str =
     "symbol,name,reference\nALPH,Alpha Industries,10.00\nBETA,Beta Shipping,25.00\n";
@@ -17,7 +18,7 @@ pub fn configuration(
     index: usize,
     accounts: usize,
     ignored: &BTreeSet<String>,
-    networks: &BTreeMap<String, String>,
+    Groups([line_a, line_b]): Groups,
     currency: Currency,
 ) -> String {
     let (ip, name, zone) = (a.nodes[index], &a.name, &a.zone);
@@ -34,11 +35,9 @@ pub fn configuration(
         .dialect
         .decimal_sign
         .map_or(String::new(), |sign| format!("decimal_sign = {:?}\n", sign.name()));
-    let subscribers = subscribers(a, networks);
-    let plain = if ip.is_loopback() {
-        ""
-    } else {
-        "gateways_tls = false      # only for private lines: passwords are not encrypted\n"
+    let tls = match a.is_on_network() {
+        true => format!("tls_certificate = {CERTIFICATE_FILE:?}\ntls_key = {KEY_FILE:?}\n"),
+        false => String::new(),
     };
     format!(
         r#"# Start it with:  rialto run --config rialto.toml
@@ -70,10 +69,9 @@ listen = "{ip}:9001"
 
 [feed]
 interface = "{ip}"
-a = "239.192.0.1:9101"
-b = "239.192.0.2:9102"
+a = "{line_a}"
+b = "{line_b}"
 repair = "{ip}:9103"
-allow = {subscribers:?}  # only these networks get repair and snapshots: add those of your subscribers
 
 [admin]
 listen = "{ip}:9152"
@@ -93,10 +91,10 @@ currency = "{currency}"          # of all cash and prices
 
 [serve]
 public = "{ip}:8080"
-trade = "{local}:8081"
+trade = "{ip}:8081"
 operate = "{local}:8082"
 fix = "{ip}:9012"
-{plain}"#
+{tls}"#
     )
 }
 
@@ -112,13 +110,6 @@ fn cluster(a: &Arguments, index: usize) -> String {
         )
     }));
     format!("\n[cluster]\nnode = {}\nvoters = {voters:?}\nmember = [\n{members}]\n", index + 1)
-}
-
-/// The networks of `feed.allow`: the nodes, and those that firms are known to log in from.
-fn subscribers(a: &Arguments, networks: &BTreeMap<String, String>) -> Vec<String> {
-    let own = |ip: &Ipv4Addr| if ip.is_loopback() { "127.0.0.0/8".into() } else { ip.to_string() };
-    let firms = networks.values().flat_map(|cell| networks_of(cell)).map(String::from);
-    Vec::from_iter(BTreeSet::from_iter(a.nodes.iter().map(own).chain(firms)))
 }
 
 /// The networks in a cell of the column `allow`.
@@ -218,6 +209,7 @@ mod tests {
                 currency: None,
                 dialect: Default::default(),
                 nodes: (1..=3).map(|last| [10, 0, 0, last].into()).collect(),
+                groups: None,
                 name: "RIALTO".into(),
                 zone: "UTC".into(),
                 hours,
@@ -225,7 +217,7 @@ mod tests {
             };
             let secrets = Keys::draw(&arguments, &market, &BTreeMap::new()).unwrap().secrets;
             for text in [
-                configuration(&arguments, 0, 3, &BTreeSet::new(), &BTreeMap::new(), Currency::USD),
+                configuration(&arguments, 0, 3, &BTreeSet::new(), Groups::draw(0), Currency::USD),
                 secrets,
             ] {
                 assert_eq!(rialto_sim::Coverage::unknown_keys(&text), [""; 0]);

@@ -15,6 +15,11 @@ use super::value::{Table, Value};
 use super::{Config, ConfigError, Currency};
 use std::path::{Path, PathBuf};
 
+/// The certificate that `rialto init` makes, beside the configuration. Members trust only this one, so a backup has it.
+pub const CERTIFICATE_FILE: &str = "tls.crt";
+/// Its private key.
+pub const KEY_FILE: &str = "tls.key";
+
 /// Checks the exchange's tables in a file that is for the services only. It needs no `[gateway]`, `[feed]`, symbols
 /// or accounts, so no day can begin with the result. The first two default to the addresses of the built-in example.
 pub fn exchange_part(path: &Path, values: Table) -> Result<Config, ConfigError> {

@@ -11,7 +11,7 @@ import tomllib
 from contextlib import ExitStack, suppress
 from pathlib import Path
 
-from harness import Api, Host, Process, Venue, faketime, program, rialto, until
+from harness import Api, Host, Process, Venue, faketime, program, rialto, run, until
 from harness.disks import tmpfs
 from harness.process import has_ended
 
@@ -59,7 +59,8 @@ class Machine:
     def ask(self, method: str, path: str, body: object = None) -> tuple[int | None, object]:
         """One request of ALFA to this host's services."""
         sheet = self.site.sheet("ALFA")
-        api = Api("http://127.0.0.1:8081", sheet["api_key"], sheet["api_secret"], self.site.offset)
+        url, trusted = f"https://{self.host.address}:8081", (self.home / "tls.crt").read_text()
+        api = Api(url, sheet["api_key"], sheet["api_secret"], self.site.offset, certificate=trusted)
         return self.host.call(lambda: api.ask(method, path, body))
 
 
@@ -207,6 +208,23 @@ class Site:
         for other in self.machines:
             # The lists `allow` stay as they are.
             edit(other.file, rf'(= "){old}', rf"\g<1>{machine.host.address}")
+        names = f"subjectAltName=IP:{machine.host.address},DNS:localhost"
+        files = "-keyout", machine.home / "tls.key", "-out", machine.home / "tls.crt"
+        run(
+            "openssl",
+            "req",
+            "-x509",
+            "-newkey",
+            "ed25519",
+            "-nodes",
+            "-days",
+            3650,
+            "-subj",
+            "/CN=moved",
+            "-addext",
+            names,
+            *files,
+        )
         for firm in ACCOUNTS:
             edit(self.sheet_file(firm), old, machine.host.address)
 

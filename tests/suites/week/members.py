@@ -1,5 +1,6 @@
 """The members of the week: they trade over each protocol, know what they must own, and ask every host."""
 
+import ssl
 from datetime import UTC, datetime
 
 from harness import until
@@ -16,6 +17,7 @@ class Engine(Fix):
         super().__init__("ALFAFX")
         self.site, self.source, self.password = site, site.clients.address, site.sheet("ALFA")["fix_password"]
         self.address = host.host.address, 9012
+        self.tls = ssl.create_default_context(cafile=host.home / "tls.crt")
 
     def encode(self, fields):
         now = datetime.fromtimestamp(self.site.now(), UTC).strftime("%Y%m%d-%H:%M:%S.%f")[:-3]
