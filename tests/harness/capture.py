@@ -25,6 +25,18 @@ class Datagram:
     payload: bytes
 
 
+@dataclass(frozen=True)
+class Packet:
+    """Of UDP or TCP."""
+
+    protocol: int
+    source: str
+    source_port: int
+    destination: str
+    port: int
+    payload: bytes
+
+
 class Stream:
     """One direction of a TCP connection, from its segments in any order: offset, time and payload of each."""
 
@@ -46,7 +58,7 @@ class Stream:
 
 
 class Capture:
-    """Records the IPv4 frames that come in at `ends`, until `read`."""
+    """Records the IPv4 frames that come in at `ends`, until `read` or `packets`."""
 
     def __init__(self, venue: Venue, *ends: Host) -> None:
         # While a socket asks for times, the kernel stamps each frame as the sender hands it over, and not when tcpdump gets it.
@@ -61,18 +73,21 @@ class Capture:
         for process in self._processes:
             process.expect("listening on")
 
+    def packets(self) -> Iterator[Packet]:
+        """Stops. Gives the packets of each end in their order."""
+        for _, protocol, packet, addresses in self._stop():
+            source, destination = socket.inet_ntoa(addresses[:4]), socket.inet_ntoa(addresses[4:])
+            source_port, port = struct.unpack_from(">HH", packet)
+            payload = packet[8 if protocol == UDP else (packet[12] >> 4) * 4 :]
+            yield Packet(protocol, source, source_port, destination, port, payload)
+
     def read(self) -> tuple[list[Datagram], list[Stream]]:
         """Stops. Returns the datagrams, and the streams of the connections that began meanwhile."""
-        self._stamps.close()
-        for process in self._processes:
-            process.signal(signal.SIGINT)
-            process.wait()
-            process.expect("^0 packets dropped by kernel")
         datagrams: list[Datagram] = []
         # A later connection can have the same ports, so each is known by its first sequence number too.
         firsts: dict[tuple[int, int], int] = {}
         segments: dict[tuple[int, int, int], list[Segment]] = defaultdict(list)
-        for time, protocol, packet in sorted(self._packets()):
+        for time, protocol, packet, _ in sorted(self._stop()):
             source_port, port, sequence = struct.unpack_from(">HHI", packet)
             if protocol == UDP:
                 datagrams.append(Datagram(time, source_port, port, packet[8:]))
@@ -83,7 +98,13 @@ class Capture:
                 segments[source_port, port, first].append(((sequence - first) % 2**32, time, payload))
         return datagrams, [Stream(source_port, port, its) for (source_port, port, _), its in segments.items()]
 
-    def _packets(self) -> Iterator[tuple[int, int, bytes]]:
+    def _stop(self) -> Iterator[tuple[int, int, bytes, bytes]]:
+        """Time, protocol, content and both addresses of each packet."""
+        self._stamps.close()
+        for process in self._processes:
+            process.signal(signal.SIGINT)
+            process.wait()
+            process.expect("^0 packets dropped by kernel")
         for file in self._files:
             with file.open("rb") as pcap:
                 pcap.read(24)
@@ -91,4 +112,4 @@ class Capture:
                     seconds, ns, size, _ = struct.unpack("=IIII", head)
                     ip = pcap.read(size)[14:]
                     if ip[9] in (UDP, TCP):
-                        yield seconds * 10**9 + ns, ip[9], ip[(ip[0] & 15) * 4 : int.from_bytes(ip[2:4])]
+                        yield seconds * 10**9 + ns, ip[9], ip[(ip[0] & 15) * 4 : int.from_bytes(ip[2:4])], ip[12:20]
