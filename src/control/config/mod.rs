@@ -394,7 +394,7 @@ pub struct Config {
     pub link: LinkConfig,
     /// The cluster of this node; `None` = one machine.
     pub cluster: Option<ClusterConfig>,
-    /// `cluster.second_key`: datagrams that are signed with it are accepted too. Never printed, never logged.
+    /// `cluster.second_key`: datagrams that are encrypted with it are accepted too. Never printed, never logged.
     pub cluster_second_key: Option<[u8; 32]>,
     /// Seconds from one snapshot of the day to the next; 0 = none are made.
     pub snapshot_every_seconds: u64,
