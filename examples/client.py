@@ -135,7 +135,7 @@ def packet_tag(key: bytes, data: bytes) -> bytes:
             b, d = (b << 17 & mask | b >> 47) ^ c, (d << 21 & mask | d >> 43) ^ a
             c = c << 32 & mask | c >> 32
         a ^= word
-    return (a ^ b ^ c ^ d).to_bytes(8, "big")
+    return struct.pack(">Q", a ^ b ^ c ^ d)
 
 
 class Client:

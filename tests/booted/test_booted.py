@@ -489,7 +489,8 @@ def wire_order(cable):
     public, before = set(), None
     while True:
         packet = cable.recv(65_536)
-        if packet[9] != socket.IPPROTO_UDP or not (unpacked := flow.client.unpack(packet[28:])):
+        unpacked = flow.client.unpack(packet[28:]) or flow.client.unpack(packet[28:-8])  # reports have a packet MAC
+        if packet[9] != socket.IPPROTO_UDP or not unpacked:
             continue
         name, first, count, blocks = unpacked
         executions = {number for number, block in enumerate(blocks, first) if block[:1] == b"E"}

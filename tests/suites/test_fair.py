@@ -120,8 +120,7 @@ def trade_over_tcp(node, streamer, clients, goes_on):
 
 def blocks(data, at):
     """Offset and content of each message with its length before it, as MoldUDP64, the sessions and SoupBinTCP have them."""
-    while at + 2 < len(data):
-        end = at + 2 + int.from_bytes(data[at : at + 2])
+    while at + 2 < (end := at + 2 + int.from_bytes(data[at : at + 2])) <= len(data):  # a packet MAC may follow
         yield at, bytes(data[at + 2 : end])
         at = end
 
