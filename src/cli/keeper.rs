@@ -10,11 +10,14 @@ pub struct Arguments {
     /// Ends when this process is no longer the parent
     #[arg(long)]
     parent: u32,
-    /// The configuration of a cluster's node
+    /// The configuration to watch for edits
     #[arg(long)]
     config: Option<PathBuf>,
+    /// It is that of a cluster's node
+    #[arg(long)]
+    node: bool,
 }
 
 pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
-    rialto_node::supervisor::keeper::run(a.parent, a.config)
+    rialto_node::supervisor::keeper::run(a.parent, a.config, a.node)
 }

@@ -12,13 +12,12 @@ use rialto_replay::guard::void::{found, good_name};
 use rialto_replay::guard::{DEATHS_MAX, Operator, Place, Void, crash};
 use rialto_replay::replay::voids;
 use rialto_store::{DayView, LogIndex};
-use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 /// Voids a command that has crashed the exchange twice
 ///
-/// Two operators must do this, each with their own key. The next start of the venue then skips the
+/// Two operators with the role `market` must do this, each with their own key. The next start of the venue then skips the
 /// command, and its sender is informed that it was not applied. In a cluster both do it on the same
 /// node, after a majority of the voters has halted before the command. The other nodes follow.
 #[derive(Args, Debug)]
@@ -34,7 +33,7 @@ pub struct Arguments {
     /// Name of an [[operator]] in the venue's configuration
     #[arg(long, value_name = "NAME")]
     operator: String,
-    /// File with the operator's key (64 hex digits); only its owner may have read permission
+    /// The operator's key file; only its owner may have read permission
     #[arg(long, value_name = "FILE")]
     key_file: PathBuf,
     /// For the day of a cluster: the configuration of this node
@@ -46,7 +45,7 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
     if !good_name(&a.operator) {
         bail!("--operator {}: must be 1 to 16 characters of A-Z, 0-9 and -", a.operator);
     }
-    let key = read_key(&a.key_file)?;
+    let key = super::admin::keygen::read(&a.key_file)?.secret;
     let view = DayView::open(&a.dir).with_context(|| {
         format!("{} cannot be read as a day's directory, such as data/2026-01-31", a.dir.display())
     })?;
@@ -76,7 +75,7 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
         check_majority(&a.config, &place, command)?;
     }
     let others = found(&place, command)?;
-    let operator = Operator { name: a.operator, key };
+    let operator = Operator { name: a.operator, key, is_public: false };
     if !Void::sign(&place, &crash, &operator).store(&place)? {
         bail!(
             "{} has already voided command {}: now another operator must void it too",
@@ -121,13 +120,4 @@ fn check_majority(path: &Path, place: &Place, command: Seq) -> anyhow::Result<()
             voters.majority()
         ),
     }
-}
-
-/// An operator's key, from a file that only its owner may read.
-pub(super) fn read_key(path: &Path) -> anyhow::Result<[u8; 32]> {
-    let key = super::order::read_key(path)?;
-    if std::fs::metadata(path)?.mode() & 0o077 != 0 {
-        bail!("{} must not be readable by others: chmod 600 {0}", path.display());
-    }
-    Ok(key)
 }

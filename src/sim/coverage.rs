@@ -13,9 +13,10 @@ const KEYS: &str = "venue.name venue.durability venue.zone venue.open venue.clos
     venue.self_match venue.self_match_scope symbol.auctions \
     capacity.orders_max capacity.fair_use capacity.acts_max capacity.segment_mib capacity.hot_segments_max \
     storage.pack audit.key audit.seal gateway.listen gateway.key gateway.services_key gateway.wait_max_ms gateway.require_mac \
-    feed.interface feed.a feed.b feed.repair feed.allow admin.listen admin.two_people admin.two_people_keys \
+    feed.interface feed.a feed.b feed.repair feed.allow admin.listen admin.key admin.two_people admin.two_people_keys \
     orders.icebergs orders.hidden orders.stops orders.good_till orders.lasting_max \
     auctions.opening_seconds auctions.closing_seconds auctions.reopening_seconds operator.name operator.key \
+    operator.public_key operator.may \
     session.user session.firm session.account session.allow session.key session.services";
 
 /// Those that only a cluster has.

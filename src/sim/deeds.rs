@@ -357,6 +357,19 @@ pub fn act(dice: &mut Dice, naive: &Naive, now: Nanos) -> Act {
         deed: deed.pack(),
         why: why(dice),
     };
+    // A fourth operator, so that a revocation does not silence the others.
+    match (act.id % 64, deed) {
+        (0, _) => {
+            act.deed =
+                Deed::Revoke { operator: name(if act.id & 64 == 0 { "DORA" } else { "" }) }.pack()
+        }
+        (1..6, _) => act.by = name("DORA"),
+        (6..40, Deed::NewKey { user, key }) => act.deed = Deed::RotateKey { user, key }.pack(),
+        (6..40, Deed::Disconnect { user }) => {
+            act.deed = Deed::RotateKey { user, key: act.id << 63 }.pack()
+        }
+        _ => {}
+    }
     match (dice.below(50), earlier) {
         (0..3, Some(earlier)) => act.id = earlier.acted.id,
         (3, _) => act.deed.0[dice.below(16) as usize] ^= 1 << dice.below(8),

@@ -11,7 +11,7 @@ mod incidents;
 pub(crate) mod keys;
 pub(crate) mod limits;
 mod night;
-mod settings;
+pub(crate) mod settings;
 mod speed;
 mod trading;
 

@@ -1,18 +1,23 @@
 """A client of the operator's page (docs/serve.md). It signs as the browser does."""
 
-import hmac
 import http.client
 import json
 import secrets
+import subprocess
+import tempfile
 from contextlib import closing
 from dataclasses import dataclass, field
+from pathlib import Path
 from typing import Any
 from urllib.parse import urlsplit
+
+# What stands before the 32 bytes of an Ed25519 key: RFC 8410, section 7.
+PKCS8 = "302e020100300506032b657004220420"
 
 
 @dataclass
 class Operator:
-    """One operator at the address `serve.operate`. `key` has 64 hexadecimal digits."""
+    """One operator at the address `serve.operate`. `key` begins with 64 hexadecimal digits, as a key file does."""
 
     url: str
     name: str
@@ -27,15 +32,19 @@ class Operator:
             answer = connection.getresponse()
             return answer.status, json.loads(answer.read())
 
-    def mac(self, digits: str) -> bytes:
-        return hmac.digest(bytes.fromhex(self.key), bytes.fromhex(digits), "sha256")
+    def sign(self, digits: str) -> bytes:
+        with tempfile.TemporaryDirectory() as directory:
+            Path(directory, "key").write_bytes(bytes.fromhex(PKCS8 + self.key[:64]))
+            Path(directory, "message").write_bytes(bytes.fromhex(digits))
+            words = ["openssl", "pkeyutl", "-sign", "-rawin", "-keyform", "DER", "-inkey", "key", "-in", "message"]
+            return subprocess.run(words, cwd=directory, capture_output=True, check=True).stdout
 
     def relay(self, **wish: object) -> tuple[int, Any]:
         """Has a request made, signs it, and has it sent."""
         status, made = self.ask("/v1/prepare", {"operator": self.name, **wish})
         if status != 200:
             return status, made
-        return self.ask("/v1/send", {"ticket": made["ticket"], "signature": self.mac(made["bytes"]).hex()})
+        return self.ask("/v1/send", {"ticket": made["ticket"], "signature": self.sign(made["bytes"]).hex()})
 
     def sign_in(self) -> None:
         status, answer = self.relay()
@@ -50,10 +59,8 @@ class Operator:
         return state
 
     def act(self, why: str, act_id: str | None = None, **deed: str) -> Any:
-        """The answer to an act, which the exchange may have refused. A new key is unmasked."""
+        """The answer to an act, which the exchange may have refused."""
         self.sign_in()
         status, answer = self.relay(deed=deed, why=why, id=act_id or secrets.token_hex(8))
         assert status == 200, answer
-        if key := answer.get("key"):
-            answer["key"] = f"{int(key['masked'], 16) ^ int.from_bytes(self.mac(key['mask_of'])):064x}"
         return answer

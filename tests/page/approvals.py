@@ -60,7 +60,10 @@ def approver(browser: Browser, size: tuple[int, int]) -> Iterator[tuple[Page, Js
     symbol = {"name": "ALPH", "company": "Alpha Mills", "state": "trading", "last": "50.00", "previous_close": "49.00"}
     answers: Json = {
         "/v1/prepare": {"ticket": "", "bytes": "00"},
-        "/v1/send": {"pass": "pass", "rows": [{"asset": "cash", "free": "900000000000000.01", "held": "100.00"}]},
+        "/v1/send": {
+            "pass": "pass", "may": ["view", "market", "members", "cash", "approve"],
+            "rows": [{"asset": "cash", "free": "900000000000000.01", "held": "100.00"}],
+        },
         "/v1/matches": matches(7),
         "/v1/state": {
             "now": time.time() * 1000, "day": "2026-12-23", "exchange": "running", "market": "open", "latency": [],

@@ -37,7 +37,7 @@ def routes_refuse(url: str, public: str) -> None:
     assert code(Operator(url, "OP-1", KEYS["OP-2"]).relay()) == (403, "denied")
     assert code(Operator(url, "RISK", KEYS["RISK"]).relay()) == (403, "risk_officer")
     made = first.ask("/v1/prepare", {"operator": "OP-1"})[1]
-    signed = {"ticket": made["ticket"], "signature": first.mac(made["bytes"]).hex()}
+    signed = {"ticket": made["ticket"], "signature": first.sign(made["bytes"]).hex()}
     assert [code(first.ask("/v1/send", signed)) for _ in range(2)] == [(200, None), (409, "unknown_ticket")]
     first.sign_in()
     # A pass does not stand for a key.

@@ -14,7 +14,7 @@ from datetime import UTC, datetime
 from pathlib import Path
 
 import pytest
-from harness import Api, Venue, config, faketime, program, refusal, rialto, run, until
+from harness import Api, Operator, Venue, config, faketime, program, refusal, rialto, run, until
 from harness.gateways import Fix, order
 
 NOON = datetime(2027, 3, 1, 12, tzinfo=UTC).timestamp()
@@ -164,6 +164,58 @@ def test_a_block_at_night_holds_in_a_cluster_that_loses_a_node():
         v.order("F00", "buy", "S01", 1, "10.00")
         with pytest.raises(AssertionError, match="block"):
             v.order("F01", "buy", "S01", 1, "10.00")
+
+
+def test_staff_join_and_leave_while_the_venue_runs():
+    with Venue() as venue:
+        v = Founded(venue, "--operators", "OP-1,OP-2,OP-3")
+        secrets, config = v.home / "secrets.toml", ("--config", v.files[0])
+        for file in (v.home / "operators").iterdir():
+            assert file.read_text().split()[0] not in secrets.read_text() + v.files[0].read_text()
+        v.start(None)
+        v.serve()
+
+        def edit(text):
+            count = v.running[-1].output().count("reloaded: the operators")
+            secrets.write_text(text)
+            until("the edit", lambda: v.running[-1].output().count("reloaded: the operators") > count)
+
+        founded, key = secrets.read_text(), v.home / "operators/DESK.key"
+        venue_key = rialto("admin", "venue-key", *config).strip()
+        table = rialto("admin", "keygen", "--operator", "DESK", "--key-file", key, "--venue-key", venue_key)
+        edit(f'{founded}\n{table}\nmay = ["cash"]\n')
+        assert "not done yet" in v.admin("deposit", "10000002", "--cash", "1.00", operator="DESK")
+        with pytest.raises(AssertionError, match="needs the role `market`"):
+            v.admin("halt", "--market", operator="DESK")
+        page = Operator(v.running[0].expect("^operator's page: (.*)\n")[1], "DESK", key.read_text())
+        assert until("the page", lambda: page.relay()[1].get("may")) == ["view", "cash"]
+        page.sign_in()
+        assert page.relay(deed={"act": "halt", "market": "true"}, why="test", id="01" * 8)[0] == 403
+
+        # An error elsewhere in the file does not keep him in office.
+        edit(f"{founded}\n[misspelled]\n")
+        requests = "requests", "--json", "--address", "127.0.0.1:9152"
+        until("his request ends", lambda: not json.loads(v.admin(*requests))["requests"])
+        until("his pass ends", lambda: page.ask("/v1/state")[0] == 401)
+        assert page.relay()[0] == 403
+        secrets.write_text(founded)
+
+        assert "done" in rialto("admin", "revoke", "OP-3", "--operator", "OP-1", *config)
+        v.start(None)
+        with pytest.raises(AssertionError, match="revoked"):
+            v.admin("who", operator="OP-3")
+
+
+def test_a_revocation_at_night_holds_at_once_and_on_the_next_day():
+    with Venue() as venue:
+        v = open_at_noon(venue)
+        v.start(NOON + 11 * HOUR, says="^waiting for day")
+        assert "done" in v.admin("revoke", "OP-2")
+        with pytest.raises(AssertionError, match="revoked"):
+            v.admin("block", "F01", operator="OP-2")
+        v.start(NOON + DAY)
+        with pytest.raises(AssertionError, match="revoked"):
+            v.admin("halt", "--market", operator="OP-2")
 
 
 def has_open(pid, path):

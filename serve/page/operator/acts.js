@@ -29,7 +29,7 @@ const orders = (row) => (row?.open_orders == null ? "open orders" : count(row.op
 
 // `says(target, values, row)` gives what happens, and the rest. `typed`: the target's name confirms it. `second`: it needs a
 // second person where the venue asks for one. `looks`: it changes nothing, and needs no reason. `ends(row)`: if it can end
-// something of the target now, {what, label, values}, with which the page offers it.
+// something of the target now, {what, label, values}, with which the page offers it. `role`: see `formsFor`. `alone`: its deed has no target.
 const halt = { label: "Halt", act: "halt", fields: [{ name: "code", label: "Reason code for the feed", empty: "none" }],
   says: (it) => [`Trading stops at once in ${it}.`, "New orders and changes are refused. Open orders stay, and can be canceled. Traders see the reason."] };
 const resume = { label: "Resume", act: "resume", says: (it) => [`Trading resumes at once in ${it}.`, "Open orders have kept their places."] };
@@ -39,7 +39,7 @@ const limits = (...names) => [
   { label: "Set limit", title: "Set a limit of", act: "limit", fields: [choice("limit", "Limit", ...names), { name: "value", label: "Value, or none" }],
     says: (it, { limit, value }) => (parseFloat(value) === 0 ? ["0 is refused.", "Enter none to remove the limit. To stop trading, use Halt, Block or Verify."]
       : [`${limit} of ${it} becomes ${value || "…"}.`, "It applies at once. Open orders stay."]) },
-  { label: "Limits", title: "Show the limits of", act: "show", looks: true,
+  { label: "Limits", title: "Show the limits of", act: "show", looks: true, role: "view",
     says: () => ["", "Asks the exchange for each limit and its present use, and for an account's cash and shares."] },
 ];
 const restrict = { label: "Restrict", title: "Restrict a symbol for", act: "restrict",
@@ -48,13 +48,15 @@ const restrict = { label: "Restrict", title: "Restrict a symbol for", act: "rest
 const add = (rest, ...fields) => ({ label: "Add", act: "add", adds: true, second: true, typed: true, fields,
   says: (it) => [`This adds ${it}, also for later days.`, rest] });
 
-export const ACTS = {
+const ACTS = {
   market: [{ ...halt, typed: true }, { ...resume, says: () => ["Trading resumes at once.", "This also ends a breaker's halt. Symbols that are halted themselves stay halted."] }, cancel,
     ...limits("matches_max"),
     { label: "Breaker", title: "Declare a breaker level for", act: "breaker", typed: true, fields: [choice("level", "Level", "1", "2", "3")],
       says: (_, { level }) => [`Trading stops at once in all symbols, ${level === "3" ? "for the rest of the day" : "for the configured time"}.`,
         "Resume ends the halt earlier. This level and lower ones cannot be reached again today."] },
-    { label: "Close", act: "close", second: true, typed: true, says: () => ["Trading ends for today.", "The market cannot be opened again before the next day."] }],
+    { label: "Close", act: "close", second: true, typed: true, says: () => ["Trading ends for today.", "The market cannot be opened again before the next day."] },
+    { label: "Revoke", title: "Revoke an operator of", act: "revoke", role: "approve", alone: true, typed: true, fields: [{ name: "operator", label: "Whose rights" }],
+      says: (_, v) => [`${v.operator || "…"} loses all rights at once, and for good.`, "That person's requests end. No act undoes this."] }],
   symbol: [halt, resume, cancel, ...limits("band_percent", "reference", "price_min", "price_max"),
     { label: "Call", title: "Begin a call in", act: "call",
       says: (it) => [`Orders in ${it} are collected and not matched.`, "The call lasts until Uncross, or until the closing auction. Post-only orders are canceled."] },
@@ -79,7 +81,7 @@ export const ACTS = {
         : [`Short sales in ${it} may trade at any price again.`, "Orders that the test has canceled do not come back."]) },
     { label: "Split", act: "split", second: true, typed: true, fields: [{ name: "new", label: "New shares" }, { name: "old", label: "For old shares" }],
       says: (it, v) => [`On the next day, holders of ${it} have ${v.new || "…"} shares for every ${v.old || "…"}.`, "Holdings and the reference price change. It replaces an earlier split of today."] },
-    { label: "Dividend", title: "Pay a dividend on", act: "dividend", second: true, typed: true, fields: [{ name: "per_share", label: "Cash for each share" }],
+    { label: "Dividend", title: "Pay a dividend on", act: "dividend", role: "cash", second: true, typed: true, fields: [{ name: "per_share", label: "Cash for each share" }],
       says: (it, v) => [`Who holds ${it} at the close gets ${v.per_share || "…"} for each share on the next day.`, "It replaces an earlier dividend of today."] },
     { label: "Rename", act: "rename", second: true, typed: true, fields: [{ name: "to", label: "New symbol" }],
       says: (it, v) => [`From the next day on, ${it} is called ${v.to || "…"}.`, "Holdings, price and limits follow it. Orders that last several days end."] },
@@ -97,9 +99,9 @@ export const ACTS = {
       says: (it, { mode }) => [`New orders of ${it} that name no mode get "${mode}".`, "Open orders keep theirs."] },
     add("It needs an account and a session to trade.", ...optional("none", ...MEMBER_LIMITS), choice("self_match", "self_match", ["", "as the venue"], ...MODES))],
   account: [
-    { label: "Deposit", title: "Deposit to", act: "deposit", second: true, typed: true, fields: TRANSFER,
+    { label: "Deposit", title: "Deposit to", act: "deposit", role: "cash", second: true, typed: true, fields: TRANSFER,
       says: (it, v) => [`This adds ${moved(v)} to ${it}.`, "A second transfer with this id changes nothing."] },
-    { label: "Withdraw", title: "Withdraw from", act: "withdraw", second: true, typed: true, fields: TRANSFER,
+    { label: "Withdraw", title: "Withdraw from", act: "withdraw", role: "cash", second: true, typed: true, fields: TRANSFER,
       says: (it, v) => [`This takes ${moved(v)} from ${it}.`, "What open orders hold cannot be taken. A second transfer with this id changes nothing."] },
     { label: "Verify", act: "verify", fields: [choice("verified", "It becomes", ["true", "verified"], ["false", "not verified"])],
       says: (it, v) => [`Orders of ${it} are ${v.verified === "true" ? "accepted" : "refused"} from now on.`, "The record has your name and the time."] },
@@ -107,13 +109,19 @@ export const ACTS = {
     add("It has no cash and no shares.", FIRM, choice("verified", "It is", ["true", "verified"], ["false", "not verified"]), ...optional("none", ...MEMBER_LIMITS))],
   user: [
     { label: "New key", title: "Replace the key of", act: "new_key", typed: true,
-      says: (it) => [`The old key of ${it} stops working, and its login ends at once.`, "The new key is shown here once."] },
+      fields: [choice("overlap", "The old one", ["false", "ends at once"], ["true", "works until the day ends"])],
+      says: (it, { overlap }) => [overlap === "true" ? `The login of ${it} goes on, and its old key works until the day ends.`
+        : `The old key of ${it} stops working, and its login ends at once.`, "The new key is shown here once."] },
     { label: "Disconnect", act: "disconnect", says: (it) => [`The login of ${it} ends at once.`, "It may log in again."] },
     cancel, ...limits("rate", "burst"),
     add("A broker's key is shown once, when the act is done.", FIRM, { name: "account", label: "Default account" },
       choice("services", "It is for", ["false", "a broker with a key"], ["true", "the services (FIX, SoupBinTCP)"]),
       { name: "allow", label: "Networks that may log in" }, ...optional("default", "rate", "burst"))],
 };
+
+/** The acts on this kind of target for which `me` has the role. */
+export const formsFor = (kind, me) =>
+  ACTS[kind].filter((form) => me.may.includes(form.role ?? (["market", "symbol"].includes(kind) ? "market" : "members")));
 
 /** The second person's answer to a request, as an act whose target is the request's number. */
 export function decision(request, approves) {

@@ -5,7 +5,7 @@ import { draw, get, set } from "../state/store.js";
 import { clock } from "../state/times.js";
 import { html } from "../vendor/htm-preact.js";
 import { Choice, focusDrawn, moveFocus } from "../views/parts.js";
-import { ACTS, count, decision, KINDS } from "./acts.js";
+import { count, decision, formsFor, KINDS } from "./acts.js";
 import { act, newId, refresh } from "./link.js";
 import { Preview } from "./preview.js";
 
@@ -43,7 +43,7 @@ function deedOf({ kind, form, target, values }) {
   if (form.request) return { act: form.act, request: String(form.request.number) };
   const entered = Object.entries(values).map(([name, value]) => [name, value.trim()]).filter(([, value]) => value);
   const subject = form.adds ? { kind, name: target.trim() } : { [kind]: kind === "market" ? "true" : target.trim() };
-  return { act: form.act, ...subject, ...Object.fromEntries(entered) };
+  return { act: form.act, ...(form.alone ? {} : subject), ...Object.fromEntries(entered) };
 }
 
 function told({ record, limits, canceled, is_canceling, sequel }) {
@@ -145,6 +145,7 @@ function Answer({ answer }) {
 }
 
 function Requests({ state: { seen, me, draft } }) {
+  const decides = me.may.includes("approve");
   const button = (request, text, approves) => html`<button class="small" disabled=${Boolean(draft.sent)} aria-label="${text} request ${request.number}"
     onClick=${() => open(decision(request, approves))}>${text}…</button> `;
   return html`<section class="requests" aria-label="Requests">
@@ -152,16 +153,17 @@ function Requests({ state: { seen, me, draft } }) {
     ${seen.requests?.map((request) => html`<div key=${request.number}>
       <p>${request.by === me.operator ? "You ask" : `${request.by} asks`}: <b>${request.deed}</b></p>
       <p class="hint">${request.why}</p><p class="hint">Request ${request.number}. Asked at ${clock(request.time)}, lapses at ${clock(request.lapses)}.</p>
-      ${request.by !== me.operator && button(request, "Approve", true)}${button(request, "Decline", false)}
+      ${request.by !== me.operator && decides && button(request, "Approve", true)}
+      ${(request.by === me.operator || decides) && button(request, "Decline", false)}
     </div>`)}
   </section>`;
 }
 
 /** What applies to the target now, each with the act that ends it. */
-function Offers({ state: { draft, seen } }) {
+function Offers({ state: { draft, seen, me } }) {
   const [, , list] = KINDS.find(([name]) => name === draft.kind);
   const row = seen[list]?.find((row) => row.name === draft.target.trim());
-  return row && ACTS[draft.kind].map((form) => {
+  return row && formsFor(draft.kind, me).map((form) => {
     const offer = form.ends?.(row);
     return offer && html`<p class="offer"><b>${row.name}</b> ${offer.what}.${" "}
       <button class="small" onClick=${() => open(form, offer.values)}>${offer.label}…</button></p>`;
@@ -169,11 +171,11 @@ function Offers({ state: { draft, seen } }) {
 }
 
 export function Desk({ state }) {
-  const { draft, newKeys } = state;
+  const { draft, newKeys, me } = state;
   return html`<aside class="desk login" aria-label="Acts">
     <${Choice} label="Act on" value=${draft.kind} options=${KINDS} onChoose=${chooseKind} />
     <div class="verbs" role="toolbar" aria-label="Act" onKeyDown=${moveFocus}>
-      ${ACTS[draft.kind].map((form, at) => html`<button class="small" data-stop tabindex=${at ? -1 : 0} disabled=${Boolean(draft.sent)}
+      ${formsFor(draft.kind, me).map((form, at) => html`<button class="small" data-stop tabindex=${at ? -1 : 0} disabled=${Boolean(draft.sent)}
         aria-pressed=${String(form === draft.form)} onClick=${() => open(form)}>${form.label}</button>`)}
     </div>
     <div class="work">

@@ -7,6 +7,7 @@ import { setZone } from "../state/times.js";
 
 const STATE_MS = 1000;
 const RENEW_MS = 5000;
+const PKCS8 = "302e020100300506032b657004220420"; // what stands before the 32 bytes of an Ed25519 key: RFC 8410, section 7
 
 let key = null; // CryptoKey, which the browser does not give out again
 let operator = "";
@@ -14,7 +15,7 @@ let pass = "";
 
 const hex = (bytes) => Array.from(new Uint8Array(bytes), (byte) => byte.toString(16).padStart(2, "0")).join("");
 const unhex = (text) => Uint8Array.from(text.match(/../g), (pair) => parseInt(pair, 16));
-const mac = (text) => crypto.subtle.sign("HMAC", key, unhex(text));
+const sign = (text) => crypto.subtle.sign("Ed25519", key, unhex(text));
 const ask = (method, target, content) => request(method, target, content, pass ? { Authorization: `Bearer ${pass}` } : {});
 
 /** The id of a new act. The exchange makes one act of all that come with it. */
@@ -24,7 +25,7 @@ async function relay(wish) {
   const { bytes, ticket } = await ask("POST", "/v1/prepare", { operator, ...wish }).catch((problem) => {
     throw Object.assign(new Error(problem.message), { status: problem.status }); // nothing was sent, so nothing is unknown
   });
-  return ask("POST", "/v1/send", { ticket, signature: hex(await mac(bytes)) });
+  return ask("POST", "/v1/send", { ticket, signature: hex(await sign(bytes)) });
 }
 
 /** A list of the port, page by page. */
@@ -39,14 +40,12 @@ async function list(wish) {
   return all;
 }
 
-/** Sends {deed, why, id}, and returns the answer. A new key comes masked, so that the service cannot read it. */
+/** Sends {deed, why, id}, and returns the answer. */
 export async function act(wish) {
   if (wish.deed.act === "show") return { limits: await list(wish) };
   const answer = await relay(wish);
   set({ silent: "" });
-  if (!answer.key) return answer;
-  const mask = new Uint8Array(await mac(answer.key.mask_of));
-  return { ...answer, key: hex(unhex(answer.key.masked).map((byte, at) => byte ^ mask[at])) };
+  return answer;
 }
 
 /** Rows {asset, free, held} of an account, from the exchange itself. */
@@ -58,7 +57,7 @@ export const matchesOf = (number) => ask("GET", `/v1/matches?request=${number}`)
 async function prove() {
   const answer = await relay({});
   pass = answer.pass;
-  set({ me: { operator, second: answer.two_people }, silent: "" });
+  set({ me: { operator, second: answer.two_people, may: answer.may }, silent: "" });
 }
 
 /** Asks where the sessions have logged in from, while their table is shown. Without an answer it shows no address. */
@@ -95,8 +94,13 @@ let started = false;
 export async function signIn(name, text) {
   try {
     if (!globalThis.crypto?.subtle) throw new Error("This browser signs acts on HTTPS pages only.");
-    if (!/^[0-9a-f]{64}$/i.test(text)) throw new Error("A key has 64 hexadecimal digits. Copy it again.");
-    [operator, key] = [name, await crypto.subtle.importKey("raw", unhex(text), { name: "HMAC", hash: "SHA-256" }, false, ["sign"])];
+    // The whole key file may have been pasted, and the field drops its line break.
+    const [, secret] = /^([0-9a-f]{64})(\s*venue .*)?$/i.exec(text) ?? [];
+    if (!secret) throw new Error("A key has 64 hexadecimal digits. Copy it again.");
+    key = await crypto.subtle.importKey("pkcs8", unhex(PKCS8 + secret), "Ed25519", false, ["sign"]).catch(() => {
+      throw new Error("This browser cannot sign with Ed25519. Use a newer one.");
+    });
+    operator = name;
     await prove();
     await refresh();
   } catch (problem) {

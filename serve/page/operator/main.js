@@ -33,7 +33,7 @@ function SignIn({ error }) {
       <div class="message ${error ? "bad" : ""}" role="alert">${error && html`<div><b>Not signed in:</b> ${error}</div>`}</div>
       <button class="send" disabled=${busy}>${busy ? "Signing in…" : "Sign in"}</button>
     </form>
-    <p class="hint">Name and key are those of your [[operator]] in the exchange's configuration. The key never leaves this tab.</p>
+    <p class="hint">The name is that of your [[operator]], and the key is the first line of your key file. The key never leaves this tab.</p>
   </main>`;
 }
 
@@ -72,7 +72,7 @@ addEventListener("keydown", (event) => {
 
 // The trader's store, with this page's parts.
 set({
-  me: null, // {operator, second}: the key is not part of the state
+  me: null, // {operator, second, may}: the key is not part of the state
   seen: null, // /v1/state
   lost: "", // why `seen` is old
   silent: "", // why the admin port gave no answer

@@ -37,8 +37,11 @@ pub fn perform(console: &mut Console, deeds: &[Deed]) -> anyhow::Result<ExitCode
                     object["deed"] = console.with_numbers(answer.record.deed.to_string()).into();
                     (object, console.with_numbers(text))
                 }
-                Err(error) if matches!(deed, Deed::Block { .. }) && has_day_ended(&error) => {
-                    let outcome = block_next_day(console, *deed)?;
+                Err(error)
+                    if matches!(deed, Deed::Block { .. } | Deed::Revoke { .. })
+                        && has_day_ended(&error) =>
+                {
+                    let outcome = act_next_day(console, *deed)?;
                     failed = outcome.0["outcome"] != "done";
                     outcome
                 }
@@ -96,21 +99,21 @@ fn has_day_ended(error: &admin::Error) -> bool {
 }
 
 /// The answer as JSON and as sentences.
-fn block_next_day(console: &mut Console, deed: Deed) -> anyhow::Result<(Value, String)> {
-    let (mut failed, stored) = console.client.block_next_day(deed, console.why)?;
+fn act_next_day(console: &mut Console, deed: Deed) -> anyhow::Result<(Value, String)> {
+    let (mut failed, stored) = console.client.act_next_day(deed, console.why)?;
     if stored == 0 {
         return Err(failed.remove(0).1.into());
     }
     let fault = |(node, error)| {
         format!(
-            "The node at {node} lacks it: {error}. If that node begins the day, the firm is not blocked: ask again."
+            "The node at {node} lacks it: {error}. If that node begins the day, the act does not hold: ask again."
         )
     };
-    let notes = Vec::from_iter(
-        ["The day has ended, so it holds from the start of the next one.".into()]
-            .into_iter()
-            .chain(failed.into_iter().map(fault)),
-    );
+    let since = match deed {
+        Deed::Revoke { .. } => "The day has ended, so the next one will have it on record.",
+        _ => "The day has ended, so it holds from the start of the next one.",
+    };
+    let notes = Vec::from_iter([since.into()].into_iter().chain(failed.into_iter().map(fault)));
     let outcome = if notes.len() == 1 { "done" } else { "unknown" };
     let text = format!("{outcome}: {deed}\n{}", notes.join("\n"));
     Ok((json!({ "outcome": outcome, "deed": deed.to_string(), "notes": notes }), text))
@@ -166,6 +169,9 @@ pub fn sentences(answer: &Answer) -> String {
         }
         (None, Deed::NewKey { .. }, Outcome::Requested) => {
             text += " That operator gets the new key. The old key no longer works."
+        }
+        (None, Deed::RotateKey { .. }, Outcome::Requested) => {
+            text += " That operator gets the new key. The session keeps its old key."
         }
         (None, Deed::AddSession { .. }, Outcome::Requested) if !deed.adds_services_session() => {
             text += " That operator gets the session's key."

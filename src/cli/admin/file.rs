@@ -151,7 +151,12 @@ fn needs_own_command(deed: &Deed) -> bool {
     use Deed::*;
     matches!(
         deed,
-        Approve { .. } | Decline { .. } | Show { .. } | NewKey { .. } | AddSession { .. }
+        Approve { .. }
+            | Decline { .. }
+            | Show { .. }
+            | NewKey { .. }
+            | RotateKey { .. }
+            | AddSession { .. }
     ) && !deed.adds_services_session()
 }
 

@@ -1,12 +1,13 @@
 //! `rialto admin`: an operator, or a member's risk officer, changes and inspects a running venue.
 //!
-//! This file finds out who signs and where the admin port is. `verbs` has the commands, `deeds`, `bust`, `limit` and `file` make deeds
+//! This file finds out who signs and where the admin port is, with the key files of `keygen`. `verbs` has the commands, `deeds`, `bust`, `limit` and `file` make deeds
 //! of them, `transfer` guards deposits and withdrawals, `answer` prints what became of an act with its `notes`, and `look` prints lists.
 
 mod answer;
 mod bust;
 mod deeds;
 mod file;
+pub(super) mod keygen;
 mod limit;
 mod look;
 mod notes;
@@ -14,16 +15,17 @@ mod transfer;
 mod verbs;
 
 use super::cluster::Cluster;
-use super::{find, void};
+use super::find;
 use anyhow::{Context, bail, ensure};
 use clap::Args;
 use rialto_control::admin::form::Names;
-use rialto_control::admin::{self, Client};
+use rialto_control::admin::{self, Client, KeyFile, VenueKey};
 use rialto_control::config::{Config, parse_address};
 use rialto_control::practice;
 use rialto_exchange::act::{Operator, Why};
 use rialto_node::say;
 use rialto_node::text::with_causes;
+use rialto_replay::guard::signature::SecretKey;
 use serde_json::json;
 use std::net::SocketAddrV4;
 use std::path::PathBuf;
@@ -51,6 +53,7 @@ use verbs::Verb;
   rialto admin limit A001 --order-quantity-max 5000
   rialto admin rename ALPH ALFX
   rialto admin apply acts.csv
+  rialto admin revoke CARL
   rialto admin history
   rialto admin who --address 10.1.0.5:9152 --operator ANNA --key-file anna.key
 
@@ -79,7 +82,8 @@ struct Common {
     /// only one; with test_keys the first one]
     #[arg(long, global = true, value_name = "NAME")]
     operator: Option<String>,
-    /// File with the operator's key (64 hex digits); only its owner may have read permission
+    /// The operator's key file; only its owner may have read permission [default: operators/NAME.key
+    /// beside the configuration]
     #[arg(long, global = true, value_name = "FILE")]
     key_file: Option<PathBuf>,
     /// Admin port, instead of the configuration's; for a cluster, one for each node. With --operator
@@ -126,7 +130,7 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
 fn perform(verb: Verb, common: &Common) -> anyhow::Result<ExitCode> {
     let only_looks = match &verb {
         Verb::Limit(arguments) => arguments.only_looks(),
-        verb => matches!(verb, Verb::Look(_) | Verb::Find(_)),
+        verb => matches!(verb, Verb::Look(_) | Verb::Find(_) | Verb::Keygen(_) | Verb::VenueKey),
     };
     ensure!(
         !only_looks || (common.why.is_none() && common.act_id.is_none()),
@@ -137,11 +141,13 @@ fn perform(verb: Verb, common: &Common) -> anyhow::Result<ExitCode> {
         Verb::Look(verbs::Look::History { day: Some(day), last }) => {
             return look::stored_history(&common.config, &day, last, common.json);
         }
+        Verb::Keygen(arguments) => return keygen::run(&arguments, common),
+        Verb::VenueKey => return keygen::print_venue_key(common),
         verb => verb,
     };
     let mut console = Console::open(common)?;
     let code = match verb {
-        Verb::Find(_) => unreachable!("it needs no console"),
+        Verb::Find(_) | Verb::Keygen(_) | Verb::VenueKey => unreachable!("it needs no console"),
         Verb::Look(look) => look::run(look, &mut console),
         Verb::Limit(arguments) => limit::run(&arguments, &mut console),
         Verb::Apply(arguments) => file::run(&arguments, common.act_id, &mut console),
@@ -221,7 +227,7 @@ impl Console {
 
 /// The client, and the configuration if its addresses are from there.
 fn connect(common: &Common) -> anyhow::Result<(Client, Option<Config>)> {
-    let key = common.key_file.as_deref().map(void::read_key).transpose()?;
+    let key = common.key_file.as_deref().map(keygen::read).transpose()?;
     let name: Option<Operator> =
         common.operator.as_deref().map(|name| deeds::name("--operator", name)).transpose()?;
     if let (Some(name), Some(key), false) = (name, key, common.address.is_empty()) {
@@ -244,8 +250,8 @@ fn connect(common: &Common) -> anyhow::Result<(Client, Option<Config>)> {
 fn signer(
     config: &Config,
     name: Option<Operator>,
-    key: Option<[u8; 32]>,
-) -> anyhow::Result<(Operator, [u8; 32])> {
+    key: Option<KeyFile>,
+) -> anyhow::Result<(Operator, KeyFile)> {
     let path = config.path.display();
     let Some(admin) = &config.admin else {
         bail!(
@@ -254,14 +260,22 @@ fn signer(
     };
     let mut fitting = admin.operators.iter().filter(|operator| match (name, key) {
         (Some(name), _) => operator.name == name,
-        (None, Some(key)) => operator.key == key,
+        (None, Some(key)) => operator.public_key() == Some(SecretKey::new(&key.secret).public()),
         (None, None) => operator.firm.is_none(),
     });
     let names =
         Vec::from_iter(admin.operators.iter().map(|operator| operator.name.text())).join(", ");
     match (fitting.next(), fitting.next(), name) {
         (Some(operator), other, _) if other.is_none() || config.test_keys => {
-            Ok((operator.name, key.unwrap_or(operator.key)))
+            let (name, written) =
+                (operator.name, (!operator.is_public).then(|| operator.key.into()));
+            let key = match key.or(written) {
+                Some(key) => key,
+                None => keygen::read(&keygen::beside(&config.path, name).with_context(|| {
+                    format!("{path} has only the public key of {name}: give your key file with --key-file")
+                })?)?,
+            };
+            Ok((name, KeyFile { venue: key.venue.or(VenueKey::of(config, name)), ..key }))
         }
         (None, _, Some(name)) => {
             bail!("--operator {name} is not in {path}; its operators are {names}")

@@ -19,6 +19,9 @@ pub enum Verb {
     #[command(flatten)]
     Look(Look),
     Find(find::Arguments),
+    Keygen(super::keygen::Arguments),
+    /// Prints the public key of the admin port, which each operator's key file names
+    VenueKey,
 }
 
 /// Serialized, an act has the fields that [`rialto_control::admin::form`] reads.
@@ -116,6 +119,16 @@ pub enum Act {
     NewKey {
         /// The session's user
         user: String,
+        /// For a routine change: the login goes on, and the old key works until the day ends
+        #[arg(long)]
+        overlap: bool,
+    },
+    /// Ends the rights and the requests of an operator or a risk officer, at once and for good
+    Revoke {
+        /// The name of the [[operator]]
+        #[arg(value_name = "NAME")]
+        #[serde(rename = "operator")]
+        person: String,
     },
     /// Ends the login of a session; it may log in again
     Disconnect {

@@ -190,7 +190,7 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
     let (config, values) =
         (Config::load(&path).map_err(|error| listed(&error.faults))?, sheet::values(&path)?);
     for (name, key) in a.operators.iter().zip(&keys.operators) {
-        made.write(&a.dir.join(format!("operators/{name}.key")), format!("{key}\n"))?;
+        made.write(&a.dir.join(format!("operators/{name}.key")), key.text())?;
     }
     let first_day = config.genesis(rialto_base::types::Nanos(0), b'A', 0);
     for firm in &keys.members {
@@ -279,7 +279,8 @@ fn print_next_steps(
     }
     let dir = a.dir.display();
     say!(
-        "Give each operator their key in {dir}/operators, and each member its sheet in {dir}/members. Both are secret."
+        "Move each key file in {dir}/operators to its operator: whoever has two can approve their own requests. Give each \
+         member its sheet in {dir}/members. Both are secret."
     );
     if homes.len() > 1 {
         say!("Copy each node's directory to its host.");

@@ -2,6 +2,7 @@
 
 use super::Arguments;
 use super::groups::Groups;
+use rialto_control::admin::{KeyFile, VenueKey};
 use rialto_control::config::serve::{CERTIFICATE_FILE, KEY_FILE};
 use rialto_control::config::{Config, Currency, VOTERS_MAX};
 use rialto_exchange::act::FirmName;
@@ -122,7 +123,7 @@ pub struct Keys {
     /// The text of `secrets.toml`.
     pub secrets: String,
     /// In the order of `--operators`.
-    pub operators: Vec<String>,
+    pub operators: Vec<KeyFile>,
     /// The firms that have an account, and so sessions.
     pub members: Vec<FirmName>,
 }
@@ -143,9 +144,13 @@ impl Keys {
         if a.nodes.len() > 1 {
             secrets += &format!("\n[cluster]\nkey = {:?}\n", key()?);
         }
-        let operators = a.operators.iter().map(|_| key()).collect::<anyhow::Result<Vec<_>>>()?;
-        for (name, key) in a.operators.iter().zip(&operators) {
-            secrets += &format!("\n[[operator]]\nname = {name:?}\nkey = {key:?}\n");
+        let (admin, mut operators) = (random()?, Vec::new());
+        secrets += &format!("\n[admin]\nkey = {:?}\n", super::sheet::hex(&admin));
+        for name in &a.operators {
+            let file = KeyFile { secret: random()?, venue: Some(VenueKey::new(&admin).public()) };
+            secrets +=
+                &format!("\n[[operator]]\nname = {name:?}\npublic_key = {:?}\n", file.public_key());
+            operators.push(file);
         }
         // The services connect from their own host, which may be that of any node.
         let others = a.nodes.iter().map(|ip| ip.to_string()).filter(|ip| ip != "127.0.0.1");
@@ -185,10 +190,14 @@ impl Keys {
 
 /// 32 random bytes as hex digits.
 fn key() -> anyhow::Result<String> {
+    Ok(super::sheet::hex(&random()?))
+}
+
+fn random() -> anyhow::Result<[u8; 32]> {
     let mut bytes = [0; 32];
     getrandom::fill(&mut bytes)
         .map_err(|error| anyhow::anyhow!("the host gives no random numbers: {error}"))?;
-    Ok(super::sheet::hex(&bytes))
+    Ok(bytes)
 }
 
 #[cfg(test)]

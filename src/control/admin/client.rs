@@ -4,12 +4,15 @@
 //! never repeated on the next day. Must not know how results are shown.
 
 use super::bust::Match;
-use super::line::{Error, Failure, Line, Socket, Transport};
+use super::channel::{Channel, VenueKey};
+use super::key_file::KeyFile;
+use super::last_release::LastRelease;
+use super::line::{Caller, Error, Failure, Line, Socket, Transport, new_channel};
 use super::rows::{
     self, AccountRow, FirmRow, MeasureRow, NumberRow, OutstandingRow, Row, SessionRow, SymbolRow,
     Venue,
 };
-use super::wire::{Head, Sequel, Settled, Topic, Wish, mask};
+use super::wire::{Head, Sequel, Settled, Topic, Wish};
 use crate::config::Config;
 use rialto_base::types::*;
 use rialto_exchange::act::{
@@ -17,6 +20,7 @@ use rialto_exchange::act::{
 };
 use rialto_exchange::event::Shown;
 use rialto_exchange::genesis::SymbolSpec;
+use rialto_replay::guard::signature::SecretKey;
 use std::net::SocketAddrV4;
 use std::time::Duration;
 
@@ -32,7 +36,7 @@ pub struct Answer {
     pub sweep: Sweep,
     /// The result of its auction, or what a bust lacks.
     pub sequel: Sequel,
-    /// The session's key, if this act made `NewKey` or `AddSession` take effect, at most 5 minutes ago, and no later act
+    /// The session's key, if this act made `NewKey`, `RotateKey` or `AddSession` take effect, at most 5 minutes ago, and no later act
     /// has replaced the key.
     pub key: Option<[u8; 32]>,
 }
@@ -83,26 +87,34 @@ pub fn new_id() -> Result<u64, Error> {
     getrandom::u64().map_err(|error| Error::Io(std::io::Error::other(error.to_string())))
 }
 
-/// One operator's client. A risk officer gets the own firm's rows only. Lists take one round trip for each 1,262 bytes of
+/// One operator's client. A risk officer gets the own firm's rows only. Lists take one round trip for each 1,234 bytes of
 /// rows, and are never cut.
 pub struct Client<T = Socket> {
     line: Line<T>,
     operator: Operator,
-    key: [u8; 32],
+    key: KeyFile,
+    /// Made for the first request.
+    channel: Option<Channel>,
 }
 
 impl Client {
     /// A client of the venue with this configuration: of its [`Config::admin_addresses`], or else of the address in its
     /// `status.json`. Sends nothing yet. Err: the host gives no socket.
-    pub fn of(config: &Config, operator: Operator, key: [u8; 32]) -> Result<Client, Error> {
-        Ok(Client { line: Line::of(Socket::open()?, config), operator, key })
+    pub fn of(
+        config: &Config,
+        operator: Operator,
+        key: impl Into<KeyFile>,
+    ) -> Result<Client, Error> {
+        let mut key = key.into();
+        key.venue = key.venue.or_else(|| VenueKey::of(config, operator));
+        Ok(Client { line: Line::of(Socket::open()?, config), operator, key, channel: None })
     }
 
     /// A client of the venue at `addresses`: one for each node. Sends nothing yet. Err: the host gives no socket.
     pub fn new(
         addresses: Vec<SocketAddrV4>,
         operator: Operator,
-        key: [u8; 32],
+        key: impl Into<KeyFile>,
     ) -> Result<Client, Error> {
         Ok(Client::over(Socket::open()?, addresses, operator, key))
     }
@@ -114,9 +126,9 @@ impl<T: Transport> Client<T> {
         transport: T,
         addresses: Vec<SocketAddrV4>,
         operator: Operator,
-        key: [u8; 32],
+        key: impl Into<KeyFile>,
     ) -> Client<T> {
-        Client { line: Line::new(transport, addresses), operator, key }
+        Client { line: Line::new(transport, addresses), operator, key: key.into(), channel: None }
     }
 
     /// How long it waits for each answer, and for the end of a mass cancel or an auction; 5 s unless set.
@@ -135,12 +147,10 @@ impl<T: Transport> Client<T> {
     /// after [`Error::Unknown`], call again with the same one. For `Deed::Show` use [`Client::show`].
     pub fn act(&mut self, id: u64, deed: impl Into<Deed>, why: Why) -> Result<Answer, Error> {
         let deed = deed.into();
-        let (day, key) = (self.venue()?.day, self.key);
+        let day = self.venue()?.day;
         let head = Head::request(Topic::Act, self.operator, day, new_id()?);
         let body = Wish { id, deed: deed.pack(), why }.bytes();
-        let request = |time| Head { time, ..head }.signed(&body, &key);
-        let answer = settle(&mut self.line, (id, deed), head.nonce, Some(&key), request)?;
-        Ok(Answer { key: answer.key.map(|masked| mask(masked, &key, day, id)), ..answer })
+        self.with_caller(&body, |line, caller| settle(line, caller, (id, deed), head, &body))
     }
 
     /// The limits of `target`, each with its present use. [`Error::Refused`]: the name is unknown, or not the firm's.
@@ -212,9 +222,9 @@ impl<T: Transport> Client<T> {
         Ok(rows.into_iter().map(|row| (row.account, row.number)).collect())
     }
 
-    /// After [`DayEnded`](super::Denial::DayEnded): gives a `Deed::Block` to each node for the next day. Returns those that have not stored
+    /// After [`DayEnded`](super::Denial::DayEnded): gives a `Deed::Block` or a `Deed::Revoke` to each node for the next day. Returns those that have not stored
     /// it, and how many have. The client then knows only the last node.
-    pub fn block_next_day(
+    pub fn act_next_day(
         &mut self,
         deed: Deed,
         why: Why,
@@ -308,21 +318,37 @@ impl<T: Transport> Client<T> {
     }
 
     fn ask(&mut self, head: Head, body: &[u8]) -> Result<(Head, Vec<u8>), Error> {
-        let request = |time| Head { time, ..head }.signed(body, &self.key);
-        self.line.call(head.nonce, Some(&self.key), request).map_err(|failure| failure.error)
+        self.with_caller(body, |line, caller| {
+            line.call(caller, head, body).map_err(|failure| failure.error)
+        })
+    }
+
+    /// Runs `call` with a caller who signs requests with this body.
+    fn with_caller<R>(
+        &mut self,
+        body: &[u8],
+        call: impl FnOnce(&mut Line<T>, &Caller) -> Result<R, Error>,
+    ) -> Result<R, Error> {
+        let channel = match &mut self.channel {
+            Some(channel) => &*channel,
+            none => none.insert(new_channel(self.key.venue_key())?),
+        };
+        let (key, old) = (SecretKey::new(&self.key.secret), LastRelease::new(&self.key.secret));
+        let request = |head: &Head| channel.request(head, body, |message| key.sign(message));
+        call(&mut self.line, &Caller { channel, request: &request, last_release: Some(&old) })
     }
 }
 
-/// Sends an act until it has its record, and its mass cancel and its sequel are complete. The answer's key is still masked.
+/// Sends an act until it has its record, and its mass cancel and its sequel are complete.
 pub(super) fn settle<T: Transport>(
     line: &mut Line<T>,
+    caller: &Caller,
     (id, deed): (u64, Deed),
-    nonce: u64,
-    key: Option<&[u8; 32]>,
-    request: impl Fn(Nanos) -> Vec<u8>,
+    head: Head,
+    body: &[u8],
 ) -> Result<Answer, Error> {
     let unknown = |why| Error::Unknown { id, why: Box::new(why) };
-    let ask = |line: &mut Line<T>| match line.call(nonce, key, &request) {
+    let ask = |line: &mut Line<T>| match line.call(caller, head, body) {
         Ok((_, body)) => answer(&body).ok_or_else(|| unknown(Error::Unreadable)),
         Err(Failure { error, is_certain: true }) => Err(error),
         Err(Failure { error, .. }) => Err(unknown(error)),

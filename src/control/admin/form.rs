@@ -179,7 +179,11 @@ impl Form<'_> {
             }
             "unblock" => Deed::Unblock { firm: self.name("firm")?, own: false },
             "cancel" => Deed::Cancel { target: self.target()? },
-            "new_key" => Deed::NewKey { user: self.name("user")?, key: 0 },
+            "new_key" => match self.0.contains_key("overlap") && self.flag("overlap")? {
+                true => Deed::RotateKey { user: self.name("user")?, key: 0 },
+                false => Deed::NewKey { user: self.name("user")?, key: 0 },
+            },
+            "revoke" => Deed::Revoke { operator: self.name("operator")? },
             "disconnect" => Deed::Disconnect { user: self.name("user")? },
             "limit" => {
                 let named =

@@ -1,9 +1,11 @@
 //! A client's way to the port: finds the leader, and repeats a request until it is answered.
 //!
-//! Consumes datagrams that are ready to be sent; produces answers or an [`Error`]. Must not know what they ask for.
+//! Consumes requests and a [`Caller`] who signs them; produces answers or an [`Error`]. Must not know what they ask for.
 
-use super::wire::{ANSWER, Datagram, Denial, Head};
-use crate::config::Config;
+use super::channel::Channel;
+use super::last_release::{self, LastRelease};
+use super::wire::{ANSWER, Datagram, Denial, Head, VERSION};
+use crate::config::{Config, Roles};
 use crate::status::{self, Status};
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::Nanos;
@@ -37,6 +39,14 @@ pub enum Error {
     /// The port did not take the request.
     #[error(transparent)]
     Denied(Denial),
+    /// The operator lacks these roles.
+    #[error("the operator may not do this: it needs the role {0} in `may` of the [[operator]]")]
+    Role(Roles),
+    /// The key file names something that cannot be a key.
+    #[error(
+        "the line `venue` of the key file has no key of a venue: `rialto admin venue-key` prints it"
+    )]
+    VenueKey,
     /// The clocks of client and venue differ by more than 30 s.
     #[error("the time of the request is {} s {} the venue's clock, and may differ by 30 s: check the clocks of both hosts",
         ahead_seconds.unsigned_abs(), if *ahead_seconds > 0 { "ahead of" } else { "behind" })]
@@ -126,6 +136,22 @@ pub(super) struct Failure {
     pub is_certain: bool,
 }
 
+/// Who sends a request.
+pub(super) struct Caller<'a> {
+    pub channel: &'a Channel,
+    /// Makes the datagram. It gets the head with the time of the sending.
+    pub request: &'a dyn Fn(&Head) -> Vec<u8>,
+    /// `None` = a node of that release is not reached.
+    pub last_release: Option<&'a LastRelease>,
+}
+
+/// A channel to the venue with this public key.
+pub(super) fn new_channel(venue_key: [u8; 32]) -> Result<Channel, Error> {
+    let mut random = [0; 32];
+    getrandom::fill(&mut random).map_err(|error| Error::Io(io::Error::other(error.to_string())))?;
+    Channel::to(venue_key, random).ok_or(Error::VenueKey)
+}
+
 /// See the module's head.
 pub(super) struct Line<T> {
     pub transport: T,
@@ -135,11 +161,23 @@ pub(super) struct Line<T> {
     data: Option<PathBuf>,
     /// Who answered the last request.
     leader: Option<SocketAddrV4>,
+    /// The nodes that have shown that they run the last release.
+    old_nodes: BTreeSet<SocketAddrV4>,
+    /// Those that have answered in this release's form, and so get no probe.
+    new_nodes: BTreeSet<SocketAddrV4>,
 }
 
 impl<T: Transport> Line<T> {
     pub fn new(transport: T, addresses: Vec<SocketAddrV4>) -> Line<T> {
-        Line { transport, timeout_ns: TIMEOUT_NS, addresses, data: None, leader: None }
+        Line {
+            transport,
+            timeout_ns: TIMEOUT_NS,
+            addresses,
+            data: None,
+            leader: None,
+            old_nodes: BTreeSet::new(),
+            new_nodes: BTreeSet::new(),
+        }
     }
 
     pub fn of(transport: T, config: &Config) -> Line<T> {
@@ -174,13 +212,12 @@ impl<T: Transport> Line<T> {
         (self.addresses, self.data, self.leader) = (vec![node], None, None);
     }
 
-    /// Sends `request`, which gets the wall clock's time, until an answer with `nonce` comes: first to the last leader,
-    /// then to all nodes. With `key`, only a signed answer counts.
+    /// Sends a request, which gets the wall clock's time, until its answer comes: first to the last leader, then to all nodes.
     pub fn call(
         &mut self,
-        nonce: u64,
-        key: Option<&[u8; 32]>,
-        request: impl Fn(Nanos) -> Vec<u8>,
+        caller: &Caller,
+        head: Head,
+        body: &[u8],
     ) -> Result<(Head, Vec<u8>), Failure> {
         let deadline = self.now().plus(self.timeout_ns);
         let (mut lasting, mut passing, mut is_first) = (None, None, true);
@@ -191,27 +228,42 @@ impl<T: Transport> Line<T> {
                 // It may be starting again.
                 Err(_) => self.addresses.clone(),
             };
-            let (bytes, until) =
-                (request(self.transport.clock().wall()), self.now().plus(RETRY_NS));
+            let (head, until) =
+                (Head { time: self.transport.clock().wall(), ..head }, self.now().plus(RETRY_NS));
+            let bytes = (caller.request)(&head);
             for &node in &nodes {
-                passing = self.transport.send(node, &bytes).err().map(Error::Io).or(passing);
+                let old =
+                    caller.last_release.and_then(|old| match self.old_nodes.contains(&node) {
+                        true => Some(old.request(&head, body)),
+                        false => {
+                            (!is_first && !self.new_nodes.contains(&node)).then(|| old.probe(&head))
+                        }
+                    });
+                for bytes in [&bytes].into_iter().chain(&old) {
+                    passing = self.transport.send(node, bytes).err().map(Error::Io).or(passing);
+                }
             }
-            let mut deniers = BTreeSet::new();
+            let (mut deniers, asked) = (BTreeSet::new(), head.time);
             while self.now() < until {
                 let received = self.transport.receive(until.since(self.now()));
                 let fail = |error| Failure { error: Error::Io(error), is_certain: false };
                 let Some((answer, from)) = received.map_err(fail)? else { continue };
-                let Some((head, body)) = answer_to(nonce, key, &answer) else { continue };
+                let Some((head, body)) = self.answer_to(caller, (&head, body), &answer, from)
+                else {
+                    continue;
+                };
                 if head.denial == 0 {
                     self.leader = Some(from);
-                    return Ok((head, body.to_vec()));
+                    return Ok((head, body));
                 }
-                let asked = Head::get(&bytes).map_or(head.time, |request| request.time);
                 let ahead_seconds =
                     (asked.0 / 1_000_000_000) as i64 - (head.time.0 / 1_000_000_000) as i64;
                 match Denial::from_byte(head.denial) {
                     Some(denial) if denial.is_passing() => passing = Some(Error::Denied(denial)),
                     Some(Denial::Time) => lasting = Some(Error::Clock { ahead_seconds }),
+                    Some(Denial::Role) => {
+                        lasting = Some(Error::Role(Roles::from_byte(head.refusal)))
+                    }
                     denial => lasting = Some(denial.map_or(Error::Unreadable, Error::Denied)),
                 }
                 deniers.insert(from);
@@ -225,12 +277,29 @@ impl<T: Transport> Line<T> {
         let error = lasting.or(passing).unwrap_or(Error::NoAnswer(addresses.join(", ")));
         Err(Failure { error, is_certain: false })
     }
-}
 
-/// Head and body of `bytes`, if they answer the request with `nonce`.
-fn answer_to<'a>(nonce: u64, key: Option<&[u8; 32]>, bytes: &'a [u8]) -> Option<(Head, &'a [u8])> {
-    let answer = Datagram::read(bytes, ANSWER).filter(|answer| answer.head.nonce == nonce)?;
-    let is_unsigned = answer.head.denial == Denial::Key as u8;
-    (is_unsigned || key.is_none_or(|key| answer.is_signed_with(key)))
-        .then_some((answer.head, answer.body))
+    /// Head and body of `bytes`, if they answer `request`. The answer to a probe is only noted.
+    fn answer_to(
+        &mut self,
+        caller: &Caller,
+        (request, body): (&Head, &[u8]),
+        bytes: &[u8],
+        from: SocketAddrV4,
+    ) -> Option<(Head, Vec<u8>)> {
+        if let Some(head) = last_release::wrong_key(bytes) {
+            return [request.nonce, !request.nonce]
+                .contains(&head.nonce)
+                .then_some((head, Vec::new()));
+        }
+        let answer = match Datagram::read(bytes, ANSWER) {
+            Some(datagram) => (datagram.head, caller.channel.open(&datagram)?),
+            None => caller.last_release?.answer(bytes, body)?,
+        };
+        if answer.0.version == VERSION {
+            self.new_nodes.insert(from);
+        } else if answer.0.nonce == !request.nonce {
+            self.old_nodes.insert(from);
+        }
+        (answer.0.nonce == request.nonce).then_some(answer)
+    }
 }

@@ -1,31 +1,36 @@
 //! The client of the admin port for a program that has no key: somebody else signs each request, such as a browser.
 //!
-//! It cannot check the MAC of an answer, so it belongs on the venue's host or in a protected network. It reads the day from
-//! the `status.json` of a node on this host.
+//! It encrypts each request, and reads its answer. It takes the day and the port's public key from the `status.json` of a node on
+//! this host.
 
+use super::channel::{Channel, VenueKey};
 use super::client::{Answer, new_id, settle};
-use super::line::{Error, Line, Socket, Transport, running};
+use super::line::{Caller, Error, Line, Socket, Transport, new_channel, running};
 use super::rows::{self, Row, SessionRow, Venue};
-use super::wire::{Head, MAC_BYTES, Topic, Wish, mask_input};
-use crate::config::Config;
+use super::wire::{Head, Topic, Wish};
+use crate::config::{Config, Roles};
+use rialto_base::types::parse_hex;
 use rialto_exchange::act::{Deed, Operator, Refusal, Target, Why};
 use rialto_exchange::event::Shown;
+use rialto_replay::guard::signature::SIGNATURE_BYTES;
 use std::path::PathBuf;
 
 /// A request that waits for its signature. The venue takes it for 30 s, and from one [`Relay`] only.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub struct Prepared {
-    /// The signature is the HMAC-SHA256 of these bytes under the operator's key.
+    /// The operator signs these bytes with Ed25519.
     pub bytes: Vec<u8>,
-    /// A session's new key is [`Answer::key`] XOR the HMAC-SHA256 of these bytes under the operator's key.
-    pub key_mask: Vec<u8>,
-    nonce: u64,
+    head: Head,
+    body: Vec<u8>,
+    channel: Channel,
     act: Option<(u64, Deed)>,
 }
 
 impl Prepared {
-    fn signed(&self, signature: [u8; MAC_BYTES]) -> Vec<u8> {
-        [&self.bytes[..], &signature].concat()
+    /// Runs `call` with a caller who repeats the one datagram that is signed.
+    fn send<R>(&self, signature: [u8; SIGNATURE_BYTES], call: impl FnOnce(&Caller) -> R) -> R {
+        let request = |_: &Head| self.channel.request(&self.head, &self.body, |_| signature);
+        call(&Caller { channel: &self.channel, request: &request, last_release: None })
     }
 }
 
@@ -82,33 +87,51 @@ impl Relay {
         cursor: u64,
     ) -> Result<Prepared, Error> {
         let day = self.day()?;
+        // An unknown name gets a key that no venue has, and so the same answer as a wrong signature.
+        let venue_key =
+            running(&self.data)?.venue_keys.get(&operator.text()).and_then(|key| parse_hex(key));
+        let channel = new_channel(venue_key.unwrap_or_else(|| VenueKey::new(&[0; 32]).public()))?;
         let time = self.line.transport.clock().wall();
         let head = Head { time, cursor, ..Head::request(topic, operator, day, new_id()?) };
         let body = act.map(|(id, deed, why)| Wish { id, deed: deed.pack(), why }.bytes());
+        let body = body.unwrap_or_default();
         Ok(Prepared {
-            bytes: head.with(&body.unwrap_or_default()),
-            key_mask: mask_input(day, act.map_or(0, |(id, ..)| id)),
-            nonce: head.nonce,
+            bytes: channel.message(&head, &body),
+            head,
+            body,
+            channel,
             act: act.map(|(id, deed, _)| (id, deed)),
         })
     }
 
-    /// As `Client::venue`: Ok shows that the signer has the operator's key. Panics if `request` has an act.
+    /// As `Client::venue`, and what the signer may do. Ok shows that the signer has the operator's key. Panics if `request` has an act.
     pub fn venue(
         &mut self,
         request: &Prepared,
-        signature: [u8; MAC_BYTES],
-    ) -> Result<Venue, Error> {
+        signature: [u8; SIGNATURE_BYTES],
+    ) -> Result<(Venue, Roles), Error> {
         assert!(request.act.is_none(), "the request was prepared with an act");
-        let answer = self.line.call(request.nonce, None, |_| request.signed(signature));
-        Venue::of(&answer.map_err(|failure| failure.error)?.1).ok_or(Error::Unreadable)
+        let body = self.ask(request, signature)?.1;
+        Venue::of(&body)
+            .zip(body.get(Venue::SIZE).copied().map(Roles::from_byte))
+            .ok_or(Error::Unreadable)
+    }
+
+    fn ask(
+        &mut self,
+        request: &Prepared,
+        signature: [u8; SIGNATURE_BYTES],
+    ) -> Result<(Head, Vec<u8>), Error> {
+        let answer =
+            request.send(signature, |caller| self.line.call(caller, request.head, &request.body));
+        answer.map_err(|failure| failure.error)
     }
 
     /// A page of `Client::sessions`, and the cursor of the next one; 0 after the last.
     pub fn sessions(
         &mut self,
         request: &Prepared,
-        signature: [u8; MAC_BYTES],
+        signature: [u8; SIGNATURE_BYTES],
     ) -> Result<(Vec<SessionRow>, u64), Error> {
         self.page(request, signature)
     }
@@ -117,7 +140,7 @@ impl Relay {
     pub fn limits(
         &mut self,
         request: &Prepared,
-        signature: [u8; MAC_BYTES],
+        signature: [u8; SIGNATURE_BYTES],
     ) -> Result<(Vec<Shown>, u64), Error> {
         self.page(request, signature)
     }
@@ -125,20 +148,25 @@ impl Relay {
     fn page<R: Row>(
         &mut self,
         request: &Prepared,
-        signature: [u8; MAC_BYTES],
+        signature: [u8; SIGNATURE_BYTES],
     ) -> Result<(Vec<R>, u64), Error> {
-        let answer = self.line.call(request.nonce, None, |_| request.signed(signature));
-        let (head, body) = answer.map_err(|failure| failure.error)?;
+        let (head, body) = self.ask(request, signature)?;
         if head.refusal != 0 {
             return Err(Refusal::from_byte(head.refusal).map_or(Error::Unreadable, Error::Refused));
         }
         Ok((rows::read(&body).ok_or(Error::Unreadable)?, head.cursor))
     }
 
-    /// As `Client::act`, but the answer's key is masked. After [`Error::Unknown`], prepare the act again with the same
+    /// As `Client::act`. After [`Error::Unknown`], prepare the act again with the same
     /// id. Panics if `request` has no act.
-    pub fn act(&mut self, request: &Prepared, signature: [u8; MAC_BYTES]) -> Result<Answer, Error> {
+    pub fn act(
+        &mut self,
+        request: &Prepared,
+        signature: [u8; SIGNATURE_BYTES],
+    ) -> Result<Answer, Error> {
         let act = request.act.expect("the request was prepared with an act");
-        settle(&mut self.line, act, request.nonce, None, |_| request.signed(signature))
+        request.send(signature, |caller| {
+            settle(&mut self.line, caller, act, request.head, &request.body)
+        })
     }
 }

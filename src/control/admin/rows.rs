@@ -2,7 +2,9 @@
 //!
 //! Plain values with their bytes. Prices are in 1/10,000, and times in ns since 1970 UTC.
 
-use super::wire::{ANSWER, Denial, Head, MAC_BYTES};
+use super::channel::Channel;
+use super::wire::{ANSWER, CIPHER_BYTES, Denial, Head};
+use crate::config::Roles;
 use rialto_base::types::*;
 use rialto_exchange::act::{FirmName, Operator, Prevention, Record, ShortTest};
 use rialto_exchange::closing::CorporateAction;
@@ -271,21 +273,50 @@ impl Page {
     }
 }
 
+/// Why a request gets no page.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) struct Denied {
+    pub denial: Denial,
+    /// With [`Denial::Role`].
+    missing: Roles,
+}
+
+impl From<Denial> for Denied {
+    fn from(denial: Denial) -> Denied {
+        Denied { denial, missing: Roles::NONE }
+    }
+}
+
+impl Denied {
+    /// Err unless `may` has all of `needed`.
+    pub fn unless(may: Roles, needed: Roles) -> Result<(), Denied> {
+        if may.has(needed) {
+            Ok(())
+        } else {
+            Err(Denied { denial: Denial::Role, missing: needed.without(may) })
+        }
+    }
+}
+
 impl Head {
-    /// The answer to this request, signed with `key` at the wall clock's `time`. A denial has no body, so it is never longer
-    /// than its request.
+    /// The answer to this request in `channel`, at the wall clock's `time`. A denial has no body, so it is never longer than
+    /// its request.
     pub(super) fn answered(
         &self,
-        answer: Result<Page, Denial>,
-        key: Option<[u8; 32]>,
+        answer: Result<Page, Denied>,
+        channel: Option<&Channel>,
         time: Nanos,
     ) -> Vec<u8> {
-        let denial = answer.as_ref().map_or_else(|denial| *denial as u8, |_| 0);
-        let Page { body, next: cursor, refusal } = answer.unwrap_or_default();
+        let (denial, Page { body, next: cursor, refusal }) = match answer {
+            Ok(page) => (0, page),
+            Err(Denied { denial, missing }) => {
+                (denial as u8, Page { refusal: missing.byte(), ..Page::default() })
+            }
+        };
         let head = Head { kind: ANSWER, denial, refusal, cursor, ..*self };
-        match key {
-            Some(key) => Head { time, ..head }.signed(&body, &key),
-            None => head.with(&[0; MAC_BYTES]),
+        match channel {
+            Some(channel) => channel.seal(&Head { time, ..head }, &body),
+            None => head.with(&[0; CIPHER_BYTES]),
         }
     }
 }

@@ -4,21 +4,23 @@
 //! and takes requests only while the front serves. It repeats no command by itself: the client repeats its request, and
 //! the exchange ignores an id that it has. Must not know why the front serves or not.
 
-use super::access::{Access, AdminCounters, Signer, Stopped};
+use super::access::{Access, AdminCounters, Request, Stopped};
+use super::channel::Channel;
+use super::key_file::hex;
 use super::keys::Keys;
 use super::night;
-use super::rows::{Page, Row, Venue};
+use super::rows::{Denied, Page, Row, Venue};
 use super::state::{Answered, State, from};
 use super::unwind::Unwinder;
 use super::wire::*;
-use crate::config::{AdminConfig, Config, key_mark};
+use crate::config::{Config, Roles, Staff, key_mark};
 use crate::status;
 use rialto_base::agent::Agent;
 use rialto_base::limits;
 use rialto_base::ring::Producer;
 use rialto_base::types::*;
 use rialto_exchange::act::OldKeys;
-use rialto_exchange::act::{Act, Deed, Outcome, Record, Refusal, Why};
+use rialto_exchange::act::{Act, Deed, Operator, Outcome, Record, Refusal, Why};
 use rialto_exchange::command::Command;
 use rialto_exchange::event::{Event, EventBody};
 use rialto_exchange::genesis::Genesis;
@@ -30,7 +32,7 @@ use rialto_path::sequencer::inbound::submit;
 use rialto_store::{Log, ReadError, Reader};
 use std::collections::{BTreeMap, VecDeque};
 use std::net::SocketAddrV4;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 /// Slots of the ring to the sequencer: more than one operator's burst.
 pub const RING_SLOTS: usize = 256;
@@ -40,6 +42,9 @@ const RESEND_NS: u64 = 150_000_000;
 const PENDING_NS: u64 = 2_000_000_000;
 /// A session's new key is told for so long after its act: time to repeat an act whose answer was lost.
 const KEY_TOLD_NS: u64 = 300_000_000_000;
+
+/// Who declines the request of an operator whose rights an edit of the file has ended. No operator can have this name.
+const CONFIGURATION: Operator = Alpha(*b"(configuration) ");
 
 /// Time between two summaries: half of that between two status files.
 const SUMMARY_NS: u64 = 100_000_000;
@@ -64,20 +69,34 @@ pub struct Links {
     pub gateway_key: [u8; 32],
 }
 
-/// What `status.json` says of the port. Clones are the same summary.
+/// The supervisor's end of the port. Clones belong to the same port.
 #[derive(Clone)]
-pub struct Summary(Arc<Mutex<status::Admin>>);
+pub struct Summary {
+    status: Arc<Mutex<status::Admin>>,
+    /// What the port has not taken yet.
+    staff: Arc<Mutex<Option<Staff>>>,
+}
+
+fn locked<T>(shared: &Mutex<T>) -> MutexGuard<'_, T> {
+    shared.lock().unwrap_or_else(PoisonError::into_inner)
+}
 
 impl Summary {
-    /// As of the agent's last cycle.
+    /// What `status.json` says of the port, as of the agent's last cycle.
     pub fn get(&self) -> status::Admin {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).clone()
+        locked(&self.status).clone()
+    }
+
+    /// These are the operators from the port's next cycle on.
+    pub fn set_staff(&self, staff: Staff) {
+        *locked(&self.staff) = Some(staff);
     }
 }
 
 /// An act that went to the sequencer, with the last request for it.
 struct Pending {
     request: Head,
+    channel: Channel,
     from: SocketAddrV4,
     asked: Nanos,
     sequenced: Nanos,
@@ -85,7 +104,6 @@ struct Pending {
 
 /// A [`Server`] that has no port yet.
 pub struct Service {
-    config: AdminConfig,
     links: Links,
     state: State,
     access: Access,
@@ -101,9 +119,9 @@ pub struct Service {
     keys: Option<Keys>,
     unwinder: Unwinder,
     /// By operator and id.
-    pending: BTreeMap<(usize, u64), Pending>,
+    pending: BTreeMap<(Operator, u64), Pending>,
     /// By operator: ids and their answers, oldest first.
-    unrecorded: Vec<VecDeque<(u64, Answered)>>,
+    unrecorded: BTreeMap<Operator, VecDeque<(u64, Answered)>>,
     /// Datagrams that this cycle sends.
     outgoing: Vec<(SocketAddrV4, Vec<u8>)>,
     counters: Arc<AdminCounters>,
@@ -112,7 +130,7 @@ pub struct Service {
 impl Service {
     /// The service of a day that stands at `state`. Panics if `config` has no `[admin]`.
     pub fn new(config: &Config, genesis: &Genesis, state: State, links: Links) -> Service {
-        let admin = config.admin.clone().expect("a configuration with [admin]");
+        let admin = config.admin.as_ref().expect("a configuration with [admin]");
         let no_acts = match genesis.rules().is_ok_and(|rules| rules.acts()) {
             true => (genesis.admin.room.acts == 0).then_some(Denial::NoRoom),
             false => Some(Denial::OldDay),
@@ -135,11 +153,15 @@ impl Service {
         };
         let rates = config.sessions.iter();
         let revokes = genesis.rules().is_ok_and(|rules| rules.revokes_keys());
+        let options = links.log.options();
+        let tonight = options.archive.iter().flat_map(|dir| night::revoked(&*options.storage, dir));
+        let acts = genesis.admin.standing.iter().chain(state.journal.records());
+        let access = Access::new(&admin.staff(), acts.filter_map(Record::revoked).chain(tonight));
         Service {
             keys: revokes.then(|| Keys::new(config, links.gateway_key)),
             links,
             state,
-            access: Access::new(&admin.operators),
+            access,
             venue,
             no_acts,
             rules: genesis.rules().ok(),
@@ -149,10 +171,9 @@ impl Service {
             has_services_key: config.services_key.is_some(),
             unwinder: Unwinder::default(),
             pending: BTreeMap::new(),
-            unrecorded: admin.operators.iter().map(|_| VecDeque::new()).collect(),
+            unrecorded: BTreeMap::new(),
             outgoing: Vec::new(),
             counters: Arc::default(),
-            config: admin,
         }
     }
 
@@ -167,7 +188,7 @@ impl Service {
         Server {
             service: self,
             port,
-            summary: Summary(Arc::new(Mutex::new(summary))),
+            summary: Summary { status: Arc::new(Mutex::new(summary)), staff: Arc::default() },
             told: Nanos(0),
         }
     }
@@ -179,8 +200,14 @@ impl Service {
         status::Admin {
             listen,
             day: format!("{:016x}", self.links.day),
-            operators: (self.config.operators.iter())
-                .fold(0, |sum, operator| sum ^ key_mark(User::BLANK, &operator.key)),
+            operators: self.access.in_office().fold(0, |sum, (operator, _)| {
+                sum ^ key_mark(Alpha([operator.may.byte(); 6]), &operator.key)
+            }),
+            venue_keys: self
+                .access
+                .in_office()
+                .map(|(it, key)| (it.name.text(), hex(&key)))
+                .collect(),
             market_halted: roster.halt.is_some(),
             symbols_halted: halted.map(|listing| listing.spec.symbol.text()).collect(),
             firms_blocked: blocked.map(|firm| firm.name.text()).collect(),
@@ -248,17 +275,22 @@ impl Service {
         self.counters.refused.add((refusal != 0).into());
         self.counters.unknown_name.add(is_unknown_name.into());
 
-        let Some(index) = self.config.operators.iter().position(|o| o.name == by) else { return };
-        let Some(Pending { request, from, .. }) = self.pending.remove(&(index, id)) else { return };
+        if let Answered::Recorded(record) = &answered {
+            record.revoked().into_iter().for_each(|name| self.access.revoke(name));
+        }
+
+        let Some(Pending { request, channel, from, .. }) = self.pending.remove(&(by, id)) else {
+            return;
+        };
         if self.state.journal.by_id(by, id).is_none() {
-            let kept = &mut self.unrecorded[index];
+            let kept = self.unrecorded.entry(by).or_default();
             if limits::Limit::AdminAnswersKept.is_reached(kept.len()) {
                 kept.pop_front();
             }
             kept.push_back((id, answered));
         }
-        if let Some(page) = self.outcome(index, id, request.cursor, now) {
-            self.send(&request, from, Ok(page), Some(self.access.operator(index).key), now);
+        if let Some(page) = self.outcome(by, id, request.cursor, now) {
+            self.send(&request, from, Ok(page), Some(&channel), now);
         }
     }
 
@@ -277,40 +309,40 @@ impl Service {
             false => Some(Denial::NotLeader),
         };
         let times = (now, self.wall(now, request.head.time));
-        let (answer, key) = match self.access.check((&request, from), other, times, &self.counters)
-        {
+        let request = match self.access.check((&request, from), other, times, &self.counters) {
+            Ok(request) => request,
             Err(Stopped::Dropped) => return,
-            Err(Stopped::Denied(denial, key)) => (Err(denial), key),
-            Ok(signer) => match self.answer(&request, signer, from, now).transpose() {
-                Some(answer) => (answer, Some(self.access.operator(signer.index).key)),
-                None => return,
-            },
+            Err(Stopped::Denied(denial, channel)) => {
+                return self.send(&request.head, from, Err(denial.into()), channel.as_deref(), now);
+            }
         };
-        self.counters.malformed.add(matches!(answer, Err(Denial::Unreadable)).into());
-        self.send(&request.head, from, answer, key, now);
+        let Some(answer) = self.answer(&request, from, now).transpose() else { return };
+        let denial = answer.as_ref().err().map(|denied| denied.denial);
+        self.counters.malformed.add((denial == Some(Denial::Unreadable)).into());
+        self.counters.not_permitted.add((denial == Some(Denial::Role)).into());
+        self.send(&request.head, from, answer, Some(&request.channel), now);
     }
 
     /// `None`: the answer follows when the exchange has applied the act.
     fn answer(
         &mut self,
-        request: &Datagram,
-        signer: Signer,
+        request: &Request,
         from: SocketAddrV4,
         now: Nanos,
-    ) -> Result<Option<Page>, Denial> {
-        let (state, cursor) = (&self.state, request.head.cursor);
-        let member = self.access.operator(signer.index).firm;
+    ) -> Result<Option<Page>, Denied> {
+        let (state, cursor, member) = (&self.state, request.head.cursor, request.operator.firm);
+        Denied::unless(request.operator.may, Roles::VIEW)?;
         Ok(Some(match Topic::from_byte(request.head.topic).ok_or(Denial::Unreadable)? {
-            Topic::Act => return self.act(request, signer, from, now),
+            Topic::Act => return self.act(request, from, now),
             Topic::NextDay => {
                 let options = self.links.log.options();
                 let place =
                     (&*options.storage, options.archive.as_deref().ok_or(Denial::NotStored)?);
-                night::take(place, self.access.operator(signer.index), request, |firm| {
+                night::take(place, (request, &mut self.access), self.rules, |firm| {
                     state.roster.firm(firm).is_some()
                 })?
             }
-            _ if !request.body.is_empty() => return Err(Denial::Unreadable),
+            _ if !request.body.is_empty() => return Err(Denial::Unreadable.into()),
             Topic::Venue => {
                 let venue = Venue {
                     member: member.unwrap_or_default(),
@@ -321,7 +353,9 @@ impl Service {
                     time: now,
                     ..self.venue
                 };
-                Page::of([(0, venue)])
+                let mut page = Page::of([(0, venue)]);
+                page.body.push(request.operator.may.byte());
+                page
             }
             Topic::History => state.history(member, cursor),
             Topic::Requests => state.requests(member, cursor, now),
@@ -338,45 +372,112 @@ impl Service {
 
     fn act(
         &mut self,
-        request: &Datagram,
-        signer: Signer,
+        request: &Request,
         from: SocketAddrV4,
         now: Nanos,
-    ) -> Result<Option<Page>, Denial> {
-        let (Wish { id, deed, why }, asked) = Wish::read(request.body).ok_or(Denial::Unreadable)?;
-        if let Some(page) = self.outcome(signer.index, id, request.head.cursor, now) {
+    ) -> Result<Option<Page>, Denied> {
+        let (Wish { id, deed, why }, asked) =
+            Wish::read(&request.body).ok_or(Denial::Unreadable)?;
+        let (by, member) = (request.operator.name, request.operator.firm.unwrap_or_default());
+        // Also for a repeat, whose answer may have a session's key.
+        Denied::unless(request.operator.may, self.roles_for(by, asked))?;
+        if let Some(page) = self.outcome(by, id, request.head.cursor, now) {
             return Ok(Some(page));
         }
-        if let Some(denial) = self.no_acts() {
-            return Err(denial);
+        if let Some(denial) = self.no_acts().or(self.denial_of(asked).filter(|_| member.is_blank()))
+        {
+            return Err(denial.into());
         }
-        if self.keys.is_none() && !asked.fits_version_3() {
-            return Err(Denial::OldDay);
+        if !self.rules.is_some_and(|rules| asked.fits(rules)) {
+            return Err(Denial::OldDay.into());
         }
-        if !self.has_services_key && asked.adds_services_session() {
-            return Err(Denial::NoServicesKey);
-        }
-        let earlier = self.pending.get(&(signer.index, id)).map(|pending| pending.sequenced);
+        let earlier = self.pending.get(&(by, id)).map(|pending| pending.sequenced);
         let recently = earlier.filter(|&sequenced| now.since(sequenced) < RESEND_NS);
         if recently.is_none() {
-            if !self.access.take_act(signer, now) {
+            if !self.access.take_act(request, now) {
                 self.counters.too_fast.add(1);
-                return Err(Denial::TooFast);
+                return Err(Denial::TooFast.into());
             }
-            let operator = self.access.operator(signer.index);
-            let lapse_seconds =
-                if self.config.two_people { self.config.request_seconds } else { 0 };
-            let (by, member) = (operator.name, operator.firm.unwrap_or_default());
-            let acts = self.commands_of(Act { id, by, member, lapse_seconds, deed, why }, now);
-            let put = |act: &Act| submit(&mut self.links.commands, &Command::Act(&act.bytes()));
-            match acts.iter().try_for_each(put) {
-                Ok(()) => self.counters.sequenced.add(1),
-                Err(_) => self.counters.ring_full.add(1),
-            }
+            let lapse_seconds = if self.venue.two_people { self.venue.request_seconds } else { 0 };
+            self.sequence(&self.commands_of(Act { id, by, member, lapse_seconds, deed, why }, now));
         }
-        let (request, sequenced) = (request.head, recently.unwrap_or(now));
-        self.pending.insert((signer.index, id), Pending { request, from, asked: now, sequenced });
+        let (channel, sequenced) = (request.channel.clone(), recently.unwrap_or(now));
+        self.pending.insert(
+            (by, id),
+            Pending { request: request.head, channel, from, asked: now, sequenced },
+        );
         Ok(None)
+    }
+
+    fn sequence(&mut self, acts: &[Act]) {
+        let put = |act: &Act| submit(&mut self.links.commands, &Command::Act(&act.bytes()));
+        match acts.iter().try_for_each(put) {
+            Ok(()) => self.counters.sequenced.add(1),
+            Err(_) => self.counters.ring_full.add(1),
+        }
+    }
+
+    /// The roles that `by` needs for `deed`. Everybody may withdraw an own request, and give up the own rights.
+    fn roles_for(&self, by: Operator, deed: Deed) -> Roles {
+        let is_own = match deed {
+            Deed::Decline { request } => self
+                .state
+                .journal
+                .records()
+                .iter()
+                .rev()
+                .any(|it| (it.acted.number, it.acted.by) == (request, by)),
+            Deed::Revoke { operator } => operator == by,
+            _ => false,
+        };
+        if is_own { Roles::VIEW } else { Roles::needed_for(&deed) }
+    }
+
+    /// Why this venue cannot do `deed`, where only the port knows that.
+    fn denial_of(&self, deed: Deed) -> Option<Denial> {
+        // Who was removed from the file today can still be revoked for good.
+        let has_acted = |name| self.state.journal.records().iter().any(|it| it.acted.by == name);
+        match deed {
+            Deed::Revoke { operator: name }
+                if name == CONFIGURATION
+                    || self.access.operator(name).is_none() && !has_acted(name) =>
+            {
+                Some(Denial::NoSuchOperator)
+            }
+            _ => (!self.has_services_key && deed.adds_services_session())
+                .then_some(Denial::NoServicesKey),
+        }
+    }
+
+    /// The act that ends `request`, if the configuration no longer lets its operator ask for it. Its id is the request's number, so
+    /// the exchange ignores a repeat.
+    fn end_of_orphan(&self, request: &Record) -> Option<Act> {
+        let (name, number) = (request.acted.by, request.acted.number);
+        let why = match self.access.operator(name).filter(|operator| operator.firm.is_none()) {
+            Some(operator) if operator.may.has(Roles::needed_for(&request.deed)) => return None,
+            Some(_) => format!("{name} no longer has the role for it"),
+            None => format!("{name} is no longer an operator"),
+        };
+        let (deed, why) =
+            (Deed::Decline { request: number }.pack(), Why::new(&why).unwrap_or_default());
+        Some(Act {
+            id: number.0,
+            by: CONFIGURATION,
+            member: Alpha::BLANK,
+            lapse_seconds: 0,
+            deed,
+            why,
+        })
+    }
+
+    fn decline_orphans(&mut self, now: Nanos) {
+        let journal = &self.state.journal;
+        let has_room = journal.has_room(Alpha::BLANK, &Deed::Decline { request: Seq(0) });
+        let acts =
+            Vec::from_iter(journal.waiting(now).filter_map(|request| self.end_of_orphan(request)));
+        if !acts.is_empty() && has_room && (self.links.serves)() && self.no_acts().is_none() {
+            self.sequence(&acts);
+        }
     }
 
     /// What the exchange gets for `act`, with what only the port knows: the keys, who is an operator, and the day's rules.
@@ -396,15 +497,17 @@ impl Service {
                     false => vec![with(act.id, replaced)],
                 }
             }
-            (Some(Deed::Approve { request, .. }), _) => {
-                let asked = self.state.journal.waiting(now).find(|r| r.acted.number == request);
-                let asker = asked.map(|asked| asked.acted.by.text());
-                let Some(gone) = asker.filter(|name| self.config.operator(name).is_none()) else {
-                    return vec![act];
+            (Some(Deed::RotateKey { user, .. }), Some(keys)) => {
+                let replaced = OldKeys {
+                    needs_second: keys.need_two,
+                    ..keys.replaced(user, &self.state.roster)
                 };
+                vec![Act { deed: Deed::RotateKey { user, key: replaced.key() }.pack(), ..act }]
+            }
+            (Some(Deed::Approve { request, .. }), _) => {
                 // The request ends first, so the approval finds none.
-                let why = Why::new(&format!("{gone} is no longer an operator")).unwrap_or_default();
-                vec![Act { id: !act.id, deed: Deed::Decline { request }.pack(), why, ..act }, act]
+                let asked = self.state.journal.waiting(now).find(|r| r.acted.number == request);
+                asked.and_then(|asked| self.end_of_orphan(asked)).into_iter().chain([act]).collect()
             }
             (Some(deed @ Deed::AddSymbol { .. }), _) if let Some(rules) = self.rules => {
                 vec![Act { deed: deed.under(rules).pack(), ..act }]
@@ -413,12 +516,11 @@ impl Service {
         }
     }
 
-    /// The answer to act `id` of the operator with this index, once the exchange has applied it.
-    fn outcome(&self, index: usize, id: u64, cursor: u64, now: Nanos) -> Option<Page> {
-        let operator = self.access.operator(index);
-        let record = match self.state.journal.by_id(operator.name, id) {
+    /// The answer to act `id` of the operator `by`, once the exchange has applied it.
+    fn outcome(&self, by: Operator, id: u64, cursor: u64, now: Nanos) -> Option<Page> {
+        let record = match self.state.journal.by_id(by, id) {
             Some(record) => record,
-            None => match &self.unrecorded[index].iter().find(|kept| kept.0 == id)?.1 {
+            None => match &self.unrecorded.get(&by)?.iter().find(|kept| kept.0 == id)?.1 {
                 Answered::Recorded(record) => record,
                 Answered::Looked(looked, rows) => {
                     let page = Page::of(from(cursor, rows).map(|(at, row)| (at, *row)));
@@ -439,10 +541,14 @@ impl Service {
             && !(needs_two && record.acted.asked_by.is_blank());
         let key = self.state.key_of(record).filter(|_| is_told);
         let key = key.map(|(user, number)| derived_key(&self.links.gateway_key, &user, number));
-        let (has_key, masked) =
-            (key.is_some(), key.map(|key| mask(key, &operator.key, self.links.day, id)));
         let rest = Settled::after(self.state.trading.sequel(record));
-        let settled = Settled { sweep, has_key, canceled, key: masked.unwrap_or_default(), ..rest };
+        let settled = Settled {
+            sweep,
+            has_key: key.is_some(),
+            canceled,
+            key: key.unwrap_or_default(),
+            ..rest
+        };
         let mut page = Page::of([(0, settled)]);
         record.append(&mut page.body);
         Some(page)
@@ -453,11 +559,11 @@ impl Service {
         &mut self,
         request: &Head,
         to: SocketAddrV4,
-        answer: Result<Page, Denial>,
-        key: Option<[u8; 32]>,
+        answer: Result<Page, Denied>,
+        channel: Option<&Channel>,
         now: Nanos,
     ) {
-        self.outgoing.push((to, request.answered(answer, key, self.wall(now, request.time))));
+        self.outgoing.push((to, request.answered(answer, channel, self.wall(now, request.time))));
     }
 }
 
@@ -491,7 +597,10 @@ impl<P: Port> Agent for Server<P> {
 
     /// Events that it has caught up with count as no work: under load its thread would never sleep.
     fn duty_cycle(&mut self, now: Nanos) -> usize {
-        let Server { service, port, .. } = self;
+        let Server { service, port, summary, .. } = self;
+        if let Some(staff) = locked(&summary.staff).take() {
+            service.access.set_staff(&staff);
+        }
         // An answer must not be older than what the engine has committed.
         let done = match service.follow(now) {
             Ok(true) => port.receive(|bytes, from| service.on_datagram(bytes, from, now)),
@@ -525,7 +634,7 @@ impl<P: Port> Agent for Server<P> {
         let service = &mut self.service;
         service.access.forget(service.wall(now, Nanos(0)));
         service.pending.retain(|_, pending| now.since(pending.asked) < PENDING_NS);
-        let summary = service.summary(self.port.local(), now);
-        *self.summary.0.lock().unwrap_or_else(PoisonError::into_inner) = summary;
+        service.decline_orphans(now);
+        *locked(&self.summary.status) = service.summary(self.port.local(), now);
     }
 }

@@ -161,9 +161,10 @@ impl State {
             | Verify { account, .. }
             | Deposit { account, .. }
             | Withdraw { account, .. } => Target::Account(account),
-            AddSession { user, .. } | NewKey { user, .. } | Disconnect { user } => {
-                Target::Session(user)
-            }
+            AddSession { user, .. }
+            | NewKey { user, .. }
+            | RotateKey { user, .. }
+            | Disconnect { user } => Target::Session(user),
             Cancel { target } | SetLimit { target, .. } | Restrict { target, .. } => target,
             // Also a bust: it names the other side, whom a member must not know.
             _ => return false,
@@ -341,7 +342,10 @@ impl State {
 
     /// The user and the number of the key that `record` has made, while that key is in use.
     pub(super) fn key_of(&self, record: &Record) -> Option<(User, u64)> {
-        let (Deed::NewKey { user, key } | Deed::AddSession { user, key, .. }) = record.deed else {
+        let (Deed::NewKey { user, key }
+        | Deed::RotateKey { user, key }
+        | Deed::AddSession { user, key, .. }) = record.deed
+        else {
             return None;
         };
         let Ok(Place::Session(slot)) = self.roster.place(Target::Session(user)) else {

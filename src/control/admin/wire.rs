@@ -1,24 +1,23 @@
-//! The datagrams of the admin port: a head, a body and a MAC. `admin.md` has the tables.
+//! The datagrams of the admin port: a head in clear, and a content that `channel` encrypts. `admin.md` has the tables.
 //!
 //! Consumes and produces bytes. Must not know who may do what.
 
-use hmac::{Hmac, Mac};
 use rialto_base::types::*;
 use rialto_exchange::act::{Deed, Limit, Operator, Packed, Why};
 use rialto_exchange::layout;
-use sha2::Sha256;
-use subtle::ConstantTimeEq;
 
 /// Version of this format.
-pub const VERSION: u8 = 1;
+pub const VERSION: u8 = 2;
 /// [`Head::kind`] of a request.
 pub const REQUEST: u8 = b'Q';
 /// [`Head::kind`] of an answer.
 pub const ANSWER: u8 = b'A';
-/// Bytes of the MAC that ends each datagram.
-pub const MAC_BYTES: usize = 32;
+/// Bytes of the cipher's nonce.
+pub const NONCE_BYTES: usize = 12;
+/// Bytes that encryption adds to a datagram: the client's ephemeral key, the nonce and the tag.
+pub const CIPHER_BYTES: usize = 32 + NONCE_BYTES + 16;
 /// Longest body. With it a datagram has 1,350 bytes, and passes a tunnel such as WireGuard in one piece.
-pub const BODY_BYTES_MAX: usize = 1_350 - Head::SIZE - MAC_BYTES;
+pub const BODY_BYTES_MAX: usize = 1_350 - Head::SIZE - CIPHER_BYTES;
 /// How far the time of a request may be from the venue's wall clock, ns.
 pub const WINDOW_NS: u64 = 30_000_000_000;
 
@@ -33,7 +32,7 @@ layout! {
         2 topic: u8,
         /// In an answer: [`Denial`], or 0.
         3 denial: u8,
-        /// In the answer to a `Deed::Show`: `Refusal`, or 0.
+        /// In the answer to a `Deed::Show`: `Refusal`, or 0. With [`Denial::Role`]: the `Roles` that are missing.
         4 refusal: u8,
         /// Zero.
         5 zero: [u8; 3],
@@ -76,7 +75,7 @@ layout! {
         3 zero: u8,
         /// Orders that a finished mass cancel has canceled.
         4 canceled: u32,
-        /// The session's new key, after [`mask`].
+        /// The session's new key.
         8 key: [u8; 32],
         /// `X`: the auction's shares. `L`: what is missing.
         40 amount: u64,
@@ -185,7 +184,7 @@ impl Sequel {
 /// What a request asks for.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Topic {
-    /// The day and its state. It needs no [`Head::day`].
+    /// The day and its state, and the roles of who asks. It needs no [`Head::day`].
     Venue = 1,
     /// An act.
     Act,
@@ -205,7 +204,7 @@ pub enum Topic {
     Sessions,
     /// The accounts that have a number.
     Numbers,
-    /// A block for the next day, while no day is open. It needs no [`Head::day`].
+    /// A block or a revocation for the next day, while no day is open. It needs no [`Head::day`].
     NextDay,
     /// The symbols that are held, or under the price test for short sales.
     Measures,
@@ -239,8 +238,10 @@ impl Topic {
 /// Why the port did not take a request.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum Denial {
-    /// The only answer that is not signed. It does not tell strangers which names exist.
-    #[error("the venue has no operator with this name and this key")]
+    /// The only answer that is not authenticated. It does not tell strangers which names exist.
+    #[error(
+        "the venue has no operator with this name and this key, or the key file does not name this venue's key"
+    )]
     Key = 1,
     /// The source is not in the operator's `allow` list.
     #[error("this host's address is not in the `allow` list of the operator")]
@@ -257,8 +258,8 @@ pub enum Denial {
     /// The operator's rate is used up.
     #[error("too many requests: an operator may send 100 acts and 2,000 datagrams a second")]
     TooFast,
-    /// The day has core version 1 or 2; or 3, and the deed is a later one.
-    #[error("this day was begun by an older release: acts are possible from the next day on")]
+    /// The day has core version 1 or 2, or the deed is of a later version than the day.
+    #[error("this day was begun by an older release: this act is possible from the next day on")]
     OldDay,
     /// The day's Genesis has no room for acts.
     #[error("this day was begun without [admin]: acts are possible from the next day on")]
@@ -273,15 +274,24 @@ pub enum Denial {
     Unreadable,
     /// The exchange takes no act after the end of its day.
     #[error(
-        "the day has ended: acts are possible again when the next one has begun. `rialto admin block` works now"
+        "the day has ended: acts are possible again when the next one has begun. `rialto admin block` and `revoke` work now"
     )]
     DayEnded,
     /// The act adds a session for the services.
     #[error("a session for the services needs gateway.services_key in the venue's configuration")]
     NoServicesKey,
-    /// A block for the next day could not be written.
+    /// An act for the next day could not be written.
     #[error("the venue cannot write the file `night` in the last day's directory: check its disk")]
     NotStored,
+    /// An act has revoked the operator.
+    #[error("this operator's rights have been revoked")]
+    Revoked,
+    /// The operator lacks the roles in [`Head::refusal`].
+    #[error("the operator lacks a role")]
+    Role,
+    /// A `Deed::Revoke` names nobody whom the venue knows.
+    #[error("the venue has no operator with the name that you want to revoke")]
+    NoSuchOperator,
 }
 
 impl Denial {
@@ -302,6 +312,9 @@ impl Denial {
             DayEnded,
             NoServicesKey,
             NotStored,
+            Revoked,
+            Role,
+            NoSuchOperator,
         ];
         all.into_iter().find(|denial| *denial as u8 == byte)
     }
@@ -330,18 +343,11 @@ impl Head {
         }
     }
 
-    /// This head and `body`: the bytes that the MAC covers.
+    /// The bytes of this head, and then `body`.
     pub fn with(&self, body: &[u8]) -> Vec<u8> {
         let mut bytes = vec![0; Head::SIZE];
         self.put(&mut bytes);
         bytes.extend_from_slice(body);
-        bytes
-    }
-
-    /// The whole datagram.
-    pub fn signed(&self, body: &[u8], key: &[u8; 32]) -> Vec<u8> {
-        let mut bytes = self.with(body);
-        bytes.extend(mac(key, &bytes));
         bytes
     }
 }
@@ -365,46 +371,32 @@ impl Wish {
     }
 }
 
-/// A datagram in its parts. Its MAC is not checked yet.
+/// A datagram in its parts. Nothing of it is checked yet: `Channel::open` does that.
 pub struct Datagram<'a> {
     /// The head.
     pub head: Head,
-    /// The body.
-    pub body: &'a [u8],
-    /// The MAC.
-    pub mac: &'a [u8; MAC_BYTES],
-    covered: &'a [u8],
+    /// The client's public key, which names the channel.
+    pub ephemeral: [u8; 32],
+    pub(super) nonce: [u8; NONCE_BYTES],
+    /// Head and ephemeral key.
+    pub(super) clear: &'a [u8],
+    /// The encrypted content and its tag.
+    pub(super) sealed: &'a [u8],
 }
 
 impl<'a> Datagram<'a> {
     /// `None` unless `bytes` are a datagram of this version and this kind.
     pub fn read(bytes: &'a [u8], kind: u8) -> Option<Datagram<'a>> {
-        let (covered, mac) = bytes.split_last_chunk()?;
-        let head =
-            Head::get(covered).filter(|head| (head.version, head.kind) == (VERSION, kind))?;
-        Some(Datagram { head, body: &covered[Head::SIZE..], mac, covered })
+        let head = Head::get(bytes).filter(|head| (head.version, head.kind) == (VERSION, kind))?;
+        let rest = Some(&bytes[Head::SIZE..]).filter(|rest| rest.len() >= CIPHER_BYTES)?;
+        let (&ephemeral, rest) = rest.split_first_chunk()?;
+        let (&nonce, sealed) = rest.split_first_chunk()?;
+        Some(Datagram {
+            head,
+            ephemeral,
+            nonce,
+            clear: &bytes[..Head::SIZE + ephemeral.len()],
+            sealed,
+        })
     }
-
-    /// True when `key` has signed it. Takes the same time for every MAC.
-    pub fn is_signed_with(&self, key: &[u8; 32]) -> bool {
-        mac(key, self.covered).ct_eq(self.mac).into()
-    }
-}
-
-/// HMAC-SHA256.
-pub fn mac(key: &[u8; 32], bytes: &[u8]) -> [u8; MAC_BYTES] {
-    let hmac = Hmac::<Sha256>::new_from_slice(key).expect("HMAC takes keys of any length");
-    hmac.chain_update(bytes).finalize().into_bytes().into()
-}
-
-/// The bytes whose MAC hides the key that act `id` has made. No datagram begins like them.
-pub fn mask_input(day: u64, id: u64) -> Vec<u8> {
-    [&b"rialto admin key"[..], &day.to_le_bytes(), &id.to_le_bytes()].concat()
-}
-
-/// Encrypts a session's key for the operator who has `key`, or decrypts it. An act makes one key, so no mask is used for
-/// two.
-pub fn mask(secret: [u8; 32], key: &[u8; 32], day: u64, id: u64) -> [u8; 32] {
-    let mask = mac(key, &mask_input(day, id));
-    std::array::from_fn(|at| secret[at] ^ mask[at])
 }

@@ -56,6 +56,7 @@ impl Config {
             ("gateway.key", self.gateway.key),
             ("gateway.services_key", self.services_key),
             ("audit.key", self.audit.key),
+            ("admin.key", self.admin.as_ref().and_then(|admin| admin.key)),
             ("cluster.key", self.cluster.as_ref().map(|cluster| cluster.key)),
             ("cluster.second_key", self.cluster_second_key),
         ];
@@ -72,7 +73,7 @@ impl Config {
     /// A fault for each operator whose key is published, when other hosts can act because of `door`.
     pub fn published_operators(&self, door: &str) -> Vec<Fault> {
         let operators = self.admin.iter().flat_map(|admin| &admin.operators);
-        (operators.filter(|operator| is_published(&operator.key)))
+        (operators.filter(|operator| operator.has_published_key()))
             .map(|it| published_fault(format!("key of operator {}", it.name), door, NEW_KEY))
             .collect()
     }

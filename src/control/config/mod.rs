@@ -9,6 +9,7 @@ mod accounts;
 mod added;
 mod address;
 mod admin;
+mod roles;
 mod auction_times;
 mod auctions;
 mod breakers;
@@ -55,7 +56,7 @@ mod zone;
 
 pub use added::{Addition, added, limit_value, prevention};
 pub use address::{AddressError, parse_address};
-pub use admin::{AdminConfig, OperatorConfig, reachable};
+pub use admin::{AdminConfig, OperatorConfig, Staff, reachable};
 pub use auction_times::{AuctionTimes, clock_text};
 pub use calendar::Calendar;
 pub use cluster::{
@@ -78,6 +79,7 @@ pub use placement::{AgentName, Idle, Locality, ThreadConfig};
 pub use ports::{SERVE_PUBLIC, SERVE_TRADE, overlap};
 pub use prevention::{PreventionConfig, PreventionKeys};
 pub use read::HOST_STATE;
+pub use roles::Roles;
 pub use sizing::Sizing;
 pub use snapshots::{SnapshotUser, SnapshotsConfig};
 pub use subscribers::{subscribers_file, subscribers_of_file};
@@ -446,7 +448,7 @@ pub struct Config {
     pub sessions: Vec<SessionConfig>,
     /// The admin port; `None` = there is none.
     pub admin: Option<AdminConfig>,
-    /// Who may void a command that kills the exchange: the operators of the venue.
+    /// Who may void a command that kills the exchange: the operators of the venue with the role `market`.
     pub operators: Vec<Operator>,
     /// Share of received datagrams to drop, in 1/1,000,000 (test aid).
     pub loss_ppm: u32,

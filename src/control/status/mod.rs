@@ -204,8 +204,11 @@ pub struct Admin {
     pub listen: std::net::SocketAddrV4,
     /// The id of the day in requests, as 16 hexadecimal digits.
     pub day: String,
-    /// A digest of the operators' keys.
+    /// A digest of the operators' keys and roles, without those who are revoked.
     pub operators: u32,
+    /// For each of these operators, the public key of the port to which requests are encrypted.
+    #[serde(default)]
+    pub venue_keys: std::collections::BTreeMap<String, String>,
     pub market_halted: bool,
     /// Those that are halted themselves.
     pub symbols_halted: Vec<String>,

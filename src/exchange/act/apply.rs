@@ -36,7 +36,7 @@ pub(crate) fn act<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, act:
     };
     let mut deed = match sent {
         Deed::BustPart { .. } if act.by.is_blank() => return range::part(state, out, act.id, sent),
-        Deed::NewKey { .. } if out.rules.revokes_keys() => sent,
+        Deed::NewKey { .. } | Deed::RotateKey { .. } if out.rules.revokes_keys() => sent,
         _ => sent.as_asked(),
     };
     if let Deed::Show { target } = deed {
@@ -64,7 +64,7 @@ pub(crate) fn act<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, act:
         out.note(ActReason { text });
     }
     if record.is_done() {
-        let sent = if let Deed::NewKey { key, .. } = record.deed { key } else { 0 };
+        let sent = record.deed.new_key().map_or(0, |(_, key)| key);
         record.deed.set_key(time.0 ^ sent);
         out.note(Enacted { deed: record.deed.pack() });
     } else {
@@ -85,6 +85,9 @@ pub(crate) fn act<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, act:
 }
 
 fn permits(state: &State, act: &Act, deed: &Deed) -> Result<(), Refusal> {
+    if state.journal.is_revoked(act.by) {
+        return Err(Refusal::Revoked);
+    }
     if act.member.is_blank() {
         return Ok(());
     }
@@ -152,7 +155,7 @@ fn decide<S: EventSink>(
         None => {}
     }
     is_possible(state, out, record)?;
-    let asks_for_second = matches!(deed, Deed::NewKey { key, .. } if OldKeys::of(key).needs_second);
+    let asks_for_second = deed.new_key().is_some_and(|(_, key)| OldKeys::of(key).needs_second);
     if second || act.lapse_seconds == 0 || !(deed.needs_second() || asks_for_second) {
         return Ok(Outcome::Done);
     }
@@ -189,6 +192,7 @@ fn is_possible<S: EventSink>(
             let asker = (&owner(record), state.market.roster.firm(record.acted.member));
             (state.sweeps.has_room(asker, out.sessions, state.sharing), Refusal::TooManyCancels)
         }
+        Deed::Revoke { operator } => (!state.journal.is_revoked(operator), Refusal::Revoked),
         Deed::Disconnect { user } => {
             (out.sessions.row(session(state, user)).bound, Refusal::NotLoggedIn)
         }

@@ -1,4 +1,4 @@
-//! The journal: the records of a day's acts, the requests that wait, and the ids that are used.
+//! The journal: the records of a day's acts, the requests that wait, the ids that are used, and who is revoked.
 //!
 //! The exchange keeps one. A reader of the event log has the same one, if it pushes what a [`Recorder`] gives it, and
 //! passes on each Looked. Nothing
@@ -55,12 +55,16 @@ pub struct Journal {
     range: Option<u16>,
     /// The last match of that range that the exchange has gathered; 0 = none.
     gathered: MatchNumber,
+    /// The people whom this day or an earlier one has revoked, oldest first.
+    revoked: Vec<Operator>,
 }
 
 impl Journal {
     /// The empty journal of a day. Allocates room for all its acts.
     pub fn of(genesis: &Genesis) -> Journal {
         let (room, earlier) = (usize::from(genesis.admin.room.acts), &genesis.admin.transfers);
+        let mut revoked = Vec::from_iter(genesis.admin.standing.iter().filter_map(Record::revoked));
+        revoked.reserve_exact(room);
         let mut journal = Journal {
             records: Vec::with_capacity(room),
             room,
@@ -73,6 +77,7 @@ impl Journal {
             transfers: Vec::with_capacity(room + earlier.len()),
             range: None,
             gathered: MatchNumber(0),
+            revoked,
         };
         earlier.iter().for_each(|&marks| journal.note_transfer(marks, Seq(0)));
         journal
@@ -103,6 +108,11 @@ impl Journal {
         all.filter(move |request| now < request.acted.lapses)
     }
 
+    /// True when an act of this day or an earlier one has revoked this person. O(revoked people).
+    pub fn is_revoked(&self, operator: Operator) -> bool {
+        self.revoked.contains(&operator)
+    }
+
     /// For a transfer whose id is used: whether that was the same deed, and the number of its act. O(1).
     pub fn earlier_transfer(&self, deed: &Deed) -> Option<(bool, Seq)> {
         let [id, whole] = deed.transfer_marks()?;
@@ -121,9 +131,10 @@ impl Journal {
     pub fn has_room(&self, member: FirmName, deed: &Deed) -> bool {
         let is_below = |sixteenths| self.records.len() < self.room * sixteenths / 16;
         if member.is_blank() {
-            let lifts =
-                matches!(deed, Deed::Resume { .. } | Deed::Unblock { .. } | Deed::Uncross { .. });
-            return is_below(if lifts { 16 } else { 14 + usize::from(deed.stops()) });
+            use Deed::*;
+            let is_remedy =
+                matches!(deed, Resume { .. } | Unblock { .. } | Uncross { .. } | Revoke { .. });
+            return is_below(if is_remedy { 16 } else { 14 + usize::from(deed.stops()) });
         }
         let used =
             self.members.get(member_key(member)).map_or(0, |at| self.of_members[usize::from(at)]);
@@ -151,11 +162,12 @@ impl Journal {
             self.of_members.push(0);
         }
         self.of_members[usize::from(self.members.get(member).expect("it was inserted"))] += 1;
-        let records = &self.records;
+        let (records, revoked) = (&self.records, record.revoked());
+        self.revoked.extend(revoked);
         self.waiting.retain(|&at| {
             let request = &records[usize::from(at)].acted;
             let decided = request.number == acted.request && outcome != Outcome::Repeated;
-            !decided && acted.time < request.lapses
+            !decided && acted.time < request.lapses && Some(request.by) != revoked
         });
         match (outcome, deed.transfer_marks()) {
             (Outcome::Requested, _) => self.waiting.push(at),
@@ -207,6 +219,12 @@ impl Journal {
 }
 
 impl Record {
+    /// The person whom this act has revoked.
+    pub fn revoked(&self) -> Option<Operator> {
+        let Deed::Revoke { operator } = self.deed else { return None };
+        self.is_done().then_some(operator)
+    }
+
     /// For a bust: the last match before its own that stood then, and its price. Zeros where that is not known: a range by price
     /// may have left matches between its own.
     pub(crate) fn left_standing(&self) -> (MatchNumber, Price) {

@@ -42,6 +42,14 @@ impl Record {
 }
 
 impl Deed {
+    /// Session and field `key` of a `NewKey` or a `RotateKey`.
+    pub fn new_key(&self) -> Option<(User, u64)> {
+        match *self {
+            Deed::NewKey { user, key } | Deed::RotateKey { user, key } => Some((user, key)),
+            _ => None,
+        }
+    }
+
     /// The standing deed which says that the key with this mark must never work again. It names no session.
     pub fn revocation(mark: u32) -> Deed {
         Deed::NewKey { user: User::BLANK, key: (mark & MARK).into() }

@@ -38,7 +38,7 @@ impl Record {
 
     /// True when Genesis and the closing file can hold it.
     pub fn can_last(&self) -> bool {
-        self.deed.has_kind_of_version_3()
+        self.deed.has_kind_of_version_3() || matches!(self.deed, Deed::Revoke { .. })
     }
 
     /// True when the deed took effect with this record.

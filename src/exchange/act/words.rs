@@ -135,6 +135,10 @@ impl Display for Deed {
             Deed::Cancel { target } => write!(f, "Cancel the orders of {target}"),
             Deed::NewKey { user, .. } if user.is_blank() => write!(f, "Refuse a replaced key"),
             Deed::NewKey { user, .. } => write!(f, "Replace the key of session {user}"),
+            Deed::RotateKey { user, .. } => {
+                write!(f, "Replace the key of session {user}, with an overlap until the day ends")
+            }
+            Deed::Revoke { operator } => write!(f, "Revoke the rights of operator {operator}"),
             Deed::Disconnect { user } => write!(f, "Disconnect session {user}"),
             Deed::SetLimit {
                 target: Target::Market, limit: limit @ Limit::Band, value, ..
@@ -254,7 +258,10 @@ impl Deed {
             Deed::Block { firm, .. } => ("block", Target::Firm(firm)),
             Deed::Unblock { firm, .. } => ("unblock", Target::Firm(firm)),
             Deed::Cancel { target } => ("cancel", target),
-            Deed::NewKey { user, .. } => ("new-key", Target::Session(user)),
+            Deed::NewKey { user, .. } | Deed::RotateKey { user, .. } => {
+                ("new-key", Target::Session(user))
+            }
+            Deed::Revoke { .. } => return ("revoke", None),
             Deed::Disconnect { user } => ("disconnect", Target::Session(user)),
             Deed::SetLimit { target, .. } => ("limit", target),
             Deed::Restrict { target, .. } => ("restrict", target),

@@ -268,6 +268,11 @@ impl Rules {
         self.at_least(7)
     }
 
+    /// The acts `Revoke` and `RotateKey`. Before, their bytes were no deed.
+    pub fn revokes_operators_and_rotates_keys(self) -> bool {
+        self.at_least(7)
+    }
+
     /// False when a day that has issued so many references has no further one. From version 4 on every reference fits
     /// the 63 bits that databases have for it.
     #[inline(always)]

@@ -38,7 +38,7 @@ fn needs_two(deed: &Deed) -> bool {
         deed,
         Close {} | Split { .. } | Dividend { .. } | Bust { .. } | BustRange { .. } | Price { .. }
     );
-    let asks = matches!(deed, NewKey { key, .. } if *key >= 1 << 63);
+    let asks = matches!(deed, NewKey { key, .. } | RotateKey { key, .. } if *key >= 1 << 63);
     let lists = matches!(deed, Rename { .. } | Delist { .. });
     adds || is_final || lists || asks || transfer_id(deed).is_some()
 }
@@ -55,8 +55,12 @@ impl Naive {
             None | Some(Deed::PriceOfRecord { .. } | Deed::NextAuction { .. }) => {
                 return self.say(looked(Refusal::Unreadable as u8));
             }
+            Some(Deed::Revoke { .. } | Deed::RotateKey { .. }) if self.genesis.core_version < 7 => {
+                return self.say(looked(Refusal::Unreadable as u8));
+            }
             Some(deed @ Deed::Show { target }) => {
-                let refusal = self.check_allowed(member, &deed).and(self.check_deed(&deed)).err();
+                let allowed = self.check_not_revoked(by).and(self.check_allowed(member, &deed));
+                let refusal = allowed.and(self.check_deed(&deed)).err();
                 if refusal.is_none() {
                     self.show(target);
                 }
@@ -72,7 +76,11 @@ impl Naive {
             Some(Deed::BustRange { range, standing }) => {
                 Deed::BustRange { range: range.unbegun(), standing }
             }
-            Some(deed @ Deed::NewKey { .. }) if self.genesis.core_version >= 4 => deed,
+            Some(deed @ (Deed::NewKey { .. } | Deed::RotateKey { .. }))
+                if self.genesis.core_version >= 4 =>
+            {
+                deed
+            }
             Some(deed) => with_key(deed, 0),
         };
         if self.records.iter().any(|record| (record.acted.id, record.acted.by) == (id, by)) {
@@ -98,6 +106,7 @@ impl Naive {
         if outcome == Outcome::Done {
             record.deed = match record.deed {
                 Deed::NewKey { user, key } => Deed::NewKey { user, key: key ^ time.0 },
+                Deed::RotateKey { user, key } => Deed::RotateKey { user, key: key ^ time.0 },
                 deed => with_key(deed, time.0),
             };
             self.say(Enacted { deed: record.deed.pack() });
@@ -135,6 +144,7 @@ impl Naive {
         );
         let sixteenths = match (member.is_blank(), stops) {
             (true, _) if matches!(sent, Resume { .. } | Unblock { .. } | Uncross { .. }) => 16,
+            (true, _) if matches!(sent, Revoke { .. }) => 16,
             (true, true) => 15,
             (true, false) | (false, true) => 14,
             (false, false) => 12,
@@ -144,6 +154,7 @@ impl Naive {
         let of_member = self.records.iter().filter(|record| record.acted.member == member).count();
         let share = (room / 16).max(32) * if stops { 4 } else { 3 } / 4;
         refuse_if(!member.is_blank() && of_member >= share, Refusal::JournalFull)?;
+        self.check_not_revoked(by)?;
         self.check_allowed(member, &sent)?;
         let ends_prevention = matches!(sent, SetPrevention { prevention: Prevention::None, .. });
         refuse_if(ends_prevention && self.binding.contains(&member), Refusal::NotAllowed)?;
@@ -189,6 +200,25 @@ impl Naive {
         Ok(Outcome::Requested)
     }
 
+    /// `Revoked` if an act of any day has revoked this person.
+    pub(super) fn check_not_revoked(&self, operator: Operator) -> Result<(), Refusal> {
+        let mut all = self.genesis.admin.standing.iter().chain(&self.records);
+        let revokes =
+            |record: &Record| record.deed == Deed::Revoke { operator } && record.is_done();
+        refuse_if(all.any(revokes), Refusal::Revoked)
+    }
+
+    /// True when the last act that gave `user` a key today left it the old one too.
+    pub(super) fn has_two_keys(&self, user: User) -> bool {
+        let done = self.records.iter().rev().filter(|record| record.is_done());
+        let mut keys = done.filter_map(|record| match record.deed {
+            Deed::NewKey { user: of, .. } if of == user => Some(false),
+            Deed::RotateKey { user: of, .. } if of == user => Some(true),
+            _ => None,
+        });
+        keys.next() == Some(true)
+    }
+
     /// The day's acts, oldest first.
     pub fn acts(&self) -> &[Record] {
         &self.records
@@ -202,6 +232,7 @@ impl Naive {
             };
             request.outcome() == Outcome::Requested
                 && now < request.lapses
+                && self.check_not_revoked(request.by).is_ok()
                 && !self.records[at..].iter().any(decides)
         };
         let all = self.records.iter().enumerate();

@@ -199,6 +199,14 @@ impl Naive {
             Deed::NewKey { user, .. } | Deed::Disconnect { user } => {
                 self.check_known(Target::Session(user))
             }
+            Deed::RotateKey { user, .. } => {
+                self.check_known(Target::Session(user))?;
+                refuse_if(self.has_two_keys(user), Overlaps)
+            }
+            Deed::Revoke { operator } => {
+                refuse_if(!is_name(operator), BadValue)?;
+                self.check_not_revoked(operator)
+            }
             Deed::SetLimit { target, limit, value, own } => {
                 self.check_known(target)?;
                 self.check_limit(target, limit, value, own)

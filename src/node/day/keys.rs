@@ -160,7 +160,9 @@ pub(crate) fn locked_out(config: &Config, storage: &dyn Storage, acts: &[Record]
     let given = acts.iter().filter(|act| act.is_done() && !act.deed.is_revocation());
     let given = given.filter_map(|act| match act.deed {
         Deed::AddSession { key: SERVICES_KEY_NUMBER, .. } => None,
-        Deed::AddSession { user, .. } | Deed::NewKey { user, .. } => Some((user, act.acted.time)),
+        Deed::AddSession { user, .. }
+        | Deed::NewKey { user, .. }
+        | Deed::RotateKey { user, .. } => Some((user, act.acted.time)),
         _ => None,
     });
     let given: BTreeMap<User, Nanos> = given.collect();

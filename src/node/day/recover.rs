@@ -6,6 +6,8 @@
 
 use crate::StartError;
 use rialto_base::types::*;
+use rialto_exchange::act::{Act, Deed, Record};
+use rialto_exchange::command::Command;
 use rialto_exchange::event::Event;
 use rialto_exchange::genesis::{Genesis, StoredGenesis};
 use rialto_exchange::roster::Roster;
@@ -162,11 +164,37 @@ fn guard(operators: &[Operator], day: &Day) -> Result<Guard, StartError> {
         dir: day.dir().to_path_buf(),
         log_id: options.log_id,
     };
+    let operators = |before| {
+        let revoked = revoked_before(commands, before)?;
+        Ok(operators.iter().filter(|operator| !revoked.contains(&operator.name)).cloned().collect())
+    };
     let looked = Guard::look(place, operators, |seq| {
         checksum_of(commands, seq).map_err(std::io::Error::other)
     });
     // If the log is at fault, the operator must not be sent to the guard's files.
     looked.map_err(|error| error.downcast().map_or_else(StartError::Guard, StartError::Read))
+}
+
+/// The people who are revoked when command `end` comes. It reads the commands before that, as no exchange has applied them yet.
+fn revoked_before(commands: &Log, end: Seq) -> std::io::Result<Vec<String>> {
+    let mut reader = commands.reader_unbounded().map_err(std::io::Error::other)?;
+    // A Genesis that cannot be read is reported by the start itself.
+    let genesis = read_genesis(&mut reader).ok();
+    let standing = genesis.iter().flat_map(|(stored, _)| &stored.genesis().admin.standing);
+    let mut revoked = Vec::from_iter(standing.filter_map(Record::revoked));
+    while let Some(record) =
+        reader.next().map_err(std::io::Error::other)?.filter(|record| record.seq < end)
+    {
+        if let Some(Command::Act(bytes)) = Command::decode(record.kind, record.payload)
+            && let Some(act) = Act::get(bytes)
+            && let Some(Deed::Revoke { operator }) = act.deed.open()
+            && act.member.is_blank()
+            && !revoked.contains(&act.by)
+        {
+            revoked.push(operator);
+        }
+    }
+    Ok(revoked.iter().map(|name| name.text()).collect())
 }
 
 /// The checksum of command `seq`; `None` if the log does not have it.

@@ -4,16 +4,18 @@
 //! The venue may start no program once it has given its privileges away, so it starts this one first.
 //! Consumes lines of its input: `EVERY DIR` (keep a shadow of that day) and `none`; produces lines on
 //! its output: `pid N`, `none`, `diverged`. Ends with its input, or with the venue. Opens no socket, and has no
-//! capability. For a node of a cluster it also reads the configuration when that changes, and says `edit` and its JSON.
+//! capability. It also reads the configuration when that changes. It then says `staff` and the operators as JSON, and for a node of a
+//! cluster `edit` and its JSON.
 
 use crate::cluster::Edit;
 use crate::supervisor::child::{die_with, orphaned};
+use crate::supervisor::staff;
 use crate::supervisor::watched::Watched;
 use crate::voice;
 use anyhow::Context;
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::Nanos;
-use rialto_control::config::Config;
+use rialto_control::config::{Config, Staff};
 use rialto_control::status;
 use rialto_host::sandbox;
 use rialto_replay::snapshot;
@@ -37,8 +39,8 @@ pub const STARVED: u8 = 4;
 /// How often it looks after the shadow.
 const LOOK: Duration = Duration::from_millis(200);
 
-/// The keeper's process, until its input ends or `parent` is no longer its parent. `config` is the file of a cluster's node.
-pub fn run(parent: u32, config: Option<PathBuf>) -> anyhow::Result<ExitCode> {
+/// The keeper's process, until its input ends or `parent` is no longer its parent. `config` is the file to watch.
+pub fn run(parent: u32, config: Option<PathBuf>, is_node: bool) -> anyhow::Result<ExitCode> {
     die_with(Some(parent));
     sandbox::drop_capabilities(); // what is left of them harms nobody
     // A terminal's Ctrl-C and a service manager's SIGTERM are for the venue: the end of the input says
@@ -61,8 +63,16 @@ pub fn run(parent: u32, config: Option<PathBuf>) -> anyhow::Result<ExitCode> {
     let mut told = String::new();
     let mut watched = config.map(Watched::new);
     while !orphaned(Some(parent)) {
-        if let Some(edit) = watched.as_mut().and_then(edited) {
-            let _ = writeln!(std::io::stdout(), "edit {}", serde_json::to_string(&edit)?);
+        if let Some(watched) = &mut watched
+            && watched.is_edited()
+        {
+            // First, because the tables of a market can take seconds.
+            if let Some(staff) = staff::read(watched.config()) {
+                let _ = writeln!(std::io::stdout(), "staff {}", staff::to_json(staff)?);
+            }
+            if let Some(edit) = is_node.then(|| edit_of(watched.config())).flatten() {
+                let _ = writeln!(std::io::stdout(), "edit {}", serde_json::to_string(&edit)?);
+            }
         }
         match lines.recv_timeout(LOOK) {
             Ok(line) => {
@@ -96,13 +106,13 @@ pub fn run(parent: u32, config: Option<PathBuf>) -> anyhow::Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
-/// What a node's configuration says, if it has changed.
-fn edited(watched: &mut Watched) -> Option<Edit> {
-    let error = match watched.is_edited().then(|| Config::load(watched.config()))? {
+/// What a node's configuration says.
+fn edit_of(path: &Path) -> Option<Edit> {
+    let error = match Config::load(path) {
         Ok(config) => return Edit::of(&config),
         Err(error) => error,
     };
-    let partial = Config::load_for_open_day(watched.config());
+    let partial = Config::load_for_open_day(path);
     match partial {
         Some(_) => tracing::warn!("the next day does not begin until this is corrected: {error}"),
         None => tracing::warn!("the running node cannot take its changed file: {error}"),
@@ -114,6 +124,8 @@ fn edited(watched: &mut Watched) -> Option<Edit> {
 pub struct Shadows {
     /// What the file of a cluster's node has said last.
     pub edit: Option<Edit>,
+    /// The operators of the file after an edit, until the venue takes them.
+    pub staff: Option<Staff>,
     process: Option<(Child, ChildStdin, ChildStdout)>,
     dir: PathBuf,
     /// Read and not yet a whole line.
@@ -123,15 +135,17 @@ pub struct Shadows {
 }
 
 impl Shadows {
-    /// Starts the keeper, if `config` has snapshots or a cluster.
+    /// Starts the keeper, if `config` has snapshots, a cluster or an admin port.
     pub fn start(config: &Config) -> anyhow::Result<Shadows> {
-        let watched = config.cluster.as_ref().map(|_| config.path.as_path());
+        let has_operators =
+            config.admin.is_some() && !rialto_control::practice::is_built_in(&config.path);
+        let watched = (config.cluster.is_some() || has_operators).then_some(config);
         let process = (config.snapshot_every_seconds > 0 || watched.is_some())
             .then(|| spawn(watched))
             .transpose()
             .context("cannot start the process that makes snapshots")?;
         let (dir, partial) = (PathBuf::new(), Vec::new());
-        Ok(Shadows { edit: None, process, dir, partial, pid: None, diverged: false })
+        Ok(Shadows { edit: None, staff: None, process, dir, partial, pid: None, diverged: false })
     }
 
     /// From now on the shadow is of the day in `dir`; `every_seconds` 0 = no shadow.
@@ -175,7 +189,7 @@ impl Shadows {
                 Ok(0) => {
                     tracing::warn!(
                         "the process that makes snapshots has ended: no new snapshots until the \
-                         venue is restarted"
+                         venue is restarted, and until then no edit of the configuration takes effect"
                     );
                     (self.process, self.pid) = (None, None);
                     return;
@@ -190,6 +204,10 @@ impl Shadows {
             let line = String::from_utf8_lossy(&line);
             if let Some(edit) = line.strip_prefix("edit ") {
                 self.edit = serde_json::from_str(edit).ok();
+                continue;
+            }
+            if let Some(json) = line.strip_prefix("staff ") {
+                self.staff = staff::from_json(json);
                 continue;
             }
             self.pid = line.trim().strip_prefix("pid ").and_then(|pid| pid.parse().ok());
@@ -225,14 +243,15 @@ impl Drop for Shadows {
     }
 }
 
-fn spawn(config: Option<&Path>) -> anyhow::Result<(Child, ChildStdin, ChildStdout)> {
+fn spawn(watched: Option<&Config>) -> anyhow::Result<(Child, ChildStdin, ChildStdout)> {
     // An upgrade may have replaced the file since the venue's parent was started.
     let own = Some(std::env::current_exe()?).filter(|file| file.exists());
     let mut child = Command::new(own.unwrap_or("/proc/self/exe".into()))
         .arg0("rialto")
         .arg("keeper")
         .args(["--parent", &std::process::id().to_string()])
-        .args(config.into_iter().flat_map(|path| [Path::new("--config"), path]))
+        .args(watched.into_iter().flat_map(|config| [Path::new("--config"), &config.path]))
+        .args(watched.and_then(|config| config.cluster.as_ref()).map(|_| "--node"))
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
         .spawn()?;

@@ -18,6 +18,7 @@ mod predecessor;
 mod recorder;
 mod room;
 mod services;
+mod staff;
 mod status;
 mod subscribers;
 mod telling;
@@ -279,6 +280,8 @@ fn serve(
     };
     let started = clock.wall();
     let mut node = venue.cluster.clone().map(node::Node::new);
+    // With the operators that the file has now.
+    let mut edited = config.clone();
     while goes_on(&run.alarms) && !ended && !memory_gone && !supervisor.must_leave() {
         if begins(&mut over, venue.status.day_over().is_some()) {
             say!(
@@ -316,9 +319,14 @@ fn serve(
             run.shadows.keep(&venue.facts.day, shadow_seconds(has_shadow));
         }
         run.shadows.look();
+        let has_new_staff = run.shadows.staff.take().is_some_and(|staff| edited.take_staff(staff));
+        if let (true, Some(port), Some(admin)) = (has_new_staff, &venue.admin, &edited.admin) {
+            port.set_staff(admin.staff());
+            say!("reloaded: the operators are those of the file");
+        }
         ended = match &mut node {
             Some(node) => {
-                node.reload(config, run.shadows.edit.as_ref());
+                node.reload((&edited, has_new_staff), run.shadows.edit.as_ref());
                 node.watch(stop, || supervisor.is_done(clock.now()))
             }
             None => {

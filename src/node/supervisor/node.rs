@@ -196,9 +196,13 @@ impl Node {
         }
     }
 
-    /// Gives the node what its file says now, if that is new. `config` is what it runs with.
-    pub(super) fn reload(&mut self, config: &Config, edit: Option<&Edit>) {
-        let Some(edit) = edit.filter(|edit| self.edit.as_ref() != Some(edit)) else { return };
+    /// Gives the node what its file says now, if that is new. `config` is what it runs with. Its operators are a part of the
+    /// digest that nodes compare.
+    pub(super) fn reload(&mut self, (config, has_new_staff): (&Config, bool), edit: Option<&Edit>) {
+        let Some(edit) = edit.filter(|edit| has_new_staff || self.edit.as_ref() != Some(edit))
+        else {
+            return;
+        };
         match self.shared.reload(config, self.edit.insert(edit.clone())) {
             Ok(true) => say!("reloaded: the keys and members of [cluster] are those of the file"),
             Ok(false) => {}

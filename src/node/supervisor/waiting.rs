@@ -7,7 +7,7 @@ use crate::text::with_causes;
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::Nanos;
 use rialto_control::admin::night::Night;
-use rialto_control::config::{Config, HOURS_FILE, Zone};
+use rialto_control::config::{Config, HOURS_FILE, Staff, Zone};
 use rialto_store::{FileStorage, Storage};
 use std::time::Duration;
 
@@ -32,7 +32,7 @@ impl<'a> Reader<'a> {
         Reader { options, files: Watched::new(options.config.clone()), failed: None }
     }
 
-    /// Reads the files, which can take seconds. A fault goes to `tell`, and leaves `config` as it is.
+    /// Reads the files, which can take seconds. A fault goes to `tell`, and leaves `config` as it is, except for its operators.
     pub(super) fn read(&mut self, config: &mut Config, tell: &mut dyn FnMut(String)) {
         match load(self.options) {
             Ok(read) => {
@@ -43,6 +43,9 @@ impl<'a> Reader<'a> {
             }
             Err(error) => {
                 self.failed = Some(0);
+                if let Ok((staff, _)) = Staff::load(&self.options.config) {
+                    config.take_staff(staff);
+                }
                 tell(not_as_it_is(&error.into()));
             }
         }

@@ -24,6 +24,8 @@ pub struct Binding {
     pub withdrawn: bool,
     /// Ended by the end of the day: what it has not got yet can still be had.
     pub served: bool,
+    /// The login was made with the key that an act has replaced with an overlap.
+    pub has_old_key: bool,
     /// Flags granted.
     pub flags: u8,
     /// Dead time granted, ms.
@@ -47,6 +49,7 @@ impl Binding {
         generation: 0,
         withdrawn: false,
         served: false,
+        has_old_key: false,
         flags: 0,
         dead_time_ms: 0,
         token: Alpha([0; 10]),
@@ -73,6 +76,7 @@ fn pack(b: &Binding) -> [u64; WORDS] {
             | (b.bound as u64) << 40
             | (b.served as u64) << 41
             | (b.withdrawn as u64) << 42
+            | (b.has_old_key as u64) << 43
             | (b.dead_time_ms as u64) << 48,
         word(&token[..8]),
         word(&token[8..]) | (b.address.port() as u64) << 16 | ip << 32,
@@ -98,6 +102,7 @@ fn unpack(w: &[u64; WORDS]) -> Binding {
         bound: (w[0] >> 40) & 1 == 1,
         served: (w[0] >> 41) & 1 == 1,
         withdrawn: (w[0] >> 42) & 1 == 1,
+        has_old_key: (w[0] >> 43) & 1 == 1,
         generation: w[0] as u32,
         flags: (w[0] >> 32) as u8,
         dead_time_ms: (w[0] >> 48) as u16,
@@ -418,6 +423,7 @@ mod tests {
             generation: n as u32,
             withdrawn: n % 5 == 1,
             served: n % 3 == 1,
+            has_old_key: n % 7 == 1,
             flags: n % 4,
             dead_time_ms: 1_000 + n as u16,
             token: Alpha([n; 10]),

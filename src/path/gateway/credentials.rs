@@ -40,6 +40,8 @@ pub(super) struct Terms {
     pub(super) name: SessionName,
     pub(super) key: Key,
     pub(super) mark: [u8; 4],
+    /// Key and mark from before an act that has replaced the key with an overlap.
+    pub(super) old: Option<(Key, [u8; 4])>,
 }
 
 impl Credentials {
@@ -58,6 +60,7 @@ impl Credentials {
                 grant: Grant::configured(session.user),
                 name: session.name,
                 key: session.key,
+                old: None,
             }
         };
         let terms = config.sessions.iter().map(terms).collect();
@@ -75,7 +78,7 @@ impl Credentials {
         &self.terms[usize::from(slot.0)]
     }
 
-    /// Takes what acts have set for a slot that exists. False: that is nothing new. Two HMACs otherwise.
+    /// Takes what acts have set for a slot that exists. False: that is nothing new. Two HMACs for each key otherwise.
     pub(super) fn follow(&mut self, slot: SessionSlot, grant: Grant) -> bool {
         let terms = &mut self.terms[usize::from(slot.0)];
         if grant == terms.grant || grant.user.is_blank() {
@@ -85,12 +88,14 @@ impl Credentials {
         if terms.configured.user.is_blank() {
             terms.name.0[..grant.user.0.len()].copy_from_slice(&grant.user.0);
         }
-        terms.key = match (grant.key_number, &self.services_key) {
-            (0, _) => terms.configured.key,
+        let configured = terms.configured.key;
+        let key_of = |number| match (number, &self.services_key) {
+            (0, _) => configured,
             (SERVICES_KEY_NUMBER, Some(key)) => services_key(key, &grant.user),
             // Also if the configuration has lost its services' key: the session then has a key that nobody was told.
             (number, _) => derived_key(&self.gateway_key, &grant.user, number),
         };
+        terms.key = key_of(grant.key_number);
         let mut networks = [[0; 5]; Allow::NETWORKS_MAX];
         let sources = match &grant.allow {
             None => &terms.sources[..],
@@ -99,7 +104,9 @@ impl Credentials {
                 sources(&mut networks[..allow.networks().count()])
             }
         };
-        terms.mark = credentials_mark(&self.gateway_key, &terms.key, sources);
+        let mark_of = |key: &Key| credentials_mark(&self.gateway_key, key, sources);
+        terms.mark = mark_of(&terms.key);
+        terms.old = grant.old_key_number.map(key_of).map(|key| (key, mark_of(&key)));
         true
     }
 
@@ -114,12 +121,22 @@ impl Credentials {
     /// the session now needs.
     pub(super) fn withdrawn(&self, slot: SessionSlot, login: &LoggedIn) -> bool {
         let terms = self.of(slot);
-        login.credentials != [0; 4] && login.credentials != terms.mark
+        login.credentials != [0; 4] && login.credentials != terms.mark && !terms.is_old(login)
             || terms.lacks_mac(login.flags)
     }
 }
 
 impl Terms {
+    /// True when the login was checked against the old key of an overlap.
+    pub(super) fn is_old(&self, login: &LoggedIn) -> bool {
+        self.old.is_some_and(|(_, mark)| mark == login.credentials && mark != self.mark)
+    }
+
+    /// The key of a login. `is_old`: it was made with the old key of an overlap.
+    pub(super) fn key_of(&self, is_old: bool) -> &Key {
+        self.old.as_ref().filter(|_| is_old).map_or(&self.key, |(key, _)| key)
+    }
+
     /// True when its list has `ip`.
     fn allows(&self, ip: Ipv4Addr) -> bool {
         let network = |(address, prefix)| Network { address: Ipv4Addr::from(address), prefix };

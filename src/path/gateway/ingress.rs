@@ -352,10 +352,14 @@ impl<C: Commands> IngressState<C> {
                 self.names.insert(at, (terms.name, slot));
             }
         }
-        if binding.generation != session.binding.generation {
-            let key = self.auth.key(slot);
+        let is_new = binding.generation != session.binding.generation;
+        // An overlap may have begun between the two readings of the board. The next reading then corrects the key.
+        if is_new || binding.has_old_key != session.binding.has_old_key {
+            let key = self.auth.credentials.of(slot).key_of(binding.has_old_key);
             session.keys = (binding.flags & FLAG_PACKET_MAC != 0)
                 .then(|| packet_keys(key, &binding.client_nonce, &binding.server_nonce));
+        }
+        if is_new {
             session.pending.restart(self.board.applied(slot));
         }
         // After a restart the key of a login that has ended is not known, if an act has replaced it. Its token gets only J.

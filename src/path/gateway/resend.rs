@@ -167,7 +167,12 @@ impl<P: Port> Resender<P> {
         self.credentials.follow(ask.session, self.board.grant(ask.session));
         let session = self.credentials.of(ask.session);
         let seal_key = (binding.flags & FLAG_PACKET_MAC != 0).then(|| {
-            packet_keys(&session.key, &binding.client_nonce, &binding.server_nonce).server
+            packet_keys(
+                session.key_of(binding.has_old_key),
+                &binding.client_nonce,
+                &binding.server_nonce,
+            )
+            .server
         });
         let mut number = ask.from;
         let mut buffer = [0; PAYLOAD_BYTES_MAX];

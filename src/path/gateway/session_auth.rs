@@ -36,6 +36,8 @@ pub enum LoginVerdict {
     Silence,
     /// Valid: to be sequenced.
     Valid(SessionSlot),
+    /// The same, with the old key of an overlap.
+    OldKey(SessionSlot),
 }
 
 /// Users, keys and the memory of failures.
@@ -95,11 +97,6 @@ impl Authenticator {
         Some(self.users[at].1)
     }
 
-    /// Key of a session; `slot` is one of [`Authenticator::slot_of`].
-    pub fn key(&self, slot: SessionSlot) -> &[u8; 32] {
-        &self.credentials.of(slot).key
-    }
-
     /// Judges an L. `binding` is the committed binding of its user, `NONE` for an unknown one.
     /// Cost: up to three HMACs, about 1.5 us.
     pub fn judge(
@@ -143,8 +140,8 @@ impl Authenticator {
         if self.failures.silenced(from, now) {
             return LoginVerdict::Silence;
         }
-        let slot = match self.authorised(slot, block, login, from) {
-            Ok(slot) => slot,
+        let (slot, is_old_key) = match self.authorised(slot, block, login, from) {
+            Ok(found) => found,
             Err(why) => {
                 self.failures.note(from, now);
                 return LoginVerdict::Refuse(why);
@@ -169,16 +166,17 @@ impl Authenticator {
         if binding.bound && login.flags & FLAG_GIVE_WAY != 0 {
             return LoginVerdict::Refuse(Why::Bound);
         }
-        LoginVerdict::Valid(slot)
+        if is_old_key { LoginVerdict::OldKey(slot) } else { LoginVerdict::Valid(slot) }
     }
 
+    /// The session, and whether the login has the old key of an overlap.
     fn authorised(
         &self,
         slot: Option<SessionSlot>,
         block: &[u8; LOGIN_BYTES],
         login: &Login,
         from: SocketAddrV4,
-    ) -> Result<SessionSlot, Why> {
+    ) -> Result<(SessionSlot, bool), Why> {
         let known_flags = FLAG_CANCEL_ON_DISCONNECT | FLAG_PACKET_MAC | FLAG_GIVE_WAY;
         let well_formed = login.version == VERSION && login.flags & !known_flags == 0;
         let terms = slot.map(|slot| self.credentials.of(slot));
@@ -186,13 +184,16 @@ impl Authenticator {
         // An unknown user costs the same HMAC as a known one: the answer's time tells nothing.
         let nobody = [0; 32];
         let key = terms.map_or(&nobody, |terms| &terms.key);
-        let signed = verify_login(key, block, self.public.ip().octets(), self.public.port());
+        let verify = |key| verify_login(key, block, self.public.ip().octets(), self.public.port());
+        let is_old_key =
+            terms.and_then(|terms| terms.old.as_ref()).is_some_and(|(old, _)| verify(old));
+        let signed = verify(key) || is_old_key;
         match slot {
             None => Err(Why::User),
             Some(_) if !allowed => Err(Why::Source),
             Some(_) if !well_formed => Err(Why::Form),
             Some(_) if !signed => Err(Why::Key),
-            Some(slot) => Ok(slot),
+            Some(slot) => Ok((slot, is_old_key)),
         }
     }
 }

@@ -8,6 +8,7 @@
 
 pub mod crash;
 mod lines;
+pub mod signature;
 pub mod void;
 
 pub use crash::Crash;
@@ -66,11 +67,11 @@ impl Guard {
     }
 
     /// Reads what runs before have left. `checksum_of` tells a command's checksum, `None` when the log
-    /// has no such command. A command that two of `operators` have voided is void from here on. One that
-    /// crashed another release is tried again: this one may have the correction.
+    /// has no such command. `operators` tells who may void a command, and is asked only if one needs it. A command that two
+    /// of them have voided is void from here on. One that crashed another release is tried again: this one may have the correction.
     pub fn look(
         place: Place,
-        operators: &[Operator],
+        operators: impl FnOnce(Seq) -> io::Result<Vec<Operator>>,
         checksum_of: impl FnOnce(Seq) -> io::Result<Option<u32>>,
     ) -> io::Result<Guard> {
         let mut voids = Voids::load(&*place.storage, &place.dir, place.log_id)?;
@@ -89,7 +90,7 @@ impl Guard {
             && crash.deaths >= DEATHS_MAX
             && !voids.contains(crash.command)
         {
-            let signed = void::signed(&place, crash, operators)?;
+            let signed = void::signed(&place, crash, || operators(crash.command))?;
             if let [first, second, ..] = &signed[..] {
                 void::resolve(&place, first, second)?;
                 voids.add(crash.command);
@@ -185,7 +186,7 @@ mod tests {
         let (command, why) = (Seq(5), String::new());
         let noted = Crash { log_id: 7, command, checksum: 1, deaths: 1, why };
         crash::write(&*place.storage, &place.dir, &noted).unwrap();
-        let mut guard = Guard::look(place, &[], |_| Ok(Some(1))).unwrap();
+        let mut guard = Guard::look(place, |_| Ok(Vec::new()), |_| Ok(Some(1))).unwrap();
         assert_eq!(guard.halted_before(), None);
         guard.stand();
         assert_eq!(guard.halted_before(), Some(command));

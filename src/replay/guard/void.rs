@@ -5,6 +5,7 @@
 //! (engine, replay, shadow), so that a day's directory goes on explaining itself without keys.
 
 pub use super::lines::parse_hex;
+use super::signature::{PublicKey, SIGNATURE_BYTES, SecretKey};
 use super::{Crash, Place, lines, read_if_there};
 use hmac::{Hmac, Mac};
 use rialto_base::types::Seq;
@@ -23,6 +24,8 @@ pub struct Operator {
     pub name: String,
     /// Key. Never printed, never logged.
     pub key: [u8; 32],
+    /// `key` is the public one.
+    pub is_public: bool,
 }
 
 impl std::fmt::Debug for Operator {
@@ -50,28 +53,54 @@ pub struct Void {
     pub checksum: u32,
     /// Who voids it.
     pub operator: String,
-    /// HMAC-SHA256 with the operator's key over all of the above.
-    pub mac: [u8; 32],
+    /// Over all of the above.
+    proof: Proof,
+}
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+enum Proof {
+    Signature([u8; SIGNATURE_BYTES]),
+    /// HMAC-SHA256 under the secret key, as releases before 0.7.0 have stored it.
+    Hmac([u8; 32]),
+}
+
+impl Proof {
+    /// Its key in a file, and its value.
+    fn line(&self) -> (&'static str, String) {
+        match self {
+            Proof::Signature(signature) => ("signature", hex(signature)),
+            Proof::Hmac(mac) => ("hmac", hex(mac)),
+        }
+    }
 }
 
 impl Void {
-    /// The void of the command that `crash` tells of, signed.
+    /// The void of the command that `crash` tells of, signed. Panics unless `operator` has the secret key.
     pub fn sign(place: &Place, crash: &Crash, operator: &Operator) -> Void {
+        assert!(!operator.is_public, "a public key cannot sign");
         let mut void = Void {
             day: place.day(),
             log_id: crash.log_id,
             command: crash.command,
             checksum: crash.checksum,
             operator: operator.name.clone(),
-            mac: [0; 32],
+            proof: Proof::Signature([0; SIGNATURE_BYTES]),
         };
-        void.mac = void.hmac(&operator.key).finalize().into_bytes().into();
+        void.proof = Proof::Signature(SecretKey::new(&operator.key).sign(&void.message()));
         void
     }
 
     /// True when `operator` has signed it.
     pub fn is_signed_by(&self, operator: &Operator) -> bool {
-        self.operator == operator.name && self.hmac(&operator.key).verify_slice(&self.mac).is_ok()
+        let is_proven = match &self.proof {
+            Proof::Signature(signature) => PublicKey::of_written(&operator.key, operator.is_public)
+                .is_some_and(|key| key.verifies(&self.message(), signature)),
+            // Anybody can make an HMAC under a public key.
+            Proof::Hmac(mac) => {
+                !operator.is_public && self.hmac(&operator.key).verify_slice(mac).is_ok()
+            }
+        };
+        self.operator == operator.name && is_proven
     }
 
     fn pairs(&self) -> [(&'static str, String); 5] {
@@ -85,12 +114,14 @@ impl Void {
     }
 
     fn hmac(&self, key: &[u8; 32]) -> Hmac<Sha256> {
-        let mut mac = Hmac::<Sha256>::new_from_slice(key).expect("a key of any length will do");
-        mac.update(HEAD.as_bytes());
-        for (key, value) in self.pairs() {
-            mac.update(format!("\n{key} {value}").as_bytes());
-        }
-        mac
+        let mac = Hmac::<Sha256>::new_from_slice(key).expect("a key of any length will do");
+        mac.chain_update(self.message())
+    }
+
+    /// What is signed.
+    fn message(&self) -> Vec<u8> {
+        let lines = self.pairs().map(|(key, value)| format!("\n{key} {value}"));
+        (HEAD.to_string() + &lines.concat()).into_bytes()
     }
 
     /// Where it lies.
@@ -105,7 +136,7 @@ impl Void {
             return Ok(false);
         }
         let mut pairs = self.pairs().to_vec();
-        pairs.push(("hmac", hex(&self.mac)));
+        pairs.push(self.proof.line());
         place.storage.write_durably(&path, &lines::write(HEAD, &pairs))?;
         Ok(true)
     }
@@ -118,7 +149,10 @@ impl Void {
             command: Seq(pairs.number("command")?),
             checksum: pairs.hex("checksum")? as u32,
             operator: pairs.text("operator")?,
-            mac: pairs.bytes("hmac")?,
+            proof: match pairs.bytes("hmac") {
+                Ok(mac) => Proof::Hmac(mac),
+                Err(_) => Proof::Signature(pairs.bytes("signature")?),
+            },
         })
     }
 }
@@ -156,10 +190,11 @@ fn files_of(place: &Place, command: Seq) -> io::Result<Vec<(PathBuf, Void)>> {
 pub(super) fn signed(
     place: &Place,
     crash: &Crash,
-    operators: &[Operator],
+    operators: impl FnOnce() -> io::Result<Vec<Operator>>,
 ) -> io::Result<Vec<Void>> {
-    let mut good = Vec::new();
-    for (path, void) in files_of(place, crash.command)? {
+    let (mut good, files) = (Vec::new(), files_of(place, crash.command)?);
+    let operators = if files.is_empty() { Vec::new() } else { operators()? };
+    for (path, void) in files {
         let about = void.day == place.day()
             && (void.log_id, void.command) == (crash.log_id, crash.command)
             && void.checksum == crash.checksum;
@@ -170,7 +205,7 @@ pub(super) fn signed(
         place.storage.rename(&path, &path.with_extension("refused"))?;
         tracing::error!(
             "the void of command {} by {} is not signed with this operator's key in the \
-             configuration: it is renamed to .refused",
+             configuration, or the operator lacks the role `market` or is revoked: it is renamed to .refused",
             crash.command.0,
             void.operator
         );
@@ -183,9 +218,9 @@ pub(super) fn signed(
 pub(super) fn resolve(place: &Place, first: &Void, second: &Void) -> io::Result<()> {
     let mut pairs: Vec<(&str, String)> = first.pairs()[..4].to_vec();
     pairs.push(("operator1", first.operator.clone()));
-    pairs.push(("hmac1", hex(&first.mac)));
+    pairs.push(("proof1", first.proof.line().1));
     pairs.push(("operator2", second.operator.clone()));
-    pairs.push(("hmac2", hex(&second.mac)));
+    pairs.push(("proof2", second.proof.line().1));
     let path = Voids::path(&place.dir, first.command);
     place.storage.write_durably(&path, &lines::write(RESOLVED_HEAD, &pairs))
 }
@@ -257,17 +292,47 @@ mod tests {
     use rialto_store::files;
 
     #[test]
+    fn a_public_key_checks_a_void_and_cannot_make_one() {
+        let home = tempfile::tempdir().unwrap();
+        let place = Place { storage: files(), dir: home.path().into(), log_id: 7 };
+        let crash =
+            Crash { log_id: 7, command: Seq(5), checksum: 1, deaths: 2, why: String::new() };
+        let secret = Operator { name: "ANNA".into(), key: [1; 32], is_public: false };
+        let key = SecretKey::new(&secret.key).public().bytes();
+        let public = Operator { key, is_public: true, ..secret.clone() };
+        let stored = |void: &Void| {
+            assert!(void.store(&place).unwrap());
+            let read = found(&place, crash.command).unwrap().remove(0);
+            std::fs::remove_file(void.path(home.path())).unwrap();
+            [&secret, &public].map(|operator| read.is_signed_by(operator))
+        };
+        let void = Void::sign(&place, &crash, &secret);
+        let with_hmac = |key| Void {
+            proof: Proof::Hmac(void.hmac(key).finalize().into_bytes().into()),
+            ..void.clone()
+        };
+        assert_eq!(stored(&void), [true, true]);
+        assert_eq!(stored(&Void { checksum: 2, ..void.clone() }), [false, false]);
+        assert_eq!(stored(&with_hmac(&secret.key)), [true, false], "of an earlier release");
+        assert_eq!(stored(&with_hmac(&key)), [false, false]);
+        assert_eq!(
+            stored(&Void::sign(&place, &crash, &Operator { key, ..secret.clone() })),
+            [false, false]
+        );
+    }
+
+    #[test]
     fn a_refused_void_that_somebody_renamed_is_set_aside() {
         let home = tempfile::tempdir().unwrap();
         let place = Place { storage: files(), dir: home.path().into(), log_id: 7 };
         let (command, why) = (Seq(5), String::new());
         let crash = Crash { log_id: 7, command, checksum: 1, deaths: 2, why };
-        let anna = Operator { name: "ANNA".into(), key: [1; 32] };
+        let anna = Operator { name: "ANNA".into(), key: [1; 32], is_public: false };
         let void = Void::sign(&place, &crash, &anna);
         assert!(void.store(&place).unwrap());
         let renamed = home.path().join(format!("{}BERT", prefix(command)));
         std::fs::rename(void.path(home.path()), &renamed).unwrap();
-        assert!(signed(&place, &crash, &[]).unwrap().is_empty());
+        assert!(signed(&place, &crash, || Ok(Vec::new())).unwrap().is_empty());
         assert!(!renamed.exists() && renamed.with_extension("refused").exists());
     }
 }

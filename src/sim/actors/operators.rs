@@ -1,12 +1,14 @@
-//! The operators at the admin port: two of the venue, and the risk officer of a firm.
+//! The operators at the admin port: two of the venue, the risk officer of a firm, and in some seeds a clerk who is dismissed.
 //!
 //! Consume answers; produce random acts, one at a time, each repeated until it has its answer. They decide requests, end what
 //! they have stopped, and help a member who is locked out. Now and then they send what the port must not take. Both worlds
 //! have them.
 
+use super::channels::{Keys, opened};
 use crate::deeds::{self, Names};
 use crate::plan::MS;
 use crate::plan::keys::traded_symbols;
+use crate::plan::settings::CLERK_KEY;
 use crate::{Actor, Dice, Tally, user};
 use rialto_base::types::*;
 use rialto_base::wire::session::RefusedCode;
@@ -16,6 +18,7 @@ use rialto_control::config::{AdminConfig, Config};
 use rialto_exchange::act::*;
 use rialto_exchange::genesis::SymbolSpec;
 use rialto_net::{MemoryPort, Port};
+use rialto_replay::guard::signature::SecretKey;
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::SocketAddrV4;
@@ -31,6 +34,8 @@ const HEARD_NS: u64 = 1_200 * MS;
 const UNCROSS_AGAIN_NS: u64 = 1_000 * MS;
 /// Place of the risk officer among the operators of the configuration.
 const OFFICER: usize = 2;
+/// Place of the clerk, who has only the role `cash`, and of whom the venue has only the public key.
+const CLERK: usize = 3;
 
 /// What operators and members tell each other outside the venue.
 #[derive(Default)]
@@ -75,6 +80,8 @@ struct Errand {
 /// See the module's head.
 pub struct Operators {
     admin: AdminConfig,
+    /// Of each of its operators.
+    keys: Vec<Keys>,
     addresses: Vec<SocketAddrV4>,
     port: MemoryPort,
     office: SharedOffice,
@@ -131,8 +138,14 @@ impl Operators {
         let sessions = config.sessions.iter().map(|session| session.spec);
         let mut dice = Dice::new(seed, "operators");
         let has_trial_days = matches!(config.day.end, rialto_control::config::DayEnd::After(_));
+        let admin = config.admin.clone().expect("a plan with acts has an admin port");
+        let keys = admin
+            .operators
+            .iter()
+            .map(|it| Keys::new(config, it.name, if it.is_public { CLERK_KEY } else { it.key }));
         Operators {
-            admin: config.admin.clone().expect("a plan with acts has an admin port"),
+            keys: keys.collect(),
+            admin,
             addresses: config.admin_addresses(),
             port,
             office,
@@ -193,6 +206,16 @@ impl Operators {
             false => self.names.deed(&mut self.dice),
         };
         let mut operator = self.dice.pick(&[0, 0, 0, 1, 1, 1, OFFICER]);
+        if let Some(clerk) = self.admin.operators.get(CLERK) {
+            match (deed, self.dice.below(12)) {
+                (_, 0) if self.drawn > 20 => deed = Deed::Revoke { operator: clerk.name },
+                (_, 1) => {
+                    deed = Deed::RotateKey { user: self.dice.pick(&self.names.users), key: 0 }
+                }
+                (Deed::Deposit { .. } | Deed::Withdraw { .. }, _) | (_, 2) => operator = CLERK,
+                _ => {}
+            }
+        }
         match &mut deed {
             Deed::Close {} if !self.may_close => return,
             Deed::AddSession { user, .. } => *user = self.guest,
@@ -230,20 +253,25 @@ impl Operators {
     /// The act that is under way, or else the question for the day.
     fn send(&mut self, now: Nanos) {
         let errand = self.current.filter(|_| self.day.is_some());
-        let operator = &self.admin.operators[errand.map_or(0, |errand| errand.operator)];
+        let index = errand.map_or(0, |errand| errand.operator);
+        let (operator, Keys { channel, secret }) =
+            (&self.admin.operators[index], &self.keys[index]);
+        let signed = |head, body: &[u8], key: &SecretKey| {
+            channel.request(&head, body, |message| key.sign(message))
+        };
         let topic = if errand.is_some() { Topic::Act } else { Topic::Venue };
         let head = Head::request(topic, operator.name, self.day.unwrap_or(0), self.nonce);
         let head = Head { time: now, ..head };
         let body = errand.map_or(Vec::new(), |errand| errand.wish.bytes());
-        let mut datagrams = vec![head.signed(&body, &operator.key)];
+        let mut datagrams = vec![signed(head, &body, secret)];
         if let Some(errand) = errand.filter(|_| self.dice.percent(5)) {
             // Another act, whose id says that it must not be taken.
             let body = Wish { id: FORGED, ..errand.wish }.bytes();
             let head = Head { nonce: 0, ..head };
             datagrams.push(match self.dice.below(3) {
-                0 => head.signed(&body, &[0xEE; 32]),
-                1 => Head { day: !head.day, ..head }.signed(&body, &operator.key),
-                _ => Head { time: Nanos(now.0 - OLD_NS), ..head }.signed(&body, &operator.key),
+                0 => signed(head, &body, &SecretKey::new(&[0xEE; 32])),
+                1 => signed(Head { day: !head.day, ..head }, &body, secret),
+                _ => signed(Head { time: Nanos(now.0 - OLD_NS), ..head }, &body, secret),
             });
         }
         for (&to, bytes) in
@@ -266,14 +294,16 @@ impl Operators {
     }
 
     fn on_answer(&mut self, bytes: &[u8]) -> Option<()> {
-        let answer = Datagram::read(bytes, ANSWER).filter(|a| a.head.nonce == self.nonce)?;
-        let signer = self.admin.operators.iter().find(|o| o.name == answer.head.operator)?;
-        let key = answer.is_signed_with(&signer.key).then_some(signer.key)?;
-        match Denial::from_byte(answer.head.denial) {
-            Some(Denial::OtherDay) if self.day == Some(answer.head.day) => self.day = None,
+        let (head, body) = opened(bytes, ANSWER).filter(|(head, _)| head.nonce == self.nonce)?;
+        match Denial::from_byte(head.denial) {
+            Some(Denial::OtherDay) if self.day == Some(head.day) => self.day = None,
+            Some(Denial::Revoked | Denial::Role) if self.current?.operator == CLERK => {
+                (self.current, self.answered_at) = (None, self.stepped);
+                self.go_on();
+            }
             Some(_) => {}
-            None if answer.head.topic == Topic::Venue as u8 => {
-                let day = Some(Venue::get(answer.body)?.day);
+            None if head.topic == Topic::Venue as u8 => {
+                let day = Some(Venue::get(&body)?.day);
                 if std::mem::replace(&mut self.day, day) != day {
                     self.go_on();
                     if self.quiet {
@@ -285,15 +315,15 @@ impl Operators {
                 let errand = self.current.take()?;
                 self.answered_at = self.stepped;
                 self.go_on();
-                self.on_outcome(errand, &answer, &key);
+                self.on_outcome(errand, outcome_of(bytes));
             }
         }
         Some(())
     }
 
-    fn on_outcome(&mut self, errand: Errand, answer: &Datagram, key: &[u8; 32]) -> Option<()> {
+    fn on_outcome(&mut self, errand: Errand, outcome: Option<(Settled, Record)>) -> Option<()> {
         self.tally.acts += 1;
-        let (settled, Record { acted, deed, .. }) = outcome_of(answer)?;
+        let (settled, Record { acted, deed, .. }) = outcome?;
         let later = self.dice.magnitude(5 * MS, 800 * MS);
         if !self.quiet && self.dice.percent(10) {
             // The same again: under its id, as after a lost answer, or under a new one, as by somebody who did not look.
@@ -302,7 +332,7 @@ impl Operators {
             self.agenda.push(Errand { due, wish: Wish { id, ..errand.wish }, ..errand });
         }
         if acted.outcome() == Outcome::Requested {
-            let (request, other) = (acted.number, 1 - errand.operator);
+            let (request, other) = (acted.number, usize::from(errand.operator == 0));
             let (approve, decline) =
                 (Deed::Approve { request, standing: Standing::NONE }, Deed::Decline { request });
             if self.dice.percent(20) {
@@ -343,8 +373,12 @@ impl Operators {
                 });
                 office.listed = Some(symbol);
             }
-            Deed::AddSession { user, .. } | Deed::NewKey { user, .. } if settled.has_key => {
-                office.keys.insert(user, mask(settled.key, key, answer.head.day, acted.id));
+            Deed::AddSession { user, .. }
+            | Deed::NewKey { user, .. }
+            | Deed::RotateKey { user, .. }
+                if settled.has_key =>
+            {
+                office.keys.insert(user, settled.key);
                 office.without_key.remove(&user);
                 if !names.users.contains(&user) {
                     names.users.push(user);
@@ -362,12 +396,13 @@ pub const FORGED: u64 = 0;
 const OLD_NS: u64 = 150 * 60_000 * MS;
 
 /// The record in the answer to an act; `None` for any other answer, and for that to Show.
-pub fn outcome_of(answer: &Datagram) -> Option<(Settled, Record)> {
-    let is_of_act = answer.head.topic == Topic::Act as u8 && answer.head.denial == 0;
-    let record = answer.body.get(Settled::SIZE..).filter(|_| is_of_act)?;
+pub fn outcome_of(answer: &[u8]) -> Option<(Settled, Record)> {
+    let (head, body) = opened(answer, ANSWER)?;
+    let is_of_act = head.topic == Topic::Act as u8 && head.denial == 0;
+    let record = body.get(Settled::SIZE..).filter(|_| is_of_act)?;
     // No number of the rows of Show has this length.
     let record = Record::read(record.try_into().ok()?)?;
-    Some((Settled::get(answer.body)?, record))
+    Some((Settled::get(&body)?, record))
 }
 
 impl Actor for Operators {

@@ -4,9 +4,9 @@
 //! exchange's matter.
 
 use super::{Faults, Sent};
-use crate::actors::{FORGED, outcome_of};
+use crate::actors::{FORGED, opened, outcome_of};
 use rialto_control::admin::wire::{ANSWER, Datagram, REQUEST, Wish};
-use rialto_control::config::AdminConfig;
+use rialto_control::config::{AdminConfig, Roles};
 use rialto_exchange::Naive;
 use rialto_exchange::act::{Act, Deed, Record};
 
@@ -20,16 +20,23 @@ pub struct Acts {
 impl Acts {
     /// The port received a datagram.
     pub fn received(&mut self, admin: &AdminConfig, bytes: &[u8]) -> Option<()> {
-        let request = Datagram::read(bytes, REQUEST)?;
-        let Wish { id, deed, why } = Wish::get(request.body)?;
-        let operator = admin.operators.iter().find(|o| o.name == request.head.operator)?;
+        let (head, content) = opened(bytes, REQUEST)?;
+        let Wish { id, deed, why } = Wish::get(&content)?;
+        let operator = admin.operators.iter().find(|o| o.name == head.operator)?;
+        // The only operator with fewer roles has `cash`.
+        let is_permitted = operator.may == Roles::ALL
+            || matches!(
+                deed.open()?,
+                Deed::Deposit { .. }
+                    | Deed::Withdraw { .. }
+                    | Deed::Dividend { .. }
+                    | Deed::Show { .. }
+                    | Deed::Decline { .. }
+            );
         let lapse_seconds = if admin.two_people { admin.request_seconds } else { 0 };
         let (by, member) = (operator.name, operator.firm.unwrap_or_default());
         let act = Act { id, by, member, lapse_seconds, deed, why };
-        if id != FORGED
-            && self.allowed.last() != Some(&act)
-            && request.is_signed_with(&operator.key)
-        {
+        if id != FORGED && is_permitted && self.allowed.last() != Some(&act) {
             self.allowed.push(act);
         }
         Some(())
@@ -51,16 +58,16 @@ impl Acts {
 
 /// With `admin.two_people_keys` the port makes two acts of a NewKey. One has the complement of its id.
 fn without_marks(act: Act) -> Act {
-    let Some(Deed::NewKey { user, .. }) = act.deed.open() else { return act };
-    Act { id: act.id.min(!act.id), deed: Deed::NewKey { user, key: 0 }.pack(), ..act }
+    let Some(deed) = act.deed.open().filter(|deed| deed.new_key().is_some()) else { return act };
+    Act { id: act.id.min(!act.id), deed: deed.as_asked().pack(), ..act }
 }
 
 /// The port sent this. A record in it is one of the log, and at level disk of its archive.
 pub fn judge_answer(sent: &Sent, naive: &Naive, disk: bool, faults: &mut Faults) {
-    let Some(answer) = Datagram::read(&sent.bytes, ANSWER) else {
+    if Datagram::read(&sent.bytes, ANSWER).is_none() {
         return faults.at("sent something that is no packet", format!("{:?}", sent.bytes), sent.at);
-    };
-    let Some((_, record)) = outcome_of(&answer) else { return };
+    }
+    let Some((_, record)) = outcome_of(&sent.bytes) else { return };
     if !naive.acts().iter().rev().any(|logged| unbegun(logged) == unbegun(&record)) {
         faults.at("an operator is told what the log does not say", format!("{record:?}"), sent.at);
     }

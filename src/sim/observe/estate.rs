@@ -126,7 +126,9 @@ pub fn closing((naive, has_ended): (&Naive, bool), next: &Genesis) -> Estate {
     }
     lines.push(format!("matches {:?}", naive.limit(Target::Market, Limit::Matches)));
     let keys = deeds(naive).filter(|deed| !deed.is_revocation()).filter_map(|deed| match deed {
-        Deed::AddSession { user, key, .. } | Deed::NewKey { user, key } => Some((user, key)),
+        Deed::AddSession { user, key, .. }
+        | Deed::NewKey { user, key }
+        | Deed::RotateKey { user, key } => Some((user, key)),
         _ => None,
     });
     lines.push(format!("keys {:?}", BTreeMap::from_iter(keys)));

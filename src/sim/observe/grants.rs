@@ -7,7 +7,7 @@ use super::Faults;
 use super::scene::Scene;
 use crate::{GATEWAY_KEY, user};
 use rialto_base::types::*;
-use rialto_control::admin::wire::mac;
+use rialto_base::wire::session::hmac_sha256;
 use rialto_exchange::act::{Deed, FirmName, Limit, Target};
 use rialto_exchange::genesis::Genesis;
 use rialto_path::gateway::Rate;
@@ -21,10 +21,19 @@ const KNOWN_NS: u64 = 100_000_000;
 pub struct Grant {
     /// `None`: the session does not exist.
     pub key: Option<[u8; 32]>,
+    /// The key before it, during an overlap.
+    pub old_key: Option<[u8; 32]>,
     /// Messages per second and burst.
     pub rate: (u32, u32),
     /// Its firm is blocked.
     pub blocked: bool,
+}
+
+impl Grant {
+    /// Each key with which the session may log in.
+    pub fn keys(&self) -> impl Iterator<Item = [u8; 32]> {
+        self.key.into_iter().chain(self.old_key)
+    }
 }
 
 /// Those of all sessions of a day.
@@ -40,14 +49,15 @@ pub struct Grants {
 
 /// The key that an act gives to a session.
 pub fn derived_key(user: User, number: u64) -> [u8; 32] {
-    mac(&GATEWAY_KEY, &[&b"session key"[..], &user.0, &number.to_be_bytes()].concat())
+    hmac_sha256(&GATEWAY_KEY, &[b"session key", &user.0, &number.to_be_bytes()])
 }
 
 impl Grants {
     /// As configured, and one more slot for the session that acts add.
     pub fn new(scene: &Scene) -> Grants {
         let keys = scene.keys.iter().copied().map(Some).chain([None]);
-        let first = |key| vec![(Nanos(0), Grant { key, rate: scene.rate, blocked: false })];
+        let first =
+            |key| vec![(Nanos(0), Grant { key, old_key: None, rate: scene.rate, blocked: false })];
         Grants {
             all: keys.map(first).collect(),
             firms: vec![None; scene.keys.len() + 1],
@@ -91,7 +101,10 @@ impl Grants {
                     (grant.key, grant.rate) = (Some(derived_key(user, key)), (rate, burst));
                 }
                 Deed::NewKey { user, key } if user == own => {
-                    grant.key = Some(derived_key(user, key))
+                    (grant.key, grant.old_key) = (Some(derived_key(user, key)), None);
+                }
+                Deed::RotateKey { user, key } if user == own => {
+                    grant.old_key = grant.key.replace(derived_key(user, key));
                 }
                 Deed::SetLimit { target, limit, value, .. } if target == Target::Session(own) => {
                     let or = |configured| if value == 0 { configured } else { value as u32 };

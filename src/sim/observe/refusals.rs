@@ -63,7 +63,7 @@ impl Received {
 
     /// Under this grant nothing of it can be refused as not authorised.
     fn is_right(&self, from: SocketAddrV4, grant: &Grant) -> bool {
-        let signed = grant.key.is_some_and(|key| {
+        let signed = grant.keys().any(|key| {
             let (ip, port) = (GATEWAY.ip().octets(), GATEWAY.port());
             session::login_hmac(&key, &self.block, ip, port) == self.block[72..]
         });

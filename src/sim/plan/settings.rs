@@ -287,7 +287,10 @@ pub fn config_text(plan: &Plan, incarnation: u8) -> String {
     text
 }
 
-/// The operators. With an admin port at `listen` also that, and the risk officer of `firm`.
+/// The secret key of the operator CLERK.
+pub(crate) const CLERK_KEY: [u8; 32] = [0xC1; 32];
+
+/// The operators. With an admin port at `listen` also that, the risk officer of `firm`, and sometimes a clerk.
 pub(crate) fn admin_text(seed: u64, listen: Option<SocketAddrV4>, firm: &str) -> String {
     let operator =
         |(name, byte)| format!("[[operator]]\nname = \"{name}\"\nkey = \"{}\"\n", hex(&[byte; 32]));
@@ -303,6 +306,14 @@ pub(crate) fn admin_text(seed: u64, listen: Option<SocketAddrV4>, firm: &str) ->
         );
         if two_people && !dice.percent(50) {
             text += "two_people_keys = false\n";
+        }
+        if dice.percent(15) {
+            let (port, clerk) =
+                (hex(&[0xAD; 32]), rialto_control::admin::KeyFile::from(CLERK_KEY).public_key());
+            let _ = write!(
+                text,
+                "key = \"{port}\"\n[[operator]]\nname = \"CLERK\"\npublic_key = \"{clerk}\"\nmay = [\"cash\"]\n"
+            );
         }
     }
     text

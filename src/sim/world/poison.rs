@@ -78,7 +78,7 @@ impl Machine<'_> {
         {
             for _ in 0..poison.deaths {
                 let known = |seq| Ok((seq == command).then_some(checksum));
-                if let Ok(guard) = Guard::look(place.clone(), &[], known) {
+                if let Ok(guard) = Guard::look(place.clone(), |_| Ok(Vec::new()), known) {
                     guard.died(command, checksum, "poison");
                 }
             }

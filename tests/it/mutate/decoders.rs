@@ -9,6 +9,7 @@ use rialto_base::wire::mold::{self, BadPacket, Header, Packet};
 use rialto_base::wire::ouch::{self, Inbound, InboundError, Outbound, OutboundError};
 use rialto_base::wire::session::{self, Block};
 use rialto_control::admin::wire::{self as admin, Datagram, Topic, Wish};
+use rialto_control::admin::{Channel, VenueKey};
 use rialto_exchange::act::{Deed, Why};
 use rialto_exchange::command::{COMMAND_BYTES_MAX, Command};
 use rialto_exchange::event::{EVENT_BYTES_MAX, Event};
@@ -146,7 +147,7 @@ fn targets() -> Vec<Target> {
         },
         Target {
             name: "admin request",
-            sample: |random| admin_request(random).signed(&admin_wish(random), &ADMIN_KEY),
+            sample: |random| admin_channel().seal(&admin_request(random), &admin_wish(random)),
             decode: decode_admin,
             answers: &["ok", "form", "mac"],
         },
@@ -514,7 +515,10 @@ fn decode_event(bytes: &[u8]) -> &'static str {
     "ok"
 }
 
-const ADMIN_KEY: [u8; 32] = [7; 32];
+fn admin_channel() -> &'static Channel {
+    static CHANNEL: std::sync::OnceLock<Channel> = std::sync::OnceLock::new();
+    CHANNEL.get_or_init(|| Channel::to(VenueKey::new(&[7; 32]).public(), [8; 32]).unwrap())
+}
 
 fn admin_request(random: &mut Random) -> admin::Head {
     admin::Head::request(Topic::Act, Alpha::new("OP-1").unwrap(), random.draw(), random.draw())
@@ -530,9 +534,9 @@ fn admin_wish(random: &mut Random) -> Vec<u8> {
 
 fn decode_admin(bytes: &[u8]) -> &'static str {
     let Some(request) = Datagram::read(bytes, admin::REQUEST) else { return "form" };
-    let is_unchanged = request.head.signed(request.body, &ADMIN_KEY) == bytes;
-    assert_eq!(request.is_signed_with(&ADMIN_KEY), is_unchanged);
-    if is_unchanged { "ok" } else { "mac" }
+    let Some(content) = admin_channel().open(&request) else { return "mac" };
+    assert_eq!(admin_channel().seal(&request.head, &content), bytes);
+    "ok"
 }
 
 fn decode_wish(bytes: &[u8]) -> &'static str {

@@ -1,7 +1,7 @@
 //! Who may use the routes: only this address's own page or a program, and only with a pass.
 //!
 //! A pass is its expiry with an HMAC under a secret of this process. So nothing is stored for a client, and a restart ends
-//! all passes. So does a change of the exchange's operators.
+//! all passes. So does a change of the exchange's operators or their roles, and a revocation.
 
 use crate::web::http::Problem;
 use axum::http::{HeaderMap, StatusCode, header};

@@ -189,7 +189,7 @@ impl Wish {
 pub async fn send(State(desk): State<Arc<Desk>>, bytes: Bytes) -> Result<Json<Value>, Problem> {
     let Signed { ticket, signature } = body(&bytes)?;
     let signature = parse_hex(&signature)
-        .ok_or_else(|| Problem::bad_request("signature: must have 64 hexadecimal digits"))?;
+        .ok_or_else(|| Problem::bad_request("signature: must have 128 hexadecimal digits"))?;
     let taken = {
         let mut tickets = locked(&desk.tickets);
         tickets.iter().rposition(|(own, ..)| *own == ticket).and_then(|at| tickets.remove(at))
@@ -213,17 +213,17 @@ fn ask(
     desk: &Desk,
     topic: Topic,
     request: &Prepared,
-    signature: [u8; 32],
+    signature: [u8; 64],
 ) -> Result<Value, Problem> {
     let mut relay = Relay::of(&desk.exchange).map_err(problem)?;
     Ok(match topic {
         Topic::SignIn => {
-            let venue = relay.venue(request, signature).map_err(problem)?;
+            let (venue, may) = relay.venue(request, signature).map_err(problem)?;
             if !venue.member.is_blank() {
                 let detail = "this page shows all firms, so it is for the venue's operators. A risk officer uses `rialto admin`";
                 return Err(Problem::new(StatusCode::FORBIDDEN, "risk_officer", detail));
             }
-            json!({"pass": desk.passes().pass(desk.clock.now()), "two_people": venue.two_people})
+            json!({"pass": desk.passes().pass(desk.clock.now()), "two_people": venue.two_people, "may": may.names()})
         }
         Topic::Sessions => {
             let (rows, next) = relay.sessions(request, signature).map_err(problem)?;
@@ -246,7 +246,7 @@ fn ask(
                 },
                 "sequel": answer.outcome_text().map(|text| numbers.in_text(&text)),
                 "is_canceling": answer.sweep == Sweep::Running,
-                "key": answer.key.map(|masked| json!({"masked": hex(&masked), "mask_of": hex(&request.key_mask)})),
+                "key": answer.key.map(|key| hex(&key)),
             })
         }
     })
@@ -292,7 +292,10 @@ fn problem(error: Error) -> Problem {
                 why.to_string(),
             );
         }
-        Error::Denied(Denial::Key | Denial::Address) => (StatusCode::FORBIDDEN, "denied"),
+        Error::Denied(Denial::Key | Denial::Address | Denial::Revoked) | Error::Role(_) => {
+            (StatusCode::FORBIDDEN, "denied")
+        }
+        Error::Denied(Denial::NoSuchOperator) => (StatusCode::CONFLICT, "refused"),
         Error::Refused(_) | Error::IdUsed(_) => (StatusCode::CONFLICT, "refused"),
         _ => (StatusCode::SERVICE_UNAVAILABLE, "no_exchange"),
     };

@@ -393,7 +393,9 @@ fn targets(deed: &Deed) -> Vec<Target> {
         Verify { account, .. } | Deposit { account, .. } | Withdraw { account, .. } => {
             vec![Target::Account(account)]
         }
-        NewKey { user, .. } | Disconnect { user } => vec![Target::Session(user)],
+        NewKey { user, .. } | RotateKey { user, .. } | Disconnect { user } => {
+            vec![Target::Session(user)]
+        }
         Bust { buyer, seller, .. } => [buyer, seller]
             .into_iter()
             .flat_map(|party| [Target::Account(party.account), Target::Session(party.user)])

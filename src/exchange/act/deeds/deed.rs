@@ -382,6 +382,18 @@ deeds! {
         /// Of the symbol.
         locate: Locate,
     }
+    /// Ends the rights of an operator or a risk officer for good, and that person's requests.
+    37 Revoke {
+        /// The person.
+        operator: Operator,
+    }
+    /// Replaces the key of a session with an overlap: its login goes on, and the old key works until the day ends.
+    38 RotateKey {
+        /// The session.
+        user: User,
+        /// As in `NewKey`.
+        key: u64,
+    }
 }
 
 layout! {
@@ -411,7 +423,9 @@ impl Deed {
     pub fn set_key(&mut self, number: u64) {
         match self {
             Deed::AddSession { key: SERVICES_KEY_NUMBER, .. } => {}
-            Deed::NewKey { key, .. } | Deed::AddSession { key, .. } => *key = number,
+            Deed::NewKey { key, .. }
+            | Deed::RotateKey { key, .. }
+            | Deed::AddSession { key, .. } => *key = number,
             _ => {}
         }
     }
@@ -474,10 +488,19 @@ impl Deed {
         }
     }
 
+    /// True when a day with these rules has this deed.
+    pub fn fits(&self, rules: Rules) -> bool {
+        match self {
+            Deed::Revoke { .. } | Deed::RotateKey { .. } => {
+                rules.revokes_operators_and_rotates_keys()
+            }
+            _ => rules.price_of_record() || self.fits_version_3(),
+        }
+    }
+
     /// True when a day with these rules reads it as an act.
     pub(crate) fn is_act(&self, rules: Rules) -> bool {
-        !matches!(self, Deed::PriceOfRecord { .. } | Deed::NextAuction { .. })
-            && (rules.price_of_record() || self.fits_version_3())
+        !matches!(self, Deed::PriceOfRecord { .. } | Deed::NextAuction { .. }) && self.fits(rules)
     }
 
     /// The deed without the values that the exchange sets, whatever the sender wrote.

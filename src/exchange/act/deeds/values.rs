@@ -139,6 +139,8 @@ coded! {
         NoReference = 21 "a band needs a reference price",
         OffTick = 22 "the lowest and highest price must be multiples of the tick, in this order, and at most 2^25 ticks",
         OutsideBook = 23 "the price is outside price_min and price_max with which the day began",
+        Revoked = 42 "this person's rights have been revoked",
+        Overlaps = 43 "the session has two keys until the day ends: a new key without an overlap ends both",
         NotHalted = 25 "it is not halted",
         MarketHalted = 26 "the symbol is not halted itself, but the whole market is",
         NotBlocked = 27 "the firm is not blocked",

@@ -158,6 +158,11 @@ impl Roster {
             Deed::NewKey { user, .. } | Deed::Disconnect { user } => {
                 self.place(Target::Session(user)).map(drop)
             }
+            Deed::RotateKey { user, .. } => {
+                let slot = self.session(user).ok_or(UnknownUser)?;
+                ensure(self.sessions[usize::from(slot.0)].old_key.is_none(), Overlaps)
+            }
+            Deed::Revoke { operator } => ensure(is_name(operator), BadValue),
             Deed::SetLimit { target, limit, value, own } => {
                 self.judge_limit(self.place(target)?, limit, value, own)
             }

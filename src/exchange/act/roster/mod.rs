@@ -148,6 +148,8 @@ pub struct Access {
     /// The number from which its key is derived; 0 = it has the configured key; `SERVICES_KEY_NUMBER` = it was added for the
     /// services.
     pub key: u64,
+    /// The same of the key that a `RotateKey` has replaced today, and that still works.
+    pub old_key: Option<u64>,
     /// Sources that may log in, if an act has added it.
     pub allow: Option<Allow>,
     /// [`Limit::Rate`].
@@ -412,7 +414,14 @@ impl Roster {
                     self.add_session(SessionSpec { user, firm, default_account });
                 }
                 let access = self.access_mut(user)?;
-                *access = Access { spec: access.spec, key, allow: Some(allow), rate, burst };
+                *access = Access {
+                    spec: access.spec,
+                    key,
+                    old_key: None,
+                    allow: Some(allow),
+                    rate,
+                    burst,
+                };
             }
             Deed::AddSymbol {
                 symbol,
@@ -440,7 +449,14 @@ impl Roster {
                 let blocks = &mut self.firm_mut(firm)?.blocks;
                 *blocks = [blocks[0] && own, false];
             }
-            Deed::NewKey { user, key } => self.access_mut(user)?.key = key,
+            Deed::NewKey { user, key } => {
+                let access = self.access_mut(user)?;
+                (access.key, access.old_key) = (key, None);
+            }
+            Deed::RotateKey { user, key } => {
+                let access = self.access_mut(user)?;
+                access.old_key = Some(std::mem::replace(&mut access.key, key));
+            }
             Deed::SetLimit { target, limit, value, own } => {
                 self.set_limit(self.place(target).ok()?, limit, value, own)?;
             }
@@ -486,6 +502,7 @@ impl Roster {
             | Deed::Bust { .. }
             | Deed::Approve { .. }
             | Deed::Decline { .. }
+            | Deed::Revoke { .. }
             | Deed::Show { .. } => {}
         }
         Some(())
@@ -576,6 +593,6 @@ impl Roster {
 
     fn add_session(&mut self, spec: SessionSpec) {
         self.names[SESSIONS].insert(key(spec.user), self.sessions.len() as u16);
-        self.sessions.push(Access { spec, key: 0, allow: None, rate: 0, burst: 0 });
+        self.sessions.push(Access { spec, key: 0, old_key: None, allow: None, rate: 0, burst: 0 });
     }
 }

@@ -35,6 +35,8 @@ pub enum Setting {
     Split(Symbol),
     /// Cash for each share.
     Dividend(Symbol),
+    /// That the person has no rights.
+    Revoked(Operator),
 }
 
 impl Setting {
@@ -59,7 +61,8 @@ impl Setting {
                 (Setting::Prevention(firm), prevention as u64)
             }
             Deed::Verify { account, verified } => (Setting::Verified(account), verified.into()),
-            Deed::NewKey { user, key } => (Setting::Key(user), key),
+            Deed::NewKey { user, key } | Deed::RotateKey { user, key } => (Setting::Key(user), key),
+            Deed::Revoke { operator } => (Setting::Revoked(operator), 1),
             Deed::Split { symbol, new, old } => (Setting::Split(symbol), (new != old).into()),
             Deed::Dividend { symbol, per_share } => (Setting::Dividend(symbol), per_share.0.into()),
             Deed::Close {}
@@ -159,6 +162,8 @@ pub(super) fn lasting(exchange: &Exchange) -> Vec<Lasting> {
             let (target, limit) = (Target::Symbol(symbol), Limit::Reference);
             Record::configured(Deed::SetLimit { target, limit, value: 0, own: false })
         }
+        // The overlap ends with the day.
+        Deed::RotateKey { user, key } => Record { deed: Deed::NewKey { user, key }, ..*record },
         _ => *record,
     });
     let carried = earlier.clone().count();

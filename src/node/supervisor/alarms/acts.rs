@@ -11,9 +11,10 @@ use rialto_control::status::Admin;
 const QUIET_NS: u64 = 10_000_000_000;
 
 /// Counters of the agent `admin`, and what each says of a request.
-const CAUSES: [(&str, &str); 5] = [
+const CAUSES: [(&str, &str); 6] = [
     ("unknown_operator", "of an unknown operator"),
     ("wrong_key", "with a wrong key"),
+    ("not_permitted", "of an operator who is revoked or lacks the role"),
     ("wrong_address", "from outside an operator's allow list"),
     ("wrong_time", "with a time that is more than 30 s off"),
     ("replayed", "copied and sent from another address"),
@@ -23,7 +24,7 @@ const CAUSES: [(&str, &str); 5] = [
 #[derive(Default)]
 pub(super) struct ActAlarms {
     /// The counts of [`CAUSES`] in the last line, and when it was written.
-    told: ([u64; 5], Option<Nanos>),
+    told: ([u64; CAUSES.len()], Option<Nanos>),
     journal_full: bool,
 }
 

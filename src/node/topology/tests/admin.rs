@@ -3,18 +3,21 @@
 mod busts;
 mod keys;
 mod measures;
+mod staff;
 
 use super::cluster::trading_cluster;
 use super::*;
 use rialto_base::random::SplitMix64;
-use rialto_control::admin::wire::{ANSWER, Datagram, Head, Topic, Wish, mac};
+use rialto_control::admin::wire::{ANSWER, Datagram, Head, Topic, Wish};
 use rialto_control::admin::{Answer, Client, Denial, Error, Match, NoMatch, Sweep, Transport};
+use rialto_control::admin::{Channel, KeyFile};
 use rialto_exchange::act::{
     Allow, Bounds, Deed, Limit, Outcome, Refusal, SERVICES_KEY_NUMBER, Standing, Target, Why,
 };
 use rialto_exchange::command::Phase;
 use rialto_exchange::event::EventBody;
 use rialto_net::Port;
+use rialto_replay::guard::signature::SecretKey;
 use std::cell::{RefCell, RefMut};
 use std::collections::VecDeque;
 use std::rc::Rc;
@@ -162,8 +165,25 @@ impl Bench {
     }
 }
 
+/// A venue whose operator BERT was revoked today.
+pub(super) fn after_revoking_bert() -> World {
+    let b = Bench::started();
+    assert!(b.act(ANNA, 1, Deed::Revoke { operator: name("BERT") }).record.is_done());
+    Rc::into_inner(b.0).expect("no client is left").into_inner()
+}
+
 fn wish(id: u64, deed: Deed) -> Vec<u8> {
     Wish { id, deed: deed.pack(), why: Why::NONE }.bytes()
+}
+
+/// A channel to the port, for an operator whose secret key the configuration has.
+fn channel(key: u8) -> Channel {
+    Channel::to(KeyFile::from([key; 32]).venue_key(), [0x77; 32]).unwrap()
+}
+
+/// A request in ANNA's channel, signed with `key`.
+fn signed(head: Head, body: &[u8], key: u8) -> Vec<u8> {
+    channel(ANNA.1).request(&head, body, |message| SecretKey::new(&[key; 32]).sign(message))
 }
 
 fn denials(answers: &[Vec<u8>]) -> Vec<Option<Denial>> {
@@ -304,7 +324,7 @@ fn a_new_key_is_told_to_its_operator_while_it_is_fresh() {
     let Deed::NewKey { key: number, .. } = answer.record.deed else { panic!("{answer:?}") };
     let key = rialto_path::gateway::derived_key(&[5; 32], &user, number);
     assert_eq!(answer.key, Some(key));
-    let sent = b.link().answers(&[head.signed(&wish(1, new_key), &[ANNA.1; 32])]);
+    let sent = b.link().answers(&[signed(head, &wish(1, new_key), ANNA.1)]);
     assert!(sent.len() == 1 && !sent[0].windows(8).any(|bytes| bytes == &key[..8]));
 
     let second = b.act(BERT, 1, new_key);
@@ -378,7 +398,7 @@ fn a_request_that_is_not_taken_changes_nothing_and_is_counted() {
         (head, &body[1..], Denial::Unreadable),
         (head, &control, Denial::Unreadable),
     ] {
-        let request = head.signed(body, &[ANNA.1; 32]);
+        let request = signed(head, body, ANNA.1);
         let answers = b.link().answers(std::slice::from_ref(&request));
         assert_eq!(denials(&answers), [Some(denial)]);
         assert!(answers[0].len() <= request.len());
@@ -390,23 +410,23 @@ fn a_request_that_is_not_taken_changes_nothing_and_is_counted() {
 #[test]
 fn captured_datagrams_do_not_use_up_an_operators_rate() {
     let b = Bench::started();
-    let (head, key, mut own) = (b.head(Topic::Act), [ANNA.1; 32], b.link());
-    let captured = head.signed(&wish(1, halt()), &key);
+    let (head, key, mut own) = (b.head(Topic::Act), ANNA.1, b.link());
+    let captured = signed(head, &wish(1, halt()), key);
     let answer = own.answers(std::slice::from_ref(&captured));
-    let body = |bytes: &[u8]| Datagram::read(bytes, ANSWER).unwrap().body.to_vec();
+    let body = |bytes: &[u8]| channel(key).open(&Datagram::read(bytes, ANSWER).unwrap()).unwrap();
     assert_eq!(body(&own.answers(std::slice::from_ref(&captured))[0]), body(&answer[0]));
 
     assert_eq!(b.link().answers(&vec![captured.clone(); 1_500]).len(), 0);
     assert_eq!(b.count("admin", "replayed"), 1_500);
     // With the operator's own address as their source, and without the key.
     assert!((190..=210).contains(&own.answers(&vec![captured; 1_500]).len()));
-    let forged = head.signed(&wish(2, halt()), &[0; 32]);
+    let forged = signed(head, &wish(2, halt()), 0);
     assert!((190..=210).contains(&b.link().answers(&vec![forged; 1_500]).len()));
     let before = b.count("admin", "too_fast");
     assert!(b.act(ANNA, 2, halt()).record.is_done());
     assert_eq!((b.count("admin", "too_fast"), b.count("admin", "acts")), (before, 2));
 
-    let many: Vec<_> = (10..310).map(|id| head.signed(&wish(id, halt()), &key)).collect();
+    let many: Vec<_> = (10..310).map(|id| signed(head, &wish(id, halt()), key)).collect();
     let taken = denials(&own.answers(&many)).iter().filter(|denial| denial.is_none()).count();
     assert!((195..=205).contains(&taken), "{taken}");
     assert_eq!(b.count("admin", "too_fast") - before, 300 - taken as u64);
@@ -435,8 +455,7 @@ fn signed_mutants_are_answered_and_crash_nothing() {
             let mut bytes = Head { topic, cursor, nonce: random.draw(), ..head }.with(&body);
             let at = (random.draw() % bytes.len() as u64) as usize;
             bytes[at] ^= 1 << (random.draw() % 8);
-            bytes.extend(mac(&[ANNA.1; 32], &bytes));
-            bytes
+            signed(Head::get(&bytes).unwrap_or(head), &bytes[Head::SIZE..], ANNA.1)
         };
         let answers = link.answers(&(0..20).map(mutant).collect::<Vec<_>>());
         seen.extend(denials(&answers).into_iter().map(|denial| denial.map_or(0, |d| d as u8)));

@@ -21,7 +21,7 @@ fn operator(name: &str) -> Operator {
         "CARL" => [0x0c; 32],
         _ => [0xff; 32],
     };
-    Operator { name: name.into(), key }
+    Operator { name: name.into(), key, is_public: false }
 }
 
 impl World {
@@ -64,7 +64,10 @@ impl World {
 
 /// A venue that was killed twice by the same order, with orders resting before and sent behind it.
 fn dead_twice() -> (World, Seq) {
-    let mut world = World::started(&settings());
+    dead_twice_after(World::started(&settings()))
+}
+
+fn dead_twice_after(mut world: World) -> (World, Seq) {
     world.rest_orders(5);
     world.firms[0].broker.enter(&poison()).unwrap();
     world.firms[0].broker.enter(&order(Side::Sell, 10_0000)).unwrap();
@@ -79,6 +82,18 @@ fn dead_twice() -> (World, Seq) {
     assert_eq!(world.died.take().as_deref(), Some("poisoned order 6"));
     assert_eq!(world.crash().expect("noted").deaths, 2);
     (world, crash.command)
+}
+
+#[test]
+fn a_revoked_operator_cannot_void() {
+    let (mut world, command) = dead_twice_after(super::admin::after_revoking_bert());
+    assert!(world.void(&operator("ANNA")) && world.void(&operator("BERT")));
+    world.start().unwrap();
+    assert_eq!(world.venue().status.halted_before(), Some(command));
+    world.kill();
+    assert!(world.void(&operator("CARL")));
+    world.start().unwrap();
+    assert_eq!(world.venue().status.halted_before(), None);
 }
 
 #[test]
@@ -218,7 +233,8 @@ fn a_crash_file_of_another_command_is_nobodys() {
     let mut crash = world.crash().unwrap();
     crash.checksum ^= 1;
     let place = world.place();
-    let guard = Guard::look(place.clone(), &[], |_| Ok(Some(crash.checksum))).unwrap();
+    let guard =
+        Guard::look(place.clone(), |_| Ok(Vec::new()), |_| Ok(Some(crash.checksum))).unwrap();
     assert!(guard.crash().is_none() && guard.halted_before().is_none());
     assert!(world.crash().is_none(), "removed");
     // Without it the command kills again, once: the count begins anew.

@@ -6,7 +6,7 @@
 
 use super::Egress;
 use super::table::Table;
-use crate::board::Grant;
+use crate::board::{Binding, Grant};
 use rialto_base::clock::Clock;
 use rialto_base::types::SessionSlot;
 use rialto_exchange::act::{Deed, Target};
@@ -29,6 +29,7 @@ impl Table {
         roster.apply(deed);
         if let Deed::AddSession { .. }
         | Deed::NewKey { .. }
+        | Deed::RotateKey { .. }
         | Deed::Block { .. }
         | Deed::Unblock { .. }
         | Deed::SetLimit { target: Target::Session(_), .. } = deed
@@ -52,12 +53,21 @@ impl Table {
         self.with_firm = roster.sessions.len();
         let sessions = roster.sessions.iter().zip(&mut self.clients);
         for (slot, (access, client)) in (0..).map(SessionSlot).zip(sessions) {
-            let Access { spec, key: key_number, allow, rate, burst } = *access;
+            let Access { spec, key: key_number, old_key: old_key_number, allow, rate, burst } =
+                *access;
             let blocked = roster.firms[usize::from(spec.firm)].blocked();
-            let grant = Grant { user: spec.user, blocked, key_number, rate, burst, allow };
+            let grant =
+                Grant { user: spec.user, blocked, key_number, old_key_number, rate, burst, allow };
+            let had_two_keys = self.credentials.of(slot).old.is_some();
             if self.credentials.follow(slot, grant) {
-                let terms = self.credentials.of(slot);
-                (client.name, client.key) = (terms.name, terms.key);
+                let (terms, (_, mut binding)) =
+                    (self.credentials.of(slot), self.board.binding(slot));
+                if terms.old.is_some() && !had_two_keys && binding != Binding::NONE {
+                    // The login goes on with the key that it has.
+                    binding.has_old_key = true;
+                    self.board.bind(slot, &binding);
+                }
+                (client.name, client.key) = (terms.name, *terms.key_of(binding.has_old_key));
                 self.board.set_grant(slot, &grant);
             }
         }

@@ -227,6 +227,9 @@ impl Table {
                 // Its key was withdrawn by a restart, or by an act that overtook the login: nothing more goes there,
                 // and the timer ends the session.
                 let withdrawn = self.credentials.withdrawn(slot, &login);
+                let terms = self.credentials.of(slot);
+                let has_old_key = terms.is_old(&login);
+                client.key = *terms.key_of(has_old_key);
                 client.log_in(&login, event.head.applied, live.filter(|_| !withdrawn));
                 client.bound = !withdrawn;
                 // Heard before it is bound: the timer may run on another thread, and ends who is bound and was
@@ -235,7 +238,8 @@ impl Table {
                     self.board.hear(slot, now);
                 }
                 let binding = binding_of(&login);
-                self.board.bind(slot, &Binding { bound: !withdrawn, withdrawn, ..binding });
+                self.board
+                    .bind(slot, &Binding { bound: !withdrawn, withdrawn, has_old_key, ..binding });
             }
             EventBody::SessionEnded(ended) => {
                 let (_, binding) = self.board.binding(slot);
@@ -286,6 +290,7 @@ fn binding_of(login: &LoggedIn) -> Binding {
         bound: true,
         withdrawn: false,
         served: false,
+        has_old_key: false,
         generation: login.generation,
         flags: login.flags,
         dead_time_ms: login.dead_time_ms,

@@ -117,12 +117,26 @@ impl<C: Commands> IngressState<C> {
                 self.refuse(from, why.code(), login.client_nonce);
             }
             LoginVerdict::Silence => self.counters.silences.add(1),
-            LoginVerdict::Valid(_) if self.board.halted() => self.counters.halted.add(1),
-            LoginVerdict::Valid(slot) => self.push_login(slot, login, from, now),
+            LoginVerdict::Valid(_) | LoginVerdict::OldKey(_) if self.board.halted() => {
+                self.counters.halted.add(1)
+            }
+            LoginVerdict::Valid(slot) | LoginVerdict::OldKey(slot) => {
+                let terms = self.auth.credentials.of(slot);
+                let old = terms.old.filter(|_| matches!(verdict, LoginVerdict::OldKey(_)));
+                self.push_login(slot, login, old.map_or(terms.mark, |(_, mark)| mark), from, now);
+            }
         }
     }
 
-    fn push_login(&mut self, slot: SessionSlot, login: &Login, from: SocketAddrV4, now: Nanos) {
+    /// `mark`: of the credentials that the login has passed.
+    fn push_login(
+        &mut self,
+        slot: SessionSlot,
+        login: &Login,
+        mark: [u8; 4],
+        from: SocketAddrV4,
+        now: Nanos,
+    ) {
         let session = &mut self.sessions[slot.0 as usize];
         let Some(generation) = session.binding.generation.checked_add(1) else { return };
         let under_way = session
@@ -138,7 +152,7 @@ impl<C: Commands> IngressState<C> {
             self.tokens_in_log.then(|| self.auth.credentials.token(slot, generation, nonces));
         // Days of core version 1 have tokens in their logs, and no marks.
         let credentials = match &token {
-            None => self.auth.credentials.of(slot).mark,
+            None => mark,
             Some(_) => [0; 4],
         };
         let command = Command::Login(command::Login {

@@ -71,7 +71,10 @@ impl<C: Commands> IngressState<C> {
         };
         match self.judge(block, &login, from, now) {
             // Only the leader knows the present key and state of a session, and only its clock counts.
-            LoginVerdict::Valid(_) | LoginVerdict::Again(_) | LoginVerdict::Refuse(_) => {
+            LoginVerdict::Valid(_)
+            | LoginVerdict::OldKey(_)
+            | LoginVerdict::Again(_)
+            | LoginVerdict::Refuse(_) => {
                 self.counters.not_leader.add(1);
                 self.refuse(from, RefusedCode::NotLeader, login.client_nonce);
             }

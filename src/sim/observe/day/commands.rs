@@ -143,9 +143,10 @@ impl DayWatch {
         let mut key = Err(format!("its session does not exist, or is blocked: {login:?}"));
         // The newest first: a client may have sent the same nonces with a key that was refused.
         for (_, grant) in self.grants.possible(slot, login.received, faults).into_iter().rev() {
-            if let (Err(_), Some(own), false) = (&key, grant.key, grant.blocked) {
-                key =
-                    self.upstream.check_login(login, user, &own, GATEWAY, challenges).map(|()| own);
+            for own in grant.keys().filter(|_| !grant.blocked) {
+                key = key.or_else(|_| {
+                    self.upstream.check_login(login, user, &own, GATEWAY, challenges).map(|()| own)
+                });
             }
         }
         let key = match key {
@@ -176,7 +177,7 @@ impl DayWatch {
         if made.iter().any(|e| matches!(e.body, EventBody::LoggedIn(_))) {
             self.login_times[slot] = (login.login_time, time);
             // One whose key was replaced on its way binds nobody.
-            if self.grants.newest(slot).key == Some(key) {
+            if self.grants.newest(slot).keys().any(|own| own == key) {
                 self.upstream.bind(login, user, &key);
                 self.sessions[slot].keys.insert(login.generation, key);
             }

@@ -14,7 +14,6 @@ use crate::observe::public::Public;
 use crate::{Traded, key, user};
 use rialto_base::types::*;
 use rialto_base::wire::session::verify_accepted;
-use rialto_control::admin::wire::{ANSWER, Datagram};
 use rialto_exchange::act::{self, Deed, Operator, Recorder};
 use rialto_exchange::command::{Command, MessageBody, kind};
 use rialto_exchange::event::{Event, EventBody, NO_SESSION};
@@ -333,8 +332,7 @@ impl Ledger {
 
     /// A node sent this datagram to the operators.
     pub(super) fn on_answer(&self, datagram: &[u8]) -> Checked {
-        let answer = Datagram::read(datagram, ANSWER);
-        let Some((_, told)) = answer.as_ref().and_then(outcome_of) else { return Ok(()) };
+        let Some((_, told)) = outcome_of(datagram) else { return Ok(()) };
         let logged = |day: &String| self.acts.get(&(day.clone(), told.acted.by, told.acted.id));
         let is_logged = self.days.keys().filter_map(logged).any(|it| unbegun(it) == unbegun(&told));
         ensure!(is_logged, NOT_IN_A_LOG, "{told:?}");
@@ -453,7 +451,9 @@ impl Ledger {
 /// The user to whom a deed gives a key, and the key's number.
 fn new_key(deed: Deed) -> Option<(User, u64)> {
     match deed {
-        Deed::AddSession { user, key, .. } | Deed::NewKey { user, key } => Some((user, key)),
+        Deed::AddSession { user, key, .. }
+        | Deed::NewKey { user, key }
+        | Deed::RotateKey { user, key } => Some((user, key)),
         _ => None,
     }
 }

@@ -132,7 +132,8 @@ fn restart_in_a_range(is_time: fn(&Bench) -> bool, taken: std::ops::Range<usize>
     let approval = wish(700, ask(&b, 700, deed));
     let head = Head { operator: name(BERT.0), ..b.head(Topic::Act) };
     let mut link = b.link();
-    link.send(ADMIN, &head.signed(&approval, &[BERT.1; 32])).unwrap();
+    let sign = |message: &[u8]| SecretKey::new(&[BERT.1; 32]).sign(message);
+    link.send(ADMIN, &channel(BERT.1).request(&head, &approval, sign)).unwrap();
     for _ in (0..200).take_while(|_| !is_time(&b)) {
         b.world().cycle();
     }

@@ -75,6 +75,60 @@ fn one_person_ends_a_key_and_a_new_one_needs_two() {
     assert!(b.world().logs_in("ALFA01", key));
 }
 
+fn rotate_key() -> Deed {
+    Deed::RotateKey { user: name("ALFA01"), key: 0 }
+}
+
+#[test]
+fn both_keys_of_an_overlap_work_until_the_day_ends() {
+    let b = Bench::started();
+    b.world().rest_orders(1);
+    let (old, new) = ([1; 32], b.act(ANNA, 1, rotate_key()).key.unwrap());
+    for restarts in [false, true] {
+        if restarts {
+            b.restart();
+        }
+        let mut world = b.world();
+        let reports = world.firms[0].reports.len();
+        world.firms[0].broker.enter(&order(Side::Buy, 9_0000)).unwrap();
+        world.run(2_000 * MS);
+        assert!(world.firms[0].reports.len() > reports, "the login goes on");
+    }
+    assert_eq!(b.count("gateway_ingress", "logins_sequenced"), 0, "since the restart");
+    let again = b.act(ANNA, 2, rotate_key()).record.acted.outcome();
+    assert_eq!(again, Outcome::Refused(Refusal::Overlaps));
+    let mut world = b.world();
+    assert!(world.logs_in("ALFA01", new) && world.logs_in("ALFA01", old));
+    for _ in 0..2 {
+        world.next_day();
+        assert!(!world.logs_in("ALFA01", old) && world.logs_in("ALFA01", new));
+    }
+}
+
+#[test]
+fn a_new_key_without_an_overlap_ends_both() {
+    let b = Bench::started();
+    let keys = [
+        [1; 32],
+        b.act(ANNA, 1, rotate_key()).key.unwrap(),
+        b.act(ANNA, 2, new_key()).key.unwrap(),
+    ];
+    assert_eq!(keys.map(|key| b.world().logs_in("ALFA01", key)), [false, false, true]);
+}
+
+#[test]
+fn a_declined_overlap_leaves_the_old_key() {
+    let b = Bench::new(World::started(&with_admin().set("admin.two_people_keys", true)));
+    let asked = b.act(ANNA, 1, rotate_key());
+    assert_eq!((asked.record.acted.outcome(), asked.key), (Outcome::Requested, None));
+    b.act(BERT, 1, Deed::Decline { request: asked.record.acted.number });
+    b.world().next_day();
+    assert!(b.world().logs_in("ALFA01", [1; 32]));
+    let request = b.act(ANNA, 1, rotate_key()).record.acted.number;
+    let key = b.act(BERT, 1, approve(request)).key.unwrap();
+    assert!(b.world().logs_in("ALFA01", key));
+}
+
 #[test]
 fn another_common_key_is_reported_until_the_sessions_have_new_keys() {
     let b = Bench::started();
