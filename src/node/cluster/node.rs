@@ -15,7 +15,7 @@ use super::settings::Settings;
 use super::shared::{Board, Shared};
 use crate::timekeeper::Timekeeper;
 use rialto_base::limits::Limit;
-use rialto_control::config::{ClusterConfig, Config, Durability, RAFT_FILE_BYTES};
+use rialto_control::config::{ClusterConfig, Config, Durability, RAFT_FILE_BYTES, Roles};
 use rialto_exchange::rules::CORE_VERSION;
 use rialto_net::AnyPort;
 use rialto_store::{Storage, StoreError, data_dir, original};
@@ -63,13 +63,20 @@ impl Report {
         let signers = config.admin.iter().flat_map(|admin| &admin.operators).map(|signer| {
             let mut allow = signer.allow.clone();
             allow.sort_unstable();
-            format!("signer {} {:?} {:?} {allow:?}", signer.name, signer.key, signer.firm)
+            // Without roles the line is that of 0.6.0, whose nodes compare the digest during an upgrade.
+            let may = match signer.may == Roles::ALL {
+                true => String::new(),
+                false => format!(" may {}", signer.may.byte()),
+            };
+            format!("signer {} {:?} {:?} {allow:?}{may}", signer.name, signer.key, signer.firm)
         });
         let mut lines: Vec<String> = operators.chain(signers).chain(sessions).collect();
         lines.sort_unstable();
         lines.push(format!("gateway {:?}", config.gateway.key));
         lines.extend(config.services_key.map(|key| format!("services {key:?}")));
         lines.extend(config.audit.key.map(|key| format!("audit {key:?}")));
+        let admin_key = config.admin.as_ref().and_then(|admin| admin.key);
+        lines.extend(admin_key.map(|key| format!("admin {key:?}")));
         let zone = config.zone.as_ref().map(|zone| zone.name().to_string());
         let hours =
             (config.schedule, config.day.begin, config.day.end, zone, config.zone_offset_minutes);
