@@ -261,8 +261,9 @@ def test_a_copy_that_is_always_active_keeps_its_address_and_continues_after_a_lo
         cluster[2].kill()
         cluster[3].rialto("cluster", "force", "--accept-loss")
         until("the next incarnation", lambda: apis[3].get("/v1/status")["day"].endswith("-B"))
-        assert place([apis[3]], order("first"))["id"] != first["id"], "its ids are free again"
-        assert ids_in_the_log(cluster[3].days()[-1]) == {hashed("first"): 1}
+        assert apis[3].insist("POST", "/v1/orders", order("first"))[0] == 409, "it may be a repeat"
+        place([apis[3]], order("third"))
+        assert ids_in_the_log(cluster[3].days()[-1]) == {hashed("third"): 1}
 
 
 def test_status_names_other_api_keys_and_a_leader_without_services_hands_over():

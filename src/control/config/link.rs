@@ -68,7 +68,8 @@ mod tests {
             include_str!("../../../rialto.toml").must_replace(repair, &format!("{repair}\n{feed}"));
         let config =
             Config::parse("rialto.toml".as_ref(), &format!("{text}\n[network]\n{network}\n"));
-        config.map(|config| config.link).map_err(|error| error.to_string())
+        let of_keys = |config: Config| LinkConfig { login_networks: Vec::new(), ..config.link };
+        config.map(of_keys).map_err(|error| error.to_string())
     }
 
     #[test]
