@@ -24,6 +24,7 @@ import sys
 import time
 from xml.etree import ElementTree
 
+import pytest
 from harness import LONG, REPOSITORY, Venue, cluster_of, config, program, rialto, run, until, veth_pair
 from runner.suite import TARGET
 
