@@ -95,8 +95,8 @@ impl Credentials {
             // Also if the configuration has lost its services' key: the session then has a key that nobody was told.
             (number, _) => derived_key(&self.gateway_key, &grant.user, number),
         };
-        terms.key = key_of(grant.key_number);
         let mut networks = [[0; 5]; Allow::NETWORKS_MAX];
+        terms.key = key_of(grant.key_number);
         let sources = match &grant.allow {
             None => &terms.sources[..],
             Some(allow) => {
