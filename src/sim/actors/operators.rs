@@ -208,7 +208,7 @@ impl Operators {
         let mut operator = self.dice.pick(&[0, 0, 0, 1, 1, 1, OFFICER]);
         if let Some(clerk) = self.admin.operators.get(CLERK) {
             match (deed, self.dice.below(12)) {
-                (_, 0) if self.drawn > 20 => deed = Deed::Revoke { operator: clerk.name },
+                (_, 0) if self.drawn > 6 => deed = Deed::Revoke { operator: clerk.name },
                 (_, 1) => {
                     deed = Deed::RotateKey { user: self.dice.pick(&self.names.users), key: 0 }
                 }

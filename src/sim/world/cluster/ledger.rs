@@ -48,6 +48,8 @@ struct DayRecords {
     genesis: Option<StoredGenesis>,
     /// The numbers of the keys that acts have given out, of earlier days too.
     key_numbers: BTreeMap<User, u64>,
+    /// For each session with an overlap, the number of its old key; `None` for the configured one.
+    old_key_numbers: BTreeMap<User, Option<u64>>,
     recorder: Recorder,
     public: Public,
     fairness: Fairness,
@@ -93,8 +95,8 @@ pub(super) struct Ledger {
     not_applied: BTreeSet<ClOrdId>,
     /// The records of acts, by day, operator and id.
     acts: BTreeMap<(String, Operator, u64), act::Record>,
-    /// The key in force at each login, by downstream name and generation.
-    keys: BTreeMap<(SessionName, u32), [u8; 32]>,
+    /// The keys in force at each login, by downstream name and generation.
+    keys: BTreeMap<(SessionName, u32), Vec<[u8; 32]>>,
     /// When the leader of each term began to serve, by its clock.
     serving: BTreeMap<u32, Nanos>,
     /// Users for whom an act has asked for a new key.
@@ -163,13 +165,23 @@ impl Ledger {
                 let (event, genesis) = event.ok_or((UNREADABLE, "no event of this day".into()))?;
                 if let EventBody::LoggedIn(login) = event.body {
                     let slot = usize::from(event.head.session.0);
-                    let number = records.key_numbers.get(&user(slot));
-                    let key = number.map_or(key(slot), |&number| derived_key(user(slot), number));
+                    let newest = records.key_numbers.get(&user(slot)).copied();
+                    let numbers = [newest]
+                        .into_iter()
+                        .chain(records.old_key_numbers.get(&user(slot)).copied());
+                    let keys = numbers
+                        .map(|it| it.map_or(key(slot), |number| derived_key(user(slot), number)));
                     let name = genesis.genesis().downstream_name_of(user(slot));
-                    self.keys.insert((name, login.generation), key);
+                    self.keys.insert((name, login.generation), keys.collect());
                 }
                 if let Some(act) = records.recorder.take(&event.body) {
-                    records.key_numbers.extend(new_key(act.deed).filter(|_| act.is_done()));
+                    if let Some((user, number)) = new_key(act.deed).filter(|_| act.is_done()) {
+                        let old = records.key_numbers.insert(user, number);
+                        match act.deed {
+                            Deed::RotateKey { .. } => records.old_key_numbers.insert(user, old),
+                            _ => records.old_key_numbers.remove(&user),
+                        };
+                    }
                     ensure!(act.acted.id != FORGED, "an act that no operator sent", "{act:?}");
                     let before = self.acts.insert((day.into(), act.acted.by, act.acted.id), act);
                     ensure!(before.is_none(), "an act is applied twice", "{act:?}");
@@ -289,8 +301,8 @@ impl Ledger {
         {
             let name = Alpha(accepted[14..24].try_into().expect("ten bytes"));
             let generation = u32::from_be_bytes(accepted[52..56].try_into().expect("four bytes"));
-            let key = self.keys.get(&(name, generation));
-            let is_signed = key.is_some_and(|key| verify_accepted(key, accepted));
+            let mut keys = self.keys.get(&(name, generation)).into_iter().flatten();
+            let is_signed = keys.any(|key| verify_accepted(key, accepted));
             ensure!(
                 is_signed,
                 "a login is accepted with another key",
