@@ -342,9 +342,16 @@ mod tests {
         full["mode"] = json!("cancel_only");
         for file in [released, full] {
             let written = to_value(from_value::<Status>(file.clone()).unwrap()).unwrap();
-            for (key, value) in file.as_object().unwrap() {
-                assert_eq!(written.get(key), Some(value), "{key}");
-            }
+            assert_has_all(&written, &file, "");
+        }
+    }
+
+    /// Each object of `written` may have further keys.
+    fn assert_has_all(written: &Value, file: &Value, path: &str) {
+        let Value::Object(keys) = file else { return assert_eq!(written, file, "{path}") };
+        for (key, value) in keys {
+            let path = format!("{path}/{key}");
+            assert_has_all(written.get(key).expect(&path), value, &path);
         }
     }
 

@@ -77,7 +77,8 @@ fn assert_has(text: &str, parts: &[&str]) {
 /// [`trade`]; NEWC is added and trades; FIRM00 replaces its first order, and an operator cancels it.
 fn busy_day() -> World {
     let mut world = open_market(&with_room());
-    with_room().write(world.disk.home());
+    // For the commands. They refuse the published keys beside an address of a network.
+    with_room().set("gateway.listen", "127.0.0.1:9000").write(world.disk.home());
     trade(&mut world);
     let (symbol, account) = (symbol("NEWC"), name("N1"));
     let (price_min, price_max, reference) = (Price(100), Price(100_0000), Price(0));
