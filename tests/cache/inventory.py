@@ -13,15 +13,13 @@ import sys
 import time
 import zlib
 from collections import defaultdict
-from collections.abc import Iterable
 from contextlib import suppress
 from pathlib import Path
 from typing import NamedTuple
 
 from .mirror import NOT_SOURCE, make_directory, remove, walk
 
-DIRECTORY_UNIT = re.compile(r"(suites|programs|.+/incremental)/[^/]+")
-CARGO_UNIT = re.compile(r".*?-(?P<hash>[0-9a-f]{16})\b[^/]*")
+DIRECTORY_UNIT = re.compile(r"(suites|programs|.+/incremental)/[^/]+|.+?/build/[^/]+/[0-9a-f]{16}")
 
 
 class Entry(NamedTuple):
@@ -30,21 +28,12 @@ class Entry(NamedTuple):
     checksum: str
 
 
-class Part(NamedTuple):
-    """Where a file belongs. A unit is kept or removed as a whole, because its maker notices only that all of it is gone."""
-
-    unit: str
-    """A tool of the suites, a set of programs, a crate's incremental state, or all files with one hash of Cargo."""
-    path: str
-    """The file itself, or the unit's directory that has it."""
-
-
-def part_of(name: str) -> Part:
-    if found := DIRECTORY_UNIT.match(name):
-        return Part(found[0], found[0])
-    if found := CARGO_UNIT.match(name):
-        return Part(found["hash"], found[0])
-    return Part(name, name)
+def unit_of(name: str) -> str:
+    """The directory of a tool of the suites, a set of programs, a crate's incremental state or one build of a crate;
+    otherwise the file itself. A unit is kept or removed as a whole, because its maker notices only that all of it is gone.
+    """
+    found = DIRECTORY_UNIT.match(name)
+    return found[0] if found else name
 
 
 def checksum(path: str, status: os.stat_result) -> str:
@@ -109,9 +98,9 @@ class Inventory:
                 entries[name] = Entry(stamp, checksum(f"{self.target}/{name}", status))
         return entries
 
-    def remove_units(self, units: set[str], names: Iterable[str]) -> None:
-        for path in {part.path for part in map(part_of, names) if part.unit in units}:
-            remove(self.target / path)
+    def remove_units(self, units: set[str]) -> None:
+        for unit in units:
+            remove(self.target / unit)
 
     def check(self) -> list[str]:
         """Removes each unit that has a missing, added or changed file. Returns those files."""
@@ -125,8 +114,7 @@ class Inventory:
         # After the clock was set back, Cargo would take such a build for newer than any edit.
         now = time.time()
         suspect |= {name for name, status in statuses.items() if status.st_mtime > now}
-        if suspect:
-            self.remove_units({part_of(name).unit for name in suspect}, found.keys() | suspect)
+        self.remove_units(set(map(unit_of, suspect)))
         self.entries = found
         return sorted(suspect)
 
@@ -139,14 +127,14 @@ class Inventory:
                 return statuses
             units = defaultdict(list)
             for name, status in statuses.items():
-                units[part_of(name).unit].append(status)
+                units[unit_of(name)].append(status)
             oldest = set()
             for unit in sorted(units, key=lambda unit: max(status.st_atime for status in units[unit])):
                 if excess > 0:
                     oldest.add(unit)
                     # A file that another unit links frees nothing. The next round sees that.
                     excess -= sum(status.st_blocks * 512 for status in units[unit])
-            self.remove_units(oldest, statuses)
+            self.remove_units(oldest)
 
     def save(self, bytes_max: float) -> None:
         """Trims the builds, and notes the remaining ones as good."""

@@ -169,7 +169,7 @@ def garble(file):
 @pytest.mark.parametrize("damage", [garble, os.unlink])
 def test_damage_costs_only_time(clone, cache, damage):
     clone.result()
-    for pattern in ("debug/rialto", "deps/*.rlib", "out/level", "*.o", "word.rs", "inventory.json", "*"):
+    for pattern in ("debug/rialto", "out/*.rlib", "out/level", "*.o", "word.rs", "inventory.json", "*"):
         files = [file for file in cache.rglob(pattern) if file.is_file()]
         assert files, pattern
         for file in files:
