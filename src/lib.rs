@@ -57,3 +57,6 @@ pub use rialto_client as client;
 pub use rialto_client::{agent, broker, clock, net, random, subscriber, types, wire};
 #[doc(inline)]
 pub use {rialto_control::config, rialto_exchange as exchange, rialto_store as store};
+
+#[cfg(feature = "features-of-serve")]
+use rialto_features as _;

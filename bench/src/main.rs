@@ -43,6 +43,7 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 
 use clap::{Args, Parser, Subcommand};
+use rialto_features as _;
 
 use stream::generate::{Recipe, generate};
 

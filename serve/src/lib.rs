@@ -16,3 +16,5 @@ pub mod past;
 pub mod protocols;
 pub mod web;
 pub mod services;
+
+use rialto_features as _;

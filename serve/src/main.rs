@@ -2,12 +2,12 @@
 
 use anyhow::Context;
 use clap::{Parser, Subcommand, ValueEnum};
+use rialto_base::types::hex;
 use rialto_host::aside::step_back;
 use rialto_serve::config::{Config, DEFAULT_PATH, Protocol};
 use rialto_serve::host;
 use rialto_serve::past::report::surveillance::{self, Rule};
 use rialto_serve::services::{self, Selection, Service};
-use rialto_serve::web::operate::hex;
 use rialto_serve::web::page::Page;
 use std::io::{IsTerminal, Write};
 use std::path::PathBuf;

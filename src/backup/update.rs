@@ -14,13 +14,13 @@ use crate::days::{names, sum, sum_on_disk};
 use anyhow::{Context, bail, ensure};
 use cases::{BadDay, Difference, Fate, Fit, Kind, Saved};
 use rialto_base::clock::Clock;
-use rialto_base::types::Seq;
+use rialto_base::types::{Seq, hex};
 use rialto_control::config::Config;
 use rialto_host::clock_sample;
 use rialto_node::day::{check_home, is_in_use};
 use rialto_node::say;
 use rialto_node::text::with_causes;
-use rialto_replay::chain::{PUBLIC_KEYS_FILE, hex, parse_public_keys};
+use rialto_replay::chain::{PUBLIC_KEYS_FILE, parse_public_keys};
 use rialto_replay::snapshot;
 use rialto_store::{
     FileStorage, FoundDay, LogIndex, Storage, all_days, data_dir, day_names, files,

@@ -311,8 +311,8 @@ mod tests {
                 let length = (i % 14) as usize * 8 + 8;
                 while producer
                     .try_push(i as u16, length, |p| {
-                        for word in p.chunks_exact_mut(8) {
-                            word.copy_from_slice(&i.to_le_bytes());
+                        for word in p.as_chunks_mut().0 {
+                            *word = i.to_le_bytes();
                         }
                     })
                     .is_err()
@@ -326,8 +326,8 @@ mod tests {
             let popped = consumer.pop(|kind, p| {
                 assert_eq!(kind, expected as u16);
                 assert_eq!(p.len(), (expected % 14) as usize * 8 + 8);
-                for word in p.chunks_exact(8) {
-                    assert_eq!(u64::from_le_bytes(word.try_into().unwrap()), expected);
+                for &word in p.as_chunks().0 {
+                    assert_eq!(u64::from_le_bytes(word), expected);
                 }
             });
             match popped {

@@ -15,7 +15,7 @@ pub use origin::{LongText, Origin};
 pub use spreadsheet::spreadsheet_text;
 #[doc(hidden)]
 pub use text::money_text;
-pub use text::{TextError, parse_decimal, parse_hex, parse_price};
+pub use text::{TextError, hex, parse_decimal, parse_hex, parse_price};
 
 #[cfg(feature = "zerocopy")]
 use zerocopy::{FromBytes, Immutable, IntoBytes, KnownLayout, Unaligned};

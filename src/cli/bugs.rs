@@ -77,7 +77,8 @@ fn hunt(world: &World, bug: Bug, first: u64) -> Option<(u64, Failure)> {
             planted::plant(Some(bug));
             let failure = world.run(seed);
             planted::plant(None);
-            Some((seed, failure?)).filter(|_| world.run(seed).is_none())
+            let failure = failure?;
+            world.run(seed).is_none().then_some((seed, failure))
         },
     )
 }

@@ -543,7 +543,7 @@ fn a_bust_brings_back_the_price_test_of_the_day_before() {
     let target = Target::Symbol(spec.symbol);
     let reference = Deed::SetLimit { target, limit: Limit::Reference, value: 500, own: false };
     trading::act(&mut pair, 0, reference);
-    for side in [b'B', b'S'] {
+    for side in *b"BS" {
         let order = trading::day_order(&spec, side, 1, 400);
         trading::enter(&mut pair, SessionSlot(0), order, Conditions::NONE);
     }

@@ -327,6 +327,8 @@ const SERVICES: &[&str] = &[
     "host::kernel_clock",
     // How its readings are stored. A backup merges them.
     "host::clock_sample",
+    // It has no code.
+    "features",
 ];
 
 #[test]

@@ -118,7 +118,9 @@ impl Stream {
             id_max: u32::try_from(u64_at(header, 48)).map_err(|_| "ids beyond 2^32")?,
             prefill: u64_at(header, 16) as usize,
             steps: body
-                .chunks_exact(STEP_BYTES)
+                .as_chunks::<STEP_BYTES>()
+                .0
+                .iter()
                 .enumerate()
                 .map(|(i, record)| Step::parse(record).map_err(|e| format!("record {i}: {e}")))
                 .collect::<Result<_, _>>()?,

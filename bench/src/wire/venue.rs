@@ -1,7 +1,7 @@
 //! Rows d, e and f: the venue, a child process that runs `rialto run` as an operator would, with
 //! logs, funds and limits on.
 
-use rialto_replay::chain::hex;
+use rialto_base::types::hex;
 use std::fmt::Write;
 use std::io::{BufRead, BufReader};
 use std::net::{Ipv4Addr, SocketAddrV4};

@@ -6,7 +6,7 @@
 
 use crate::common::whole_file::{self, Readers, Survives};
 use axum::body::Bytes;
-use rialto_base::types::Nanos;
+use rialto_base::types::{Nanos, hex};
 use sha2::{Digest, Sha256};
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, ErrorKind, Read};
@@ -51,7 +51,7 @@ pub fn write(dir: &Path, names: &[&str]) -> io::Result<()> {
             piece.clear();
         }
         let name = name.trim_end_matches(".tmp");
-        digests += &format!("{:x}  {name}\n", digest.finalize());
+        digests += &format!("{}  {name}\n", hex(&digest.finalize()));
         sizes += &format!("# {name} {bytes}\n");
     }
     let list = digests + &sizes + &lines;
@@ -284,7 +284,7 @@ pub fn check(dir: &Path, mut goes_on: impl FnMut() -> bool) -> io::Result<bool> 
                 return Ok(false);
             }
         }
-        if format!("{:x}", digest.finalize()) != of.digest {
+        if hex(&digest.finalize()) != of.digest {
             return Err(damaged(
                 &dir.join(LIST),
                 &format!("it has another digest for {}", of.name),

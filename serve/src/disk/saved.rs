@@ -27,15 +27,13 @@ const VERSION: &str = "15";
 
 /// A state as bytes.
 pub fn encode(state: &impl Serialize) -> Vec<u8> {
-    postcard::to_extend(state, Vec::with_capacity(256))
-        .expect("the length of every list in a state is known")
+    postcard::to_vec(state).expect("the length of every list in a state is known")
 }
 
 /// The state that [`encode`] made; `None` when bytes are missing, left over or invalid. Memory is allocated for the values
 /// that are there, not for the length that a list claims.
 pub fn decode<'a, T: Deserialize<'a>>(bytes: &'a [u8]) -> Option<T> {
-    let (state, rest) = postcard::take_from_bytes(bytes).ok()?;
-    rest.is_empty().then_some(state)
+    postcard::from_bytes_exact(bytes).ok()
 }
 
 /// A state that was found.

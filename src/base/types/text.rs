@@ -83,6 +83,11 @@ pub fn parse_price(text: &str) -> Option<Price> {
     u32::try_from(units).ok().map(Price).filter(|price| *price <= Price::MAX)
 }
 
+/// Two hexadecimal digits for each byte, in lower case.
+pub fn hex(bytes: &[u8]) -> String {
+    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
+}
+
 /// `N` bytes from exactly 2 N hexadecimal digits.
 pub fn parse_hex<const N: usize>(text: &str) -> Option<[u8; N]> {
     let text = text.as_bytes();
@@ -91,8 +96,8 @@ pub fn parse_hex<const N: usize>(text: &str) -> Option<[u8; N]> {
     }
     let digit = |b: u8| char::from(b).to_digit(16).map(|digit| digit as u8);
     let mut bytes = [0; N];
-    for (byte, pair) in bytes.iter_mut().zip(text.chunks_exact(2)) {
-        *byte = digit(pair[0])? << 4 | digit(pair[1])?;
+    for (byte, &[high, low]) in bytes.iter_mut().zip(text.as_chunks().0) {
+        *byte = digit(high)? << 4 | digit(low)?;
     }
     Some(bytes)
 }

@@ -7,7 +7,7 @@
 
 use super::layout::Wire;
 use crate::types::{Alpha, Nanos, SessionName, SessionSlot, Token, User};
-use hmac::{Hmac, Mac};
+use hmac::{Hmac, KeyInit, Mac};
 use sha2::Sha256;
 use siphasher::sip::SipHasher24;
 use subtle::ConstantTimeEq;

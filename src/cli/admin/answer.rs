@@ -2,7 +2,7 @@
 
 use super::{Console, notes, transfer};
 use crate::cli::text::money;
-use rialto_base::types::{Alpha, Nanos};
+use rialto_base::types::{Alpha, Nanos, hex};
 use rialto_control::admin::{self, Answer, Denial, Sequel, Sweep};
 use rialto_exchange::act::{Deed, Outcome, Record, Refusal};
 use rialto_node::say;
@@ -259,10 +259,6 @@ fn span(ns: u64) -> String {
         seconds @ ..120 => counted(seconds, "second"),
         seconds => counted(seconds / 60, "minute"),
     }
-}
-
-fn hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
 /// `text` without the characters that control a terminal, end a line, or change the direction of writing.

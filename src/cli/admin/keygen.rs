@@ -3,7 +3,7 @@
 use super::{Common, deeds};
 use anyhow::{Context, bail, ensure};
 use clap::Args;
-use rialto_base::types::parse_hex;
+use rialto_base::types::{hex, parse_hex};
 use rialto_control::admin::{KeyFile, VenueKey};
 use rialto_control::config::Staff;
 use rialto_control::config::serve::is_published;
@@ -100,10 +100,6 @@ fn venue_key(config: &Path) -> anyhow::Result<[u8; 32]> {
         )
     })?;
     Ok(VenueKey::new(&key).public())
-}
-
-fn hex(key: &[u8; 32]) -> String {
-    crate::cli::init::sheet::hex(key)
 }
 
 /// A key file that only its owner may read.

@@ -1,7 +1,7 @@
 //! A member's sheet: its addresses, keys and accounts, as `rialto_client::Sheet` reads them.
 
 use anyhow::Context;
-use rialto_base::types::Locate;
+use rialto_base::types::{Locate, hex};
 use rialto_client::broker::Decimal;
 use rialto_control::config::{Config, SnapshotsConfig, Table, Value, serve};
 use rialto_exchange::act::FirmName;
@@ -13,10 +13,6 @@ use std::path::Path;
 /// The table `[serve]` of the configuration at `path`, unchecked.
 pub fn values(path: &Path) -> anyhow::Result<Table> {
     Ok(serve::table(serve::values_of(path, &serve::read_text(path)?)?))
-}
-
-pub fn hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
 fn text<'a>(table: &'a Table, key: &str) -> Option<&'a str> {

@@ -2,6 +2,7 @@
 
 use super::Arguments;
 use super::groups::Groups;
+use rialto_base::types::hex;
 use rialto_control::admin::{KeyFile, VenueKey};
 use rialto_control::config::serve::{CERTIFICATE_FILE, KEY_FILE};
 use rialto_control::config::{Config, Currency, VOTERS_MAX};
@@ -145,7 +146,7 @@ impl Keys {
             secrets += &format!("\n[cluster]\nkey = {:?}\n", key()?);
         }
         let (admin, mut operators) = (random()?, Vec::new());
-        secrets += &format!("\n[admin]\nkey = {:?}\n", super::sheet::hex(&admin));
+        secrets += &format!("\n[admin]\nkey = {:?}\n", hex(&admin));
         for name in &a.operators {
             let file = KeyFile { secret: random()?, venue: Some(VenueKey::new(&admin).public()) };
             secrets +=
@@ -190,7 +191,7 @@ impl Keys {
 
 /// 32 random bytes as hex digits.
 fn key() -> anyhow::Result<String> {
-    Ok(super::sheet::hex(&random()?))
+    Ok(hex(&random()?))
 }
 
 fn random() -> anyhow::Result<[u8; 32]> {

@@ -3,7 +3,7 @@
 //! Consumes and produces text. Must not know where a file lies.
 
 use super::channel::VenueKey;
-use rialto_base::types::parse_hex;
+use rialto_base::types::{hex, parse_hex};
 use rialto_replay::guard::signature::SecretKey;
 
 /// What an operator needs to use the port.
@@ -50,10 +50,6 @@ impl KeyFile {
     pub fn venue_key(&self) -> [u8; 32] {
         self.venue.unwrap_or_else(|| VenueKey::new(&self.secret).public())
     }
-}
-
-pub(super) fn hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
 #[cfg(test)]

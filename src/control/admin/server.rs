@@ -6,7 +6,6 @@
 
 use super::access::{Access, AdminCounters, Request, Stopped};
 use super::channel::Channel;
-use super::key_file::hex;
 use super::keys::Keys;
 use super::night;
 use super::rows::{Denied, Page, Row, Venue};
@@ -18,6 +17,7 @@ use crate::status;
 use rialto_base::agent::Agent;
 use rialto_base::limits;
 use rialto_base::ring::Producer;
+use rialto_base::types::hex;
 use rialto_base::types::*;
 use rialto_exchange::act::OldKeys;
 use rialto_exchange::act::{Act, Deed, Operator, Outcome, Record, Refusal, Why};

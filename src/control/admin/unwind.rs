@@ -146,7 +146,7 @@ impl Walk {
     /// Takes one side of a match of the range. The second one makes its part, unless the exchange has that already.
     fn take_side(&mut self, state: &State, side: (SessionSlot, Executed)) -> Result<(), NoMatch> {
         let Some(first) = self.first_side.take() else {
-            self.first_side = Some(side).filter(|_| side.1.match_number > self.found);
+            self.first_side = (side.1.match_number > self.found).then_some(side);
             return Ok(());
         };
         let found = Match::of([first, side]).bust_in(&state.roster);

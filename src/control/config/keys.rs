@@ -79,6 +79,7 @@ impl Config {
     }
 
     /// For an open day: closes the sessions that [`Config::published_keys`] names, so that the other members trade on.
+    #[cfg(feature = "cli")]
     pub(super) fn without_published_sessions(mut self) -> Config {
         if self.door().is_some() {
             let count = self.sessions.len();

@@ -144,7 +144,7 @@ fn expire<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, from: u16) {
     state.market.day = Day::Over;
     state.sweeps.0.clear();
     say_closed(state, out);
-    for code in [b'E', b'C'] {
+    for code in *b"EC" {
         out.public(System { code, zero: [0; 7] });
     }
     for slot in 0..out.sessions.count() {

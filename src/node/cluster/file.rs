@@ -146,7 +146,7 @@ impl Memory {
     pub fn learn(&mut self, group: &Group, reports: &[Report]) {
         let old = if self.origin == group.origin { *self } else { Memory::default() };
         *self = Memory { origin: group.origin, ids: group.voters.ids, ..old };
-        for (id, out) in self.ids.into_iter().zip(self.saves.chunks_exact_mut(8)) {
+        for (id, out) in self.ids.into_iter().zip(self.saves.as_chunks_mut::<8>().0) {
             let heard = reports.iter().find(|r| r.id == id && r.group.origin == group.origin);
             heard.map_or(0, |report| report.saves).max(old.saves_of(id)).put(out);
         }

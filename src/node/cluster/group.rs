@@ -382,8 +382,8 @@ pub fn review(
     }
     let mut group = state.group.next(random, voters, start);
     group.after_loss = group.after_loss.max(is_loss.into());
-    for (id, report) in group.founders.chunks_exact_mut(8).zip(reports()) {
-        id.copy_from_slice(&report.file.to_le_bytes());
+    for (id, report) in group.founders.as_chunks_mut().0.iter_mut().zip(reports()) {
+        *id = report.file.to_le_bytes();
     }
     Some(Change::Restart(state.founding(group)))
 }
@@ -432,7 +432,7 @@ fn follow(
     if crosses_force && has_more && !members().any(|node| node.place.reaches(&own.place)) {
         return None;
     }
-    let is_founder = newer.founders.chunks_exact(8).any(|id| id == state.id.to_le_bytes());
+    let is_founder = newer.founders.as_chunks().0.contains(&state.id.to_le_bytes());
     if is_founder && newer.voters.index == 0 && newer.start.reaches(&own.place) {
         return Some(Change::Restart(state.founding(newer)));
     }

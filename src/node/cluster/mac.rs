@@ -1,6 +1,6 @@
 //! The MAC of 0.6.0, whose datagrams are signed but not encrypted. `downgrade` decides who gets such datagrams.
 
-use hmac::{Hmac, Mac as _};
+use hmac::{Hmac, KeyInit, Mac as _};
 use sha2::Sha256;
 use siphasher::sip128::SipHasher24;
 use subtle::ConstantTimeEq;

@@ -226,7 +226,7 @@ impl Member {
     /// While the market is closed by these `hours`, the node promises that a power cut takes no binding command. Only for a
     /// day that no release before 0.6.0 can open: such a release would not take the promise back.
     pub fn be_quiet_outside(&mut self, hours: Schedule) {
-        self.quiet_hours = Some(hours).filter(|_| !self.voter.file().syncs);
+        self.quiet_hours = (!self.voter.file().syncs).then_some(hours);
     }
 
     /// Comes before each binding proposal. False: the disk has failed, and the node stops.

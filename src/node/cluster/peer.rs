@@ -413,7 +413,7 @@ impl Peer {
                 }
                 self.ticket = head.number;
                 self.shared.lock().instruction =
-                    Some(instruction).filter(|_| head.origin == own.group.origin);
+                    (head.origin == own.group.origin).then_some(instruction);
             }
             _ => return Err(Refusal::Malformed),
         }

@@ -7,7 +7,7 @@ use super::link::{Common, Kind, Link, RaftCounters};
 use super::voter::Voter;
 use super::*;
 use raft::eraftpb::{Message, MessageType};
-use rialto_base::types::{Nanos, Seq};
+use rialto_base::types::{Nanos, Seq, hex};
 use rialto_net::{AnyPort, MemoryNetwork, Port};
 use rialto_store::{MemoryStorage, Storage};
 use std::net::SocketAddrV4;
@@ -33,10 +33,6 @@ fn group(voters: &[u8]) -> Group {
 
 fn decode(bytes: &[u8]) -> Option<(Message, u64)> {
     message::decode(bytes, &mut message::EntryPool::default())
-}
-
-fn hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
 #[test]

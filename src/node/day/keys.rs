@@ -6,7 +6,7 @@
 
 use crate::StartError;
 use rialto_base::planted::{self, Bug};
-use rialto_base::types::{Nanos, User};
+use rialto_base::types::{Nanos, User, hex};
 use rialto_control::config::{Config, key_mark};
 use rialto_exchange::act::{Deed, Record, SERVICES_KEY_NUMBER};
 use rialto_path::gateway::Entropy;
@@ -36,10 +36,10 @@ pub(crate) fn gateway_key(
         return Ok(key);
     }
     let mut key = [0; 32];
-    for chunk in key.chunks_exact_mut(8) {
-        chunk.copy_from_slice(&draw(entropy)?.to_le_bytes());
+    for chunk in key.as_chunks_mut().0 {
+        *chunk = draw(entropy)?.to_le_bytes();
     }
-    let text: String = key.iter().map(|byte| format!("{byte:02x}")).collect();
+    let text = hex(&key);
     storage
         .write_secretly(&path, format!("{text}\n").as_bytes())
         .map_err(|error| StoreError::io("write", &path, error))?;

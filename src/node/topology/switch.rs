@@ -65,7 +65,7 @@ impl Switch {
     pub fn serve(&self, term: u32) {
         let next = |now| Some(Position(now).next_turn(term).0);
         // Cannot fail: `next` always gives a value.
-        let _ = self.0.fetch_update(Ordering::Release, Ordering::Relaxed, next);
+        let _ = self.0.try_update(Ordering::Release, Ordering::Relaxed, next);
     }
 
     /// The front is silent: each of its agents from its next duty cycle on.

@@ -294,8 +294,8 @@ impl Entropy {
         if getrandom::fill(&mut bytes).is_err() {
             return false;
         }
-        for (number, chunk) in pool.iter_mut().zip(bytes.chunks_exact(8)) {
-            *number = u64::from_le_bytes(chunk.try_into().expect("8 bytes"));
+        for (number, &chunk) in pool.iter_mut().zip(bytes.as_chunks().0) {
+            *number = u64::from_le_bytes(chunk);
         }
         *left = pool.len();
         true

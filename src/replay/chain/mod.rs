@@ -12,8 +12,3 @@ pub use hasher::{Hasher, Progress};
 pub use keys::{Key, PUBLIC_KEYS_FILE, PublicKey, parse_public_keys};
 pub use seal::{SEAL_FILE, Seal, SealState, Statement};
 pub use sealer::{Sealer, SharedSealer};
-
-/// Two hexadecimal digits for each byte, in lower case.
-pub fn hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
-}

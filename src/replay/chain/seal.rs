@@ -1,8 +1,8 @@
 //! The file `audit.seal` of a day: a signed statement about its commands. Format: `docs/audit.md`.
 
 use super::keys::is_signed;
-use super::{Key, Progress, PublicKey, hex};
-use rialto_base::types::{Alpha, Seq, parse_hex};
+use super::{Key, Progress, PublicKey};
+use rialto_base::types::{Alpha, Seq, hex, parse_hex};
 use rialto_exchange::genesis::{Link, SealFormat};
 use rialto_store::{Storage, StoreError, data_dir};
 use sha2::{Digest, Sha256};

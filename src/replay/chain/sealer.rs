@@ -4,12 +4,12 @@
 //! noted as ended. A start continues after the stored seal. So the last seal is about the commands as they were made,
 //! and a log that was changed while the venue was down does not match it. Nobody waits for the sealer.
 
-use super::{Hasher, Key, PUBLIC_KEYS_FILE, Progress, SEAL_FILE, Seal, SealState, Statement, hex};
+use super::{Hasher, Key, PUBLIC_KEYS_FILE, Progress, SEAL_FILE, Seal, SealState, Statement};
 use crate::guard::Voids;
 use rialto_base::agent::Agent;
 use rialto_base::limits::Limit;
 use rialto_base::planted::{self, Bug};
-use rialto_base::types::{Nanos, Seq};
+use rialto_base::types::{Nanos, Seq, hex};
 use rialto_exchange::command::kind;
 use rialto_exchange::genesis::{Link, SealFormat};
 use rialto_store::{Control, Day, Log, LogIndex, Reader, StoreError};

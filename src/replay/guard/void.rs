@@ -7,8 +7,8 @@
 pub use super::lines::parse_hex;
 use super::signature::{PublicKey, SIGNATURE_BYTES, SecretKey};
 use super::{Crash, Place, lines, read_if_there};
-use hmac::{Hmac, Mac};
-use rialto_base::types::Seq;
+use hmac::{Hmac, KeyInit, Mac};
+use rialto_base::types::{Seq, hex};
 use rialto_store::Storage;
 use sha2::Sha256;
 use std::io;
@@ -280,10 +280,6 @@ impl Voids {
             self.commands.insert(at, command);
         }
     }
-}
-
-fn hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
 #[cfg(test)]

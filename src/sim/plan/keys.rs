@@ -1,8 +1,8 @@
 //! The parts of the configuration that both worlds draw alike.
 
-use super::settings::hex;
 use super::{Feature, Features};
 use crate::{Dice, GATEWAY_KEY, SERVICES_KEY, key};
+use rialto_base::types::hex;
 use rialto_control::config::Config;
 use rialto_exchange::genesis::SymbolSpec;
 use std::fmt::Write;

@@ -6,7 +6,7 @@ use super::{
     firm_keys, keys, limits, market_keys, timetable, trading_text,
 };
 use crate::{ADMIN, Dice, GATEWAY, GROUP_A, GROUP_B, REPAIR, user};
-use rialto_base::types::parse_price;
+use rialto_base::types::{hex, parse_price};
 use rialto_client::broker::Decimal;
 use rialto_control::config::{AgentName, Durability};
 use std::fmt::Write;
@@ -223,7 +223,7 @@ pub fn config_text(plan: &Plan, incarnation: u8) -> String {
     }
     let houses = Houses::draw(plan);
     let mut accounts = Vec::new();
-    for slot in 0..plan.brokers {
+    for (slot, firm) in houses.firms[..plan.brokers].iter().enumerate() {
         // Poor ones run out of cash and shares; an overdraft of the rich is an odd size.
         let poor = dice.percent(50) && plan.has(Feature::Overdraft);
         // A few are sold out within a day, or one is left over.
@@ -241,9 +241,8 @@ pub fn config_text(plan: &Plan, incarnation: u8) -> String {
             false => String::new(),
         };
         let account = format!(
-            "[[account]]\nname = \"A{slot:02}\"\nfirm = \"F{:02}\"\ncash = \"{cash}\"\n\
-             shares = {shares}\n{limits}",
-            houses.firms[slot]
+            "[[account]]\nname = \"A{slot:02}\"\nfirm = \"F{firm:02}\"\ncash = \"{cash}\"\n\
+             shares = {shares}\n{limits}"
         );
         accounts.push(account);
     }
@@ -354,13 +353,6 @@ impl Houses {
         let second_opening = if poor { ("50000.00", 40) } else { ("100000000.00", 1_000_000) };
         Houses { firms, accounts, firm_order, second_accounts, second_opening }
     }
-}
-
-pub(crate) fn hex(bytes: &[u8]) -> String {
-    bytes.iter().fold(String::new(), |mut text, byte| {
-        let _ = write!(text, "{byte:02x}");
-        text
-    })
 }
 
 #[cfg(test)]

@@ -94,7 +94,7 @@ pub fn ping(to: Ipv4Addr, stop: &AtomicBool) -> Result<Seen> {
     }
     let mut seen = Seen::default();
     while !stop.load(Ordering::Relaxed) {
-        let id = [b'r', b'x'];
+        let id = *b"rx";
         let mut request = [8, 0, 0, 0, id[0], id[1], 0, 0];
         request[6..].copy_from_slice(&(seen.sent as u16).to_be_bytes());
         let sum: u32 = request.chunks(2).map(|w| u32::from(u16::from_be_bytes([w[0], w[1]]))).sum();

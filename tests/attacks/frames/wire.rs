@@ -223,7 +223,7 @@ impl Driver {
         names[1] = count as u64;
         self.ethtool(&mut names)?;
         let bytes: Vec<u8> = names.iter().flat_map(|word| word.to_ne_bytes()).collect();
-        let names = bytes[12..].chunks_exact(NAME).take(count);
+        let names = bytes[12..].as_chunks::<NAME>().0.iter().take(count);
         Ok(names
             .map(|name| {
                 let end = name.iter().position(|byte| *byte == 0).unwrap_or(NAME);

@@ -44,7 +44,7 @@ impl Worked {
         let datagrams: Vec<Vec<u8>> = if from_client {
             self.fake.received.drain(..).map(|(_, bytes)| bytes).collect()
         } else {
-            self.fake.sent.drain(..).collect()
+            std::mem::take(&mut self.fake.sent)
         };
         assert_eq!(datagrams.len(), titles.len(), "{titles:?}");
         for (bytes, title) in datagrams.iter().zip(titles) {

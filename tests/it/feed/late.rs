@@ -61,7 +61,7 @@ fn accepted(session: SessionName) -> Vec<u8> {
 /// The books behind the messages `said`, as a server tells them.
 fn snapshot(said: &[Vec<u8>]) -> Vec<u8> {
     let (books, mut out) = (books_of(said), accepted(SESSION));
-    for letter in [b'R', b'H'] {
+    for letter in *b"RH" {
         let told = said.iter().filter(|message| message[0] == letter);
         told.for_each(|message| push(&mut out, Soup::Sequenced(message)));
     }

@@ -6,10 +6,10 @@ use std::os::fd::RawFd;
 use std::time::Duration;
 
 use rialto_base::clock::{Clock, SystemClock};
+use rialto_base::types::hex;
 use rialto_host::wire::{Bridge, Side};
 use rialto_net::xdp::PathWish;
 use rialto_net::{Port, UdpPort};
-use rialto_replay::chain::hex;
 use rialto_store::{DayView, LogIndex};
 
 use crate::runner::on_thread;

@@ -5,10 +5,10 @@
 use std::net::SocketAddrV4;
 
 use rialto_base::clock::{Clock, ManualClock};
+use rialto_base::types::hex;
 use rialto_net::{AnyPort, MemoryNetwork};
 use rialto_node::cluster::{Ports, Tuning};
 use rialto_node::topology::{Joined, Joining};
-use rialto_replay::chain::hex;
 use rialto_store::files;
 
 use super::node::{Home, Node, Shape, Stage, gateway, mac, of_card};

@@ -190,7 +190,7 @@ impl History {
     ) -> Result<Found<Candle>, Problem> {
         let is_all = *query.span.days.start() >= recent.day && recent.oldest.is_none();
         if is_all || query.newest_first {
-            let today = Some(Part::Memory).filter(|_| query.span.days.contains(&recent.day));
+            let today = query.span.days.contains(&recent.day).then_some(Part::Memory);
             let found = self.read_candles(&query, &recent, today.into_iter().collect())?;
             if is_all || found.more {
                 return Ok(found);

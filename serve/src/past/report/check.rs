@@ -97,7 +97,7 @@ impl Checker {
         if !dir.join(DATABASE).exists() {
             return Found::Sound;
         }
-        let Ok(db) = open_reader(&dir.join(DATABASE)) else { return Found::Damaged };
+        let Ok(mut db) = open_reader(&dir.join(DATABASE)) else { return Found::Damaged };
         let read = db.progress_handler(STEPS, Some(rests)).and_then(|()| is_sound(&db));
         match read {
             Ok(true) => Found::Sound,

@@ -9,7 +9,7 @@ use crate::common::columns::{Row, Value, number};
 use crate::disk::database::{DatabaseError, Health, Writer, check_room, open_reader};
 use rialto_base::types::Seq;
 use rialto_store::Bookmark;
-use rusqlite::types::{ToSqlOutput, ValueRef};
+use rusqlite::types::{Assign, ValueRef};
 use rusqlite::{Connection, ErrorCode, OptionalExtension, ToSql};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -169,7 +169,7 @@ impl Tables {
     /// Runs a long statement, and tells `reach` how many instructions it has done. `None` = `stop` was set first. It
     /// fails when the disk has no more room for the services.
     fn watch<T>(
-        &self,
+        &mut self,
         run: impl FnOnce(&Connection) -> rusqlite::Result<T>,
         mut reach: impl FnMut(u64) + Send,
         stop: &AtomicBool,
@@ -235,13 +235,14 @@ pub fn insert_owners(db: &Connection, owners: &BTreeMap<String, String>) -> rusq
 }
 
 impl ToSql for Value<'_> {
-    fn to_sql(&self) -> rusqlite::Result<ToSqlOutput<'_>> {
-        Ok(ToSqlOutput::Borrowed(match *self {
+    fn to_sql(&self, parameter: Assign) -> rusqlite::Result<()> {
+        let value = match *self {
             Value::Null => ValueRef::Null,
             Value::Number(number) => ValueRef::Integer(number),
             Value::Text(text) => ValueRef::Text(text.as_bytes()),
             Value::Bytes(bytes) => ValueRef::Blob(bytes),
-        }))
+        };
+        value.to_sql(parameter)
     }
 }
 

@@ -5,8 +5,8 @@
 
 use crate::web::http::Problem;
 use axum::http::{HeaderMap, StatusCode, header};
-use hmac::{Hmac, Mac};
-use rialto_base::types::{Nanos, parse_hex};
+use hmac::{Hmac, KeyInit, Mac};
+use rialto_base::types::{Nanos, hex, parse_hex};
 use sha2::Sha256;
 use std::net::IpAddr;
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -21,11 +21,6 @@ pub struct Guard {
     operators: AtomicU32,
     /// Neither a certificate nor a proxy gives this address a name.
     is_nameless: bool,
-}
-
-/// Two digits for each byte.
-pub fn hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
 impl Guard {

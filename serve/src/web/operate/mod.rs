@@ -9,8 +9,6 @@ mod relay;
 mod state;
 mod trends;
 
-pub use guard::hex;
-
 use crate::config::Config;
 use crate::live::follow::Live;
 use crate::web::http::{Problem, Strict};

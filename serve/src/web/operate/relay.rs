@@ -1,7 +1,6 @@
 //! `POST /v1/prepare` makes the bytes of a request to the admin port, and `POST /v1/send` sends them with the browser's
 //! signature.
 
-use super::guard::hex;
 use super::state::{named, record};
 use super::{Desk, locked};
 use crate::common::values::{Money, Time};
@@ -11,6 +10,7 @@ use axum::body::Bytes;
 use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode};
 use rialto_base::clock::Clock;
+use rialto_base::types::hex;
 use rialto_base::types::{Seq, parse_hex};
 use rialto_control::admin::form::{self, Asked};
 use rialto_control::admin::{Denial, Error, Prepared, Relay, SessionRow, Sweep, Tape, new_id};

@@ -8,6 +8,7 @@
 use crate::web::http::Problem;
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use rialto_base::types::hex;
 use rialto_base::types::*;
 use sha2::{Digest, Sha256};
 use std::collections::BTreeMap;
@@ -55,7 +56,7 @@ pub struct SignedId(pub String);
 impl SignedId {
     /// It shows nothing of the signature: other keys of the account see the id.
     pub fn of(signature: &str) -> SignedId {
-        SignedId(Sha256::digest(signature)[..8].iter().map(|byte| format!("{byte:02x}")).collect())
+        SignedId(hex(&Sha256::digest(signature)[..8]))
     }
 }
 

@@ -29,6 +29,6 @@ pub fn require_signature(document: &mut OpenApi) {
     let schemes = &mut document.components.get_or_insert_default().security_schemes;
     for (name, header, description) in HEADERS {
         let value = ApiKeyValue::with_description(header, description);
-        schemes.insert(name.into(), SecurityScheme::ApiKey(ApiKey::Header(value)));
+        schemes.insert(name.into(), SecurityScheme::ApiKey(ApiKey::Header(value)).into());
     }
 }

@@ -4,7 +4,7 @@ use super::cluster::{new_cluster, trading_cluster};
 use super::*;
 use crate::cluster::codecs::Keyring;
 use crate::cluster::{Console, Instruction, Level, Report, Verb};
-use hmac::{Hmac, Mac};
+use hmac::{Hmac, KeyInit, Mac};
 use rialto_net::{Port, Taps};
 use siphasher::sip128::SipHasher24;
 use std::collections::BTreeSet;

@@ -119,8 +119,8 @@ fn downgrade(dir: &Path, steps: usize) {
     let old = Writer::open(&path, &schema::steps()[..steps]).unwrap();
     old.execute("ATTACH ? AS new", [new.to_str()]).unwrap();
     for table in ["progress", "orders", "executions"] {
-        let columns =
-            old.prepare(&format!("SELECT * FROM main.{table}")).unwrap().column_names().join(",");
+        let select = old.prepare(&format!("SELECT * FROM main.{table}")).unwrap();
+        let columns = select.column_names().collect::<Vec<_>>().join(",");
         old.execute_batch(&format!("INSERT INTO main.{table} SELECT {columns} FROM new.{table}"))
             .unwrap();
     }
