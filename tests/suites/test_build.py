@@ -39,7 +39,7 @@ def test_only_hot_callers_have_their_own_copy_of_generic_code():
     def copies(function):
         return len(re.findall(rf"::{function}(?!\w|::\{{)", symbols))
 
-    assert 1 <= copies("Exchange::apply_message") <= 4, "all but engine, shadow and replay call Exchange::apply_dyn"
+    assert 1 <= copies("Exchange>::apply_message") <= 4, "all but engine, shadow and replay call Exchange::apply_dyn"
     assert copies("XdpPort>::receive_through_kernel") == 1
 
 
