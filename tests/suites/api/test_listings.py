@@ -49,7 +49,7 @@ TICKS = [{"from": "0.0001", "tick": "0.0001"}, {"from": "1.00", "tick": "0.01"}]
 def listed():
     """The trading address, after one trade in each odd symbol: the first one at 1.00, the next at 2.00, and so on."""
     settings = config.market(SYMBOLS)
-    settings["venue"]["self_match"] = "none"
+    settings["venue"] |= {"self_match": "none", "matches_max": 1200}
     settings["symbol"][1]["ticks"] = TICKS
     config.add_firm(
         settings, "ALFA", "A001", "ALFA01", cash="1000000.00", positions=dict.fromkeys(ODD, 100) | {BUSY: 2000}

@@ -64,9 +64,10 @@ def test_a_tap_shows_only_a_members_own_session_and_the_feeds(site: Site):
     )
     order = {"client_order_id": "over-http-1", "symbol": "ALPH", "side": "buy", "shares": 1, "price": "9.60"}
     assert site.clients.call(lambda: api.insist("POST", "/v1/orders", order))[0] == 201
-    assert str(ACCOUNTS["ALFA"]) in str(site.clients.call(lambda: api.get("/v1/orders")))
+    assert str(ACCOUNTS["ALFA"]) in str(site.clients.call(lambda: api.get("/v1/account")))
     site.act("deposit", ACCOUNTS["ALFA"], "--cash", DEPOSIT)
-    site.act("limit", ACCOUNTS["ALFA"])
+    operator = "--operator", "OP-1", "--key-file", site.venue.directory / "v/operators/OP-1.key"
+    assert str(ACCOUNTS["ALFA"]) in site.must("admin", "limit", ACCOUNTS["ALFA"], *operator)
     # A new disk: the whole day crosses the network again.
     lost = site.leader()
     site.switch_off([lost], SIGKILL)
