@@ -128,6 +128,9 @@ def test_sighup_reads_the_certificate_again_and_keeps_it_if_the_new_one_is_bad()
             return ssl.get_server_certificate(("127.0.0.1", 8081))
 
         second = certify(node.directory)
+        for name, encoding in ("tls.crt", "utf-8-sig"), ("tls.key", "utf-16"):
+            file = node.directory / name
+            file.write_text(file.read_text(), encoding=encoding, newline="\r\n")
         assert reload("new connections get the certificate") == second
         (node.directory / "tls.crt").write_text(second[:200])
         assert reload("old certificate stays: serve.tls_certificate .* cut short") == second

@@ -5,8 +5,8 @@ use anyhow::{Context, bail, ensure};
 use clap::Args;
 use rialto_base::types::{hex, parse_hex};
 use rialto_control::admin::{KeyFile, VenueKey};
-use rialto_control::config::Staff;
 use rialto_control::config::serve::is_published;
+use rialto_control::config::{Staff, read_key_text};
 use rialto_exchange::act::Operator;
 use rialto_node::say;
 use serde_json::json;
@@ -104,7 +104,7 @@ fn venue_key(config: &Path) -> anyhow::Result<[u8; 32]> {
 
 /// A key file that only its owner may read.
 pub fn read(path: &Path) -> anyhow::Result<KeyFile> {
-    let text = std::fs::read_to_string(path)
+    let text = read_key_text(path)
         .with_context(|| format!("--key-file {} cannot be read", path.display()))?;
     let file = KeyFile::parse(&text)
         .map_err(|why| anyhow::anyhow!("--key-file {}: {why}", path.display()))?;

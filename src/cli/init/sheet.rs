@@ -3,7 +3,7 @@
 use anyhow::Context;
 use rialto_base::types::{Locate, hex};
 use rialto_client::broker::Decimal;
-use rialto_control::config::{Config, SnapshotsConfig, Table, Value, serve};
+use rialto_control::config::{Config, SnapshotsConfig, Table, Value, read_key_text, serve};
 use rialto_exchange::act::FirmName;
 use rialto_exchange::genesis::{Genesis, Register};
 use std::collections::BTreeMap;
@@ -125,7 +125,7 @@ pub fn of(
 /// The certificates of a PEM file, without the private key that it may also have.
 fn certificates(file: &Path) -> anyhow::Result<String> {
     let name = || format!("serve.tls_certificate = {}", file.display());
-    let mut blocks = pem::parse_many(std::fs::read(file).with_context(name)?).with_context(name)?;
+    let mut blocks = pem::parse_many(read_key_text(file).with_context(name)?).with_context(name)?;
     blocks.retain(|block| block.tag() == "CERTIFICATE");
     let form = pem::EncodeConfig::new().set_line_ending(pem::LineEnding::LF);
     Ok(pem::encode_many_config(&blocks, form))

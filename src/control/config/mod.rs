@@ -67,7 +67,7 @@ pub use currency::Currency;
 pub use dates::{civil_date, date_days, date_text};
 pub use fees::Tiers;
 #[cfg(feature = "cli")]
-pub use file::{differing_keys, files_named_by};
+pub use file::{differing_keys, files_named_by, read_key_text};
 pub use hours::DayTimes;
 pub use keys::key_mark;
 pub use levels::{FeedLevel, LevelConfig};

@@ -5,6 +5,7 @@ use crate::common::values::Time;
 use crate::config::TlsConfig;
 use anyhow::{Context, anyhow, bail};
 use rialto_base::types::Nanos;
+use rialto_control::config::read_key_text;
 use std::path::Path;
 use std::sync::Arc;
 use tokio_rustls::TlsAcceptor;
@@ -70,8 +71,8 @@ impl Tls {
 
 /// At least one certificate.
 pub fn read_chain(path: &Path) -> anyhow::Result<Vec<CertificateDer<'static>>> {
-    let text = std::fs::read(path)?;
-    match CertificateDer::pem_slice_iter(&text).collect::<Result<Vec<_>, _>>() {
+    let text = read_key_text(path)?;
+    match CertificateDer::pem_slice_iter(text.as_bytes()).collect::<Result<Vec<_>, _>>() {
         Ok(chain) if chain.is_empty() => bail!("has no certificate in PEM"),
         Ok(chain) => Ok(chain),
         Err(_) => bail!(DAMAGED),
@@ -80,11 +81,11 @@ pub fn read_chain(path: &Path) -> anyhow::Result<Vec<CertificateDer<'static>>> {
 
 /// A key without a password.
 pub fn read_key(path: &Path) -> anyhow::Result<PrivateKeyDer<'static>> {
-    let text = std::fs::read(path)?;
-    if text.windows(9).any(|word| word == b"ENCRYPTED") {
+    let text = read_key_text(path)?;
+    if text.contains("ENCRYPTED") {
         bail!("the key has a password. Make a copy without one: openssl pkey -in FILE -out COPY");
     }
-    PrivateKeyDer::from_pem_slice(&text).map_err(|error| match error {
+    PrivateKeyDer::from_pem_slice(text.as_bytes()).map_err(|error| match error {
         pem::Error::NoItemsFound => anyhow!("has no private key in PEM"),
         _ => anyhow!(DAMAGED),
     })
