@@ -288,6 +288,8 @@ fn print_next_steps(
     say!("Next:");
     for (home, address) in homes.iter().zip(&a.nodes) {
         let host = if homes.len() > 1 { format!("    # on {address}") } else { String::new() };
-        say!("  rialto run --config {}{host}", home.join("rialto.toml").display());
+        for command in ["run", "serve"] {
+            say!("  rialto {command} --config {}{host}", home.join("rialto.toml").display());
+        }
     }
 }
