@@ -1,5 +1,6 @@
 //! `rialto config check`: is the file good, and what does a day take?
 
+mod access;
 mod example;
 
 use super::init::sheet;
@@ -13,7 +14,7 @@ use rialto_exchange::act::FirmName;
 use rialto_exchange::genesis::Trading;
 use rialto_host::doctor::size;
 use rialto_node::StartError;
-use rialto_node::day::{admission, ignored_values, preview};
+use rialto_node::day::{Preview, admission, ignored_values, preview};
 use rialto_node::say;
 use rialto_node::service_dirs::has_services;
 use rialto_node::text::{grouped, with_causes};
@@ -121,12 +122,14 @@ fn check(path: PathBuf) -> anyhow::Result<ExitCode> {
         config.sessions.len()
     );
     say!("  orders on {}, feed {} and {}", config.gateway.listen, config.feed.a, config.feed.b);
-    say!("  {}", subscribers_line(&config));
+    let next_day = preview(&config, &files());
+    let standing = next_day.as_ref().map_or(&[][..], |next| &next.standing);
+    say!("  {}", access::subscribers(&config, standing));
     if let Some(cluster) = &config.cluster {
         say!("  cluster: {}", cluster_text(cluster));
     }
     if let Some(admin) = &config.admin {
-        say!("  {}", admin_line(admin));
+        access::staff(admin, standing).iter().for_each(|line| say!("  {line}"));
     }
     if config.trading.rules.any() {
         say!("  offers: {}", offers(&config.trading.rules));
@@ -187,7 +190,7 @@ fn check(path: PathBuf) -> anyhow::Result<ExitCode> {
         say!("  error: {error}");
         return Ok(ExitCode::from(1));
     }
-    let faults = print_next_day(&config);
+    let faults = print_next_day(next_day);
     let mut notes = host_notes(&config);
     notes.extend(refusal.map(|error| with_causes(&error.into())));
     let day = day_notes(&config);
@@ -223,26 +226,9 @@ fn offers(rules: &Trading) -> String {
     offered.join(", ")
 }
 
-fn admin_line(admin: &rialto_control::config::AdminConfig) -> String {
-    let officers = admin.operators.iter().filter(|operator| operator.firm.is_some()).count();
-    format!(
-        "acts on {}: operators {}, risk officers {officers}, two_people {}",
-        admin.listen,
-        admin.operators.len() - officers,
-        admin.two_people
-    )
-}
-
-/// Who gets repair, snapshots and the whole book.
-fn subscribers_line(config: &Config) -> String {
-    let networks = rialto_control::config::subscribers_file(&config.subscribers([]));
-    let subnet = if config.link.allow.is_empty() { ", and its own subnet" } else { "" };
-    format!("the feed is for {}{subnet}", Vec::from_iter(networks.lines()).join(", "))
-}
-
 /// Prints what the file creates, and how it differs from what acts have set. Returns why the next day could not begin.
-fn print_next_day(config: &Config) -> Vec<String> {
-    let next = match preview(config, &files()) {
+fn print_next_day(next: Result<Preview, StartError>) -> Vec<String> {
+    let next = match next {
         Ok(next) => next,
         Err(error) => {
             say!("  not checked: acts, and the next day. {}", with_causes(&error.into()));

@@ -206,6 +206,25 @@ def test_staff_join_and_leave_while_the_venue_runs():
             v.admin("who", operator="OP-3")
 
 
+def test_config_check_tells_who_has_access_now():
+    with Venue() as venue:
+        v = Founded(venue, "--operators", "OP-1,OP-2,OP-3")
+        secrets, key = v.home / "secrets.toml", v.home / "operators/OP-1.key"
+        key.write_text(key.read_text(), encoding="utf-16", newline="\r\n")
+        v.start(None)
+        session = "add", "session", "ALFA09", "--firm", "ALFA", "--account", "10000001", "--allow", "10.88.0.0/24"
+        v.admin("approve", re.search(r"request (\d+)", v.admin(*session))[1], operator="OP-2")
+        v.admin("revoke", "OP-3")
+        said = rialto("config", "check", v.files[0])
+        assert "the feed is for 10.88.0.0/24, 127.0.0.0/8" in said
+        assert "OP-2: view, market, members, cash, approve\n    OP-3: revoked" in said
+        assert "warning" not in said.split("two_people")[1].split("offers")[0]
+
+        secrets.write_text(re.sub(r"(?m)^public_key = ", 'may = ["cash"]\nkey = ', secrets.read_text(), count=2))
+        said = rialto("config", "check", v.files[0])
+        assert "operator OP-1 has a `key`" in said and "no operator has the role `approve`" in said
+
+
 def test_a_revocation_at_night_holds_at_once_and_on_the_next_day():
     with Venue() as venue:
         v = open_at_noon(venue)

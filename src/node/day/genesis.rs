@@ -14,7 +14,7 @@ use crate::day::{Next, keys};
 use crate::{CarryError, StartError};
 use rialto_base::types::*;
 use rialto_control::config::{Config, PreventionConfig};
-use rialto_exchange::act::{Deed, Limit, Target};
+use rialto_exchange::act::{Deed, Limit, Record, Target};
 use rialto_exchange::closing::{Close, Closing, Handover, Lasting};
 use rialto_exchange::genesis::{Genesis, Link, Register, SealFormat, StoredGenesis, Timetables};
 use rialto_exchange::identity::DayCode;
@@ -305,6 +305,8 @@ pub fn rehearse_after(
 pub struct Preview {
     /// How the acts that are in force differ from the configuration, and which of them the next day keeps.
     pub acts: ActNotes,
+    /// The acts that the day would begin with.
+    pub standing: Vec<Record>,
     /// The rules of the market that would differ from those of the newest day, each with both values.
     pub rules: Vec<String>,
     /// The cash and shares that the configuration would create, in words; `None` = none, or the day could not begin.
@@ -344,6 +346,7 @@ pub fn preview(config: &Config, storage: &Arc<dyn Storage>) -> Result<Preview, S
         Ok((genesis, register)) => {
             let standing = &genesis.admin.standing;
             preview.acts.warnings.extend(keys::locked_out(config, &**storage, standing));
+            preview.standing.clone_from(standing);
             preview.acts.warnings.extend(untested(&genesis));
             preview.created = names::created_text(&genesis, &register).map(CreatedText::whole);
         }
