@@ -118,7 +118,9 @@ fn remedy(deed: Deed) -> Option<Deed> {
     Some(match deed {
         Deed::Halt { target, .. } => Deed::Resume { target },
         Deed::Breaker { .. } => Deed::Resume { target: Target::Market },
-        Deed::Call { symbol } | Deed::Hold { symbol } => Deed::Uncross { symbol },
+        Deed::Call { symbol } | Deed::Hold { symbol } | Deed::AddSymbol { symbol, .. } => {
+            Deed::Uncross { symbol }
+        }
         Deed::Block { firm, own, .. } => Deed::Unblock { firm, own },
         Deed::Verify { account, verified: false } => Deed::Verify { account, verified: true },
         Deed::Restrict { target, symbol, on: true, own } => {
