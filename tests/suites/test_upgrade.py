@@ -49,14 +49,14 @@ def upgrade(node):
 
 
 def between_nodes(cluster, raw):
-    """Sender, port and payload of each datagram that a raw socket gets from a node. A bundle counts as one."""
+    """Sender, receiver, port and payload of each datagram that a raw socket gets from a node. A bundle counts as one."""
     ids = {node.host.address: id for id, node in enumerate(cluster.nodes, 1)}
     raw.settimeout(60)
     while True:
         packet, (source, _) = raw.recvfrom(1 << 16)
         port = int.from_bytes(packet[22:24])
         if source in ids and port in (RAFT_PORT, PEER_PORT):
-            yield ids[source], port, packet[28:]
+            yield ids[source], ids.get(socket.inet_ntoa(packet[16:20])), port, packet[28:]
 
 
 def check_encryption(cluster, leader):
@@ -66,13 +66,14 @@ def check_encryption(cluster, leader):
         ways = [(other, PEER_PORT) for other in others] + [(o, RAFT_PORT) for o in others if leader in (id, o)]
         forms = defaultdict(list)
         with node.host.udp_socket(socket.SOCK_RAW) as raw:
-            for sender, port, payload in between_nodes(cluster, raw):
-                forms[sender, port].append(payload[0])
+            for sender, receiver, port, payload in between_nodes(cluster, raw):
+                if receiver == id:
+                    forms[sender, port].append(payload[0])
                 if all(len(forms[way]) >= 10 for way in ways):
                     break
         for sender, port in ways:
             has_release = RELEASED_RIALTO in (node.program, cluster[sender].program)
-            assert set(forms[sender, port]) == {CLEAR if has_release else ENCRYPTED}, (sender, id, port)
+            assert set(forms[sender, port]) == {CLEAR if has_release else ENCRYPTED}, (sender, id, dict(forms))
     for row, node in zip(cluster.status()["members"], cluster.nodes, strict=True):
         assert ("not encrypted" in str(row["notes"])) == (node.program == RELEASED_RIALTO), row
 
@@ -153,8 +154,8 @@ def test_orders_are_readable_only_while_the_other_node_has_the_release(voters):
                 cluster.catch_up()
                 with first.host.udp_socket() as udp:
                     udp.sendto(END, (second.host.address, PEER_PORT))
-                heard = takewhile(lambda one: one[2] != END, between_nodes(cluster, raw))
-                return any(name.encode() in payload for _, _, payload in heard)
+                heard = takewhile(lambda one: one[-1] != END, between_nodes(cluster, raw))
+                return any(name.encode() in payload for *_, payload in heard)
 
         def restart(node, release):
             node.stop()
