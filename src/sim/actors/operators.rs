@@ -10,6 +10,7 @@ use crate::plan::MS;
 use crate::plan::keys::traded_symbols;
 use crate::plan::settings::CLERK_KEY;
 use crate::{Actor, Dice, Tally, user};
+use rialto_base::limits;
 use rialto_base::types::*;
 use rialto_base::wire::session::RefusedCode;
 use rialto_control::admin::Venue;
@@ -227,6 +228,10 @@ impl Operators {
             }
             Deed::Block { firm, own: true, .. } => {
                 (operator, *firm) = (OFFICER, self.admin.operators[OFFICER].firm.unwrap_or(*firm));
+            }
+            // Looks are too rare to fill even the lowest limit by chance.
+            Deed::Show { .. } if limits::Limit::AdminAnswersKept.get() == 1 => {
+                self.plan(0, operator, deed);
             }
             _ => {}
         }
