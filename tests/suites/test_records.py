@@ -433,7 +433,8 @@ def test_an_order_over_http_has_one_quantity(broker):
     sell(broker, 10), sell(broker, 30)
     _, order = change(100, "10.01")
     broker.node.rialto("admin", "bust", 1, "--why", "test")
-    until("the bust", lambda: figures() == (100, 40, 10, 10))
+    until("the bust", lambda: broker.alfa.get(f"/v2/orders/{order['id']}")["busted_qty"] != "0")
+    assert figures() == (100, 40, 10, 10)
     (position,) = broker.alfa.get("/v1/positions")["positions"]
     assert [position[key] for key in ("bought", "bought_busted", "sold_busted")] == [40, 10, 0]
 
