@@ -58,7 +58,7 @@ pub struct Staff {
 }
 
 impl Staff {
-    /// [`Staff::of_values`] of the file at `path`. Err: it, or a file that it includes, cannot be read as TOML.
+    /// Of the file at `path`, without an `[[operator]]` that has a fault. Err: it, or a file that it includes, is no TOML.
     #[cfg(feature = "cli")]
     pub fn load(path: &std::path::Path) -> Result<(Staff, Vec<Fault>), super::ConfigError> {
         use super::file::{read_text, values_of};
