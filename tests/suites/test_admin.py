@@ -155,7 +155,7 @@ def test_the_practice_venue_needs_no_set_up():
 def add_operators(node):
     """The admin port with two people, a symbol for orders by hand, and the firms ALFA and BRVO."""
     settings, host = node.config, node.host.address
-    settings["admin"] = {"listen": f"{host}:9002", "two_people": True}
+    settings["admin"] = {"listen": f"{host}:9002", "two_people": True, "two_people_keys": False}
     settings["gateway"]["key"] = KEYS["gateway"]
     settings["operator"] = [{"name": name, "key": KEYS[name]} for name in ("ANNA", "BERT", "RISK")]
     settings["operator"][2]["firm"] = "ALFA"
