@@ -9,6 +9,7 @@ import signal
 import stat
 import subprocess
 import time
+import tomllib
 from contextlib import suppress
 from glob import glob
 from pathlib import Path
@@ -193,6 +194,7 @@ def test_fini_restores_every_setting_after_init_was_killed(file, changed):
 
 def test_a_card_is_tuned_and_restored(file):
     """The card has four queues, and only one of the two settings that defer interrupts. It ends with its namespace."""
+    config.write(file, tomllib.loads(file.read_text()) | {"network": {"queues": "0"}})
     with veth_pair(queues=4) as (host, _):
         run(*host.command("sh", "-c", f"echo 100000 >/sys/class/net/{host.interface}/gro_flush_timeout"))
         card = "--interface", host.interface, "--path", "auto"
