@@ -29,7 +29,8 @@ def chosen_directory() -> Path:
 
 def environment(clone: Path, clone_target: Path) -> dict[str, str]:
     """That of this process, with paths that also hold in the mirror, and without what would move or change the builds."""
-    dropped = ["CARGO_INCREMENTAL", "CARGO_BUILD_BUILD_DIR"]
+    # With CI set, Cargo builds nothing incrementally, whatever the profile says.
+    dropped = ["CARGO_INCREMENTAL", "CI", "CARGO_BUILD_BUILD_DIR"]
     # A hook of git gets these. With them, git would work on the user's repository from any directory.
     dropped += (mirror.git(clone, "rev-parse", "--local-env-vars") or "").split()
     variables = {name: value for name, value in os.environ.items() if name not in dropped}

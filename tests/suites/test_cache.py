@@ -128,6 +128,14 @@ def test_a_new_clone_compiles_nothing(clone):
     assert second.result() == "one 0" and not second.compiled
 
 
+def test_a_host_of_ci_makes_and_finds_the_same_builds(clone, cache, monkeypatch):
+    monkeypatch.setenv("CI", "true")
+    assert clone.result() == "one 0"
+    assert list(cache.glob("rialto-mirror/target/debug/incremental/*"))
+    monkeypatch.delenv("CI")
+    assert clone.result() == "one 0" and not clone.compiled
+
+
 def test_only_content_counts(clone):
     second = clone.another()
     clone.result()
