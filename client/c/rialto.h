@@ -34,14 +34,21 @@
 // Error: a bug in the library. Only `rialto_close` works afterwards.
 #define RIALTO_INTERNAL -7
 
-// Flag of a configuration: the exchange cancels the open orders when the session ends.
+// Flag of a configuration: the exchange cancels the open orders when the session ends. This names the default.
 #define RIALTO_CANCEL_ON_DISCONNECT 1
 
 // Flag of a configuration: each datagram is authenticated. This names the default.
 #define RIALTO_PACKET_MAC 2
 
-// Flag of a configuration: after a lost login, unapplied messages are not sent again.
+// Flag of a configuration: after a lost login, unapplied orders are not sent again. This names the default.
 #define RIALTO_DROP_UNSETTLED 4
+
+// Flag of a configuration: the open orders stay when the session ends. The opposite of `RIALTO_CANCEL_ON_DISCONNECT`.
+#define RIALTO_KEEP_ON_DISCONNECT 8
+
+// Flag of a configuration: orders are taken while the session logs in again, and unapplied ones are sent afterwards,
+// however old they are. The opposite of `RIALTO_DROP_UNSETTLED`.
+#define RIALTO_KEEP_UNSETTLED 16
 
 // The price of a market order.
 #define RIALTO_MARKET 2147483647
@@ -156,7 +163,7 @@ typedef struct rialto_config {
   const char *interface_address;
   // `af_xdp`, `af_xdp:native:zero-copy`, `auto` and so on. NULL: `udp`.
   const char *path;
-  // `RIALTO_CANCEL_ON_DISCONNECT`, `RIALTO_PACKET_MAC`, `RIALTO_DROP_UNSETTLED`.
+  // `RIALTO_KEEP_ON_DISCONNECT` and so on. A flag together with its opposite is an error.
   uint64_t flags;
   // This host's address on the network of line A, if that is another one. The line then uses a socket.
   const char *interface_a;
@@ -358,8 +365,8 @@ const char *rialto_error(void);
 // login. Returns 0.
 int rialto_open(const struct rialto_config *config, struct rialto_client **client);
 
-// Logs off, for a second at most, and frees the client, also if that fails. Open orders stay, unless
-// `RIALTO_CANCEL_ON_DISCONNECT` is set. In a forked child it only frees the child's copy. Returns 0, also for NULL.
+// Logs off, for a second at most, and frees the client, also if that fails. The exchange cancels the open orders, unless
+// `RIALTO_KEEP_ON_DISCONNECT` is set. In a forked child it only frees the child's copy. Returns 0, also for NULL.
 int rialto_close(struct rialto_client *client);
 
 // Receives, sends what is due, and stores the next event. Returns 1, or 0 if none comes within `timeout_us`. With a timeout

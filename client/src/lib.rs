@@ -36,6 +36,7 @@
 //! | [`types`] | prices, quantities and names, all without floating point |
 
 pub mod blocking;
+mod client;
 mod error;
 mod feed;
 mod owner;
@@ -44,6 +45,9 @@ pub mod settings;
 mod sheet;
 
 pub use broker::builder::Order;
+#[cfg(feature = "af_xdp")]
+pub use client::ClientSettings;
+pub use client::{Client, ClientEvent};
 pub use error::Error;
 pub use feed::{Feed, FeedEvent, FeedUpdate};
 #[doc(inline)]

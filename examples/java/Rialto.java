@@ -8,7 +8,7 @@ public final class Rialto implements AutoCloseable {
     public static final int READY = 1, REPORT = 2, NOT_APPLIED = 3, IN_DOUBT = 4, LOGIN_REFUSED = 5, DISCONNECTED = 6,
         DISPLACED = 7, END_OF_DAY = 8, NEW_SESSION = 9, FEED_MESSAGE = 10, FEED_NEW_SESSION = 11, FEED_DAMAGED = 12,
         FEED_END_OF_DAY = 13, FEED_CURRENT = 14, FEED_STALE = 15, REPORTS_MISSING = 16, REPORTS_COMPLETE = 17;
-    public static final long CANCEL_ON_DISCONNECT = 1, PACKET_MAC = 2, DROP_UNSETTLED = 4;
+    public static final long CANCEL_ON_DISCONNECT = 1, PACKET_MAC = 2, DROP_UNSETTLED = 4, KEEP_ON_DISCONNECT = 8, KEEP_UNSETTLED = 16;
     public static final int MARKET = 0x7FFFFFFF, HIDDEN = 1, POST_ONLY = 2, MORE = 4;
     public static final int DAY = 0, IMMEDIATE = 1, FILL_OR_KILL = 2, SECONDS = 3, TILL_CANCELED = 4, ON_OPEN = 5, ON_CLOSE = 6;
     public static final int INVALID = -1, HOST = -2, NOT_READY = -3, WINDOW_FULL = -4, NOT_OPEN = -5, TIMEOUT = -6, INTERNAL = -7;

@@ -56,7 +56,7 @@ pub(crate) unsafe fn with(
             "an earlier call has met a bug in librialto: close this client",
         );
     }
-    let result = guard(|| client.owned().and_then(|()| work(client)));
+    let result = guard(|| client.inner.owned().and_then(|()| work(client)));
     client.has_panicked = result == i64::from(RIALTO_INTERNAL);
     result
 }

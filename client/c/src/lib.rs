@@ -13,12 +13,12 @@ mod types;
 pub use client::rialto_client;
 pub use types::*;
 
-use ::rialto_client::Error;
 use ::rialto_client::broker::OrderFilter;
-use ::rialto_client::clock::Clock;
 use ::rialto_client::types::*;
+use ::rialto_client::{ClientEvent, Error};
 use boundary::*;
 use std::ffi::{c_char, c_int};
+use std::time::Duration;
 
 /// Why the last call of this thread failed. Valid until its next call that fails.
 #[unsafe(no_mangle)]
@@ -43,13 +43,16 @@ pub unsafe extern "C" fn rialto_open(
     }) as c_int
 }
 
-/// Logs off, for a second at most, and frees the client, also if that fails. Open orders stay, unless
-/// `RIALTO_CANCEL_ON_DISCONNECT` is set. In a forked child it only frees the child's copy. Returns 0, also for NULL.
+/// Logs off, for a second at most, and frees the client, also if that fails. The exchange cancels the open orders, unless
+/// `RIALTO_KEEP_ON_DISCONNECT` is set. In a forked child it only frees the child's copy. Returns 0, also for NULL.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn rialto_close(client: *mut rialto_client) -> c_int {
     // SAFETY: `rialto_open` has made the box.
     let client = (!client.is_null()).then(|| unsafe { Box::from_raw(client) });
-    guard(|| client.map_or(Ok(()), |client| client.close()).map(|()| 0)) as c_int
+    guard(|| match client {
+        Some(client) if !client.has_panicked => client.inner.close().map(|()| 0),
+        _ => Ok(0),
+    }) as c_int
 }
 
 /// Receives, sends what is due, and stores the next event. Returns 1, or 0 if none comes within `timeout_us`. With a timeout
@@ -64,7 +67,13 @@ pub unsafe extern "C" fn rialto_poll(
     unsafe {
         with(client, |client| {
             let size = size_field(event, "event")?;
-            let Some(item) = client.next(u64::from(timeout_us) * 1_000) else { return Ok(0) };
+            let item = client.last.insert(
+                match client.inner.poll(Duration::from_micros(timeout_us.into())) {
+                    Some(ClientEvent::Session(event)) => events::Item::Session(event),
+                    Some(ClientEvent::Feed(event)) => events::Item::Feed(event),
+                    None => return Ok(0),
+                },
+            );
             write(event, size, rialto_event { size, ..item.event() });
             Ok(1)
         }) as c_int
@@ -100,11 +109,11 @@ pub unsafe extern "C" fn rialto_enter(
         with(client, |client| {
             let given = read(order, "order")?;
             let order = given.order(&client.accounts)?;
-            Ok(client
-                .send(given.flags & RIALTO_MORE == 0, |session| session.enter(&order))?
-                .urn
-                .0
-                .into())
+            let sent = match given.flags & RIALTO_MORE {
+                0 => client.send(|it| it.enter(&order)),
+                _ => client.inner.enter(&order),
+            };
+            Ok(sent?.urn.0.into())
         })
     }
 }
@@ -125,10 +134,7 @@ pub unsafe extern "C" fn rialto_replace(
     // SAFETY: see `rialto_open`.
     unsafe {
         with(client, |client| {
-            let executed = client.seen(Urn(urn), open);
-            let sent =
-                client.send(true, |it| it.replace_from(Urn(urn), executed, open, Price(price)));
-            Ok(sent?.urn.0.into())
+            Ok(client.send(|it| it.replace(Urn(urn), open, Price(price)))?.urn.0.into())
         })
     }
 }
@@ -140,7 +146,7 @@ pub unsafe extern "C" fn rialto_reprice(client: *mut rialto_client, urn: u32, pr
     // SAFETY: see `rialto_open`.
     unsafe {
         with(client, |client| {
-            Ok(client.send(true, |it| it.reprice(Urn(urn), Price(price)))?.urn.0.into())
+            Ok(client.send(|it| it.reprice(Urn(urn), Price(price)))?.urn.0.into())
         })
     }
 }
@@ -151,10 +157,7 @@ pub unsafe extern "C" fn rialto_reprice(client: *mut rialto_client, urn: u32, pr
 pub unsafe extern "C" fn rialto_cancel(client: *mut rialto_client, urn: u32, keep: u32) -> i64 {
     // SAFETY: see `rialto_open`.
     unsafe {
-        with(client, |client| {
-            let executed = if keep == 0 { Quantity(0) } else { client.seen(Urn(urn), keep) };
-            Ok(client.send(true, |it| it.cancel_from(Urn(urn), executed, keep))?.sequence as i64)
-        })
+        with(client, |client| Ok(client.send(|it| it.cancel(Urn(urn), keep))?.sequence as i64))
     }
 }
 
@@ -170,7 +173,7 @@ pub unsafe extern "C" fn rialto_cancel_all(
         with(client, |client| {
             let symbol = if symbol.is_null() { None } else { Some(name(symbol, "symbol")?) };
             let filter = OrderFilter { symbol, ..OrderFilter::default() };
-            Ok(client.send(true, |session| session.cancel_all(&filter))?.urn.0.into())
+            Ok(client.send(|it| it.cancel_all(&filter))?.urn.0.into())
         })
     }
 }
@@ -181,7 +184,7 @@ pub unsafe extern "C" fn rialto_login(client: *mut rialto_client) -> c_int {
     // SAFETY: see `rialto_open`.
     unsafe {
         with(client, |client| {
-            client.session()?.login();
+            client.inner.session_mut()?.login();
             Ok(0)
         }) as c_int
     }
@@ -199,8 +202,7 @@ pub unsafe extern "C" fn rialto_get_orders(
     // SAFETY: see `rialto_open`.
     unsafe {
         with(client, |client| {
-            client.has_listed_orders = true;
-            let own = client.session()?.orders();
+            let own = client.inner.orders()?;
             let live =
                 own.live().map(|order| events::open_order(order, own.instructions(order.urn)));
             let count = live.len() as i64;
@@ -218,8 +220,9 @@ pub unsafe extern "C" fn rialto_check_position(
 ) -> c_int {
     // SAFETY: see `rialto_open`.
     unsafe {
-        with(client, |client| client.session()?.check_position(name(symbol, "symbol")?).map(|()| 0))
-            as c_int
+        with(client, |client| {
+            client.inner.session()?.check_position(name(symbol, "symbol")?).map(|()| 0)
+        }) as c_int
     }
 }
 
@@ -235,8 +238,11 @@ pub unsafe extern "C" fn rialto_get_position(
     // SAFETY: see `rialto_open`.
     unsafe {
         with(client, |client| {
-            let (symbol, size, session) =
-                (name(symbol, "symbol")?, size_field(position, "position")?, client.session()?);
+            let (symbol, size, session) = (
+                name(symbol, "symbol")?,
+                size_field(position, "position")?,
+                client.inner.session()?,
+            );
             session.check_reports(symbol)?;
             let (shares, today) = (session.shares(symbol), session.orders().position(symbol));
             let cash = today.cash().clamp(i64::MIN.into(), i64::MAX.into()) as i64;
@@ -259,9 +265,8 @@ pub unsafe extern "C" fn rialto_get_allowance(
     // SAFETY: see `rialto_open`.
     unsafe {
         with(client, |client| {
-            let (size, now) = (size_field(allowance, "allowance")?, client.clock.now());
-            let broker = client.session()?.broker_mut();
-            broker.note_time(now);
+            let size = size_field(allowance, "allowance")?;
+            let broker = client.inner.session_mut()?.broker();
             let told = broker.allowance();
             let value = rialto_allowance {
                 size,
@@ -288,7 +293,7 @@ pub unsafe extern "C" fn rialto_set_opening(
     // SAFETY: see `rialto_open`.
     unsafe {
         with(client, |client| {
-            client.session()?.set_opening(name(symbol, "symbol")?, shares);
+            client.inner.session_mut()?.set_opening(name(symbol, "symbol")?, shares);
             Ok(0)
         }) as c_int
     }
@@ -310,7 +315,8 @@ pub unsafe extern "C" fn rialto_get_book(
         with(client, |client| {
             let side =
                 Side::from_letter(side as u8).ok_or_else(|| invalid("side: must be 'B' or 'S'"))?;
-            let found = client.feed()?.levels(client.clock.now(), name(symbol, "symbol")?, side)?;
+            let found =
+                client.inner.feed()?.levels(client.inner.now(), name(symbol, "symbol")?, side)?;
             let found = found.map(|top| rialto_level {
                 shares: top.quantity,
                 price: top.price.0,
@@ -333,7 +339,7 @@ pub unsafe extern "C" fn rialto_get_symbols(
     // SAFETY: see `rialto_open`.
     unsafe {
         with(client, |client| {
-            let (feed, now) = (client.feed()?, client.clock.now());
+            let (feed, now) = (client.inner.feed()?, client.inner.now());
             write_all(symbols, item_size, capacity, feed.symbols(now)?.map(events::symbol))?;
             Ok(feed.symbols(now)?.count() as i64)
         })
@@ -351,8 +357,8 @@ pub unsafe extern "C" fn rialto_get_fds(
     // SAFETY: see `rialto_open`.
     unsafe {
         with(client, |client| {
-            write_all(fds, size_of::<c_int>(), capacity, client.fds.iter().copied())
-                .map(|_| client.fds.len() as i64)
+            write_all(fds, size_of::<c_int>(), capacity, client.inner.fds().iter().copied())
+                .map(|_| client.inner.fds().len() as i64)
         }) as c_int
     }
 }

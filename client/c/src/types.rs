@@ -18,12 +18,17 @@ pub const RIALTO_TIMEOUT: c_int = -6;
 /// Error: a bug in the library. Only `rialto_close` works afterwards.
 pub const RIALTO_INTERNAL: c_int = -7;
 
-/// Flag of a configuration: the exchange cancels the open orders when the session ends.
+/// Flag of a configuration: the exchange cancels the open orders when the session ends. This names the default.
 pub const RIALTO_CANCEL_ON_DISCONNECT: u64 = 1;
 /// Flag of a configuration: each datagram is authenticated. This names the default.
 pub const RIALTO_PACKET_MAC: u64 = 2;
-/// Flag of a configuration: after a lost login, unapplied messages are not sent again.
+/// Flag of a configuration: after a lost login, unapplied orders are not sent again. This names the default.
 pub const RIALTO_DROP_UNSETTLED: u64 = 4;
+/// Flag of a configuration: the open orders stay when the session ends. The opposite of `RIALTO_CANCEL_ON_DISCONNECT`.
+pub const RIALTO_KEEP_ON_DISCONNECT: u64 = 8;
+/// Flag of a configuration: orders are taken while the session logs in again, and unapplied ones are sent afterwards,
+/// however old they are. The opposite of `RIALTO_DROP_UNSETTLED`.
+pub const RIALTO_KEEP_UNSETTLED: u64 = 16;
 
 /// A session if `gateways` is set, and the feed if `feed_a` is.
 #[repr(C)]
@@ -49,7 +54,7 @@ pub struct rialto_config {
     pub interface_address: *const c_char,
     /// `af_xdp`, `af_xdp:native:zero-copy`, `auto` and so on. NULL: `udp`.
     pub path: *const c_char,
-    /// `RIALTO_CANCEL_ON_DISCONNECT`, `RIALTO_PACKET_MAC`, `RIALTO_DROP_UNSETTLED`.
+    /// `RIALTO_KEEP_ON_DISCONNECT` and so on. A flag together with its opposite is an error.
     pub flags: u64,
     /// This host's address on the network of line A, if that is another one. The line then uses a socket.
     pub interface_a: *const c_char,
