@@ -94,7 +94,8 @@ fn order(random: &mut SplitMix64, symbols: u16, urn: Urn) -> MessageBody {
         iso: b'N',
         cross: if (5..=7).contains(&kind) { b'C' } else { b'N' },
         flags: 0,
-        zero: [0; 3],
+        group: [0; 2],
+        zero: 0,
     };
     match kind {
         9 => MessageBody::EnterWith(order, Conditions { peak: Quantity(20), ..Conditions::NONE }),

@@ -72,7 +72,8 @@ fn main() {
                 iso: b'N',
                 cross: b'N',
                 flags: 0,
-                zero: [0; 3],
+                group: [0; 2],
+                zero: 0,
             }),
         };
         let time = begin.plus(n * 20_000);

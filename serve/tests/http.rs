@@ -123,7 +123,7 @@ impl Server {
                 side: Side::Sell,
                 liquidity: b'A',
                 capacity: b'P',
-                zero: 0,
+                marks: 0,
                 fee: 0,
             };
             apply(&Event { head, body: EventBody::Executed(executed) });

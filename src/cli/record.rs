@@ -3,7 +3,7 @@
 //! Consumes the fields of a command or an event; produces one line. Must not decode.
 
 use super::text::money;
-use rialto_base::types::{Price, ShortMark, Side};
+use rialto_base::types::{Alpha, Price, ShortMark, Side};
 use rialto_exchange::act::{FirmName, Operator, Outcome, Record, Why};
 use rialto_exchange::event::{Acted, Barred};
 use rialto_exchange::layout::{Fields, Value};
@@ -27,15 +27,21 @@ pub fn plain(Fields { name, values }: Fields) -> String {
     let mut line = name.to_string();
     // Scripts read these lines, so a field of a later release stands only in the records that use it.
     let is_shown = |(field, value): &(&str, Value)| match (name, *field, value) {
-        (_, "zero", _) => false,
+        (_, "zero" | "marks" | "mark" | "group" | "keep_old", _) => false,
         ("Rejected", "barred", Value::Number(n)) => Barred::from_byte(*n as u8).is_some(),
         ("Rejected", "request", Value::Number(n)) => *n == 1,
         _ => true,
     };
     let mark = values.iter().find_map(|(field, value)| match (name, *field, value) {
-        ("Accepted", "zero", Value::Number(n)) => ShortMark::from_number(*n as u8 & 0x7F),
-        ("Executed", "zero", Value::Number(n)) => ShortMark::from_number(*n as u8),
-        ("Replaced", "zero", Value::Bytes(bytes)) => ShortMark::from_number(*bytes.first()?),
+        ("Accepted", "marks", Value::Number(n)) => ShortMark::from_number(*n as u8 & 0x3F),
+        ("Executed", "marks", Value::Number(n)) => ShortMark::from_number(*n as u8 & 0x7F),
+        ("Replaced", "mark", Value::Number(n)) => ShortMark::from_number(*n as u8),
+        _ => None,
+    });
+    let group = values.iter().find_map(|(field, value)| match (name, *field, value) {
+        ("Conditioned", "group", Value::Bytes(bytes)) if bytes[0] != 0 => {
+            Some(Alpha([bytes[0], bytes[1]]))
+        }
         _ => None,
     });
     for (field, value) in values.into_iter().filter(is_shown) {
@@ -49,6 +55,7 @@ pub fn plain(Fields { name, values }: Fields) -> String {
         line += &format!(" {field} {text}");
     }
     line.extend(mark.map(|mark| format!(" mark {}", mark.word())));
+    line.extend(group.map(|group| format!(" self_match_group {group:?}")));
     line
 }
 

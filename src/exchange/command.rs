@@ -134,8 +134,10 @@ layout! {
         51 cross: u8,
         /// Its tags: [`FLAG_ACCOUNT`], [`FLAG_MIN_QUANTITY`], [`FLAG_POST_ONLY`], [`FLAGS_PREVENTION`].
         52 flags: u8,
-        /// Zero, or what [`Enter::with_group`] writes.
-        53 zero: [u8; 3],
+        /// Self-match group (tag 30), zeros for none: see [`Enter::group`].
+        53 group: [u8; 2],
+        /// Zero.
+        55 zero: u8,
     }
 }
 
@@ -143,14 +145,13 @@ impl Enter {
     /// Its group for self-match prevention (tag 30). Days before core version 6 do not read it.
     #[inline(always)]
     pub fn group(&self) -> Option<SelfMatchGroup> {
-        group_in([self.zero[0], self.zero[1]])
+        group_in(self.group)
     }
 
     /// The same order in this group, or in none.
     #[inline(always)]
     pub fn with_group(self, group: Option<SelfMatchGroup>) -> Enter {
-        let [first, second] = group_bytes(group);
-        Enter { zero: [first, second, 0], ..self }
+        Enter { group: group_bytes(group), ..self }
     }
 }
 
@@ -230,8 +231,8 @@ layout! {
         13 display: u8,
         /// Intermarket sweep letter, unchecked.
         14 iso: u8,
-        /// Zero, or [`KEEP_OLD`].
-        15 zero: u8,
+        /// [`KEEP_OLD`], or 0: a refusal cancels the old order.
+        15 keep_old: u8,
         /// Limit, unchecked.
         16 price: u64,
         /// Client order id, echoed.
@@ -241,7 +242,7 @@ layout! {
     }
 }
 
-/// In [`Replace::zero`], from core version 3 on: a refusal leaves the old order (tag 204).
+/// In [`Replace::keep_old`], from core version 3 on: a refusal leaves the old order (tag 204).
 pub const KEEP_OLD: u8 = 1;
 
 layout! {

@@ -297,7 +297,8 @@ impl Traders {
                     iso: b'N',
                     cross: b'N',
                     flags: 0,
-                    zero: [0; 3],
+                    group: [0; 2],
+                    zero: 0,
                 };
                 Some((session, MessageBody::Enter(enter)))
             }

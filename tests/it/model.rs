@@ -205,7 +205,8 @@ fn work_cases(core_version: u16) {
             iso: b'N',
             cross: b'N',
             flags: 0,
-            zero: [0; 3],
+            group: [0; 2],
+            zero: 0,
         };
         Command::Message(head, MessageBody::Enter(order))
     };
@@ -264,7 +265,8 @@ fn end_a_mass_cancel_exactly(core_version: u16) {
             iso: b'N',
             cross: b'N',
             flags: 0,
-            zero: [0; 3],
+            group: [0; 2],
+            zero: 0,
         })
     };
     let down = |slot, generation| {

@@ -238,7 +238,8 @@ impl Engine for Core {
                         iso: b'N',
                         cross: b'N',
                         flags: if whole { FLAG_MIN_QUANTITY } else { 0 },
-                        zero: [0; 3],
+                        group: [0; 2],
+                        zero: 0,
                     })
                 }
                 Action::Cancel => MessageBody::Cancel(Cancel { urn, quantity: Quantity(0) }),
@@ -253,7 +254,7 @@ impl Engine for Core {
                     tif: b'0',
                     display: b'Y',
                     iso: b'N',
-                    zero: 0,
+                    keep_old: 0,
                     price: u64::from(price(step.price).0),
                     cl_ord_id: Alpha::BLANK,
                     zero_tail: [0; 2],

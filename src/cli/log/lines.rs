@@ -75,7 +75,7 @@ fn act(bytes: &[u8]) -> Option<String> {
 pub fn message(head: &MessageHead, body: &MessageBody) -> String {
     let body = match body {
         MessageBody::Enter(m) | MessageBody::EnterWith(m, _) => plain(m.fields()),
-        MessageBody::Replace(m) if m.zero == KEEP_OLD => plain(m.fields()) + " keep_old",
+        MessageBody::Replace(m) if m.keep_old == KEEP_OLD => plain(m.fields()) + " keep_old",
         MessageBody::Replace(m) => plain(m.fields()),
         MessageBody::Cancel(m) => plain(m.fields()),
         MessageBody::Query => "Query".into(),

@@ -29,15 +29,15 @@ layout! {
         40 urn: Urn,
         /// Its session.
         44 session: SessionSlot,
-        /// Zero, or its [`Conditioned::group`].
-        46 zero: [u8; 2],
+        /// Self-match group, zeros for none: see [`Conditioned::group`].
+        46 group: [u8; 2],
     }
 }
 
 impl Conditioned {
     /// The order's group for self-match prevention. From core version 6 on.
     pub fn group(&self) -> Option<SelfMatchGroup> {
-        group_in(self.zero)
+        group_in(self.group)
     }
 }
 
@@ -113,8 +113,8 @@ impl Conditions {
         (1..).zip(values).find(|&(_, value)| value != 0).map(|(n, value)| (n << 6, Quantity(value)))
     }
 
-    /// The `until` of an iceberg or a stop, for which [`Accepted`] has no field: its low 16 bits for the `zero` of the
-    /// event's head, and its 17th bit for the highest one of [`Accepted::zero`]. Any other order has its `group` there.
+    /// The `until` of an iceberg or a stop, for which [`Accepted`] has no field: its low 16 bits for the `echo` of the
+    /// event's head, and its 17th bit for the highest one of [`Accepted::marks`]. Any other order has its `group` there.
     pub(crate) fn second_echo(&self, group: Option<SelfMatchGroup>, rules: Rules) -> ([u8; 2], u8) {
         let is_second = rules.echoes_all() && (self.peak.0 != 0 || self.stop.0 != 0);
         let [low, middle, high, _] = self.until.to_le_bytes();
@@ -127,36 +127,36 @@ impl Conditions {
 }
 
 impl Executed {
-    /// The bit of `zero` for [`Executed::is_self_match`].
+    /// The bit of `marks` for [`Executed::is_self_match`].
     pub(crate) const SELF_MATCH: u8 = 1 << 7;
 
-    /// The mark of its order. Its number stands in the two lowest bits of `zero`.
+    /// The mark of its order.
     pub fn short_mark(&self) -> Option<ShortMark> {
-        ShortMark::from_number(self.zero & 3)
+        ShortMark::from_number(self.marks & 3)
     }
 
     /// True for a match that its firm's prevention would have stopped. It moves cash and shares, and sets no price of record.
     /// From core version 5 on.
     pub fn is_self_match(&self) -> bool {
-        self.zero & Executed::SELF_MATCH != 0
+        self.marks & Executed::SELF_MATCH != 0
     }
 }
 
 impl Replaced {
-    /// The mark, which a replace keeps. Its number stands in the first byte of `zero`.
+    /// The mark, which a replace keeps.
     pub fn short_mark(&self) -> Option<ShortMark> {
-        ShortMark::from_number(self.zero[0])
+        ShortMark::from_number(self.mark)
     }
 }
 
 impl Accepted {
-    /// The bit of `zero` for [`Event::echoed_group`].
+    /// The bit of `marks` for [`Event::echoed_group`].
     const ECHOES_GROUP: u8 = 1 << 6;
 
-    /// The mark of a short sale. Its number stands in the two lowest bits of `zero`.
+    /// The mark of a short sale.
     #[inline(always)]
     pub fn short_mark(&self) -> Option<ShortMark> {
-        ShortMark::from_number(self.zero & 3)
+        ShortMark::from_number(self.marks & 3)
     }
 
     /// The side letter as it was sent: `B`, `S`, or that of its mark.
@@ -179,11 +179,11 @@ impl Event {
     #[inline(always)]
     pub fn echoed(&self) -> Conditions {
         let EventBody::Accepted(m) = &self.body else { return Conditions::NONE };
-        let (first, [low, middle]) = (m.echoed(), self.head.zero);
-        if m.zero & Accepted::ECHOES_GROUP != 0 {
+        let (first, [low, middle]) = (m.echoed(), self.head.echo);
+        if m.marks & Accepted::ECHOES_GROUP != 0 {
             return first;
         }
-        let second = u32::from_le_bytes([low, middle, m.zero >> 7, 0]);
+        let second = u32::from_le_bytes([low, middle, m.marks >> 7, 0]);
         Conditions { until: first.until | second, ..first }
     }
 
@@ -192,6 +192,6 @@ impl Event {
     #[inline(always)]
     pub fn echoed_group(&self) -> Option<SelfMatchGroup> {
         let EventBody::Accepted(m) = &self.body else { return None };
-        (m.zero & Accepted::ECHOES_GROUP != 0).then_some(Alpha(self.head.zero))
+        (m.marks & Accepted::ECHOES_GROUP != 0).then_some(Alpha(self.head.echo))
     }
 }

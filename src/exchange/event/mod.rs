@@ -62,8 +62,8 @@ layout! {
         0 command: Seq,
         /// Session addressed, or [`NO_SESSION`].
         8 session: SessionSlot,
-        /// Zero; of an Accepted see [`Event::echoed`].
-        10 zero: [u8; 2],
+        /// Of an Accepted, a term that its body has no room for: see [`Event::echoed`] and [`Event::echoed_group`]. Else zeros.
+        10 echo: [u8; 2],
         /// Index of the event within its command, from 0.
         12 index: u32,
         /// Number in the session's downstream, from 1; 0 = not a report.
@@ -235,8 +235,9 @@ layout! {
         53 on_book: u8,
         /// Tags that the order carried, to be echoed: command::FLAG_*.
         54 flags: u8,
-        /// Zero.
-        55 zero: u8,
+        /// Bits 0 and 1: [`Accepted::short_mark`]. Bit 6: [`EventHead::echo`] is the order's group. Bit 7: the 17th bit of the
+        /// `until` that it is otherwise.
+        55 marks: u8,
         /// Account name as sent (tag 2).
         56 account_name: AccountName,
         /// Minimum quantity as sent (tag 3); with [`FLAGS_ECHO`] see [`Accepted::echoed`].
@@ -271,8 +272,8 @@ layout! {
         37 liquidity: u8,
         /// Capacity letter of this order, from core version 2 on.
         38 capacity: u8,
-        /// See [`Executed::short_mark`] and [`Executed::is_self_match`].
-        39 zero: u8,
+        /// Bits 0 and 1: [`Executed::short_mark`]. Bit 7: [`Executed::is_self_match`].
+        39 marks: u8,
         /// Fee in 1/10,000 of the currency, below 0 = rebate.
         40 fee: i64,
     }
@@ -400,8 +401,10 @@ layout! {
         64 state: u8,
         /// 1 when the whole new order rests at once: the feed says U; else it says D of the old.
         65 on_book: u8,
+        /// Number of its [`Replaced::short_mark`]; 0 = none.
+        66 mark: u8,
         /// Zero.
-        66 zero: [u8; 2],
+        67 zero: u8,
         /// When the gateway received the replace.
         68 received: Nanos,
     }
@@ -552,13 +555,7 @@ macro_rules! events {
 
             /// All fields, secrets included. Allocates.
             pub fn fields(&self) -> crate::layout::Fields {
-                let mut fields = match self { $( EventBody::$name(b) => b.fields(), )* };
-                // It stands in bytes that earlier releases have as `zero`.
-                if let EventBody::Conditioned(m) = self {
-                    let value = m.group().map(crate::layout::Field::value);
-                    fields.values.extend(value.map(|value| ("self_match_group", value)));
-                }
-                fields
+                match self { $( EventBody::$name(b) => b.fields(), )* }
             }
 
             /// Calls `with` on the bytes of the record, `long` as in [`Rules::long_records`], padded with zeros to whole

@@ -86,7 +86,8 @@ fn first_order(session: SessionSlot, side: u8, shares: u32, cents: u32) -> Comma
         iso: b'N',
         cross: b'N',
         flags: 0,
-        zero: Default::default(),
+        group: [0; 2],
+        zero: 0,
     };
     Command::Message(head, MessageBody::Enter(order))
 }

@@ -34,7 +34,7 @@ fn a_buy_holds_cash_and_pays_out_of_it() {
         side: Side::Buy,
         liquidity: b'A',
         capacity: b'A',
-        zero: 0,
+        marks: 0,
         fee: 0,
     };
     wallet.settle(&bought, Some(price));

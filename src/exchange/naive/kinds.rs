@@ -125,7 +125,7 @@ impl Naive {
                 limit: order.price,
                 urn: order.urn,
                 session: order.session,
-                zero: order.group.map_or([0; 2], |group| group.0),
+                group: order.group.map_or([0; 2], |group| group.0),
             });
         }
     }
@@ -218,7 +218,8 @@ impl Naive {
                 iso: b'N',
                 cross: o.cross,
                 flags: FLAG_ACCOUNT | o.flags & (FLAG_POST_ONLY | FLAGS_PREVENTION),
-                zero: [0; 3],
+                group: [0; 2],
+                zero: 0,
             };
             let conditions =
                 Conditions { peak: Quantity(o.peak), stop: Price(o.stop), until: o.last_date };

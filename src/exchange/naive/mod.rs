@@ -639,7 +639,7 @@ impl Naive {
         let mut head = EventHead {
             command: self.seq,
             session,
-            zero: [0; 2],
+            echo: [0; 2],
             index: self.out.len() as u32,
             report: 0,
             feed: 0,

@@ -81,7 +81,7 @@ impl Naive {
                 side: order.side,
                 liquidity,
                 capacity: if self.rules.long_records() { order.capacity } else { 0 },
-                zero: order.mark_number() + u8::from(is_self_match) * Executed::SELF_MATCH,
+                marks: order.mark_number() + u8::from(is_self_match) * Executed::SELF_MATCH,
                 fee: fee as i64,
             };
             self.emit(order.session, executed.into(), liquidity != b'R' && order.is_plain());

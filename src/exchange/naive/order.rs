@@ -70,7 +70,7 @@ impl Naive {
         on_book: bool,
     ) {
         let (echo, min_quantity) = with.echo().unwrap_or((0, m.min_quantity));
-        let (until, until_high) = with.second_echo(order.group, self.rules);
+        let (second_echo, echo_marks) = with.second_echo(order.group, self.rules);
         self.report(
             order.session,
             Accepted {
@@ -91,13 +91,13 @@ impl Naive {
                 state: b'L',
                 on_book: on_book as u8,
                 flags: m.flags | echo,
-                zero: order.mark_number() | until_high,
+                marks: order.mark_number() | echo_marks,
                 account_name: m.account,
                 min_quantity,
                 received: self.received,
             },
         );
-        self.out.last_mut().expect("the report").head.zero = until;
+        self.out.last_mut().expect("the report").head.echo = second_echo;
     }
 
     /// True when the phase lets a symbol take orders.
@@ -546,7 +546,8 @@ impl Naive {
             cross: order.cross,
             state: b'L',
             on_book: on_book as u8,
-            zero: [order.mark_number(), 0],
+            mark: order.mark_number(),
+            zero: 0,
             received: self.received,
         };
         self.emit(slot, replaced.into(), old.is_plain());

@@ -240,7 +240,7 @@ impl Naive {
     }
 
     pub(super) fn keeps_old(&self, m: &Replace) -> bool {
-        m.zero == KEEP_OLD && self.rules.acts()
+        m.keep_old == KEEP_OLD && self.rules.acts()
     }
 
     /// The order that `m` names is not live.

@@ -135,7 +135,8 @@ fn enter(urn: u32, side: u8, quantity: u32, price: u64) -> MessageBody {
         iso: b'N',
         cross: b'N',
         flags: 0,
-        zero: [0; 3],
+        group: [0; 2],
+        zero: 0,
     })
 }
 
@@ -157,7 +158,7 @@ fn replace(old_urn: u32, urn: u32, quantity: u32, price: u64) -> MessageBody {
         tif: b'0',
         display: b'Y',
         iso: b'N',
-        zero: 0,
+        keep_old: 0,
         price,
         cl_ord_id: Alpha::BLANK,
         zero_tail: [0; 2],

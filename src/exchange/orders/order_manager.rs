@@ -216,7 +216,6 @@ fn say_conditions<S: EventSink>(
 ) {
     if shape.is(!kind::POSTED) || shape.group.is_some() {
         let Extra { expires, last_date, peak, stop, .. } = shape.extra;
-        let zero = group_bytes(shape.group);
         out.note(Conditioned {
             order_ref,
             earlier,
@@ -227,7 +226,7 @@ fn say_conditions<S: EventSink>(
             limit,
             urn,
             session,
-            zero,
+            group: group_bytes(shape.group),
         });
     }
 }
@@ -276,7 +275,7 @@ fn accept<S: EventSink>(
         (terms.limit.price(), shape, earlier),
     );
     let (echo, min_quantity) = conditions.and_then(Conditions::echo).unwrap_or((0, m.min_quantity));
-    let (until, until_high) =
+    let (second_echo, echo_marks) =
         conditions.map_or(([0; 2], 0), |of| of.second_echo(shape.group, out.rules));
     let accepted = Accepted {
         order_ref: order_ref(reference, slot),
@@ -296,12 +295,12 @@ fn accept<S: EventSink>(
         state: b'L',
         on_book: on_book as u8,
         flags: m.flags | echo,
-        zero: terms.mark | until_high,
+        marks: terms.mark | echo_marks,
         account_name: m.account,
         min_quantity,
         received: out.received,
     };
-    out.report_with(session, on_book, until, accepted);
+    out.report_with(session, on_book, second_echo, accepted);
     Incoming {
         slot,
         reference,
@@ -419,7 +418,8 @@ fn as_new(state: &State, old: &Order, m: &Replace) -> Enter {
         iso: m.iso,
         cross: old.cross,
         flags: FLAG_ACCOUNT | old.options & FLAGS_OPTIONS,
-        zero: [0; 3],
+        group: [0; 2],
+        zero: 0,
     }
 }
 
@@ -451,7 +451,7 @@ fn replace_order<S: EventSink>(
     let (extra, row) = (state.aside.extra(slot, old), out.sessions.row(old.session));
     let arrival = Arrival::Replace(old, &extra);
     match risk::check_order(state, row, old.locate, new, conditions, arrival, out.rules) {
-        Ok((terms, _)) if m.zero == KEEP_OLD && is_futile(old, &terms, out.rules) => {
+        Ok((terms, _)) if m.keep_old == KEEP_OLD && is_futile(old, &terms, out.rules) => {
             let reason =
                 if terms.crosses { RejectCode::WOULD_TRADE } else { RejectCode::SHORT_TEST };
             keep_old(state, out, old.session, m, reason);
@@ -490,7 +490,7 @@ fn keep_old<S: EventSink>(
     m: &Replace,
     reason: RejectCode,
 ) -> bool {
-    if m.zero != KEEP_OLD || !out.rules.acts() {
+    if m.keep_old != KEEP_OLD || !out.rules.acts() {
         return false;
     }
     let row = out.sessions.row_mut(session);
@@ -549,7 +549,8 @@ fn accept_replace<S: EventSink>(
         cross: old.cross,
         state: b'L',
         on_book: on_book as u8,
-        zero: [terms.mark, 0],
+        mark: terms.mark,
+        zero: 0,
         received: out.received,
     };
     // On the feed U, or D of the old order.

@@ -161,7 +161,7 @@ pub(crate) fn is_ordinary(m: &Enter) -> bool {
     // These four letters are neighbours in memory, so three of them take one comparison.
     let letters = u32::from_le_bytes([m.display, m.capacity, m.iso, m.cross]);
     // The same for the flags and the first byte of the group.
-    let tags = u16::from_le_bytes([m.flags, m.zero[0]]);
+    let tags = u16::from_le_bytes([m.flags, m.group[0]]);
     letters & !0xFF00 == u32::from_le_bytes(*b"Y\0NN")
         && matches!(m.capacity, b'A' | b'P' | b'R' | b'O')
         && matches!(m.tif, DAY | IOC)

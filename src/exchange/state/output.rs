@@ -86,20 +86,20 @@ impl<S: EventSink> Output<'_, S> {
         self.report_with(session, on_feed, [0; 2], body);
     }
 
-    /// The same with these bytes as the `zero` of its head.
+    /// A report whose head has this [`EventHead::echo`].
     #[inline(always)]
     pub(crate) fn report_with(
         &mut self,
         session: SessionSlot,
         on_feed: bool,
-        zero: [u8; 2],
+        echo: [u8; 2],
         body: impl Into<EventBody>,
     ) {
         let row = self.sessions.row_mut(session);
         let report = row.next_report;
         row.next_report = report.wrapping_add(1);
         let applied = row.applied();
-        self.emit((session, zero), report, applied, on_feed, body.into());
+        self.emit((session, echo), report, applied, on_feed, body.into());
     }
 
     /// Addressed to `session`, without a report number.
@@ -132,7 +132,7 @@ impl<S: EventSink> Output<'_, S> {
     #[cfg_attr(not(debug_assertions), inline(always))]
     fn emit(
         &mut self,
-        (session, zero): (SessionSlot, [u8; 2]),
+        (session, echo): (SessionSlot, [u8; 2]),
         report: u64,
         applied: u64,
         on_feed: bool,
@@ -146,7 +146,7 @@ impl<S: EventSink> Output<'_, S> {
         };
         let Numbers { command, time, index, .. } = *self.numbers;
         self.numbers.index = index.wrapping_add(1);
-        let head = EventHead { command, session, zero, index, report, feed, applied, previous: 0 };
+        let head = EventHead { command, session, echo, index, report, feed, applied, previous: 0 };
         let event = Event { head, body };
         self.numbers.chain = state_hash::chain_event(self.rules, self.numbers.chain, &event);
         self.sink.emit(time, &event);

@@ -59,7 +59,7 @@ pub(crate) fn fold(bytes: &[u8]) -> u64 {
 }
 
 /// The chain after `event`. Covers kind, every field of the head but `previous` (which the exchange
-/// leaves 0) and every byte that the body has in a record of a day with these rules.
+/// leaves 0) and `echo` (which repeats a part of the event before), and every byte that the body has in a record of a day with these rules.
 #[inline(always)]
 pub fn chain_event(rules: Rules, chain: u64, event: &Event) -> u64 {
     if rules.serial_chain() {
@@ -213,8 +213,8 @@ mod tests {
 
     /// Where `previous` lies in a payload.
     const PREVIOUS: std::ops::Range<usize> = 40..48;
-    /// Where the head's `zero` lies.
-    const ZERO: std::ops::Range<usize> = 10..12;
+    /// Where the head's `echo` lies. It repeats what the Conditioned before it says, which the chain covers.
+    const ECHO: std::ops::Range<usize> = 10..12;
 
     /// Kind and payload of each kind of event, twice: with bytes that all differ, and with zeros in all but the side.
     fn records() -> Vec<(u16, Vec<u8>)> {
@@ -234,7 +234,7 @@ mod tests {
 
     /// Offsets of the bytes that the chain covers.
     fn covered(payload: &[u8]) -> impl Iterator<Item = usize> + Clone + use<> {
-        (0..payload.len()).filter(|at| !PREVIOUS.contains(at) && !ZERO.contains(at))
+        (0..payload.len()).filter(|at| !PREVIOUS.contains(at) && !ECHO.contains(at))
     }
 
     /// The chains of records, none of which may equal that of another record.
@@ -248,7 +248,7 @@ mod tests {
             // A changed side may be none.
             let Some(event) = Event::decode(kind, &payload) else { return };
             payload[PREVIOUS].fill(0);
-            payload[ZERO].fill(0);
+            payload[ECHO].fill(0);
             let chain = chain_event(Rules::NEWEST, CHAIN_START, &event);
             let record = (kind, payload);
             assert_eq!(*self.0.entry(chain).or_insert_with(|| record.clone()), record);

@@ -90,7 +90,7 @@ impl Case {
             assert_eq!((event.head.command, event.head.index), (Seq(self.seq), index));
             assert_eq!(event.head.previous, 0);
             assert!(
-                event.head.zero == [0; 2]
+                event.head.echo == [0; 2]
                     || event.echoed().until != 0
                     || event.echoed_group().is_some()
             );

@@ -143,7 +143,8 @@ fn parse_body(words: &Words<'_>) -> MessageBody {
                         .iter()
                         .find(|p| Some(p.text()) == words.key("self"))
                         .map_or(0, |p| p.flags()),
-                zero: [0; 3],
+                group: [0; 2],
+                zero: 0,
             }
             .with_group(words.key("group").map(|_| words.name("group"))),
         ),
@@ -155,7 +156,7 @@ fn parse_body(words: &Words<'_>) -> MessageBody {
             tif: words.letter("tif", b'0'),
             display: words.letter("display", b'Y'),
             iso: words.letter("iso", b'N'),
-            zero: words.key("keep").map_or(0, |_| KEEP_OLD),
+            keep_old: words.key("keep").map_or(0, |_| KEEP_OLD),
             cl_ord_id: words.name("id"),
             zero_tail: [0; 2],
         }),

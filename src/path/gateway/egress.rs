@@ -678,7 +678,7 @@ mod tests {
             let head = EventHead {
                 command: Seq(1),
                 session: SessionSlot(slot),
-                zero: [0; 2],
+                echo: [0; 2],
                 index: 0,
                 report,
                 feed: 0,

@@ -45,7 +45,7 @@ pub(super) fn with_body<R>(
                 tif: m.tif,
                 display: m.display,
                 iso: m.iso,
-                zero: 0,
+                keep_old: 0,
                 price: m.price,
                 cl_ord_id: m.cl_ord_id,
                 zero_tail: [0; 2],
@@ -105,7 +105,7 @@ fn later_body(block: &[u8], offered: Offered) -> Option<MessageBody> {
     if let Some(plain) = ouch::split_keep(block, &mut bytes) {
         let body = with_body(plain, Defaults::OfFirm, |body| body)?;
         let MessageBody::Replace(m) = body else { return None };
-        return Some(MessageBody::Replace(command::Replace { zero: command::KEEP_OLD, ..m }));
+        return Some(MessageBody::Replace(command::Replace { keep_old: command::KEEP_OLD, ..m }));
     }
     let zero = [0; 3];
     Some(match Request::decode(block).ok()? {
@@ -199,7 +199,8 @@ fn enter(m: &ouch::Enter) -> command::Enter {
         cross: m.cross,
         flags: flag(account.is_some(), command::FLAG_ACCOUNT)
             | flag(min_quantity.is_some(), command::FLAG_MIN_QUANTITY),
-        zero: [0; 3],
+        group: [0; 2],
+        zero: 0,
     }
 }
 
@@ -325,12 +326,12 @@ pub fn encode_report(event: &Event, report: &Outbound, out: &mut [u8]) -> usize 
         EventBody::Canceled(m) if m.refused != 0 && m.by != CanceledBy::Operator as u8 => {
             ouch::put_refused_replace(out, len, m.refused)
         }
-        EventBody::Accepted(m) if m.flags & INSTRUCTIONS | m.zero != 0 => {
+        EventBody::Accepted(m) if m.flags & INSTRUCTIONS | m.marks != 0 => {
             let names = (m.short_mark(), event.echoed_group());
             put_instructions([m.flags, m.tif], names, event.echoed(), out, len)
         }
-        EventBody::Replaced(m) if m.zero[0] != 0 => {
-            let mark = ShortMark::from_number(m.zero[0]);
+        EventBody::Replaced(m) if m.mark != 0 => {
+            let mark = ShortMark::from_number(m.mark);
             mark.into_iter().for_each(|mark| ouch::put_short_mark(out, mark));
             len
         }

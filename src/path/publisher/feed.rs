@@ -220,7 +220,7 @@ mod tests {
         let head = EventHead {
             command: Seq(0x12345),
             session: NO_SESSION,
-            zero: [0; 2],
+            echo: [0; 2],
             index: 0,
             report: 0,
             feed: 1,
@@ -264,7 +264,7 @@ mod tests {
             side: Side::Buy,
             liquidity,
             capacity: b'A',
-            zero: 0,
+            marks: 0,
             fee: 0,
         }
     }
@@ -308,7 +308,8 @@ mod tests {
             cross: b'N',
             state: b'L',
             on_book,
-            zero: [0; 2],
+            mark: 0,
+            zero: 0,
             received: Nanos(0),
         }
     }
@@ -332,7 +333,7 @@ mod tests {
             state: b'L',
             on_book,
             flags: 0,
-            zero: 0,
+            marks: 0,
             account_name: AccountName::BLANK,
             min_quantity: Quantity(0),
             received: Nanos(0),

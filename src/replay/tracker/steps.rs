@@ -222,7 +222,7 @@ fn as_accepted(m: &Replaced) -> Accepted {
         state: m.state,
         on_book: m.on_book,
         flags: 0,
-        zero: m.zero[0],
+        marks: m.mark,
         account_name: AccountName::BLANK,
         min_quantity: Quantity(0),
         received: m.received,

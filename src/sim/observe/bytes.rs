@@ -103,9 +103,9 @@ pub fn report(event: &Event, since: u64) -> Option<Vec<u8>> {
                 tags = tags.u8(2).u8(29).u8(PREVENTIONS[at]);
             }
             // The head has the group, or else a second condition.
-            let has_group = m.zero & 64 != 0;
+            let has_group = m.marks & 64 != 0;
             if has_group {
-                tags = tags.u8(3).u8(30).text(Alpha(event.head.zero));
+                tags = tags.u8(3).u8(30).text(Alpha(event.head.echo));
             }
             tags = match echo {
                 1 => tags.u8(5).u8(5).u32(value),
@@ -113,7 +113,7 @@ pub fn report(event: &Event, since: u64) -> Option<Vec<u8>> {
                 _ => tags,
             };
             let second =
-                u32::from(u16::from_le_bytes(event.head.zero)) + u32::from(m.zero / 128) * 65_536;
+                u32::from(u16::from_le_bytes(event.head.echo)) + u32::from(m.marks / 128) * 65_536;
             let second = if has_group { 0 } else { second };
             tags = match (if echo == 3 { value } else { second }, m.tif) {
                 (0, _) => tags,
@@ -125,7 +125,7 @@ pub fn report(event: &Event, since: u64) -> Option<Vec<u8>> {
             };
             let mut out = start(b'A')
                 .u32(m.urn.0)
-                .u8([m.side as u8, b'T', b'E'][usize::from(m.zero % 64)])
+                .u8([m.side as u8, b'T', b'E'][usize::from(m.marks % 64)])
                 .u32(m.quantity.0)
                 .text(m.symbol)
                 .u64(m.price.0 as u64)
@@ -144,7 +144,7 @@ pub fn report(event: &Event, since: u64) -> Option<Vec<u8>> {
         EventBody::Replaced(m) => start(b'U')
             .u32(m.old_urn.0)
             .u32(m.urn.0)
-            .u8([m.side as u8, b'T', b'E'][usize::from(m.zero[0])])
+            .u8([m.side as u8, b'T', b'E'][usize::from(m.mark)])
             .u32(m.quantity.0)
             .text(m.symbol)
             .u64(m.price.0 as u64)

@@ -458,7 +458,8 @@ fn read(block: &[u8], has_trading: bool) -> (bool, MessageBody) {
                 account: tags.account.unwrap_or(Alpha::BLANK),
                 min_quantity: Quantity(tags.minimum.unwrap_or(0)),
                 flags: tags.flags,
-                zero: [tags.group[0], tags.group[1], 0],
+                group: tags.group,
+                zero: 0,
             },
         ),
         b'U' => MessageBody::Replace(command::Replace {
@@ -469,7 +470,7 @@ fn read(block: &[u8], has_trading: bool) -> (bool, MessageBody) {
             tif: block[21],
             display: block[22],
             iso: block[23],
-            zero: tags.keep,
+            keep_old: tags.keep,
             cl_ord_id: f.text(24),
             zero_tail: [0; 2],
         }),

@@ -227,7 +227,8 @@ impl Market<'_> {
             iso: b'N',
             cross: order.terms[1],
             flags: 0,
-            zero: [0; 3],
+            group: [0; 2],
+            zero: 0,
         };
         self.send(order.account, body::ENTER, MessageBody::Enter(enter));
         urn
@@ -241,7 +242,7 @@ impl Market<'_> {
             tif: b'0',
             display: b'Y',
             iso: b'N',
-            zero: 0,
+            keep_old: 0,
             price: 100 * order.price as u64,
             cl_ord_id: ClOrdId::BLANK,
             zero_tail: [0; 2],

@@ -128,7 +128,8 @@ impl Day {
             iso: b'N',
             cross: if cents == 0 { b'O' } else { b'N' },
             flags: 0,
-            zero: [0; 3],
+            group: [0; 2],
+            zero: 0,
         };
         let (body, message) = match conditions {
             Conditions::NONE => (body::ENTER, MessageBody::Enter(order)),

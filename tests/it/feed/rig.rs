@@ -114,7 +114,7 @@ impl Rig {
                 head: EventHead {
                     command: Seq(self.command),
                     session: NO_SESSION,
-                    zero: [0; 2],
+                    echo: [0; 2],
                     index: index as u32,
                     report: 0,
                     feed: self.feed + 1,
@@ -294,7 +294,8 @@ impl Rig {
             cross: b'N',
             state: b'L',
             on_book,
-            zero: [0; 2],
+            mark: 0,
+            zero: 0,
             received: Nanos(0),
         })
     }
@@ -319,7 +320,7 @@ impl Rig {
             side: order.side,
             liquidity: b'A',
             capacity: b'A',
-            zero: 0,
+            marks: 0,
             fee: 0,
         };
         let taker = Executed { liquidity: b'R', side: order.side.opposite(), ..maker };

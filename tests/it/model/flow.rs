@@ -340,7 +340,8 @@ impl Flow {
             iso: letter(source, b"NY?"),
             cross: letter(source, b"NOC"),
             flags,
-            zero: [0; 3],
+            group: [0; 2],
+            zero: 0,
         };
         self.trading
             .as_ref()
@@ -559,7 +560,7 @@ fn replace(
         display: letter(source, &[display, b'Y' + b'N' - display, b'A']),
         iso: letter(source, b"NY"),
         // By the time, as the origin. Old days get it too, and must not look at it.
-        zero: if (pair.time / 1_000).is_multiple_of(3) { KEEP_OLD } else { 0 },
+        keep_old: if (pair.time / 1_000).is_multiple_of(3) { KEEP_OLD } else { 0 },
         price,
         cl_ord_id: Alpha([b'A' + (urn.0 % 26) as u8; 14]),
         zero_tail: [0; 2],

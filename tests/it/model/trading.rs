@@ -334,7 +334,8 @@ pub fn day_order(spec: &SymbolSpec, side: u8, lots: u32, price: u64) -> Enter {
         iso: b'N',
         cross: b'N',
         flags: Prevention::None.flags(),
-        zero: [0; 3],
+        group: [0; 2],
+        zero: 0,
     }
 }
 

@@ -102,7 +102,8 @@ fn order(side: u8, shares: u32, price: u32) -> Enter {
         iso: b'N',
         cross: b'N',
         flags: 0,
-        zero: [0; 3],
+        group: [0; 2],
+        zero: 0,
     }
 }
 

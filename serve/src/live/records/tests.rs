@@ -164,7 +164,8 @@ impl Day {
                 iso: b'N',
                 cross: b'N',
                 flags: 0,
-                zero: [0; 3],
+                group: [0; 2],
+                zero: 0,
             }),
             6 | 7 => MessageBody::Replace(Replace {
                 old_urn: recent,
@@ -173,7 +174,7 @@ impl Day {
                 tif: b'0',
                 display: b'Y',
                 iso: b'N',
-                zero: 0,
+                keep_old: 0,
                 price,
                 cl_ord_id: Alpha::BLANK,
                 zero_tail: [0; 2],

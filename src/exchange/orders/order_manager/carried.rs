@@ -33,7 +33,7 @@ pub(crate) fn carried(state: &State, slot: u32) -> Carried {
         tif: GOOD_TILL_CANCELED,
         display: if order.is(kind::HIDDEN) { b'N' } else { b'Y' },
         iso: b'N',
-        zero: 0,
+        keep_old: 0,
         price: price.0.into(),
         cl_ord_id: extra.cl_ord_id,
         zero_tail: [0; 2],

@@ -60,7 +60,7 @@ fn take<S: EventSink>(
         side: order.side,
         liquidity,
         capacity: stored_capacity(out.rules, order.capacity),
-        zero: head.zero | order.options & OPTIONS_MARK,
+        marks: head.marks | order.options & OPTIONS_MARK,
         ..*head
     };
     let traded = (!order.is_plain() && (is_hidden || shown.0 > 0)).then(|| {
@@ -96,7 +96,7 @@ fn head<S: EventSink>(
         side: order.side,
         liquidity,
         capacity: 0,
-        zero: if is_self_match { Executed::SELF_MATCH } else { 0 },
+        marks: if is_self_match { Executed::SELF_MATCH } else { 0 },
         fee: 0,
     }
 }
@@ -189,7 +189,7 @@ fn against_order<S: EventSink>(
         side: incoming.terms.side,
         liquidity: b'R',
         capacity: stored_capacity(out.rules, incoming.capacity),
-        zero: head.zero | incoming.terms.mark,
+        marks: head.marks | incoming.terms.mark,
         ..head
     };
     let taker = Fill {

@@ -76,7 +76,8 @@ impl Day {
                 iso: b'N',
                 cross: b'N',
                 flags: 0,
-                zero: [0; 3],
+                group: [0; 2],
+                zero: 0,
             };
             let head = MessageHead {
                 session,

@@ -233,6 +233,7 @@ fn limit(spec: &SymbolSpec, side: u8, price: u32) -> Enter {
         iso: b'N',
         cross: b'N',
         flags: 0,
-        zero: [0; 3],
+        group: [0; 2],
+        zero: 0,
     }
 }

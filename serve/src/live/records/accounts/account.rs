@@ -481,7 +481,7 @@ mod tests {
             let head = EventHead {
                 command: seq,
                 session: SessionSlot(slot),
-                zero: [0; 2],
+                echo: [0; 2],
                 index: 0,
                 report: 0,
                 feed: 0,

@@ -129,7 +129,8 @@ impl Pair {
                 iso: b'N',
                 cross: b'N',
                 flags: 0,
-                zero: [0; 3],
+                group: [0; 2],
+                zero: 0,
             }),
         );
         OrderKey { session: SessionSlot(session as u16), urn }
@@ -148,7 +149,7 @@ impl Pair {
                 tif: b'0',
                 display: b'Y',
                 iso: b'N',
-                zero: 0,
+                keep_old: 0,
                 price: u64::from(price),
                 cl_ord_id: ClOrdId::BLANK,
                 zero_tail: [0; 2],

@@ -88,7 +88,8 @@ impl Day {
             iso: b'N',
             cross: b'N',
             flags,
-            zero: [0; 3],
+            group: [0; 2],
+            zero: 0,
         };
         self.send(session, MessageBody::Enter(enter));
         OrderKey { session: SessionSlot(session as u16), urn }

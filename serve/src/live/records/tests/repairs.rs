@@ -56,7 +56,8 @@ impl Day {
                 iso: b'N',
                 cross: b'N',
                 flags: Prevention::None.flags(),
-                zero: [0; 3],
+                group: [0; 2],
+                zero: 0,
             };
             self.send(session, MessageBody::Enter(enter));
             Party { fee: 0, urn, account, user }

@@ -131,7 +131,8 @@ impl Day {
             iso: b'N',
             cross: b'N',
             flags: 0,
-            zero: [0; 3],
+            group: [0; 2],
+            zero: 0,
         };
         if enter.side == b'S' {
             enter.side = b"SSTE"[enter.quantity.0 as usize % 4];
@@ -173,7 +174,7 @@ impl Day {
             },
             display: if old.terms.kind.hidden { b'N' } else { b'Y' },
             iso: b'N',
-            zero: 0,
+            keep_old: 0,
             price: 100_000 + self.below(12) * 100,
             cl_ord_id: Alpha::BLANK,
             zero_tail: [0; 2],

@@ -23,7 +23,7 @@ fn store_with_origins(home: &Path) {
         let (tif, display, iso) = (b'0', b'Y', b'N');
         let enter = |side| {
             let (account, min_quantity) = (Alpha::BLANK, Quantity(0));
-            let (urn, capacity, cross, flags, zero) = (Urn(urn), b'A', b'N', 0, [0; 3]);
+            let (urn, capacity, cross, flags) = (Urn(urn), b'A', b'N', 0);
             MessageBody::Enter(Enter {
                 urn,
                 quantity,
@@ -39,7 +39,8 @@ fn store_with_origins(home: &Path) {
                 iso,
                 cross,
                 flags,
-                zero,
+                group: [0; 2],
+                zero: 0,
             })
         };
         let (old_urn, zero_tail) = (Urn(urn - 1), [0; 2]);
@@ -50,7 +51,7 @@ fn store_with_origins(home: &Path) {
             tif,
             display,
             iso,
-            zero: 0,
+            keep_old: 0,
             price,
             cl_ord_id,
             zero_tail,

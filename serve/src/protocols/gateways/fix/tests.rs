@@ -118,7 +118,8 @@ fn order(urn: Urn, side: u8, shares: u32, tif: u8) -> MessageBody {
         iso: b'N',
         cross: b'N',
         flags: 0,
-        zero: [0; 3],
+        group: [0; 2],
+        zero: 0,
     })
 }
 
