@@ -20,7 +20,7 @@ use rialto::net::XdpPort;
 use rialto::net::xdp::{Duties, Nic, NicConfig, PathWish, XdpError};
 use rialto::subscriber::{FeedHandler, FeedListener, FeedOptions};
 use rialto::types::*;
-use rialto::wire::itch::Message;
+use rialto::wire::itch::FeedMessage;
 use rialto::wire::ouch::Outbound;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::sync::Arc;
@@ -44,7 +44,7 @@ struct Seen {
 
 impl FeedListener for Seen {
     fn on_message(&mut self, _sequence: u64, payload: &[u8], _end_of_packet: bool) {
-        let executed = matches!(Message::decode(payload), Ok(Message::Executed(_)));
+        let executed = matches!(FeedMessage::decode(payload), Ok(FeedMessage::Executed(_)));
         self.executions += u64::from(executed);
     }
 

@@ -17,7 +17,7 @@ use rialto::subscriber::{
     Trade,
 };
 use rialto::types::*;
-use rialto::wire::itch::{AnyMessage, Message};
+use rialto::wire::itch::{FeedMessage, ItchError};
 use std::net::SocketAddrV4;
 use std::process::ExitCode;
 
@@ -32,14 +32,18 @@ struct Prices;
 
 impl FeedListener for Printer {
     fn on_message(&mut self, sequence: u64, payload: &[u8], end_of_packet: bool) {
-        match AnyMessage::decode(payload) {
-            Ok(AnyMessage::Message(message)) => say!("{sequence:>9}  {}", line(&message)),
-            // Auctions, busts, hidden trades: they change no book.
-            Ok(AnyMessage::Notice(notice)) => say!("{sequence:>9}  {notice:?}"),
-            Err(error) => say!("{sequence:>9}  not a valid message of this feed: {error:?}"),
-        }
-        if let Err(error) = self.books.apply(payload, end_of_packet, &mut Prices) {
-            eprintln!("the books are wrong from here on: {error}");
+        match FeedMessage::decode(payload) {
+            Ok(message) => {
+                say!("{sequence:>9}  {}", line(&message));
+                if let Err(error) = self.books.apply_message(&message, end_of_packet, &mut Prices) {
+                    eprintln!("the books are wrong from here on: {error}");
+                }
+            }
+            // A later release may add messages. They change no book.
+            Err(ItchError::UnknownType(letter)) => {
+                say!("{sequence:>9}  unknown message {}", char::from(letter));
+            }
+            Err(error) => eprintln!("the books are wrong from message {sequence} on: {error:?}"),
         }
     }
 
@@ -76,12 +80,14 @@ fn decimal(price: Price) -> Decimal {
 }
 
 /// A message in words (`rialto::wire::itch` has every field).
-fn line(message: &Message) -> String {
+fn line(message: &FeedMessage) -> String {
     match message {
-        Message::System(m) => format!("system event {}", char::from(m.code)),
-        Message::Directory(m) => format!("symbol {} is {}", m.prefix.locate.0, m.symbol),
-        Message::TradingAction(m) => format!("{} is in state {}", m.symbol, char::from(m.state)),
-        Message::Add(m) => format!(
+        FeedMessage::System(m) => format!("system event {}", char::from(m.code)),
+        FeedMessage::Directory(m) => format!("symbol {} is {}", m.prefix.locate.0, m.symbol),
+        FeedMessage::TradingAction(m) => {
+            format!("{} is in state {}", m.symbol, char::from(m.state))
+        }
+        FeedMessage::Add(m) => format!(
             "{} {} {} at {}, order {}",
             if m.side == Side::Buy { "buy" } else { "sell" },
             m.quantity.0,
@@ -89,19 +95,21 @@ fn line(message: &Message) -> String {
             decimal(m.price),
             m.order_ref.0
         ),
-        Message::Executed(m) => format!("order {} executed: {}", m.order_ref.0, m.quantity.0),
-        Message::ExecutedAt(m) => {
+        FeedMessage::Executed(m) => format!("order {} executed: {}", m.order_ref.0, m.quantity.0),
+        FeedMessage::ExecutedAt(m) => {
             format!("order {} executed: {} at {}", m.order_ref.0, m.quantity.0, decimal(m.price))
         }
-        Message::Canceled(m) => format!("order {} less {}", m.order_ref.0, m.quantity.0),
-        Message::Deleted(m) => format!("order {} gone", m.order_ref.0),
-        Message::Replaced(m) => format!(
+        FeedMessage::Canceled(m) => format!("order {} less {}", m.order_ref.0, m.quantity.0),
+        FeedMessage::Deleted(m) => format!("order {} gone", m.order_ref.0),
+        FeedMessage::Replaced(m) => format!(
             "order {} is now {}: {} at {}",
             m.old_ref.0,
             m.order_ref.0,
             m.quantity.0,
             decimal(m.price)
         ),
+        // Auctions, busts, hidden trades: they change no book.
+        other => format!("{other:?}"),
     }
 }
 

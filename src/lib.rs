@@ -23,7 +23,7 @@
 //! ```no_run
 //! use rialto::clock::{Clock, SystemClock};
 //! use rialto::subscriber::{FeedAddresses, FeedHandler, FeedOptions};
-//! use rialto::wire::itch::Message;
+//! use rialto::wire::itch::FeedMessage;
 //!
 //! let addresses = FeedAddresses {
 //!     group_a: "239.192.0.1:9101".parse()?,
@@ -36,7 +36,7 @@
 //! while !feed.finished() {
 //!     // The handler merges lines A and B, and requests what is missing on both.
 //!     feed.poll(clock.now(), &mut |sequence: u64, payload: &[u8], _end_of_packet: bool| {
-//!         println!("{sequence}: {:?}", Message::decode(payload));
+//!         println!("{sequence}: {:?}", FeedMessage::decode(payload));
 //!     });
 //! }
 //! # Ok::<(), Box<dyn std::error::Error>>(())

@@ -244,14 +244,21 @@ impl MirrorListener for Option<Trade> {
 
 impl<F: FnMut(FeedEvent)> FeedListener for Listener<'_, F> {
     fn on_message(&mut self, number: u64, payload: &[u8], end_of_packet: bool) {
+        let message = match FeedMessage::decode(payload) {
+            Ok(message) => message,
+            Err(error) => {
+                if self.books.skip(error, end_of_packet, &mut ()).is_err() {
+                    self.damage();
+                }
+                return;
+            }
+        };
         let mut trade = None;
-        if self.books.apply(payload, end_of_packet, &mut trade).is_err() {
+        if self.books.apply_message(&message, end_of_packet, &mut trade).is_err() {
             self.damage();
         }
-        if let Ok(message) = FeedMessage::decode(payload) {
-            let symbol = self.books.symbol(message.prefix().locate).unwrap_or_default();
-            (self.on_event)(FeedEvent::Message(FeedUpdate { number, message, symbol, trade }));
-        }
+        let symbol = self.books.symbol(message.prefix().locate).unwrap_or_default();
+        (self.on_event)(FeedEvent::Message(FeedUpdate { number, message, symbol, trade }));
     }
 
     fn on_session(&mut self, _session: SessionName) {

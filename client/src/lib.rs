@@ -55,7 +55,7 @@ pub use rialto_base::wire::ouch::Lifetime;
 pub use session::{Event, Session, Summary, Update};
 pub use sheet::Sheet;
 #[doc(inline)]
-pub use wire::itch::all::FeedMessage;
+pub use wire::itch::FeedMessage;
 #[doc(inline)]
 pub use wire::ouch::report::Report;
 

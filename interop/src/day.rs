@@ -1,7 +1,7 @@
 //! A recorded day: u16 length and ITCH message, one after the other, in feed order.
 
 use anyhow::{Context, Result, bail};
-use rialto_client::wire::itch::AnyMessage;
+use rialto_client::wire::itch::FeedMessage;
 use std::collections::BTreeMap;
 use std::path::Path;
 
@@ -38,12 +38,12 @@ pub fn read(path: &Path) -> Result<Vec<u8>> {
 }
 
 /// Reads each message with our own decoder.
-pub fn decode(messages: &[&[u8]]) -> Result<Vec<AnyMessage>> {
+pub fn decode(messages: &[&[u8]]) -> Result<Vec<FeedMessage>> {
     messages
         .iter()
         .enumerate()
         .map(|(i, bytes)| {
-            AnyMessage::decode(bytes)
+            FeedMessage::decode(bytes)
                 .map_err(|error| anyhow::anyhow!("message {}: {error:?}: {bytes:02x?}", i + 1))
         })
         .collect()

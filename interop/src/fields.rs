@@ -1,7 +1,7 @@
 //! The common form in which decoders are compared: names and values as text, in wire order.
 
 use rialto_client::types::Alpha;
-use rialto_client::wire::itch::{AnyMessage, Message, Notice, Prefix};
+use rialto_client::wire::itch::{FeedMessage, Prefix};
 
 /// Names and values of one message, in the order of the wire.
 pub type Fields = Vec<(&'static str, String)>;
@@ -24,14 +24,6 @@ pub fn prefix(kind: char, locate: u16, tracking: u16, timestamp: u64) -> Fields 
         ("tracking", tracking.to_string()),
         ("timestamp", timestamp.to_string()),
     ]
-}
-
-/// An ITCH message as our own decoder reads it.
-pub fn of_itch(message: &AnyMessage) -> Fields {
-    match message {
-        AnyMessage::Message(message) => of_message(message),
-        AnyMessage::Notice(notice) => of_notice(notice),
-    }
 }
 
 fn head(kind: char, p: &Prefix) -> Fields {
@@ -71,55 +63,16 @@ pub fn notice(mut head: Fields, values: &[&dyn ToString]) -> Fields {
     head
 }
 
-fn of_notice(message: &Notice) -> Fields {
+/// An ITCH message as our own decoder reads it.
+pub fn of_itch(message: &FeedMessage) -> Fields {
     let of = |kind, values: &[&dyn ToString]| notice(head(kind, message.prefix()), values);
     match message {
-        Notice::HiddenTrade(m) => of(
-            'P',
-            &[
-                &m.order_ref.0,
-                &letter(m.side.letter()),
-                &m.quantity.0,
-                &text(&m.symbol),
-                &m.price.0,
-                &m.match_number.0,
-            ],
-        ),
-        Notice::CrossTrade(m) => {
-            of('Q', &[&m.shares, &text(&m.symbol), &m.price.0, &m.match_number.0, &letter(m.cross)])
-        }
-        Notice::BrokenTrade(m) => of('B', &[&m.match_number.0]),
-        Notice::Imbalance(m) => of(
-            'I',
-            &[
-                &m.paired,
-                &m.surplus,
-                &letter(m.direction),
-                &text(&m.symbol),
-                &m.far_price.0,
-                &m.near_price.0,
-                &m.reference_price.0,
-                &letter(m.cross),
-                &letter(m.variation),
-            ],
-        ),
-        Notice::Collars(m) => {
-            of('J', &[&text(&m.symbol), &m.reference.0, &m.upper.0, &m.lower.0, &m.extension])
-        }
-        Notice::BreakerLevels(m) => of('V', &[&m.levels[0], &m.levels[1], &m.levels[2]]),
-        Notice::BreakerReached(m) => of('W', &[&letter(m.level)]),
-        other => vec![("not compared", format!("{other:?}"))],
-    }
-}
-
-fn of_message(message: &Message) -> Fields {
-    match message {
-        Message::System(m) => {
+        FeedMessage::System(m) => {
             let mut fields = head('S', &m.prefix);
             fields.push(("code", letter(m.code)));
             fields
         }
-        Message::Directory(m) => {
+        FeedMessage::Directory(m) => {
             let mut fields = head('R', &m.prefix);
             fields.extend([
                 ("symbol", text(&m.symbol)),
@@ -139,7 +92,7 @@ fn of_message(message: &Message) -> Fields {
             ]);
             fields
         }
-        Message::TradingAction(m) => {
+        FeedMessage::TradingAction(m) => {
             let mut fields = head('H', &m.prefix);
             fields.extend([
                 ("symbol", text(&m.symbol)),
@@ -148,7 +101,7 @@ fn of_message(message: &Message) -> Fields {
             ]);
             fields
         }
-        Message::Add(m) => {
+        FeedMessage::Add(m) => {
             let mut fields = head('A', &m.prefix);
             fields.extend([
                 ("order_ref", m.order_ref.0.to_string()),
@@ -159,7 +112,7 @@ fn of_message(message: &Message) -> Fields {
             ]);
             fields
         }
-        Message::Executed(m) => {
+        FeedMessage::Executed(m) => {
             let mut fields = head('E', &m.prefix);
             fields.extend([
                 ("order_ref", m.order_ref.0.to_string()),
@@ -168,7 +121,7 @@ fn of_message(message: &Message) -> Fields {
             ]);
             fields
         }
-        Message::ExecutedAt(m) => {
+        FeedMessage::ExecutedAt(m) => {
             let mut fields = head('C', &m.prefix);
             fields.extend([
                 ("order_ref", m.order_ref.0.to_string()),
@@ -179,7 +132,7 @@ fn of_message(message: &Message) -> Fields {
             ]);
             fields
         }
-        Message::Canceled(m) => {
+        FeedMessage::Canceled(m) => {
             let mut fields = head('X', &m.prefix);
             fields.extend([
                 ("order_ref", m.order_ref.0.to_string()),
@@ -187,12 +140,12 @@ fn of_message(message: &Message) -> Fields {
             ]);
             fields
         }
-        Message::Deleted(m) => {
+        FeedMessage::Deleted(m) => {
             let mut fields = head('D', &m.prefix);
             fields.push(("order_ref", m.order_ref.0.to_string()));
             fields
         }
-        Message::Replaced(m) => {
+        FeedMessage::Replaced(m) => {
             let mut fields = head('U', &m.prefix);
             fields.extend([
                 ("old_ref", m.old_ref.0.to_string()),
@@ -202,6 +155,41 @@ fn of_message(message: &Message) -> Fields {
             ]);
             fields
         }
+        FeedMessage::HiddenTrade(m) => of(
+            'P',
+            &[
+                &m.order_ref.0,
+                &letter(m.side.letter()),
+                &m.quantity.0,
+                &text(&m.symbol),
+                &m.price.0,
+                &m.match_number.0,
+            ],
+        ),
+        FeedMessage::CrossTrade(m) => {
+            of('Q', &[&m.shares, &text(&m.symbol), &m.price.0, &m.match_number.0, &letter(m.cross)])
+        }
+        FeedMessage::BrokenTrade(m) => of('B', &[&m.match_number.0]),
+        FeedMessage::Imbalance(m) => of(
+            'I',
+            &[
+                &m.paired,
+                &m.surplus,
+                &letter(m.direction),
+                &text(&m.symbol),
+                &m.far_price.0,
+                &m.near_price.0,
+                &m.reference_price.0,
+                &letter(m.cross),
+                &letter(m.variation),
+            ],
+        ),
+        FeedMessage::Collars(m) => {
+            of('J', &[&text(&m.symbol), &m.reference.0, &m.upper.0, &m.lower.0, &m.extension])
+        }
+        FeedMessage::BreakerLevels(m) => of('V', &[&m.levels[0], &m.levels[1], &m.levels[2]]),
+        FeedMessage::BreakerReached(m) => of('W', &[&letter(m.level)]),
+        other => vec![("not compared", format!("{other:?}"))],
     }
 }
 

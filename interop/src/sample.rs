@@ -65,7 +65,7 @@ fn symbol(random: &mut Random) -> (Locate, Symbol) {
 }
 
 /// A day of the feed: opening messages, `count` messages about orders, one of another type after every fourth, closing messages.
-pub fn itch_day(seed: u64, count: usize) -> Vec<itch::AnyMessage> {
+pub fn itch_day(seed: u64, count: usize) -> Vec<itch::FeedMessage> {
     let mut random = Random::new(seed);
     let mut day = Vec::new();
     let mut timestamp = 34_200_000_000_000;
@@ -73,16 +73,16 @@ pub fn itch_day(seed: u64, count: usize) -> Vec<itch::AnyMessage> {
         timestamp = (timestamp + random.below(1_000_000)).min(86_399_999_999_999);
         itch::Prefix { locate, tracking: random.bits() as u16, timestamp }
     };
-    let system = |prefix, code| itch::Message::System(itch::System { prefix, code });
+    let system = |prefix, code| itch::FeedMessage::System(itch::System { prefix, code });
     day.push(system(prefix(&mut random, Locate(0)), b'O'));
     for (i, name) in SYMBOLS.iter().enumerate() {
         let head = prefix(&mut random, Locate(i as u16 + 1));
         let symbol = Symbol::new(name).expect("fits");
         let lot = 1 + random.below(1_000) as u32;
-        day.push(itch::Message::Directory(itch::Directory::common_stock(head, symbol, lot)));
+        day.push(itch::FeedMessage::Directory(itch::Directory::common_stock(head, symbol, lot)));
     }
     for (i, name) in SYMBOLS.iter().enumerate() {
-        day.push(itch::Message::TradingAction(itch::TradingAction {
+        day.push(itch::FeedMessage::TradingAction(itch::TradingAction {
             prefix: prefix(&mut random, Locate(i as u16 + 1)),
             symbol: Symbol::new(name).expect("fits"),
             state: if i == 0 { b'H' } else { b'T' },
@@ -91,7 +91,6 @@ pub fn itch_day(seed: u64, count: usize) -> Vec<itch::AnyMessage> {
     }
     day.push(system(prefix(&mut random, Locate(0)), b'S'));
     day.push(system(prefix(&mut random, Locate(0)), b'Q'));
-    let mut day: Vec<_> = day.into_iter().map(itch::AnyMessage::Message).collect();
     for index in 0..count {
         let (locate, symbol) = symbol(&mut random);
         let prefix = prefix(&mut random, locate);
@@ -99,7 +98,7 @@ pub fn itch_day(seed: u64, count: usize) -> Vec<itch::AnyMessage> {
         let quantity = Quantity(random.quantity());
         let price = Price(random.price());
         let message = match random.below(6) {
-            0 => itch::Message::Add(itch::Add {
+            0 => itch::FeedMessage::Add(itch::Add {
                 prefix,
                 order_ref,
                 side: random.side(),
@@ -107,13 +106,13 @@ pub fn itch_day(seed: u64, count: usize) -> Vec<itch::AnyMessage> {
                 symbol,
                 price,
             }),
-            1 => itch::Message::Executed(itch::Executed {
+            1 => itch::FeedMessage::Executed(itch::Executed {
                 prefix,
                 order_ref,
                 quantity,
                 match_number: MatchNumber(random.bits()),
             }),
-            5 => itch::Message::ExecutedAt(itch::ExecutedAt {
+            5 => itch::FeedMessage::ExecutedAt(itch::ExecutedAt {
                 prefix,
                 order_ref,
                 quantity,
@@ -121,9 +120,9 @@ pub fn itch_day(seed: u64, count: usize) -> Vec<itch::AnyMessage> {
                 printable: random.letter(b"YN"),
                 price,
             }),
-            2 => itch::Message::Canceled(itch::Canceled { prefix, order_ref, quantity }),
-            3 => itch::Message::Deleted(itch::Deleted { prefix, order_ref }),
-            _ => itch::Message::Replaced(itch::Replaced {
+            2 => itch::FeedMessage::Canceled(itch::Canceled { prefix, order_ref, quantity }),
+            3 => itch::FeedMessage::Deleted(itch::Deleted { prefix, order_ref }),
+            _ => itch::FeedMessage::Replaced(itch::Replaced {
                 prefix,
                 old_ref: order_ref,
                 order_ref: OrderRef(random.bits()),
@@ -131,13 +130,13 @@ pub fn itch_day(seed: u64, count: usize) -> Vec<itch::AnyMessage> {
                 price,
             }),
         };
-        day.push(itch::AnyMessage::Message(message));
+        day.push(message);
         if index % 4 == 0 {
             day.push(other(&mut random, index / 4, prefix, symbol));
         }
     }
     for code in *b"MEC" {
-        day.push(itch::AnyMessage::Message(system(prefix(&mut random, Locate(0)), code)));
+        day.push(system(prefix(&mut random, Locate(0)), code));
     }
     day
 }
@@ -148,11 +147,11 @@ fn other(
     turn: usize,
     prefix: itch::Prefix,
     symbol: Symbol,
-) -> itch::AnyMessage {
+) -> itch::FeedMessage {
     let [price, second, third] = [(); 3].map(|()| Price(random.price()));
     let (match_number, cross) = (MatchNumber(random.bits()), random.letter(b"OHC"));
-    itch::AnyMessage::Notice(match turn % 8 {
-        0 => itch::Notice::HiddenTrade(itch::HiddenTrade {
+    match turn % 8 {
+        0 => itch::FeedMessage::HiddenTrade(itch::HiddenTrade {
             prefix,
             order_ref: OrderRef(random.bits()),
             side: random.side(),
@@ -163,7 +162,7 @@ fn other(
         }),
         1 => {
             let shares = random.bits();
-            itch::Notice::CrossTrade(itch::CrossTrade {
+            itch::FeedMessage::CrossTrade(itch::CrossTrade {
                 prefix,
                 shares,
                 symbol,
@@ -172,8 +171,8 @@ fn other(
                 cross,
             })
         }
-        2 => itch::Notice::BrokenTrade(itch::BrokenTrade { prefix, match_number }),
-        3 => itch::Notice::Imbalance(itch::Imbalance {
+        2 => itch::FeedMessage::BrokenTrade(itch::BrokenTrade { prefix, match_number }),
+        3 => itch::FeedMessage::Imbalance(itch::Imbalance {
             prefix,
             paired: random.bits(),
             surplus: random.bits(),
@@ -185,7 +184,7 @@ fn other(
             cross,
             variation: random.letter(b"L "),
         }),
-        4 => itch::Notice::Collars(itch::Collars {
+        4 => itch::FeedMessage::Collars(itch::Collars {
             prefix,
             symbol,
             reference: price,
@@ -193,31 +192,31 @@ fn other(
             lower: third,
             extension: random.below(10) as u32,
         }),
-        5 => itch::Notice::BreakerLevels(itch::BreakerLevels {
+        5 => itch::FeedMessage::BreakerLevels(itch::BreakerLevels {
             prefix,
             levels: [(); 3].map(|()| random.bits()),
         }),
-        6 => itch::Notice::BreakerReached(itch::BreakerReached {
+        6 => itch::FeedMessage::BreakerReached(itch::BreakerReached {
             prefix,
             level: random.letter(b"123"),
         }),
         _ => {
             let (state, reason) = (random.letter(b"PQ"), Alpha(*b"LUDP"));
             let action = itch::TradingAction { prefix, symbol, state, reason };
-            return itch::AnyMessage::Message(itch::Message::TradingAction(action));
+            itch::FeedMessage::TradingAction(action)
         }
-    })
+    }
 }
 
 /// The bytes of one message.
-pub fn encode(message: &itch::AnyMessage) -> Vec<u8> {
+pub fn encode(message: &itch::FeedMessage) -> Vec<u8> {
     let mut out = vec![0; message.size()];
     message.encode(&mut out);
     out
 }
 
 /// A recorded day's bytes.
-pub fn day_file(messages: &[itch::AnyMessage]) -> Vec<u8> {
+pub fn day_file(messages: &[itch::FeedMessage]) -> Vec<u8> {
     let mut out = Vec::new();
     messages.iter().for_each(|message| day::push(&mut out, &encode(message)));
     out

@@ -6,7 +6,7 @@
 use super::orders::{Name, Order};
 use super::{Map, Wrong};
 use rialto_base::types::*;
-use rialto_base::wire::itch::{AnyMessage, ItchError, Message, Notice};
+use rialto_base::wire::itch::{FeedMessage, ItchError};
 use rialto_base::wire::ouch::Executed;
 use rialto_client::subscriber::FeedListener;
 use std::collections::VecDeque;
@@ -141,31 +141,31 @@ impl Seen {
 
 impl FeedListener for Seen {
     fn on_message(&mut self, sequence: u64, payload: &[u8], _: bool) {
-        match AnyMessage::decode(payload) {
-            Ok(AnyMessage::Message(message)) => match message {
-                Message::Add(m) => self.add(m.order_ref, m.price, m.quantity),
-                Message::Executed(m) => {
+        match FeedMessage::decode(payload) {
+            Ok(message) => match message {
+                FeedMessage::Add(m) => self.add(m.order_ref, m.price, m.quantity),
+                FeedMessage::Executed(m) => {
                     let price = self.take(m.order_ref, m.quantity);
                     self.on_match(m.match_number, m.quantity, price);
                 }
-                Message::ExecutedAt(m) => {
+                FeedMessage::ExecutedAt(m) => {
                     self.take(m.order_ref, m.quantity);
                     if m.printable != b'N' {
                         self.on_match(m.match_number, m.quantity, Some(m.price));
                     }
                 }
-                Message::Canceled(m) => _ = self.take(m.order_ref, m.quantity),
-                Message::Deleted(m) => _ = self.book.remove(&m.order_ref.0),
-                Message::Replaced(m) => {
+                FeedMessage::Canceled(m) => _ = self.take(m.order_ref, m.quantity),
+                FeedMessage::Deleted(m) => _ = self.book.remove(&m.order_ref.0),
+                FeedMessage::Replaced(m) => {
                     self.book.remove(&m.old_ref.0);
                     self.add(m.order_ref, m.price, m.quantity);
                 }
-                Message::System(_) | Message::Directory(_) | Message::TradingAction(_) => {}
+                FeedMessage::HiddenTrade(m) => {
+                    self.on_match(m.match_number, m.quantity, Some(m.price))
+                }
+                _ => {}
             },
-            Ok(AnyMessage::Notice(Notice::HiddenTrade(m))) => {
-                self.on_match(m.match_number, m.quantity, Some(m.price));
-            }
-            Ok(AnyMessage::Notice(_)) | Err(ItchError::UnknownType(_)) => {}
+            Err(ItchError::UnknownType(_)) => {}
             Err(error) => self.differences.note(1, format_args!("message {sequence}: {error:?}")),
         }
     }

@@ -154,11 +154,11 @@ fn prefix() -> impl Strategy<Value = itch::Prefix> {
     })
 }
 
-fn itch_message() -> impl Strategy<Value = itch::Message> {
-    use itch::Message;
+fn itch_message() -> impl Strategy<Value = itch::FeedMessage> {
+    use itch::FeedMessage;
     prop_oneof![
         (prefix(), any::<u8>())
-            .prop_map(|(prefix, code)| Message::System(itch::System { prefix, code })),
+            .prop_map(|(prefix, code)| FeedMessage::System(itch::System { prefix, code })),
         (prefix(), alpha(), any::<[u8; 10]>(), any::<(u32, u32)>(), alpha()).prop_map(
             |(prefix, symbol, letters, (round_lot, etp_leverage), issue_sub_type)| {
                 let [
@@ -173,7 +173,7 @@ fn itch_message() -> impl Strategy<Value = itch::Message> {
                     etp,
                     inverse,
                 ] = letters;
-                Message::Directory(itch::Directory {
+                FeedMessage::Directory(itch::Directory {
                     prefix,
                     symbol,
                     market_category,
@@ -193,11 +193,11 @@ fn itch_message() -> impl Strategy<Value = itch::Message> {
             }
         ),
         (prefix(), alpha(), any::<u8>(), alpha()).prop_map(|(prefix, symbol, state, reason)| {
-            Message::TradingAction(itch::TradingAction { prefix, symbol, state, reason })
+            FeedMessage::TradingAction(itch::TradingAction { prefix, symbol, state, reason })
         }),
         (prefix(), any::<(u64, u32, u32)>(), side(), alpha()).prop_map(
             |(prefix, (order_ref, quantity, price), side, symbol)| {
-                Message::Add(itch::Add {
+                FeedMessage::Add(itch::Add {
                     prefix,
                     order_ref: OrderRef(order_ref),
                     side,
@@ -209,7 +209,7 @@ fn itch_message() -> impl Strategy<Value = itch::Message> {
         ),
         (prefix(), any::<(u64, u32, u64)>()).prop_map(
             |(prefix, (order_ref, quantity, match_number))| {
-                Message::Executed(itch::Executed {
+                FeedMessage::Executed(itch::Executed {
                     prefix,
                     order_ref: OrderRef(order_ref),
                     quantity: Quantity(quantity),
@@ -219,7 +219,7 @@ fn itch_message() -> impl Strategy<Value = itch::Message> {
         ),
         (prefix(), any::<(u64, u32, u64, u8, u32)>()).prop_map(
             |(prefix, (order_ref, quantity, match_number, printable, price))| {
-                Message::ExecutedAt(itch::ExecutedAt {
+                FeedMessage::ExecutedAt(itch::ExecutedAt {
                     prefix,
                     order_ref: OrderRef(order_ref),
                     quantity: Quantity(quantity),
@@ -231,14 +231,14 @@ fn itch_message() -> impl Strategy<Value = itch::Message> {
         ),
         (prefix(), any::<(u64, u32)>()).prop_map(|(prefix, (order_ref, quantity))| {
             let (order_ref, quantity) = (OrderRef(order_ref), Quantity(quantity));
-            Message::Canceled(itch::Canceled { prefix, order_ref, quantity })
+            FeedMessage::Canceled(itch::Canceled { prefix, order_ref, quantity })
         }),
         (prefix(), any::<u64>()).prop_map(|(prefix, order_ref)| {
-            Message::Deleted(itch::Deleted { prefix, order_ref: OrderRef(order_ref) })
+            FeedMessage::Deleted(itch::Deleted { prefix, order_ref: OrderRef(order_ref) })
         }),
         (prefix(), any::<(u64, u64, u32, u32)>()).prop_map(
             |(prefix, (old_ref, order_ref, quantity, price))| {
-                Message::Replaced(itch::Replaced {
+                FeedMessage::Replaced(itch::Replaced {
                     prefix,
                     old_ref: OrderRef(old_ref),
                     order_ref: OrderRef(order_ref),
@@ -357,10 +357,10 @@ fn survive(bytes: &[u8]) {
         let again = bytes_of(message.size(), |out| message.encode(out));
         assert_eq!(ouch::Outbound::decode(&again), Ok(message));
     }
-    if let Ok(message) = itch::AnyMessage::decode(bytes) {
+    if let Ok(message) = itch::FeedMessage::decode(bytes) {
         let again = bytes_of(message.size(), |out| message.encode(out));
         assert_eq!(again.len(), bytes.len());
-        assert_eq!(itch::AnyMessage::decode(&again), Ok(message));
+        assert_eq!(itch::FeedMessage::decode(&again), Ok(message));
     }
     if let Some(block) = session::Block::read(bytes) {
         let again = bytes_of(bytes.len(), |out| block.write(out));
@@ -406,7 +406,7 @@ proptest! {
     fn itch_round_trip(message in itch_message()) {
         let bytes = bytes_of(message.size(), |out| message.encode(out));
         prop_assert!(bytes.len() <= itch::MESSAGE_BYTES_MAX);
-        prop_assert_eq!(itch::Message::decode(&bytes), Ok(message));
+        prop_assert_eq!(itch::FeedMessage::decode(&bytes), Ok(message));
     }
 
     #[test]

@@ -102,13 +102,17 @@ fn check_outbound(heading: &str, fields: Fields, message: ouch::Outbound) {
 }
 
 #[track_caller]
-fn check_itch(heading: &str, fields: Fields, message: itch::Message) {
+fn check_itch(heading: &str, fields: Fields, message: itch::FeedMessage) {
     let bytes = join(fields);
     let mut out = [0xEE; itch::MESSAGE_BYTES_MAX];
     assert_eq!(message.size(), bytes.len());
     let len = message.encode(&mut out);
     assert_eq!(text_hex(&out[..len]), text_hex(&bytes), "{heading}: encoded");
     assert!(out[len..].iter().all(|&b| b == 0xEE), "{heading}: wrote beyond its size");
-    assert_eq!(itch::Message::decode(&bytes), Ok(message), "{heading}: decoded");
+    assert_eq!(itch::FeedMessage::decode(&bytes), Ok(message), "{heading}: decoded");
+    assert_eq!(*message.prefix(), PREFIX);
+    for other in [&bytes[..bytes.len() - 1], &[&bytes[..], &[0]].concat()] {
+        assert_eq!(itch::FeedMessage::decode(other), Err(itch::ItchError::Length), "{heading}");
+    }
     check_page(ITCH_PAGE, heading, fields);
 }

@@ -7,7 +7,7 @@ use rialto::net::MemoryPort;
 use rialto::store::{DayView, LogIndex};
 use rialto::subscriber::{BookMirror, FeedHandler, FeedOptions};
 use rialto::types::*;
-use rialto::wire::itch::Message;
+use rialto::wire::itch::FeedMessage;
 use rialto::wire::ouch::Outbound;
 use std::net::{Ipv4Addr, SocketAddrV4};
 
@@ -82,8 +82,8 @@ fn execution_to_market_data() {
     });
     let letters: String = messages.iter().map(|m| m[0] as char).collect();
     assert!(letters.ends_with("AAEEA"), "{letters}");
-    let executed = |bytes: &Vec<u8>| match Message::decode(bytes).unwrap() {
-        Message::Executed(e) => (e.quantity, e.match_number),
+    let executed = |bytes: &Vec<u8>| match FeedMessage::decode(bytes).unwrap() {
+        FeedMessage::Executed(e) => (e.quantity, e.match_number),
         other => panic!("{other:?}"),
     };
     let count = messages.len();

@@ -223,7 +223,7 @@ fn send(tx: &mut Tx, template: &Template, payload: &[u8]) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use rialto_base::wire::itch::{ItchError, Message};
+    use rialto_base::wire::itch::{FeedMessage, ItchError};
     use rialto_base::wire::ouch::{Outbound, OutboundError};
 
     /// The venue's own codecs take each message at its length, and at no other.
@@ -243,7 +243,7 @@ mod tests {
             (b'E', FEED_EXECUTED_BYTES, 0),
         ];
         for (letter, bytes, side) in feed {
-            let read = |bytes| Message::decode(&message(letter, bytes, side)).map(|m| m.size());
+            let read = |bytes| FeedMessage::decode(&message(letter, bytes, side)).map(|m| m.size());
             assert_eq!(read(bytes), Ok(bytes));
             assert_eq!(read(bytes + 1), Err(ItchError::Length));
         }

@@ -9,7 +9,7 @@ use pyo3::types::{IntoPyDict, PyDict, PyTuple};
 use rialto_client::blocking::Market;
 use rialto_client::subscriber::{FeedHandler, FeedOptions, MirrorSymbol, Top};
 use rialto_client::types::Price;
-use rialto_client::wire::itch::ANY_BYTES_MAX;
+use rialto_client::wire::itch::MESSAGE_BYTES_MAX;
 use rialto_client::wire::layout::{Field, Form};
 use rialto_client::{FeedEvent, FeedUpdate, Sheet, settings};
 use std::sync::{Arc, Mutex};
@@ -258,7 +258,7 @@ fn set_fields(to: &Bound<'_, PyAny>, fields: &[Field], bytes: &[u8]) -> PyResult
 
 fn message<'py>(py: Python<'py>, update: &FeedUpdate) -> PyResult<Bound<'py, Message>> {
     let (it, layout, mut bytes) =
-        (Bound::new(py, Message)?, update.message.layout(), [0; ANY_BYTES_MAX]);
+        (Bound::new(py, Message)?, update.message.layout(), [0; MESSAGE_BYTES_MAX]);
     it.setattr("kind", layout.name)?;
     it.setattr("number", update.number)?;
     it.setattr("symbol", update.symbol.text())?;

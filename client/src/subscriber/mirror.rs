@@ -9,7 +9,7 @@
 use super::orders::{MirrorOrder, NONE, Orders};
 use super::tape::Trade;
 use rialto_base::types::*;
-use rialto_base::wire::itch::{self, ItchError, Message, Notice};
+use rialto_base::wire::itch::{self, FeedMessage, ItchError};
 use std::collections::BTreeMap;
 
 /// Why a message contradicts the feed so far. The state is as before the message.
@@ -85,7 +85,7 @@ pub trait MirrorListener {
     /// Shares have traded. Each is told once; those of an auction all together, at its end.
     fn on_trade(&mut self, _trade: &Trade) {}
     /// A message that changes no book, such as a bust or an imbalance. It follows `on_trade`, if it is a trade.
-    fn on_notice(&mut self, _notice: &Notice) {}
+    fn on_notice(&mut self, _message: &FeedMessage) {}
     /// At the end of a command: the best prices of a symbol are other ones than before it.
     fn on_bbo(&mut self, _locate: Locate, _bbo: &Bbo, _timestamp: u64) {}
 }
@@ -192,17 +192,38 @@ impl BookMirror {
         end_of_packet: bool,
         listener: &mut impl MirrorListener,
     ) -> Result<(), MirrorError> {
-        let Some(message) = Self::decode(payload)? else {
-            self.apply_other(payload, listener)?;
-            if end_of_packet {
-                self.end_of_command(listener);
-            }
-            return Ok(());
-        };
-        let prefix = *message.prefix();
-        self.enter_command(&prefix, listener);
-        self.apply_message(&message, prefix, listener)?;
+        match FeedMessage::decode(payload) {
+            Ok(message) => self.apply_message(&message, end_of_packet, listener),
+            Err(error) => self.skip(error, end_of_packet, listener),
+        }
+    }
+
+    /// As [`BookMirror::apply`], for a caller that has decoded the message.
+    pub fn apply_message(
+        &mut self,
+        message: &FeedMessage,
+        end_of_packet: bool,
+        listener: &mut impl MirrorListener,
+    ) -> Result<(), MirrorError> {
+        self.enter_command(message.prefix(), listener);
+        self.update(message, listener)?;
         self.messages += 1;
+        if end_of_packet {
+            self.end_of_command(listener);
+        }
+        Ok(())
+    }
+
+    /// Counts a message of an unknown type. Every other error of the decoder is an error of the feed.
+    #[cold]
+    pub(crate) fn skip(
+        &mut self,
+        error: ItchError,
+        end_of_packet: bool,
+        listener: &mut impl MirrorListener,
+    ) -> Result<(), MirrorError> {
+        let ItchError::UnknownType(_) = error else { return Err(MirrorError::Malformed(error)) };
+        self.unknown += 1;
         if end_of_packet {
             self.end_of_command(listener);
         }
@@ -212,68 +233,17 @@ impl BookMirror {
     /// Applies a message of a snapshot ([`FeedListener::on_snapshot`](super::FeedListener::on_snapshot)). The best
     /// prices are told with the next [`end_of_command`](BookMirror::end_of_command), once for each symbol. O(log
     /// levels).
-    pub fn load(&mut self, message: &[u8]) -> Result<(), MirrorError> {
-        let Some(message) = Self::decode(message)? else {
-            return self
-                .decode_notice(message)
-                .map(|notice| notice.iter().for_each(|n| self.keep(n)));
+    pub fn load(&mut self, payload: &[u8]) -> Result<(), MirrorError> {
+        let message = match FeedMessage::decode(payload) {
+            Ok(message) => message,
+            Err(error) => return self.skip(error, false, &mut ()),
         };
-        let prefix = *message.prefix();
-        // The newest time in the books is theirs.
+        let prefix = message.prefix();
+        // The newest time in the snapshot is that of the books.
         if prefix.timestamp >= self.command.1 {
             self.command = (prefix.tracking, prefix.timestamp);
         }
-        self.apply_message(&message, prefix, &mut ())
-    }
-
-    /// `None` for a type that is no [`Message`].
-    #[inline]
-    fn decode(payload: &[u8]) -> Result<Option<Message>, MirrorError> {
-        match Message::decode(payload) {
-            Ok(message) => Ok(Some(message)),
-            Err(ItchError::UnknownType(_)) => Ok(None),
-            Err(error) => Err(MirrorError::Malformed(error)),
-        }
-    }
-
-    /// `None` for a message of an unknown type, which is counted.
-    fn decode_notice(&mut self, payload: &[u8]) -> Result<Option<Notice>, MirrorError> {
-        match Notice::decode(payload) {
-            Ok(notice) => Ok(Some(notice)),
-            Err(ItchError::UnknownType(_)) => {
-                self.unknown += 1;
-                Ok(None)
-            }
-            Err(error) => Err(MirrorError::Malformed(error)),
-        }
-    }
-
-    /// Applies a message that changes no book.
-    #[cold]
-    fn apply_other(
-        &mut self,
-        payload: &[u8],
-        listener: &mut impl MirrorListener,
-    ) -> Result<(), MirrorError> {
-        let Some(notice) = self.decode_notice(payload)? else { return Ok(()) };
-        self.enter_command(notice.prefix(), listener);
-        self.keep(&notice);
-        self.messages += 1;
-        if let Some(trade) = Trade::of_notice(&notice) {
-            listener.on_trade(&trade);
-        }
-        listener.on_notice(&notice);
-        Ok(())
-    }
-
-    fn keep(&mut self, notice: &Notice) {
-        let Ok(book) = self.book_mut(notice.prefix().locate) else { return };
-        match notice {
-            Notice::Imbalance(imbalance) => book.imbalance = Some(*imbalance),
-            Notice::CrossTrade(m) if m.is_auction() => book.imbalance = None,
-            Notice::NextAuction(next) => book.next_auction = Some(*next),
-            _ => {}
-        }
+        self.update(&message, &mut ())
     }
 
     /// Ends the command before, if the message is the first of another one.
@@ -300,19 +270,19 @@ impl BookMirror {
         }
     }
 
-    fn apply_message(
+    fn update(
         &mut self,
-        message: &Message,
-        prefix: itch::Prefix,
+        message: &FeedMessage,
         listener: &mut impl MirrorListener,
     ) -> Result<(), MirrorError> {
+        let prefix = *message.prefix();
         match message {
-            Message::System(m) => self.system = m.code,
-            Message::Directory(m) => self.on_directory(m)?,
-            Message::TradingAction(m) => {
+            FeedMessage::System(m) => self.system = m.code,
+            FeedMessage::Directory(m) => self.on_directory(m)?,
+            FeedMessage::TradingAction(m) => {
                 self.book_mut(prefix.locate)?.symbol.state = m.state;
             }
-            Message::Add(m) => {
+            FeedMessage::Add(m) => {
                 if self.orders.find(m.order_ref).is_some() {
                     return Err(MirrorError::DoubleOrder(m.order_ref));
                 }
@@ -324,7 +294,7 @@ impl BookMirror {
                 }
                 self.add(m.order_ref, prefix.locate, m.side, m.price, m.quantity)?;
             }
-            Message::Executed(m) => {
+            FeedMessage::Executed(m) => {
                 let order = self.checked(m.order_ref, prefix.locate, m.quantity)?;
                 self.reduce(m.order_ref, m.quantity);
                 let execution = Execution {
@@ -339,7 +309,7 @@ impl BookMirror {
                 listener.on_execution(&execution);
                 listener.on_trade(&Trade::of_execution(&execution));
             }
-            Message::ExecutedAt(m) => {
+            FeedMessage::ExecutedAt(m) => {
                 let order = self.checked(m.order_ref, prefix.locate, m.quantity)?;
                 self.reduce(m.order_ref, m.quantity);
                 let execution = Execution {
@@ -356,15 +326,15 @@ impl BookMirror {
                     listener.on_trade(&Trade::of_execution(&execution));
                 }
             }
-            Message::Canceled(m) => {
+            FeedMessage::Canceled(m) => {
                 self.checked(m.order_ref, prefix.locate, m.quantity)?;
                 self.reduce(m.order_ref, m.quantity);
             }
-            Message::Deleted(m) => {
+            FeedMessage::Deleted(m) => {
                 let order = self.checked(m.order_ref, prefix.locate, Quantity(1))?;
                 self.reduce(m.order_ref, order.quantity);
             }
-            Message::Replaced(m) => {
+            FeedMessage::Replaced(m) => {
                 let old = self.checked(m.old_ref, prefix.locate, Quantity(1))?;
                 if m.quantity.0 == 0 {
                     return Err(MirrorError::BadQuantity(m.order_ref));
@@ -375,8 +345,26 @@ impl BookMirror {
                 self.reduce(m.old_ref, old.quantity);
                 self.add(m.order_ref, old.locate, old.side, m.price, m.quantity)?;
             }
+            _ => self.on_notice(message, listener),
         }
         Ok(())
+    }
+
+    /// Takes a message that changes no order and no trading state.
+    #[cold]
+    fn on_notice(&mut self, message: &FeedMessage, listener: &mut impl MirrorListener) {
+        if let Ok(book) = self.book_mut(message.prefix().locate) {
+            match message {
+                FeedMessage::Imbalance(imbalance) => book.imbalance = Some(*imbalance),
+                FeedMessage::CrossTrade(m) if m.is_auction() => book.imbalance = None,
+                FeedMessage::NextAuction(next) => book.next_auction = Some(*next),
+                _ => {}
+            }
+        }
+        if let Some(trade) = Trade::of_notice(message) {
+            listener.on_trade(&trade);
+        }
+        listener.on_notice(message);
     }
 
     fn on_directory(&mut self, m: &itch::Directory) -> Result<(), MirrorError> {

@@ -2,7 +2,7 @@
 
 use super::Execution;
 use rialto_base::types::*;
-use rialto_base::wire::itch::Notice;
+use rialto_base::wire::itch::FeedMessage;
 
 /// A match, or all matches of an auction.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -43,17 +43,17 @@ impl Trade {
     }
 
     /// `None` if the message tells of no shares.
-    pub(super) fn of_notice(notice: &Notice) -> Option<Trade> {
-        let (price, shares, match_number, kind) = match *notice {
-            Notice::HiddenTrade(m) => {
+    pub(super) fn of_notice(message: &FeedMessage) -> Option<Trade> {
+        let (price, shares, match_number, kind) = match *message {
+            FeedMessage::HiddenTrade(m) => {
                 (m.price, m.quantity.0.into(), m.match_number, TradeKind::Hidden)
             }
-            Notice::CrossTrade(m) => {
+            FeedMessage::CrossTrade(m) => {
                 (m.price, m.shares, m.match_number, TradeKind::Auction(m.cross))
             }
             _ => return None,
         };
-        let (locate, timestamp) = (notice.prefix().locate, notice.prefix().timestamp);
+        let (locate, timestamp) = (message.prefix().locate, message.prefix().timestamp);
         (shares > 0).then_some(Trade { locate, price, shares, match_number, timestamp, kind })
     }
 }

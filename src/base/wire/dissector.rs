@@ -1,6 +1,6 @@
 //! Keeps the tables of the Wireshark dissector equal to the layouts. `UPDATE_DOCS=1 cargo test dissector` writes them.
 
-use super::itch::all::FeedMessage;
+use super::itch::FeedMessage;
 use super::layout::{Field, Form, Layout, Wire};
 use super::ouch::instructions::{LAST_DATE, STOP_PRICE};
 use super::ouch::requests::{REQUESTS, RESPONSES};

@@ -7,7 +7,7 @@
 use super::Faults;
 use super::broker_file::BrokerFile;
 use rialto_base::types::*;
-use rialto_base::wire::itch::{AnyMessage, Message, Notice};
+use rialto_base::wire::itch::FeedMessage;
 use rialto_exchange::event::Executed;
 use std::collections::BTreeMap;
 
@@ -28,11 +28,11 @@ pub(super) struct Matches {
 
 impl Matches {
     /// Takes the next message of the feed.
-    pub(super) fn on_feed(&mut self, message: &AnyMessage, faults: &mut Faults) {
+    pub(super) fn on_feed(&mut self, message: &FeedMessage, faults: &mut Faults) {
         match message {
-            AnyMessage::Message(Message::Executed(m)) => self.told(m.match_number, m.quantity),
-            AnyMessage::Notice(Notice::HiddenTrade(m)) => self.told(m.match_number, m.quantity),
-            AnyMessage::Notice(Notice::CrossTrade(m)) if m.is_auction() => {
+            FeedMessage::Executed(m) => self.told(m.match_number, m.quantity),
+            FeedMessage::HiddenTrade(m) => self.told(m.match_number, m.quantity),
+            FeedMessage::CrossTrade(m) if m.is_auction() => {
                 let matched = self.auctions.remove(&m.prefix.locate).unwrap_or(0);
                 if matched != m.shares {
                     let (symbol, told) = (m.symbol, m.shares);

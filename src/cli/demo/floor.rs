@@ -7,7 +7,7 @@ use crate::cli::text::money;
 use anyhow::bail;
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::*;
-use rialto_base::wire::itch::{AnyMessage, Message, Notice};
+use rialto_base::wire::itch::FeedMessage;
 use rialto_base::wire::ouch::{self, Instructions, Outbound};
 use rialto_client::broker::*;
 use rialto_client::subscriber::*;
@@ -59,8 +59,8 @@ impl FeedListener for Screen {
         let sides = [Side::Buy, Side::Sell].map(|side| self.mirror.levels(LOCATE, side).collect());
         self.sequence = sequence;
         self.books.push((sequence, sides));
-        let Ok(message) = AnyMessage::decode(payload) else { return };
-        if let AnyMessage::Message(Message::TradingAction(action)) = message {
+        let Ok(message) = FeedMessage::decode(payload) else { return };
+        if let FeedMessage::TradingAction(action) = message {
             self.states.push(action.state);
         }
         if let Some(line) = words(&message).filter(|_| self.speaks) {
@@ -82,27 +82,27 @@ fn price(price: Price) -> String {
 }
 
 /// The messages that the story is about.
-fn words(message: &AnyMessage) -> Option<String> {
+fn words(message: &FeedMessage) -> Option<String> {
     Some(match message {
-        AnyMessage::Message(Message::Add(m)) => {
+        FeedMessage::Add(m) => {
             let side = if m.side == Side::Buy { "bid" } else { "offer" };
             format!("{side} of {} at {}", m.quantity.0, price(m.price))
         }
-        AnyMessage::Message(Message::TradingAction(m)) => match m.state {
+        FeedMessage::TradingAction(m) => match m.state {
             b'Q' => "a call begins".into(),
             b'P' => "trading pauses".into(),
             _ => return None,
         },
-        AnyMessage::Notice(Notice::Imbalance(m)) if m.paired > 0 => {
+        FeedMessage::Imbalance(m) if m.paired > 0 => {
             format!("the auction would now trade {} at {}", m.paired, price(m.near_price))
         }
-        AnyMessage::Notice(Notice::CrossTrade(m)) if m.is_auction() => {
+        FeedMessage::CrossTrade(m) if m.is_auction() => {
             format!("the auction has traded {} at {}", m.shares, price(m.price))
         }
-        AnyMessage::Notice(Notice::HiddenTrade(m)) => {
+        FeedMessage::HiddenTrade(m) => {
             format!("{} hidden shares have traded at {}", m.quantity.0, price(m.price))
         }
-        AnyMessage::Notice(Notice::Collars(m)) => {
+        FeedMessage::Collars(m) => {
             format!(
                 "the call is extended unless the price is {} to {}",
                 price(m.lower),

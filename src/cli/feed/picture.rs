@@ -2,9 +2,7 @@
 
 use crate::cli::text::{money, time_of_day};
 use rialto_base::types::*;
-use rialto_base::wire::itch::{
-    AnyMessage, Imbalance, ItchError, Message, NextAuction, Notice, Prefix,
-};
+use rialto_base::wire::itch::{FeedMessage, Imbalance, ItchError, NextAuction, Prefix};
 use rialto_client::subscriber::{BookMirror, FeedCounters, MirrorListener, Top, Trade, TradeKind};
 use rialto_node::text::grouped;
 use std::collections::VecDeque;
@@ -49,13 +47,13 @@ impl MirrorListener for Tape {
         self.print(trade.locate, Printed::Trade(*trade));
     }
 
-    fn on_notice(&mut self, notice: &Notice) {
-        match notice {
-            Notice::BrokenTrade(m) => {
+    fn on_notice(&mut self, message: &FeedMessage) {
+        match message {
+            FeedMessage::BrokenTrade(m) => {
                 self.busts += 1;
                 self.print(m.prefix.locate, Printed::Bust(m.prefix.timestamp, m.match_number));
             }
-            Notice::CrossTrade(m) if !m.is_auction() => {
+            FeedMessage::CrossTrade(m) if !m.is_auction() => {
                 self.print(m.prefix.locate, Printed::PriceOfRecord(m.prefix.timestamp, m.price));
             }
             _ => {}
@@ -207,7 +205,7 @@ fn price_text(price: Price) -> String {
 
 /// One message as people read it.
 pub(super) fn line(sequence: u64, payload: &[u8]) -> String {
-    let message = match AnyMessage::decode(payload) {
+    let message = match FeedMessage::decode(payload) {
         Ok(message) => message,
         Err(error) => {
             let hex: String = payload.iter().take(40).map(|b| format!("{b:02x}")).collect();
@@ -219,54 +217,8 @@ pub(super) fn line(sequence: u64, payload: &[u8]) -> String {
         }
     };
     let Prefix { locate, tracking, timestamp } = *message.prefix();
-    let body = match message {
-        AnyMessage::Message(message) => message_text(message),
-        AnyMessage::Notice(notice) => notice_text(notice),
-    };
+    let body = message_text(message);
     format!("{sequence:>9} {} {tracking:>5} {:>3} {body}", time_of_day(timestamp), locate.0)
-}
-
-fn notice_text(notice: Notice) -> String {
-    match notice {
-        Notice::HiddenTrade(m) => {
-            let (price, number) = (price_text(m.price), m.match_number.0);
-            format!("P {} {} at {price} match {number}", m.symbol, m.quantity.0)
-        }
-        Notice::CrossTrade(m) if !m.is_auction() => {
-            format!("Q {} {}", m.symbol, record_text(m.price))
-        }
-        Notice::CrossTrade(m) if m.shares == 0 => {
-            format!("Q {} {}: no trade", m.symbol, auction_text(m.cross))
-        }
-        Notice::CrossTrade(m) => {
-            let (auction, price) = (auction_text(m.cross), price_text(m.price));
-            format!("Q {} {auction}: {} at {price} match {}", m.symbol, m.shares, m.match_number.0)
-        }
-        Notice::BrokenTrade(m) => format!("B match {} is busted", m.match_number.0),
-        Notice::Imbalance(m) => format!("I {} {}", m.symbol, imbalance_text(&m)),
-        Notice::Collars(m) => {
-            let [lower, upper, around] = [m.lower, m.upper, m.reference].map(price_text);
-            format!(
-                "J {} collars {lower} to {upper} around {around}, extension {}",
-                m.symbol, m.extension
-            )
-        }
-        Notice::BreakerLevels(m) => {
-            let levels = m.levels.map(|level| money(level / 10_000));
-            format!("V the market halts at index {}", levels.join(", "))
-        }
-        Notice::BreakerReached(m) if m.level == b'0' => {
-            "W a repair has taken the breaker back".into()
-        }
-        Notice::BreakerReached(m) => format!("W the market halts: level {}", m.level as char),
-        Notice::ShortTest(m) => match m.action {
-            b'0' => format!("Y {} is not under the price test for short sales", m.symbol),
-            b'1' => format!("Y {} is under the price test for short sales, from today", m.symbol),
-            _ => format!("Y {} stays under the price test for short sales", m.symbol),
-        },
-        Notice::NextAuction(m) => format!("K {} {}", m.symbol, next_auction_text(&m)),
-        other => format!("{other:?}"),
-    }
 }
 
 fn next_auction_text(next: &NextAuction) -> String {
@@ -275,16 +227,16 @@ fn next_auction_text(next: &NextAuction) -> String {
     })
 }
 
-fn message_text(message: Message) -> String {
+fn message_text(message: FeedMessage) -> String {
     match message {
-        Message::System(m) => format!("S system {}", m.code as char),
-        Message::Directory(m) => {
+        FeedMessage::System(m) => format!("S system {}", m.code as char),
+        FeedMessage::Directory(m) => {
             format!("R {} is {}, lot {}", m.prefix.locate.0, m.symbol, m.round_lot)
         }
-        Message::TradingAction(m) => {
+        FeedMessage::TradingAction(m) => {
             format!("H {} {} {}", m.symbol, m.state as char, m.reason).trim_end().to_string()
         }
-        Message::Add(m) => format!(
+        FeedMessage::Add(m) => format!(
             "A {} {} {} {} at {}",
             m.order_ref.0,
             m.symbol.text(),
@@ -292,10 +244,10 @@ fn message_text(message: Message) -> String {
             m.quantity.0,
             money(u64::from(m.price.0))
         ),
-        Message::Executed(m) => {
+        FeedMessage::Executed(m) => {
             format!("E {} {} match {}", m.order_ref.0, m.quantity.0, m.match_number.0)
         }
-        Message::ExecutedAt(m) => format!(
+        FeedMessage::ExecutedAt(m) => format!(
             "C {} {} at {} match {}{}",
             m.order_ref.0,
             m.quantity.0,
@@ -303,14 +255,52 @@ fn message_text(message: Message) -> String {
             m.match_number.0,
             if m.printable == b'N' { ", counted in Q" } else { "" }
         ),
-        Message::Canceled(m) => format!("X {} less {}", m.order_ref.0, m.quantity.0),
-        Message::Deleted(m) => format!("D {}", m.order_ref.0),
-        Message::Replaced(m) => format!(
+        FeedMessage::Canceled(m) => format!("X {} less {}", m.order_ref.0, m.quantity.0),
+        FeedMessage::Deleted(m) => format!("D {}", m.order_ref.0),
+        FeedMessage::Replaced(m) => format!(
             "U {} -> {} {} at {}",
             m.old_ref.0,
             m.order_ref.0,
             m.quantity.0,
             money(u64::from(m.price.0))
         ),
+        FeedMessage::HiddenTrade(m) => {
+            let (price, number) = (price_text(m.price), m.match_number.0);
+            format!("P {} {} at {price} match {number}", m.symbol, m.quantity.0)
+        }
+        FeedMessage::CrossTrade(m) if !m.is_auction() => {
+            format!("Q {} {}", m.symbol, record_text(m.price))
+        }
+        FeedMessage::CrossTrade(m) if m.shares == 0 => {
+            format!("Q {} {}: no trade", m.symbol, auction_text(m.cross))
+        }
+        FeedMessage::CrossTrade(m) => {
+            let (auction, price) = (auction_text(m.cross), price_text(m.price));
+            format!("Q {} {auction}: {} at {price} match {}", m.symbol, m.shares, m.match_number.0)
+        }
+        FeedMessage::BrokenTrade(m) => format!("B match {} is busted", m.match_number.0),
+        FeedMessage::Imbalance(m) => format!("I {} {}", m.symbol, imbalance_text(&m)),
+        FeedMessage::Collars(m) => {
+            let [lower, upper, around] = [m.lower, m.upper, m.reference].map(price_text);
+            format!(
+                "J {} collars {lower} to {upper} around {around}, extension {}",
+                m.symbol, m.extension
+            )
+        }
+        FeedMessage::BreakerLevels(m) => {
+            let levels = m.levels.map(|level| money(level / 10_000));
+            format!("V the market halts at index {}", levels.join(", "))
+        }
+        FeedMessage::BreakerReached(m) if m.level == b'0' => {
+            "W a repair has taken the breaker back".into()
+        }
+        FeedMessage::BreakerReached(m) => format!("W the market halts: level {}", m.level as char),
+        FeedMessage::ShortTest(m) => match m.action {
+            b'0' => format!("Y {} is not under the price test for short sales", m.symbol),
+            b'1' => format!("Y {} is under the price test for short sales, from today", m.symbol),
+            _ => format!("Y {} stays under the price test for short sales", m.symbol),
+        },
+        FeedMessage::NextAuction(m) => format!("K {} {}", m.symbol, next_auction_text(&m)),
+        other => format!("{other:?}"),
     }
 }

@@ -9,7 +9,7 @@ use super::outcome::two_venues;
 use super::picture::{Tape, book, line};
 use super::standing::Standing;
 use rialto_base::types::{SessionName, Symbol};
-use rialto_base::wire::itch::{AnyMessage, ItchError};
+use rialto_base::wire::itch::{FeedMessage, ItchError};
 use rialto_client::subscriber::{BookMirror, FeedCounters, FeedListener, OtherVenue};
 use rialto_control::config::FeedLevel;
 use std::fmt::Write as _;
@@ -52,7 +52,7 @@ impl FeedListener for View {
             return;
         }
         if self.beside.is_none()
-            && let Err(error) = AnyMessage::decode(payload)
+            && let Err(error) = FeedMessage::decode(payload)
         {
             self.other_feed = self.session.and_then(|s| levels::other_message(s, payload));
             if self.other_feed.is_some() {

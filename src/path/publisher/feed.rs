@@ -5,7 +5,7 @@
 //! after a failover. Must not know packets, sockets or clocks.
 
 use rialto_base::types::{Locate, MatchNumber, Nanos, OrderRef, Price, Quantity};
-use rialto_base::wire::itch::{self, AnyMessage, Message, Notice, Prefix};
+use rialto_base::wire::itch::{self, FeedMessage, Prefix};
 use rialto_exchange::act::Deed;
 use rialto_exchange::event::{Event, EventBody};
 
@@ -16,12 +16,12 @@ const ADDED: u8 = b'A';
 /// feed. `time` is the record's, `midnight` the one before the day begins (Genesis). The table
 /// stands at the head of `exchange::event`.
 #[inline(always)]
-pub fn message(event: &Event, time: Nanos, midnight: Nanos) -> Option<AnyMessage> {
+pub fn message(event: &Event, time: Nanos, midnight: Nanos) -> Option<FeedMessage> {
     // The reports of a hidden order look like those of any other.
     if event.head.feed == 0 {
         return None;
     }
-    usual(event, time, midnight).map(AnyMessage::Message).or_else(|| rare(event, time, midnight))
+    usual(event, time, midnight).or_else(|| rare(event, time, midnight))
 }
 
 #[inline(always)]
@@ -37,22 +37,22 @@ fn prefix(event: &Event, time: Nanos, midnight: Nanos, locate: Locate) -> Prefix
 
 /// The message of an event with a feed number, if a day of plain orders has such events.
 #[inline(always)]
-pub(super) fn usual(event: &Event, time: Nanos, midnight: Nanos) -> Option<Message> {
+pub(super) fn usual(event: &Event, time: Nanos, midnight: Nanos) -> Option<FeedMessage> {
     let prefix = |locate| prefix(event, time, midnight, locate);
     Some(match &event.body {
         EventBody::System(e) => {
-            Message::System(itch::System { prefix: prefix(Locate(0)), code: e.code })
+            FeedMessage::System(itch::System { prefix: prefix(Locate(0)), code: e.code })
         }
         EventBody::Directory(e) => {
-            Message::Directory(itch::Directory::common_stock(prefix(e.locate), e.symbol, e.lot))
+            FeedMessage::Directory(itch::Directory::common_stock(prefix(e.locate), e.symbol, e.lot))
         }
-        EventBody::TradingAction(e) => Message::TradingAction(itch::TradingAction {
+        EventBody::TradingAction(e) => FeedMessage::TradingAction(itch::TradingAction {
             prefix: prefix(e.locate),
             symbol: e.symbol,
             state: e.state,
             reason: e.reason,
         }),
-        EventBody::Accepted(e) if e.on_book == 1 => Message::Add(itch::Add {
+        EventBody::Accepted(e) if e.on_book == 1 => FeedMessage::Add(itch::Add {
             prefix: prefix(e.locate),
             order_ref: e.order_ref,
             side: e.side,
@@ -60,13 +60,13 @@ pub(super) fn usual(event: &Event, time: Nanos, midnight: Nanos) -> Option<Messa
             symbol: e.symbol,
             price: e.price,
         }),
-        EventBody::Executed(e) if e.liquidity == ADDED => Message::Executed(itch::Executed {
+        EventBody::Executed(e) if e.liquidity == ADDED => FeedMessage::Executed(itch::Executed {
             prefix: prefix(e.locate),
             order_ref: e.order_ref,
             quantity: e.quantity,
             match_number: e.match_number,
         }),
-        EventBody::Rested(e) => Message::Add(itch::Add {
+        EventBody::Rested(e) => FeedMessage::Add(itch::Add {
             prefix: prefix(e.locate),
             order_ref: e.order_ref,
             side: e.side,
@@ -77,7 +77,7 @@ pub(super) fn usual(event: &Event, time: Nanos, midnight: Nanos) -> Option<Messa
         EventBody::Canceled(e) if e.was_resting == 1 => {
             reduced(prefix(e.locate), e.order_ref, e.decrement, e.leaves)
         }
-        EventBody::Replaced(e) if e.on_book == 1 => Message::Replaced(itch::Replaced {
+        EventBody::Replaced(e) if e.on_book == 1 => FeedMessage::Replaced(itch::Replaced {
             prefix: prefix(e.locate),
             old_ref: e.old_ref,
             order_ref: e.order_ref,
@@ -85,7 +85,7 @@ pub(super) fn usual(event: &Event, time: Nanos, midnight: Nanos) -> Option<Messa
             price: e.price,
         }),
         EventBody::Replaced(e) => {
-            Message::Deleted(itch::Deleted { prefix: prefix(e.locate), order_ref: e.old_ref })
+            FeedMessage::Deleted(itch::Deleted { prefix: prefix(e.locate), order_ref: e.old_ref })
         }
         _ => return None,
     })
@@ -94,20 +94,25 @@ pub(super) fn usual(event: &Event, time: Nanos, midnight: Nanos) -> Option<Messa
 /// The message of an event with a feed number for which [`usual`] has none.
 #[cold]
 #[inline(never)]
-pub(super) fn rare(event: &Event, time: Nanos, midnight: Nanos) -> Option<AnyMessage> {
+pub(super) fn rare(event: &Event, time: Nanos, midnight: Nanos) -> Option<FeedMessage> {
     let prefix = |locate| prefix(event, time, midnight, locate);
     // Not printable: Q has the shares of all matches.
     let in_auction = |locate, order_ref, quantity, match_number, price| {
         let (prefix, printable) = (prefix(locate), b'N');
-        let executed =
-            itch::ExecutedAt { prefix, order_ref, quantity, match_number, printable, price };
-        Some(AnyMessage::Message(Message::ExecutedAt(executed)))
+        FeedMessage::ExecutedAt(itch::ExecutedAt {
+            prefix,
+            order_ref,
+            quantity,
+            match_number,
+            printable,
+            price,
+        })
     };
-    Some(AnyMessage::Notice(match event.body {
+    Some(match event.body {
         EventBody::Executed(e) if e.in_auction() => {
-            return in_auction(e.locate, e.order_ref, e.quantity, e.match_number, e.price);
+            in_auction(e.locate, e.order_ref, e.quantity, e.match_number, e.price)
         }
-        EventBody::Traded(e) if e.order_ref.0 == 0 => Notice::HiddenTrade(itch::HiddenTrade {
+        EventBody::Traded(e) if e.order_ref.0 == 0 => FeedMessage::HiddenTrade(itch::HiddenTrade {
             prefix: prefix(e.locate),
             order_ref: e.order_ref,
             side: e.side,
@@ -116,22 +121,17 @@ pub(super) fn rare(event: &Event, time: Nanos, midnight: Nanos) -> Option<AnyMes
             price: e.price,
             match_number: e.match_number,
         }),
-        EventBody::Traded(e) if e.liquidity == ADDED => {
-            return Some(AnyMessage::Message(Message::Executed(itch::Executed {
-                prefix: prefix(e.locate),
-                order_ref: e.order_ref,
-                quantity: e.quantity,
-                match_number: e.match_number,
-            })));
-        }
+        EventBody::Traded(e) if e.liquidity == ADDED => FeedMessage::Executed(itch::Executed {
+            prefix: prefix(e.locate),
+            order_ref: e.order_ref,
+            quantity: e.quantity,
+            match_number: e.match_number,
+        }),
         EventBody::Traded(e) => {
-            return in_auction(e.locate, e.order_ref, e.quantity, e.match_number, e.price);
+            in_auction(e.locate, e.order_ref, e.quantity, e.match_number, e.price)
         }
-        EventBody::Withdrawn(e) => {
-            let message = reduced(prefix(e.locate), e.order_ref, e.decrement, e.leaves);
-            return Some(AnyMessage::Message(message));
-        }
-        EventBody::Crossed(e) => Notice::CrossTrade(itch::CrossTrade {
+        EventBody::Withdrawn(e) => reduced(prefix(e.locate), e.order_ref, e.decrement, e.leaves),
+        EventBody::Crossed(e) => FeedMessage::CrossTrade(itch::CrossTrade {
             prefix: prefix(e.locate),
             shares: e.volume,
             symbol: e.symbol,
@@ -139,11 +139,11 @@ pub(super) fn rare(event: &Event, time: Nanos, midnight: Nanos) -> Option<AnyMes
             match_number: e.match_number,
             cross: e.cross,
         }),
-        EventBody::Broken(e) => Notice::BrokenTrade(itch::BrokenTrade {
+        EventBody::Broken(e) => FeedMessage::BrokenTrade(itch::BrokenTrade {
             prefix: prefix(e.locate),
             match_number: e.match_number,
         }),
-        EventBody::Imbalance(e) => Notice::Imbalance(itch::Imbalance {
+        EventBody::Imbalance(e) => FeedMessage::Imbalance(itch::Imbalance {
             prefix: prefix(e.locate),
             paired: e.paired,
             surplus: e.surplus,
@@ -155,7 +155,7 @@ pub(super) fn rare(event: &Event, time: Nanos, midnight: Nanos) -> Option<AnyMes
             cross: e.cross,
             variation: if e.price.0 == 0 { b' ' } else { b'L' },
         }),
-        EventBody::Collars(e) => Notice::Collars(itch::Collars {
+        EventBody::Collars(e) => FeedMessage::Collars(itch::Collars {
             prefix: prefix(e.locate),
             symbol: e.symbol,
             reference: e.reference,
@@ -163,30 +163,32 @@ pub(super) fn rare(event: &Event, time: Nanos, midnight: Nanos) -> Option<AnyMes
             lower: e.lower,
             extension: e.extension.into(),
         }),
-        EventBody::BreakerLevels(e) => Notice::BreakerLevels(itch::BreakerLevels {
+        EventBody::BreakerLevels(e) => FeedMessage::BreakerLevels(itch::BreakerLevels {
             prefix: prefix(Locate(0)),
             levels: [e.first, e.second, e.third],
         }),
-        EventBody::BreakerReached(e) => Notice::BreakerReached(itch::BreakerReached {
+        EventBody::BreakerReached(e) => FeedMessage::BreakerReached(itch::BreakerReached {
             prefix: prefix(Locate(0)),
             level: b'0'.wrapping_add(e.level),
         }),
         EventBody::Enacted(e) => match e.deed.open()? {
-            Deed::ShortTest { symbol, test, locate } => Notice::ShortTest(itch::ShortTest {
+            Deed::ShortTest { symbol, test, locate } => FeedMessage::ShortTest(itch::ShortTest {
                 prefix: prefix(locate),
                 symbol,
                 action: b'0' + test as u8,
             }),
-            Deed::PriceOfRecord { symbol, price, locate } => Notice::CrossTrade(itch::CrossTrade {
-                prefix: prefix(locate),
-                shares: 0,
-                symbol,
-                price,
-                match_number: MatchNumber(0),
-                cross: itch::CrossTrade::PRICE_OF_RECORD,
-            }),
+            Deed::PriceOfRecord { symbol, price, locate } => {
+                FeedMessage::CrossTrade(itch::CrossTrade {
+                    prefix: prefix(locate),
+                    shares: 0,
+                    symbol,
+                    price,
+                    match_number: MatchNumber(0),
+                    cross: itch::CrossTrade::PRICE_OF_RECORD,
+                })
+            }
             Deed::NextAuction { symbol, at, seconds, locate } => {
-                Notice::NextAuction(itch::NextAuction {
+                FeedMessage::NextAuction(itch::NextAuction {
                     prefix: prefix(locate),
                     symbol,
                     seconds,
@@ -197,16 +199,21 @@ pub(super) fn rare(event: &Event, time: Nanos, midnight: Nanos) -> Option<AnyMes
             _ => return None,
         },
         _ => return None,
-    }))
+    })
 }
 
 /// X, or D if no shares are left.
 #[inline(always)]
-fn reduced(prefix: Prefix, order_ref: OrderRef, quantity: Quantity, leaves: Quantity) -> Message {
+fn reduced(
+    prefix: Prefix,
+    order_ref: OrderRef,
+    quantity: Quantity,
+    leaves: Quantity,
+) -> FeedMessage {
     if leaves.0 > 0 {
-        Message::Canceled(itch::Canceled { prefix, order_ref, quantity })
+        FeedMessage::Canceled(itch::Canceled { prefix, order_ref, quantity })
     } else {
-        Message::Deleted(itch::Deleted { prefix, order_ref })
+        FeedMessage::Deleted(itch::Deleted { prefix, order_ref })
     }
 }
 
@@ -241,7 +248,7 @@ mod tests {
     fn times_never_go_back_however_long_the_day_is() {
         let event = event(System { code: b'Q', zero: [0; 7] });
         let timestamp = |ns| match message(&event, Nanos(1_000 + ns), Nanos(1_000)) {
-            Some(AnyMessage::Message(Message::System(system))) => system.prefix.timestamp,
+            Some(FeedMessage::System(system)) => system.prefix.timestamp,
             other => panic!("{other:?}"),
         };
         let last = itch::TIMESTAMP_LIMIT - 1;

@@ -47,7 +47,7 @@ use rialto_base::counters::counters;
 use rialto_base::limits::Limit;
 use rialto_base::planted::{self, Bug};
 use rialto_base::types::{Nanos, Seq, SessionName};
-use rialto_base::wire::itch::AnyMessage;
+use rialto_base::wire::itch::FeedMessage;
 use rialto_base::wire::mold::{END_OF_SESSION, HEARTBEAT};
 use rialto_exchange::event::{Event, EventBody, EventHead};
 use rialto_net::Port;
@@ -428,13 +428,13 @@ fn last_read(reader: &Reader) -> Seq {
 /// Calls `then` once, with the message of a record that has a feed number; returns whether it is the day's last. Each kind
 /// of event of plain orders has its own call of `then`, and all others share one.
 #[inline(always)]
-fn with_message(record: &Record<'_>, midnight: Nanos, mut then: impl FnMut(AnyMessage)) -> bool {
+fn with_message(record: &Record<'_>, midnight: Nanos, mut then: impl FnMut(FeedMessage)) -> bool {
     let is_last = Event::decode_with(
         record.kind,
         record.payload,
         #[cfg_attr(not(debug_assertions), inline(always))]
         |event| {
-            then(AnyMessage::Message(feed::usual(event, record.time, midnight)?));
+            then(feed::usual(event, record.time, midnight)?);
             Some(matches!(event.body, EventBody::System(s) if s.code == END_OF_MESSAGES))
         },
     );
@@ -450,7 +450,7 @@ fn with_message(record: &Record<'_>, midnight: Nanos, mut then: impl FnMut(AnyMe
 /// Takes the record's parts: a reference would keep the record in memory on the usual way too.
 #[cold]
 #[inline(never)]
-fn rare_message(kind: u16, payload: &[u8], time: Nanos, midnight: Nanos) -> AnyMessage {
+fn rare_message(kind: u16, payload: &[u8], time: Nanos, midnight: Nanos) -> FeedMessage {
     let event = Event::decode(kind, payload).expect("an event of ours");
     feed::rare(&event, time, midnight).expect("an event with a feed number says something")
 }

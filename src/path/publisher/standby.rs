@@ -9,7 +9,7 @@ use super::{Heartbeat, Publisher, RECORDS_PER_CYCLE, before_command, last_read, 
 use rialto_base::limits::Limit;
 use rialto_base::planted::{self, Bug};
 use rialto_base::types::{Nanos, Seq};
-use rialto_base::wire::itch::AnyMessage;
+use rialto_base::wire::itch::FeedMessage;
 use rialto_exchange::event::EventHead;
 use rialto_net::Port;
 use rialto_store::ReadError;
@@ -17,7 +17,7 @@ use std::collections::VecDeque;
 
 /// The last messages that the publisher has read, each with its command, oldest first.
 pub(super) struct Recent {
-    messages: VecDeque<(Seq, AnyMessage)>,
+    messages: VecDeque<(Seq, FeedMessage)>,
     messages_max: usize,
 }
 
@@ -29,7 +29,7 @@ impl Recent {
 
     /// Keeps the next message and forgets the oldest. Does not allocate.
     #[inline(always)]
-    pub(super) fn push(&mut self, command: Seq, message: AnyMessage) {
+    pub(super) fn push(&mut self, command: Seq, message: FeedMessage) {
         if self.messages.len() == self.messages_max {
             self.messages.pop_front();
         }

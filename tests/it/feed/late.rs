@@ -4,7 +4,7 @@
 use super::*;
 use rialto::subscriber::{SnapshotError, SnapshotServer, SnapshotState};
 use rialto::wire::glimpse::{END_BYTES, EndOfSnapshot};
-use rialto::wire::itch::{Add, MESSAGE_BYTES_MAX, Message, Prefix};
+use rialto::wire::itch::{Add, FeedMessage, MESSAGE_BYTES_MAX, Prefix};
 use rialto::wire::soup::{NOT_AUTHORIZED, Packet as Soup};
 use std::io::{Read, Write};
 use std::net::TcpListener;
@@ -70,7 +70,7 @@ fn snapshot(said: &[Vec<u8>]) -> Vec<u8> {
             for level in books.levels(locate, side) {
                 for order in books.queue(locate, side, level.price) {
                     let mut bytes = [0; MESSAGE_BYTES_MAX];
-                    let length = Message::Add(Add {
+                    let length = FeedMessage::Add(Add {
                         prefix: Prefix { locate, ..Prefix::default() },
                         order_ref: order.order_ref,
                         side,

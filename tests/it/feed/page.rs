@@ -1,7 +1,7 @@
 //! The bytes shown in `docs/feed.md` are what the codecs read and write.
 
 use rialto::types::*;
-use rialto::wire::itch::Message;
+use rialto::wire::itch::FeedMessage;
 use rialto::wire::mold::{self, Header, Packet, PacketBuilder};
 
 /// The blocks of the page between "```hex" and "```", comments after two blanks and a word removed.
@@ -36,14 +36,15 @@ fn the_page_shows_real_bytes() {
     let mut again = PacketBuilder::new([0u8; 1400], session, 17);
     let mut shown = Vec::new();
     for block in messages {
-        let message = Message::decode(block).unwrap();
+        let message = FeedMessage::decode(block).unwrap();
         let mut bytes = [0; 64];
         let len = message.encode(&mut bytes);
         assert!(again.push_bytes(&bytes[..len]));
         shown.push(message);
     }
     assert_eq!(again.packet(), packet);
-    let [Message::Executed(first), Message::Executed(second), Message::Add(rest)] = shown[..]
+    let [FeedMessage::Executed(first), FeedMessage::Executed(second), FeedMessage::Add(rest)] =
+        shown[..]
     else {
         panic!("{shown:?}");
     };

@@ -15,7 +15,7 @@ fn itch_prefix() {
     ];
     check_page(ITCH_PAGE, "### Prefix", fields);
     let bytes = [join(fields), hex("4f")].concat();
-    let message = itch::Message::decode(&bytes).unwrap();
+    let message = itch::FeedMessage::decode(&bytes).unwrap();
     assert_eq!(*message.prefix(), PREFIX);
 }
 
@@ -24,7 +24,7 @@ fn itch_system() {
     check_itch(
         "### S: system event",
         &[(0, "prefix", "53 0102 0304 2dd6aa18c000"), (11, "code", "51")],
-        itch::Message::System(itch::System { prefix: PREFIX, code: b'Q' }),
+        itch::FeedMessage::System(itch::System { prefix: PREFIX, code: b'Q' }),
     );
 }
 
@@ -50,7 +50,7 @@ fn itch_directory() {
     check_itch(
         "### R: stock directory",
         fields,
-        itch::Message::Directory(itch::Directory::common_stock(PREFIX, alpha("AAPL"), 100)),
+        itch::FeedMessage::Directory(itch::Directory::common_stock(PREFIX, alpha("AAPL"), 100)),
     );
 }
 
@@ -65,7 +65,7 @@ fn itch_trading_action() {
             (20, "reserved", "20"),
             (21, "reason", "54312020"),
         ],
-        itch::Message::TradingAction(itch::TradingAction {
+        itch::FeedMessage::TradingAction(itch::TradingAction {
             prefix: PREFIX,
             symbol: alpha("AAPL"),
             state: b'H',
@@ -86,7 +86,7 @@ fn itch_add() {
             (24, "symbol", "4141504c20202020"),
             (32, "price", "0016ed24"),
         ],
-        itch::Message::Add(itch::Add {
+        itch::FeedMessage::Add(itch::Add {
             prefix: PREFIX,
             order_ref: OrderRef(0x2_0000_0001),
             side: Side::Sell,
@@ -107,7 +107,7 @@ fn itch_executed_canceled_deleted() {
             (19, "quantity", "00000064"),
             (23, "match number", "0000000000000102"),
         ],
-        itch::Message::Executed(itch::Executed {
+        itch::FeedMessage::Executed(itch::Executed {
             prefix: PREFIX,
             order_ref: OrderRef(0x2_0000_0001),
             quantity: Quantity(100),
@@ -124,7 +124,7 @@ fn itch_executed_canceled_deleted() {
             (31, "printable", "59"),
             (32, "price", "000186a0"),
         ],
-        itch::Message::ExecutedAt(itch::ExecutedAt {
+        itch::FeedMessage::ExecutedAt(itch::ExecutedAt {
             prefix: PREFIX,
             order_ref: OrderRef(0x2_0000_0001),
             quantity: Quantity(100),
@@ -140,7 +140,7 @@ fn itch_executed_canceled_deleted() {
             (11, "order reference", "0000000200000001"),
             (19, "quantity", "0000000a"),
         ],
-        itch::Message::Canceled(itch::Canceled {
+        itch::FeedMessage::Canceled(itch::Canceled {
             prefix: PREFIX,
             order_ref: OrderRef(0x2_0000_0001),
             quantity: Quantity(10),
@@ -149,7 +149,7 @@ fn itch_executed_canceled_deleted() {
     check_itch(
         "### D: order delete",
         &[(0, "prefix", "44 0102 0304 2dd6aa18c000"), (11, "order reference", "0000000200000001")],
-        itch::Message::Deleted(itch::Deleted {
+        itch::FeedMessage::Deleted(itch::Deleted {
             prefix: PREFIX,
             order_ref: OrderRef(0x2_0000_0001),
         }),
@@ -167,7 +167,7 @@ fn itch_replaced() {
             (27, "quantity", "00000190"),
             (31, "price", "0016ed24"),
         ],
-        itch::Message::Replaced(itch::Replaced {
+        itch::FeedMessage::Replaced(itch::Replaced {
             prefix: PREFIX,
             old_ref: OrderRef(0x2_0000_0001),
             order_ref: OrderRef(0x3_0000_0000),
@@ -177,27 +177,11 @@ fn itch_replaced() {
     );
 }
 
-#[track_caller]
-fn check_notice(heading: &str, fields: Fields, notice: itch::Notice) {
-    let bytes = join(fields);
-    let mut out = [0xEE; itch::ANY_BYTES_MAX];
-    assert_eq!((notice.size(), notice.encode(&mut out)), (bytes.len(), bytes.len()));
-    assert_eq!(text_hex(&out[..bytes.len()]), text_hex(&bytes), "{heading}: encoded");
-    assert_eq!(itch::AnyMessage::decode(&bytes), Ok(itch::AnyMessage::Notice(notice)));
-    assert_eq!(*notice.prefix(), PREFIX);
-    for other in [&bytes[..bytes.len() - 1], &[&bytes[..], &[0]].concat()] {
-        assert_eq!(itch::AnyMessage::decode(other), Err(itch::ItchError::Length));
-    }
-    // Programs of earlier releases pass over it.
-    assert_eq!(itch::Message::decode(&bytes), Err(itch::ItchError::UnknownType(bytes[0])));
-    check_page(ITCH_PAGE, heading, fields);
-}
-
 #[test]
 fn itch_trades_and_busts() {
     let (prefix, symbol) = (PREFIX, alpha("AAPL"));
     let (price, match_number) = (Price(1_502_500), MatchNumber(0x1_0000_0002));
-    check_notice(
+    check_itch(
         "### P: trade of a hidden order",
         &[
             (0, "prefix", "50 0102 0304 2dd6aa18c000"),
@@ -208,7 +192,7 @@ fn itch_trades_and_busts() {
             (32, "price", "0016ed24"),
             (36, "match number", "0000000100000002"),
         ],
-        itch::Notice::HiddenTrade(itch::HiddenTrade {
+        itch::FeedMessage::HiddenTrade(itch::HiddenTrade {
             prefix,
             order_ref: OrderRef(0),
             side: Side::Buy,
@@ -219,7 +203,7 @@ fn itch_trades_and_busts() {
         }),
     );
     let (shares, cross) = (0x3_0000_0190, b'C');
-    check_notice(
+    check_itch(
         "### Q: cross trade",
         &[
             (0, "prefix", "51 0102 0304 2dd6aa18c000"),
@@ -229,7 +213,7 @@ fn itch_trades_and_busts() {
             (31, "match number", "0000000100000002"),
             (39, "cross", "43"),
         ],
-        itch::Notice::CrossTrade(itch::CrossTrade {
+        itch::FeedMessage::CrossTrade(itch::CrossTrade {
             prefix,
             shares,
             symbol,
@@ -238,10 +222,10 @@ fn itch_trades_and_busts() {
             cross,
         }),
     );
-    check_notice(
+    check_itch(
         "### B: broken trade",
         &[(0, "prefix", "42 0102 0304 2dd6aa18c000"), (11, "match number", "0000000100000002")],
-        itch::Notice::BrokenTrade(itch::BrokenTrade { prefix, match_number }),
+        itch::FeedMessage::BrokenTrade(itch::BrokenTrade { prefix, match_number }),
     );
 }
 
@@ -249,7 +233,7 @@ fn itch_trades_and_busts() {
 fn itch_calls_and_breakers() {
     let (prefix, symbol) = (PREFIX, alpha("AAPL"));
     let [first, second, third] = [1_502_500, 1_502_600, 1_502_400].map(Price);
-    check_notice(
+    check_itch(
         "### I: imbalance",
         &[
             (0, "prefix", "49 0102 0304 2dd6aa18c000"),
@@ -263,7 +247,7 @@ fn itch_calls_and_breakers() {
             (48, "cross", "4f"),
             (49, "variation", "4c"),
         ],
-        itch::Notice::Imbalance(itch::Imbalance {
+        itch::FeedMessage::Imbalance(itch::Imbalance {
             prefix,
             paired: 400,
             surplus: 100,
@@ -277,7 +261,7 @@ fn itch_calls_and_breakers() {
         }),
     );
     let (reference, upper, lower) = (first, second, third);
-    check_notice(
+    check_itch(
         "### J: auction collars",
         &[
             (0, "prefix", "4a 0102 0304 2dd6aa18c000"),
@@ -287,7 +271,7 @@ fn itch_calls_and_breakers() {
             (27, "lower", "0016ecc0"),
             (31, "extension", "00000002"),
         ],
-        itch::Notice::Collars(itch::Collars {
+        itch::FeedMessage::Collars(itch::Collars {
             prefix,
             symbol,
             reference,
@@ -297,7 +281,7 @@ fn itch_calls_and_breakers() {
         }),
     );
     let levels = [930, 870, 800].map(|level| level * 100_000_000);
-    check_notice(
+    check_itch(
         "### V: breaker levels",
         &[
             (0, "prefix", "56 0102 0304 2dd6aa18c000"),
@@ -305,25 +289,25 @@ fn itch_calls_and_breakers() {
             (19, "level 2", "00000014419aa600"),
             (27, "level 3", "00000012a05f2000"),
         ],
-        itch::Notice::BreakerLevels(itch::BreakerLevels { prefix, levels }),
+        itch::FeedMessage::BreakerLevels(itch::BreakerLevels { prefix, levels }),
     );
-    check_notice(
+    check_itch(
         "### W: breaker reached",
         &[(0, "prefix", "57 0102 0304 2dd6aa18c000"), (11, "level", "32")],
-        itch::Notice::BreakerReached(itch::BreakerReached { prefix, level: b'2' }),
+        itch::FeedMessage::BreakerReached(itch::BreakerReached { prefix, level: b'2' }),
     );
 }
 
 #[test]
 fn itch_price_test() {
-    check_notice(
+    check_itch(
         "### Y: price test for short sales",
         &[
             (0, "prefix", "59 0102 0304 2dd6aa18c000"),
             (11, "symbol", "4141504c20202020"),
             (19, "action", "31"),
         ],
-        itch::Notice::ShortTest(itch::ShortTest {
+        itch::FeedMessage::ShortTest(itch::ShortTest {
             prefix: PREFIX,
             symbol: alpha("AAPL"),
             action: b'1',
@@ -333,7 +317,7 @@ fn itch_price_test() {
 
 #[test]
 fn itch_next_auction() {
-    check_notice(
+    check_itch(
         "### K: next auction",
         &[
             (0, "prefix", "4b 0102 0304 2dd6aa18c000"),
@@ -342,7 +326,7 @@ fn itch_next_auction() {
             (23, "qualifier", "41"),
             (24, "price", "00000000"),
         ],
-        itch::Notice::NextAuction(itch::NextAuction {
+        itch::FeedMessage::NextAuction(itch::NextAuction {
             prefix: PREFIX,
             symbol: alpha("AAPL"),
             seconds: 12 * 3_600,

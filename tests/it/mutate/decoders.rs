@@ -351,12 +351,12 @@ fn decode_login(bytes: &[u8]) -> &'static str {
 }
 
 fn decode_itch(bytes: &[u8]) -> &'static str {
-    match itch::AnyMessage::decode(bytes) {
+    match itch::FeedMessage::decode(bytes) {
         Err(why) => itch_row(&why),
         Ok(message) => {
             let mut again = vec![0; message.size()];
             assert_eq!(message.encode(&mut again), bytes.len(), "a message has one length");
-            assert_eq!(itch::AnyMessage::decode(&again), Ok(message));
+            assert_eq!(itch::FeedMessage::decode(&again), Ok(message));
             "ok"
         }
     }

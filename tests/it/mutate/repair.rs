@@ -122,7 +122,7 @@ fn check(port: &mut MemoryPort, feed: SessionName) -> u64 {
             let last = header.sequence + u64::from(header.count) - 1;
             assert!(last <= u64::from(ORDERS) - 5, "told what has not left");
             for block in blocks {
-                itch::AnyMessage::decode(block).expect("a feed message");
+                itch::FeedMessage::decode(block).expect("a feed message");
             }
         });
         if received == 0 {

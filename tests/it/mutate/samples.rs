@@ -223,7 +223,7 @@ pub fn outbound(random: &mut Random, kind: usize) -> Outbound {
 }
 
 /// A feed message of each kind in turn.
-pub fn itch(random: &mut Random) -> itch::Message {
+pub fn itch(random: &mut Random) -> itch::FeedMessage {
     let prefix = itch::Prefix {
         locate: Locate(1 + random.below(3) as u16),
         tracking: random.draw() as u16,
@@ -234,15 +234,15 @@ pub fn itch(random: &mut Random) -> itch::Message {
     let price = Price(price(random) as u32);
     let symbol = Symbol::new("AAPL").unwrap_or_default();
     match random.below(9) {
-        0 => itch::Message::System(itch::System { prefix, code: b'O' }),
-        1 => itch::Message::Directory(itch::Directory::common_stock(prefix, symbol, 100)),
-        2 => itch::Message::TradingAction(itch::TradingAction {
+        0 => itch::FeedMessage::System(itch::System { prefix, code: b'O' }),
+        1 => itch::FeedMessage::Directory(itch::Directory::common_stock(prefix, symbol, 100)),
+        2 => itch::FeedMessage::TradingAction(itch::TradingAction {
             prefix,
             symbol,
             state: b'T',
             reason: Alpha::BLANK,
         }),
-        3 => itch::Message::Add(itch::Add {
+        3 => itch::FeedMessage::Add(itch::Add {
             prefix,
             order_ref,
             side: Side::Buy,
@@ -250,13 +250,13 @@ pub fn itch(random: &mut Random) -> itch::Message {
             symbol,
             price,
         }),
-        4 => itch::Message::Executed(itch::Executed {
+        4 => itch::FeedMessage::Executed(itch::Executed {
             prefix,
             order_ref,
             quantity,
             match_number: MatchNumber(1),
         }),
-        5 => itch::Message::ExecutedAt(itch::ExecutedAt {
+        5 => itch::FeedMessage::ExecutedAt(itch::ExecutedAt {
             prefix,
             order_ref,
             quantity,
@@ -264,9 +264,9 @@ pub fn itch(random: &mut Random) -> itch::Message {
             printable: b'Y',
             price,
         }),
-        6 => itch::Message::Canceled(itch::Canceled { prefix, order_ref, quantity }),
-        7 => itch::Message::Deleted(itch::Deleted { prefix, order_ref }),
-        _ => itch::Message::Replaced(itch::Replaced {
+        6 => itch::FeedMessage::Canceled(itch::Canceled { prefix, order_ref, quantity }),
+        7 => itch::FeedMessage::Deleted(itch::Deleted { prefix, order_ref }),
+        _ => itch::FeedMessage::Replaced(itch::Replaced {
             prefix,
             old_ref: OrderRef(1),
             order_ref,

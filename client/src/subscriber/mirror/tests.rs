@@ -11,8 +11,8 @@ fn symbol(locate: u16) -> Symbol {
     Symbol::new(&format!("SYM{locate}")).unwrap()
 }
 
-fn add(command: u16, order_ref: u64, side: Side, quantity: u32, price: u32) -> Message {
-    Message::Add(Add {
+fn add(command: u16, order_ref: u64, side: Side, quantity: u32, price: u32) -> FeedMessage {
+    FeedMessage::Add(Add {
         prefix: prefix(1, command),
         order_ref: OrderRef(order_ref),
         side,
@@ -22,8 +22,8 @@ fn add(command: u16, order_ref: u64, side: Side, quantity: u32, price: u32) -> M
     })
 }
 
-fn executed(command: u16, order_ref: u64, quantity: u32) -> Message {
-    Message::Executed(Executed {
+fn executed(command: u16, order_ref: u64, quantity: u32) -> FeedMessage {
+    FeedMessage::Executed(Executed {
         prefix: prefix(1, command),
         order_ref: OrderRef(order_ref),
         quantity: Quantity(quantity),
@@ -31,17 +31,17 @@ fn executed(command: u16, order_ref: u64, quantity: u32) -> Message {
     })
 }
 
-fn canceled(command: u16, order_ref: u64, quantity: u32) -> Message {
+fn canceled(command: u16, order_ref: u64, quantity: u32) -> FeedMessage {
     let (order_ref, quantity) = (OrderRef(order_ref), Quantity(quantity));
-    Message::Canceled(Canceled { prefix: prefix(1, command), order_ref, quantity })
+    FeedMessage::Canceled(Canceled { prefix: prefix(1, command), order_ref, quantity })
 }
 
-fn deleted(command: u16, order_ref: u64) -> Message {
-    Message::Deleted(Deleted { prefix: prefix(1, command), order_ref: OrderRef(order_ref) })
+fn deleted(command: u16, order_ref: u64) -> FeedMessage {
+    FeedMessage::Deleted(Deleted { prefix: prefix(1, command), order_ref: OrderRef(order_ref) })
 }
 
-fn replaced(command: u16, old: u64, new: u64, quantity: u32, price: u32) -> Message {
-    Message::Replaced(Replaced {
+fn replaced(command: u16, old: u64, new: u64, quantity: u32, price: u32) -> FeedMessage {
+    FeedMessage::Replaced(Replaced {
         prefix: prefix(1, command),
         old_ref: OrderRef(old),
         order_ref: OrderRef(new),
@@ -69,11 +69,11 @@ impl MirrorListener for Heard {
     }
 }
 
-fn mirror_of(heard: &mut Heard, messages: &[Message]) -> BookMirror {
+fn mirror_of(heard: &mut Heard, messages: &[FeedMessage]) -> BookMirror {
     let mut mirror = BookMirror::default();
     for locate in 1..=2 {
         let directory = Directory::common_stock(prefix(locate, 0), symbol(locate), 100);
-        tell(&mut mirror, heard, &Message::Directory(directory)).unwrap();
+        tell(&mut mirror, heard, &FeedMessage::Directory(directory)).unwrap();
     }
     for message in messages {
         tell(&mut mirror, heard, message).unwrap();
@@ -81,7 +81,7 @@ fn mirror_of(heard: &mut Heard, messages: &[Message]) -> BookMirror {
     mirror
 }
 
-fn tell(mirror: &mut BookMirror, heard: &mut Heard, m: &Message) -> Result<(), MirrorError> {
+fn tell(mirror: &mut BookMirror, heard: &mut Heard, m: &FeedMessage) -> Result<(), MirrorError> {
     let mut bytes = [0; 64];
     let len = m.encode(&mut bytes);
     mirror.apply(&bytes[..len], false, heard)
@@ -149,8 +149,8 @@ fn contradictions_are_errors_and_change_nothing() {
     let orders = [add(1, 11, Side::Buy, 100, 500), add(2, 12, Side::Buy, 100, 500)];
     let mut mirror = mirror_of(&mut heard, &orders);
     let digest = mirror.digest();
-    let other = |m: Message| match m {
-        Message::Deleted(m) => Message::Deleted(Deleted { prefix: prefix(2, 9), ..m }),
+    let other = |m: FeedMessage| match m {
+        FeedMessage::Deleted(m) => FeedMessage::Deleted(Deleted { prefix: prefix(2, 9), ..m }),
         m => m,
     };
     let cases = [
@@ -165,11 +165,11 @@ fn contradictions_are_errors_and_change_nothing() {
         (add(9, 13, Side::Sell, 0, 600), MirrorError::BadQuantity(OrderRef(13))),
         (other(deleted(9, 11)), MirrorError::WrongSymbol(OrderRef(11))),
         (
-            Message::Directory(Directory::common_stock(prefix(1, 9), symbol(3), 1)),
+            FeedMessage::Directory(Directory::common_stock(prefix(1, 9), symbol(3), 1)),
             MirrorError::BadDirectory(Locate(1)),
         ),
         (
-            Message::TradingAction(TradingAction {
+            FeedMessage::TradingAction(TradingAction {
                 prefix: prefix(7, 9),
                 symbol: symbol(7),
                 state: b'T',
@@ -190,7 +190,7 @@ fn contradictions_are_errors_and_change_nothing() {
 fn the_digest_sees_order_price_quantity_and_queue() {
     let first = [add(1, 11, Side::Buy, 100, 500), add(2, 12, Side::Buy, 100, 500)];
     let swapped = [first[1], first[0]];
-    let digest = |messages: &[Message]| mirror_of(&mut Heard::default(), messages).digest();
+    let digest = |messages: &[FeedMessage]| mirror_of(&mut Heard::default(), messages).digest();
     assert_ne!(digest(&first), digest(&swapped));
     assert_eq!(digest(&[]), BookDigest::default().finish());
     assert_eq!(digest(&first), digest(&[first[0], deleted(2, 11), first[0], first[1]]));
@@ -212,7 +212,7 @@ fn symbols_states_and_system_events_are_kept() {
     };
     let system = System { prefix: prefix(0, 4), code: b'Q' };
     let mut mirror =
-        mirror_of(&mut heard, &[Message::TradingAction(halt), Message::System(system)]);
+        mirror_of(&mut heard, &[FeedMessage::TradingAction(halt), FeedMessage::System(system)]);
     let symbols: Vec<_> = mirror.symbols().collect();
     assert_eq!(symbols[1].1, MirrorSymbol { symbol: symbol(2), round_lot: 100, state: b'H' });
     assert_eq!(mirror.system(), b'Q');

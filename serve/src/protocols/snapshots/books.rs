@@ -3,9 +3,7 @@
 //! Consumes events in order; produces the messages that a subscriber needs to have the same books. Must not know who asks.
 
 use rialto_base::types::*;
-use rialto_base::wire::itch::{
-    AnyMessage, Directory, Message, Notice, Prefix, System, TradingAction,
-};
+use rialto_base::wire::itch::{Directory, FeedMessage, Prefix, System, TradingAction};
 use rialto_exchange::event::Event;
 use rialto_exchange::genesis::Genesis;
 use rialto_path::publisher::feed;
@@ -81,15 +79,8 @@ impl Books {
         let Some(message) = feed::message(event, time, self.midnight) else { return };
         self.next = event.head.feed + 1;
         match message {
-            AnyMessage::Message(message) => self.follow(message),
-            AnyMessage::Notice(notice) => self.keep(&notice),
-        }
-    }
-
-    fn follow(&mut self, message: Message) {
-        match message {
-            Message::System(m) => self.system = Some(m),
-            Message::Directory(directory) => {
+            FeedMessage::System(m) => self.system = Some(m),
+            FeedMessage::Directory(directory) => {
                 let locate = directory.prefix.locate;
                 if usize::from(locate.0) == self.symbols.len() + 1 {
                     self.symbols.push(None); // an act has added it
@@ -98,41 +89,35 @@ impl Books {
                     *place = Some(Stated { directory, action: None });
                 }
             }
-            Message::TradingAction(m) => {
+            FeedMessage::TradingAction(m) => {
                 if let Some(Some(stated)) = self.symbol(m.prefix.locate) {
                     stated.action = Some(m);
                 }
             }
-            Message::Add(m) => self.add(m.prefix, m.order_ref, m.side, m.price, m.quantity),
-            Message::Executed(m) => _ = self.reduce(m.order_ref, m.quantity),
-            Message::ExecutedAt(m) => _ = self.reduce(m.order_ref, m.quantity),
-            Message::Canceled(m) => _ = self.reduce(m.order_ref, m.quantity),
-            Message::Deleted(m) => _ = self.reduce(m.order_ref, ALL),
-            Message::Replaced(m) => {
+            FeedMessage::Add(m) => self.add(m.prefix, m.order_ref, m.side, m.price, m.quantity),
+            FeedMessage::Executed(m) => _ = self.reduce(m.order_ref, m.quantity),
+            FeedMessage::ExecutedAt(m) => _ = self.reduce(m.order_ref, m.quantity),
+            FeedMessage::Canceled(m) => _ = self.reduce(m.order_ref, m.quantity),
+            FeedMessage::Deleted(m) => _ = self.reduce(m.order_ref, ALL),
+            FeedMessage::Replaced(m) => {
                 if let Some(side) = self.reduce(m.old_ref, ALL) {
                     self.add(m.prefix, m.order_ref, side, m.price, m.quantity);
                 }
             }
-        }
-    }
-
-    /// The feed does not repeat these, so a joiner needs the last of each.
-    fn keep(&mut self, notice: &Notice) {
-        let locate = notice.prefix().locate;
-        match notice {
-            Notice::Imbalance(_)
-            | Notice::Collars(_)
-            | Notice::BreakerLevels(_)
-            | Notice::BreakerReached(_)
-            | Notice::NextAuction(_)
-            | Notice::ShortTest(_) => {
-                let mut bytes = vec![0; notice.size()];
-                notice.encode(&mut bytes);
-                self.notices.insert((locate, bytes[0]), bytes);
+            // The feed does not repeat these, so a joiner needs the last of each.
+            FeedMessage::Imbalance(_)
+            | FeedMessage::Collars(_)
+            | FeedMessage::BreakerLevels(_)
+            | FeedMessage::BreakerReached(_)
+            | FeedMessage::NextAuction(_)
+            | FeedMessage::ShortTest(_) => {
+                let mut bytes = vec![0; message.size()];
+                message.encode(&mut bytes);
+                self.notices.insert((message.prefix().locate, bytes[0]), bytes);
             }
-            Notice::CrossTrade(m) if m.is_auction() => {
-                self.notices.remove(&(locate, b'I'));
-                self.notices.remove(&(locate, b'J'));
+            FeedMessage::CrossTrade(m) if m.is_auction() => {
+                self.notices.remove(&(m.prefix.locate, b'I'));
+                self.notices.remove(&(m.prefix.locate, b'J'));
             }
             _ => {}
         }

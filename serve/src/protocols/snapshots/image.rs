@@ -3,7 +3,7 @@
 use super::books::Books;
 use rialto_base::types::*;
 use rialto_base::wire::glimpse::{END_BYTES, EndOfSnapshot};
-use rialto_base::wire::itch::{ANY_BYTES_MAX, Add, MESSAGE_BYTES_MAX, Message};
+use rialto_base::wire::itch::{Add, FeedMessage, MESSAGE_BYTES_MAX};
 use rialto_base::wire::soup::{HEADER_BYTES, Packet};
 
 /// Bytes of an order: its message and its packet's header.
@@ -36,16 +36,16 @@ impl Image {
         }
         orders.sort_unstable();
         let others = 2 * books.symbols.len() + books.notices.len() + 2;
-        let room = orders.len() * ORDER_BYTES + others * (ANY_BYTES_MAX + HEADER_BYTES);
+        let room = orders.len() * ORDER_BYTES + others * (MESSAGE_BYTES_MAX + HEADER_BYTES);
         let mut packets = Packets(Vec::with_capacity(room));
         if let Some(system) = books.system {
-            packets.push(&Message::System(system));
+            packets.push(&FeedMessage::System(system));
         }
         for stated in books.symbols.iter().flatten() {
-            packets.push(&Message::Directory(stated.directory));
+            packets.push(&FeedMessage::Directory(stated.directory));
         }
         for action in books.symbols.iter().flatten().filter_map(|stated| stated.action) {
-            packets.push(&Message::TradingAction(action));
+            packets.push(&FeedMessage::TradingAction(action));
         }
         for (_, order_ref) in orders {
             let Some(row) = books.rows.get(order_ref) else { continue };
@@ -54,7 +54,7 @@ impl Image {
             else {
                 continue;
             };
-            packets.push(&Message::Add(Add {
+            packets.push(&FeedMessage::Add(Add {
                 prefix: row.prefix(),
                 order_ref,
                 side: row.side,
@@ -73,7 +73,7 @@ impl Image {
 pub struct Packets(Vec<u8>);
 
 impl Packets {
-    fn push(&mut self, message: &Message) {
+    fn push(&mut self, message: &FeedMessage) {
         let mut bytes = [0; MESSAGE_BYTES_MAX];
         let length = message.encode(&mut bytes);
         self.push_bytes(&bytes[..length]);

@@ -12,7 +12,7 @@ use crate::live::records::tests::Day;
 use crate::live::records::tests::acts::{halt, name};
 use rialto_base::types::*;
 use rialto_base::wire::glimpse::EndOfSnapshot;
-use rialto_base::wire::itch::Message;
+use rialto_base::wire::itch::FeedMessage;
 use rialto_base::wire::soup::{LoginRequest, Packet};
 use rialto_client::subscriber::BookMirror;
 use rialto_exchange::act::Target;
@@ -140,8 +140,8 @@ fn messages_come_in_the_standards_order_and_orders_by_priority() {
     assert_eq!(runs, b"SRHA");
     let adds: Vec<_> = messages
         .iter()
-        .filter_map(|message| match Message::decode(message) {
-            Ok(Message::Add(add)) => Some(add),
+        .filter_map(|message| match FeedMessage::decode(message) {
+            Ok(FeedMessage::Add(add)) => Some(add),
             _ => None,
         })
         .collect();

@@ -2,10 +2,9 @@
 //!
 //! Consumes and produces one block's bytes. Source: Nasdaq BBO 2.1 (2026-02-19); the tables are in `bbo.md`.
 
-use super::super::itch::{self, Directory, ItchError, Prefix, System};
+use super::super::itch::{Directory, ItchError, Prefix, System};
 use super::{
-    DIRECTORY_BYTES, SYSTEM_BYTES, Stamp, TradingState, get_without_locate, put_directory,
-    put_system,
+    DIRECTORY_BYTES, SYSTEM_BYTES, Stamp, TradingState, get_without_locate, put_without_locate,
 };
 use crate::types::{Alpha, Price, Quantity, Symbol};
 use crate::wire::layout::{Form, Plain, Wire};
@@ -81,8 +80,8 @@ impl Message {
     /// Writes the message at the start of `out` (at least [`Message::size`] bytes, else panics); returns its length.
     pub fn encode(&self, out: &mut [u8]) -> usize {
         match self {
-            Message::System(m) => put_system(m, out),
-            Message::Directory(m) => put_directory(m, out),
+            Message::System(m) => put_without_locate(m, out),
+            Message::Directory(m) => put_without_locate(m, out),
             &Message::TradingState(TradingState { prefix, symbol, state, reason }) => {
                 ListedState { prefix, symbol, state, reason }.put(out)
             }
@@ -100,11 +99,8 @@ impl Message {
                 Message::TradingState(TradingState { prefix, symbol, state, reason })
             }
             Some(b'Q') => Message::Quotation(Wire::get_exact(block).map_err(ItchError::of)?),
-            Some(b'S' | b'R') => match get_without_locate(block)? {
-                itch::Message::System(m) => Message::System(m),
-                itch::Message::Directory(m) => Message::Directory(m),
-                _ => return Err(ItchError::Value),
-            },
+            Some(b'S') => Message::System(get_without_locate(block)?),
+            Some(b'R') => Message::Directory(get_without_locate(block)?),
             Some(&letter) => return Err(ItchError::UnknownType(letter)),
         })
     }

@@ -3,7 +3,7 @@
 //! Consumes and produces one block's bytes. The format is the venue's own, as no standard has one; the tables are in
 //! `candle.md`.
 
-use super::super::itch::{self, ItchError, System};
+use super::super::itch::{ItchError, System};
 use crate::types::{Locate, Notional, Price, Symbol};
 use crate::wire::layout::Wire;
 
@@ -56,7 +56,7 @@ impl Message {
     /// length.
     pub fn encode(&self, out: &mut [u8]) -> usize {
         match self {
-            Message::System(m) => itch::Message::System(*m).encode(out),
+            Message::System(m) => m.put(out),
             Message::Candle(m) => m.put(out),
         }
     }
@@ -66,10 +66,7 @@ impl Message {
         Ok(match block.first() {
             None => return Err(ItchError::Empty),
             Some(b'c') => Message::Candle(Wire::get_exact(block).map_err(ItchError::of)?),
-            Some(b'S') => match itch::Message::decode(block)? {
-                itch::Message::System(m) => Message::System(m),
-                _ => return Err(ItchError::Value),
-            },
+            Some(b'S') => Message::System(Wire::get_exact(block).map_err(ItchError::of)?),
             Some(&letter) => return Err(ItchError::UnknownType(letter)),
         })
     }

@@ -14,17 +14,16 @@ pub mod aggregated;
 pub mod bbo;
 pub mod candle;
 
-use super::itch::{self, Directory, ItchError, Prefix, System};
+use super::itch::{Directory, ItchError, Prefix, System};
 use super::layout::{Form, Wire};
 use crate::types::{Alpha, Locate, Symbol};
 
 /// Longest message of [`aggregated`] and [`bbo`]: a stock directory.
-pub const MESSAGE_BYTES_MAX: usize = itch::MESSAGE_BYTES_MAX - LOCATE_BYTES;
+pub const MESSAGE_BYTES_MAX: usize = DIRECTORY_BYTES;
 /// What ITCH 5.0 has more.
 const LOCATE_BYTES: usize = 2;
-const SYSTEM_BYTES: usize = 10;
-const DIRECTORY_BYTES: usize = 37;
-const _: () = assert!(DIRECTORY_BYTES == MESSAGE_BYTES_MAX);
+const SYSTEM_BYTES: usize = System::SIZE - LOCATE_BYTES;
+const DIRECTORY_BYTES: usize = Directory::SIZE - LOCATE_BYTES;
 
 message! {
     /// The prefix of ITCH 5.0 without its locate.
@@ -41,31 +40,22 @@ codec! {
 }
 
 /// Writes S or R: the message of ITCH 5.0 without its bytes 1 and 2.
-fn put_without_locate(message: &itch::Message, out: &mut [u8]) -> usize {
-    let mut whole = [0; itch::MESSAGE_BYTES_MAX];
-    let len = message.encode(&mut whole) - LOCATE_BYTES;
+fn put_without_locate(message: &impl Wire, out: &mut [u8]) -> usize {
+    let mut whole = [0; Directory::SIZE];
+    let len = message.put(&mut whole) - LOCATE_BYTES;
     out[0] = whole[0];
     out[1..len].copy_from_slice(&whole[1 + LOCATE_BYTES..len + LOCATE_BYTES]);
     len
 }
 
-/// Reads S or R by giving it a locate of 0.
-fn get_without_locate(block: &[u8]) -> Result<itch::Message, ItchError> {
-    let mut whole = [0; itch::MESSAGE_BYTES_MAX];
-    let (&letter, rest) = block.split_first().ok_or(ItchError::Empty)?;
+/// Reads S or R by giving it a locate of 0. The letter is not checked.
+fn get_without_locate<M: Wire>(block: &[u8]) -> Result<M, ItchError> {
+    let mut whole = [0; Directory::SIZE];
+    let (_letter, rest) = block.split_first().ok_or(ItchError::Empty)?;
     let len = block.len() + LOCATE_BYTES;
     let place = whole.get_mut(1 + LOCATE_BYTES..len).ok_or(ItchError::Length)?;
     place.copy_from_slice(rest);
-    whole[0] = letter;
-    itch::Message::decode(&whole[..len])
-}
-
-fn put_system(message: &System, out: &mut [u8]) -> usize {
-    put_without_locate(&itch::Message::System(*message), out)
-}
-
-fn put_directory(message: &Directory, out: &mut [u8]) -> usize {
-    put_without_locate(&itch::Message::Directory(*message), out)
+    M::get_exact(&whole[..len]).map_err(ItchError::of)
 }
 
 message! {
