@@ -135,7 +135,7 @@ fn addresses(arguments: &[String]) -> Result<FeedAddresses, String> {
     };
     let interface = interface.parse().map_err(|_| wrong(interface, "IPv4 address"))?;
     let (group_a, group_b) = (endpoint(group_a)?, endpoint(group_b)?);
-    Ok(FeedAddresses { group_a, group_b, interface, repair: vec![endpoint(repair)?] })
+    Ok(FeedAddresses::new([group_a, group_b], interface, vec![endpoint(repair)?]))
 }
 
 fn main() -> ExitCode {

@@ -25,12 +25,8 @@
 //! use rialto::subscriber::{FeedAddresses, FeedHandler, FeedOptions};
 //! use rialto::wire::itch::FeedMessage;
 //!
-//! let addresses = FeedAddresses {
-//!     group_a: "239.192.0.1:9101".parse()?,
-//!     group_b: "239.192.0.2:9102".parse()?,
-//!     interface: "127.0.0.1".parse()?,
-//!     repair: vec!["127.0.0.1:9103".parse()?],
-//! };
+//! let lines = ["239.192.0.1:9101".parse()?, "239.192.0.2:9102".parse()?];
+//! let addresses = FeedAddresses::new(lines, "127.0.0.1".parse()?, vec!["127.0.0.1:9103".parse()?]);
 //! let mut feed = FeedHandler::join(&addresses, FeedOptions::default())?;
 //! let clock = SystemClock::new();
 //! while !feed.finished() {

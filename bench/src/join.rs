@@ -131,12 +131,8 @@ impl Place {
         };
         let clock = SystemClock::new();
         let deadline = clock.now().plus(args.seconds.saturating_mul(SECOND));
-        let addresses = FeedAddresses {
-            group_a: feed.a,
-            group_b: feed.b,
-            interface: feed.interface,
-            repair: vec![feed.repair_address()],
-        };
+        let addresses =
+            FeedAddresses::new([feed.a, feed.b], feed.interface, vec![feed.repair_address()]);
         Ok(Place { addresses, server, rate: feed.repair_bytes_per_second, clock, deadline })
     }
 

@@ -8,7 +8,6 @@ use crate::subscriber::*;
 use crate::{Error, FeedMessage};
 use rialto_base::types::*;
 use rialto_net::{Port, UdpPort};
-use std::net::Ipv4Addr;
 
 /// Open orders of the whole market for which memory is reserved.
 const ORDERS: usize = 100_000;
@@ -77,23 +76,10 @@ impl Feed<UdpPort> {
     ) -> Result<Feed<UdpPort>, Error> {
         Ok(Feed::new(FeedHandler::join(addresses, FeedOptions::default())?, snapshots))
     }
-
-    /// As [`Feed::join`], but only for packets from `sources`: see [`FeedHandler::join_sources`].
-    ///
-    /// # Errors
-    /// [`Error::Host`], with the address that failed.
-    pub fn join_sources(
-        addresses: &FeedAddresses,
-        sources: &[Ipv4Addr],
-        snapshots: Option<SnapshotServer>,
-    ) -> Result<Feed<UdpPort>, Error> {
-        let options = FeedOptions::default();
-        Ok(Feed::new(FeedHandler::join_sources(addresses, [None; 2], sources, options)?, snapshots))
-    }
 }
 
 impl<P: Port> Feed<P> {
-    /// As [`Feed::join`], with a handler that was not polled yet.
+    /// As [`Feed::join`], over the ports of a handler that was not polled yet.
     pub fn new(mut handler: FeedHandler<P>, snapshots: Option<SnapshotServer>) -> Feed<P> {
         snapshots.into_iter().for_each(|server| handler.take_snapshot(server));
         Feed {

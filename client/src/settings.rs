@@ -84,12 +84,7 @@ pub fn feed(
 ) -> Result<FeedAddresses, Error> {
     let repair = addresses("repair", repair)?;
     let interface = own_address("interface", interface)?.map_or_else(|| facing(repair[0]), Ok)?;
-    Ok(FeedAddresses {
-        group_a: address("line A", a)?,
-        group_b: address("line B", b)?,
-        interface,
-        repair,
-    })
+    Ok(FeedAddresses::new([address("line A", a)?, address("line B", b)?], interface, repair))
 }
 
 /// An IPv4 address of this host, if the setting `name` has a text.

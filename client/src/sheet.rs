@@ -89,16 +89,18 @@ impl Sheet {
         self.value("packet_mac").is_ok_and(|text| text == "required")
     }
 
-    /// The venue's feed. `interface` and errors as in [`settings::feed`].
+    /// The venue's feed, with its [sources](Sheet::sources). `interface` and errors as in [`settings::feed`].
     pub fn feed(&self, interface: Option<&str>) -> Result<FeedAddresses, Error> {
         settings::own_address("interface", interface)?; // that is no fault of the file
-        settings::feed(
+        let mut addresses = settings::feed(
             self.value("feed_a")?,
             self.value("feed_b")?,
             self.value("repair")?,
             interface,
         )
-        .map_err(|error| self.with_path(error))
+        .map_err(|error| self.with_path(error))?;
+        addresses.sources = self.sources()?;
+        Ok(addresses)
     }
 
     /// The addresses from which the venue sends its feed, if the sheet names them. Errors as those of [`settings::sources`].
@@ -166,7 +168,11 @@ mod tests {
 
     #[test]
     fn a_sheet_may_name_sources() {
-        let sources = |text: &str| read(text).unwrap().sources().map_err(|error| error.to_string());
+        let feed = "feed_a = \"232.1.1.1:1\"\nfeed_b = \"232.1.1.2:2\"\nrepair = \"127.0.0.1:3\"\n";
+        let sources = |line: &str| {
+            let addresses = read(format!("{feed}{line}")).unwrap().feed(None);
+            addresses.map(|it| it.sources).map_err(|error| error.to_string())
+        };
         assert_eq!(sources(""), Ok(vec![]));
         let both = vec![Ipv4Addr::new(10, 5, 0, 1), Ipv4Addr::new(10, 6, 0, 1)];
         assert_eq!(sources("sources = \"10.5.0.1, 10.6.0.1\""), Ok(both));

@@ -204,12 +204,14 @@ impl Market {
     /// Joins the feed of `--feed-a`, `--feed-b`, `--repair`, `--interface`; without it (no
     /// multicast here) the program goes on and sees its own reports only.
     pub fn join(options: &mut Options, symbol: Symbol) -> Market {
-        let addresses = FeedAddresses {
-            group_a: options.get("feed-a", "239.192.0.1:9101", address),
-            group_b: options.get("feed-b", "239.192.0.2:9102", address),
-            interface: options.get("interface", "127.0.0.1", |t| t.parse().ok()),
-            repair: vec![options.get("repair", "127.0.0.1:9103", address)],
-        };
+        let addresses = FeedAddresses::new(
+            [
+                options.get("feed-a", "239.192.0.1:9101", address),
+                options.get("feed-b", "239.192.0.2:9102", address),
+            ],
+            options.get("interface", "127.0.0.1", |t| t.parse().ok()),
+            vec![options.get("repair", "127.0.0.1:9103", address)],
+        );
         let feed = FeedHandler::join(&addresses, FeedOptions::default())
             .map_err(|error| say!("no market data: {error}"))
             .ok();

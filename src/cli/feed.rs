@@ -151,11 +151,15 @@ impl LineInterfaces {
         addresses: &FeedAddresses,
         venue: Option<&Config>,
     ) -> anyhow::Result<[UdpPort; 2]> {
-        let interfaces = self.or_of(venue);
-        let (sources, warnings) = sources::choose(&self.source, addresses, interfaces, venue);
+        let mut addresses = addresses.clone();
+        addresses.line_interfaces = self.or_of(venue);
+        if !self.source.is_empty() {
+            addresses.sources = self.source.clone();
+        }
+        let (sources, warnings) = sources::choose(&addresses, venue);
         warnings.iter().for_each(|warning| eprintln!("{warning}"));
         let join = |line: usize, group, option| {
-            let own = interfaces[line].unwrap_or(addresses.interface);
+            let own = addresses.line_interfaces[line].unwrap_or(addresses.interface);
             UdpPort::join_sources(group, own, &sources[line]).map_err(|error| match error.kind() {
                 io::ErrorKind::InvalidInput => anyhow::Error::new(error),
                 _ => anyhow::Error::new(error).context(needs_interface(option)),
@@ -170,11 +174,8 @@ impl LineInterfaces {
 
 /// Runs the command. Exit code 1 when messages were lost or contradict each other, no session was heard, it does not
 /// have the wanted symbol, or two venues send to the groups.
-pub fn run(mut a: Arguments) -> anyhow::Result<ExitCode> {
+pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
     let sheet = a.sheet.as_ref().map(Sheet::read).transpose()?;
-    if let Some(sheet) = sheet.as_ref().filter(|_| a.lines.source.is_empty()) {
-        a.lines.source = sheet.sources()?;
-    }
     let (addresses, config) = match &sheet {
         Some(sheet) => (addresses_of_sheet(&a, sheet)?, None),
         None => addresses(&a)?,
@@ -289,7 +290,7 @@ fn addresses(a: &Arguments) -> anyhow::Result<(FeedAddresses, Option<Configured>
         }
         let interface = a.interface.unwrap_or(Ipv4Addr::UNSPECIFIED);
         let repair = a.request.clone();
-        return Ok((FeedAddresses { group_a, group_b, interface, repair }, None));
+        return Ok((FeedAddresses::new([group_a, group_b], interface, repair), None));
     }
     let (exchange, feed, servers) = configured(a).map_err(|error| match a.config.exists() {
         true => error,
@@ -298,12 +299,8 @@ fn addresses(a: &Arguments) -> anyhow::Result<(FeedAddresses, Option<Configured>
         ),
     })?;
     let repair = if a.request.is_empty() { servers } else { a.request.clone() };
-    let addresses = FeedAddresses {
-        group_a: feed.a,
-        group_b: feed.b,
-        interface: a.interface.unwrap_or(feed.interface),
-        repair,
-    };
+    let addresses =
+        FeedAddresses::new([feed.a, feed.b], a.interface.unwrap_or(feed.interface), repair);
     Ok((addresses, Some(Configured { exchange, repair_rate: feed.repair_bytes_per_second })))
 }
 

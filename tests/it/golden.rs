@@ -110,7 +110,7 @@ fn check_itch(heading: &str, fields: Fields, message: itch::FeedMessage) {
     assert_eq!(text_hex(&out[..len]), text_hex(&bytes), "{heading}: encoded");
     assert!(out[len..].iter().all(|&b| b == 0xEE), "{heading}: wrote beyond its size");
     assert_eq!(itch::FeedMessage::decode(&bytes), Ok(message), "{heading}: decoded");
-    assert_eq!(*message.prefix(), PREFIX);
+    assert_eq!(*message.prefix(), feed::PREFIX);
     for other in [&bytes[..bytes.len() - 1], &[&bytes[..], &[0]].concat()] {
         assert_eq!(itch::FeedMessage::decode(other), Err(itch::ItchError::Length), "{heading}");
     }

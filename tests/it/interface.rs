@@ -73,12 +73,11 @@ fn orders_and_feed_go_on_when_the_interface_was_made_anew() {
     let dir = venue(FEED, "udp");
     let (venue, _) = Program::start(&mut on(side, dir.path(), &["run"]), "ready");
     let group = |last, port| SocketAddrV4::new(Ipv4Addr::new(239, 192, 0, last), port);
-    let addresses = FeedAddresses {
-        group_a: group(1, 9_101),
-        group_b: group(2, 9_102),
-        interface: FEED,
-        repair: vec![SocketAddrV4::new(FEED, 9_103)],
-    };
+    let addresses = FeedAddresses::new(
+        [group(1, 9_101), group(2, 9_102)],
+        FEED,
+        vec![SocketAddrV4::new(FEED, 9_103)],
+    );
     let mut feed =
         side.run(|| FeedHandler::join(&addresses, FeedOptions::default())).unwrap().unwrap();
     let clock = SystemClock::new();

@@ -159,8 +159,7 @@ impl<'a> Nodes<'a> {
                 self.first_port + 1_000 + u16::from(line),
             )
         });
-        let feed =
-            FeedAddresses { group_a, group_b, interface: Ipv4Addr::LOCALHOST, repair: all(5) };
+        let feed = FeedAddresses::new([group_a, group_b], Ipv4Addr::LOCALHOST, all(5));
         Addresses { gateways: all(0), feed, repair_rate: REPAIR_RATE }
     }
 

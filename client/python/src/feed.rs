@@ -7,7 +7,7 @@ use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
 use pyo3::types::{IntoPyDict, PyDict, PyTuple};
 use rialto_client::blocking::Market;
-use rialto_client::subscriber::{FeedHandler, FeedOptions, MirrorSymbol, Top};
+use rialto_client::subscriber::{MirrorSymbol, Top};
 use rialto_client::types::Price;
 use rialto_client::wire::itch::MESSAGE_BYTES_MAX;
 use rialto_client::wire::layout::{Field, Form};
@@ -49,15 +49,13 @@ impl Feed {
         let sources = sources.map(values::addresses).transpose()?.unwrap_or_default();
         waiting(repair.py(), || {
             let snapshots = snapshots.map(settings::snapshots).transpose()?;
-            let addresses = settings::feed(a, b, &list, interface)?;
-            let lines = [
+            let mut addresses = settings::feed(a, b, &list, interface)?;
+            addresses.line_interfaces = [
                 settings::own_address("interface_a", interface_a)?,
                 settings::own_address("interface_b", interface_b)?,
             ];
-            let sources = settings::sources(&sources)?;
-            let handler =
-                FeedHandler::join_sources(&addresses, lines, &sources, FeedOptions::default())?;
-            let market = Market::new(rialto_client::Feed::new(handler, snapshots), options)?;
+            addresses.sources = settings::sources(&sources)?;
+            let market = Market::join(&addresses, snapshots, options)?;
             Ok(Feed(Mutex::new(Some(Arc::new(market)))))
         })
     }
@@ -78,10 +76,11 @@ impl Feed {
         waiting(py, || {
             let sheet = Sheet::read(path)?;
             let snapshots = snapshots.map(settings::snapshots).transpose()?.or(sheet.snapshots()?);
-            let sources = sources.as_deref().map_or_else(|| sheet.sources(), settings::sources)?;
-            let feed =
-                rialto_client::Feed::join_sources(&sheet.feed(interface)?, &sources, snapshots)?;
-            let market = Market::new(feed, options)?;
+            let mut addresses = sheet.feed(interface)?;
+            if let Some(sources) = &sources {
+                addresses.sources = settings::sources(sources)?;
+            }
+            let market = Market::join(&addresses, snapshots, options)?;
             Ok(Feed(Mutex::new(Some(Arc::new(market)))))
         })
     }

@@ -40,7 +40,7 @@ impl Market {
         Market::new(Feed::join(addresses, snapshots)?, options)
     }
 
-    /// As [`Market::join`], with a feed that was not polled yet: one whose lines have interfaces of their own, for example.
+    /// As [`Market::join`], with a feed that was not polled yet: one with a repair rate of its own, for example.
     ///
     /// # Errors
     /// As [`Market::join`].

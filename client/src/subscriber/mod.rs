@@ -6,6 +6,7 @@
 //!
 //! | module | job |
 //! |---|---|
+//! | `addresses` | where a feed is, and the sources of each line |
 //! | [`arbiter`] | lines A, B and repair -> one stream in order |
 //! | `window` | messages that came before their turn |
 //! | `senders` | which packets are the followed venue's |
@@ -19,6 +20,7 @@
 
 #![forbid(unsafe_code)]
 
+mod addresses;
 pub mod arbiter;
 mod holes;
 mod length;
@@ -34,6 +36,7 @@ mod tests;
 mod timeout;
 mod window;
 
+pub use addresses::FeedAddresses;
 pub use arbiter::{FeedCounters, FeedListener, FeedOptions, Line};
 pub use length::PathLimit;
 pub use mirror::{
@@ -50,50 +53,13 @@ use rialto_net::Port;
 use rialto_net::UdpPort;
 use rialto_net::udp::is_source_specific;
 use snapshot::Joining;
-use std::net::{Ipv4Addr, SocketAddrV4};
+use std::net::SocketAddrV4;
 
 /// Bursts taken from each port in one poll: bounds a poll at 64 x 64 datagrams.
 const BURSTS_MAX: usize = 64;
 
 /// After so much silence of a line, and then this often, its group is joined again: five heartbeats of one second.
 const JOIN_AGAIN_NS: u64 = 5_000_000_000;
-
-/// Where a feed is. What a venue tells its subscribers.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct FeedAddresses {
-    /// Multicast group and port of line A.
-    pub group_a: SocketAddrV4,
-    /// Multicast group and port of line B.
-    pub group_b: SocketAddrV4,
-    /// Address of the own network interface on which the groups are joined.
-    pub interface: Ipv4Addr,
-    /// Repair servers, asked in turn when one is silent. Empty: no repair. List every node of a cluster: all senders
-    /// with the IP address of one of them are the same venue.
-    pub repair: Vec<SocketAddrV4>,
-}
-
-impl FeedAddresses {
-    /// The sources with which [`FeedHandler::join_sources`] joins lines A and B; none means any. They are those that are
-    /// `named`. Without such, a group in 232.0.0.0/8 gets the hosts of the repair servers, unless its line is on a network of
-    /// its own: it has another source there, which only the venue knows.
-    pub fn sources(
-        &self,
-        interfaces: [Option<Ipv4Addr>; 2],
-        named: &[Ipv4Addr],
-    ) -> [Vec<Ipv4Addr>; 2] {
-        [(self.group_a, interfaces[0]), (self.group_b, interfaces[1])].map(|(group, own)| {
-            let is_apart = own.is_some_and(|own| own != self.interface);
-            if !named.is_empty() || is_apart || !is_source_specific(*group.ip()) {
-                return named.to_vec();
-            }
-            self.repair
-                .iter()
-                .map(|server| *server.ip())
-                .filter(|ip| !ip.is_unspecified())
-                .collect()
-        })
-    }
-}
 
 /// Follows one feed: two joined ports, one port for repair.
 pub struct FeedHandler<P: Port> {
@@ -109,37 +75,17 @@ pub struct FeedHandler<P: Port> {
 }
 
 impl FeedHandler<UdpPort> {
-    /// Joins both groups and binds a port for repair on the interface. The error names the address
-    /// that failed.
+    /// Joins both groups, and binds a port for repair on the interface.
+    ///
+    /// # Errors
+    /// With the address that failed. `InvalidInput` if a source is no host's address, or if the sources are more than
+    /// `net.ipv4.igmp_max_msf` (10).
     pub fn join(
         addresses: &FeedAddresses,
         options: FeedOptions,
     ) -> std::io::Result<FeedHandler<UdpPort>> {
-        FeedHandler::join_lines(addresses, [None; 2], options)
-    }
-
-    /// The same for lines on networks of their own. `interfaces` are this host's addresses on those of lines A and B; `None`:
-    /// [`FeedAddresses::interface`], which repair uses in any case.
-    pub fn join_lines(
-        addresses: &FeedAddresses,
-        interfaces: [Option<Ipv4Addr>; 2],
-        options: FeedOptions,
-    ) -> std::io::Result<FeedHandler<UdpPort>> {
-        FeedHandler::join_sources(addresses, interfaces, &[], options)
-    }
-
-    /// The same, but only for packets from `sources`: every address from which the venue sends, on either line and from any
-    /// node. Networks demand them for groups in 232.0.0.0/8. [`FeedAddresses::sources`] says what applies without any.
-    ///
-    /// Err `InvalidInput` also if a source is no host's address, or if they are more than `net.ipv4.igmp_max_msf` (10).
-    pub fn join_sources(
-        addresses: &FeedAddresses,
-        interfaces: [Option<Ipv4Addr>; 2],
-        sources: &[Ipv4Addr],
-        options: FeedOptions,
-    ) -> std::io::Result<FeedHandler<UdpPort>> {
-        let [a, b] = interfaces.map(|own| own.unwrap_or(addresses.interface));
-        let [sources_a, sources_b] = addresses.sources(interfaces, sources);
+        let [a, b] = addresses.line_interfaces.map(|own| own.unwrap_or(addresses.interface));
+        let [sources_a, sources_b] = addresses.line_sources();
         let line_a = UdpPort::join_sources(addresses.group_a, a, &sources_a)?;
         let line_b = UdpPort::join_sources(addresses.group_b, b, &sources_b)?;
         let request = UdpPort::bind(SocketAddrV4::new(addresses.interface, 0))?;
@@ -286,7 +232,7 @@ impl<P: Port> FeedHandler<P> {
         self.arbiter.path_limit()
     }
 
-    /// True if the network may demand the sources of a line: see [`FeedHandler::join_sources`].
+    /// True if the network may demand the sources of a line: see [`FeedAddresses::sources`].
     pub(crate) fn is_source_specific(&self) -> bool {
         [&self.line_a, &self.line_b].iter().any(|line| is_source_specific(*line.local().ip()))
     }

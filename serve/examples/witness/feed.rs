@@ -27,12 +27,8 @@ impl FeedListener for Recorder {
 /// All messages of the day from the first one on, until `stop` is set and none is missing.
 pub fn record(config: &Config, stop: &AtomicBool) -> anyhow::Result<Vec<Vec<u8>>> {
     let feed = &config.feed;
-    let addresses = FeedAddresses {
-        group_a: feed.a,
-        group_b: feed.b,
-        interface: feed.interface,
-        repair: vec![feed.repair_address()],
-    };
+    let addresses =
+        FeedAddresses::new([feed.a, feed.b], feed.interface, vec![feed.repair_address()]);
     // An exchange that was killed is away for longer than the usual patience.
     let options = FeedOptions { give_up_ns: 60_000_000_000, ..FeedOptions::default() };
     let mut handler = FeedHandler::join(&addresses, options)?;

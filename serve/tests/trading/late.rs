@@ -39,12 +39,8 @@ struct Subscriber {
 impl Subscriber {
     fn join(host: &Host, snapshots: Option<SocketAddr>) -> Subscriber {
         let feed = &host.config.exchange.feed;
-        let addresses = FeedAddresses {
-            group_a: feed.a,
-            group_b: feed.b,
-            interface: feed.interface,
-            repair: vec![feed.repair_address()],
-        };
+        let addresses =
+            FeedAddresses::new([feed.a, feed.b], feed.interface, vec![feed.repair_address()]);
         let mut handler = FeedHandler::join(&addresses, FeedOptions::default()).unwrap();
         if let Some(address) = snapshots {
             handler.take_snapshot(SnapshotServer::new(address));

@@ -8,12 +8,7 @@ use rialto_client::subscriber::{FeedAddresses, FeedHandler, FeedOptions};
 fn subscribers_hear_every_message_once_while_the_services_restart() {
     let mut host = Host::new();
     let feed = host.config.feeds[1].feed;
-    let addresses = FeedAddresses {
-        group_a: feed.a,
-        group_b: feed.b,
-        interface: feed.interface,
-        repair: vec![feed.repair],
-    };
+    let addresses = FeedAddresses::new([feed.a, feed.b], feed.interface, vec![feed.repair]);
     let mut subscriber = FeedHandler::join(&addresses, FeedOptions::default()).unwrap();
     let (clock, mut last) = (SystemClock::new(), 0);
     for run in 0..3 {

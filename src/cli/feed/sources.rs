@@ -52,13 +52,11 @@ pub(in crate::cli) fn of_sheet(venue: &Config) -> Option<String> {
 
 /// Those of lines A and B, and what the user has to be told. `venue` is the configuration of this feed, if it is used.
 pub(super) fn choose(
-    named: &[Ipv4Addr],
     addresses: &FeedAddresses,
-    interfaces: [Option<Ipv4Addr>; 2],
     venue: Option<&Config>,
 ) -> ([Vec<Ipv4Addr>; 2], Vec<String>) {
-    let venue = venue.filter(|_| named.is_empty());
-    let sources = venue.map_or_else(|| addresses.sources(interfaces, named), of_venue);
+    let venue = venue.filter(|_| addresses.sources.is_empty());
+    let sources = venue.map_or_else(|| addresses.line_sources(), of_venue);
     let mut warnings = Vec::new();
     for (line, group) in [addresses.group_a, addresses.group_b].into_iter().enumerate() {
         let why = match venue {
@@ -82,22 +80,25 @@ mod tests {
     use rialto_control::practice;
 
     fn addresses(venue: &Config) -> FeedAddresses {
-        let (group_a, group_b) = (venue.feed.a, venue.feed.b);
-        FeedAddresses { group_a, group_b, interface: Ipv4Addr::LOCALHOST, repair: Vec::new() }
+        FeedAddresses::new([venue.feed.a, venue.feed.b], Ipv4Addr::LOCALHOST, Vec::new())
     }
 
     #[test]
     fn a_group_that_needs_sources_gets_them_from_the_configuration_or_a_warning() {
         let venue = |text: &str| Config::parse("rialto.toml".as_ref(), text).unwrap();
         let plain = venue(practice::EXAMPLE);
-        let (sources, warnings) = choose(&[], &addresses(&plain), [None; 2], Some(&plain));
+        let (sources, warnings) = choose(&addresses(&plain), Some(&plain));
         assert!(sources.iter().all(Vec::is_empty) && warnings.is_empty());
         assert_eq!(of_sheet(&plain), None);
 
         let mut apart = venue(&practice::EXAMPLE.must_replace("239.192.0.1:", "232.192.0.1:"));
         let (own, named) = (Ipv4Addr::new(10, 5, 0, 1), Ipv4Addr::new(10, 9, 0, 1));
         apart.routes.line_interfaces[0] = Some(own);
-        let choose = |named: &[_], venue| choose(named, &addresses(&apart), [None; 2], venue);
+        let choose = |named: &[_], venue| {
+            let mut addresses = addresses(&apart);
+            addresses.sources = named.to_vec();
+            choose(&addresses, venue)
+        };
         assert_eq!(choose(&[], Some(&apart)), ([vec![Ipv4Addr::LOCALHOST, own], vec![]], vec![]));
         assert_eq!(choose(&[named], Some(&apart)), ([vec![named], vec![named]], vec![]));
         assert_eq!(of_sheet(&apart).as_deref(), Some("10.5.0.1,127.0.0.1"));

@@ -125,7 +125,7 @@ impl Target {
         driver.brokers().iter_mut().for_each(Broker::give_way);
         errand.into_iter().for_each(|errand| driver.set_errand(errand));
         if let Some(([group_a, group_b], repair)) = self.feed.clone() {
-            let addresses = FeedAddresses { group_a, group_b, interface, repair };
+            let addresses = FeedAddresses::new([group_a, group_b], interface, repair);
             let [line_a, line_b] = a.lines.join(&addresses, self.venue.as_ref())?;
             let request = UdpPort::bind(SocketAddrV4::new(interface, 0))?;
             let options = FeedOptions { from: 0, ..FeedOptions::default() };

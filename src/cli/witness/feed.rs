@@ -101,7 +101,7 @@ fn source(a: &Arguments) -> anyhow::Result<Source> {
     let config = Config::load(&a.config)?;
     let interface = a.interface.unwrap_or(config.feed.interface);
     let (group_a, group_b, repair) = (config.feed.a, config.feed.b, config.repair_servers());
-    let addresses = FeedAddresses { group_a, group_b, interface, repair };
+    let addresses = FeedAddresses::new([group_a, group_b], interface, repair);
     let [line_a, line_b] = a.lines.join(&addresses, Some(&config))?;
     Ok(Source {
         ports: [line_a, line_b, UdpPort::bind(SocketAddrV4::new(interface, 0))?],

@@ -705,8 +705,7 @@ impl KernelVenue {
         let sender = UdpPort::multicast_sender(HOST, 1).unwrap();
         let publisher = Publisher::new(config, sender, None, rig.log(), released.clone()).unwrap();
         let port = UdpPort::bind(SocketAddrV4::new(HOST, 0)).unwrap();
-        let addresses =
-            FeedAddresses { group_a, group_b, interface: HOST, repair: vec![port.local()] };
+        let addresses = FeedAddresses::new([group_a, group_b], HOST, vec![port.local()]);
         let repair = Retransmitter::new(repair_config(), port, rig.log(), released).unwrap();
         KernelVenue { rig, addresses, publisher, repair }
     }

@@ -2,7 +2,7 @@
 
 use super::*;
 
-const PREFIX: itch::Prefix =
+pub(super) const PREFIX: itch::Prefix =
     itch::Prefix { locate: Locate(0x0102), tracking: 0x0304, timestamp: TWO_PM };
 
 #[test]

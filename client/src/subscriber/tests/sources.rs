@@ -2,6 +2,7 @@
 
 use super::*;
 use rialto_base::clock::monotonic_ns;
+use std::net::Ipv4Addr;
 
 /// A feed on ports of its own, so that parallel runs do not hear each other. The port keeps them.
 fn on_loopback() -> (FeedAddresses, UdpPort) {
@@ -9,7 +10,7 @@ fn on_loopback() -> (FeedAddresses, UdpPort) {
     let [group_a, group_b] = [1, 2]
         .map(|last| SocketAddrV4::new(Ipv4Addr::new(232, 193, 7, last), repair.local().port()));
     let interface = Ipv4Addr::LOCALHOST;
-    (FeedAddresses { group_a, group_b, interface, repair: vec![repair.local()] }, repair)
+    (FeedAddresses::new([group_a, group_b], interface, vec![repair.local()]), repair)
 }
 
 #[test]
@@ -17,9 +18,9 @@ fn only_named_sources_are_heard_also_after_joining_again() {
     let [first, second, other] = [1, 2, 3].map(|last| Ipv4Addr::new(127, 0, 0, last));
     for (named, heard) in [(vec![first, second, first], vec![second, first]), (vec![], vec![first])]
     {
-        let (addresses, _repair) = on_loopback();
-        let options = FeedOptions::default();
-        let mut feed = FeedHandler::join_sources(&addresses, [None; 2], &named, options).unwrap();
+        let (mut addresses, _repair) = on_loopback();
+        addresses.sources = named;
+        let mut feed = FeedHandler::join(&addresses, FeedOptions::default()).unwrap();
         // With it the host takes all sources' datagrams, so only the socket's own filter drops them.
         let _of_any = UdpPort::join(addresses.group_a, first).unwrap();
         for round in 0..3 {
@@ -43,7 +44,8 @@ fn only_named_sources_are_heard_also_after_joining_again() {
 fn wrong_sources_are_refused_with_the_reason() {
     let (addresses, _repair) = on_loopback();
     let join = |sources: &[Ipv4Addr]| {
-        FeedHandler::join_sources(&addresses, [None; 2], sources, FeedOptions::default())
+        let addresses = FeedAddresses { sources: sources.to_vec(), ..addresses.clone() };
+        FeedHandler::join(&addresses, FeedOptions::default())
     };
     let told = |sources: &[Ipv4Addr]| join(sources).err().expect("refused").to_string();
     for source in [Ipv4Addr::UNSPECIFIED, Ipv4Addr::BROADCAST, *addresses.group_a.ip()] {
@@ -62,15 +64,18 @@ fn wrong_sources_are_refused_with_the_reason() {
 #[test]
 fn a_group_that_needs_sources_gets_those_of_the_repair_servers() {
     let [one, two, named, own] = [1, 2, 3, 4].map(|last| Ipv4Addr::new(10, 0, 0, last));
-    let addresses = FeedAddresses {
-        group_a: "232.1.1.1:1".parse().unwrap(),
-        group_b: "239.1.1.1:2".parse().unwrap(),
-        interface: own,
-        repair: vec![SocketAddrV4::new(one, 3), SocketAddrV4::new(two, 3)],
+    let addresses = FeedAddresses::new(
+        ["232.1.1.1:1".parse().unwrap(), "239.1.1.1:2".parse().unwrap()],
+        own,
+        vec![SocketAddrV4::new(one, 3), SocketAddrV4::new(two, 3)],
+    );
+    let sources = |line_interfaces, named: &[_]| {
+        FeedAddresses { line_interfaces, sources: named.to_vec(), ..addresses.clone() }
+            .line_sources()
     };
-    assert_eq!(addresses.sources([None; 2], &[]), [vec![one, two], vec![]]);
-    assert_eq!(addresses.sources([Some(own); 2], &[]), [vec![one, two], vec![]]);
-    assert_eq!(addresses.sources([None; 2], &[named]), [vec![named], vec![named]]);
+    assert_eq!(sources([None; 2], &[]), [vec![one, two], vec![]]);
+    assert_eq!(sources([Some(own); 2], &[]), [vec![one, two], vec![]]);
+    assert_eq!(sources([None; 2], &[named]), [vec![named], vec![named]]);
     let apart = [Some(Ipv4Addr::new(10, 5, 0, 4)), None];
-    assert!(addresses.sources(apart, &[]).iter().all(Vec::is_empty));
+    assert!(sources(apart, &[]).iter().all(Vec::is_empty));
 }
