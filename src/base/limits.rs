@@ -1,13 +1,13 @@
 //! Limits: the bounds, group sizes and thresholds of the crates from `net` to `node`, in one table.
 //!
 //! A venue has the values of this table. A simulated one is too small to reach them, so its seed lowers them, and the code counts
-//! each time that it reaches one. Values and counts belong to the thread, because the simulator runs one whole venue on each
-//! thread, and released constructors cannot take another argument. An agent of the order path reads its values once, as
-//! [`Bound`]s.
+//! each time that it reaches one. [`Limits`] carries both the values and the counts. A venue takes it from its storage, and passes
+//! it to each agent. An agent of the order path reads its values once, as [`Bound`]s.
 //!
 //! The core's limits are not here: they are rules of stored days. Nor are those that a key of the configuration sets.
 
-use std::cell::Cell;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 macro_rules! limits {
     ($($(#[$about:meta])* $name:ident $text:literal = $value:expr,)*) => {
@@ -23,11 +23,12 @@ macro_rules! limits {
             pub fn name(self) -> &'static str {
                 match self { $(Limit::$name => $text,)* }
             }
-        }
 
-        impl Limits {
-            /// What a venue has.
-            pub const PRODUCT: Limits = Limits([$($value),*]);
+            /// The value that a venue has.
+            #[inline]
+            pub const fn product(self) -> usize {
+                match self { $(Limit::$name => $value,)* }
+            }
         }
     };
 }
@@ -181,90 +182,84 @@ limits! {
     QueriesKept "queries-kept" = 1_024,
 }
 
-/// A value for each limit.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Limits([usize; Limit::ALL.len()]);
-
-thread_local! {
-    static VALUES: [Cell<usize>; Limit::ALL.len()] = const {
-        let mut cells = [const { Cell::new(0) }; Limit::ALL.len()];
-        let mut at = 0;
-        while at < cells.len() {
-            cells[at] = Cell::new(Limits::PRODUCT.0[at]);
-            at += 1;
-        }
-        cells
-    };
-    static REACHED: [Cell<u64>; Limit::ALL.len()] =
-        const { [const { Cell::new(0) }; Limit::ALL.len()] };
-}
+/// A value for each limit. Clones count in the same place.
+#[derive(Clone, Debug)]
+pub struct Limits(Option<Arc<[Bound; Limit::ALL.len()]>>);
 
 impl Limits {
+    /// What a venue has. It counts nothing, so the threads that have it share no memory.
+    pub const PRODUCT: Limits = Limits(None);
+
+    fn counting(value_of: impl Fn(Limit) -> usize) -> Limits {
+        let bound = |limit| Bound { value: value_of(limit), reached: Some(Arc::default()) };
+        Limits(Some(Arc::new(Limit::ALL.map(bound))))
+    }
+
+    /// These values, with counts of their own that begin at 0.
+    pub fn with_new_counts(&self) -> Limits {
+        Limits::counting(|limit| self.get(limit))
+    }
+
+    /// As [`Limits::with_new_counts`], with another value of `limit`.
+    pub fn with(&self, limit: Limit, value: usize) -> Limits {
+        Limits::counting(|other| if other == limit { value } else { self.get(other) })
+    }
+
+    #[inline]
+    fn counted(&self, limit: Limit) -> Option<&Bound> {
+        self.0.as_ref().map(|bounds| &bounds[limit as usize])
+    }
+
     /// The value of `limit`.
-    pub const fn get(&self, limit: Limit) -> usize {
-        self.0[limit as usize]
-    }
-
-    /// The same with another value of `limit`.
-    pub fn with(mut self, limit: Limit, value: usize) -> Limits {
-        self.0[limit as usize] = value;
-        self
-    }
-
-    /// Gives this thread these values, for all that it opens from now on. A day can be read only under the values that wrote it.
-    pub fn install(&self) {
-        VALUES.with(|cells| cells.iter().zip(self.0).for_each(|(cell, value)| cell.set(value)));
-    }
-}
-
-impl Limit {
-    /// The value that a venue has.
-    pub const fn product(self) -> usize {
-        Limits::PRODUCT.get(self)
-    }
-
-    /// This thread's value.
     #[inline]
-    pub fn get(self) -> usize {
-        VALUES.with(|cells| cells[self as usize].get())
+    pub fn get(&self, limit: Limit) -> usize {
+        self.counted(limit).map_or(limit.product(), Bound::get)
     }
 
-    /// This thread's value, to be kept by an agent.
+    /// One limit, to be kept by an agent.
+    pub fn bound(&self, limit: Limit) -> Bound {
+        self.counted(limit).cloned().unwrap_or(Bound { value: limit.product(), reached: None })
+    }
+
+    /// [`Bound::is_reached`] of `limit`.
     #[inline]
-    pub fn bound(self) -> Bound {
-        Bound { value: self.get(), limit: self }
+    pub fn is_reached(&self, limit: Limit, amount: usize) -> bool {
+        self.counted(limit).map_or(amount >= limit.product(), |bound| bound.is_reached(amount))
     }
 
-    /// As [`Bound::is_reached`], with this thread's value.
+    /// [`Bound::cut`] of `limit`.
     #[inline]
-    pub fn is_reached(self, amount: usize) -> bool {
-        self.bound().is_reached(amount)
+    pub fn cut(&self, limit: Limit, amount: usize) -> usize {
+        self.counted(limit).map_or(amount.min(limit.product()), |bound| bound.cut(amount))
     }
 
-    /// As [`Bound::cut`], with this thread's value.
-    #[inline]
-    pub fn cut(self, amount: usize) -> usize {
-        self.bound().cut(amount)
-    }
-
-    /// Counts that this thread has reached it.
+    /// Counts that `limit` was reached.
     #[cold]
     #[inline(never)]
-    pub fn count(self) {
-        REACHED.with(|cells| cells[self as usize].update(|count| count + 1));
+    pub fn count(&self, limit: Limit) {
+        if let Some(bound) = self.counted(limit) {
+            bound.count();
+        }
     }
 
-    /// How often this thread has reached it since the last call.
-    pub fn take_count(self) -> u64 {
-        REACHED.with(|cells| cells[self as usize].take())
+    /// How often `limit` was reached.
+    pub fn times_reached(&self, limit: Limit) -> u64 {
+        let reached = self.counted(limit).and_then(|bound| bound.reached.as_ref());
+        reached.map_or(0, |count| count.load(Ordering::Relaxed))
     }
 }
 
-/// A limit with its value. A comparison with it costs as much as one with a constant.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+impl Default for Limits {
+    fn default() -> Limits {
+        Limits::PRODUCT
+    }
+}
+
+/// The value of one limit, and where to count it. A comparison with it costs as much as one with a constant.
+#[derive(Clone, Debug)]
 pub struct Bound {
     value: usize,
-    limit: Limit,
+    reached: Option<Arc<AtomicU64>>,
 }
 
 impl Bound {
@@ -279,7 +274,7 @@ impl Bound {
     pub fn is_reached(&self, amount: usize) -> bool {
         let is_reached = amount >= self.value;
         if is_reached {
-            self.limit.count();
+            self.count();
         }
         is_reached
     }
@@ -289,20 +284,51 @@ impl Bound {
     pub fn cut(&self, amount: usize) -> usize {
         if self.is_reached(amount) { self.value } else { amount }
     }
+
+    /// Counts that it was reached.
+    #[cold]
+    #[inline(never)]
+    pub fn count(&self) {
+        if let Some(count) = &self.reached {
+            count.fetch_add(1, Ordering::Relaxed);
+        }
+    }
 }
+
+/// Only the values are compared.
+impl PartialEq for Bound {
+    fn eq(&self, other: &Bound) -> bool {
+        self.value == other.value
+    }
+}
+
+impl Eq for Bound {}
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
+    const LIMIT: Limit = Limit::EngineBatch;
+
     #[test]
-    fn a_thread_has_its_own_values_and_counts() {
-        let limit = Limit::EngineBatch;
-        Limits::PRODUCT.with(limit, 3).install();
-        assert_eq!([2, 3, 4].map(|amount| limit.cut(amount)), [2, 3, 3]);
-        assert_eq!(Limit::EgressBatch.get(), Limit::EgressBatch.product());
-        let other = std::thread::spawn(move || (limit.get(), limit.take_count()));
-        assert_eq!(other.join().unwrap(), (limit.product(), 0));
-        assert_eq!([limit.take_count(), limit.take_count()], [2, 0]);
+    fn clones_and_bounds_count_in_the_same_place() {
+        let limits = Limits::PRODUCT.with(LIMIT, 3);
+        let (clone, bound) = (limits.clone(), limits.bound(LIMIT));
+        assert_eq!([2, 3, 4].map(|amount| clone.cut(LIMIT, amount)), [2, 3, 3]);
+        assert_eq!([2, 3].map(|amount| bound.is_reached(amount)), [false, true]);
+        assert_eq!(limits.times_reached(LIMIT), 3);
+
+        let other = Limit::EgressBatch;
+        assert_eq!((limits.get(other), limits.times_reached(other)), (other.product(), 0));
+        let again = limits.with_new_counts();
+        assert_eq!((again.get(LIMIT), again.times_reached(LIMIT)), (3, 0));
+    }
+
+    #[test]
+    fn the_products_limits_hold_and_count_nothing() {
+        let (limits, most) = (Limits::PRODUCT, LIMIT.product());
+        assert_eq!([most - 1, most].map(|amount| limits.is_reached(LIMIT, amount)), [false, true]);
+        assert_eq!([limits.cut(LIMIT, most + 1), limits.bound(LIMIT).cut(most + 1)], [most; 2]);
+        assert_eq!(limits.times_reached(LIMIT), 0);
     }
 }

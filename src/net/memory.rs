@@ -22,7 +22,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use super::lossy::Random;
 use super::port::{BURST, DATAGRAM_BYTES_MAX, Port};
-use rialto_base::limits::Limit;
+use rialto_base::limits::{Bound, Limit, Limits};
 
 /// Datagrams that wait at one port at most; the rest is lost, as at a socket.
 pub const WAITING_MAX: usize = 65_536;
@@ -94,6 +94,7 @@ pub struct MemoryNetwork {
     passed: Arc<AtomicBool>,
     /// Some host has a link with a rate.
     has_uplinks: Arc<AtomicBool>,
+    limits: Limits,
 }
 
 impl Default for MemoryNetwork {
@@ -126,7 +127,13 @@ impl MemoryNetwork {
             })),
             passed: Arc::default(),
             has_uplinks: Arc::default(),
+            limits: Limits::PRODUCT,
         }
+    }
+
+    /// The ports that it opens from here on keep to `limits`.
+    pub fn with_limits(self, limits: &Limits) -> MemoryNetwork {
+        MemoryNetwork { limits: limits.clone(), ..self }
     }
 
     /// A network with a time of its own: nothing arrives before [`MemoryNetwork::advance`], and what
@@ -448,6 +455,7 @@ pub struct MemoryPort {
     incoming: Vec<Datagram>,
     /// When each of its datagrams that wait for the host's link will have left.
     leaving: VecDeque<u64>,
+    leaving_max: Bound,
     dropped: u64,
 }
 
@@ -455,7 +463,16 @@ impl MemoryPort {
     fn new(place: Arc<Place>) -> MemoryPort {
         let outgoing = (0..BURST).map(|_| Datagram::blank()).collect();
         let incoming = Vec::with_capacity(BURST);
-        MemoryPort { place, outgoing, queued: 0, incoming, leaving: VecDeque::new(), dropped: 0 }
+        let leaving_max = place.network.limits.bound(Limit::PortDatagrams);
+        MemoryPort {
+            place,
+            outgoing,
+            queued: 0,
+            incoming,
+            leaving: VecDeque::new(),
+            leaving_max,
+            dropped: 0,
+        }
     }
 
     /// A second handle on the same endpoint: either may receive what waits there. Always Ok; a
@@ -515,7 +532,7 @@ impl Port for MemoryPort {
         let now = state.uplink_wait(host).map_or(u64::MAX, |(_, now)| now);
         self.leaving.retain(|at| *at > now);
         for datagram in &self.outgoing[..std::mem::take(&mut self.queued)] {
-            if self.leaving.len() >= Limit::PortDatagrams.get()
+            if self.leaving.len() >= self.leaving_max.get()
                 && let Some(flight) = state.flight.as_deref_mut()
             {
                 *flight.uplink_drops.entry(datagram.from).or_default() += 1;
@@ -524,7 +541,7 @@ impl Port for MemoryPort {
             }
             state.deliver(datagram, false);
             self.leaving.extend(state.uplink_wait(host).map(|(ns, now)| now + ns));
-            Limit::PortDatagrams.is_reached(self.leaving.len());
+            self.leaving_max.is_reached(self.leaving.len());
             match state.crash_in.get_mut(&datagram.from) {
                 Some(1) => {
                     state.crash_in.remove(&datagram.from);
@@ -552,7 +569,7 @@ impl Port for MemoryPort {
 
     fn room(&self) -> usize {
         match self.place.network.has_uplinks.load(Ordering::Relaxed) {
-            true => Limit::PortDatagrams.get().saturating_sub(self.queued + self.leaving.len()),
+            true => self.leaving_max.get().saturating_sub(self.queued + self.leaving.len()),
             false => usize::MAX,
         }
     }
@@ -580,8 +597,8 @@ mod tests {
 
     #[test]
     fn a_hosts_link_carries_a_datagram_to_a_group_once_and_a_full_port_drops() {
-        rialto_base::limits::Limits::PRODUCT.with(Limit::PortDatagrams, 3).install();
-        let network = MemoryNetwork::simulated(1);
+        let limits = Limits::PRODUCT.with(Limit::PortDatagrams, 3);
+        let network = MemoryNetwork::simulated(1).with_limits(&limits);
         let (from, group) = (address(1, 7), SocketAddrV4::new(Ipv4Addr::new(239, 0, 0, 1), 9));
         let mut sender = network.bind(from).unwrap();
         let mut members = [2, 3].map(|last| network.join(group, *address(last, 0).ip()).unwrap());

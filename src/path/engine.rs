@@ -156,9 +156,9 @@ impl Engine {
         let stands_before = guard.halted_before().and(guard.crash().cloned());
         let census = Census::new(&exchange);
         let applier = Applier::new(exchange, guard.voids().clone(), stands_before);
+        let batch = commands.limits().bound(Limit::EngineBatch);
         let (commands, counters) = (Coming::new(commands), Arc::default());
         let (applying, next_hash) = (0, Nanos(0));
-        let batch = Limit::EngineBatch.bound();
         let mut engine = Engine {
             applier,
             commands,

@@ -14,7 +14,7 @@ pub use schedule::{Schedule, end_wait_ns};
 use crate::board::{EngineStatus, FeedStatus, SessionBoard};
 use rialto_base::agent::Agent;
 use rialto_base::counters::counters;
-use rialto_base::limits::Limit;
+use rialto_base::limits::{Limit, Limits};
 use rialto_base::planted::{self, Bug};
 use rialto_base::ring::Producer;
 use rialto_base::types::*;
@@ -92,6 +92,7 @@ pub struct Timer {
     /// Generation whose SessionDown was pushed, and when, by slot.
     downs: Vec<(u32, Nanos)>,
     counters: Arc<TimerCounters>,
+    limits: Limits,
 }
 
 impl Timer {
@@ -102,6 +103,7 @@ impl Timer {
         board: Arc<SessionBoard>,
         status: Arc<EngineStatus>,
         schedule: Schedule,
+        limits: &Limits,
     ) -> Timer {
         Timer {
             commands,
@@ -126,6 +128,7 @@ impl Timer {
             downs: vec![(0, Nanos(0)); board.sessions()],
             board,
             counters: Arc::default(),
+            limits: limits.clone(),
         }
     }
 
@@ -178,7 +181,7 @@ impl Timer {
         let (kind, len) = command.size();
         let pushed = self.commands.try_push(kind, len, |out| command.write(out)).is_ok();
         if !pushed {
-            Limit::TimerRingSlots.count();
+            self.limits.count(Limit::TimerRingSlots);
             self.counters.ring_full.add(1);
         }
         pushed

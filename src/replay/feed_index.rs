@@ -3,7 +3,7 @@
 //! Consumes feed numbers with positions in order; produces the position from which to read on. A billion messages take
 //! 9 MB. Repair keeps one index, and each snapshot stores one. Must not know events or packets.
 
-use rialto_base::limits::Limit;
+use rialto_base::limits::{Bound, Limit, Limits};
 use rialto_base::planted::{self, Bug};
 
 /// Messages between two noted positions: at most 63 messages (and the events between them that say
@@ -23,23 +23,34 @@ struct Span {
 
 impl Span {
     #[inline]
-    fn get() -> Span {
-        let messages = Limit::FeedIndexSpan.get() as u64;
+    fn of(messages: &Bound) -> Span {
+        let messages = messages.get() as u64;
         let stride = OLD_STRIDE.min(messages);
         Span { messages, stride, dropped: messages / STRIDE - messages / stride }
     }
 }
 
 /// The index. The length of `noted` tells how many spans are old, so the full list of 0.3.0 is valid too.
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
+#[derive(Clone, PartialEq, Eq, Debug)]
 pub struct FeedIndex {
     /// Last message noted, 0 = none.
     pub(crate) last: u64,
     /// Positions of messages 1, 1025, ... of the old spans, then of every 64th message.
     pub(crate) noted: Vec<u64>,
+    span_messages: Bound,
 }
 
 impl FeedIndex {
+    /// Of a feed without messages.
+    pub fn new(limits: &Limits) -> FeedIndex {
+        FeedIndex::of(0, Vec::new(), limits)
+    }
+
+    /// As it was stored by a venue with `limits`.
+    pub(crate) fn of(last: u64, noted: Vec<u64>, limits: &Limits) -> FeedIndex {
+        FeedIndex { last, noted, span_messages: limits.bound(Limit::FeedIndexSpan) }
+    }
+
     /// Last message noted, 0 = none.
     #[inline]
     pub fn last(&self) -> u64 {
@@ -52,7 +63,7 @@ impl FeedIndex {
 
     /// True if it has as many positions as an index of its last message can have.
     pub fn is_whole(&self) -> bool {
-        let span = Span::get();
+        let span = Span::of(&self.span_messages);
         let old = self.old_spans(&span);
         self.noted.len() as u64 + old * span.dropped == self.last.div_ceil(STRIDE)
             && (old == 0 || old * span.messages < self.last)
@@ -73,10 +84,10 @@ impl FeedIndex {
             self.noted.reserve(8_192);
         }
         self.noted.push(position);
-        let span = Span::get();
+        let span = Span::of(&self.span_messages);
         let old = self.old_spans(&span);
         if self.last > (old + 2) * span.messages {
-            Limit::FeedIndexSpan.count();
+            self.span_messages.count();
             let kept = (span.messages / span.stride) as usize;
             let (first, step) = (old as usize * kept, (span.stride / STRIDE) as usize);
             let from = first + usize::from(planted::is(Bug::OldIndexShifted));
@@ -90,7 +101,7 @@ impl FeedIndex {
     #[inline]
     pub fn at_or_below(&self, feed: u64) -> Option<(u64, u64)> {
         let before = feed.checked_sub(1).filter(|_| feed <= self.last)?;
-        let span = Span::get();
+        let span = Span::of(&self.span_messages);
         let old = self.old_spans(&span);
         let is_old = before < old * span.messages;
         let (stride, dropped) =
@@ -121,7 +132,7 @@ mod tests {
 
     #[test]
     fn every_message_is_found_and_old_ones_take_little_memory() {
-        let mut index = FeedIndex::default();
+        let mut index = FeedIndex::new(&Limits::PRODUCT);
         for (last, old) in
             [(0, 0), (1, 0), (64, 0), (65, 0), (2 * SPAN, 0), (2 * SPAN + 1, 1), (3 * SPAN + 70, 2)]
         {
@@ -136,11 +147,11 @@ mod tests {
     #[test]
     fn a_list_of_every_64th_message_continues() {
         let last = 5 * SPAN + 7;
-        let mut index =
-            FeedIndex { last, noted: (1..=last).step_by(64).map(|feed| feed * 100).collect() };
+        let noted = (1..=last).step_by(64).map(|feed| feed * 100).collect();
+        let mut index = FeedIndex::of(last, noted, &Limits::PRODUCT);
         check(&index, 0);
         (last + 1..last + 500).for_each(|feed| index.push(feed, feed * 100));
         check(&index, 4 * SPAN);
-        assert_eq!(index.old_spans(&Span::get()), 4);
+        assert_eq!(index.old_spans(&Span::of(&index.span_messages)), 4);
     }
 }

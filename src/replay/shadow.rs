@@ -15,7 +15,7 @@ use crate::snapshot::{self, Reach, Refusal, Saved, Saver, Trail};
 use rerun::Rerun;
 use rialto_base::agent::Agent;
 use rialto_base::counters::counters;
-use rialto_base::limits::Limit;
+use rialto_base::limits::{Bound, Limit};
 use rialto_base::types::*;
 use rialto_exchange::Exchange;
 use rialto_store::{DayView, LogIndex, ReadError, Storage, StoreError};
@@ -76,6 +76,7 @@ pub enum ShadowError {
 /// The shadow of one day. See the module's head.
 pub struct Shadow {
     rerun: Rerun,
+    batch: Bound,
     saver: Saver,
     /// Not level with the log yet since it was started.
     catching_up: bool,
@@ -102,7 +103,7 @@ impl Shadow {
         let state = match found {
             Some(loaded) => (loaded.exchange, loaded.snapshot.trail, loaded.snapshot.reach),
             None => {
-                let trail = Trail::new(genesis.genesis().sessions_max());
+                let trail = Trail::new(genesis.genesis().sessions_max(), storage.limits());
                 let reach = logs.map(|log| Reach::nothing(log.options().log_id));
                 let exchange = Exchange::of_day(&genesis).map_err(NoExchange::from)?;
                 (exchange, trail, reach)
@@ -112,10 +113,18 @@ impl Shadow {
         let written = rerun.reach()[0].seq;
         let counters: Arc<ShadowCounters> = Arc::default();
         counters.snapshot_seq.set(written.0);
+        let batch = storage.limits().bound(Limit::ShadowBatch);
         let (place, segment_bytes) = ((storage, dir.into()), logs[0].options().segment_bytes);
         let saver = Saver::new(place, view.control().cloned(), segment_bytes, every_ns, written);
-        let shadow =
-            Shadow { rerun, saver, catching_up: true, is_working: false, fault: None, counters };
+        let shadow = Shadow {
+            rerun,
+            batch,
+            saver,
+            catching_up: true,
+            is_working: false,
+            fault: None,
+            counters,
+        };
         Ok((shadow, refused))
     }
 
@@ -235,12 +244,12 @@ impl Agent for Shadow {
             return 0;
         }
         let compared = self.compared();
-        let worked = self.rerun.work(Limit::ShadowBatch.get(), [u64::MAX; 2]);
+        let worked = self.rerun.work(self.batch.get(), [u64::MAX; 2]);
         self.counters.events.add(self.compared() - compared);
         match worked {
             Ok(done) => {
                 self.counters.commands.add(done as u64);
-                self.is_working = Limit::ShadowBatch.is_reached(done);
+                self.is_working = self.batch.is_reached(done);
                 self.catch_up(now);
                 done + self.save(now)
             }

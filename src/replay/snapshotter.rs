@@ -78,7 +78,10 @@ impl Snapshotter {
         let (log, control) = (day.log(LogIndex::Event), day.control().clone());
         let options = log.options();
         let (trail, reach) = resumed.unwrap_or_else(|| {
-            (Trail::new(exchange.genesis().sessions_max()), Reach::nothing(options.log_id))
+            (
+                Trail::new(exchange.genesis().sessions_max(), log.limits()),
+                Reach::nothing(options.log_id),
+            )
         });
         let mut events = log.reader()?;
         events.seek_record(reach.end, Seq(reach.seq.0 + 1));
@@ -154,7 +157,8 @@ impl Snapshotter {
             .as_ref()
             .map_or_else(|| self.control.committed(LogIndex::Event).seq, |taken| taken.event);
         let waiting = known.0.saturating_sub(self.reach.seq.0) as usize;
-        let last = self.reach.seq.0 + Limit::SnapshotterBatch.cut(waiting) as u64;
+        let last =
+            self.reach.seq.0 + self.commands.limits().cut(Limit::SnapshotterBatch, waiting) as u64;
         let mut read = 0;
         while self.reach.seq.0 < last
             && let Some(record) = self.events.next()?

@@ -72,11 +72,12 @@ fn act_name(kind: &str) -> String {
 pub struct Coverage(BTreeMap<String, u64>);
 
 impl Coverage {
-    /// Of the run of `plan` that has just ended on this thread, whose logs have `traded`. A key counts once for each seed that sets it.
+    /// Of the run of `plan` that has just ended, whose logs have `traded`. A key counts once for each seed that sets it.
     pub(crate) fn of_run(plan: &Plan, traded: &Traded) -> Coverage {
         let is_cluster = plan.cluster.is_some();
         let limits = Limit::ALL.into_iter().filter(|limit| must_reach(*limit, is_cluster));
-        let limits = limits.map(|limit| (format!("limit.{}", limit.name()), limit.take_count()));
+        let limits = limits
+            .map(|limit| (format!("limit.{}", limit.name()), plan.limits.times_reached(limit)));
         let set = keys_of(&plan.config_text());
         let keys = KEYS.split_whitespace().chain(CLUSTER_KEYS.split(' ').filter(|_| is_cluster));
         let keys = keys.map(|key| (format!("key.{key}"), set.contains(key).into()));
@@ -123,7 +124,7 @@ mod tests {
         let is_missed = |sum: &Coverage, name| sum.missed().contains(&name);
         assert!(is_missed(&sum, "limit.engine-batch") && is_missed(&sum, "act.add-firm"));
         assert!(!is_missed(&sum, "key.venue.name") && !is_missed(&sum, "limit.raft-slots"));
-        Limit::EngineBatch.count();
+        plan.limits.count(Limit::EngineBatch);
         sum.merge(&Coverage::of_run(&plan, &Traded::default()));
         assert!(!is_missed(&sum, "limit.engine-batch"));
         assert!(sum.to_string().contains("\nkey.venue.name 2\n"));

@@ -38,7 +38,6 @@ use super::plan::{Incident, MS, Plan, limits};
 use super::{Coverage, Dice};
 use chronicle::Chronicle;
 use machine::{Ending, Machine, OPERATOR};
-use rialto_base::limits::{Limit, Limits};
 use rialto_net::MemoryNetwork;
 use std::collections::VecDeque;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -100,12 +99,13 @@ trait Venue {
 
 /// Runs a plan to its end, or to its first violation. With `history` what happened is told line by line; the run is the same.
 pub fn run(plan: &Plan, history: bool) -> Outcome {
-    let network = MemoryNetwork::simulated(Dice::new(plan.seed, "flight").draw());
+    // A plan may be run several times, and each run counts for itself.
+    let plan = &Plan { limits: plan.limits.with_new_counts(), ..plan.clone() };
+    let network =
+        MemoryNetwork::simulated(Dice::new(plan.seed, "flight").draw()).with_limits(&plan.limits);
     // As a socket of the default size: 208 KiB.
     network.set_waiting_max(256);
     let chronicle = Chronicle::new(plan.start, history);
-    plan.limits.install();
-    Limit::ALL.into_iter().for_each(|limit| _ = limit.take_count());
     let outcome = match &plan.cluster {
         None => {
             let parts = alone::Alone::set_up(plan, &network, &chronicle);
@@ -116,7 +116,6 @@ pub fn run(plan: &Plan, history: bool) -> Outcome {
             World::new(plan, network, chronicle, parts).run()
         }
     };
-    Limits::PRODUCT.install();
     Outcome { coverage: Coverage::of_run(plan, &outcome.tally.traded), ..outcome }
 }
 

@@ -100,8 +100,9 @@ impl ArchivedLog {
                 LogIndex::Command => waits.command_wait_ns,
                 LogIndex::Event => waits.event_wait_ns,
             },
-            group_bytes: (hot_bytes / GROUP_SHARE)
-                .min((Limit::ArchiveGroupBytes.get() * group_factor(log.options.log)) as u64),
+            group_bytes: (hot_bytes / GROUP_SHARE).min(
+                (log.limits().get(Limit::ArchiveGroupBytes) * group_factor(log.options.log)) as u64,
+            ),
             position: log.options.normal(state.position),
             seq: state.seq,
             written: None,
@@ -165,10 +166,11 @@ impl ArchivedLog {
         let piece = self.piece_bytes.max((target - self.position) / PIECES);
         let (mut end, mut seq, mut records) = (from.end, from.seq, 0);
         let mut copy_end = end;
+        let group_max = self.log.limits().bound(Limit::ArchiveGroupBytes);
         let goes_on = |end: usize| {
             end < segment_end
                 && index * options.segment_bytes + (end as u64) < target
-                && !Limit::ArchiveGroupBytes.is_reached((end - start) / group_factor(options.log))
+                && !group_max.is_reached((end - start) / group_factor(options.log))
         };
         while goes_on(end) && ((end - from.end) as u64) < piece {
             let damaged = |why| Failure::Final(self.damaged(&segment, index, end, why));

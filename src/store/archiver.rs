@@ -19,7 +19,7 @@ use super::preparer::Preparer;
 use super::target::Failure;
 use super::{CommitPolicy, Control, Log, LogIndex, StoreError};
 use rialto_base::agent::Agent;
-use rialto_base::limits::Limit;
+use rialto_base::limits::{Limit, Limits};
 use rialto_base::types::Nanos;
 use std::sync::Arc;
 
@@ -80,6 +80,7 @@ pub struct Archiver {
     commands_in_a_row: usize,
     /// Which of the things nobody waits for is looked at first.
     turn: usize,
+    limits: Limits,
     #[cfg(test)]
     abandoned: bool,
 }
@@ -115,6 +116,7 @@ impl Archiver {
             explained_next: None,
             commands_in_a_row: 0,
             turn: 0,
+            limits: logs[0].limits().clone(),
             #[cfg(test)]
             abandoned: false,
         })
@@ -229,7 +231,7 @@ impl Archiver {
         // Events that have grown to a group wait for the commands that explain them.
         let wanted = event_log.is_group(events) && !event_log.is_group(self.explained);
         let waiting = command_log.due(commands, wanted || hurried, now);
-        if !waiting || Limit::ArchiveGroupsInRow.is_reached(self.commands_in_a_row) {
+        if !waiting || self.limits.is_reached(Limit::ArchiveGroupsInRow, self.commands_in_a_row) {
             self.commands_in_a_row = 0;
             let done = self.step_aside(now);
             if done > 0 {
@@ -344,7 +346,8 @@ impl Agent for Archiver {
         let prepared = self.preparer.as_mut().map_or(0, |p| p.step(now));
         let mut done = self.step(now);
         for steps in 1.. {
-            if done == 0 || !self.is_behind() || Limit::ArchiveSteps.is_reached(steps) {
+            if done == 0 || !self.is_behind() || self.limits.is_reached(Limit::ArchiveSteps, steps)
+            {
                 break;
             }
             let more = self.step(now);

@@ -9,7 +9,7 @@
 
 use super::record::{HEADER_BYTES, Header, KIND_PAD, RECORD_ALIGN, checksum};
 use super::tile::{SIDE, Tile, transpose};
-use rialto_base::limits::Limit;
+use rialto_base::limits::{Limit, Limits};
 use std::collections::BTreeMap;
 
 /// The bytes of a record before this offset have no column: length, checksum and number.
@@ -44,16 +44,20 @@ pub(super) fn whole(bytes: &[u8]) -> Option<Header> {
 }
 
 /// What splitting keeps from one run of records to the next.
-#[derive(Default)]
 pub(super) struct Splitter {
     /// How each column of a shape is stored if it varies; [`SAME`] until a whole sample has decided. Deciding costs as much
     /// as all the rest.
     ways: BTreeMap<Shape, Vec<u8>>,
     /// The 16 columns that are being made, one after the other.
     columns: Vec<[u8; SIDE]>,
+    limits: Limits,
 }
 
 impl Splitter {
+    pub(super) fn new(limits: &Limits) -> Splitter {
+        Splitter { ways: BTreeMap::new(), columns: Vec::new(), limits: limits.clone() }
+    }
+
     /// Appends the columns of the records at the start of `bytes` to `out`, as long as `header` accepts them. Returns the
     /// bytes that these records take; 0 if there is none, and then `out` is unchanged. O(bytes).
     pub(super) fn split(
@@ -74,7 +78,7 @@ impl Splitter {
             if groups.get(usize::from(*guess)).is_none_or(|(known, _)| *known != shape) {
                 let group =
                     groups.iter().position(|(known, _)| *known == shape).unwrap_or(groups.len());
-                if Limit::PackedShapes.is_reached(group) {
+                if self.limits.is_reached(Limit::PackedShapes, group) {
                     break;
                 } else if group == groups.len() {
                     groups.push((shape, Vec::new()));
@@ -109,7 +113,7 @@ impl Splitter {
         self.columns.resize(SIDE * tiles, [0; SIDE]);
         // A few records may be long, and their shapes are not worth the memory.
         let mut unkept = Vec::new();
-        let known = if starts.len() >= Limit::PackedSample.get() {
+        let known = if starts.len() >= self.limits.get(Limit::PackedSample) {
             self.ways.entry(shape).or_default()
         } else {
             &mut unkept
@@ -123,7 +127,8 @@ impl Splitter {
                 }
                 let values = &values.as_flattened()[..starts.len()];
                 if known[column] == SAME {
-                    known[column] = better_way(&values[..Limit::PackedSample.cut(values.len())]);
+                    known[column] =
+                        better_way(&values[..self.limits.cut(Limit::PackedSample, values.len())]);
                 }
                 out[ways_at + column] = known[column];
                 if known[column] == STEPS {

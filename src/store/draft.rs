@@ -79,7 +79,7 @@ impl Draft {
     pub(super) fn step_bytes(&self) -> u64 {
         let factor = if self.used { 4 } else { 1 };
         let left = (self.segment.bytes - self.done as usize).div_ceil(factor);
-        (Limit::PrepareStepBytes.cut(left) * factor) as u64
+        (self.storage.limits().cut(Limit::PrepareStepBytes, left) * factor) as u64
     }
 
     /// Bytes that are ready.

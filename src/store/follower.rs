@@ -12,7 +12,7 @@ use super::day::is_day;
 use super::ended::{find_day, first_day, newest_days};
 use super::{Bookmark, DayView, LogIndex, ReadError, Record, Storage, StoreError};
 use day::{FollowedDay, Told, Wanted};
-use rialto_base::limits::Limit;
+use rialto_base::limits::{Limit, Limits};
 use rialto_base::types::Seq;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -300,7 +300,7 @@ impl Follower {
                 return Ok(Entry::Gone);
             }
             None => {
-                if is_look_due(&mut self.waited) && self.is_replaced()? {
+                if is_look_due(&mut self.waited, self.storage.limits()) && self.is_replaced()? {
                     // The one that has its name is the next.
                     (self.bookmark, self.with) = (None, true);
                     return Ok(Entry::Gone);
@@ -365,7 +365,7 @@ impl Follower {
 }
 
 /// Counts an idle look in `looks`. True after each [`Limit::FollowerLooks`] of them.
-fn is_look_due(looks: &mut usize) -> bool {
-    *looks = if Limit::FollowerLooks.is_reached(*looks + 1) { 0 } else { *looks + 1 };
+fn is_look_due(looks: &mut usize, limits: &Limits) -> bool {
+    *looks = if limits.is_reached(Limit::FollowerLooks, *looks + 1) { 0 } else { *looks + 1 };
     *looks == 0
 }

@@ -66,6 +66,7 @@ pub use view::DayView;
 pub use writer::{Appended, Writer};
 
 use pool::Pool;
+use rialto_base::limits::Limits;
 use rialto_base::planted::{self, Bug};
 use segment::{SEGMENT_HEADER_BYTES, file_name};
 use std::path::PathBuf;
@@ -171,6 +172,11 @@ impl Log {
     /// Where it lies.
     pub fn options(&self) -> &LogOptions {
         &self.options
+    }
+
+    /// [`Storage::limits`] of where it lies.
+    pub fn limits(&self) -> &Limits {
+        self.options.storage.limits()
     }
 
     /// The log as a snapshot is held against it. What a snapshot covers is archived; a hot tier on a disk

@@ -7,7 +7,7 @@ use super::columns::{self, Splitter};
 use super::record::{RECORD_ALIGN, checksum};
 use super::segment::{SEGMENT_HEADER_BYTES, sync_dir};
 use super::{OpenMode, Storage, StorageFile, StoreError};
-use rialto_base::limits::Limit;
+use rialto_base::limits::{Bound, Limit, Limits};
 use std::io;
 use std::path::{Path, PathBuf};
 use zstd::bulk::{Compressor, Decompressor};
@@ -188,9 +188,10 @@ struct Packing {
 }
 
 impl Packing {
-    fn new() -> io::Result<Packing> {
+    fn new(limits: &Limits) -> io::Result<Packing> {
         let (compressor, unpacker) = (Compressor::new(LEVEL)?, Unpacker::new()?);
-        let (splitter, index, content, stored, again) = Default::default();
+        let splitter = Splitter::new(limits);
+        let (index, content, stored, again) = Default::default();
         Ok(Packing { splitter, compressor, unpacker, index, content, stored, again })
     }
 
@@ -250,6 +251,7 @@ pub struct Conversion {
     is_written: bool,
     /// Bytes of the plain file that the draft has.
     converted: u64,
+    block_bytes: Bound,
     /// What was read of the file for the last block.
     read: Vec<u8>,
     /// `None`: it unpacks.
@@ -269,7 +271,10 @@ impl Conversion {
         }
         let draft = Conversion::draft_of(path);
         let io = |error| StoreError::io("create", &draft, error);
-        let packing = (form == Form::Packed).then(Packing::new).transpose().map_err(io)?;
+        let packing = (form == Form::Packed)
+            .then(|| Packing::new(storage.limits()))
+            .transpose()
+            .map_err(io)?;
         Ok(Some(Conversion {
             path: path.into(),
             from,
@@ -277,6 +282,7 @@ impl Conversion {
             written: if packing.is_some() { HEAD_BYTES as u64 } else { 0 },
             is_written: false,
             converted: 0,
+            block_bytes: storage.limits().bound(Limit::PackedBlockBytes),
             read: Vec::new(),
             packing,
         }))
@@ -304,7 +310,7 @@ impl Conversion {
 
     fn write_block(&mut self, hot: &[u8]) -> io::Result<bool> {
         let at = self.converted;
-        let len = Limit::PackedBlockBytes.cut((self.from.size() - at) as usize) as u64;
+        let len = self.block_bytes.cut((self.from.size() - at) as usize) as u64;
         if len == 0 {
             if let Some(Packing { index, .. }) = &self.packing {
                 let head =

@@ -10,6 +10,7 @@ use super::segment::{SEGMENT_HEADER_BYTES, Segment, file_name};
 use super::waiting::Waiting;
 use super::window::Window;
 use super::{Control, Copied, Damage, Log, LogIndex, ReadError, Record, StoreError};
+use rialto_base::limits::Limits;
 use rialto_base::types::{Nanos, Seq};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -352,6 +353,11 @@ impl Reader {
         }
         self.stopped = Some(why);
         Ok(())
+    }
+
+    /// The limits of its log.
+    pub fn limits(&self) -> &Limits {
+        self.log.limits()
     }
 
     /// Number of the next record to read; 0 = not known.

@@ -7,7 +7,7 @@
 use super::record::{HEADER_BYTES, Header, KIND_PAD, RECORD_ALIGN, checksum};
 use super::segment::{SEGMENT_HEADER_BYTES, check_header, file_name};
 use super::{Damage, LogOptions, PlainFile, StoreError};
-use rialto_base::limits::Limit;
+use rialto_base::limits::{Bound, Limit};
 use rialto_base::planted::{self, Bug};
 use std::io;
 use std::path::{Path, PathBuf};
@@ -25,6 +25,8 @@ pub(super) struct Window {
     piece: Vec<u8>,
     start: usize,
     filled: usize,
+    /// Bytes that are read at once for records in a row.
+    piece_bytes: Bound,
 }
 
 impl Window {
@@ -46,7 +48,9 @@ impl Window {
             return Err(StoreError::NotALog { path, why });
         }
         let bytes = len.min(options.segment_bytes) as usize / RECORD_ALIGN * RECORD_ALIGN;
-        let mut window = Window { file, path, bytes, piece: Vec::new(), start: 0, filled: 0 };
+        let piece_bytes = options.storage.limits().bound(Limit::ReadPieceBytes);
+        let mut window =
+            Window { file, path, bytes, piece_bytes, piece: Vec::new(), start: 0, filled: 0 };
         window.load(0, SEGMENT_HEADER_BYTES)?;
         check_header(window.slice(0, SEGMENT_HEADER_BYTES), options, index, &window.path)?;
         Ok(Some(window))
@@ -122,8 +126,8 @@ impl Window {
 
     /// True when nothing but zeros stands from `offset` on.
     pub(super) fn is_blank_from(&mut self, offset: usize) -> Result<bool, StoreError> {
-        for start in (offset..self.bytes).step_by(Limit::ReadPieceBytes.get()) {
-            let len = Limit::ReadPieceBytes.cut(self.bytes - start);
+        for start in (offset..self.bytes).step_by(self.piece_bytes.get()) {
+            let len = self.piece_bytes.cut(self.bytes - start);
             self.load(start, len)?;
             if self.slice(start, len).iter().any(|&byte| byte != 0) {
                 return Ok(false);
@@ -155,7 +159,7 @@ impl Window {
         let end = self.start + self.filled;
         let in_a_row = self.filled > 0 && (self.start..=end).contains(&offset);
         let (start, wanted) = match in_a_row {
-            true => (offset, Limit::ReadPieceBytes.cut(self.filled * 2)),
+            true => (offset, self.piece_bytes.cut(self.filled * 2)),
             // Links lead backwards: the record before is often near.
             false => (offset / PIECE_BYTES_MIN * PIECE_BYTES_MIN, PIECE_BYTES_MIN),
         };

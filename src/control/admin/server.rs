@@ -233,7 +233,7 @@ impl Service {
 
     /// Reads on in the event log; false if more is waiting.
     fn follow(&mut self, now: Nanos) -> Result<bool, ReadError> {
-        for _ in 0..limits::Limit::AdminBatch.get() {
+        for _ in 0..self.links.log.limits().get(limits::Limit::AdminBatch) {
             let Some(record) = self.links.events.next()? else {
                 return Ok(!self.links.events.is_held_up());
             };
@@ -258,7 +258,7 @@ impl Service {
                 self.on_answered(answered, now);
             }
         }
-        limits::Limit::AdminBatch.count();
+        self.links.log.limits().count(limits::Limit::AdminBatch);
         Ok(false)
     }
 
@@ -284,7 +284,7 @@ impl Service {
         };
         if self.state.journal.by_id(by, id).is_none() {
             let kept = self.unrecorded.entry(by).or_default();
-            if limits::Limit::AdminAnswersKept.is_reached(kept.len()) {
+            if self.links.log.limits().is_reached(limits::Limit::AdminAnswersKept, kept.len()) {
                 kept.pop_front();
             }
             kept.push_back((id, answered));

@@ -113,8 +113,9 @@ impl Walk {
 
     /// Reads on until enough parts wait. Returns the events read. Err: the log does not give the range's last match.
     fn read(&mut self, state: &State, range: &MatchRange, links: &Links) -> Result<usize, NoMatch> {
-        for read in 0..Limit::AdminBatch.get() {
-            if self.found == range.last || Limit::BustParts.is_reached(self.parts.len()) {
+        let limits = links.log.limits();
+        for read in 0..limits.get(Limit::AdminBatch) {
+            if self.found == range.last || limits.is_reached(Limit::BustParts, self.parts.len()) {
                 return Ok(read);
             }
             let events = match &mut self.events {
@@ -140,7 +141,7 @@ impl Walk {
                 self.standing.follow(&event, state.journal.records());
             }
         }
-        Ok(Limit::AdminBatch.get())
+        Ok(limits.get(Limit::AdminBatch))
     }
 
     /// Takes one side of a match of the range. The second one makes its part, unless the exchange has that already.

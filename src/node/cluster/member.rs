@@ -21,7 +21,7 @@ use super::shared::{Shared, Stop};
 use super::voter::{Voter, WINDOW_MAX};
 use rialto_base::agent::Agent;
 use rialto_base::counters::{CounterSet, ReceiptBoard};
-use rialto_base::limits::{Bound, Limit};
+use rialto_base::limits::{Bound, Limit, Limits};
 use rialto_base::planted::{self, Bug};
 use rialto_base::ring::Consumer;
 use rialto_base::types::{Nanos, Seq};
@@ -106,19 +106,20 @@ impl Member {
         now: Nanos,
     ) -> Member {
         let is_incomplete = shared.lock().is_incomplete;
+        let limits = shared.storage.limits().clone();
         let mut member = Member {
             config: config.clone(),
             link,
-            voter: Voter::new(config.node, file),
+            voter: Voter::new(config.node, file, &limits),
             log: DayLog::new(report.place),
-            fetcher: Fetcher::default(),
+            fetcher: Fetcher::new(&limits),
             shared,
             day: None,
             rings: Vec::new(),
             draft: None,
             own: 0,
-            own_batch: Limit::OwnBatch.bound(),
-            ring_batch: Limit::RingBatch.bound(),
+            own_batch: limits.bound(Limit::OwnBatch),
+            ring_batch: limits.bound(Limit::RingBatch),
             gathering: None,
             opening: VecDeque::new(),
             told: (0, now),
@@ -312,7 +313,7 @@ impl Member {
             day.receipts.note(seq, received);
         }
         if !draft.has_room() {
-            Limit::RaftEntryBytes.count();
+            self.shared.storage.limits().count(Limit::RaftEntryBytes);
             self.propose_draft();
         }
         true
@@ -341,7 +342,7 @@ impl Member {
             };
             let taken = (0..batch).take_while(|_| ring.try_pop(&mut take) == Some(Ok(()))).count();
             if taken == batch {
-                Limit::RingBatch.count();
+                self.ring_batch.count();
             }
             done += taken;
         }
@@ -505,9 +506,9 @@ impl Commands for Member {
         self.own < self.own_batch.get() && (self.draft.is_none() || self.voter.has_room())
     }
 
-    fn count_no_room(&self) {
+    fn count_no_room(&self, limits: &Limits) {
         if self.own >= self.own_batch.get() {
-            Limit::OwnBatch.count();
+            limits.count(Limit::OwnBatch);
         }
     }
 

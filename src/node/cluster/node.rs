@@ -44,7 +44,7 @@ const _: () =
 
 impl Default for Tuning {
     fn default() -> Tuning {
-        Tuning { ring_slots: Limit::RaftSlots.get() as u32, same_timeouts: false }
+        Tuning { ring_slots: Limit::RaftSlots.product() as u32, same_timeouts: false }
     }
 }
 

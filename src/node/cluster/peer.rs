@@ -397,7 +397,7 @@ impl Peer {
                 if self.queries.contains(&head.number) {
                     return Err(Refusal::OldNumber);
                 }
-                if Limit::QueriesKept.is_reached(self.queries.len()) {
+                if self.shared.storage.limits().is_reached(Limit::QueriesKept, self.queries.len()) {
                     self.queries.pop_back();
                 }
                 self.queries.push_front(head.number);

@@ -7,6 +7,7 @@ use super::link::{Common, Kind, Link, RaftCounters};
 use super::voter::Voter;
 use super::*;
 use raft::eraftpb::{Message, MessageType};
+use rialto_base::limits::Limits;
 use rialto_base::types::{Nanos, Seq, hex};
 use rialto_net::{AnyPort, MemoryNetwork, Port};
 use rialto_store::{MemoryStorage, Storage};
@@ -306,7 +307,7 @@ fn append_after(index: u64) -> Message {
 fn commands_that_wait_for_their_day_are_answered_once() {
     let mut file = file_of_first_day(&MemoryStorage::new(1, Path::new("/memory")), 4);
     assert!(file.compact(&Place::default()));
-    let mut voter = Voter::new(2, file);
+    let mut voter = Voter::new(2, file, &Limits::PRODUCT);
     let confirmed = [Place::default(), Place::default(), place(3)].map(|written| {
         let before = voter.raft().msgs.len();
         voter.step(append_after(65), &log::DayLog::new(written));
@@ -319,7 +320,7 @@ fn commands_that_wait_for_their_day_are_answered_once() {
 fn a_follower_takes_the_part_of_an_append_that_its_ring_has_room_for() {
     let mut file = file_of_first_day(&MemoryStorage::new(1, Path::new("/memory")), 4);
     file.append(&message::to_raft(52, 1, &commands(49))); // leaves 13 slots free
-    let (mut voter, mut append) = (Voter::new(2, file), append_after(52));
+    let (mut voter, mut append) = (Voter::new(2, file, &Limits::PRODUCT), append_after(52));
     append.entries =
         (53..69).map(|index| message::to_raft(index, 1, &commands(index - 3))).collect();
     voter.step(append, &log::DayLog::new(place(3)));
@@ -332,7 +333,8 @@ fn genesis_stays_for_a_command_that_is_not_stored_yet() {
     let first_kept = |has_command: bool| {
         let mut file = file_of_first_day(&MemoryStorage::new(1, Path::new("/memory")), 4);
         file.append(&message::to_raft(60, 1, &commands(57))); // leaves five slots free
-        let (mut voter, log) = (Voter::new(2, file), log::DayLog::new(Place::default()));
+        let (mut voter, log) =
+            (Voter::new(2, file, &Limits::PRODUCT), log::DayLog::new(Place::default()));
         if has_command {
             voter.step(append_after(60), &log);
         }
@@ -588,7 +590,7 @@ fn a_voter_stops_only_if_its_leader_would() {
 #[test]
 fn a_late_answer_about_the_day_before_gives_no_hash_for_the_next_one() {
     let ended = Place { state: DayState::Ended, ..place(32) };
-    let mut fetcher = fetch::Fetcher::default();
+    let mut fetcher = fetch::Fetcher::new(&Limits::PRODUCT);
     fetcher.take(fetch::Answer::End(ended, 7), 1, &mut log::DayLog::new(ended), Nanos(0));
     assert_eq!(fetcher.end_hash, None);
 }

@@ -10,7 +10,7 @@ use super::message::{self, EntryPool};
 use super::place::Place;
 use raft::eraftpb::{ConfChange, ConfChangeType, Message, MessageType};
 use raft::{ProgressState, RaftLog, RawNode, SnapshotStatus, StateRole};
-use rialto_base::limits::Limit;
+use rialto_base::limits::{Limit, Limits};
 use rialto_base::planted::{self, Bug};
 use rialto_control::config::ClusterConfig;
 use rialto_net::Port;
@@ -46,20 +46,22 @@ pub(super) struct Voter {
     in_flight_max: usize,
     /// For the entries that it proposes or receives.
     pub pool: EntryPool,
+    limits: Limits,
 }
 
 impl Voter {
-    pub fn new(own: u8, file: RaftFile) -> Voter {
+    pub fn new(own: u8, file: RaftFile, limits: &Limits) -> Voter {
         Voter {
-            node: Some(raw_node(own, file)),
+            node: Some(raw_node(own, file, limits)),
             own,
             snapshot: None,
             ticks: 0,
             outlives_leader: false,
             beyond_log: 0,
             is_contradicted: false,
-            in_flight_max: Limit::RaftInFlight.get(),
+            in_flight_max: limits.get(Limit::RaftInFlight),
             pool: EntryPool::default(),
+            limits: limits.clone(),
         }
     }
 
@@ -99,7 +101,7 @@ impl Voter {
         let mut file = self.node.take().expect("replaced within one call").raft.r.raft_log.store;
         file.state = state;
         let saved = file.save();
-        *self = Voter::new(self.own, file);
+        *self = Voter::new(self.own, file, &self.limits);
         saved
     }
 
@@ -126,7 +128,7 @@ impl Voter {
         let has_slots = last - file.applied.index < u64::from(file.state.slots / 4)
             && file.room_after(last) > 4;
         if !has_slots {
-            Limit::RaftSlots.count();
+            self.limits.count(Limit::RaftSlots);
         }
         has_slots && (!self.raft().has_pending_conf() || planted::is(Bug::ServeEarly))
     }
@@ -234,7 +236,7 @@ impl Voter {
     /// Of a leader, before each tick: its window, and its wait for answers, grow with the longest round trip. The window is
     /// at least `room`, the datagrams that each voter's port holds: followers that pause then find all that they have missed.
     pub fn allow_for(&mut self, room: usize, round_trip_ms: usize, round_trip_ticks: usize) {
-        let least = Limit::RaftInFlight.get();
+        let least = self.limits.get(Limit::RaftInFlight);
         let window =
             (least * (1 + round_trip_ms / 4).next_power_of_two()).max(room).min(WINDOW_MAX);
         let is_new = std::mem::replace(&mut self.in_flight_max, window) != window;
@@ -245,10 +247,10 @@ impl Voter {
         if is_new || window > least {
             voters.iter().for_each(|id| raft.adjust_max_inflight_msgs(id.into(), window));
         }
-        if raft.prs().iter().any(|(_, progress)| progress.ins.full()) {
-            Limit::RaftInFlight.count();
-        }
         raft.election_elapsed = raft.election_elapsed.saturating_sub(waits.into());
+        if raft.prs().iter().any(|(_, progress)| progress.ins.full()) {
+            self.limits.count(Limit::RaftInFlight);
+        }
     }
 
     /// Voter `id` has a new Raft file: it no longer has what it confirmed.
@@ -381,13 +383,14 @@ impl Voter {
 
     /// Gives committed entries to `log`, as far as it takes them; returns how many.
     pub fn apply(&mut self, log: &mut DayLog) -> usize {
+        let batch = self.limits.bound(Limit::RaftApplyBatch);
         let node = self.node_mut();
         let mut committed = node.raft.raft_log.committed;
         if planted::is(Bug::AppendBeforeCommit) {
             committed = node.store().state.last;
         }
         let mut done = 0;
-        while node.store().applied.index < committed && !Limit::RaftApplyBatch.is_reached(done) {
+        while node.store().applied.index < committed && !batch.is_reached(done) {
             let before = node.store().applied;
             let (entry, after) = node.store().entry_after(&before);
             if !log.apply(&entry, after.term) {
@@ -532,7 +535,7 @@ fn conf(change: &VoterChange) -> ConfChange {
     ConfChange { change_type, node_id: change.id.into(), ..ConfChange::default() }
 }
 
-fn raw_node(own: u8, file: RaftFile) -> RawNode<RaftFile> {
+fn raw_node(own: u8, file: RaftFile, limits: &Limits) -> RawNode<RaftFile> {
     let config = raft::Config {
         id: own.into(),
         applied: file.applied.index,
@@ -541,7 +544,7 @@ fn raw_node(own: u8, file: RaftFile) -> RawNode<RaftFile> {
         min_election_tick: ELECTION_TICKS,
         max_election_tick: TIMEOUT_TICKS_MAX + 1,
         max_size_per_msg: MESSAGE_BYTES,
-        max_inflight_msgs: Limit::RaftInFlight.get(),
+        max_inflight_msgs: limits.get(Limit::RaftInFlight),
         check_quorum: true,
         pre_vote: true,
         // The next entry or heartbeat tells the followers what is committed. That halves the datagrams.

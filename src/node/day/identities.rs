@@ -68,15 +68,16 @@ impl Follower {
 
     /// Takes up to [`Limit::IdentitiesBatch`] events, and returns how many.
     fn read(&mut self) -> Result<usize, ReplayError> {
-        for done in 0..Limit::IdentitiesBatch.get() {
+        let batch = self.events.limits().bound(Limit::IdentitiesBatch);
+        for done in 0..batch.get() {
             let Some(record) = self.events.next()? else { return Ok(done) };
             if let Some(event) = Event::decode(record.kind, record.payload) {
                 self.carryover.take(&event);
                 self.is_over |= matches!(event.body, EventBody::System(m) if m.code == b'C');
             }
         }
-        Limit::IdentitiesBatch.count();
-        Ok(Limit::IdentitiesBatch.get())
+        batch.count();
+        Ok(batch.get())
     }
 }
 

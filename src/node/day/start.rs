@@ -107,10 +107,11 @@ impl Node {
         let event_writer = event_log.writer(&events)?;
         let mut archiver = day.archiver(ArchiverOptions::for_policy(policy))?;
 
+        let limits = command_log.limits();
         let status = EngineStatus::new();
         let receipts = ReceiptBoard::new(RECEIPT_SLOTS);
         let (gateway_sequencer, from_gateway) = gateway_slots.map(ring).unzip();
-        let (timer_sequencer, from_timer) = ring(Limit::TimerRingSlots.get());
+        let (timer_sequencer, from_timer) = ring(limits.get(Limit::TimerRingSlots));
         let mut inbound = Inbound::new(InboundOptions {
             writer: command_writer,
             control: control.clone(),
@@ -119,6 +120,7 @@ impl Node {
             last_time: commands.last_time,
             receipts: receipts.clone(),
             rings: from_gateway.into_iter().chain([from_timer]).collect(),
+            limits: limits.clone(),
         });
         let last = match written {
             Seq(0) => {
@@ -330,6 +332,7 @@ mod tests {
             last_time: Nanos(0),
             receipts: ReceiptBoard::new(2),
             rings: Vec::new(),
+            limits: Default::default(),
         });
         storage.set_faults(Tier::Disk, faults);
         let clock = DiskClock { clock: ManualClock::new(Nanos(1)), storage };

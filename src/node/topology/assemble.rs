@@ -19,7 +19,7 @@ use crate::timekeeper::Timekeeper;
 use rialto_base::agent::Agent;
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::counters::{CounterSet, Distribution};
-use rialto_base::limits::Limit;
+use rialto_base::limits::{Limit, Limits};
 use rialto_base::types::*;
 use rialto_control::admin;
 use rialto_control::config::{AgentName, Config, DayTimes};
@@ -275,6 +275,7 @@ pub(super) fn assemble_late<C: Clock + Clone + Send + 'static>(
     if joined.is_none() && Joining::applies(config, &*storage)? {
         return Err(StartError::NotJoined);
     }
+    let limits = storage.limits().clone();
     let mut times = StartTimes::new(clock.clone());
     let mut opened = open_day(config, storage, hot, clock.clone(), joined.is_some(), &mut || {
         ports.open(&mut joined, &mut times)
@@ -325,7 +326,7 @@ pub(super) fn assemble_late<C: Clock + Clone + Send + 'static>(
     let both = [AgentName::Ingress, AgentName::Sequencer];
     let shares_thread =
         config.threads.iter().any(|t| both.iter().all(|name| t.agents.contains(name)));
-    let gateway_slots = (!shares_thread).then_some(Limit::GatewayRingSlots.get());
+    let gateway_slots = (!shares_thread).then_some(limits.get(Limit::GatewayRingSlots));
     // The start commits events too, and the services must not tell those before the publisher does.
     recovered.day.control().begin_publishing();
     let (node, links) = Node::start(recovered, gateway_slots, &mut times)?;
@@ -360,7 +361,7 @@ pub(super) fn assemble_late<C: Clock + Clone + Send + 'static>(
     let sealer = sealer.map(|key| Sealer::open(&day, key, sealing, &voids, status.day_ended()));
     let sealer = sealer.transpose()?.flatten();
     let day_times = DayTimes { ends, ..config.open_day_times(plan.days) };
-    let options = front_options(config, &genesis, &acts, key, day_times, begun);
+    let options = front_options(config, &genesis, &acts, key, day_times, begun, &limits);
     let node_counters: [Arc<dyn CounterSet>; 3] =
         [inbound.counters(), engine.counters(), engine.outbound_counters()];
     let every_ns = config.snapshot_every_seconds * 1_000_000_000;
@@ -563,19 +564,24 @@ fn front_options(
     key: [u8; 32],
     times: DayTimes,
     begun: Nanos,
+    limits: &Limits,
 ) -> FrontOptions {
     let mut repair = RetransmitterConfig::new(genesis.feed_session(), genesis.midnight);
     repair.per_client = retransmitter::Rate::of_host(config.feed.repair_bytes_per_second);
     repair.all = retransmitter::Rate::of_all(config.link.repair_total_bytes_per_second);
     repair.allowed = Subscribers::new(config.subscribers([]));
     repair.packet_bytes = config.link.packet_bytes;
+    repair.limits = limits.clone();
+    let mut gateway = gateway_config(config, genesis, acts, key);
+    gateway.limits = limits.clone();
     FrontOptions {
-        gateway: gateway_config(config, genesis, acts, key),
+        gateway,
         feed: PublisherConfig {
             group_a: config.feed.a,
             group_b: config.feed.b,
             session: genesis.feed_session(),
             midnight: genesis.midnight,
+            limits: limits.clone(),
         },
         line_bytes_per_second: config.link.line_bytes_per_second,
         repair,

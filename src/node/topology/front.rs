@@ -94,8 +94,8 @@ impl<P: Port, C: Clock + Clone, K: Commands> Front<P, C, K> {
         if status.halted_before().is_some() {
             board.halt();
         }
-        let (ingress_egress, asks) = ring(Limit::AskRingSlots.get());
-        let (egress_resender, replays) = ring(Limit::AskRingSlots.get());
+        let (ingress_egress, asks) = ring(gateway.limits.get(Limit::AskRingSlots));
+        let (egress_resender, replays) = ring(gateway.limits.get(Limit::AskRingSlots));
 
         let mut ingress =
             Ingress::new(&gateway, ports.ingress, commands, ingress_egress, board.clone());
@@ -134,7 +134,7 @@ impl<P: Port, C: Clock + Clone, K: Commands> Front<P, C, K> {
             resumed.resender(&mut resender);
             resumed.retransmitter(&mut retransmitter);
         }
-        let timer = Timer::new(timer_sequencer, board.clone(), status, schedule)
+        let timer = Timer::new(timer_sequencer, board.clone(), status, schedule, &gateway.limits)
             .with_backpressure(control)
             .watching(publisher.status())
             .paced_by(egress.progress())

@@ -3,7 +3,7 @@
 //! Pure arithmetic. Must not know why the venue is overloaded.
 
 use super::Rate;
-use rialto_base::limits::Limit;
+use rialto_base::limits::{Limit, Limits};
 
 const US: u64 = 1_000;
 const SECOND: u64 = 1_000_000 * US;
@@ -20,8 +20,8 @@ pub(super) struct Times {
 }
 
 impl Times {
-    pub(super) fn new(wait_max: u64) -> Times {
-        Times { wait_max, target: (wait_max / 4).min(Limit::QueueTargetUs.get() as u64 * US) }
+    pub(super) fn new(wait_max: u64, limits: &Limits) -> Times {
+        Times { wait_max, target: (wait_max / 4).min(limits.get(Limit::QueueTargetUs) as u64 * US) }
     }
 
     /// How long a queue must stand before the venue limits anybody, ns. Until it ends, a burst looks like an overload. So this is

@@ -2,7 +2,6 @@
 //!
 //! Small fixed messages. Losing one (ring full) costs a repeat by the client, never state.
 
-use rialto_base::limits::Limit;
 use rialto_base::ring::{Consumer, Producer};
 use rialto_base::types::*;
 
@@ -54,7 +53,7 @@ pub(super) fn push(ring: &mut Producer, ask: Ask) -> bool {
             out[16..20].copy_from_slice(&replay.bytes_max.to_le_bytes());
         }
     });
-    pushed.inspect_err(|_| Limit::AskRingSlots.count()).is_ok()
+    pushed.is_ok()
 }
 
 /// Takes the next ask; `None` when there is none.

@@ -131,7 +131,7 @@ impl Client {
             end_step: 0,
             end_number: 0,
             replay_bytes: Bucket::new(per_second, (per_second / 100).max(answer)),
-            replays: VecDeque::with_capacity(Limit::ReplayRequests.get()),
+            replays: VecDeque::with_capacity(config.limits.get(Limit::ReplayRequests)),
             replaying: false,
         }
     }

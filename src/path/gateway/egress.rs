@@ -23,7 +23,7 @@ use outflow::{Outflow, SESSION_DATAGRAMS};
 use rialto_base::agent::Agent;
 use rialto_base::clock::Clock;
 use rialto_base::counters::{Distribution, ReceiptBoard, counters};
-use rialto_base::limits::{Bound, Limit};
+use rialto_base::limits::{Bound, Limit, Limits};
 use rialto_base::planted::{self, Bug};
 use rialto_base::ring::{Consumer, Producer};
 use rialto_base::types::*;
@@ -72,6 +72,11 @@ pub struct Egress<P: Port, C: Clock> {
     clock: C,
     events: Reader,
     batch: Bound,
+    /// Requests of ingress, sessions with a deadline, and packets of replays in one cycle.
+    asks_max: Bound,
+    timed_max: Bound,
+    replay_packets: Bound,
+    limits: Limits,
     outflow: Outflow,
     /// Last event read.
     read: Seq,
@@ -133,7 +138,11 @@ impl<P: Port, C: Clock> Egress<P, C> {
             port,
             clock,
             events,
-            batch: Limit::EgressBatch.bound(),
+            batch: config.limits.bound(Limit::EgressBatch),
+            asks_max: config.limits.bound(Limit::EgressAsks),
+            timed_max: config.limits.bound(Limit::EgressTimed),
+            replay_packets: config.limits.bound(Limit::ReplayPackets),
+            limits: config.limits.clone(),
             outflow: Outflow::new(),
             read: Seq(0),
             progress: Arc::default(),
@@ -414,7 +423,7 @@ impl<P: Port, C: Clock> Egress<P, C> {
     #[inline(never)]
     fn take_asks(&mut self, now: Nanos) -> usize {
         let mut done = 0;
-        while !Limit::EgressAsks.is_reached(done) && self.has_spare_room(now) {
+        while !self.asks_max.is_reached(done) && self.has_spare_room(now) {
             let Some(ask) = asks::pop(&mut self.asks) else { break };
             done += 1;
             match ask {
@@ -488,12 +497,12 @@ impl<P: Port, C: Clock> Egress<P, C> {
     #[inline]
     fn scan(&mut self, now: Nanos) -> usize {
         let (mut sent, mut served) = (0, 0);
-        let most = Limit::EgressTimed.get() + self.table.clients.len() / 32;
+        let most = self.timed_max.get() + self.table.clients.len() / 32;
         loop {
             let Table { clients, deadlines, .. } = &mut self.table;
             let Some(index) = deadlines.next_due(now, |at| clients[at].deadline()) else { break };
             if served == most {
-                Limit::EgressTimed.count();
+                self.timed_max.count();
                 deadlines.postpone(index);
                 break;
             }

@@ -31,6 +31,7 @@ use logins::Reply;
 use overload::Overload;
 use rialto_base::agent::Agent;
 use rialto_base::counters::{Distribution, counters};
+use rialto_base::limits::{Limit, Limits};
 use rialto_base::planted::{self, Bug};
 use rialto_base::ring::Producer;
 use rialto_base::types::*;
@@ -124,6 +125,7 @@ struct IngressState<C> {
     replies: Vec<Reply>,
     refusals: Arc<Refusals>,
     counters: Arc<IngressCounters>,
+    limits: Limits,
 }
 
 /// What ingress knows of a session beside the board.
@@ -195,6 +197,7 @@ impl<P: Port, C: Commands> Ingress<P, C> {
             replies: Vec::with_capacity(BURST),
             refusals: Refusals::new(),
             counters: Arc::default(),
+            limits: config.limits.clone(),
         };
         Ingress { port, state, bytes: Box::new([[0; KEPT_BYTES]; BURST]) }
     }
@@ -481,6 +484,7 @@ impl<C: Commands> IngressState<C> {
     #[inline]
     fn ask(&mut self, ask: Ask) {
         if !asks::push(&mut self.asks, ask) {
+            self.limits.count(Limit::AskRingSlots);
             self.counters.asks_lost.add(1);
         }
     }

@@ -36,7 +36,7 @@ pub use resend::{Resender, ResenderCounters};
 pub use session_auth::Entropy;
 pub use translate::{encode_report, report_of, response_of, write_report};
 
-use rialto_base::limits::Limit;
+use rialto_base::limits::{Limit, Limits};
 use rialto_base::types::*;
 use rialto_base::wire::mold::PAYLOAD_BYTES_MAX;
 use rialto_base::wire::ouch::Defaults;
@@ -96,6 +96,8 @@ pub struct GatewayConfig {
     pub replay_packets_max: usize,
     /// Longest datagram of reports, without the packet MAC: 500 to 1,400 bytes.
     pub packet_bytes: u16,
+    /// The venue's limits.
+    pub limits: Limits,
 }
 
 impl GatewayConfig {
@@ -122,6 +124,7 @@ impl GatewayConfig {
             replay_bytes_per_second: 10_000_000,
             replay_packets_max: 64,
             packet_bytes: PAYLOAD_BYTES_MAX as u16,
+            limits: Limits::PRODUCT,
         }
     }
 

@@ -14,7 +14,7 @@ use super::translate::write_report;
 use crate::board::SessionBoard;
 use rialto_base::agent::Agent;
 use rialto_base::counters::counters;
-use rialto_base::limits::Limit;
+use rialto_base::limits::{Bound, Limit};
 use rialto_base::ring::Consumer;
 use rialto_base::types::*;
 use rialto_base::wire::mold::{PAYLOAD_BYTES_MAX, PacketBuilder};
@@ -39,9 +39,6 @@ counters! {
     }
 }
 
-/// Every so many reports of a session have their position noted.
-pub const STRIDE: u64 = Limit::ReportStride.product() as u64;
-
 /// The resender of one gateway. See the module's head.
 pub struct Resender<P: Port> {
     port: P,
@@ -50,6 +47,9 @@ pub struct Resender<P: Port> {
     requests: Consumer,
     board: Arc<SessionBoard>,
     sessions: Vec<Index>,
+    /// Reports of a session between two whose positions are noted.
+    stride: Bound,
+    batch: Bound,
     credentials: Credentials,
     packets_max: usize,
     packet_bytes: usize,
@@ -62,7 +62,7 @@ pub struct Resender<P: Port> {
 }
 
 struct Index {
-    /// Position of report (i + 1) * STRIDE.
+    /// Position of report (i + 1) * stride.
     noted: Vec<u64>,
     /// Latest report and its position.
     last: (u64, u64),
@@ -87,6 +87,8 @@ impl<P: Port> Resender<P> {
             requests,
             board,
             sessions: sessions.collect(),
+            stride: config.limits.bound(Limit::ReportStride),
+            batch: config.limits.bound(Limit::ResenderBatch),
             credentials: Credentials::new(config),
             packets_max: config.replay_packets_max,
             packet_bytes: config.packet_bytes.into(),
@@ -101,7 +103,7 @@ impl<P: Port> Resender<P> {
     /// the positions of reports 256, 512 and so on.
     pub fn resume(&mut self, slot: SessionSlot, last: (u64, u64), noted: &[u64]) {
         if let Some(session) = self.sessions.get_mut(slot.0 as usize)
-            && noted.len() as u64 == last.0 / Limit::ReportStride.get() as u64
+            && noted.len() as u64 == last.0 / self.stride.get() as u64
         {
             session.noted = noted.to_vec();
             session.last = last;
@@ -120,8 +122,8 @@ impl<P: Port> Resender<P> {
     }
 
     fn follow(&mut self) -> Result<usize, ReadError> {
-        let (mut done, stride) = (0, Limit::ReportStride.get() as u64);
-        while !Limit::ResenderBatch.is_reached(done) {
+        let (mut done, stride) = (0, self.stride.get() as u64);
+        while !self.batch.is_reached(done) {
             let Some(record) = self.follower.next()? else { break };
             done += 1;
             let Some(head) = EventHead::get(record.payload) else { continue };
@@ -154,11 +156,11 @@ impl<P: Port> Resender<P> {
             self.counters.stale.add(1);
             return Ok(());
         }
-        let stride = Limit::ReportStride.get() as u64;
+        let stride = self.stride.get() as u64;
         let noted = (end.div_ceil(stride) as usize).checked_sub(1);
         let start = noted
             .and_then(|i| session.noted.get(i).map(|&p| ((i as u64 + 1) * stride, p)))
-            .inspect(|_| Limit::ReportStride.count())
+            .inspect(|_| self.stride.count())
             .unwrap_or(session.last);
         if !self.collect(ask.session, start, ask.from, end)? {
             self.counters.broken_links.add(1);

@@ -7,7 +7,7 @@
 use super::credentials::Credentials;
 use super::{GatewayConfig, Why};
 use crate::board::{Binding, Grant};
-use rialto_base::limits::Limit;
+use rialto_base::limits::{Limit, Limits};
 use rialto_base::random::SplitMix64;
 use rialto_base::types::*;
 use rialto_base::wire::session::{
@@ -65,7 +65,7 @@ impl Authenticator {
             public: config.public,
             users,
             credentials: Credentials::new(config),
-            failures: Failures::new(),
+            failures: Failures::new(&config.limits),
             wall_ahead: 0,
             host_ahead: 0,
         }
@@ -202,6 +202,7 @@ impl Authenticator {
 /// that received an H can fail, so the table cannot be flooded with spoofed addresses.
 struct Failures {
     places: Box<[[Failure; 4]; 256]>,
+    limits: Limits,
 }
 
 /// The last failures of one address: any ten of them within a second silence it.
@@ -216,8 +217,8 @@ struct Failure {
 }
 
 impl Failures {
-    fn new() -> Failures {
-        Failures { places: Box::new([[Failure::default(); 4]; 256]) }
+    fn new(limits: &Limits) -> Failures {
+        Failures { places: Box::new([[Failure::default(); 4]; 256]), limits: limits.clone() }
     }
 
     fn row(&mut self, ip: u32) -> &mut [Failure; 4] {
@@ -250,8 +251,8 @@ impl Failures {
         // The place that the next one takes holds the tenth last.
         let tenth_last = failure.times[failure.count % FAILURES_MAX];
         if failure.count >= FAILURES_MAX && now.since(tenth_last) < SECOND_NS {
-            Limit::LoginFailures.count();
             failure.silent_until = now.plus(SECOND_NS);
+            self.limits.count(Limit::LoginFailures);
         }
     }
 }
@@ -510,7 +511,7 @@ mod tests {
 
     #[test]
     fn any_ten_failures_within_a_second_silence_not_only_those_of_one_count() {
-        let mut failures = Failures::new();
+        let mut failures = Failures::new(&Limits::PRODUCT);
         let at = |ms: u64| NOW.plus(ms * 1_000_000);
         // One that would start a fixed second, nine at its end, nine more in the next.
         failures.note(CLIENT, at(0));

@@ -3,7 +3,7 @@
 //! Consumes the log's last event and the last one that has left, about every 10 ms; produces the lag. It does not use the times
 //! in the events, because a start sends messages again that may be hours old. Must not know lines.
 
-use rialto_base::limits::Limit;
+use rialto_base::limits::{Bound, Limit, Limits};
 use rialto_base::types::{Nanos, Seq};
 use std::collections::VecDeque;
 
@@ -35,12 +35,18 @@ pub(super) struct Lag {
     /// Events that had not left when they were seen first, and when that was.
     waiting: VecDeque<(Seq, u64)>,
     is_long: Option<bool>,
+    long_ms: Bound,
 }
 
 impl Lag {
     /// Allocates; nothing else does.
-    pub(super) fn new() -> Lag {
-        Lag { awake: Awake::default(), waiting: VecDeque::with_capacity(LOOKS_MAX), is_long: None }
+    pub(super) fn new(limits: &Limits) -> Lag {
+        Lag {
+            awake: Awake::default(),
+            waiting: VecDeque::with_capacity(LOOKS_MAX),
+            is_long: None,
+            long_ms: limits.bound(Limit::FeedLagMs),
+        }
     }
 
     /// The log ends with event `committed`, and the messages up to event `left` have left. Returns the lag, ms.
@@ -58,9 +64,9 @@ impl Lag {
             has_passed = true;
         }
         let lag_ms = self.waiting.front().map_or(0, |(_, since)| (awake_ns - since) / 1_000_000);
-        if Limit::FeedLagMs.is_reached(lag_ms as usize) {
+        if self.long_ms.is_reached(lag_ms as usize) {
             self.is_long = Some(true);
-        } else if has_passed && lag_ms <= Limit::FeedLagMs.get() as u64 / CAUGHT_UP_PART {
+        } else if has_passed && lag_ms <= self.long_ms.get() as u64 / CAUGHT_UP_PART {
             self.is_long = Some(false);
         }
         lag_ms
@@ -97,7 +103,7 @@ mod tests {
     #[test]
     fn a_lag_is_long_from_five_seconds_on_until_the_feed_has_caught_up() {
         // One event comes each ms for 30 s, and one leaves in two.
-        let (mut lag, mut changes) = (Lag::new(), Vec::new());
+        let (mut lag, mut changes) = (Lag::new(&Limits::PRODUCT), Vec::new());
         for ms in (0..70_000).step_by(10) {
             let lag_ms = lag.look(Seq(ms.min(30_000)), Seq(ms / 2), at(ms));
             let true_ms = if ms < 60_000 { ms / 2 } else { 0 };
@@ -111,7 +117,7 @@ mod tests {
 
     #[test]
     fn a_publisher_that_begins_behind_does_not_say_that_it_has_caught_up() {
-        let mut lag = Lag::new();
+        let mut lag = Lag::new(&Limits::PRODUCT);
         for ms in (0..1_000).step_by(10) {
             lag.look(Seq(900), Seq(ms), at(ms));
             assert_eq!(lag.is_long(), (ms >= 900).then_some(false), "at {ms}");
@@ -120,7 +126,7 @@ mod tests {
 
     #[test]
     fn a_pause_of_the_host_is_no_lag() {
-        let mut lag = Lag::new();
+        let mut lag = Lag::new(&Limits::PRODUCT);
         assert_eq!([0, 60_000].map(|ms| lag.look(Seq(9), Seq(1), at(ms))), [0, 20]);
     }
 }

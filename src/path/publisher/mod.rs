@@ -44,7 +44,7 @@ use progress::{InStep, Place, Progress};
 use released::Note;
 use rialto_base::agent::Agent;
 use rialto_base::counters::counters;
-use rialto_base::limits::Limit;
+use rialto_base::limits::{Limit, Limits};
 use rialto_base::planted::{self, Bug};
 use rialto_base::types::{Nanos, Seq, SessionName};
 use rialto_base::wire::itch::FeedMessage;
@@ -72,7 +72,7 @@ const END_REPEATED_NS: u64 = 30_000_000_000;
 const END_OF_MESSAGES: u8 = b'C';
 
 /// What a publisher needs to know.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Debug)]
 pub struct PublisherConfig {
     /// Group and port of line A.
     pub group_a: SocketAddrV4,
@@ -82,6 +82,8 @@ pub struct PublisherConfig {
     pub session: SessionName,
     /// Midnight of the trading date: `Genesis::midnight`.
     pub midnight: Nanos,
+    /// The venue's limits.
+    pub limits: Limits,
 }
 
 counters! {
@@ -144,7 +146,6 @@ impl<P: Port> Publisher<P> {
         let mut lines = Lines::new(port_a, [config.group_a, config.group_b]);
         port_b.into_iter().for_each(|port| lines.set_port_b(port));
         Ok(Publisher {
-            config,
             lines,
             log: log.clone(),
             reader: log.reader()?,
@@ -159,9 +160,10 @@ impl<P: Port> Publisher<P> {
             progress: Progress::default(),
             recent: None,
             is_silent: false,
-            lag: Lag::new(),
+            lag: Lag::new(&config.limits),
             status: Arc::default(),
             counters: Arc::default(),
+            config,
         })
     }
 
@@ -195,7 +197,9 @@ impl<P: Port> Publisher<P> {
     /// snapshot nobody has. Err: a record of it is damaged.
     pub fn resume(&mut self) -> Result<u64, ReadError> {
         let note = self.released.note();
-        let (first, highest) = self.seek_message(|highest| first_to_send(note, highest))?;
+        let resent = self.config.limits.bound(Limit::FeedResent);
+        let (first, highest) =
+            self.seek_message(|highest| first_to_send(note, highest, &resent))?;
         // A number above all there are is of another day, or damaged.
         if note == Note::Lost || self.released.get() > highest {
             self.released.begin_with(first);
@@ -208,7 +212,7 @@ impl<P: Port> Publisher<P> {
     fn seek_message(&mut self, choose: impl Fn(u64) -> u64) -> Result<(u64, u64), ReadError> {
         let control = self.log.control();
         let last = control.map_or(Seq(0), |c| c.committed(LogIndex::Event).seq);
-        let mut back = 4 * Limit::FeedResent.get() as u64;
+        let mut back = 4 * self.config.limits.get(Limit::FeedResent) as u64;
         let (wanted, highest) = loop {
             let start = Seq(last.0.saturating_sub(back).max(1));
             let tail = Tail::read(&mut self.reader, start, last)?;
@@ -471,7 +475,7 @@ impl<P: Port> Agent for Publisher<P> {
         if drained && (self.ended || now >= self.heartbeat.due()) {
             self.speak_when_silent(now);
         } else if !drained && done == RECORDS_PER_CYCLE {
-            Limit::PublisherBatch.count();
+            self.config.limits.count(Limit::PublisherBatch);
         }
         self.lines.flush();
         if reads {

@@ -6,7 +6,7 @@
 use super::released::Note;
 use super::tail::{first_resent, first_to_send};
 use super::{Heartbeat, Publisher, RECORDS_PER_CYCLE, before_command, last_read, with_message};
-use rialto_base::limits::Limit;
+use rialto_base::limits::{Limit, Limits};
 use rialto_base::planted::{self, Bug};
 use rialto_base::types::{Nanos, Seq};
 use rialto_base::wire::itch::FeedMessage;
@@ -22,8 +22,8 @@ pub(super) struct Recent {
 }
 
 impl Recent {
-    fn new() -> Recent {
-        let messages_max = Limit::FeedResent.get();
+    fn new(limits: &Limits) -> Recent {
+        let messages_max = limits.get(Limit::FeedResent);
         Recent { messages: VecDeque::with_capacity(messages_max), messages_max }
     }
 
@@ -43,11 +43,12 @@ impl<P: Port> Publisher<P> {
     /// Cost and errors are the same.
     pub fn start_silent(&mut self) -> Result<(), ReadError> {
         let note = self.released.note();
-        self.recent = Some(Recent::new());
+        let resent = self.config.limits.bound(Limit::FeedResent);
+        self.recent = Some(Recent::new(&self.config.limits));
         self.is_silent = true;
         let (first, _) = self.seek_message(|highest| match note {
-            Note::Sent(last) => first_resent(last.min(highest)),
-            _ => first_to_send(note, highest),
+            Note::Sent(last) => first_resent(last.min(highest), &resent),
+            _ => first_to_send(note, highest, &resent),
         })?;
         if note == Note::Lost {
             self.released.begin_with(first);
@@ -75,7 +76,7 @@ impl<P: Port> Publisher<P> {
 
     /// Returns the records read, and the last event of the last command that was read whole, if that is known.
     fn read_released(&mut self, released: u64) -> Result<(usize, Option<Seq>), ReadError> {
-        let recent = self.recent.get_or_insert_with(Recent::new);
+        let recent = self.recent.get_or_insert_with(|| Recent::new(&self.config.limits));
         let mut whole = None;
         for read in 0..RECORDS_PER_CYCLE {
             let Some(record) = self.reader.next()? else {
@@ -110,8 +111,8 @@ impl<P: Port> Publisher<P> {
     /// A turn begins: sends the messages in memory again, about 30 packets a line. The next cycles send what follows
     /// them, and a heartbeat or the end of session.
     pub fn take_over(&mut self, now: Nanos) {
-        let Publisher { lines, packet, packets, counters, recent, .. } = self;
-        let recent = &recent.get_or_insert_with(Recent::new).messages;
+        let Publisher { lines, packet, packets, counters, recent, config, .. } = self;
+        let recent = &recent.get_or_insert_with(|| Recent::new(&config.limits)).messages;
         // A packet that an earlier turn left open is dropped here. Its messages are among the recent ones.
         let first = packet.next() - recent.len() as u64;
         let before = *packets;

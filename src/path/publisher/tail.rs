@@ -3,7 +3,7 @@
 //! Consumes a range of records; produces their feed numbers. Must not know packets or lines.
 
 use super::released::Note;
-use rialto_base::limits::Limit;
+use rialto_base::limits::Bound;
 use rialto_base::types::Seq;
 use rialto_exchange::event::EventHead;
 use rialto_store::{ReadError, Reader};
@@ -43,8 +43,8 @@ impl Tail {
 }
 
 /// The first message to send from a log whose last one is `highest`: the first that may not have left, or an earlier one.
-pub(super) fn first_to_send(note: Note, highest: u64) -> u64 {
-    let repeated = first_resent(highest);
+pub(super) fn first_to_send(note: Note, highest: u64, resent: &Bound) -> u64 {
+    let repeated = first_resent(highest, resent);
     match note {
         Note::Sent(last) => repeated.min(last.saturating_add(1)),
         Note::NothingSent { first } => repeated.min(first),
@@ -52,7 +52,7 @@ pub(super) fn first_to_send(note: Note, highest: u64) -> u64 {
     }
 }
 
-/// The first of the [`Limit::FeedResent`] messages that end with message `last`.
-pub(super) fn first_resent(last: u64) -> u64 {
-    last + 1 - Limit::FeedResent.cut(last as usize) as u64
+/// The first of the `resent` messages that end with message `last`.
+pub(super) fn first_resent(last: u64, resent: &Bound) -> u64 {
+    last + 1 - resent.cut(last as usize) as u64
 }

@@ -3,7 +3,7 @@
 //! Consumes who asks, what an answer has cost, and the time; produces whether a host may have another answer. A bounded table;
 //! a host whose bucket is full again says no more than no entry, and is what gives way. Must not know requests.
 
-use rialto_base::limits::Limit;
+use rialto_base::limits::Bound;
 use rialto_base::types::Nanos;
 use rialto_base::wire::mold::PAYLOAD_BYTES_MAX;
 use std::collections::BTreeMap;
@@ -83,15 +83,15 @@ pub struct Budget {
     per_host: Rate,
     all: Rate,
     hosts: Vec<(Ipv4Addr, Bucket)>,
-    hosts_max: usize,
+    hosts_max: Bound,
     places: BTreeMap<Ipv4Addr, usize>,
     total: Bucket,
 }
 
 impl Budget {
     /// Nobody has asked yet. `hosts_max` addresses at a time.
-    pub fn new(per_host: Rate, all: Rate, hosts_max: usize) -> Budget {
-        let (hosts, total) = (Vec::with_capacity(hosts_max), Bucket::full(&all, Nanos(0)));
+    pub fn new(per_host: Rate, all: Rate, hosts_max: Bound) -> Budget {
+        let (hosts, total) = (Vec::with_capacity(hosts_max.get()), Bucket::full(&all, Nanos(0)));
         Budget { per_host, all, hosts, hosts_max, places: BTreeMap::new(), total }
     }
 
@@ -108,11 +108,10 @@ impl Budget {
             return Some(*place);
         }
         let fresh = (address, Bucket::full(per_host, now));
-        let place = if hosts.len() < *hosts_max {
+        let place = if !hosts_max.is_reached(hosts.len()) {
             hosts.push(fresh);
             hosts.len() - 1
         } else {
-            Limit::RepairClients.count();
             let place = (0..hosts.len()).find(|&place| {
                 is_idle(place) && hosts[place].1.has(per_host.burst_bytes, per_host, now)
             })?;
@@ -144,9 +143,14 @@ impl Budget {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use rialto_base::limits::{Limit, Limits};
 
     const RATE: Rate = Rate { bytes_per_second: 100_000, burst_bytes: 5_000 };
     const PLENTY: Rate = Rate { bytes_per_second: 1 << 30, burst_bytes: 1 << 30 };
+
+    fn hosts(most: usize) -> Bound {
+        Limits::PRODUCT.with(Limit::RepairClients, most).bound(Limit::RepairClients)
+    }
 
     fn place(budget: &mut Budget, host: u8, ms: u64) -> Option<usize> {
         budget.place(Ipv4Addr::new(10, 0, 0, host), |_| true, Nanos(ms * 1_000_000))
@@ -165,7 +169,7 @@ mod tests {
 
     #[test]
     fn the_burst_then_the_rate() {
-        let mut budget = Budget::new(RATE, PLENTY, 4);
+        let mut budget = Budget::new(RATE, PLENTY, hosts(4));
         assert_eq!(had(&mut budget, 1, 0..1, 0), 5);
         assert_eq!(had(&mut budget, 1, 1..1_001, 0), 100);
         assert_eq!(had(&mut budget, 2, 1_001..1_002, 0), 5, "hosts do not share");
@@ -174,7 +178,7 @@ mod tests {
 
     #[test]
     fn a_host_gets_an_eighth_of_the_time_at_most() {
-        let mut budget = Budget::new(Rate::of_host(5_000_000), PLENTY, 4);
+        let mut budget = Budget::new(Rate::of_host(5_000_000), PLENTY, hosts(4));
         had(&mut budget, 1, 0..1_000, 350_000);
         let busy_ms = had(&mut budget, 1, 1_000..2_000, 350_000) * 350 / 1_000;
         assert!((110..=125).contains(&busy_ms), "{busy_ms} ms");
@@ -182,7 +186,8 @@ mod tests {
 
     #[test]
     fn all_together_are_bounded() {
-        let mut budget = Budget::new(RATE, Rate { bytes_per_second: 1, burst_bytes: 7_000 }, 4);
+        let mut budget =
+            Budget::new(RATE, Rate { bytes_per_second: 1, burst_bytes: 7_000 }, hosts(4));
         assert_eq!(had(&mut budget, 1, 0..1, 0), 5);
         assert_eq!(had(&mut budget, 2, 0..1, 0), 2);
         assert_eq!(budget.admit(1, 1_000, Nanos(1)), Admission::AllExhausted);
@@ -190,7 +195,7 @@ mod tests {
 
     #[test]
     fn the_table_is_bounded_and_idle_hosts_give_way() {
-        let mut budget = Budget::new(RATE, PLENTY, 3);
+        let mut budget = Budget::new(RATE, PLENTY, hosts(3));
         for host in 1..=3 {
             assert_eq!(had(&mut budget, host, 0..1, 0), 5);
         }

@@ -31,7 +31,7 @@ pub use uses::{Use, Uses};
 use crate::publisher::Released;
 use rialto_base::agent::Agent;
 use rialto_base::counters::counters;
-use rialto_base::limits::Limit;
+use rialto_base::limits::{Bound, Limit, Limits};
 use rialto_base::types::{Nanos, Seq, SessionName};
 use rialto_base::wire::mold::PAYLOAD_BYTES_MAX;
 use rialto_exchange::event::EventHead;
@@ -53,12 +53,12 @@ pub struct RetransmitterConfig {
     pub per_client: Rate,
     /// Bytes per second of all clients.
     pub all: Rate,
-    /// Clients that can be repaired at a time.
-    pub clients_max: usize,
     /// Sources that may ask.
     pub allowed: Subscribers,
     /// Longest answer, 500 to 1,400 bytes.
     pub packet_bytes: usize,
+    /// The venue's limits.
+    pub limits: Limits,
 }
 
 impl RetransmitterConfig {
@@ -72,9 +72,9 @@ impl RetransmitterConfig {
             midnight,
             per_client: Rate::of_host(5_000_000),
             all: Rate::of_all(40_000_000),
-            clients_max: Limit::RepairClients.get(),
             allowed: Subscribers::anybody(),
             packet_bytes: PAYLOAD_BYTES_MAX,
+            limits: Limits::PRODUCT,
         }
     }
 }
@@ -102,6 +102,7 @@ counters! {
 pub struct Retransmitter<P: Port> {
     server: RepairServer<P>,
     follower: Reader,
+    batch: Bound,
     stored: Stored,
     released: Released,
     counters: Arc<RetransmitterCounters>,
@@ -121,22 +122,18 @@ impl<P: Port> Retransmitter<P> {
             midnight,
             per_client,
             all,
-            clients_max,
             allowed,
             packet_bytes,
+            limits,
         } = config;
-        let rules = RepairRules {
-            per_host: per_client,
-            all,
-            hosts_max: clients_max,
-            allowed,
-            packet_bytes,
-        };
+        let batch = limits.bound(Limit::RepairBatch);
+        let rules = RepairRules { per_host: per_client, all, allowed, packet_bytes, limits };
         let server = RepairServer::new(rules, port);
         Ok(Retransmitter {
             counters: server.counters().clone(),
             server,
             follower: log.reader()?.trusted(),
+            batch,
             stored: Stored::new(log, session, midnight)?,
             released,
         })
@@ -175,7 +172,7 @@ impl<P: Port> Retransmitter<P> {
 
     /// Notes where the next messages stand.
     fn follow(&mut self) -> usize {
-        for read in 0..Limit::RepairBatch.get() {
+        for read in 0..self.batch.get() {
             match self.follower.next() {
                 Ok(Some(record)) => {
                     if let Some(head) = EventHead::get(record.payload)
@@ -192,8 +189,8 @@ impl<P: Port> Retransmitter<P> {
                 }
             }
         }
-        Limit::RepairBatch.count();
-        Limit::RepairBatch.get()
+        self.batch.count();
+        self.batch.get()
     }
 }
 

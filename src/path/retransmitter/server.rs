@@ -9,6 +9,7 @@ use super::budget::{Admission, Budget, Rate};
 use super::uses::Uses;
 use super::waiting::{Pushed, Request, Waiting};
 use super::{RetransmitterCounters, Subscribers};
+use rialto_base::limits::{Limit, Limits};
 use rialto_base::planted::{self, Bug};
 use rialto_base::types::{Nanos, SessionName};
 use rialto_base::wire::mold::{self, PAYLOAD_BYTES_MAX};
@@ -52,19 +53,19 @@ pub struct Answer {
     pub work_ns: u64,
 }
 
-/// The limits of a repair server.
+/// The rules of a repair server.
 #[derive(Clone, Debug)]
 pub struct RepairRules {
     /// Of each IPv4 address.
     pub per_host: Rate,
     /// Of all together.
     pub all: Rate,
-    /// Hosts that can be repaired at a time.
-    pub hosts_max: usize,
     /// Who may ask.
     pub allowed: Subscribers,
     /// Longest answer, 500 to 1,400 bytes.
     pub packet_bytes: usize,
+    /// How many hosts, and how many of their requests, may wait.
+    pub limits: Limits,
 }
 
 /// See the module's head.
@@ -82,23 +83,26 @@ pub struct RepairServer<P: Port> {
     share: Option<(u64, i64)>,
     uses: Arc<Uses>,
     counters: Arc<RetransmitterCounters>,
+    limits: Limits,
 }
 
 impl<P: Port> RepairServer<P> {
     /// Answers on `port`. Later it allocates only for a new address, and when a host has more requests waiting than ever before.
     pub fn new(rules: RepairRules, port: P) -> RepairServer<P> {
-        let RepairRules { per_host, all, hosts_max, allowed, packet_bytes } = rules;
+        let RepairRules { per_host, all, allowed, packet_bytes, limits } = rules;
+        let hosts_max = limits.get(Limit::RepairClients);
         RepairServer {
             port,
             allowed,
             packet_bytes,
-            budget: Budget::new(per_host, all, hosts_max),
+            budget: Budget::new(per_host, all, limits.bound(Limit::RepairClients)),
             waiting: std::iter::repeat_with(Waiting::default).take(hosts_max).collect(),
             turns: VecDeque::with_capacity(hosts_max),
             window: Window::new(WINDOW_MIN, WINDOW_MAX),
             share: None,
             uses: Arc::default(),
             counters: Arc::default(),
+            limits,
         }
     }
 
@@ -169,7 +173,7 @@ impl<P: Port> RepairServer<P> {
                 turns.push_back(place);
             }
             let request = Request { from, first: header.sequence, count: header.count, at: now };
-            match waiting[place].push(request) {
+            match waiting[place].push(request, &self.limits) {
                 Pushed::Waits => {}
                 Pushed::Repeated => counters.repeated.add(1),
                 Pushed::NoRoom => {

@@ -46,7 +46,7 @@ impl Stored {
     ) -> Result<Stored, StoreError> {
         let cursor = |_| Ok(Cursor { reader: log.reader()?, next: 0, position: 0 });
         let cursors = (0..READERS).map(cursor).collect::<Result<_, StoreError>>()?;
-        Ok(Stored { session, midnight, index: FeedIndex::default(), cursors })
+        Ok(Stored { session, midnight, index: FeedIndex::new(log.limits()), cursors })
     }
 
     pub(super) fn session(&self) -> SessionName {

@@ -3,7 +3,7 @@
 //! Consumes requests; produces the next one to answer. The host's ports take turns, so subscribers behind one address get equal
 //! parts. Each port's requests keep their order. Must not know budgets or messages.
 
-use rialto_base::limits::Limit;
+use rialto_base::limits::{Limit, Limits};
 use rialto_base::types::Nanos;
 use std::net::SocketAddrV4;
 
@@ -47,7 +47,7 @@ impl Waiting {
     }
 
     /// Adds a request. The first of each port has room of its own.
-    pub(super) fn push(&mut self, request: Request) -> Pushed {
+    pub(super) fn push(&mut self, request: Request, limits: &Limits) -> Pushed {
         let (mut ports, mut newest) = (0, None);
         for (index, (waiting, is_newest)) in self.requests.iter_mut().enumerate() {
             if (waiting.from, waiting.first) == (request.from, request.first) {
@@ -60,10 +60,10 @@ impl Waiting {
             }
         }
         match newest {
-            Some(_) if Limit::RepairRequests.is_reached(self.requests.len() - ports) => {
+            Some(_) if limits.is_reached(Limit::RepairRequests, self.requests.len() - ports) => {
                 return Pushed::NoRoom;
             }
-            None if Limit::RepairPorts.is_reached(ports) => return Pushed::NoRoom,
+            None if limits.is_reached(Limit::RepairPorts, ports) => return Pushed::NoRoom,
             Some(index) => self.requests[index].1 = false,
             None => {}
         }
@@ -125,7 +125,7 @@ mod tests {
     fn ports_take_turns_and_a_repeat_is_answered_once() {
         let mut waiting = Waiting::default();
         for (port, first) in [(7, 3), (7, 1), (7, 3), (7, 99), (7, 2), (5, 1), (9, 1), (9, 4)] {
-            assert_ne!(waiting.push(request(port, first, 0)), Pushed::NoRoom);
+            assert_ne!(waiting.push(request(port, first, 0), &Limits::PRODUCT), Pushed::NoRoom);
         }
         assert_eq!(answers(&mut waiting, 50), [(5, 1), (7, 3), (9, 1), (7, 1), (9, 4), (7, 2)]);
         assert_eq!(answers(&mut waiting, 99), [(7, 99)], "it has waited until its message left");
@@ -134,11 +134,13 @@ mod tests {
     #[test]
     fn a_port_that_fills_the_queue_leaves_each_other_one_a_request() {
         let mut waiting = Waiting::default();
-        let taken =
-            (1..3_000).filter(|&first| waiting.push(request(7, first, 0)) == Pushed::Waits).count();
+        let taken = (1..3_000)
+            .filter(|&first| waiting.push(request(7, first, 0), &Limits::PRODUCT) == Pushed::Waits)
+            .count();
         assert_eq!(taken, 1 + Limit::RepairRequests.product());
-        let ports =
-            (100..1_000).filter(|&port| waiting.push(request(port, 1, 0)) == Pushed::Waits).count();
+        let ports = (100..1_000)
+            .filter(|&port| waiting.push(request(port, 1, 0), &Limits::PRODUCT) == Pushed::Waits)
+            .count();
         assert_eq!(ports + 1, Limit::RepairPorts.product());
     }
 
@@ -146,12 +148,12 @@ mod tests {
     fn the_one_open_request_of_a_port_outlives_the_others() {
         let mut waiting = Waiting::default();
         for (port, first) in [(7, 1), (7, 2), (8, 1)] {
-            waiting.push(request(port, first, 0));
+            waiting.push(request(port, first, 0), &Limits::PRODUCT);
         }
         let mut dropped = Vec::new();
         for ms in [1_000, 1_001, 10_000, 10_001] {
             waiting.drop_stale(request(0, 0, ms).at, |stale| dropped.push((ms, stale.first)));
-            waiting.push(request(8, 1, ms));
+            waiting.push(request(8, 1, ms), &Limits::PRODUCT);
         }
         assert_eq!(dropped, [(1_001, 1), (10_001, 2)]);
         assert_eq!(answers(&mut waiting, 9), [(8, 1)]);

@@ -10,7 +10,7 @@
 
 use rialto_base::agent::Agent;
 use rialto_base::counters::{ReceiptBoard, counters};
-use rialto_base::limits::{Bound, Limit};
+use rialto_base::limits::{Bound, Limit, Limits};
 use rialto_base::ring::{Consumer, Full, Producer};
 use rialto_base::types::*;
 use rialto_exchange::command::{COMMAND_BYTES_MAX, Command, MessageHead, kind};
@@ -44,7 +44,7 @@ pub trait Commands {
     fn has_room(&self) -> bool;
 
     /// Counts the [`Limit`] that leaves no room, if one does. [`Commands::has_room`] is too hot for that.
-    fn count_no_room(&self) {}
+    fn count_no_room(&self, _limits: &Limits) {}
 
     /// Takes one command; false = no room, nothing was taken. O(1).
     fn put(&mut self, command: &Command<'_>, now: Nanos) -> bool;
@@ -63,8 +63,8 @@ impl Commands for Producer {
         Producer::has_room(self)
     }
 
-    fn count_no_room(&self) {
-        Limit::GatewayRingSlots.count();
+    fn count_no_room(&self, limits: &Limits) {
+        limits.count(Limit::GatewayRingSlots);
     }
 
     #[inline]
@@ -90,6 +90,8 @@ pub struct InboundOptions {
     pub receipts: Arc<ReceiptBoard>,
     /// Gateways' rings and the timer's.
     pub rings: Vec<Consumer>,
+    /// The venue's limits.
+    pub limits: Limits,
 }
 
 /// Pushes a command into a ring of the inbound sequencer: for who is neither gateway nor timer
@@ -111,6 +113,7 @@ pub struct Inbound {
     own: usize,
     own_batch: Bound,
     ring_batch: Bound,
+    genesis_record_bytes: Bound,
 }
 
 /// The log's end, where number and time are given.
@@ -166,9 +169,18 @@ impl Inbound {
             receipts: options.receipts,
             counters: Arc::default(),
         };
-        let InboundOptions { control, policy, rings, .. } = options;
-        let (own_batch, ring_batch) = (Limit::OwnBatch.bound(), Limit::RingBatch.bound());
-        Inbound { log, control, policy, rings, turn: 0, own: 0, own_batch, ring_batch }
+        let InboundOptions { control, policy, rings, limits, .. } = options;
+        Inbound {
+            log,
+            control,
+            policy,
+            rings,
+            turn: 0,
+            own: 0,
+            own_batch: limits.bound(Limit::OwnBatch),
+            ring_batch: limits.bound(Limit::RingBatch),
+            genesis_record_bytes: limits.bound(Limit::GenesisRecordBytes),
+        }
     }
 
     /// Its counters.
@@ -198,11 +210,11 @@ impl Inbound {
         now: Nanos,
         mut make_room: impl FnMut() -> bool,
     ) -> Result<Seq, AppendError> {
-        let max = self.log.writer.payload_bytes_max().min(Limit::GenesisRecordBytes.get());
+        let max = self.log.writer.payload_bytes_max().min(self.genesis_record_bytes.get());
         let mut last = Seq(0);
         for payload in genesis.payloads(max) {
             if last > Seq(0) {
-                Limit::GenesisRecordBytes.count();
+                self.genesis_record_bytes.count();
             }
             last = loop {
                 match self.append_now(kind::GENESIS, payload, now) {
@@ -295,7 +307,7 @@ impl Inbound {
                 Some(Err(AppendError::TooLong)) => panic!("command longer than a segment"),
             }
         }
-        Limit::RingBatch.count();
+        self.ring_batch.count();
         true
     }
 }
@@ -308,9 +320,9 @@ impl Commands for Inbound {
         self.own < self.own_batch.get() && self.log.writer.has_room(record_bytes(COMMAND_BYTES_MAX))
     }
 
-    fn count_no_room(&self) {
+    fn count_no_room(&self, limits: &Limits) {
         if self.own >= self.own_batch.get() {
-            Limit::OwnBatch.count();
+            limits.count(Limit::OwnBatch);
         }
     }
 

@@ -6,7 +6,7 @@
 //! for byte, and appends what is missing. Must not know what an event says.
 
 use rialto_base::counters::counters;
-use rialto_base::limits::Limit;
+use rialto_base::limits::{Bound, Limit};
 use rialto_base::planted::{self, Bug};
 use rialto_base::types::*;
 use rialto_exchange::event::{Event, EventSink};
@@ -74,6 +74,8 @@ pub struct Outbound {
     existing: Option<Reader>,
     fault: Option<OutboundError>,
     spill: VecDeque<Spilled>,
+    /// What `spill` holds before it grows.
+    spill_room: Bound,
     counters: Arc<OutboundCounters>,
 }
 
@@ -88,6 +90,7 @@ impl Outbound {
         term: u32,
         sessions: usize,
     ) -> Outbound {
+        let spill_room = existing.limits().bound(Limit::SpilledEvents);
         Outbound {
             writer,
             control,
@@ -96,7 +99,8 @@ impl Outbound {
             previous: vec![0; sessions],
             existing: Some(existing),
             fault: None,
-            spill: VecDeque::with_capacity(Limit::SpilledEvents.get()),
+            spill: VecDeque::with_capacity(spill_room.get()),
+            spill_room,
             counters: Arc::default(),
         }
     }
@@ -253,8 +257,8 @@ impl Outbound {
         if !self.spill.is_empty() || !self.append_any(time, event) {
             // A command cannot be taken back half-way, so its events wait in memory and the engine
             // applies nothing more until they are in the log.
-            if self.spill.len() == Limit::SpilledEvents.get() {
-                Limit::SpilledEvents.count();
+            if self.spill.len() == self.spill_room.get() {
+                self.spill_room.count();
             }
             self.spill.push_back(Spilled { time, event: *event });
             self.counters.spilled.add(1);

@@ -22,7 +22,7 @@ fn bench(schedule: Schedule, slots: usize) -> Bench {
     let (producer, ring) = ring(slots);
     let (board, status) = (SessionBoard::new(2), EngineStatus::new());
     status.set_applied(Seq(1), START);
-    let timer = Timer::new(producer, board.clone(), status.clone(), schedule);
+    let timer = Timer::new(producer, board.clone(), status.clone(), schedule, &Limits::PRODUCT);
     Bench { timer, ring, board, status }
 }
 
@@ -268,7 +268,8 @@ fn many_sessions_are_looked_at_in_several_short_cycles_or_after_one_sleep() {
         let (producer, mut ring) = ring(64);
         let (board, status) = (SessionBoard::new(1_000), EngineStatus::new());
         status.set_phase(Phase::Open);
-        let mut timer = Timer::new(producer, board.clone(), status, Schedule::OpenAtOnce);
+        let mut timer =
+            Timer::new(producer, board.clone(), status, Schedule::OpenAtOnce, &Limits::PRODUCT);
         timer.duty_cycle(START);
         timer.duty_cycle(START.plus(SCAN_NS - cycle_ns));
         let withdrawn = Binding { withdrawn: true, generation: 3, ..Binding::NONE };

@@ -4,7 +4,7 @@
 //! exchange's look-ahead first gets them where they lie in the log. That changes no result. Must not know who applies the
 //! records.
 
-use rialto_base::limits::Limit;
+use rialto_base::limits::{Bound, Limit};
 use rialto_base::types::*;
 use rialto_exchange::Exchange;
 use rialto_exchange::ahead::{BURST_RESTING_MIN, has_many_positions, warm};
@@ -22,12 +22,14 @@ pub struct Coming {
     warmed: u64,
     /// Resting orders from which it looks ahead. The first burst shows it the exchange, and sets this.
     orders_min: u32,
+    look_ahead_orders: Bound,
 }
 
 impl Coming {
     /// Reads on where `reader` stands.
     pub fn new(reader: Reader) -> Coming {
-        Coming { reader, warmed: 0, orders_min: 0 }
+        let look_ahead_orders = reader.limits().bound(Limit::LookAheadOrders);
+        Coming { reader, warmed: 0, orders_min: 0, look_ahead_orders }
     }
 
     /// The next record to apply to `exchange`, `None` when there is none now. O(1), and never allocates.
@@ -52,12 +54,12 @@ impl Coming {
     fn look_ahead(&mut self, exchange: &Exchange) {
         // Builds for tests look ahead however small the venue is, so that all of them go this way.
         if !cfg!(debug_assertions) && !has_many_positions(exchange) {
-            self.orders_min = Limit::LookAheadOrders.get() as u32;
+            self.orders_min = self.look_ahead_orders.get() as u32;
         }
         if exchange.open_orders() < self.orders_min {
             return;
         }
-        Limit::LookAheadOrders.count();
+        self.look_ahead_orders.count();
         let mut waiting = self.reader.waiting();
         warm(exchange, &mut waiting);
         self.warmed = waiting.position();

@@ -60,6 +60,11 @@ impl Hasher {
         self.commands
     }
 
+    /// True if its last command has completed a piece of seal 2.
+    pub(super) fn is_at_end_of_piece(&self) -> bool {
+        self.pieces.format != SealFormat::One && self.commands == self.pieces.commands
+    }
+
     /// Takes the next command: the bytes of its record that the record's checksum covers. Seal 2 puts the record's length
     /// before them. O(its length).
     pub fn add(&mut self, record: &Record<'_>) {
@@ -75,9 +80,6 @@ impl Hasher {
         bytes.extend_from_slice(record.payload);
         self.commands += 1;
         if self.commands - self.pieces.commands == self.pieces.piece_commands() {
-            if self.pieces.format != SealFormat::One {
-                Limit::SealPiece.count();
-            }
             let hash = finish(std::mem::replace(&mut self.context, Context::new(&SHA256)), bytes);
             self.pieces = Progress { commands: self.commands, hash, whole: hash, ..self.pieces };
             bytes.clear();

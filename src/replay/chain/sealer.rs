@@ -193,6 +193,9 @@ impl Sealer {
         for done in 0..most {
             let Some(record) = reader.next()? else { return Ok(done) };
             hasher.add(&record);
+            if hasher.is_at_end_of_piece() {
+                self.log.limits().count(Limit::SealPiece);
+            }
             if record.kind == kind::END_OF_DAY {
                 self.due = Some(Nanos(0));
             }
@@ -202,7 +205,8 @@ impl Sealer {
 
     /// Hashes as many commands as `limit` allows, and returns how many.
     fn hash_up_to(&mut self, limit: Limit) -> Result<usize, Unreadable> {
-        Ok(limit.cut(self.hash(limit.get() as u64)? as usize))
+        let most = self.log.limits().bound(limit);
+        Ok(most.cut(self.hash(most.get() as u64)? as usize))
     }
 
     /// Hashes the whole log.
@@ -264,9 +268,9 @@ impl Sealer {
         }
         let done =
             self.hash_up_to(Limit::SealBatch).inspect_err(|error| self.report(error)).unwrap_or(0);
-        let interval_ns = Limit::SealIntervalMs.get() as u64 * 1_000_000;
+        let interval_ns = self.log.limits().get(Limit::SealIntervalMs) as u64 * 1_000_000;
         if self.waiting.is_none() && now >= *self.due.get_or_insert(now.plus(interval_ns)) {
-            Limit::SealIntervalMs.count();
+            self.log.limits().count(Limit::SealIntervalMs);
             (self.waiting, self.due) = (Some(self.progress()), None);
         }
         let archived = self.control.archived(LogIndex::Command).seq.0;

@@ -3,7 +3,7 @@
 use super::{Reach, SessionTrail, Trail};
 use crate::feed_index::FeedIndex;
 use bytes::{Buf, BufMut, TryGetError};
-use rialto_base::limits::Limit;
+use rialto_base::limits::{Limit, Limits};
 use rialto_base::types::*;
 use rialto_store::{LogIndex, OpenMode, Storage, data_dir};
 use std::io;
@@ -153,7 +153,7 @@ fn write_draft(storage: &dyn Storage, draft: &Path, bytes: &[u8]) -> io::Result<
     let file = storage.open(draft, OpenMode::Create)?;
     let mut at = 0;
     while at < bytes.len() {
-        let end = at + Limit::SnapshotPieceBytes.cut(bytes.len() - at);
+        let end = at + storage.limits().cut(Limit::SnapshotPieceBytes, bytes.len() - at);
         file.write_all_at(&bytes[at..end], at as u64)?;
         file.sync_data()?;
         at = end;
@@ -163,7 +163,7 @@ fn write_draft(storage: &dyn Storage, draft: &Path, bytes: &[u8]) -> io::Result<
 
 /// Reads a file and checks all that can be checked without the logs.
 pub fn read(storage: &dyn Storage, path: &Path) -> Result<Snapshot, SnapshotError> {
-    Snapshot::decode(&storage.read(path).map_err(SnapshotError::Read)?)
+    Snapshot::decode(&storage.read(path).map_err(SnapshotError::Read)?, storage.limits())
 }
 
 impl Snapshot {
@@ -198,8 +198,8 @@ impl Snapshot {
         file
     }
 
-    /// The other way round; any other bytes are an error.
-    pub fn decode(bytes: &[u8]) -> Result<Snapshot, SnapshotError> {
+    /// The other way round, with the `limits` of the venue that wrote it. Any other bytes are an error.
+    pub fn decode(bytes: &[u8], limits: &Limits) -> Result<Snapshot, SnapshotError> {
         use SnapshotError::{Damaged, Inconsistent, Length};
         let mut header = bytes.get(..HEADER_BYTES).ok_or(Length)?;
         let sum = crc32c::crc32c(&header[16..]);
@@ -245,7 +245,7 @@ impl Snapshot {
         if crc32c::crc32c(exchange) != sums[1] {
             return Err(Damaged("exchange"));
         }
-        let trail = get_trail(trail)?;
+        let trail = get_trail(trail, limits)?;
         if reach.iter().any(|r| r.seq.0 == 0 || r.start == 0 || r.start >= r.end) {
             return Err(Inconsistent("positions"));
         }
@@ -276,15 +276,15 @@ fn put_noted(out: &mut Vec<u8>, noted: &[u64]) {
     noted.iter().for_each(|&position| out.put_u64_le(position));
 }
 
-fn get_trail(mut bytes: &[u8]) -> Result<Trail, SnapshotError> {
+fn get_trail(mut bytes: &[u8], limits: &Limits) -> Result<Trail, SnapshotError> {
     let bytes = &mut bytes;
     let last = bytes.try_get_u64_le()?;
     let [sessions, day_ended] = [bytes.try_get_u32_le()?, bytes.try_get_u32_le()?];
     if day_ended > 1 {
         return Err(SnapshotError::Inconsistent("flags"));
     }
-    let feed = FeedIndex { last, noted: get_noted(bytes)? };
-    let mut trail = Trail { sessions: Vec::new(), feed, day_ended: day_ended == 1 };
+    let feed = FeedIndex::of(last, get_noted(bytes)?, limits);
+    let mut trail = Trail { feed, day_ended: day_ended == 1, ..Trail::new(0, limits) };
     for _ in 0..sessions {
         let mut word = || bytes.try_get_u64_le();
         let [applied, report, position, login, ended] =

@@ -58,13 +58,14 @@ impl Saver {
         every_ns: u64,
         written: Seq,
     ) -> Saver {
+        let every_commands = storage.limits().get(Limit::SnapshotCommands) as u64;
         Saver {
             storage,
             dir,
             control,
             segment_bytes,
             every_ns,
-            every_commands: Limit::SnapshotCommands.get() as u64,
+            every_commands,
             due: None,
             saved_at: Nanos(0),
             written,
@@ -89,7 +90,7 @@ impl Saver {
     /// Takes the bytes of a snapshot's file. [`Saver::save`] writes them.
     pub fn offer(&mut self, reach: [Reach; 2], bytes: Vec<u8>) {
         if reach[0].seq.0.saturating_sub(self.tried.0) >= self.every_commands {
-            Limit::SnapshotCommands.count();
+            self.storage.limits().count(Limit::SnapshotCommands);
         }
         (self.tried, self.waiting) = (reach[0].seq, Some((reach, bytes)));
     }

@@ -1,7 +1,6 @@
 //! What a start does with snapshots: the newest that fits the logs, and what is done with the others.
 
 use super::{Reach, Snapshot, SnapshotError, list, name_of, read};
-use rialto_base::limits::Limit;
 use rialto_base::types::*;
 use rialto_exchange::Exchange;
 use rialto_exchange::event::{Event, EventBody, EventHead};
@@ -146,7 +145,7 @@ fn check_trail(events: &Log, snapshot: &Snapshot) -> Result<(), SnapshotError> {
             fits &= position == 0 || at(position).is_some_and(|event| test(&event));
         };
         check(session.position, &|e| is(&e.head, session.report));
-        let noted = (session.noted.len() * Limit::ReportStride.get()) as u64;
+        let noted = session.noted.len() as u64 * trail.report_stride;
         check(session.noted.last().copied().unwrap_or(0), &|e| is(&e.head, noted));
         let login = |e: &Event| matches!(e.body, EventBody::LoggedIn(_));
         check(session.login, &|e| is(&e.head, 0) && login(e));

@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::feed_index::FeedIndex;
+use rialto_base::limits::{Limit, Limits};
 use rialto_store::{Faults, LogIndex, MemoryStorage, Storage, Tier};
 use std::path::Path;
 
@@ -28,23 +29,40 @@ fn snapshot() -> Snapshot {
         state_hash: 0x1234_5678_9ABC_DEF0,
         trail: Trail {
             sessions: vec![session(700, 4_200), session(0, 0), session(256, 4_300)],
-            feed: FeedIndex { last: 130, noted: vec![4_096, 20_000, 40_000] },
+            feed: FeedIndex::of(130, vec![4_096, 20_000, 40_000], &Limits::PRODUCT),
             day_ended: false,
+            report_stride: REPORT_STRIDE,
         },
         exchange: (0..=255).collect(),
     }
+}
+
+fn decode(bytes: &[u8]) -> Result<Snapshot, SnapshotError> {
+    Snapshot::decode(bytes, &Limits::PRODUCT)
 }
 
 #[test]
 fn comes_back_as_it_was_written() {
     let snapshot = snapshot();
     let bytes = snapshot.encode();
-    assert_eq!(Snapshot::decode(&bytes).unwrap(), snapshot);
+    assert_eq!(decode(&bytes).unwrap(), snapshot);
     let trail = 16 + 8 + 3 * 8 + 3 * 48 + 3 * 8;
     assert_eq!(bytes.len(), file::HEADER_BYTES + trail + 256);
     assert_eq!(&bytes[..8], b"RIALTOSN");
     assert_eq!(bytes[64..72], 500u64.to_le_bytes(), "commands covered, as the page says");
     assert_eq!(bytes[112..120], 900u64.to_le_bytes(), "events covered");
+}
+
+#[test]
+fn a_reader_has_the_limits_of_the_writer_from_the_storage() {
+    let limits = Limits::PRODUCT.with(Limit::ReportStride, 300);
+    let writer = MemoryStorage::new(1, Path::new("/memory")).with_limits(&limits);
+    let mut snapshot = snapshot();
+    snapshot.trail.report_stride = 300;
+    snapshot.trail.sessions[2].noted.clear();
+    let (path, _) = write(&writer, Path::new("/"), &snapshot).unwrap();
+    assert_eq!(read(&writer.process(), &path).unwrap(), snapshot);
+    assert!(decode(&snapshot.encode()).is_err());
 }
 
 #[test]
@@ -54,12 +72,12 @@ fn every_flipped_byte_and_every_cut_is_refused() {
         for mask in [0x01, 0x80, 0xFF] {
             let mut damaged = bytes.clone();
             damaged[at] ^= mask;
-            assert!(Snapshot::decode(&damaged).is_err(), "byte {at} ^ {mask:02x}");
+            assert!(decode(&damaged).is_err(), "byte {at} ^ {mask:02x}");
         }
-        assert!(Snapshot::decode(&bytes[..at]).is_err(), "cut at {at}");
+        assert!(decode(&bytes[..at]).is_err(), "cut at {at}");
     }
     let longer = [&bytes[..], &[0]].concat();
-    assert!(Snapshot::decode(&longer).is_err());
+    assert!(decode(&longer).is_err());
 }
 
 /// With right checksums: numbers that do not fit positions, and counts beyond the bytes.
@@ -80,7 +98,7 @@ fn what_contradicts_itself_is_refused() {
     for (row, change) in rows.iter().enumerate() {
         let mut other = snapshot();
         change(&mut other);
-        assert!(Snapshot::decode(&other.encode()).is_err(), "row {row}");
+        assert!(decode(&other.encode()).is_err(), "row {row}");
     }
 }
 

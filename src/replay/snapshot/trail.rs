@@ -5,7 +5,7 @@
 //! reader of the whole log would know. Must not know files.
 
 use crate::feed_index::FeedIndex;
-use rialto_base::limits::Limit;
+use rialto_base::limits::{Limit, Limits};
 use rialto_exchange::event::{Event, EventBody, NO_SESSION};
 
 /// Every so many reports of a session have their position noted; the resender goes back from there.
@@ -29,7 +29,7 @@ pub struct SessionTrail {
 }
 
 /// All sessions, and the feed.
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
+#[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Trail {
     /// By slot, also the spare ones.
     pub sessions: Vec<SessionTrail>,
@@ -37,12 +37,25 @@ pub struct Trail {
     pub feed: FeedIndex,
     /// The day's last words were said to the sessions.
     pub day_ended: bool,
+    /// Reports of a session between two of [`SessionTrail::noted`].
+    pub(super) report_stride: u64,
+}
+
+impl Default for Trail {
+    fn default() -> Trail {
+        Trail::new(0, &Limits::PRODUCT)
+    }
 }
 
 impl Trail {
     /// Of an empty log.
-    pub fn new(sessions: usize) -> Trail {
-        Trail { sessions: vec![SessionTrail::default(); sessions], ..Trail::default() }
+    pub fn new(sessions: usize, limits: &Limits) -> Trail {
+        Trail {
+            sessions: vec![SessionTrail::default(); sessions],
+            feed: FeedIndex::new(limits),
+            day_ended: false,
+            report_stride: limits.get(Limit::ReportStride) as u64,
+        }
     }
 
     /// Takes the next event, which stands at `position`.
@@ -58,7 +71,7 @@ impl Trail {
         session.applied = session.applied.max(head.applied);
         if head.report > 0 {
             (session.report, session.position) = (head.report, position);
-            if head.report.is_multiple_of(Limit::ReportStride.get() as u64) {
+            if head.report.is_multiple_of(self.report_stride) {
                 session.noted.push(position);
             }
         }
@@ -77,7 +90,7 @@ impl Trail {
             |noted: &[u64]| noted.windows(2).all(|w| w[0] < w[1]) && noted.iter().all(|&p| p < end);
         let sessions = self.sessions.iter().all(|s| {
             let last = s.noted.last().copied().unwrap_or(0);
-            s.noted.len() as u64 == s.report / Limit::ReportStride.get() as u64
+            s.noted.len() as u64 == s.report / self.report_stride
                 && ascending(&s.noted)
                 && (s.report > 0) == (s.position > 0)
                 && s.position < end

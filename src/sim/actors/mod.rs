@@ -51,7 +51,7 @@ pub fn cast(stage: &Stage<'_>) -> Cast {
     }
     if plan.has(Feature::Acts) {
         let port = network.bind(OPERATORS).expect("a free port");
-        actors.push(Box::new(Operators::new(plan.seed, config, port, office.clone())));
+        actors.push(Box::new(Operators::new(plan, config, port, office.clone())));
         actors.push(Box::new(broker(plan.brokers)));
     }
     let observer = Box::new(Observers::new(plan, config, seen, office));

@@ -5,6 +5,7 @@
 //! have them.
 
 use super::channels::{Keys, opened};
+use crate::Plan;
 use crate::deeds::{self, Names};
 use crate::plan::MS;
 use crate::plan::keys::traded_symbols;
@@ -97,6 +98,8 @@ pub struct Operators {
     day_must_end: bool,
     /// The venue has calls, breakers and busts.
     has_trading: bool,
+    /// Answers that the admin port keeps for each operator.
+    answers_kept: usize,
     day: Option<u64>,
     /// The act that is under way, and those that follow.
     current: Option<Errand>,
@@ -136,10 +139,10 @@ fn remedy(deed: Deed) -> Option<Deed> {
 
 impl Operators {
     /// Those of `config`, which has `[admin]`. They send from `port`.
-    pub fn new(seed: u64, config: &Config, port: MemoryPort, office: SharedOffice) -> Operators {
+    pub fn new(plan: &Plan, config: &Config, port: MemoryPort, office: SharedOffice) -> Operators {
         let firm = |index: u16| config.firms[usize::from(index)];
         let sessions = config.sessions.iter().map(|session| session.spec);
-        let mut dice = Dice::new(seed, "operators");
+        let mut dice = Dice::new(plan.seed, "operators");
         let has_trial_days = matches!(config.day.end, rialto_control::config::DayEnd::After(_));
         let admin = config.admin.clone().expect("a plan with acts has an admin port");
         let keys = admin
@@ -163,6 +166,7 @@ impl Operators {
             may_close: has_trial_days,
             day_must_end: has_trial_days && config.cluster.is_some(),
             has_trading: config.trading.rules.auctions.is_some(),
+            answers_kept: plan.limits.get(limits::Limit::AdminAnswersKept),
             day: None,
             current: None,
             agenda: Vec::new(),
@@ -230,7 +234,7 @@ impl Operators {
                 (operator, *firm) = (OFFICER, self.admin.operators[OFFICER].firm.unwrap_or(*firm));
             }
             // Looks are too rare to fill even the lowest limit by chance.
-            Deed::Show { .. } if limits::Limit::AdminAnswersKept.get() == 1 => {
+            Deed::Show { .. } if self.answers_kept == 1 => {
                 self.plan(0, operator, deed);
             }
             _ => {}

@@ -5,7 +5,7 @@
 
 use super::Faults;
 use super::stream::hex;
-use rialto_base::limits::Limit;
+use rialto_base::limits::{Limit, Limits};
 use rialto_base::types::Nanos;
 
 const MS: u64 = 1_000_000;
@@ -18,13 +18,16 @@ const TOLD_WITHIN_NS: u64 = 1_100 * MS;
 pub struct Allowances {
     /// `gateway.wait_max_ms`.
     wait_max_ns: Option<u64>,
+    /// The seed has lowered the wait from which a queue stands.
+    has_low_target: bool,
     /// When each W left that was below the session's rate.
     limited: Vec<Nanos>,
 }
 
 impl Allowances {
-    pub fn new(wait_max_ns: Option<u64>) -> Allowances {
-        Allowances { wait_max_ns, limited: Vec::new() }
+    pub fn new(wait_max_ns: Option<u64>, limits: &Limits) -> Allowances {
+        let has_low_target = limits.get(Limit::QueueTargetUs) < Limit::QueueTargetUs.product();
+        Allowances { wait_max_ns, has_low_target, limited: Vec::new() }
     }
 
     /// A W of 25 bytes has left. `on_time`: the venue's clock is that of the observers.
@@ -41,7 +44,7 @@ impl Allowances {
         if (rate, burst) != (session_rate, session_burst) {
             self.limited.push(at);
             // Under a lowered target, waits that the observers allow are a queue.
-            let has_cause = Limit::QueueTargetUs.get() < Limit::QueueTargetUs.product()
+            let has_cause = self.has_low_target
                 || faults.excused(Nanos(at.0.saturating_sub(LIMIT_OUTLASTS_NS)), at);
             if on_time && !has_cause {
                 faults.at("a session is limited without cause", hex(block), at);

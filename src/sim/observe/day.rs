@@ -26,6 +26,7 @@ use super::upstream::{Challenges, Taken, Upstream};
 use super::window::Window;
 use super::{Faults, Sent};
 use crate::{ADMIN, GATEWAY, GROUP_A, GROUP_B, REPAIR, Traded, user};
+use rialto_base::limits::Limits;
 use rialto_base::types::*;
 use rialto_exchange::Naive;
 use rialto_exchange::command::{Logoff, MessageHead};
@@ -90,6 +91,7 @@ pub struct DayWatch {
     reports_kept: u64,
     /// `gateway.wait_max_ms`.
     wait_max_ns: Option<u64>,
+    limits: Limits,
     intake: Intake,
     /// What the agents that send again did, and was not looked at yet.
     requests: VecDeque<(Nanos, Recovery)>,
@@ -171,9 +173,10 @@ impl DayWatch {
             bursts: VecDeque::new(),
             is_new_burst: true,
             passed_over: vec![(Nanos(0), 0..0); slots],
-            repairs: Repairs::new(scene.repair_rate),
+            repairs: Repairs::new(scene.repair_rate, &scene.limits),
             reports_kept: scene.reports_kept,
             wait_max_ns: scene.wait_max_ns,
+            limits: scene.limits.clone(),
             intake: Intake::default(),
             requests: VecDeque::new(),
             taken: VecDeque::new(),
@@ -388,9 +391,10 @@ impl DayWatch {
                 name,
                 self.reports_kept,
                 self.wait_max_ns,
+                &self.limits,
             ));
         }
-        self.feed = Some(FeedWatch::new(genesis.feed_session()));
+        self.feed = Some(FeedWatch::new(genesis.feed_session(), &self.limits));
     }
 
     fn read_events(&mut self, view: &DayView, faults: &mut Faults) {

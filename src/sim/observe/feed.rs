@@ -13,7 +13,7 @@ use super::live::Live;
 use super::rhythm::{Beats, Ends, Rhythm};
 use super::stream::{Stream, hex};
 use super::{Faults, Sent};
-use rialto_base::limits::Limit;
+use rialto_base::limits::{Limit, Limits};
 use rialto_base::types::*;
 use rialto_exchange::event::{Event, EventBody};
 
@@ -47,6 +47,8 @@ pub enum FeedPath {
 /// The feed of a day.
 pub struct FeedWatch {
     name: [u8; 10],
+    /// Messages that a start repeats.
+    resent: u64,
     /// Messages by number.
     pub messages: Stream,
     /// Command of each message.
@@ -81,9 +83,10 @@ pub struct FeedWatch {
 
 impl FeedWatch {
     /// Nothing seen yet.
-    pub fn new(name: SessionName) -> FeedWatch {
+    pub fn new(name: SessionName, limits: &Limits) -> FeedWatch {
         FeedWatch {
             name: name.0,
+            resent: limits.get(Limit::FeedResent) as u64,
             messages: Stream::default(),
             commands: Vec::new(),
             left: [0; 2],
@@ -242,7 +245,7 @@ impl FeedWatch {
             return;
         }
         if let Some(unrepeated) = self.unrepeated.take() {
-            let promised = before_repeated(self.repairable()) + 1..=unrepeated + 1;
+            let promised = self.before_repeated(self.repairable()) + 1..=unrepeated + 1;
             if !promised.contains(&first) {
                 let what = format!("line {name}: {first} is the first, {promised:?} may be");
                 faults.at("the feed goes on elsewhere after a start", what, sent.at);
@@ -383,7 +386,7 @@ impl FeedWatch {
 
     /// The exchange was away: silence until now is nobody's fault.
     pub fn excuse(&mut self, now: Nanos, power_lost: bool) {
-        let unrepeated = before_repeated(self.messages.told());
+        let unrepeated = self.before_repeated(self.messages.told());
         self.unrepeated = Some(unrepeated);
         if power_lost {
             (self.skippable, self.known_left) = (unrepeated, [0; 2]);
@@ -399,11 +402,11 @@ impl FeedWatch {
             rhythm.excuse(now);
         }
     }
-}
 
-/// The last message before those that a start repeats, if the log ends with message `last`. 0 = none.
-fn before_repeated(last: u64) -> u64 {
-    last.saturating_sub(Limit::FeedResent.get() as u64)
+    /// The last message before those that a start repeats, if the log ends with message `last`. 0 = none.
+    fn before_repeated(&self, last: u64) -> u64 {
+        last.saturating_sub(self.resent)
+    }
 }
 
 #[cfg(test)]
@@ -414,7 +417,8 @@ mod tests {
 
     /// Heartbeats on these lines, a second apart; the rules that they break.
     fn broken(lines: &[FeedPath], next: impl Fn(usize) -> u64) -> Vec<&'static str> {
-        let (mut feed, mut faults) = (FeedWatch::new(Alpha(*b"RIALTOA002")), Faults::default());
+        let (mut feed, mut faults) =
+            (FeedWatch::new(Alpha(*b"RIALTOA002"), &Limits::PRODUCT), Faults::default());
         for (number, &path) in lines.iter().enumerate() {
             let mut bytes = b"RIALTOA002".to_vec();
             bytes.extend(next(number).to_be_bytes());
@@ -429,7 +433,7 @@ mod tests {
 
     /// A feed with messages of one byte, so many for each command.
     fn feed_of(commands: impl IntoIterator<Item = u64>) -> FeedWatch {
-        let mut feed = FeedWatch::new(Alpha(*b"RIALTOA002"));
+        let mut feed = FeedWatch::new(Alpha(*b"RIALTOA002"), &Limits::PRODUCT);
         for (count, command) in commands.into_iter().zip(1..) {
             (0..count).for_each(|_| feed.messages.tell(vec![b'S']).unwrap());
             feed.commands.extend((0..count).map(|_| command));

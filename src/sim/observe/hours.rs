@@ -377,6 +377,7 @@ mod tests {
             reports_kept: 1,
             end_at: Nanos(0),
             wait_max_ns: None,
+            limits: Default::default(),
         };
         Hours::new(&scene)
     }

@@ -262,6 +262,7 @@ impl Observers {
             }),
             repair_rate: config.feed.repair_bytes_per_second,
             reports_kept: plan.reports_in_memory(),
+            limits: plan.limits.clone(),
         };
         Observers {
             scene,

@@ -10,7 +10,7 @@
 use super::bytes::Head;
 use super::{Faults, Sent};
 use crate::{OUTSIDER, REPAIR};
-use rialto_base::limits::Limit;
+use rialto_base::limits::{Limit, Limits};
 use rialto_base::types::Nanos;
 use std::collections::{BTreeMap, VecDeque};
 use std::net::{Ipv4Addr, SocketAddrV4};
@@ -78,6 +78,8 @@ struct Host {
 pub struct Repairs {
     /// Bytes per second of a client.
     per_second: u64,
+    /// Requests of one host for which the service surely has room.
+    requests_max: usize,
     clients: BTreeMap<Ipv4Addr, Host>,
     all: Bucket,
     /// How many messages anybody asked for from a number on, the last few times and at most.
@@ -90,9 +92,10 @@ pub struct Repairs {
 
 impl Repairs {
     /// Nobody asked yet.
-    pub fn new(per_second: u64) -> Repairs {
+    pub fn new(per_second: u64, limits: &Limits) -> Repairs {
         Repairs {
             per_second,
+            requests_max: limits.get(Limit::RepairRequests).min(limits.get(Limit::RepairPorts)),
             clients: BTreeMap::new(),
             all: Bucket::new(ALL, Nanos(0)),
             asked: BTreeMap::new(),
@@ -146,7 +149,7 @@ impl Repairs {
             host.pruned = at;
         }
         host.open.insert((from.port(), first), at);
-        let has_room = host.open.len() <= Limit::RepairRequests.get().min(Limit::RepairPorts.get());
+        let has_room = host.open.len() <= self.requests_max;
         if count > 0 && (1..=exists).contains(&first) && has_room {
             self.owed.entry((from, first)).or_insert(Owed { exists, since: at });
         }
@@ -217,7 +220,8 @@ mod tests {
 
     #[test]
     fn a_client_has_an_eighth_at_once_and_the_rate_then() {
-        let (mut repairs, mut faults) = (Repairs::new(112_000), Faults::default());
+        let (mut repairs, mut faults) =
+            (Repairs::new(112_000, &Limits::PRODUCT), Faults::default());
         let peer = SocketAddrV4::new(Ipv4Addr::new(10, 2, 0, 1), 7);
         let local = peer;
         let mut answer = |first: u64, at: u64, faults: &mut Faults| {
@@ -237,7 +241,8 @@ mod tests {
 
     #[test]
     fn a_request_may_wait_while_its_host_gets_answers_and_an_outsider_gets_none() {
-        let (mut repairs, mut faults) = (Repairs::new(1_000_000), Faults::default());
+        let (mut repairs, mut faults) =
+            (Repairs::new(1_000_000, &Limits::PRODUCT), Faults::default());
         let peer = SocketAddrV4::new(Ipv4Addr::new(10, 2, 0, 1), 7);
         let head = |sequence| Head { session: [b' '; 10], sequence, count: 1 };
         let ms = |ms: u64| Nanos(ms * 1_000_000);
@@ -262,7 +267,8 @@ mod tests {
 
     #[test]
     fn silence_and_half_an_answer_show() {
-        let (mut repairs, mut faults) = (Repairs::new(1_000_000), Faults::default());
+        let (mut repairs, mut faults) =
+            (Repairs::new(1_000_000, &Limits::PRODUCT), Faults::default());
         let peer = SocketAddrV4::new(Ipv4Addr::new(10, 2, 0, 1), 7);
         let head = |sequence, count| Head { session: [b' '; 10], sequence, count };
         let ms = |ms: u64| Nanos(ms * 1_000_000);

@@ -1,5 +1,6 @@
 //! What observers of a day must know beforehand: the configuration, as far as it says what must hold.
 
+use rialto_base::limits::Limits;
 use rialto_base::types::*;
 use rialto_control::config::AdminConfig;
 
@@ -43,4 +44,6 @@ pub struct Scene {
     pub reports_kept: u64,
     /// A new order that would wait for longer is refused, ns.
     pub wait_max_ns: Option<u64>,
+    /// The venue's limits.
+    pub limits: Limits,
 }

@@ -17,6 +17,7 @@ use super::stream::Stream;
 use super::upstream::Taken;
 use crate::GATEWAY_KEY;
 use logins::Login;
+use rialto_base::limits::Limits;
 use rialto_base::types::*;
 use rialto_base::wire::session;
 use rialto_exchange::event::{EndedBy, Event, EventBody, LoggedIn};
@@ -105,13 +106,14 @@ impl SessionWatch {
         name: SessionName,
         reports_kept: u64,
         wait_max_ns: Option<u64>,
+        limits: &Limits,
     ) -> SessionWatch {
         SessionWatch {
             slot,
             name: name.0,
             keys: BTreeMap::new(),
             expelled: Vec::new(),
-            allowances: Allowances::new(wait_max_ns),
+            allowances: Allowances::new(wait_max_ns, limits),
             reports: Stream::default(),
             commands: Vec::new(),
             logins: Vec::new(),

@@ -12,13 +12,16 @@ use crate::plan::{Plan, config_text};
 use anyhow::{Context, ensure};
 use rialto_backup::{Restore, back_up, restore};
 use rialto_base::clock::{Clock, ManualClock};
+use rialto_base::limits::Limits;
 use rialto_base::types::*;
 use rialto_control::config::{Config, ConfigError};
 use rialto_exchange::Naive;
+use rialto_exchange::event::Event;
 use rialto_exchange::genesis::StoredGenesis;
 use rialto_node::day::{AfterLoss, open_day};
 use rialto_node::{StartError, voice};
-use rialto_store::{DayView, Storage, data_dir, files};
+use rialto_replay::snapshot::{self, Snapshot, Trail};
+use rialto_store::{DayView, FileStorage, LogIndex, Storage, data_dir, files};
 use std::collections::BTreeSet;
 use std::io::ErrorKind;
 use std::os::unix::fs::DirBuilderExt;
@@ -132,6 +135,9 @@ impl Machine<'_> {
         let home = self.backups.home.as_ref().expect("made above").0.0.clone();
         let [venue, backup, other] = ["venue", "backup", "other"].map(|name| home.join(name));
         self.write_out(&self.config.data, &venue.join("data"))?;
+        for day in self.days.iter().filter_map(|day| day.file_name()) {
+            convert_snapshots(&venue.join("data").join(day), &self.plan.limits)?;
+        }
         let day = self.days.last().and_then(|day| day.file_name()).context("it serves a day")?;
         let day =
             GivenUp { dir: venue.join("data").join(day), voids: BTreeSet::new(), before: None };
@@ -199,6 +205,31 @@ impl Machine<'_> {
         }
         Ok(())
     }
+}
+
+/// Real files have the product's limits. So the snapshots of the day in `dir`, which were written under `limits`, are converted.
+fn convert_snapshots(dir: &Path, limits: &Limits) -> std::io::Result<()> {
+    for seq in snapshot::list(&FileStorage, dir).unwrap_or_default() {
+        let path = dir.join(snapshot::name_of(seq));
+        // One that the faults have made useless stays so.
+        if let Ok(snapshot) = Snapshot::decode(&std::fs::read(&path)?, limits)
+            && let Some(trail) = product_trail(dir, &snapshot)
+        {
+            std::fs::write(path, Snapshot { trail, ..snapshot }.encode())?;
+        }
+    }
+    Ok(())
+}
+
+/// The trail that the product's limits give for the events of `snapshot`. `None` if the day in `dir` lacks one of them.
+fn product_trail(dir: &Path, snapshot: &Snapshot) -> Option<Trail> {
+    let mut trail = Trail::new(snapshot.trail.sessions.len(), &Limits::PRODUCT);
+    let mut events = DayView::open(dir).ok()?.log(LogIndex::Event).reader_unbounded().ok()?;
+    for _ in 0..snapshot.reach[LogIndex::Event as usize].seq.0 {
+        let record = events.next().ok()??;
+        trail.note(&Event::decode(record.kind, record.payload)?, record.position);
+    }
+    Some(trail)
 }
 
 /// The configuration `text` after `edit`, for the day of `naive`.

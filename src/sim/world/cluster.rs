@@ -142,7 +142,7 @@ impl Cluster {
             traders: (0..BROKERS + usize::from(nodes.acts)).map(trader).collect(),
             subscriber: Subscriber::new(&venue, network),
             operator: Operator::new(nodes, &venue, network, plan.start),
-            acting: nodes.acts.then(|| Operators::new(plan.seed, &venue, port(), office.clone())),
+            acting: nodes.acts.then(|| Operators::new(plan, &venue, port(), office.clone())),
             office,
             auction_runs: false,
             ledger: Ledger::default(),

@@ -106,7 +106,8 @@ pub(super) fn is_simulated_crash(payload: &(dyn Any + Send)) -> bool {
 
 impl Host {
     pub(super) fn new(seed: u64, plan: &Plan) -> Host {
-        let exchange = Arc::new(MemoryStorage::new(seed, Path::new("/memory")));
+        let exchange =
+            Arc::new(MemoryStorage::new(seed, Path::new("/memory")).with_limits(&plan.limits));
         let shadow = Arc::new(exchange.process());
         let outside = Arc::new(exchange.process());
         let (hot, hot_tier) = (plan.hot_dir().into(), plan.hot_tier());

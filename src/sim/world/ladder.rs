@@ -92,7 +92,7 @@ impl Machine<'_> {
             unpublished.push_back((committed, self.now));
         }
         // The venue may have seen the event a round before this observer.
-        let limit_ns = Limit::FeedLagMs.get() as u64 * MS - LOOK_NS;
+        let limit_ns = self.plan.limits.get(Limit::FeedLagMs) as u64 * MS - LOOK_NS;
         if unpublished.front().is_some_and(|(_, since)| self.now - since >= limit_ns) {
             *lagged_at = Some(self.now);
         }

@@ -154,7 +154,10 @@ impl<'p> Machine<'p> {
         network.tap(config.feed.interface);
         Machine {
             plan,
-            node: plan.cluster.as_ref().map(|cluster| Node::new(cluster, &config, dice("node"))),
+            node: plan
+                .cluster
+                .as_ref()
+                .map(|cluster| Node::new(cluster, &plan.limits, &config, dice("node"))),
             config,
             placement,
             network: network.clone(),

@@ -8,6 +8,7 @@ use super::{MS, Machine};
 use crate::plan::ClusterPlan;
 use crate::{Dice, Happening};
 use rialto_base::clock::Clock;
+use rialto_base::limits::{Limit, Limits};
 use rialto_base::types::Nanos;
 use rialto_control::config::{Config, MemberConfig};
 use rialto_net::AnyPort;
@@ -50,12 +51,20 @@ pub(super) struct Node {
 }
 
 impl Node {
-    pub(super) fn new(plan: &ClusterPlan, config: &Config, mut dice: Dice) -> Node {
+    pub(super) fn new(
+        plan: &ClusterPlan,
+        limits: &Limits,
+        config: &Config,
+        mut dice: Dice,
+    ) -> Node {
         let cluster = config.cluster.as_ref().expect("the plan has one");
         Node {
             id: cluster.node,
             addresses: *cluster.own(),
-            tuning: Tuning { same_timeouts: plan.same_timeouts, ..Tuning::default() },
+            tuning: Tuning {
+                ring_slots: limits.get(Limit::RaftSlots) as u32,
+                same_timeouts: plan.same_timeouts,
+            },
             skew_ns: dice.below(plan.skew_ns),
             dice,
             clock_error_ns: 0,

@@ -42,7 +42,7 @@ impl Machine<'_> {
     /// After how long a snapshot is due, of what was drawn for it, and after how many commands if the seed
     /// has lowered that limit. In half of those seeds nothing else makes one due.
     fn cadence(&self, every_ns: u64) -> (u64, Option<u64>) {
-        let commands = Limit::SnapshotCommands.get();
+        let commands = self.plan.limits.get(Limit::SnapshotCommands);
         let few = commands < Limit::SnapshotCommands.product();
         let alone = Dice::new(self.plan.seed, "cadence").percent(50);
         (if few && alone { NEVER_NS } else { every_ns }, few.then_some(commands as u64))

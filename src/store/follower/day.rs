@@ -180,7 +180,7 @@ impl FollowedDay {
 
     /// True while somebody writes it: then its files are those that are open.
     pub fn is_served(&mut self) -> bool {
-        let is_due = super::is_look_due(&mut self.idle);
+        let is_due = super::is_look_due(&mut self.idle, self.storage.limits());
         let pid = self.view.control().map_or(0, |page| page.writer_pid());
         self.end == End::Marked && self.storage.is_alive(pid) && !is_due
     }

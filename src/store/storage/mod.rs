@@ -13,6 +13,7 @@ pub use files::FileStorage;
 pub use memory::{Counts, Faults, MemoryStorage, SimulatedCrash, Tier};
 
 use super::Medium;
+use rialto_base::limits::Limits;
 use std::any::Any;
 use std::ffi::OsString;
 use std::fmt::Debug;
@@ -91,6 +92,12 @@ pub trait Storage: Send + Sync + Debug {
     fn pid(&self) -> u32;
     /// True while there is a process of that number.
     fn is_alive(&self, pid: u32) -> bool;
+
+    /// The limits of the venue that has these files. They are here because some of them shape what is stored: whoever reads a
+    /// day needs the values that wrote it.
+    fn limits(&self) -> &Limits {
+        &Limits::PRODUCT
+    }
 
     /// A number that a file gets when it is made, and keeps when it is renamed. A copy has another one. 0 = not known.
     fn birth(&self, path: &Path) -> io::Result<u64> {

@@ -5,6 +5,7 @@ use rialto::store::{
     AppendError, Archiver, ArchiverOptions, CommitPolicy, Day, DaySpec, Log, LogIndex, Writer,
 };
 use rialto::types::*;
+use rialto_base::limits::Limits;
 use rialto_path::publisher::{PublisherConfig, feed};
 use rialto_path::retransmitter::RetransmitterConfig;
 use std::net::{Ipv4Addr, SocketAddrV4};
@@ -19,7 +20,13 @@ pub fn group(last: u8) -> SocketAddrV4 {
 }
 
 pub fn publisher_config() -> PublisherConfig {
-    PublisherConfig { group_a: group(1), group_b: group(2), session: SESSION, midnight: MIDNIGHT }
+    PublisherConfig {
+        group_a: group(1),
+        group_b: group(2),
+        session: SESSION,
+        midnight: MIDNIGHT,
+        limits: Limits::PRODUCT,
+    }
 }
 
 pub fn repair_config() -> RetransmitterConfig {

@@ -34,7 +34,8 @@ pub fn run(seed: u64, count: u64) -> Tally {
     let config = RetransmitterConfig {
         per_client: Rate { bytes_per_second: 300_000, burst_bytes: 12_000 },
         all: Rate { bytes_per_second: 600_000, burst_bytes: 30_000 },
-        clients_max: 4,
+        // One host has fewer different requests here than may wait in a venue.
+        limits: Limits::PRODUCT.with(Limit::RepairClients, 4).with(Limit::RepairRequests, 16),
         allowed: Subscribers::new(vec![(Ipv4Addr::new(10, 0, 0, 0), 8)]),
         ..RetransmitterConfig::new(feed, MIDNIGHT)
     };
@@ -45,8 +46,6 @@ pub fn run(seed: u64, count: u64) -> Tally {
     let left = u64::from(ORDERS) - 5;
     venue.control().counter(COUNTER).store(left, std::sync::atomic::Ordering::Release);
     let released = Released::in_page(venue.control(), COUNTER);
-    // One host has fewer different requests here than may wait in a venue.
-    Limits::PRODUCT.with(Limit::RepairRequests, 16).install();
     let mut server = Retransmitter::new(config, port, log, released).unwrap();
     while server.duty_cycle(venue.now()) > 0 {}
     let sources = [(10, 1), (10, 2), (10, 3), (10, 4), (10, 5), (10, 6), (192, 1)];

@@ -281,6 +281,7 @@ impl Venue {
                 group_b: GROUP_B,
                 session: genesis.feed_session(),
                 midnight: MIDNIGHT,
+                limits: Default::default(),
             },
             line_bytes_per_second: None,
             repair: RetransmitterConfig::new(genesis.feed_session(), MIDNIGHT),

@@ -3,6 +3,7 @@
 //! Consumes the feed's configuration and history; produces the server, and the messages that it asks for.
 
 use super::history::History;
+use rialto_base::limits::Limits;
 use rialto_base::types::SessionName;
 use rialto_control::config::{LevelConfig, LinkConfig};
 use rialto_net::Port;
@@ -10,9 +11,6 @@ use rialto_path::retransmitter::{Answer, Messages, Rate, RepairRules, RepairServ
 use std::ops::RangeInclusive;
 
 pub use rialto_path::retransmitter::Use;
-
-/// Hosts that can be repaired at a time.
-const HOSTS_MAX: usize = 1_024;
 
 /// The server of a feed, on `port`. A feed that names no networks is for `subscribers`.
 pub fn server<P: Port>(
@@ -24,9 +22,9 @@ pub fn server<P: Port>(
     let rules = RepairRules {
         per_host: Rate::of_host(config.feed.repair_bytes_per_second),
         all: Rate::of_all(link.repair_total_bytes_per_second),
-        hosts_max: HOSTS_MAX,
         allowed: subscribers.unless(&config.allow),
         packet_bytes: link.packet_bytes,
+        limits: Limits::PRODUCT,
     };
     RepairServer::new(rules, port)
 }

@@ -8,7 +8,7 @@ use crate::cluster::link::{Kind, Link, put};
 use crate::cluster::log::DayLog;
 use crate::cluster::place::Place;
 use crate::cluster::report::{Report, Role};
-use rialto_base::limits::Limit;
+use rialto_base::limits::{Limit, Limits};
 use rialto_base::types::{Nanos, Seq};
 use rialto_control::config::ClusterConfig;
 use rialto_store::{KIND_PAD, RECORD_BYTES_MAX};
@@ -50,9 +50,15 @@ pub(in crate::cluster) struct Fetcher {
     pub end_hash: Option<(u64, u8)>,
     /// The day that a node no longer had.
     pub unavailable: u32,
+    limits: Limits,
 }
 
 impl Fetcher {
+    /// It has fetched nothing yet.
+    pub fn new(limits: &Limits) -> Fetcher {
+        Fetcher { limits: limits.clone(), ..Fetcher::default() }
+    }
+
     /// The end of what the node has of the day that it fetches. Begins the stream again if the log has overtaken it.
     fn place(&mut self, log: &DayLog) -> Place {
         self.new_day.take_if(|_| !log.takes_day());
@@ -71,7 +77,8 @@ impl Fetcher {
 
     /// Drops what has come and is not in the log yet.
     pub fn forget_stream(&mut self) {
-        *self = Fetcher { round: self.round, end_hash: self.end_hash, ..Fetcher::default() };
+        *self =
+            Fetcher { round: self.round, end_hash: self.end_hash, ..Fetcher::new(&self.limits) };
     }
 
     /// Takes a datagram from node `from`. Void commands are for the caller.
@@ -81,7 +88,7 @@ impl Fetcher {
             Answer::Records(chunk, bytes) if chunk.day == self.day => {
                 let is_new = chunk.from.key() >= self.end.key() && !bytes.is_empty();
                 if is_new
-                    && (self.waiting.len() < 2 * Limit::FetchWaiting.get()
+                    && (self.waiting.len() < 2 * self.limits.get(Limit::FetchWaiting)
                         || chunk.from == self.end)
                 {
                     self.waiting.insert(chunk.from.key(), (chunk, bytes.to_vec()));
@@ -127,7 +134,7 @@ impl Fetcher {
         }
         let has = self.place(log).seq;
         let mut done = 0;
-        while !Limit::FetchAppendBatch.is_reached(done) {
+        while !self.limits.is_reached(Limit::FetchAppendBatch, done) {
             let rest = &self.bytes[self.read..];
             let head = RecordHead::get(rest);
             if head.is_some_and(|h| h.len as usize > RECORD_BYTES_MAX || h.stamp.kind == KIND_PAD) {
@@ -200,7 +207,7 @@ impl Fetcher {
         if let Some(arrived @ 1..) = self.arrived.replace(0) {
             self.window = (arrived / 4 * 3).clamp(self.window / 2, self.window);
         }
-        let most = CHUNKS_MAX.min(Limit::FetchChunks.get() as u16 + 4 * round_trip_ms);
+        let most = CHUNKS_MAX.min(self.limits.get(Limit::FetchChunks) as u16 + 4 * round_trip_ms);
         let chunks = self.window.clamp(WINDOW_MIN, most);
         self.window = chunks;
         self.round = self.round.wrapping_add(1).max(1);
@@ -215,7 +222,7 @@ impl Fetcher {
         };
         let (mut from, mut gaps) = (self.end, 0);
         for (chunk, _) in self.waiting.values() {
-            if chunk.from.key() > from.key() && !Limit::FetchGaps.is_reached(gaps) {
+            if chunk.from.key() > from.key() && !self.limits.is_reached(Limit::FetchGaps, gaps) {
                 send(0, from, chunk.from);
                 gaps += 1;
             }
@@ -224,7 +231,7 @@ impl Fetcher {
             }
         }
         // Without room for more, the request only ends the round.
-        let is_full = Limit::FetchWaiting.is_reached(self.waiting.len());
+        let is_full = self.limits.is_reached(Limit::FetchWaiting, self.waiting.len());
         send(self.round, from, if is_full { from } else { until });
         self.timer.1 = ROUND_NS + 2_000_000 * u64::from(round_trip_ms);
     }

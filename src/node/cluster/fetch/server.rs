@@ -187,7 +187,7 @@ fn stream(
         while at < end {
             if bytes.len() == CHUNK_BYTES {
                 if sent == most {
-                    Limit::FetchChunks.count();
+                    reader.limits().count(Limit::FetchChunks);
                     chunk.more = 1;
                     break 'records;
                 }

@@ -4,7 +4,7 @@
 //! the earliest deadline of each group of sessions, so that a scan reads only the groups in which one is due. Must not
 //! know what is sent.
 
-use rialto_base::limits::Limit;
+use rialto_base::limits::{Limit, Limits};
 use rialto_base::planted::{self, Bug};
 use rialto_base::types::Nanos;
 
@@ -26,12 +26,13 @@ pub(super) struct Deadlines {
     not_before: Nanos,
     /// The session at which the scan under way goes on.
     scan: Option<usize>,
+    limits: Limits,
 }
 
 impl Deadlines {
     /// Of `sessions` without a deadline.
-    pub(super) fn new(sessions: usize) -> Deadlines {
-        let group = Limit::DeadlineGroup.get();
+    pub(super) fn new(sessions: usize, limits: &Limits) -> Deadlines {
+        let group = limits.get(Limit::DeadlineGroup);
         let (groups, group_bits) = (vec![NEVER; sessions.div_ceil(group)].into(), group.ilog2());
         Deadlines {
             groups,
@@ -40,6 +41,7 @@ impl Deadlines {
             group_bits,
             not_before: Nanos(0),
             scan: None,
+            limits: limits.clone(),
         }
     }
 
@@ -89,7 +91,7 @@ impl Deadlines {
                 let end = self.sessions.min((group + 1) << self.group_bits);
                 if let Some(due) = (first.max(from)..end).find(|at| deadline_of(*at) <= now) {
                     if group > 0 {
-                        Limit::DeadlineGroup.count();
+                        self.limits.count(Limit::DeadlineGroup);
                     }
                     self.scan = Some(due + 1);
                     return Some(due);
@@ -118,7 +120,7 @@ mod tests {
     fn a_scan_reads_only_the_groups_that_are_due() {
         let mut times = vec![Nanos(900_000); 3_844];
         times[2_000] = Nanos(100_000);
-        let mut deadlines = Deadlines::new(times.len());
+        let mut deadlines = Deadlines::new(times.len(), &Limits::PRODUCT);
         times.iter().enumerate().for_each(|(index, time)| deadlines.note(index, *time));
         assert!(!deadlines.is_scanning(Nanos(99_999)));
         let (now, read) = (Nanos(100_000), Cell::new(0));
@@ -145,7 +147,8 @@ mod tests {
                 seed = seed.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
                 (seed >> 33) % limit
             };
-            let (mut times, mut deadlines) = (vec![NEVER; sessions], Deadlines::new(sessions));
+            let (mut times, mut deadlines) =
+                (vec![NEVER; sessions], Deadlines::new(sessions, &Limits::PRODUCT));
             let mut served = 0;
             for now in (1..50_000).map(|cycle| Nanos(cycle * CYCLE_NS)) {
                 if below(30) == 0 {

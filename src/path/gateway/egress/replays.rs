@@ -36,7 +36,7 @@ impl<P: Port, C: Clock> Egress<P, C> {
             self.counters.ahead_of_feed.add(end - ask.from);
         }
         if client.next_report - ask.from <= kept && ask.from >= client.remembered_from {
-            if Limit::ReplayRequests.is_reached(client.replays.len()) {
+            if self.limits.is_reached(Limit::ReplayRequests, client.replays.len()) {
                 self.counters.replay_refused.add(1);
                 return;
             }
@@ -58,6 +58,7 @@ impl<P: Port, C: Clock> Egress<P, C> {
             client.replay_bytes.take(bytes_max);
             self.counters.replay_handed_on.add(1);
         } else {
+            self.limits.count(Limit::AskRingSlots);
             self.counters.replay_lost.add(1);
         }
     }
@@ -66,7 +67,7 @@ impl<P: Port, C: Clock> Egress<P, C> {
     #[inline(never)]
     pub(super) fn replay(&mut self, now: Nanos) -> usize {
         let (room, mut sent) = (self.outflow.room_in_burst(&mut self.port, now), 0);
-        while sent < room && !Limit::ReplayPackets.is_reached(sent) {
+        while sent < room && !self.replay_packets.is_reached(sent) {
             let Some(slot) = self.table.replaying.pop_front() else { break };
             let Table { clients, memory, replaying, .. } = &mut self.table;
             let client = &mut clients[slot.0 as usize];

@@ -135,7 +135,7 @@ impl<C: Commands> IngressState<C> {
                 if let Turn::NoRoom(taken) = self.sequence(datagram, now) {
                     self.burst.kept[index].taken = taken;
                     self.counters.no_room.add(1);
-                    self.commands.count_no_room();
+                    self.commands.count_no_room(&self.limits);
                     return false;
                 }
             }

@@ -65,11 +65,11 @@ pub(super) struct Overload {
 impl Overload {
     /// `None` if orders may wait for any time. Allocates.
     pub(super) fn new(config: &GatewayConfig) -> Option<Overload> {
-        let times = Times::new(config.wait_max_ns?);
+        let times = Times::new(config.wait_max_ns?, &config.limits);
         Some(Overload {
             times,
-            backlog: Backlog::new(),
-            control: Control::new(times),
+            backlog: Backlog::new(&config.limits),
+            control: Control::new(times, &config.limits),
             firms: Firms::new(config, times),
             next_look: Nanos(0),
             oldest: Nanos(0),
@@ -163,7 +163,7 @@ impl Overload {
     /// A new turn: what was under way may be lost, and no allowance holds.
     pub(super) fn restart(&mut self, shares: &Shares) {
         self.backlog.clear();
-        self.control = Control::new(self.times);
+        self.control.restart();
         self.firms.release(shares);
         self.next_look = Nanos(0);
     }

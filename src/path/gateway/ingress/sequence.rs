@@ -329,7 +329,7 @@ impl<C: Commands> IngressState<C> {
     fn count_flood(&self, slot: SessionSlot) {
         self.counters.floods.add(1);
         if !self.sessions[slot.0 as usize].pending.admits(1) {
-            Limit::Uncommitted.count();
+            self.limits.count(Limit::Uncommitted);
         }
     }
 }

@@ -219,7 +219,7 @@ impl DayWatch {
                 (*at, *numbers) = (head.received, m.from..head.client_seq);
                 // The gateway does not count this limit: that would cost each order some instructions.
                 if head.client_seq - m.from == Limit::Jump.product() as u64 {
-                    Limit::Jump.count();
+                    self.limits.count(Limit::Jump);
                 }
             }
         }

@@ -25,6 +25,7 @@ mod world;
 use super::{FileSystem, OpenMode, Storage, StorageFile};
 use crate::Medium;
 use file::{MemoryFile, What};
+use rialto_base::limits::Limits;
 use std::ffi::OsString;
 use std::fmt;
 use std::io;
@@ -93,6 +94,7 @@ pub struct SimulatedCrash;
 pub struct MemoryStorage {
     world: Arc<Mutex<World>>,
     pid: AtomicU32,
+    limits: Limits,
 }
 
 impl fmt::Debug for MemoryStorage {
@@ -106,13 +108,18 @@ impl MemoryStorage {
     pub fn new(seed: u64, memory_root: &Path) -> MemoryStorage {
         let mut world = World::new(seed, memory_root);
         let pid = AtomicU32::new(world.new_process());
-        MemoryStorage { world: Arc::new(Mutex::new(world)), pid }
+        MemoryStorage { world: Arc::new(Mutex::new(world)), pid, limits: Limits::PRODUCT }
+    }
+
+    /// This process, and those that it makes, have `limits`.
+    pub fn with_limits(self, limits: &Limits) -> MemoryStorage {
+        MemoryStorage { limits: limits.clone(), ..self }
     }
 
     /// Another process on the same host, which lives and dies on its own.
     pub fn process(&self) -> MemoryStorage {
         let pid = AtomicU32::new(self.lock().new_process());
-        MemoryStorage { world: Arc::clone(&self.world), pid }
+        MemoryStorage { world: Arc::clone(&self.world), pid, limits: self.limits.clone() }
     }
 
     /// The process is dead, as by SIGKILL, and the next one begins. What it wrote stays, also through
@@ -418,6 +425,10 @@ impl Storage for MemoryStorage {
         let limited = world.faults[tier as usize].limit_bytes != u64::MAX;
         let free_bytes = limited.then(|| world.fits(tier, u64::MAX));
         Ok(FileSystem { medium, block_bytes: 4096, free_bytes })
+    }
+
+    fn limits(&self) -> &Limits {
+        &self.limits
     }
 
     fn boot(&self) -> u64 {

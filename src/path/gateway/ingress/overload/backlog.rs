@@ -3,7 +3,7 @@
 //! Its oldest message shows every queue: the socket, the ring, Raft, the disk, the engine and the feed. Must not know what a
 //! message says.
 
-use rialto_base::limits::{Bound, Limit};
+use rialto_base::limits::{Bound, Limit, Limits};
 use rialto_base::types::*;
 use std::collections::VecDeque;
 
@@ -62,8 +62,8 @@ pub(super) struct Backlog {
 
 impl Backlog {
     /// Allocates.
-    pub(super) fn new() -> Backlog {
-        let groups_max = Limit::OverloadGroups.bound();
+    pub(super) fn new(limits: &Limits) -> Backlog {
+        let groups_max = limits.bound(Limit::OverloadGroups);
         Backlog { groups: VecDeque::with_capacity(groups_max.get()), groups_max, open: None }
     }
 

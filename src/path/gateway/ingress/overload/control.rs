@@ -13,7 +13,7 @@
 
 use super::backlog::Look;
 use crate::gateway::allowance::Times;
-use rialto_base::limits::Limit;
+use rialto_base::limits::{Limit, Limits};
 use rialto_base::types::Nanos;
 
 const SECOND: u64 = 1_000_000_000;
@@ -120,10 +120,11 @@ pub(super) struct Control {
     progressed: Nanos,
     /// Orders were late since the last step. They are cheap, so their number overstates the capacity.
     had_late: bool,
+    limits: Limits,
 }
 
 impl Control {
-    pub(super) fn new(times: Times) -> Control {
+    pub(super) fn new(times: Times, limits: &Limits) -> Control {
         Control {
             times,
             state: State::Free,
@@ -134,7 +135,13 @@ impl Control {
             reserve: 0,
             progressed: Nanos(0),
             had_late: false,
+            limits: limits.clone(),
         }
+    }
+
+    /// Forgets all that it has seen.
+    pub(super) fn restart(&mut self) {
+        *self = Control::new(self.times, &self.limits);
     }
 
     pub(super) fn is_free(&self) -> bool {
@@ -237,7 +244,7 @@ impl Control {
             }
             return Some(self.begin_round(look));
         }
-        Limit::QueueTargetUs.count();
+        self.limits.count(Limit::QueueTargetUs);
         let limiting = Limiting {
             capacity: per_second(look.applied - first.applied, look.now.since(first.now)),
             growth: GROWTH.0,

@@ -10,7 +10,7 @@ use crate::board::Shares;
 use crate::gateway::allowance::Times;
 use crate::gateway::throttle::Bucket;
 use crate::gateway::{GatewayConfig, Rate};
-use rialto_base::limits::Limit;
+use rialto_base::limits::{Limit, Limits};
 use rialto_base::types::*;
 use rialto_base::wire::session::late_letter;
 
@@ -123,6 +123,7 @@ pub(super) struct Firms {
     round: u64,
     /// The round before the first limit of this overload.
     round_before: u64,
+    limits: Limits,
 }
 
 impl Firms {
@@ -133,7 +134,10 @@ impl Firms {
             round: 0,
             enforced: None,
             lower: None,
-            rejections: Bucket::new(REJECTIONS_PER_SECOND, Limit::Rejections.get() as u64),
+            rejections: Bucket::new(
+                REJECTIONS_PER_SECOND,
+                config.limits.get(Limit::Rejections) as u64,
+            ),
             left_out: (0, 0),
         };
         Firms {
@@ -146,6 +150,7 @@ impl Firms {
             steps: 0,
             round: 1,
             round_before: 0,
+            limits: config.limits.clone(),
         }
     }
 
@@ -282,7 +287,7 @@ impl Firms {
         if letter != b'O' || session.rejections.take(1) {
             return Admission::Refused;
         }
-        Limit::Rejections.count();
+        self.limits.count(Limit::Rejections);
         session.left_out = (message.generation, message.client_seq);
         Admission::LeftOut
     }
