@@ -2,6 +2,7 @@
 //!
 //! Consumes how much has not left the host, and the time; produces how much may follow. Must not know what is sent.
 
+use rialto_base::bucket::Bucket;
 use rialto_base::types::Nanos;
 
 /// Bytes that a UDP datagram takes on Ethernet beside its payload: the headers of UDP, IPv4 and Ethernet, the checksum, the
@@ -55,28 +56,24 @@ impl Window {
 
 /// A highest rate, counted in bytes on the wire. After a pause, one packet and the bytes of 2 ms may leave at once.
 #[derive(Clone, Copy, Debug)]
-pub struct Pace {
-    bytes_per_second: u64,
-    /// When the packets so far have left at that rate.
-    free_at: Nanos,
-}
+pub struct Pace(Bucket);
 
 impl Pace {
     /// Panics for a rate of 0.
     pub fn new(bytes_per_second: u64) -> Pace {
         assert!(bytes_per_second > 0, "a rate lets something through");
-        Pace { bytes_per_second, free_at: Nanos(0) }
+        Pace(Bucket::new(bytes_per_second, bytes_per_second / (1_000_000_000 / WINDOW_NS)))
     }
 
     /// True if another packet may leave `now`.
     pub fn allows(&self, now: Nanos) -> bool {
-        self.free_at.since(now) <= WINDOW_NS
+        // Its length is not known yet, so it may go into debt.
+        self.0.at(now).has(0)
     }
 
     /// A packet with a payload of `bytes` leaves `now`.
     pub fn spend(&mut self, bytes: usize, now: Nanos) {
-        let ns = ((bytes as u64 + FRAMING_BYTES) * 1_000_000_000).div_ceil(self.bytes_per_second);
-        self.free_at = self.free_at.max(now).plus(ns);
+        self.0.pass(now).spend(bytes as u64 + FRAMING_BYTES);
     }
 }
 

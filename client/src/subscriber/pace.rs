@@ -1,9 +1,9 @@
 //! How many bytes of repair a subscriber asks for: no more than its budget at the repair server.
 //!
-//! Consumes the time, requests and the lengths of answers; says whether another request may leave. The server drops
-//! requests beyond the budget without an answer, and each of those costs the subscriber a timeout. Must not know
-//! sockets or messages.
+//! Consumes the time, requests and the lengths of answers; says whether another request may leave. Requests beyond the budget
+//! wait at the server, and the subscriber would take them for lost. Must not know sockets or messages.
 
+use rialto_base::bucket::Bucket;
 use rialto_base::types::Nanos;
 
 /// Budget of a client at a venue that says nothing else (`feed.repair_bytes_per_second`).
@@ -12,17 +12,10 @@ pub const BYTES_PER_SECOND: u64 = 5_000_000;
 /// Longest answer, and what a request is taken for until it is answered: a packet of the feed.
 const ANSWER_BYTES: u64 = 1_400;
 
-const SECOND: u64 = 1_000_000_000;
-
 /// A token bucket, counted in bytes. It holds half of what the server grants at once and gains 2% less: requests
 /// that the network delays and delivers together, and clocks that differ, stay within the budget.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Pace {
-    bytes_per_second: u64,
-    burst_bytes: u64,
-    bytes: u64,
-    at: Nanos,
-}
+pub(super) struct Pace(Bucket);
 
 impl Pace {
     /// For a budget of `bytes_per_second`, with an eighth of it at once and at least 16 packets, as the server has it.
@@ -31,28 +24,17 @@ impl Pace {
         // 10 GB/s: the most that a venue can be told to give.
         let bytes_per_second = bytes_per_second.clamp(ANSWER_BYTES, 10_000_000_000);
         let bytes_per_second = bytes_per_second - bytes_per_second / 50;
-        Pace { bytes_per_second, burst_bytes, bytes: burst_bytes, at: Nanos(0) }
+        Pace(Bucket::new(bytes_per_second, burst_bytes))
     }
 
     /// Takes what one answer may cost; false when that is not there yet.
     pub(super) fn take(&mut self, now: Nanos) -> bool {
-        // Any subscriber polls more often.
-        let elapsed = now.since(self.at).min(SECOND);
-        let gained = elapsed * self.bytes_per_second / SECOND;
-        self.bytes = (self.bytes + gained).min(self.burst_bytes);
-        // Time that made no whole byte is not lost.
-        let unused = elapsed - gained * SECOND / self.bytes_per_second;
-        self.at = Nanos(now.0 - unused);
-        let granted = self.bytes >= ANSWER_BYTES;
-        if granted {
-            self.bytes -= ANSWER_BYTES;
-        }
-        granted
+        self.0.pass(now).take(ANSWER_BYTES)
     }
 
     /// An answer had `length` bytes: the server charges these.
     pub(super) fn give_back(&mut self, length: usize) {
-        self.bytes += ANSWER_BYTES.saturating_sub(length as u64);
+        self.0.give_back(ANSWER_BYTES.saturating_sub(length as u64));
     }
 }
 

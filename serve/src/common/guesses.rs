@@ -2,7 +2,7 @@
 //!
 //! Pure: time is given by the caller. Must not know passwords.
 
-use super::pace::Pace;
+use rialto_base::bucket::Bucket;
 use rialto_base::types::Nanos;
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -22,7 +22,7 @@ pub fn counted_as(address: IpAddr) -> IpAddr {
 
 /// See the module's head.
 #[derive(Default)]
-pub struct Guesses(BTreeMap<IpAddr, Pace>);
+pub struct Guesses(BTreeMap<IpAddr, Bucket>);
 
 impl Guesses {
     /// Counts an attempt from `address`. Err: why it is refused. O(addresses) for a new one while the table is full.
@@ -35,18 +35,19 @@ impl Guesses {
         now: Nanos,
     ) -> Result<(), &'static str> {
         let address = counted_as(address);
-        if self.0.get(&address).is_some_and(|pace| pace.wait_ns(now) > 0) {
+        if self.0.get(&address).is_some_and(|guesses| !guesses.at(now).has(1)) {
             return Err("too many wrong passwords from this address");
         } else if is_right {
             return Ok(());
         }
         if self.0.len() >= ADDRESSES_MAX
             && !self.0.contains_key(&address)
-            && let Some((&least, _)) = self.0.iter().min_by_key(|(_, pace)| pace.full_in_ns(now))
+            && let Some((&least, _)) =
+                self.0.iter().min_by_key(|(_, guesses)| guesses.at(now).full_in_ns())
         {
             self.0.remove(&least);
         }
-        self.0.entry(address).or_insert(Pace::new(1, BURST)).spend(now);
+        self.0.entry(address).or_insert(Bucket::new(1, BURST)).pass(now).spend(1);
         Err("the password is wrong")
     }
 }

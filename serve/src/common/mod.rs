@@ -4,7 +4,6 @@ pub mod values;
 pub mod columns;
 pub(crate) mod whole_file;
 pub mod digests;
-pub(crate) mod pace;
 pub(crate) mod gate;
 pub(crate) mod guesses;
 pub mod progress;

@@ -7,11 +7,11 @@
 use super::channel::{Channel, VenueKey};
 use super::wire::{Datagram, Denial, Head, WINDOW_NS};
 use crate::config::{OperatorConfig, Staff};
+use rialto_base::bucket::Bucket;
 use rialto_base::counters::counters;
 use rialto_base::types::Nanos;
 use rialto_exchange::act::Operator;
 use rialto_path::gateway::Network;
-use rialto_path::gateway::throttle::Bucket;
 use rialto_replay::guard::signature::{PublicKey, SIGNATURE_BYTES};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddrV4;
@@ -55,8 +55,7 @@ impl Rate {
     }
 
     fn take(&mut self, now: Nanos) -> bool {
-        self.0.pass(now);
-        self.0.take(1)
+        self.0.pass(now).take(1)
     }
 }
 

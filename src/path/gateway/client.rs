@@ -3,8 +3,8 @@
 //! Pure bookkeeping over the time passed in: reports' numbers, K's and heartbeats' deadlines
 //! (session.md 11, 14, 16, 17). Sends nothing.
 
-use super::throttle::Bucket;
 use super::{GatewayConfig, SessionConfig};
+use rialto_base::bucket::Bucket;
 use rialto_base::limits::Limit;
 use rialto_base::types::*;
 use rialto_base::wire::session::{

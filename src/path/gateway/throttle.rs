@@ -1,10 +1,9 @@
-//! Token buckets: how many messages a session may send (session.md 18), and how many bytes it may
-//! ask to be replayed (15).
+//! The throttle: how many messages a session may send (session.md 18).
 //!
 //! Pure arithmetic over the time passed in. Knows nothing of messages.
 
 use super::Rate;
-pub use rialto_base::bucket::Bucket;
+use rialto_base::bucket::Bucket;
 use rialto_base::planted::{self, Bug};
 use rialto_base::types::Nanos;
 

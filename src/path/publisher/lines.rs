@@ -317,10 +317,9 @@ impl<P: Port> Lines<P> {
         loop {
             let (before, first) = (turn.sent, self.port_of(self.b_first.into()));
             for port in self.ports().map(|port| port ^ first) {
-                let pace = self.outlets[port].pace;
                 if rooms[port] > 0
                     && self.outlets[port].next < self.held.end()
-                    && pace.is_none_or(|pace| pace.allows(now))
+                    && self.outlets[port].pace.as_ref().is_none_or(|pace| pace.allows(now))
                 {
                     rooms[port] -= 1;
                     let bytes = self.give(port, rooms[port] == 0);

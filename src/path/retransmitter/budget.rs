@@ -3,13 +3,13 @@
 //! Consumes who asks, what an answer has cost, and the time; produces whether a host may have another answer. A bounded table;
 //! a host whose bucket is full again says no more than no entry, and is what gives way. Must not know requests.
 
+use rialto_base::bucket::Bucket;
 use rialto_base::limits::Bound;
 use rialto_base::types::Nanos;
 use rialto_base::wire::mold::PAYLOAD_BYTES_MAX;
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 
-const SECOND: u64 = 1_000_000_000;
 /// One host may use this part of the server's time. Work is charged as the bytes that its rate gives in so many times as long.
 const WORK_PART: u64 = 8;
 
@@ -35,35 +35,8 @@ impl Rate {
         Rate { bytes_per_second, burst_bytes }
     }
 
-    fn bytes_in(&self, ns: u64) -> u64 {
-        // Ten seconds at the highest rate that counts stay below 2^64.
-        ns.min(10 * SECOND) * self.bytes_per_second.min(1 << 30) / SECOND
-    }
-}
-
-/// A token bucket, counted in bytes. Work can take it below 0.
-#[derive(Clone, Copy, Debug)]
-struct Bucket {
-    bytes: i64,
-    at: Nanos,
-}
-
-impl Bucket {
-    fn full(rate: &Rate, now: Nanos) -> Bucket {
-        Bucket { bytes: rate.burst_bytes as i64, at: now }
-    }
-
-    /// True if it has `bytes` now.
-    fn has(&mut self, bytes: u64, rate: &Rate, now: Nanos) -> bool {
-        let gained = rate.bytes_in(now.since(self.at));
-        if self.bytes + gained as i64 >= rate.burst_bytes as i64 {
-            *self = Bucket::full(rate, now);
-        } else if gained > 0 {
-            // Time that made no whole byte is not lost.
-            self.bytes += gained as i64;
-            self.at = self.at.plus((gained * SECOND).div_ceil(rate.bytes_per_second.min(1 << 30)));
-        }
-        self.bytes >= bytes as i64
+    fn bucket(&self) -> Bucket {
+        Bucket::new(self.bytes_per_second, self.burst_bytes)
     }
 }
 
@@ -78,10 +51,9 @@ pub enum Admission {
     AllExhausted,
 }
 
-/// The buckets. A host is known by its place in the table.
+/// The buckets, counted in bytes. A host is known by its place in the table.
 pub struct Budget {
     per_host: Rate,
-    all: Rate,
     hosts: Vec<(Ipv4Addr, Bucket)>,
     hosts_max: Bound,
     places: BTreeMap<Ipv4Addr, usize>,
@@ -91,8 +63,8 @@ pub struct Budget {
 impl Budget {
     /// Nobody has asked yet. `hosts_max` addresses at a time.
     pub fn new(per_host: Rate, all: Rate, hosts_max: Bound) -> Budget {
-        let (hosts, total) = (Vec::with_capacity(hosts_max.get()), Bucket::full(&all, Nanos(0)));
-        Budget { per_host, all, hosts, hosts_max, places: BTreeMap::new(), total }
+        let (hosts, total) = (Vec::with_capacity(hosts_max.get()), all.bucket());
+        Budget { per_host, hosts, hosts_max, places: BTreeMap::new(), total }
     }
 
     /// The place of `address`, below `hosts_max`; `None` if the table is full. A new address may get the place of a host for which
@@ -107,14 +79,13 @@ impl Budget {
         if let Some(place) = places.get(&address) {
             return Some(*place);
         }
-        let fresh = (address, Bucket::full(per_host, now));
+        let fresh = (address, per_host.bucket());
         let place = if !hosts_max.is_reached(hosts.len()) {
             hosts.push(fresh);
             hosts.len() - 1
         } else {
-            let place = (0..hosts.len()).find(|&place| {
-                is_idle(place) && hosts[place].1.has(per_host.burst_bytes, per_host, now)
-            })?;
+            let place = (0..hosts.len())
+                .find(|&place| is_idle(place) && hosts[place].1.at(now).is_full())?;
             places.remove(&std::mem::replace(&mut hosts[place], fresh).0);
             place
         };
@@ -124,9 +95,9 @@ impl Budget {
 
     /// May the host at `place` have another packet of at most `bytes` now? O(1).
     pub fn admit(&mut self, place: usize, bytes: u64, now: Nanos) -> Admission {
-        if !self.hosts[place].1.has(bytes, &self.per_host, now) {
+        if !self.hosts[place].1.pass(now).has(bytes) {
             Admission::Exhausted
-        } else if !self.total.has(bytes, &self.all, now) {
+        } else if !self.total.pass(now).has(bytes) {
             Admission::AllExhausted
         } else {
             Admission::Granted
@@ -135,8 +106,10 @@ impl Budget {
 
     /// A packet of `bytes` went to the host at `place`. Finding its messages took about `work_ns`.
     pub fn charge(&mut self, place: usize, bytes: u64, work_ns: u64) {
-        self.hosts[place].1.bytes -= (bytes + self.per_host.bytes_in(work_ns * WORK_PART)) as i64;
-        self.total.bytes -= bytes as i64;
+        let host = &mut self.hosts[place].1;
+        host.spend(bytes);
+        host.spend_ns(work_ns * WORK_PART);
+        self.total.spend(bytes);
     }
 }
 

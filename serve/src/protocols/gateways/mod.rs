@@ -30,7 +30,6 @@ mod worker;
 pub use acceptor::Listener;
 
 use crate::common::guesses::Guesses;
-use crate::common::pace::Pace;
 use crate::config::{Config, Login, Protocol};
 use crate::disk::database::private_directory;
 use crate::live::hours::Hours;
@@ -38,6 +37,7 @@ use crate::live::node::Node;
 use crate::web::http::Tls;
 use anyhow::{Context, bail};
 use connection::Connection;
+use rialto_base::bucket::Bucket;
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::wire::soup::{LoginRequest, NOT_AUTHORIZED, Packet, SESSION_NOT_AVAILABLE};
 use rustix::fs::{FlockOperation, flock};
@@ -177,7 +177,7 @@ struct Shared {
     passes: Mutex<Vec<Arc<Pass>>>,
     refusals: AtomicU64,
     /// Lines of the log about refusals.
-    lines: Mutex<Pace>,
+    lines: Mutex<Bucket>,
     clock: SystemClock,
 }
 
@@ -192,8 +192,7 @@ impl Shared {
     fn note_refusal(&self, who: &str, peer: SocketAddr, why: &str) {
         let count = self.refusals.fetch_add(1, Ordering::Relaxed) + 1;
         let (mut lines, now) = (locked(&self.lines), self.clock.now());
-        if lines.wait_ns(now) == 0 {
-            lines.spend(now);
+        if lines.pass(now).take(1) {
             drop(lines);
             tracing::warn!("{who} from {peer}: refusal {count}: {why}");
         }
@@ -250,7 +249,7 @@ impl Gateways {
             stop,
             passes: Mutex::default(),
             refusals: AtomicU64::new(0),
-            lines: Mutex::new(Pace::new(2, 100)),
+            lines: Mutex::new(Bucket::new(2, 100)),
             clock: SystemClock::new(),
         });
         let protocols = listeners.iter().map(|listener| listener.protocol).collect();

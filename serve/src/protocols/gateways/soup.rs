@@ -6,7 +6,7 @@ use super::report::{Kind, Report};
 use super::reports::Reports;
 use super::venue::Venue;
 use super::{End, Io, MESSAGES_PER_TURN, SECOND, own_pace};
-use crate::common::pace::Pace;
+use rialto_base::bucket::Bucket;
 use rialto_base::types::*;
 use rialto_base::wire::ouch::{self, Notice, Outbound, REPORT_BYTES_MAX, Request};
 use rialto_base::wire::soup::Packet;
@@ -121,7 +121,7 @@ pub struct Session {
     next: u64,
     heard: Nanos,
     said: Nanos,
-    pace: Pace,
+    pace: Bucket,
 }
 
 impl Session {
@@ -187,10 +187,10 @@ impl Session {
                         return Ok(false);
                     }
                 }
-                Packet::ClientHeartbeat | Packet::Debug(_) if self.pace.wait_ns(io.now) > 0 => {
+                Packet::ClientHeartbeat | Packet::Debug(_) if !self.pace.at(io.now).has(1) => {
                     return Ok(false);
                 }
-                Packet::ClientHeartbeat | Packet::Debug(_) => self.pace.spend(io.now),
+                Packet::ClientHeartbeat | Packet::Debug(_) => self.pace.pass(io.now).spend(1),
                 Packet::Logout => return Err(End::client("the client has logged out")),
                 _ => return Err(End::client("a client may not send such a packet now")),
             }

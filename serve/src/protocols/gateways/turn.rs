@@ -5,7 +5,7 @@ use super::connection::Connection;
 use super::seat::Context;
 use super::uplink::Window;
 use super::venue::Venue;
-use crate::common::pace::Pace;
+use rialto_base::bucket::Bucket;
 use rialto_base::types::Nanos;
 use std::io;
 
@@ -13,8 +13,8 @@ use std::io;
 pub const MESSAGES_PER_TURN: usize = 32;
 
 /// The rate of the messages that the gateway answers or drops by itself. The exchange limits all others.
-pub fn own_pace() -> Pace {
-    Pace::new(1_000, 1_000)
+pub fn own_pace() -> Bucket {
+    Bucket::new(1_000, 1_000)
 }
 
 /// Who has ended a connection. Only after the client does cancel on disconnect act.

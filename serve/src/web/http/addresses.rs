@@ -4,20 +4,19 @@
 
 use crate::common::guesses::counted_as;
 use crate::config::Limits;
+use rialto_base::bucket::Bucket;
 use rialto_base::types::Nanos;
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
-/// Rows at most, 32 bytes each and their place in the tree.
+/// Rows at most, 60 bytes each and their place in the tree.
 const ADDRESSES_MAX: usize = 65_536;
 /// Requests at once, in seconds of the allowed rate.
 const BURST_SECONDS: u64 = 10;
 const SECOND: u64 = 1_000_000_000;
 
-#[derive(Clone, Copy, Default)]
 struct Row {
-    /// When all that was asked will be paid for: requests cost time.
-    paid: Nanos,
+    requests: Bucket,
     connections: u32,
 }
 
@@ -32,6 +31,19 @@ pub struct Allowance {
     pub reset: u64,
     /// Seconds to wait, when this request was one too many.
     pub wait: Option<u64>,
+}
+
+impl Allowance {
+    /// Takes one of `requests` if there is one, and says what is left.
+    pub fn after_request(requests: &mut Bucket, now: Nanos) -> Allowance {
+        let is_granted = requests.pass(now).take(1);
+        Allowance {
+            limit: requests.burst(),
+            remaining: requests.level(),
+            reset: requests.full_in_ns().div_ceil(SECOND),
+            wait: (!is_granted).then(|| requests.wait_ns(1).div_ceil(SECOND)),
+        }
+    }
 }
 
 /// All addresses of a listener.
@@ -85,22 +97,7 @@ impl Addresses {
 
     /// A request of `address`.
     pub fn ask(&mut self, address: IpAddr, now: Nanos) -> Allowance {
-        let cost = SECOND / u64::from(self.limits.requests_per_second);
-        let most = BURST_SECONDS * SECOND;
-        let row = self.row(address, now);
-        let paid = row.paid.max(now).plus(cost);
-        let ahead = paid.since(now);
-        let wait = (ahead > most).then(|| (ahead - most).div_ceil(SECOND));
-        if wait.is_none() {
-            row.paid = paid;
-        }
-        let ahead = row.paid.since(now);
-        Allowance {
-            limit: most / cost,
-            remaining: most.saturating_sub(ahead) / cost,
-            reset: ahead.div_ceil(SECOND),
-            wait,
-        }
+        Allowance::after_request(&mut self.row(address, now).requests, now)
     }
 
     fn row(&mut self, address: IpAddr, now: Nanos) -> &mut Row {
@@ -108,13 +105,15 @@ impl Addresses {
         if self.rows.len() >= ADDRESSES_MAX && !self.rows.contains_key(&address) {
             if now.since(self.swept) >= SECOND {
                 self.swept = now;
-                self.rows.retain(|_, row| row.connections > 0 || row.paid > now);
+                self.rows.retain(|_, row| row.connections > 0 || !row.requests.at(now).is_full());
             }
             if self.rows.len() >= ADDRESSES_MAX {
                 address = OTHERS;
             }
         }
-        self.rows.entry(address).or_default()
+        let rate = u64::from(self.limits.requests_per_second);
+        let requests = Bucket::new(rate, BURST_SECONDS * rate);
+        self.rows.entry(address).or_insert(Row { requests, connections: 0 })
     }
 }
 

@@ -5,11 +5,11 @@
 
 use super::refusals::not_yet_an_account;
 use super::signature::{Signed, is_secret};
-use crate::common::pace::Pace;
 use crate::config::{Capacity, KeyConfig, Role};
 use crate::live::follow::Live;
 use crate::web::http::{Allowance, Problem};
 use axum::http::{HeaderMap, StatusCode};
+use rialto_base::bucket::Bucket;
 use rialto_base::types::{AccountName, AccountNumber, Nanos};
 use rialto_exchange::act::FirmName;
 use serde_json::Value;
@@ -97,7 +97,7 @@ impl Caller {
 struct Key {
     secret: Vec<u8>,
     caller: Caller,
-    pace: Pace,
+    pace: Bucket,
     /// See [`Keys::is_first_fault`].
     is_told: bool,
     /// See [`revoked`].
@@ -122,7 +122,7 @@ impl Key {
                 gtc_lasts,
                 valid,
             },
-            pace: Pace::new(REQUESTS_PER_SECOND, BURST),
+            pace: Bucket::new(REQUESTS_PER_SECOND, BURST),
             is_told: false,
             _valid: sender,
         }
@@ -297,16 +297,7 @@ impl Keys {
         let Some(Key { pace, .. }) = keys.get_mut(&*caller.key) else {
             return Allowance { limit: BURST, remaining: 0, reset: 0, wait: None };
         };
-        let wait = pace.wait_ns(now);
-        if wait == 0 {
-            pace.spend(now);
-        }
-        Allowance {
-            limit: BURST,
-            remaining: pace.free(now),
-            reset: pace.full_in_ns(now).div_ceil(1_000_000_000),
-            wait: (wait > 0).then(|| wait.div_ceil(1_000_000_000)),
-        }
+        Allowance::after_request(pace, now)
     }
 }
 

@@ -13,11 +13,11 @@ mod timers;
 
 use super::deadlines::Deadlines;
 use super::desk::{Ask, Desk, Login, Request, Way, is_blocked};
-use crate::common::pace::Pace;
 use crate::live::follow::Live;
 use crate::live::node::{self, Turn};
 use crate::live::records::Records;
 use cancels::{Done, Sweep};
+use rialto_base::bucket::Bucket;
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::*;
 use rialto_base::wire::session::RefusedCode;
@@ -58,9 +58,9 @@ pub fn broker_config(user: User, key: [u8; 32], gateways: Vec<SocketAddrV4>) -> 
 
 /// What a firm's clients may send together: a tenth less than the exchange allows the session, because both measure time.
 /// Above its rate the exchange refuses new orders and changes, whosever they are.
-pub fn pace_of((rate, burst): (u32, u32)) -> Pace {
-    let less = |value: u32| u64::from(value) * 9 / 10;
-    Pace::new(less(rate), less(burst))
+pub fn pace_of((rate, burst): (u32, u32)) -> Bucket {
+    let less = |value: u32| (u64::from(value) * 9 / 10).max(1);
+    Bucket::new(less(rate), less(burst))
 }
 
 /// What a message was for.
@@ -90,7 +90,7 @@ pub struct Session<P> {
     /// `None` while this host is not active.
     active: Option<Turn>,
     active_since: Nanos,
-    pace: Pace,
+    pace: Bucket,
     clock: SystemClock,
     deadlines: Arc<Deadlines>,
     timers: timers::Timers,
@@ -136,7 +136,7 @@ impl<P: Port> Session<P> {
     pub fn new(
         (desk, asks): (Arc<Desk>, Receiver<Request>),
         live: Arc<Live>,
-        (mut broker, pace): (Broker<P>, Pace),
+        (mut broker, pace): (Broker<P>, Bucket),
         deadlines: Arc<Deadlines>,
         accounts: Vec<AccountName>,
     ) -> Session<P> {
@@ -236,9 +236,9 @@ impl<P: Port> Session<P> {
 
     /// Messages that may leave now without being above the rate. Those under way cost from their answer on: the exchange
     /// may get them late and all at once.
-    fn room(broker: &Broker<P>, pace: &Pace, now: Nanos) -> u64 {
+    fn room(broker: &Broker<P>, pace: &Bucket, now: Nanos) -> u64 {
         let under_way = WINDOW - broker.free_for_cancels();
-        pace.free(now).saturating_sub(under_way as u64)
+        pace.at(now).level().saturating_sub(under_way as u64)
     }
 
     /// Everything but new requests; false when there was nothing to do.
@@ -341,7 +341,7 @@ impl<P: Port> Session<P> {
                 unknown.into_iter().for_each(|message| self.lost(message));
             }
             BrokerEvent::Settled(settled) => {
-                self.pace.spend(now);
+                self.pace.pass(now).spend(1);
                 self.settled(settled);
             }
             // In a cluster the broker goes on to the next node.
@@ -543,7 +543,7 @@ mod tests {
         let network = MemoryNetwork::new();
         let [gateway, port] = [1, 2].map(|port| network.bind(address(port)).unwrap());
         let broker = Broker::new(broker_config(user, [1; 32], vec![address(1)]), port).unwrap();
-        let link = (broker, Pace::new(100, 100));
+        let link = (broker, Bucket::new(100, 100));
         let deadlines = Arc::new(Deadlines::open(dir).unwrap());
         (Session::new((Arc::new(desk), asks), live, link, deadlines, Vec::new()), gateway)
     }

@@ -13,10 +13,10 @@ use super::numbers::{Content, Counts};
 use super::requests::Desk;
 use super::start::{Facts, Start, Stored};
 use super::{Host, Logon, Version, reports};
-use crate::common::pace::Pace;
 use crate::config::Login;
 use crate::protocols::gateways::{End, Io, MESSAGES_PER_TURN, SECOND, own_pace};
 use confirm::Confirmations;
+use rialto_base::bucket::Bucket;
 use rialto_base::types::Nanos;
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -52,7 +52,7 @@ pub struct Session {
     /// The log has a line about a Reject of the client.
     has_rejected: bool,
     confirmations: Confirmations,
-    pace: Pace,
+    pace: Bucket,
     desk: Desk,
 }
 

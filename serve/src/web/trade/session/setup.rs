@@ -32,7 +32,10 @@ impl<P: Port> Session<P> {
         });
         let Some((access, blocked, mut timed)) = seen.flatten() else { return };
         let or = |set: u32, configured| if set == 0 { configured } else { set };
-        self.pace = pace_of((or(access.rate, rate), or(access.burst, burst))).after(&self.pace);
+        // What was sent at the old rate takes as long to come back at the new one.
+        let used_ns = self.pace.at(now).full_in_ns();
+        self.pace = pace_of((or(access.rate, rate), or(access.burst, burst)));
+        self.pace.pass(now).spend_ns(used_ns);
         // An account that an operator has added stands nowhere in the configuration once its key is removed.
         timed.retain(|account| !self.accounts.contains(account));
         self.accounts.extend(timed);

@@ -82,7 +82,7 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let deadlines = Arc::new(Deadlines::open(dir.path()).unwrap());
         deadlines.set(account, Some(0)).unwrap();
-        let (desk, link) = ((Arc::new(desk), asks), (broker, Pace::new(100, 100)));
+        let (desk, link) = ((Arc::new(desk), asks), (broker, Bucket::new(100, 100)));
         let mut session = Session::new(desk, live, link, deadlines.clone(), vec![account]);
 
         leads(None);

@@ -3,7 +3,7 @@
 use super::*;
 use crate::board::SessionBoard;
 use crate::gateway::SessionConfig;
-use crate::gateway::throttle::Bucket;
+use rialto_base::bucket::Bucket;
 use rialto_base::random::SplitMix64;
 use std::collections::VecDeque;
 use std::net::{Ipv4Addr, SocketAddrV4};

@@ -52,8 +52,8 @@ impl Turn<'_, '_> {
                 continue;
             }
             let bytes = early.as_deref().unwrap_or(input);
-            let is_held =
-                self.s.pace.wait_ns(self.io.now) > 0 || self.io.output.len() > 2 * Io::OUTPUT_BYTES;
+            let is_held = !self.s.pace.pass(self.io.now).has(1)
+                || self.io.output.len() > 2 * Io::OUTPUT_BYTES;
             let (step, size) = match frame(bytes) {
                 Frame::Partial => return self.io.at_end_of_input(),
                 Frame::Garbled(size) => (if is_held { Step::Waits } else { Step::Done }, size),
@@ -71,7 +71,7 @@ impl Turn<'_, '_> {
                 (_, Some(_)) => {}
             }
             if step == Step::Done {
-                self.s.pace.spend(self.io.now);
+                self.s.pace.pass(self.io.now).spend(1);
             }
         }
         Ok(true)
@@ -273,7 +273,11 @@ impl Turn<'_, '_> {
                 self.count(number);
                 // One request may have an answer for each symbol. A list of orders must not hold up their cancels for long.
                 let step = if message.kind() == "AF" { 100 } else { 1 };
-                answers.iter().step_by(step).skip(1).for_each(|_| self.s.pace.spend(self.io.now));
+                answers
+                    .iter()
+                    .step_by(step)
+                    .skip(1)
+                    .for_each(|_| self.s.pace.pass(self.io.now).spend(1));
                 answers.into_iter().for_each(|body| self.answer_to(number, body));
                 Ok(Step::Done)
             }
