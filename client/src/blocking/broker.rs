@@ -159,6 +159,21 @@ impl Polled for Desk {
         }
         work
     }
+
+    fn cancels_after_ns(&self) -> Option<u64> {
+        self.session.broker().cancels_after_ns()
+    }
+
+    fn has_orders_at_stake(&self) -> bool {
+        let own = self.session.orders();
+        let outlasts_the_session = |order: &OwnOrder| {
+            matches!(
+                own.instructions(order.urn).good_till,
+                Some(GoodTill::Canceled | GoodTill::Date(_))
+            )
+        };
+        self.session.broker().unsettled() > 0 || !own.live().all(outlasts_the_session)
+    }
 }
 
 impl Records {
@@ -374,7 +389,7 @@ impl Broker {
     /// # Errors
     /// [`Error::NotReady`].
     pub fn owned(&self) -> Result<(), Error> {
-        self.0.owner.check()
+        self.0.note_call()
     }
 
     fn with<R>(&self, work: impl FnOnce(&mut Desk) -> R) -> Result<R, Error> {

@@ -3,11 +3,17 @@
 //! The calling thread polls while it waits, so no other thread is on an order's way. Between calls a background thread
 //! polls, which keeps the session alive and the books current. All methods take `&self`, and threads can share a client.
 //!
+//! With `cancel_on_disconnect`, a [`Broker`] that has open orders needs a call within each session timeout. Otherwise it takes
+//! the program for hung, and lets the session end, so that the exchange cancels the orders. That happens at most one and a
+//! half timeouts after the last call. A thread that waits in a call counts as alive, so an engine is safer on a
+//! [`Client`](crate::Client).
+//!
 //! A client belongs to the process that opened it. In a forked child each call fails with [`Error::NotReady`], and closing
 //! or dropping the client has no effect on the parent.
 
 mod broker;
 mod market;
+mod watchdog;
 
 pub use broker::{Broker, OrderStatus, Ticket};
 pub use market::Market;
@@ -19,8 +25,10 @@ use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::Nanos;
 use std::collections::VecDeque;
 use std::os::fd::RawFd;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
+use watchdog::Watchdog;
 
 /// Pause of the background thread. It does not wait on the sockets: it would then wake beside each waiting caller.
 const PAUSE_NS: u64 = 2_000_000;
@@ -63,14 +71,48 @@ impl Default for Options {
 trait Polled: Send + 'static {
     /// Returns the datagrams that were received and sent.
     fn poll(&mut self) -> usize;
+
+    /// The session timeout, if the exchange cancels the open orders after it.
+    fn cancels_after_ns(&self) -> Option<u64> {
+        None
+    }
+
+    /// True if the end of the session would cancel an order.
+    fn has_orders_at_stake(&self) -> bool {
+        false
+    }
 }
 
 /// A client, and the thread that polls it between calls. The thread ends with the last clone.
 struct Kept<T> {
-    shared: Arc<Mutex<T>>,
+    shared: Arc<Shared<T>>,
     fds: Vec<RawFd>,
     options: Options,
     owner: Owner,
+}
+
+struct Shared<T> {
+    client: Mutex<T>,
+    /// The program has made a call since the background thread last looked.
+    was_called: AtomicBool,
+    /// The background thread has left out its polls, so the client does not know how its session stands.
+    is_behind: AtomicBool,
+}
+
+impl<T: Polled> Shared<T> {
+    /// One turn of the background thread. Returns the datagrams that were received and sent.
+    fn poll(&self, watchdog: Option<&mut Watchdog>, now: Nanos) -> usize {
+        let Ok(mut client) = self.client.try_lock() else { return 0 };
+        let is_paused = watchdog.is_some_and(|watchdog| {
+            if self.was_called.swap(false, Ordering::Relaxed) {
+                watchdog.on_call(now);
+            }
+            watchdog.on_time(now, || client.has_orders_at_stake());
+            watchdog.is_paused()
+        });
+        self.is_behind.store(is_paused, Ordering::Relaxed);
+        if is_paused { 0 } else { client.poll() }
+    }
 }
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
@@ -79,11 +121,17 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 
 impl<T: Polled> Kept<T> {
     fn new(client: T, fds: Vec<RawFd>, options: Options) -> Result<Kept<T>, Error> {
-        let shared = Arc::new(Mutex::new(client));
+        let clock = SystemClock::new();
+        let mut watchdog = client.cancels_after_ns().map(|ns| Watchdog::new(ns, clock.now()));
+        let shared = Arc::new(Shared {
+            client: Mutex::new(client),
+            was_called: AtomicBool::new(false),
+            is_behind: AtomicBool::new(false),
+        });
         let weak = Arc::downgrade(&shared);
         std::thread::Builder::new().name("rialto-client".into()).spawn(move || {
             while let Some(shared) = weak.upgrade() {
-                let work = shared.try_lock().map_or(0, |mut client| client.poll());
+                let work = shared.poll(watchdog.as_mut(), clock.now());
                 drop(shared);
                 // Also after work, so that a caller gets the lock.
                 std::thread::sleep(Duration::from_nanos(if work == 0 { PAUSE_NS } else { 1 }));
@@ -92,9 +140,20 @@ impl<T: Polled> Kept<T> {
         Ok(Kept { shared, fds, options, owner: Owner::here() })
     }
 
+    /// Tells the watchdog that the program runs. Fails in a forked child.
+    fn note_call(&self) -> Result<(), Error> {
+        self.shared.was_called.store(true, Ordering::Relaxed);
+        self.owner.check()
+    }
+
     /// Fails in a forked child. The lock may be held there for ever, by a thread that the child does not have.
     fn lock(&self) -> Result<MutexGuard<'_, T>, Error> {
-        self.owner.check().map(|()| lock(&self.shared))
+        self.note_call()?;
+        let mut client = lock(&self.shared.client);
+        if self.shared.is_behind.swap(false, Ordering::Relaxed) {
+            client.poll();
+        }
+        Ok(client)
     }
 
     /// Polls until `find` has a result. `None` when `timeout` has passed.

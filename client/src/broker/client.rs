@@ -394,6 +394,12 @@ impl<P: Port> Broker<P> {
         self.core.name
     }
 
+    /// The session timeout, if the exchange cancels the open orders after it.
+    pub(crate) fn cancels_after_ns(&self) -> Option<u64> {
+        let config = &self.core.config;
+        config.cancel_on_disconnect.then(|| Core::dead_ns(config.dead_time_ms.min(15_000)))
+    }
+
     /// The gateways of its settings.
     pub(crate) fn gateways(&self) -> &[SocketAddrV4] {
         &self.core.config.gateways
