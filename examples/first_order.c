@@ -5,8 +5,7 @@
 
 int main(void) {
     rialto_config config = {.size = sizeof config, .gateways = "127.0.0.1:9001", .user = "ALFA01",
-                            .key = "0101010101010101010101010101010101010101010101010101010101010101",
-                            .flags = RIALTO_DROP_UNSETTLED};  // no order waits for a lost login
+                            .key = "0101010101010101010101010101010101010101010101010101010101010101"};
     rialto_order order = {.size = sizeof order, .side = 'B', .symbol = "ALPH", .quantity = 10,
                           .price = 100500, .lifetime = RIALTO_IMMEDIATE};
     rialto_event event = {.size = sizeof event};

@@ -302,11 +302,11 @@ typedef struct rialto_open_order {
   uint32_t flags;
 } rialto_open_order;
 
-// What the session's user holds of a symbol. Busted executions are taken out.
+// What the session's user has traded in a symbol, on top of its opening shares. Busted executions are taken out.
 typedef struct rialto_position {
   // `sizeof(rialto_position)`.
   size_t size;
-  // The opening shares, plus `bought`, minus `sold`.
+  // `opening`, plus `bought`, minus `sold`.
   int64_t shares;
   // Shares bought today.
   uint64_t bought;
@@ -314,6 +314,11 @@ typedef struct rialto_position {
   uint64_t sold;
   // Cash received today, minus cash paid; without fees.
   int64_t cash;
+  // The shares before today's first execution.
+  int64_t opening;
+  // 1 if `opening` goes back to `rialto_set_opening`. 0: the position counts from 0, at the beginning of the day on which
+  // this process first logged in.
+  uint64_t is_opening_set;
 } rialto_position;
 
 // How much the session may send.
@@ -403,6 +408,10 @@ int64_t rialto_cancel_all(struct rialto_client *client, const char *symbol);
 // Logs in again after `RIALTO_DISPLACED`. That ends the other program's login. `RIALTO_READY` follows. Returns 0.
 int rialto_login(struct rialto_client *client);
 
+// Returns 1 if the session takes orders, each message has its answer, and no report is missing; otherwise 0. With 1,
+// `rialto_get_orders` is complete. An engine that sends only at such moments needs no record of what is under way.
+int rialto_is_settled(struct rialto_client *client);
+
 // Stores up to `capacity` open orders, oldest first. `item_size` is `sizeof(rialto_open_order)`. Returns how many are open,
 // which can be more.
 int64_t rialto_get_orders(struct rialto_client *client, struct rialto_open_order *orders, size_t item_size, size_t capacity);
@@ -413,7 +422,8 @@ int rialto_check_position(struct rialto_client *client, const char *symbol);
 
 // Stores the position in a symbol. Returns 0. It fails with `RIALTO_NOT_READY` between `RIALTO_REPORTS_MISSING` and
 // `RIALTO_REPORTS_COMPLETE`, and until `rialto_set_opening` if a day has ended in between. Without a login it gives the
-// last known figure: see `rialto_check_position`.
+// last known figure: see `rialto_check_position`. While the books are current, a symbol that the day lacks gets
+// `RIALTO_INVALID`.
 int rialto_get_position(struct rialto_client *client, const char *symbol, struct rialto_position *position);
 
 // Stores how much the session may send now. Returns 0.

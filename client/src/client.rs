@@ -11,7 +11,7 @@ mod open;
 pub use open::ClientSettings;
 
 use crate::broker::{OrderFilter, OwnOrders, Sent, SettledBy};
-use crate::{Error, Event, Feed, FeedEvent, Order, Report, Session, Update};
+use crate::{Error, Event, Feed, FeedEvent, Holding, Order, Report, Session, Update};
 use rialto_base::agent::{Agent, Parking};
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::*;
@@ -139,7 +139,7 @@ impl<P: Port> Client<P> {
                     {
                         return;
                     }
-                    Event::LoginRefused(RefusedCode::Time) => _ = clock.catch_up(),
+                    Event::LoginRefused(RefusedCode::Time) => clock.catch_up(),
                     _ => {}
                 }
                 events.push_back(ClientEvent::Session(event));
@@ -229,6 +229,36 @@ impl<P: Port> Client<P> {
     pub fn orders(&mut self) -> Result<&OwnOrders, Error> {
         self.has_listed_orders = true;
         Ok(self.session()?.orders())
+    }
+
+    /// True if the session takes orders, each message has its answer, and no report is missing. [`Client::orders`] is then
+    /// complete, so an engine that sends only at such moments needs no record of what is under way.
+    pub fn is_settled(&self) -> bool {
+        self.session.as_ref().is_some_and(|session| {
+            let broker = session.broker();
+            session.ready().is_ok()
+                && broker.is_bound()
+                && broker.is_caught_up()
+                && broker.unsettled() == 0
+        })
+    }
+
+    /// The position in a symbol. Without a login it is the last known one: see [`Session::check_position`].
+    ///
+    /// # Errors
+    /// Those of [`Session::check_reports`] and [`Client::session`]. [`Error::Invalid`] if the books are current, and
+    /// neither the feed nor the session knows the symbol.
+    pub fn position(&self, symbol: Symbol) -> Result<Holding, Error> {
+        let session = self.session()?;
+        session.check_reports(symbol)?;
+        let holding = Holding::of(session, symbol);
+        if holding == Holding::default()
+            && let Some(feed) = &self.feed
+            && let Err(unlisted @ Error::Invalid(_)) = feed.symbol(self.now(), symbol)
+        {
+            return Err(unlisted);
+        }
+        Ok(holding)
     }
 
     /// The session, for its state.

@@ -39,6 +39,7 @@ pub mod blocking;
 mod client;
 mod error;
 mod feed;
+mod holding;
 mod owner;
 mod session;
 pub mod settings;
@@ -50,6 +51,7 @@ pub use client::ClientSettings;
 pub use client::{Client, ClientEvent};
 pub use error::Error;
 pub use feed::{Feed, FeedEvent, FeedUpdate};
+pub use holding::Holding;
 #[doc(inline)]
 pub use rialto_base::wire::ouch::Lifetime;
 pub use session::{Event, Session, Summary, Update};

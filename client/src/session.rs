@@ -43,6 +43,8 @@ struct Standing {
     own: OwnOrders,
     /// Shares before today's first execution.
     opening: BTreeMap<Symbol, i64>,
+    /// The symbols whose opening shares the program has set, on any day.
+    openings_set: BTreeSet<Symbol>,
     /// Why it takes no messages.
     not_ready: Option<&'static str>,
     /// [`Event::Ready`] is due when the reports have caught up.
@@ -88,6 +90,7 @@ impl<P: Port> Session<P> {
         let state = Standing {
             own: OwnOrders::with_capacity(ORDERS, EXECUTIONS),
             opening: BTreeMap::new(),
+            openings_set: BTreeSet::new(),
             not_ready: Some("the session is not logged in yet"),
             owes_ready: false,
             is_displaced: false,
@@ -305,6 +308,11 @@ impl<P: Port> Session<P> {
         opening.saturating_add(self.state.own.position(symbol).net())
     }
 
+    /// True if [`Session::shares`] counts from a [`Session::set_opening`], and not from 0.
+    pub fn is_opening_set(&self, symbol: Symbol) -> bool {
+        self.state.openings_set.contains(&symbol)
+    }
+
     /// `Ok` if [`Session::shares`] is the exchange's figure, but for reports that are on their way. After
     /// [`Session::logoff`] it is the figure of that moment. After a day's end it is that day's, until the next login.
     /// O(log symbols).
@@ -349,6 +357,7 @@ impl<P: Port> Session<P> {
     /// carries [`Session::shares`] over. Set them again after a split or a deposit. Allocates.
     pub fn set_opening(&mut self, symbol: Symbol, shares: i64) {
         self.state.opening.insert(symbol, shares);
+        self.state.openings_set.insert(symbol);
         self.state.set_after_gap.iter_mut().for_each(|set| _ = set.insert(symbol));
     }
 

@@ -6,7 +6,6 @@ public class FirstOrder {
         config.gateways = "127.0.0.1:9001";
         config.user = "ALFA01";
         config.key = "01".repeat(32);
-        config.flags = Rialto.DROP_UNSETTLED;  // no order waits for a lost login
         config.feedA = "239.192.0.1:9101";
         config.feedB = "239.192.0.2:9102";
         config.repair = "127.0.0.1:9103";

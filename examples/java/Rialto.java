@@ -56,6 +56,9 @@ public final class Rialto implements AutoCloseable {
     /** How much the session may send now. The last four are 0 and false if the venue tells no allowance. */
     public record Allowance(int orders, int cancels, int rate, int burst, int waitMaxMs, boolean isLimited) {}
 
+    /** What this user has traded, on top of `opening`. Unless `isOpeningSet`, it counts from 0 on this process's first day. */
+    public record Position(long shares, long bought, long sold, long cash, long opening, boolean isOpeningSet) {}
+
     public record Listing(String symbol, int lot, char state) {}
 
     /** A call that failed, with its code. */
@@ -79,6 +82,7 @@ public final class Rialto implements AutoCloseable {
     private static native long rialto_replace(Pointer client, int urn, int open, int price);
     private static native long rialto_reprice(Pointer client, int urn, int price);
     private static native int rialto_login(Pointer client);
+    private static native int rialto_is_settled(Pointer client);
     private static native long rialto_get_symbols(Pointer client, Pointer symbols, long itemSize, long capacity);
     private static native long rialto_cancel(Pointer client, int urn, int keep);
     private static native long rialto_cancel_all(Pointer client, String symbol);
@@ -129,6 +133,9 @@ public final class Rialto implements AutoCloseable {
     /** After DISPLACED. It ends the other program's login. */
     public void login() { check(rialto_login(client)); }
 
+    /** True if the session takes orders, each message has its answer, and no report is missing. */
+    public boolean isSettled() { return check(rialto_is_settled(client)) > 0; }
+
     public void cancel(int urn) { check(rialto_cancel(client, urn, 0)); }
 
     /** Of one symbol, or with null of all. */
@@ -139,12 +146,14 @@ public final class Rialto implements AutoCloseable {
     /** Fails with NOT_READY and the reason if the position may be wrong. */
     public void checkPosition(String symbol) { check(rialto_check_position(client, symbol)); }
 
-    /** Fails with NOT_READY while reports are missing, also those of an earlier day. */
-    public long shares(String symbol) {
-        long[] position = {5 * Long.BYTES, 0, 0, 0, 0};
-        check(rialto_get_position(client, symbol, position));
-        return position[1];
+    /** Fails with NOT_READY while reports are missing, also those of an earlier day. With the feed, an unknown symbol is INVALID. */
+    public Position position(String symbol) {
+        long[] it = {7 * Long.BYTES, 0, 0, 0, 0, 0, 0};
+        check(rialto_get_position(client, symbol, it));
+        return new Position(it[1], it[2], it[3], it[4], it[5], it[6] != 0);
     }
+
+    public long shares(String symbol) { return position(symbol).shares(); }
 
     public Allowance allowance() {
         try (var it = new Memory(32)) {

@@ -85,9 +85,9 @@ pub(crate) unsafe fn name<const N: usize>(
     found.ok_or_else(|| invalid(format!("{what}: must have 1 to {N} printable ASCII characters")))
 }
 
-/// The caller's structure is this library's `T`, or that of a later release.
-fn check_size<T>(size: usize, what: &str) -> Result<usize, Error> {
-    if (size_of::<T>()..=SIZE_MAX).contains(&size) {
+/// The caller's structure has at least `size_min` bytes, or is that of a later release.
+fn check_size(size: usize, size_min: usize, what: &str) -> Result<usize, Error> {
+    if (size_min..=SIZE_MAX).contains(&size) {
         Ok(size)
     } else {
         Err(invalid(format!(
@@ -98,9 +98,19 @@ fn check_size<T>(size: usize, what: &str) -> Result<usize, Error> {
 
 /// The size that the caller's structure states in its first field.
 pub(crate) unsafe fn size_field<T>(given: *const T, what: &str) -> Result<usize, Error> {
+    // SAFETY: the caller's.
+    unsafe { size_field_from(given, size_of::<T>(), what) }
+}
+
+/// [`size_field`] of a result that has grown since it had `size_min` bytes. Only [`write`] may get that size.
+pub(crate) unsafe fn size_field_from<T>(
+    given: *const T,
+    size_min: usize,
+    what: &str,
+) -> Result<usize, Error> {
     // SAFETY: each such structure begins with its size.
     let size = unsafe { given.cast::<usize>().as_ref() }.ok_or_else(|| null(what))?;
-    check_size::<T>(*size, what)
+    check_size(*size, size_min, what)
 }
 
 /// Copies the caller's structure. Fields of a later release must be 0, because they could not be obeyed.
@@ -118,13 +128,14 @@ pub(crate) unsafe fn read<T: Copy>(given: *const T, what: &str) -> Result<T, Err
     }
 }
 
-/// Fills the caller's structure of `size` bytes, which are at least those of `T`. Fields of a later release become 0.
+/// Fills the caller's structure of `size` bytes. Fields that it lacks are left out, and those of a later release become 0.
 #[inline]
 pub(crate) unsafe fn write<T: Copy>(to: *mut T, size: usize, value: T) {
+    let (to, known) = (to.cast::<u8>(), size.min(size_of::<T>()));
     // SAFETY: `to` has `size` bytes.
     unsafe {
-        to.write_unaligned(value);
-        to.add(1).cast::<u8>().write_bytes(0, size - size_of::<T>());
+        to.copy_from_nonoverlapping((&raw const value).cast(), known);
+        to.add(known).write_bytes(0, size - known);
     }
 }
 
@@ -135,7 +146,7 @@ pub(crate) unsafe fn write_all<T: Copy>(
     capacity: usize,
     items: impl Iterator<Item = T>,
 ) -> Result<i64, Error> {
-    check_size::<T>(size, "an item")?;
+    check_size(size, size_of::<T>(), "an item")?;
     if to.is_null() && capacity > 0 {
         return Err(null("the array"));
     }
@@ -165,6 +176,17 @@ mod tests {
             assert!(write_all(&raw mut small, 16, 1, [[1, 2, 3]].into_iter()).is_err());
         }
         assert_eq!(small, [16, 7, 9]);
+    }
+
+    #[test]
+    fn an_earlier_result_gets_only_its_own_fields() {
+        let mut earlier = [16usize, 7, 9];
+        // SAFETY: the array has more bytes than its first word states.
+        unsafe {
+            let size = size_field_from(&raw const earlier, 16, "it").unwrap();
+            write(&raw mut earlier, size, [16, 1, 2]);
+        }
+        assert_eq!(earlier, [16, 1, 9]);
     }
 
     #[test]

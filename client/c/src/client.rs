@@ -1,12 +1,11 @@
 //! The client behind C's pointer, and its configuration and orders as those of `rialto_client`.
 
-use crate::events::Item;
 use crate::*;
 use ::rialto_client::broker::Sent;
 use ::rialto_client::net::AnyPort;
 use ::rialto_client::settings::Tuning;
 use ::rialto_client::wire::ouch::SelfMatch;
-use ::rialto_client::{Client, ClientSettings, Lifetime, Order, Sheet};
+use ::rialto_client::{Client, ClientEvent, ClientSettings, Lifetime, Order, Sheet};
 
 const FLAGS: u64 = RIALTO_CANCEL_ON_DISCONNECT
     | RIALTO_PACKET_MAC
@@ -17,7 +16,7 @@ const FLAGS: u64 = RIALTO_CANCEL_ON_DISCONNECT
 /// A session, a feed, or both.
 pub struct rialto_client {
     pub(crate) inner: Client<AnyPort>,
-    pub(crate) last: Option<Item>,
+    pub(crate) last: Option<ClientEvent>,
     pub(crate) has_panicked: bool,
     /// Those of the sheet.
     pub(crate) accounts: AccountNumbers,

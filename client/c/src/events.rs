@@ -1,85 +1,42 @@
-//! Events of the session and of the feed as C's one structure, and in words.
+//! Events of the session and of the feed as C's one structure.
 
 use crate::*;
 use ::rialto_client::broker::{Gone, OwnOrder, SettledBy};
 use ::rialto_client::subscriber::MirrorSymbol;
 use ::rialto_client::wire::ouch::Instructions;
-use ::rialto_client::{Event, FeedEvent, FeedMessage, FeedUpdate, Lifetime, Report, Update};
-use std::fmt;
+use ::rialto_client::{ClientEvent, Event, FeedEvent, FeedMessage, FeedUpdate, Lifetime, Update};
 
-/// An event that waits for the caller.
-#[derive(Clone, Copy)]
-pub(crate) enum Item {
-    Session(Event),
-    Feed(FeedEvent),
-}
-
-impl Item {
-    /// `None` for a message that has simply worked: its reports say so.
-    pub(crate) fn of(event: Event) -> Option<Item> {
-        match event {
-            Event::Settled(it) if matches!(it.by, SettledBy::Report | SettledBy::Applied) => None,
-            event => Some(Item::Session(event)),
-        }
-    }
-
-    /// The shares that it executes of the order with this first reference.
-    pub(crate) fn executed(&self, first_urn: Urn) -> u32 {
-        match self {
-            Item::Session(Event::Report(Update {
-                report: Report::Executed(m),
-                order: Some(order),
-                ..
-            })) if order.first_urn == first_urn => m.quantity.0,
-            _ => 0,
-        }
-    }
-
-    pub(crate) fn event(&self) -> rialto_event {
-        let bare =
-            |kind, code: u8| rialto_event { kind, code: code as c_char, ..Default::default() };
-        match self {
-            Item::Session(Event::Report(update)) => report(update),
-            Item::Session(Event::Ready) => bare(RIALTO_READY, 0),
-            Item::Session(Event::Settled(it)) => {
-                let kind =
-                    if it.by == SettledBy::Unknown { RIALTO_IN_DOUBT } else { RIALTO_NOT_APPLIED };
-                rialto_event {
-                    number: it.sequence,
-                    urn: it.urn.0,
-                    letter: it.kind as c_char,
-                    ..bare(kind, 0)
-                }
+pub(crate) fn event(event: &ClientEvent) -> rialto_event {
+    let bare = |kind, code: u8| rialto_event { kind, code: code as c_char, ..Default::default() };
+    match event {
+        ClientEvent::Session(Event::Report(update)) => report(update),
+        ClientEvent::Session(Event::Ready) => bare(RIALTO_READY, 0),
+        ClientEvent::Session(Event::Settled(it)) => {
+            let kind =
+                if it.by == SettledBy::Unknown { RIALTO_IN_DOUBT } else { RIALTO_NOT_APPLIED };
+            rialto_event {
+                number: it.sequence,
+                urn: it.urn.0,
+                letter: it.kind as c_char,
+                ..bare(kind, 0)
             }
-            Item::Session(Event::LoginRefused(why)) => bare(RIALTO_LOGIN_REFUSED, *why as u8),
-            Item::Session(Event::Disconnected(Gone::Displaced)) => bare(RIALTO_DISPLACED, 0),
-            Item::Session(Event::Disconnected(_)) => bare(RIALTO_DISCONNECTED, 0),
-            Item::Session(Event::EndOfDay) => bare(RIALTO_END_OF_DAY, 0),
-            Item::Session(Event::NewSession { is_complete }) => {
-                bare(RIALTO_NEW_SESSION, if *is_complete { 0 } else { b'?' })
-            }
-            Item::Session(Event::ReportsMissing) => bare(RIALTO_REPORTS_MISSING, 0),
-            Item::Session(Event::ReportsComplete) => bare(RIALTO_REPORTS_COMPLETE, 0),
-            Item::Feed(FeedEvent::Message(update)) => message(update),
-            Item::Feed(FeedEvent::NewSession) => bare(RIALTO_FEED_NEW_SESSION, 0),
-            Item::Feed(FeedEvent::Damaged) => bare(RIALTO_FEED_DAMAGED, 0),
-            Item::Feed(FeedEvent::EndOfDay) => bare(RIALTO_FEED_END_OF_DAY, 0),
-            Item::Feed(FeedEvent::Current) => bare(RIALTO_FEED_CURRENT, 0),
-            Item::Feed(FeedEvent::Stale) => bare(RIALTO_FEED_STALE, 0),
-            _ => bare(0, 0),
         }
-    }
-}
-
-impl fmt::Display for Item {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Item::Session(event) => event.fmt(f),
-            Item::Feed(FeedEvent::Message(update)) => write!(f, "{:?}", update.message),
-            Item::Feed(FeedEvent::Current) => f.write_str("feed: the books are current"),
-            Item::Feed(FeedEvent::Stale) => f.write_str("feed: the books may be wrong"),
-            Item::Feed(event) => write!(f, "feed: {event:?}"),
+        ClientEvent::Session(Event::LoginRefused(why)) => bare(RIALTO_LOGIN_REFUSED, *why as u8),
+        ClientEvent::Session(Event::Disconnected(Gone::Displaced)) => bare(RIALTO_DISPLACED, 0),
+        ClientEvent::Session(Event::Disconnected(_)) => bare(RIALTO_DISCONNECTED, 0),
+        ClientEvent::Session(Event::EndOfDay) => bare(RIALTO_END_OF_DAY, 0),
+        ClientEvent::Session(Event::NewSession { is_complete }) => {
+            bare(RIALTO_NEW_SESSION, if *is_complete { 0 } else { b'?' })
         }
+        ClientEvent::Session(Event::ReportsMissing) => bare(RIALTO_REPORTS_MISSING, 0),
+        ClientEvent::Session(Event::ReportsComplete) => bare(RIALTO_REPORTS_COMPLETE, 0),
+        ClientEvent::Feed(FeedEvent::Message(update)) => message(update),
+        ClientEvent::Feed(FeedEvent::NewSession) => bare(RIALTO_FEED_NEW_SESSION, 0),
+        ClientEvent::Feed(FeedEvent::Damaged) => bare(RIALTO_FEED_DAMAGED, 0),
+        ClientEvent::Feed(FeedEvent::EndOfDay) => bare(RIALTO_FEED_END_OF_DAY, 0),
+        ClientEvent::Feed(FeedEvent::Current) => bare(RIALTO_FEED_CURRENT, 0),
+        ClientEvent::Feed(FeedEvent::Stale) => bare(RIALTO_FEED_STALE, 0),
+        _ => bare(0, 0),
     }
 }
 

@@ -13,11 +13,12 @@ mod types;
 pub use client::rialto_client;
 pub use types::*;
 
+use ::rialto_client::Error;
 use ::rialto_client::broker::OrderFilter;
 use ::rialto_client::types::*;
-use ::rialto_client::{ClientEvent, Error};
 use boundary::*;
 use std::ffi::{c_char, c_int};
+use std::mem::offset_of;
 use std::time::Duration;
 
 /// Why the last call of this thread failed. Valid until its next call that fails.
@@ -67,14 +68,9 @@ pub unsafe extern "C" fn rialto_poll(
     unsafe {
         with(client, |client| {
             let size = size_field(event, "event")?;
-            let item = client.last.insert(
-                match client.inner.poll(Duration::from_micros(timeout_us.into())) {
-                    Some(ClientEvent::Session(event)) => events::Item::Session(event),
-                    Some(ClientEvent::Feed(event)) => events::Item::Feed(event),
-                    None => return Ok(0),
-                },
-            );
-            write(event, size, rialto_event { size, ..item.event() });
+            let timeout = Duration::from_micros(timeout_us.into());
+            let Some(next) = client.inner.poll(timeout) else { return Ok(0) };
+            write(event, size, rialto_event { size, ..events::event(client.last.insert(next)) });
             Ok(1)
         }) as c_int
     }
@@ -91,7 +87,7 @@ pub unsafe extern "C" fn rialto_event_text(
     // SAFETY: see `rialto_open`.
     unsafe {
         with(client, |client| {
-            let line = client.last.map(|item| item.to_string()).unwrap_or_default();
+            let line = client.last.map(|event| event.to_string()).unwrap_or_default();
             let cut = line.bytes().take(capacity.saturating_sub(1)).chain([0]);
             write_all(text.cast::<u8>(), 1, capacity, cut).map(|_| line.len() as i64)
         }) as c_int
@@ -190,6 +186,14 @@ pub unsafe extern "C" fn rialto_login(client: *mut rialto_client) -> c_int {
     }
 }
 
+/// Returns 1 if the session takes orders, each message has its answer, and no report is missing; otherwise 0. With 1,
+/// `rialto_get_orders` is complete. An engine that sends only at such moments needs no record of what is under way.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn rialto_is_settled(client: *mut rialto_client) -> c_int {
+    // SAFETY: see `rialto_open`.
+    unsafe { with(client, |client| Ok(client.inner.is_settled().into())) as c_int }
+}
+
 /// Stores up to `capacity` open orders, oldest first. `item_size` is `sizeof(rialto_open_order)`. Returns how many are open,
 /// which can be more.
 #[unsafe(no_mangle)]
@@ -228,7 +232,8 @@ pub unsafe extern "C" fn rialto_check_position(
 
 /// Stores the position in a symbol. Returns 0. It fails with `RIALTO_NOT_READY` between `RIALTO_REPORTS_MISSING` and
 /// `RIALTO_REPORTS_COMPLETE`, and until `rialto_set_opening` if a day has ended in between. Without a login it gives the
-/// last known figure: see `rialto_check_position`.
+/// last known figure: see `rialto_check_position`. While the books are current, a symbol that the day lacks gets
+/// `RIALTO_INVALID`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn rialto_get_position(
     client: *mut rialto_client,
@@ -238,19 +243,18 @@ pub unsafe extern "C" fn rialto_get_position(
     // SAFETY: see `rialto_open`.
     unsafe {
         with(client, |client| {
-            let (symbol, size, session) = (
-                name(symbol, "symbol")?,
-                size_field(position, "position")?,
-                client.inner.session()?,
-            );
-            session.check_reports(symbol)?;
-            let (shares, today) = (session.shares(symbol), session.orders().position(symbol));
-            let cash = today.cash().clamp(i64::MIN.into(), i64::MAX.into()) as i64;
-            write(
-                position,
+            let size = size_field_from(position, offset_of!(rialto_position, opening), "position")?;
+            let held = client.inner.position(name(symbol, "symbol")?)?;
+            let value = rialto_position {
                 size,
-                rialto_position { size, shares, bought: today.bought, sold: today.sold, cash },
-            );
+                shares: held.shares(),
+                bought: held.today.bought,
+                sold: held.today.sold,
+                cash: held.today.cash().clamp(i64::MIN.into(), i64::MAX.into()) as i64,
+                opening: held.opening,
+                is_opening_set: held.is_opening_set.into(),
+            };
+            write(position, size, value);
             Ok(0)
         }) as c_int
     }

@@ -283,13 +283,13 @@ pub struct rialto_symbol {
     pub symbol: [c_char; 11],
 }
 
-/// What the session's user holds of a symbol. Busted executions are taken out.
+/// What the session's user has traded in a symbol, on top of its opening shares. Busted executions are taken out.
 #[repr(C)]
 #[derive(Clone, Copy)]
 pub struct rialto_position {
     /// `sizeof(rialto_position)`.
     pub size: usize,
-    /// The opening shares, plus `bought`, minus `sold`.
+    /// `opening`, plus `bought`, minus `sold`.
     pub shares: i64,
     /// Shares bought today.
     pub bought: u64,
@@ -297,6 +297,11 @@ pub struct rialto_position {
     pub sold: u64,
     /// Cash received today, minus cash paid; without fees.
     pub cash: i64,
+    /// The shares before today's first execution.
+    pub opening: i64,
+    /// 1 if `opening` goes back to `rialto_set_opening`. 0: the position counts from 0, at the beginning of the day on which
+    /// this process first logged in.
+    pub is_opening_set: u64,
 }
 
 /// How much the session may send.
