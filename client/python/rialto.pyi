@@ -4,7 +4,7 @@ A wrong argument raises ValueError or TypeError, and nothing is sent. A wait tha
 was sent can then still take effect.
 """
 
-from collections.abc import Iterator, Sequence
+from collections.abc import AsyncIterator, Iterator, Sequence
 from datetime import date
 from decimal import Decimal
 from os import PathLike
@@ -49,6 +49,73 @@ class _Tuning(TypedDict, total=False):
     window: int | None
     repeat_previous: int | None
     dead_time_ms: int | None
+
+@final
+class Client:
+    def __new__(
+        cls,
+        gateways: str | Sequence[str] | None = None,
+        user: str | None = None,
+        key: str | None = None,
+        *,
+        sheet: str | PathLike[str] | None = None,
+        feed_a: str | None = None,
+        feed_b: str | None = None,
+        repair: str | Sequence[str] | None = None,
+        sources: str | Sequence[str] | None = None,
+        snapshots: str | None = None,
+        interface: str | None = None,
+        interface_a: str | None = None,
+        interface_b: str | None = None,
+        path: str | None = None,
+        cancel_on_disconnect: bool | None = None,
+        keep_unsettled: bool | None = None,
+        **tuning: Unpack[_Tuning],
+    ) -> Self: ...
+    def poll(self, timeout: float | None = 0.0) -> Report | Message | Event | None: ...
+    def __iter__(self) -> Self: ...
+    def __next__(self) -> Report | Message | Event: ...
+    def __aiter__(self) -> AsyncIterator[Report | Message | Event]: ...
+    def enter(
+        self, side: _Side, symbol: str, quantity: int, price: _Price | None = None, **options: Unpack[_Options]
+    ) -> int: ...
+    def replace(self, urn: int, quantity: int, price: _Price) -> int: ...
+    def reprice(self, urn: int, price: _Price) -> int: ...
+    def cancel(self, urn: int, keep: int = 0) -> int: ...
+    def cancel_all(
+        self, symbol: str | None = None, *, side: _Side | None = None, account: str | None = None
+    ) -> int: ...
+    def flush(self) -> None: ...
+    def is_settled(self) -> bool: ...
+    def orders(self, symbol: str | None = None) -> list[OpenOrder]: ...
+    def position(self, symbol: str) -> Position: ...
+    def check_position(self, symbol: str) -> None: ...
+    def set_opening(self, symbol: str, shares: int) -> None: ...
+    def allowance(self) -> Allowance: ...
+    def book(self, symbol: str, depth: int | None = None) -> Book: ...
+    def symbols(self) -> dict[str, Listing]: ...
+    def fds(self) -> list[int]: ...
+    def login(self) -> None: ...
+    @property
+    def closed(self) -> bool: ...
+    def close(self) -> None: ...
+    def __enter__(self) -> Self: ...
+    def __exit__(self, kind: object, *_others: object) -> None: ...
+
+@final
+class OpenOrder:
+    urn: int
+    side: _Side
+    symbol: str
+    price: Decimal | None
+    open: int
+    id: str
+    account: str | None
+    tif: Literal["day", "gtc", "open", "close"]
+    good_till: int | date | None
+    stop: Decimal | None
+    peak: int | None
+    hidden: bool
 
 @final
 class Broker:
@@ -124,6 +191,8 @@ class Position:
     bought: int
     sold: int
     cash: Decimal
+    opening: int
+    is_opening_set: bool
     def __new__(cls, state: _Pickled, /) -> Self: ...
 
 @final
@@ -137,6 +206,7 @@ class Report:
     symbol: str
     quantity: int
     price: Decimal | None
+    open: int
     id: str
     order_ref: int
     match_number: int
@@ -147,6 +217,8 @@ class Report:
 @final
 class Event:
     kind: str
+    urn: int
+    number: int
     def __new__(cls, state: _Pickled, /) -> Self: ...
 
 @final
@@ -208,4 +280,5 @@ class Message:
     timestamp: int
     symbol: str
     traded: int
+    def __new__(cls, state: _Pickled, /) -> Self: ...
     def __getattr__(self, name: str) -> Any: ...  # noqa: ANN401 (each kind has its own fields)

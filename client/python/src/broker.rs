@@ -8,9 +8,10 @@ use pyo3::exceptions::PyTypeError;
 use pyo3::prelude::*;
 use pyo3::types::{PyDict, PyTuple};
 use rialto_client::blocking::{self, OrderStatus, Ticket};
-use rialto_client::broker::{Allowance as Told, OrderFilter, OrderState, Position as Today};
+use rialto_client::broker::{Allowance as Told, OrderState};
+use rialto_client::net::Port;
 use rialto_client::types::{AccountNumbers, Side};
-use rialto_client::{Sheet, settings};
+use rialto_client::{Holding, Session, Sheet, settings};
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::sync::Arc;
 use std::time::Duration;
@@ -30,11 +31,7 @@ impl Broker {
         price: Option<&Value<'_>>,
         options: Option<&Bound<'_, PyDict>>,
     ) -> PyResult<Order> {
-        let order =
-            rialto_client::Order::new(side, name("symbol", symbol)?, values::shares(shares)?);
-        let order = price.map(values::price).transpose()?.map_or(order, |price| order.limit(price));
-        let order =
-            options.map_or(Ok(order), |options| values::with_options(order, options, &self.1))?;
+        let order = values::order(side, symbol, shares, price, options, &self.1)?;
         Ok(Order(waiting(shares.py(), || self.0.enter(&order))?, self.0.clone()))
     }
 }
@@ -122,11 +119,7 @@ impl Broker {
         side: Option<&str>,
         account: Option<&str>,
     ) -> PyResult<()> {
-        let filter = OrderFilter {
-            symbol: symbol.map(|text| name("symbol", text)).transpose()?,
-            side: side.map(|text| values::word("side", text, &values::SIDES)).transpose()?,
-            account: account.map(|text| values::account(text, &self.1)).transpose()?,
-        };
+        let filter = values::filter(symbol, side, account, &self.1)?;
         waiting(py, || self.0.cancel_all(&filter))
     }
 
@@ -138,16 +131,19 @@ impl Broker {
             .collect())
     }
 
-    /// What this user holds of a symbol. Busted executions are taken out. It raises if the figure may be wrong.
+    /// What this user has traded in a symbol. Busted executions are taken out. It raises if the figure may be wrong.
     fn position(&self, py: Python<'_>, symbol: &str) -> PyResult<Position> {
         let symbol = name("symbol", symbol)?;
-        waiting(py, || self.0.position(symbol)).map(|(shares, today)| Position(shares, today))
+        waiting(py, || {
+            self.0.position(symbol)?;
+            Ok(Position(self.0.session(|it| Holding::of(it, symbol))))
+        })
     }
 
     /// How much the session may send now. It does not wait.
     fn allowance(&self, py: Python<'_>) -> PyResult<Allowance> {
         self.0.owned().map_err(|error| exception(py, error))?;
-        Ok(self.0.session(|it| Allowance(it.broker().free(), it.broker().allowance())))
+        Ok(self.0.session(|it| Allowance::of(it)))
     }
 
     /// Sets the shares before today's first execution, which no report has. Each night carries the position over.
@@ -287,6 +283,12 @@ fn state_word(state: OrderState) -> &'static str {
 #[pyclass(frozen, module = "rialto")]
 pub struct Allowance(usize, Option<Told>);
 
+impl Allowance {
+    pub fn of<P: Port>(session: &Session<P>) -> Allowance {
+        Allowance(session.broker().free(), session.broker().allowance())
+    }
+}
+
 attributes! {
     Allowance |it, py| {
         orders: usize = it.0,
@@ -297,29 +299,36 @@ attributes! {
     }
 }
 
-/// What a user holds of a symbol.
+/// What a user has traded in a symbol, on top of `opening`. Unless `is_opening_set`, it counts from 0 at the beginning of the
+/// day on which this process first logged in.
 #[pyclass(frozen, module = "rialto")]
-pub struct Position(i64, Today);
+pub struct Position(pub Holding);
+
+type PickledPosition = (i64, bool, u64, u64, u128, u128);
 
 attributes! {
     Position |it, py| {
-        shares: i64 = it.0,
-        bought: u64 = it.1.bought,
-        sold: u64 = it.1.sold,
-        cash: Py<PyAny> = decimal(py, it.1.cash())?,
+        shares: i64 = it.0.shares(),
+        bought: u64 = it.0.today.bought,
+        sold: u64 = it.0.today.sold,
+        cash: Py<PyAny> = decimal(py, it.0.today.cash())?,
+        opening: i64 = it.0.opening,
+        is_opening_set: bool = it.0.is_opening_set,
     }
 
     /// For `pickle`.
     #[new]
     #[pyo3(signature = (state, /))]
-    fn new(state: (i64, u64, u64, u128, u128)) -> Position {
-        let (shares, bought, sold, paid, received) = state;
-        Position(shares, Today { bought, sold, paid, received })
+    fn new(state: PickledPosition) -> Position {
+        let mut it = Holding::default();
+        let Holding { opening, is_opening_set, today, .. } = &mut it;
+        (*opening, *is_opening_set, today.bought, today.sold, today.paid, today.received) = state;
+        Position(it)
     }
 
-    fn __getnewargs__(&self) -> ((i64, u64, u64, u128, u128),) {
-        let Today { bought, sold, paid, received } = self.1;
-        ((self.0, bought, sold, paid, received),)
+    fn __getnewargs__(&self) -> (PickledPosition,) {
+        let Holding { opening, is_opening_set, today, .. } = self.0;
+        ((opening, is_opening_set, today.bought, today.sold, today.paid, today.received),)
     }
 }
 

@@ -2,8 +2,8 @@
 
 use crate::values::{limit, side_word};
 use pyo3::prelude::*;
-use pyo3::types::PyTuple;
-use rialto_client::broker::Gone;
+use pyo3::types::{PyString, PyTuple};
+use rialto_client::broker::{Gone, Settled, SettledBy};
 use rialto_client::types::*;
 use rialto_client::wire::session::RefusedCode;
 use rialto_client::{Event as SessionEvent, FeedEvent, Report as Kind, Summary, Update};
@@ -11,26 +11,41 @@ use rialto_client::{Event as SessionEvent, FeedEvent, Report as Kind, Summary, U
 /// A report of the exchange. `str` gives it in words.
 #[pyclass(frozen, module = "rialto")]
 pub struct Report {
-    kind: String,
     number: u64,
-    text: String,
     fields: Summary,
+    open: u32,
+    words: Words,
+}
+
+/// An engine reads few reports in words, so those are made only when they are asked for.
+enum Words {
+    Of(Kind),
+    Pickled { kind: String, text: String },
 }
 
 impl From<Update> for Report {
     fn from(update: Update) -> Report {
         Report {
-            kind: kind_word(&update.report).into(),
             number: update.number,
-            text: update.report.to_string(),
             fields: update.summary(),
+            open: update.order.map_or(0, |order| order.open.0),
+            words: Words::Of(update.report),
+        }
+    }
+}
+
+impl Words {
+    fn kind(&self) -> &str {
+        match self {
+            Words::Of(report) => kind_word(report),
+            Words::Pickled { kind, .. } => kind,
         }
     }
 }
 
 attributes! {
     Report |it, py| {
-        kind: String = it.kind.clone(),
+        kind: Py<PyString> = PyString::new(py, it.words.kind()).unbind(),
         number: u64 = it.number,
         timestamp: u64 = it.fields.timestamp,
         urn: u32 = it.fields.urn.0,
@@ -39,6 +54,7 @@ attributes! {
         symbol: String = it.fields.symbol.text(),
         quantity: u32 = it.fields.quantity.0,
         price: Option<Py<PyAny>> = limit(py, it.fields.price)?,
+        open: u32 = it.open,
         id: String = it.fields.id.text(),
         order_ref: u64 = it.fields.order_ref.0,
         match_number: u64 = it.fields.match_number.0,
@@ -47,14 +63,17 @@ attributes! {
     }
 
     fn __str__(&self) -> String {
-        self.text.clone()
+        match &self.words {
+            Words::Of(report) => report.to_string(),
+            Words::Pickled { text, .. } => text.clone(),
+        }
     }
 
     /// For `pickle`.
     #[new]
     #[pyo3(signature = (state, /))]
     fn new(state: &Bound<'_, PyAny>) -> PyResult<Report> {
-        let (kind, number, text, row): (_, _, _, Bound<'_, PyAny>) = state.extract()?;
+        let (kind, number, text, open, row): (_, _, _, _, Bound<'_, PyAny>) = state.extract()?;
         let mut it = Summary::default();
         let (side, symbol, id): (u8, String, String);
         (
@@ -64,7 +83,7 @@ attributes! {
         it.side = Side::from_letter(side);
         it.symbol = Symbol::new(&symbol).unwrap_or_default();
         it.id = ClOrdId::new(&id).unwrap_or_default();
-        Ok(Report { kind, number, text, fields: it })
+        Ok(Report { number, fields: it, open, words: Words::Pickled { kind, text } })
     }
 
     fn __getnewargs__<'py>(&self, py: Python<'py>) -> PyResult<Bound<'py, PyTuple>> {
@@ -73,7 +92,7 @@ attributes! {
             it.timestamp, it.urn.0, it.old_urn.0, it.side.map_or(0, Side::letter), it.symbol.text(), it.quantity.0,
             it.price.0, it.id.text(), it.order_ref.0, it.match_number.0, it.code, it.reject_reason,
         );
-        ((&self.kind, self.number, &self.text, row),).into_pyobject(py)
+        ((self.words.kind(), self.number, self.__str__(), self.open, row),).into_pyobject(py)
     }
 }
 
@@ -99,12 +118,24 @@ fn kind_word(report: &Kind) -> &'static str {
 pub struct Event {
     kind: String,
     text: String,
+    /// Of a message that was not applied, or may not have been.
+    urn: u32,
+    number: u64,
+}
+
+impl Event {
+    /// An event of a feed, in a queue that has those of a session too.
+    pub fn beside_a_session(self) -> Event {
+        Event { kind: format!("feed_{}", self.kind), ..self }
+    }
 }
 
 impl From<SessionEvent> for Event {
     fn from(event: SessionEvent) -> Event {
         let kind = match event {
             SessionEvent::Ready => "ready",
+            SessionEvent::Settled(Settled { by: SettledBy::Unknown, .. }) => "in_doubt",
+            SessionEvent::Settled(_) => "not_applied",
             SessionEvent::Disconnected(Gone::Displaced) => "displaced",
             SessionEvent::Disconnected(_) => "disconnected",
             SessionEvent::LoginRefused(RefusedCode::NoSession) => "no_session",
@@ -117,7 +148,11 @@ impl From<SessionEvent> for Event {
             SessionEvent::ReportsComplete => "reports_complete",
             _ => "other",
         };
-        Event { kind: kind.into(), text: event.to_string() }
+        let (urn, number) = match event {
+            SessionEvent::Settled(it) => (it.urn.0, it.sequence),
+            _ => (0, 0),
+        };
+        Event { kind: kind.into(), text: event.to_string(), urn, number }
     }
 }
 
@@ -131,13 +166,15 @@ impl From<FeedEvent> for Event {
             FeedEvent::NewSession => ("new_day", "the books begin again, empty"),
             _ => ("other", "an event of a later release"),
         };
-        Event { kind: kind.into(), text: text.into() }
+        Event { kind: kind.into(), text: text.into(), urn: 0, number: 0 }
     }
 }
 
 attributes! {
     Event |it, py| {
         kind: String = it.kind.clone(),
+        urn: u32 = it.urn,
+        number: u64 = it.number,
     }
 
     fn __str__(&self) -> String {
@@ -147,11 +184,12 @@ attributes! {
     /// For `pickle`.
     #[new]
     #[pyo3(signature = (state, /))]
-    fn new(state: (String, String)) -> Event {
-        Event { kind: state.0, text: state.1 }
+    fn new(state: (String, String, u32, u64)) -> Event {
+        let (kind, text, urn, number) = state;
+        Event { kind, text, urn, number }
     }
 
-    fn __getnewargs__(&self) -> ((&str, &str),) {
-        ((&self.kind, &self.text),)
+    fn __getnewargs__(&self) -> ((&str, &str, u32, u64),) {
+        ((&self.kind, &self.text, self.urn, self.number),)
     }
 }

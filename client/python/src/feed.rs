@@ -4,14 +4,15 @@ use crate::events::Event;
 use crate::values::{self, decimal, name};
 use crate::{Error, NotReady, duration, waiting};
 use pyo3::IntoPyObjectExt;
+use pyo3::exceptions::{PyAttributeError, PyValueError};
 use pyo3::prelude::*;
 use pyo3::types::{IntoPyDict, PyDict, PyTuple};
 use rialto_client::blocking::Market;
 use rialto_client::subscriber::{MirrorSymbol, Top};
-use rialto_client::types::Price;
+use rialto_client::types::{Price, Symbol};
 use rialto_client::wire::itch::MESSAGE_BYTES_MAX;
 use rialto_client::wire::layout::{Field, Form};
-use rialto_client::{FeedEvent, FeedUpdate, Sheet, settings};
+use rialto_client::{FeedEvent, FeedMessage, FeedUpdate, Sheet, settings};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -89,16 +90,13 @@ impl Feed {
     #[pyo3(signature = (symbol, depth=None))]
     fn book(&self, py: Python<'_>, symbol: &str, depth: Option<usize>) -> PyResult<Book> {
         let (market, symbol) = (self.market()?, name("symbol", symbol)?);
-        let [bids, asks] = waiting(py, || market.book(symbol, depth.unwrap_or(usize::MAX)))?;
-        let levels = |side: Vec<Top>| side.into_iter().map(Level).collect();
-        Ok(Book { bids: levels(bids), asks: levels(asks) })
+        waiting(py, || market.book(symbol, depth.unwrap_or(usize::MAX))).map(Book::from)
     }
 
     /// The day's symbols by name, each with its lot and its trading state. Waits until the books are current.
     fn symbols<'py>(&self, py: Python<'py>) -> PyResult<Bound<'py, PyDict>> {
         let market = self.market()?;
-        let all = waiting(py, || market.symbols())?.into_iter();
-        all.map(|it| (it.symbol.text(), Listing(it))).into_py_dict(py)
+        listings(py, waiting(py, || market.symbols())?)
     }
 
     /// Iterates over the messages since the join that were not read yet. It ends when none comes for `timeout` seconds.
@@ -160,6 +158,11 @@ attributes! {
 #[derive(PartialEq)]
 pub struct Listing(MirrorSymbol);
 
+/// The symbols by name.
+pub fn listings(py: Python<'_>, all: Vec<MirrorSymbol>) -> PyResult<Bound<'_, PyDict>> {
+    all.into_iter().map(|it| (it.symbol.text(), Listing(it))).into_py_dict(py)
+}
+
 attributes! {
     Listing |it, py| {
         symbol: String = it.0.symbol.text(),
@@ -194,6 +197,13 @@ pub struct Book {
     asks: Vec<Level>,
 }
 
+impl From<[Vec<Top>; 2]> for Book {
+    fn from(sides: [Vec<Top>; 2]) -> Book {
+        let [bids, asks] = sides.map(|side| side.into_iter().map(Level).collect());
+        Book { bids, asks }
+    }
+}
+
 attributes! {
     Book |it, py| {
         bids: Vec<Level> = it.bids.clone(),
@@ -212,61 +222,124 @@ attributes! {
     }
 }
 
-/// A message of the feed, with the fields of ITCH 5.0 as attributes.
-#[pyclass(frozen, dict, module = "rialto")]
-pub struct Message;
+/// A message of the feed, with the fields of ITCH 5.0 as attributes. An engine reads few of them, so each is made only when
+/// it is asked for.
+#[pyclass(frozen, module = "rialto")]
+pub struct Message {
+    number: u64,
+    symbol: Symbol,
+    /// The shares that it adds to the day's volume, and their price.
+    trade: Option<(u64, u32)>,
+    message: FeedMessage,
+}
+
+type PickledMessage = (u64, String, Option<(u64, u32)>, Vec<u8>);
+
+impl From<FeedUpdate> for Message {
+    fn from(update: FeedUpdate) -> Message {
+        let FeedUpdate { number, symbol, message, .. } = update;
+        let trade = update.trade.map(|trade| (trade.shares, trade.price.0));
+        Message { number, symbol, trade, message }
+    }
+}
+
+impl Message {
+    fn bytes(&self) -> Vec<u8> {
+        let mut bytes = [0; MESSAGE_BYTES_MAX];
+        let length = self.message.encode(&mut bytes);
+        bytes[..length].to_vec()
+    }
+
+    /// The names of its attributes.
+    fn names(&self) -> Vec<&'static str> {
+        let mut names = vec!["kind", "number", "symbol", "traded"];
+        names.extend(self.trade.map(|_| "price"));
+        for (field, _) in leaves(self.message.layout().fields, &self.bytes()) {
+            if !names.contains(&field.name) {
+                names.push(field.name);
+            }
+        }
+        names
+    }
+}
 
 #[pymethods]
 impl Message {
-    /// For `pickle`, which then sets the attributes.
-    #[new]
-    fn new() -> Message {
-        Message
+    #[getter]
+    fn kind(&self) -> &'static str {
+        self.message.layout().name
     }
 
-    fn __reduce__<'py>(this: &Bound<'py, Self>) -> PyResult<Bound<'py, PyTuple>> {
-        (this.get_type(), (), this.getattr("__dict__")?).into_pyobject(this.py())
+    #[getter]
+    fn number(&self) -> u64 {
+        self.number
+    }
+
+    #[getter]
+    fn symbol(&self) -> String {
+        self.symbol.text()
+    }
+
+    #[getter]
+    fn traded(&self) -> u64 {
+        self.trade.map_or(0, |(shares, _)| shares)
+    }
+
+    fn __getattr__(&self, py: Python<'_>, name: &str) -> PyResult<Py<PyAny>> {
+        let bytes = self.bytes();
+        let fields = leaves(self.message.layout().fields, &bytes);
+        match (fields.iter().find(|(field, _)| field.name == name), self.trade) {
+            (Some((field, bytes)), _) => value(py, field, bytes),
+            (None, Some((_, price))) if name == "price" => decimal(py, price),
+            _ => Err(PyAttributeError::new_err(format!("{} has no field '{name}'", self.kind()))),
+        }
+    }
+
+    fn __dir__(&self) -> Vec<&'static str> {
+        self.names()
     }
 
     fn __repr__(this: &Bound<'_, Self>) -> PyResult<String> {
-        values::repr(
-            this,
-            "Message",
-            this.getattr("__dict__")?.cast::<PyDict>()?.keys().extract::<Vec<String>>()?,
-        )
+        values::repr(this, "Message", this.get().names())
+    }
+
+    /// For `pickle`.
+    #[new]
+    #[pyo3(signature = (state, /))]
+    fn new(state: PickledMessage) -> PyResult<Message> {
+        let (number, symbol, trade, bytes) = state;
+        let message = FeedMessage::decode(&bytes)
+            .map_err(|error| PyValueError::new_err(format!("{error:?}")))?;
+        Ok(Message { number, symbol: Symbol::new(&symbol).unwrap_or_default(), trade, message })
+    }
+
+    fn __getnewargs__(&self) -> (PickledMessage,) {
+        ((self.number, self.symbol.text(), self.trade, self.bytes()),)
     }
 }
 
-/// Sets an attribute for each of these fields of a message's `bytes`.
-fn set_fields(to: &Bound<'_, PyAny>, fields: &[Field], bytes: &[u8]) -> PyResult<()> {
-    fields.iter().try_for_each(|field| {
+/// Those of these fields, and of the fields in them, that have a value. Each comes with its part of `bytes`.
+fn leaves<'a>(fields: &'static [Field], bytes: &'a [u8]) -> Vec<(&'static Field, &'a [u8])> {
+    let mut found = Vec::with_capacity(fields.len());
+    for field in fields {
         let bytes = &bytes[field.offset..][..field.bytes];
-        let number = || bytes.iter().fold(0u64, |number, &byte| number << 8 | u64::from(byte));
         match field.form {
-            Form::Fields(inner) => set_fields(to, inner, bytes),
-            Form::Number => to.setattr(field.name, number()),
-            Form::Price => to.setattr(field.name, decimal(to.py(), number())?),
-            Form::Text if field.name == "side" => {
-                to.setattr("side", if bytes == b"B" { "buy" } else { "sell" })
-            }
-            Form::Text => to.setattr(field.name, String::from_utf8_lossy(bytes.trim_ascii_end())),
-            _ => Ok(()),
+            Form::Fields(inner) => found.extend(leaves(inner, bytes)),
+            Form::Number | Form::Price | Form::Text => found.push((field, bytes)),
+            _ => {}
         }
-    })
+    }
+    found
 }
 
-fn message<'py>(py: Python<'py>, update: &FeedUpdate) -> PyResult<Bound<'py, Message>> {
-    let (it, layout, mut bytes) =
-        (Bound::new(py, Message)?, update.message.layout(), [0; MESSAGE_BYTES_MAX]);
-    it.setattr("kind", layout.name)?;
-    it.setattr("number", update.number)?;
-    it.setattr("symbol", update.symbol.text())?;
-    it.setattr("traded", update.trade.map_or(0, |trade| trade.shares))?;
-    if let Some(trade) = update.trade {
-        it.setattr("price", decimal(py, trade.price.0)?)?;
+fn value(py: Python<'_>, field: &Field, bytes: &[u8]) -> PyResult<Py<PyAny>> {
+    let number = || bytes.iter().fold(0u64, |number, &byte| number << 8 | u64::from(byte));
+    match field.form {
+        Form::Number => number().into_py_any(py),
+        Form::Price => decimal(py, number()),
+        _ if field.name == "side" => if bytes == b"B" { "buy" } else { "sell" }.into_py_any(py),
+        _ => String::from_utf8_lossy(bytes.trim_ascii_end()).into_py_any(py),
     }
-    update.message.encode(&mut bytes);
-    set_fields(&it, layout.fields, &bytes).map(|()| it)
 }
 
 #[pyclass(frozen, module = "rialto")]
@@ -289,7 +362,7 @@ impl Messages {
             return match waiting(py, || market.next_event(self.timeout)) {
                 Ok(None) => Ok(None),
                 Ok(Some(FeedEvent::Message(update))) => {
-                    message(py, &update)?.into_py_any(py).map(Some)
+                    Message::from(update).into_py_any(py).map(Some)
                 }
                 Ok(Some(event)) if self.has_events => Event::from(event).into_py_any(py).map(Some),
                 Ok(Some(FeedEvent::Damaged)) => {

@@ -1,10 +1,11 @@
-//! The Python package `rialto`: the blocking clients of `rialto_client`. `rialto.pyi` has its types and its documentation.
+//! The Python package `rialto`: the clients of `rialto_client`. `rialto.pyi` has its types.
 //!
 //! Every wait releases the interpreter's lock. Must not know a rule of the protocol.
 
 #[macro_use]
 mod values;
 mod broker;
+mod client;
 mod events;
 mod feed;
 
@@ -101,13 +102,14 @@ fn options(timeout: Option<f64>) -> PyResult<Options> {
     Ok(options)
 }
 
-/// Order entry and market data for the rialto stock exchange: see `Broker` and `Feed`.
+/// Order entry and market data for the rialto stock exchange: `Client` for engines, `Broker` and `Feed` for scripts.
 #[pymodule]
 mod rialto {
     #[pymodule_export]
     use super::{
         Error, LoginRefused, NotApplied, NotOpen, NotReady, Overrun, Rejected, WindowFull,
         broker::{Allowance, Broker, Order, Position},
+        client::{Client, OpenOrder},
         events::{Event, Report},
         feed::{Book, Feed, Level, Listing, Message},
     };

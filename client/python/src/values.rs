@@ -4,7 +4,7 @@ use pyo3::exceptions::{PyTypeError, PyValueError};
 use pyo3::prelude::*;
 use pyo3::sync::PyOnceLock;
 use pyo3::types::{PyDict, PyType};
-use rialto_client::broker::Decimal;
+use rialto_client::broker::{Decimal, OrderFilter};
 use rialto_client::settings::Tuning;
 use rialto_client::types::*;
 use rialto_client::wire::ouch::SelfMatch;
@@ -172,8 +172,35 @@ fn good_till(value: &Bound<'_, PyAny>) -> PyResult<Lifetime> {
     days.try_into().ok().filter(|_| !has_time).map(Lifetime::Date).ok_or_else(wrong)
 }
 
-/// `order` with the keyword arguments of `buy` and `sell`.
-pub fn with_options(
+/// The arguments of `cancel_all`.
+pub fn filter(
+    symbol: Option<&str>,
+    side: Option<&str>,
+    account: Option<&str>,
+    accounts: &AccountNumbers,
+) -> PyResult<OrderFilter> {
+    Ok(OrderFilter {
+        symbol: symbol.map(|text| name("symbol", text)).transpose()?,
+        side: side.map(|text| word("side", text, &SIDES)).transpose()?,
+        account: account.map(|text| self::account(text, accounts)).transpose()?,
+    })
+}
+
+/// The arguments of `enter`, `buy` and `sell`.
+pub fn order(
+    side: Side,
+    symbol: &str,
+    quantity: &Bound<'_, PyAny>,
+    limit: Option<&Bound<'_, PyAny>>,
+    options: Option<&Bound<'_, PyDict>>,
+    accounts: &AccountNumbers,
+) -> PyResult<Order> {
+    let order = Order::new(side, name("symbol", symbol)?, shares(quantity)?);
+    let order = limit.map(price).transpose()?.map_or(order, |price| order.limit(price));
+    options.map_or(Ok(order), |options| with_options(order, options, accounts))
+}
+
+fn with_options(
     mut order: Order,
     options: &Bound<'_, PyDict>,
     accounts: &AccountNumbers,
@@ -214,7 +241,7 @@ pub fn with_options(
     }
 }
 
-/// The keywords of a `Broker` that are numbers of its session.
+/// The keywords that are numbers of a session.
 pub fn tuning(given: Option<&Bound<'_, PyDict>>) -> PyResult<Tuning> {
     let mut it = Tuning::default();
     for (key, value) in given.into_iter().flatten() {
@@ -225,7 +252,7 @@ pub fn tuning(given: Option<&Bound<'_, PyDict>>) -> PyResult<Tuning> {
             "window" => &mut it.window,
             "repeat_previous" => &mut it.repeat_previous,
             "dead_time_ms" => &mut it.dead_time_ms,
-            _ => return Err(PyTypeError::new_err(format!("a Broker has no option '{key}'"))),
+            _ => return Err(PyTypeError::new_err(format!("a session has no option '{key}'"))),
         };
         let wrong = |_| PyValueError::new_err(format!("{key}: must be a whole number, 0 or more"));
         *place = value.extract().map_err(wrong)?;

@@ -1,0 +1,339 @@
+//! `Client`: a session and a feed in one loop, without a thread. Its calls do not wait for the exchange.
+
+use crate::broker::{Allowance, Position};
+use crate::events::{Event, Report};
+use crate::feed::{Book, Message, listings};
+use crate::values::{self, limit, name, side_word};
+use crate::{NotReady, duration, exception};
+use pyo3::IntoPyObjectExt;
+use pyo3::exceptions::PyRuntimeError;
+use pyo3::prelude::*;
+use pyo3::sync::PyOnceLock;
+use pyo3::types::{PyDict, PyTuple};
+use rialto_client::broker::OwnOrder;
+use rialto_client::net::AnyPort;
+use rialto_client::types::{AccountNumbers, Side, Symbol, Urn};
+use rialto_client::wire::ouch::Instructions;
+use rialto_client::{ClientEvent, ClientSettings, Error, FeedEvent, Lifetime, Sheet};
+use std::ffi::CString;
+use std::path::PathBuf;
+use std::sync::{Mutex, MutexGuard, TryLockError};
+use std::time::Duration;
+
+type Value<'py> = Bound<'py, PyAny>;
+type Inner = rialto_client::Client<AnyPort>;
+
+/// Longest sleep before Python's signal handlers run.
+const SIGNALS: Duration = Duration::from_millis(20);
+
+/// A session, the feed, or both, in one loop. It has no thread: a program that stops polling loses its session.
+#[pyclass(frozen, module = "rialto")]
+pub struct Client {
+    /// `None` when it is closed.
+    inner: Mutex<Option<Inner>>,
+    /// Those of the sheet.
+    accounts: AccountNumbers,
+}
+
+impl Client {
+    /// Does not wait for the lock: its holder may need the interpreter, or may not exist after a fork.
+    fn lock(&self) -> PyResult<MutexGuard<'_, Option<Inner>>> {
+        self.inner.try_lock().map_err(|error| {
+            PyRuntimeError::new_err(match error {
+                TryLockError::WouldBlock => "another thread is using this client",
+                TryLockError::Poisoned(_) => "an earlier call has met a bug in the library",
+            })
+        })
+    }
+
+    fn with<T>(
+        &self,
+        py: Python<'_>,
+        work: impl FnOnce(&mut Inner) -> Result<T, Error>,
+    ) -> PyResult<T> {
+        let mut inner = self.lock()?;
+        let inner = inner.as_mut().ok_or_else(|| NotReady::new_err("the client is closed"))?;
+        inner.owned().and_then(|()| work(inner)).map_err(|error| exception(py, error))
+    }
+
+    /// `None` after `timeout`, or if a signal handler has closed the client.
+    fn next(&self, py: Python<'_>, timeout: Duration) -> PyResult<Option<Py<PyAny>>> {
+        // Giving the interpreter away can cost its switch interval, 5 ms. So only a sleep does.
+        let mut event = self.with(py, |it| Ok(it.poll(Duration::ZERO)))?;
+        let mut left = timeout;
+        while event.is_none() && !left.is_zero() {
+            let sleep = left.min(SIGNALS);
+            left -= sleep;
+            event = self.with(py, |it| Ok(py.detach(|| it.poll(sleep))))?;
+            // With an event the interpreter runs the handlers. An exception here would lose it.
+            if event.is_none() {
+                py.check_signals()?;
+                if self.closed()? {
+                    break;
+                }
+            }
+        }
+        event.map(|event| object(py, event)).transpose()
+    }
+
+    /// Fails only with a logoff that has no answer.
+    fn log_off(&self, py: Python<'_>) -> PyResult<Result<(), Error>> {
+        let inner = self.lock()?.take();
+        Ok(py.detach(|| inner.map_or(Ok(()), Inner::close)))
+    }
+}
+
+fn object(py: Python<'_>, event: ClientEvent) -> PyResult<Py<PyAny>> {
+    match event {
+        ClientEvent::Session(rialto_client::Event::Report(update)) => {
+            Report::from(update).into_py_any(py)
+        }
+        ClientEvent::Session(event) => Event::from(event).into_py_any(py),
+        ClientEvent::Feed(FeedEvent::Message(update)) => Message::from(update).into_py_any(py),
+        ClientEvent::Feed(event) => Event::from(event).beside_a_session().into_py_any(py),
+    }
+}
+
+#[pymethods]
+impl Client {
+    #[new]
+    #[pyo3(signature = (
+        gateways=None, user=None, key=None, *, sheet=None, feed_a=None, feed_b=None, repair=None, sources=None,
+        snapshots=None, interface=None, interface_a=None, interface_b=None, path=None, cancel_on_disconnect=None,
+        keep_unsettled=None, **tuning
+    ))]
+    #[expect(clippy::too_many_arguments, reason = "keywords of Python")]
+    fn new(
+        py: Python<'_>,
+        gateways: Option<&Value<'_>>,
+        user: Option<&str>,
+        key: Option<&str>,
+        sheet: Option<PathBuf>,
+        feed_a: Option<&str>,
+        feed_b: Option<&str>,
+        repair: Option<&Value<'_>>,
+        sources: Option<&Value<'_>>,
+        snapshots: Option<&str>,
+        interface: Option<&str>,
+        interface_a: Option<&str>,
+        interface_b: Option<&str>,
+        path: Option<&str>,
+        cancel_on_disconnect: Option<bool>,
+        keep_unsettled: Option<bool>,
+        tuning: Option<&Bound<'_, PyDict>>,
+    ) -> PyResult<Client> {
+        let list = |given: Option<&Value<'_>>| given.map(values::addresses).transpose();
+        let (gateways, repair, sources) = (list(gateways)?, list(repair)?, list(sources)?);
+        let sheet = sheet.map(Sheet::read).transpose().map_err(|error| exception(py, error))?;
+        let mut settings = ClientSettings::default();
+        settings.sheet = sheet.as_ref();
+        settings.gateways = gateways.as_deref();
+        settings.user = user;
+        settings.key = key;
+        settings.feed_a = feed_a;
+        settings.feed_b = feed_b;
+        settings.repair = repair.as_deref();
+        settings.sources = sources.as_deref();
+        settings.snapshots = snapshots;
+        settings.interface = interface;
+        settings.interface_a = interface_a;
+        settings.interface_b = interface_b;
+        settings.path = path;
+        settings.cancel_on_disconnect = cancel_on_disconnect;
+        settings.keep_unsettled = keep_unsettled;
+        settings.tuning = values::tuning(tuning)?;
+        let inner = crate::waiting(py, || Inner::open(&settings))?;
+        let accounts = sheet.map(|sheet| sheet.accounts).unwrap_or_default();
+        Ok(Client { inner: Mutex::new(Some(inner)), accounts })
+    }
+
+    /// Receives, sends what is due, and returns the next event; `None` if none comes within `timeout` seconds.
+    #[pyo3(signature = (timeout=0.0))]
+    fn poll(&self, py: Python<'_>, timeout: Option<f64>) -> PyResult<Option<Py<PyAny>>> {
+        self.next(py, duration(timeout)?)
+    }
+
+    fn __iter__(this: Py<Self>) -> Py<Self> {
+        this
+    }
+
+    fn __next__(&self, py: Python<'_>) -> PyResult<Option<Py<PyAny>>> {
+        if self.closed()? { Ok(None) } else { self.next(py, Duration::MAX) }
+    }
+
+    fn __aiter__<'py>(this: Bound<'py, Self>) -> PyResult<Value<'py>> {
+        static CLASS: PyOnceLock<Py<PyAny>> = PyOnceLock::new();
+        let py = this.py();
+        let class = CLASS.get_or_try_init(py, || {
+            let code = CString::new(include_str!("async_events.py"))?;
+            let module =
+                PyModule::from_code(py, &code, c"async_events.py", c"rialto.async_events")?;
+            module.getattr("AsyncEvents").map(Bound::unbind)
+        })?;
+        class.bind(py).call1((this,))
+    }
+
+    /// Takes a new order, and returns its reference. Without a price it is a market order. The options are those of
+    /// `Broker.buy`. Like every message, it leaves with the next `poll` or `flush`.
+    #[pyo3(signature = (side, symbol, quantity, price=None, **options))]
+    fn enter(
+        &self,
+        side: &str,
+        symbol: &str,
+        quantity: &Value<'_>,
+        price: Option<&Value<'_>>,
+        options: Option<&Bound<'_, PyDict>>,
+    ) -> PyResult<u32> {
+        let side = values::word("side", side, &values::SIDES)?;
+        let order = values::order(side, symbol, quantity, price, options, &self.accounts)?;
+        Ok(self.with(quantity.py(), |it| it.enter(&order))?.urn.0)
+    }
+
+    /// Gives an open order `quantity` open shares and a price, at the back of the queue. Returns the new reference.
+    ///
+    /// Executions that you have seen neither as reports nor in `orders` count against `quantity`.
+    fn replace(&self, urn: u32, quantity: &Value<'_>, price: &Value<'_>) -> PyResult<u32> {
+        let (open, price) = (values::shares(quantity)?, values::price(price)?);
+        Ok(self.with(quantity.py(), |it| it.replace(Urn(urn), open, price))?.urn.0)
+    }
+
+    /// Moves what is left of an open order to another price, and returns the new reference.
+    fn reprice(&self, urn: u32, price: &Value<'_>) -> PyResult<u32> {
+        let (py, price) = (price.py(), values::price(price)?);
+        Ok(self.with(py, |it| it.reprice(Urn(urn), price))?.urn.0)
+    }
+
+    /// Cancels an order down to `keep` open shares, and returns the message's number.
+    #[pyo3(signature = (urn, keep=0))]
+    fn cancel(&self, py: Python<'_>, urn: u32, keep: u32) -> PyResult<u64> {
+        Ok(self.with(py, |it| it.cancel(Urn(urn), keep))?.sequence)
+    }
+
+    /// Cancels the open orders, or those of a symbol, a side or an account. Returns the reference that the report `done` has.
+    #[pyo3(signature = (symbol=None, *, side=None, account=None))]
+    fn cancel_all(
+        &self,
+        py: Python<'_>,
+        symbol: Option<&str>,
+        side: Option<&str>,
+        account: Option<&str>,
+    ) -> PyResult<u32> {
+        let filter = values::filter(symbol, side, account, &self.accounts)?;
+        Ok(self.with(py, |it| it.cancel_all(&filter))?.urn.0)
+    }
+
+    /// Sends the messages that were taken since the last `poll` or `flush`.
+    fn flush(&self, py: Python<'_>) -> PyResult<()> {
+        self.with(py, |it| {
+            it.flush();
+            Ok(())
+        })
+    }
+
+    /// True if the session takes orders, each message has its answer, and no report is missing. `orders` is then complete.
+    fn is_settled(&self, py: Python<'_>) -> PyResult<bool> {
+        self.with(py, |it| Ok(it.is_settled()))
+    }
+
+    /// The open orders, or those of a symbol, oldest first.
+    #[pyo3(signature = (symbol=None))]
+    fn orders(&self, py: Python<'_>, symbol: Option<&str>) -> PyResult<Vec<OpenOrder>> {
+        let symbol: Option<Symbol> = symbol.map(|text| name("symbol", text)).transpose()?;
+        self.with(py, |it| {
+            let own = it.orders()?;
+            let wanted = own.live().filter(|order| symbol.is_none_or(|it| it == order.symbol));
+            Ok(wanted.map(|order| OpenOrder(*order, own.instructions(order.urn))).collect())
+        })
+    }
+
+    /// What this user has traded in a symbol. It raises while reports are missing, and for a symbol that the feed lacks.
+    fn position(&self, py: Python<'_>, symbol: &str) -> PyResult<Position> {
+        let symbol = name("symbol", symbol)?;
+        self.with(py, |it| it.position(symbol)).map(Position)
+    }
+
+    /// Raises `NotReady` with the reason if the position may be wrong, as it may without a login.
+    fn check_position(&self, py: Python<'_>, symbol: &str) -> PyResult<()> {
+        let symbol = name("symbol", symbol)?;
+        self.with(py, |it| it.session()?.check_position(symbol))
+    }
+
+    /// Sets the shares before today's first execution, which no report has. Each night carries the position over.
+    fn set_opening(&self, py: Python<'_>, symbol: &str, shares: i64) -> PyResult<()> {
+        let symbol = name("symbol", symbol)?;
+        self.with(py, |it| it.session_mut().map(|session| session.set_opening(symbol, shares)))
+    }
+
+    /// How much the session may send now.
+    fn allowance(&self, py: Python<'_>) -> PyResult<Allowance> {
+        self.with(py, |it| Ok(Allowance::of(it.session_mut()?)))
+    }
+
+    /// The price levels of a symbol, best first: all, or the best `depth` of each side. It raises unless the books are current.
+    #[pyo3(signature = (symbol, depth=None))]
+    fn book(&self, py: Python<'_>, symbol: &str, depth: Option<usize>) -> PyResult<Book> {
+        let (symbol, depth) = (name("symbol", symbol)?, depth.unwrap_or(usize::MAX));
+        self.with(py, |it| {
+            let (feed, now) = (it.feed()?, it.now());
+            let side = |side| feed.levels(now, symbol, side).map(|all| all.take(depth).collect());
+            Ok(Book::from([side(Side::Buy)?, side(Side::Sell)?]))
+        })
+    }
+
+    /// The day's symbols by name, each with its lot and its trading state. It raises unless the books are current.
+    fn symbols<'py>(&self, py: Python<'py>) -> PyResult<Bound<'py, PyDict>> {
+        listings(py, self.with(py, |it| Ok(it.feed()?.symbols(it.now())?.collect()))?)
+    }
+
+    /// The descriptors, for your own selector. Poll until no event is left before you wait on them.
+    fn fds(&self, py: Python<'_>) -> PyResult<Vec<i32>> {
+        self.with(py, |it| Ok(it.fds().to_vec()))
+    }
+
+    /// Logs in again after `displaced`. That ends the other program's login.
+    fn login(&self, py: Python<'_>) -> PyResult<()> {
+        self.with(py, |it| it.session_mut().map(|session| session.login()))
+    }
+
+    /// True after `close`.
+    #[getter]
+    fn closed(&self) -> PyResult<bool> {
+        Ok(self.lock()?.is_none())
+    }
+
+    /// Logs off, for a second at most. The exchange cancels the open orders, unless `cancel_on_disconnect` is off.
+    fn close(&self, py: Python<'_>) -> PyResult<()> {
+        self.log_off(py)?.map_err(|error| exception(py, error))
+    }
+
+    fn __enter__(this: Py<Self>) -> Py<Self> {
+        this
+    }
+
+    /// A logoff without an answer does not hide the exception that ends the block.
+    #[pyo3(signature = (kind, *_others))]
+    fn __exit__(&self, kind: &Value<'_>, _others: &Bound<'_, PyTuple>) -> PyResult<()> {
+        if kind.is_none() { self.close(kind.py()) } else { self.log_off(kind.py()).map(drop) }
+    }
+}
+
+/// An open order at one moment.
+#[pyclass(frozen, module = "rialto")]
+pub struct OpenOrder(OwnOrder, Instructions);
+
+attributes! {
+    OpenOrder |it, py| {
+        urn: u32 = it.0.urn.0,
+        side: &'static str = side_word(it.0.side),
+        symbol: String = it.0.symbol.text(),
+        price: Option<Py<PyAny>> = limit(py, it.0.price)?,
+        open: u32 = it.0.open.0,
+        id: String = it.0.cl_ord_id.text(),
+        account: Option<String> = it.0.account.map(|letters| letters.text()),
+        tif: &'static str = values::tif_word(Lifetime::of_open(&it.1)),
+        good_till: Option<Py<PyAny>> = values::end_of(py, Lifetime::of_open(&it.1))?,
+        stop: Option<Py<PyAny>> = limit(py, it.1.stop.unwrap_or_default())?,
+        peak: Option<u32> = it.1.peak.map(|peak| peak.0),
+        hidden: bool = it.1.hidden,
+    }
+}
