@@ -28,6 +28,7 @@ import time
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from datetime import datetime, timezone
+from functools import partial
 from pathlib import Path
 
 from client import FLAG_PACKET_MAC, packet_key, packet_tag
@@ -279,6 +280,15 @@ class Venue:
             orders = {urn: order for urn, order in orders.items() if order[1]}
             yield record, sum(bought.values()), dict(orders)
 
+    def orders_sent(self, after: int) -> list[Record]:
+        """The engine's new orders and replaces in ALPH behind a command."""
+        known = {urn for _, _, orders in self.history() for urn in orders}
+        return [
+            it
+            for it in self.records(after)
+            if (it.kind == "Enter" and it["symbol"] == '"ALPH"') or (it.kind == "Replace" and it["old_urn"] in known)
+        ]
+
     def open_orders(self) -> dict[str, tuple[Record, int]]:
         """The engine's, by reference: the report that began each, and its open shares."""
         return [{}, *(orders for _, _, orders in self.history())][-1]
@@ -389,11 +399,12 @@ class Certification:
             time.sleep(random.uniform(0.5, 1.5))
             fill = self.trade()
             if not limit:
-                sent = [it.time for it in self.venue.records() if it.kind in ("Enter", "Replace")]
+                sent = [it.time for it in self.venue.orders_sent(0)]
                 began = fill.time - WATCH_SECONDS
                 times = [began, *(at for at in sent if began < at < fill.time), fill.time]
                 limit = max(later - earlier for earlier, later in itertools.pairwise(times)) / 10
-            reaction = self.await_record(fill.command, "Enter", "Replace")
+            self.until("the engine has not answered an execution", partial(self.venue.orders_sent, fill.command))
+            reaction = self.venue.orders_sent(fill.command)[0]
             slowest = max(slowest, reaction.time - fill.time)
             if slowest > limit:
                 raise Failed(
@@ -450,7 +461,7 @@ class Certification:
             time.sleep(1)
             act = self.venue.act("cancel --firm BRVO")
             time.sleep(WATCH_SECONDS)
-            sent = [record for record in self.venue.records(act) if record.kind in ("Enter", "Replace")]
+            sent = self.venue.orders_sent(act)
         finally:
             ended = self.venue.act("resume ALPH")
         if sent:

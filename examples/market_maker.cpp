@@ -1,27 +1,31 @@
-// A market maker in C++. It quotes both sides around the last trade, and leans against its position. It has no quotes while
-// its books or its position may be wrong, and sends none in a halt. Ctrl-C ends it, and the exchange then cancels its quotes.
+// A market maker in C++. It quotes both sides of each symbol around the last trade, and leans against its position.
 //
 //     c++ examples/market_maker.cpp $(pkg-config --cflags --libs rialto)
-//     ./a.out [SYMBOL [GATEWAYS USER KEY_FILE [FEED_A FEED_B REPAIR]]]
+//     ./a.out [--sheet FILE] [SYMBOL ...]
 //
-// Without arguments it trades ALPH as BRVO01 on the venue of rialto.toml.
+// Without arguments it trades ALPH and BETA as BRVO01 on the venue of rialto.toml. It sends only when all its messages have
+// their answers, so the library's list of open orders is all that it must know. It has no quotes while its books or its
+// position may be wrong, and sends none in a halt. If it ends or hangs, the exchange cancels its quotes.
 
 #include <rialto.h>
 
 #include <algorithm>
 #include <chrono>
 #include <csignal>
-#include <cstdio>
-#include <fstream>
+#include <iostream>
+#include <map>
 #include <memory>
 #include <stdexcept>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace {
 
 using Clock = std::chrono::steady_clock;
-constexpr int64_t TICK = 100, HALF_SPREAD = 2 * TICK, FIRST_MID = 1000 * TICK, SIZE = 100, POSITION_MAX = 1000;
+using Orders = std::vector<rialto_open_order>;
+constexpr int64_t TICK = 100, FIRST_MID = 1000 * TICK, HALF_SPREAD_TICKS = 2, SIZE = 100, POSITION_MAX = 1000, NO_QUOTE = 0;
+constexpr std::chrono::seconds PAUSE{1};  // after a refusal, so that the same message does not flood the exchange
 
 volatile std::sig_atomic_t stops = 0;
 
@@ -30,117 +34,120 @@ int64_t check(int64_t result) {
     return result;
 }
 
-// False if the session takes no such message now.
-bool is_sent(int64_t result) {
-    if (result == RIALTO_NOT_READY || result == RIALTO_NOT_OPEN || result == RIALTO_WINDOW_FULL) return false;
-    return check(result), true;
-}
+// False if the library cannot do it now, such as beyond the allowance. The next round tries again.
+bool worked(int64_t result) { return result != RIALTO_WINDOW_FULL && result != RIALTO_NOT_READY && check(result) >= 0; }
 
-// The position and the open orders, as the certification reads them.
-std::string state(rialto_client *client, const std::string &symbol, int64_t shares) {
-    std::vector<rialto_open_order> orders(check(rialto_get_orders(client, nullptr, sizeof(rialto_open_order), 0)));
-    check(rialto_get_orders(client, orders.data(), sizeof(rialto_open_order), orders.size()));
-    std::string line = "state " + symbol + " position " + std::to_string(shares) + " open";
-    for (const rialto_open_order &order : orders)
-        if (order.symbol == symbol) line += " " + std::to_string(order.urn) + ":" + std::to_string(order.open);
-    return line;
-}
+// What the engine knows of one symbol.
+struct Market {
+    int64_t mid = FIRST_MID;
+    bool is_halted = false, has_changed = true;
+    Clock::time_point paused_until{};
+    std::string stated;
+};
 
-// One side's order. It has one message under way at most.
-struct Quote {
-    char side;
-    uint32_t urn = 0, price = 0, awaited = 0;
-    Clock::time_point not_before{};
+struct Engine {
+    rialto_client *client = nullptr;
+    std::map<std::string, Market> markets;
+    bool has_feed = false;
 
-    void on(const rialto_event &event) {
-        if (event.kind == RIALTO_READY || event.kind == RIALTO_NEW_SESSION) {
-            *this = Quote{side};  // the orders of an earlier login are canceled
-        } else if (awaited != 0 && event.urn == awaited) {
-            awaited = 0;
-            if (event.kind == RIALTO_REPORT && event.open > 0) urn = event.urn, price = event.price;
-            else not_before = Clock::now() + std::chrono::seconds(1);  // rejected or lost: do not flood the exchange
-        } else if (event.kind == RIALTO_REPORT && urn != 0 && event.urn == urn && event.open == 0) {
-            urn = awaited = 0;  // a replace that comes too late gets no answer
+    void run() {
+        rialto_event event{};
+        event.size = sizeof event;
+        while (!stops) {
+            // On a CPU of its own, an engine waits for 0 us.
+            for (uint32_t wait_us = 1000; check(rialto_poll(client, &event, wait_us)) > 0; wait_us = 0) on_event(event);
+            if (!check(rialto_is_settled(client))) continue;
+            for (auto &[symbol, market] : markets)
+                if (market.has_changed && Clock::now() >= market.paused_until) market.has_changed = !quote(symbol, market);
         }
     }
 
-    // A cancel that is lost, or that the exchange refuses as during an auction, is sent again.
-    void withdraw(rialto_client *client) {
-        if (awaited != 0 || urn == 0 || Clock::now() < not_before) return;
-        if (is_sent(rialto_cancel(client, urn, 0))) not_before = Clock::now() + std::chrono::seconds(1);
+    void on_event(const rialto_event &event) {
+        const auto found = markets.find(event.symbol);
+        if (event.kind == RIALTO_FEED_MESSAGE) {
+            if (found == markets.end()) return;
+            Market &market = found->second;
+            if (event.match_number != 0 && event.price != 0) market.mid = event.price, market.has_changed = true;
+            if (event.letter == 'H') market.is_halted = event.code == 'H' || event.code == 'P', market.has_changed = true;
+            return;
+        }
+        char line[300];
+        check(rialto_event_text(client, line, sizeof line));
+        std::cout << line << std::endl;
+        if (event.kind == RIALTO_DISPLACED) throw std::runtime_error(line);
+        if (event.kind == RIALTO_REPORTS_MISSING) worked(rialto_cancel_all(client, nullptr));
+        if (event.kind == RIALTO_FEED_CURRENT || event.kind == RIALTO_FEED_STALE) has_feed = event.kind == RIALTO_FEED_CURRENT;
+        const bool is_refusal = event.kind == RIALTO_REPORT && (event.reason != 0 || event.letter == 'I');
+        // An event without a symbol, such as a rejected order, can concern any.
+        for (auto &[symbol, market] : markets) {
+            if (found != markets.end() && found->first != symbol) continue;
+            market.has_changed = true;
+            if (is_refusal) market.paused_until = Clock::now() + PAUSE;
+        }
     }
 
-    void move(rialto_client *client, const char *symbol, uint32_t wanted) {
-        if (awaited != 0 || (urn != 0 && price == wanted) || Clock::now() < not_before) return;
+    // True if all that the symbol needs was sent.
+    bool quote(const std::string &symbol, Market &market) {
+        rialto_position position{};
+        position.size = sizeof position;
+        if (!worked(rialto_get_position(client, symbol.c_str(), &position))) return false;
+        const Orders orders = open_orders(symbol);
+        // The certification reads this line.
+        std::string state = "state " + symbol + " position " + std::to_string(position.shares) + " open";
+        for (const auto &order : orders) state += " " + std::to_string(order.urn) + ":" + std::to_string(order.open);
+        if (std::exchange(market.stated, state) != state) std::cout << state << std::endl;
+        if (has_feed && market.is_halted) return true;
+        const int64_t centre = std::max(market.mid / TICK - position.shares / SIZE, HALF_SPREAD_TICKS + 1);
+        const int64_t bid = has_feed && position.shares + SIZE <= POSITION_MAX ? (centre - HALF_SPREAD_TICKS) * TICK : NO_QUOTE;
+        const int64_t offer = has_feed && position.shares - SIZE >= -POSITION_MAX ? (centre + HALF_SPREAD_TICKS) * TICK : NO_QUOTE;
+        return keep(symbol, 'B', bid, orders) && keep(symbol, 'S', offer, orders);
+    }
+
+    Orders open_orders(const std::string &symbol) {
+        Orders all(check(rialto_get_orders(client, nullptr, sizeof(rialto_open_order), 0)));
+        check(rialto_get_orders(client, all.data(), sizeof(rialto_open_order), all.size()));
+        all.erase(std::remove_if(all.begin(), all.end(), [&](const auto &order) { return order.symbol != symbol; }), all.end());
+        return all;
+    }
+
+    // Sends what leaves this side with one order at `price`, or with none.
+    bool keep(const std::string &symbol, char side, int64_t price, const Orders &orders) {
+        const rialto_open_order *kept = nullptr;
+        for (const auto &order : orders) {
+            if (order.side != side) continue;
+            if (!kept && price != NO_QUOTE) kept = &order;
+            else if (!worked(rialto_cancel(client, order.urn, 0))) return false;
+        }
+        if (price == NO_QUOTE || (kept && kept->price == price && kept->open == SIZE)) return true;
+        if (kept) return worked(rialto_replace(client, kept->urn, SIZE, price));
         rialto_order order{};
         order.size = sizeof order;
-        order.side = side, order.symbol = symbol, order.quantity = SIZE, order.price = wanted, order.self_match = 'O';
-        int64_t sent = urn != 0 ? rialto_replace(client, urn, SIZE, wanted) : rialto_enter(client, &order);
-        if (is_sent(sent)) awaited = sent;
+        order.side = side, order.symbol = symbol.c_str(), order.quantity = SIZE, order.price = price, order.self_match = 'O';
+        return worked(rialto_enter(client, &order));
     }
 };
 
-void run(int count, char **arguments) {
-    auto argument = [&](int at, const char *otherwise) { return at < count ? arguments[at] : otherwise; };
-    const std::string symbol = argument(1, "ALPH");
-    std::string key = "0303030303030303030303030303030303030303030303030303030303030303";
-    if (count > 4 && !(std::ifstream(arguments[4]) >> key)) throw std::runtime_error("the key file cannot be read");
-    rialto_config config{};
-    config.size = sizeof config;
-    config.gateways = argument(2, "127.0.0.1:9001"), config.user = argument(3, "BRVO01"), config.key = key.c_str();
-    config.feed_a = argument(5, "239.192.0.1:9101"), config.feed_b = argument(6, "239.192.0.2:9102");
-    config.repair = argument(7, "127.0.0.1:9103");
-    config.flags = RIALTO_CANCEL_ON_DISCONNECT | RIALTO_DROP_UNSETTLED;
-    rialto_client *client;
-    check(rialto_open(&config, &client));
-    std::unique_ptr<rialto_client, decltype(&rialto_close)> owner(client, rialto_close);
-
-    Quote quotes[] = {{'B'}, {'S'}};
-    int64_t mid = FIRST_MID;
-    bool is_ready = false, has_feed = false, is_halted = false, has_news = false;
-    rialto_event event{};
-    event.size = sizeof event;
-    while (!stops) {
-        // On a CPU of its own, an engine waits for 0 us.
-        for (uint32_t wait_us = 1000; check(rialto_poll(client, &event, wait_us)) > 0; wait_us = 0) {
-            if (event.kind == RIALTO_DISPLACED) throw std::runtime_error("another program has logged in as this user");
-            if (event.kind == RIALTO_READY) check(rialto_cancel_all(client, symbol.c_str()));  // of a login that it took over
-            if (event.kind == RIALTO_REPORTS_MISSING) is_sent(rialto_cancel_all(client, symbol.c_str()));
-            is_ready |= event.kind == RIALTO_READY;
-            if (event.kind == RIALTO_FEED_CURRENT || event.kind == RIALTO_FEED_STALE) has_feed = event.kind == RIALTO_FEED_CURRENT;
-            if (event.kind == RIALTO_FEED_MESSAGE) {
-                if (event.symbol == symbol && event.match_number != 0 && event.price != 0) mid = event.price;
-                if (event.symbol == symbol && event.letter == 'H') is_halted = event.code == 'H' || event.code == 'P';
-            } else if (is_ready || event.kind != RIALTO_REPORT) {
-                char line[300];
-                check(rialto_event_text(client, line, sizeof line));
-                std::puts(line), std::fflush(stdout);
-                for (Quote &quote : quotes) quote.on(event);
-                has_news = true;
-            }
-        }
-        rialto_position position{};
-        position.size = sizeof position;
-        if (rialto_get_position(client, symbol.c_str(), &position) == RIALTO_NOT_READY) continue;  // reports are missing
-        if (has_news) std::puts(state(client, symbol, position.shares).c_str()), std::fflush(stdout);
-        has_news = false;
-        if (!has_feed)
-            for (Quote &quote : quotes) quote.withdraw(client);
-        if (!has_feed || is_halted) continue;
-        const int64_t centre = (mid / TICK - position.shares / SIZE) * TICK;
-        if (position.shares + SIZE <= POSITION_MAX) quotes[0].move(client, symbol.c_str(), std::max(centre - HALF_SPREAD, TICK));
-        if (position.shares - SIZE >= -POSITION_MAX) quotes[1].move(client, symbol.c_str(), std::max(centre + HALF_SPREAD, 2 * TICK));
-    }
-}
-
 }  // namespace
 
-int main(int count, char **arguments) {
+int main(int count, char **arguments) try {
     for (int signal : {SIGINT, SIGTERM}) std::signal(signal, [](int) { stops = 1; });
-    try {
-        run(count, arguments);
-    } catch (const std::exception &error) {
-        std::fprintf(stderr, "%s\n", error.what());
-        return 1;
+    Engine engine;
+    rialto_config config{};
+    config.size = sizeof config;
+    for (int at = 1; at < count; at++) {
+        if (arguments[at] == std::string("--sheet") && at + 1 < count) config.sheet = arguments[++at];
+        else engine.markets[arguments[at]] = {};
     }
+    if (engine.markets.empty()) engine.markets = {{"ALPH", {}}, {"BETA", {}}};
+    if (!config.sheet) {
+        config.gateways = "127.0.0.1:9001", config.user = "BRVO01";
+        config.key = "0303030303030303030303030303030303030303030303030303030303030303";
+        config.feed_a = "239.192.0.1:9101", config.feed_b = "239.192.0.2:9102", config.repair = "127.0.0.1:9103";
+    }
+    check(rialto_open(&config, &engine.client));
+    const std::unique_ptr<rialto_client, decltype(&rialto_close)> owner(engine.client, rialto_close);
+    engine.run();
+} catch (const std::exception &error) {
+    std::cerr << error.what() << '\n';
+    return 1;
 }

@@ -14,61 +14,76 @@ import pytest
 from harness import REPOSITORY, program, run
 
 KIT = Path(tempfile.gettempdir()) / "librialto"
-"""The suite's build installs it there. The suite `kit` may be replacing its own copy meanwhile."""
+"""The suite's build installs librialto there, and the Python package below it. The suite `kit` may be replacing its own copies meanwhile."""
 
-MOVE = "    void move(rialto_client *client, const char *symbol, uint32_t wanted) {\n"
-WAITS = "if (awaited != 0 || (urn != 0 && price == wanted) || Clock::now() < not_before) return;"
-SENT = "if (is_sent(sent)) awaited = sent;"
+SETTLED = "if (!check(rialto_is_settled(client))) continue;"
+QUOTE = "market.has_changed = !quote(symbol, market);"
+ENTER = "return worked(rialto_enter(client, &order));"
+STATE = "bool has_feed = false;"
+EVENT = "char line[300];"
 FAULTS = {
     "moves its quotes by a timer": (
         "change",
         {
-            WAITS: "if (awaited != 0 || Clock::now() < not_before) return;",
-            SENT: SENT + " not_before = Clock::now() + std::chrono::seconds(1);",
+            QUOTE: "quote(symbol, market), market.paused_until = Clock::now() + PAUSE;",
+            " || (kept && kept->price == price && kept->open == SIZE)": "",
         },
     ),
     "ignores busts": (
         "bust",
         {
-            "int64_t mid = FIRST_MID;": "int64_t mid = FIRST_MID, held = 0;",
-            "has_news = true;": """has_news = true;
-                if (event.letter == 'E') held += (event.side == 'B' ? 1 : -1) * int64_t(event.quantity);""",
-            "state(client, symbol, position.shares)": "state(client, symbol, held)",
+            STATE: STATE + "int64_t held = 0;",
+            EVENT: EVENT + "if (event.letter == 'E') held += (event.side == 'B' ? 1 : -1) * int64_t(event.quantity);",
+            "std::to_string(position.shares)": "std::to_string(held)",
         },
     ),
     "sends a new order after 50 ms without an answer": (
         "lost order",
         {
-            "Clock::time_point not_before{};": "Clock::time_point not_before{}, sent_at{};",
-            MOVE: MOVE + "if (urn == 0 && Clock::now() > sent_at + std::chrono::milliseconds(50)) awaited = 0;",
-            SENT: SENT + " sent_at = Clock::now();",
+            STATE: STATE + "Clock::time_point sent_at = Clock::time_point::max();",
+            ENTER: "sent_at = Clock::now();" + ENTER,
+            SETTLED: """if (rialto_is_settled(client)) sent_at = Clock::time_point::max();
+                else if (Clock::now() - std::chrono::milliseconds(50) < sent_at) continue;
+                else markets["ALPH"].has_changed = true;""",
         },
     ),
     "waits for ever for a lost order": (
         "lost order",
-        {"awaited != 0 && event.urn == awaited": "awaited != 0 && event.urn == awaited && event.kind == RIALTO_REPORT"},
+        {
+            STATE: STATE + "bool waits = false;",
+            EVENT: EVENT + "waits |= event.kind == RIALTO_NOT_APPLIED;",
+            SETTLED: SETTLED + "if (waits) continue;",
+        },
     ),
     "keeps its quotes without reports": ("lost report", {"event.kind == RIALTO_REPORTS_MISSING": "false"}),
-    "quotes through the halt": ("halt", {"!has_feed || is_halted": "!has_feed"}),
+    "quotes through the halt": ("halt", {"has_feed && market.is_halted": "false"}),
     "takes an order beyond its allowance for sent": (
         "allowance",
-        {SENT: "if (is_sent(sent) || sent == RIALTO_WINDOW_FULL) awaited = sent;"},
+        {ENTER: "return rialto_enter(client, &order), true;"},
     ),
-    "keeps its quotes without a feed": ("feed silence", {"quote.withdraw(client);": "(void)quote;"}),
+    "keeps its quotes without a feed": (
+        "feed silence",
+        {"has_feed && market.is_halted": "!has_feed || market.is_halted"},
+    ),
     "doubles a quote for a moment after a new login": (
         "disconnect",
         {
-            SENT: """static int twins = 0;
-                if (has_logged_in_again && side == 'S' && twins++ < 1) rialto_cancel(client, rialto_enter(client, &order), 0);
-                """
-            + SENT,
-            "volatile std::sig_atomic_t stops = 0;": "volatile std::sig_atomic_t stops = 0, has_logged_in_again = 0;",
-            "is_ready |= ": "has_logged_in_again |= is_ready && event.kind == RIALTO_READY;\nis_ready |= ",
+            STATE: STATE + "int logins = 0, twins = 0;",
+            EVENT: EVENT + "logins += event.kind == RIALTO_READY;",
+            ENTER: """if (logins > 1 && side == 'S' && twins++ < 1) rialto_enter(client, &order);""" + ENTER,
         },
     ),
-    "sends each cancel only once": (
+    # The library repeats a lost cancel, so only an engine that ends can leave it at that.
+    "ends when a cancel has no answer after 200 ms, and keeps its orders on disconnect": (
         "lost cancel",
-        {"urn, 0))) not_before = Clock::now() + std::chrono::seconds(1);": "urn, 0))) urn = 0;"},
+        {
+            STATE: STATE + "Clock::time_point canceled_at = Clock::time_point::max();",
+            "else if (!worked(rialto_cancel(": "else if (canceled_at = Clock::now(), !worked(rialto_cancel(",
+            SETTLED: """if (rialto_is_settled(client)) canceled_at = Clock::time_point::max();
+                else if (Clock::now() - std::chrono::milliseconds(200) < canceled_at) continue;
+                else std::_Exit(0);""",
+            "check(rialto_open(": "config.flags = RIALTO_KEEP_ON_DISCONNECT; check(rialto_open(",
+        },
     ),
 }
 """For each fault the step that must find it, and how it is planted in the market maker in C++."""
@@ -117,12 +132,13 @@ def market_maker(directory, changes):
 @pytest.fixture(scope="module")
 def results(tmp_path_factory):
     """The result of each engine, as a future. A certification mostly sleeps, so four run at a time."""
-    made = {name: tmp_path_factory.mktemp("certify") for name in ("deaf", "Rust", "C++", *FAULTS)}
+    made = {name: tmp_path_factory.mktemp("certify") for name in ("deaf", "Rust", "C++", "Python", *FAULTS)}
     (made["deaf"] / "deaf.py").write_text(DEAF)
     arguments = {
         "deaf": ["--seconds", "3", "--", sys.executable, made["deaf"] / "deaf.py", REPOSITORY / "examples"],
         "Rust": ["--", program("examples/market_maker")],
         "C++": ["--", market_maker(made["C++"], {})],
+        "Python": ["--", "env", f"PYTHONPATH={KIT}/python", sys.executable, REPOSITORY / "examples/market_maker.py"],
     }
     for name, (_, changes) in reversed(FAULTS.items()):
         arguments[name] = ["--fail-fast", "--", market_maker(made[name], changes)]
@@ -130,7 +146,7 @@ def results(tmp_path_factory):
         yield {name: pool.submit(certify, made[name], *words) for name, words in arguments.items()}
 
 
-@pytest.mark.parametrize("language", ["Rust", "C++"])
+@pytest.mark.parametrize("language", ["Rust", "C++", "Python"])
 def test_the_shipped_market_makers_pass(language, results):
     result = results[language].result()
     assert (steps(result, "FAILED"), len(steps(result, "passed"))) == ([], 14), result
