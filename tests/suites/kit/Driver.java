@@ -45,7 +45,11 @@ public class Driver {
                 var it = rialto.allowance();
                 System.out.printf("%d %d %d %d %d", it.orders(), it.rate(), it.burst(), it.waitMaxMs(), it.isLimited() ? 1 : 0);
             }
-            case "opening" -> rialto.setOpening(words[1], at.applyAsInt(2));
+            case "opening" -> {
+                rialto.setOpening(words[1], at.applyAsInt(2));
+                var it = rialto.position(words[1]);
+                if (!it.isOpeningSet() || it.opening() != at.applyAsInt(2)) throw new AssertionError(it);
+            }
             default -> {
                 System.out.print(rialto.shares(words[1]));
                 for (var it : rialto.orders()) System.out.print(" " + it.side() + ":" + it.open() + ":" + it.price() + "#" + it.urn());
@@ -67,6 +71,7 @@ public class Driver {
         config.feedA = arguments[3];
         config.feedB = arguments[4];
         config.repair = arguments[5];
+        config.flags = Rialto.KEEP_ON_DISCONNECT | Rialto.KEEP_UNSETTLED;
         rialto = new Rialto(config);
         while (!rialto.poll(1000) || rialto.event.kind != Rialto.READY) {}
         var lines = new BufferedReader(new InputStreamReader(System.in));

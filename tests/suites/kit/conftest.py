@@ -15,7 +15,7 @@ os.environ["PKG_CONFIG_PATH"] = str(KIT / "lib/pkgconfig")
 
 @pytest.fixture(scope="session")
 def programs(tmp_path_factory):
-    """The command of each language's driver, and of its first order."""
+    """The command of each language's driver, and of its first order. ENGINE is Python's polling client."""
     made, jna = tmp_path_factory.mktemp("kit"), "/usr/share/java/jna.jar"
     cc = "cc -O2 -Wall -Wextra -Werror".split()
     run(*cc, "-o", made / "driver", HERE / "driver.c", *run("pkg-config", "--cflags", "--libs", "rialto").split())
@@ -26,6 +26,7 @@ def programs(tmp_path_factory):
         "RUST": ([program("examples/kit")], [program("examples/first_order")]),
         "C": ([made / "driver"], [made / "first"]),
         "PYTHON": ([sys.executable, HERE / "driver.py"], [sys.executable, REPOSITORY / "examples/first_order.py"]),
+        "ENGINE": ([sys.executable, HERE / "engine.py"], None),
         "JAVA": ([*java, "Driver"], [*java, "FirstOrder"]),
     }
 

@@ -1,4 +1,5 @@
 // The client in C that test_kit.py commands.
+#include <assert.h>
 #include <inttypes.h>
 #include <poll.h>
 #include <rialto.h>
@@ -64,9 +65,23 @@ static void churn(rialto_order *order, unsigned count) {
     while (tally.answered < 2 * count) count_event(1000);
 }
 
+// Sends immediate orders without waiting for their answers, until all have ended.
+static void flood(rialto_order *order, unsigned count) {
+    order->flags = RIALTO_MORE;
+    for (unsigned sent = 0, canceled = 0; canceled < count;) {
+        rialto_allowance it = {.size = sizeof it};
+        for (check(rialto_get_allowance(client, &it)); it.orders > 0 && sent < count; it.orders--, sent++) check(rialto_enter(client, order));
+        for (uint32_t wait_us = 1000; check(rialto_poll(client, &event, wait_us)); wait_us = 0) {
+            assert(event.kind == RIALTO_REPORT && strchr("AC", event.letter));
+            canceled += event.letter == 'C';
+        }
+    }
+}
+
 int main(int count, char **argument) {
     rialto_config config = {sizeof config, argument[1], argument[2], argument[3], .path = getenv("KIT_PATH")};
-    if (count > 4) config.feed_a = argument[4], config.feed_b = argument[5], config.repair = argument[6], config.flags = RIALTO_PACKET_MAC;
+    if (count > 4) config.feed_a = argument[4], config.feed_b = argument[5], config.repair = argument[6];
+    config.flags = RIALTO_PACKET_MAC | RIALTO_KEEP_ON_DISCONNECT | RIALTO_KEEP_UNSETTLED;
     config.snapshots = getenv("KIT_SNAPSHOTS");
     check(rialto_open(&config, &client));
     while (!check(rialto_poll(client, &event, 1000)) || event.kind != RIALTO_READY) {}
@@ -105,6 +120,10 @@ int main(int count, char **argument) {
             o.lifetime = RIALTO_DAY;
             churn(&o, a);
             printf("%u %u %u", tally.accepted, tally.canceled, tally.refused);
+        } else if (sscanf(line, "flood %8s %u", symbol, &a) == 2) {
+            int64_t began = now();
+            flood(&o, a);
+            printf("%" PRId64, now() - began);
         } else if (sscanf(line, "bench %8s %u %u", symbol, &a, &b) == 3) {
             for (int64_t due = now() + b; a-- > 0; due += b) {
                 while (now() < due) check(rialto_poll(client, &event, 0));

@@ -1,36 +1,19 @@
-"""The client in Python that test_kit.py commands. Between commands it does nothing, as at a prompt."""
+"""Python's blocking client, as test_kit.py commands it. Between commands it does nothing, as at a prompt."""
 
-import datetime
 import sys
 import time
-from decimal import Decimal
 
 import rialto
+import terms
 
-MARKET = 0x7FFFFFFF
 broker = rialto.Broker(sys.argv[1].split(","), sys.argv[2], sys.argv[3], timeout=60)
 feed = rialto.Feed(*sys.argv[4:7], timeout=60) if len(sys.argv) > 4 else None
 
 
-def price(units):
-    return None if units in (0, MARKET) else Decimal(units) / 10_000
-
-
 def order(symbol, side, *numbers):
-    quantity, limit, lifetime, until, peak, stop, flags, self_match = map(int, numbers)
-    options = {
-        "tif": [None, "ioc", "fok", None, "gtc", "open", "close"][lifetime],
-        "good_till": datetime.date.fromisoformat(str(until)) if until > 86_400 else until or None,
-        "peak": peak or None,
-        "stop": price(stop),
-        "hidden": bool(flags & 1),
-        "post_only": bool(flags & 2),
-        "self_match": "newest" if self_match else None,
-        "self_match_group": "KT" if self_match else None,
-        "short": "short" if side == "T" else None,
-    }
+    quantity, price, options = terms.order(side, *numbers)
     try:
-        yield (broker.buy if side == "B" else broker.sell)(symbol, quantity, price(limit), **options).urn
+        yield (broker.buy if side == "B" else broker.sell)(symbol, quantity, price, **options).urn
     except rialto.Rejected:
         yield 0
 
@@ -41,11 +24,8 @@ def find(urn):
 
 def state(symbol):
     yield broker.position(symbol).shares
-    for it in broker.orders():
-        yield f"{it.side[0].upper()}:{it.open}:{int(it.price * 10_000) if it.price else MARKET}#{it.urn}"
-    book = feed.book(symbol)
-    for side, levels in (("B", book.bids), ("S", book.asks)):
-        yield from (f"book{side}:{level.shares}:{int(level.price * 10_000)}" for level in levels)
+    yield from terms.open_orders(broker.orders())
+    yield from terms.levels(feed.book(symbol))
 
 
 def chase(symbol):
@@ -56,13 +36,7 @@ def chase(symbol):
 
 
 def symbols(symbol):
-    it = feed.symbols()[symbol]
-    return it.lot, it.state[0].upper()
-
-
-def allowance():
-    it = broker.allowance()
-    return it.orders, it.rate or 0, it.burst or 0, it.wait_max_ms or 0, int(it.is_limited)
+    return terms.listing(feed.symbols()[symbol])
 
 
 def bench(symbol, count, gap_ns):
@@ -80,13 +54,13 @@ for line in sys.stdin:
     said = []
     match line.split():
         case ["replace", urn, shares, units]:
-            find(urn).replace(int(shares), price(int(units)))
+            find(urn).replace(int(shares), terms.price(int(units)))
         case ["cancel", urn]:
             find(urn).cancel()
         case ["opening", symbol, shares]:
             broker.set_opening(symbol, int(shares))
         case ["allowance", _]:
-            said = allowance()
+            said = terms.allowance(broker.allowance())
         case [verb, *words]:
             said = {"order": order, "state": state, "bench": bench, "chase": chase, "symbols": symbols}[verb](*words)
     print(*said, flush=True)

@@ -9,6 +9,7 @@
 | state SYMBOL | the position, the open orders, and the levels of the book |
 | allowance SYMBOL | the orders that it may send now, rate, burst, wait_max_ms, and 1 if it is limited |
 | churn SYMBOL COUNT | only C: enters so many orders and then cancels each; how many are accepted, canceled and rejected |
+| flood SYMBOL COUNT | only C and ENGINE: sends so many immediate orders without waiting; the ns until all have ended |
 | bench SYMBOL COUNT GAP_NS | for each order the ns from its due time to its Accepted |
 
 The numbers are those of rialto.h.
@@ -230,14 +231,15 @@ def test_each_client_agrees_with_the_exchange_through_loss_a_bust_a_failover_a_r
         assert {f"rialto.{name}" for name in wanted.split()} <= names
 
 
-def test_c_trades_over_af_xdp_and_joins_late_by_a_snapshot(programs):
+@pytest.mark.parametrize("user", ["C", "ENGINE"])
+def test_c_and_python_trade_over_af_xdp_and_join_late_by_a_snapshot(programs, user):
     with veth_pair() as (exchange, outside), Venue() as venue:
-        node = venue.add(settings(["C", "OTHER"]), exchange)
+        node = venue.add(settings([user, "OTHER"]), exchange)
         config.place(node.config, exchange, outside)
         node.start()
         node.services.start()
         other = Driver([node], outside, "OTHER", programs["PYTHON"][0], has_feed=False)
-        assert other.order("S", 1, 2000, symbol="C")
+        assert other.order("S", 1, 2000, symbol=user)
         # So only the snapshot has that order.
         exchange.nft(
             "add table ip t",
@@ -245,7 +247,7 @@ def test_c_trades_over_af_xdp_and_joins_late_by_a_snapshot(programs):
             "add rule ip t i udp dport 9103 drop",
         )
         env = {"KIT_PATH": "af_xdp", "KIT_SNAPSHOTS": f"{exchange.address}:9104"}
-        it = Driver([node], outside, "C", programs["C"][0], env=env)
+        it = Driver([node], outside, user, programs[user][0], env=env)
         assert "xdp" in outside.ip("link", "show", outside.interface)
         it.agrees(node, 0, 0)
         trade_each_kind(it, other)
@@ -322,6 +324,16 @@ def test_c_keeps_its_session_while_events_wait_and_tells_of_missing_reports(node
         assert engine.wait() == 0
 
 
+@pytest.mark.parametrize("node", [{"gateway": {"wait_max_ms": 0}}], indirect=True, ids=["it takes old orders"])
+def test_c_has_safe_defaults_and_flags_for_their_opposites(node, tmp_path):
+    flags = run("pkg-config", "--cflags", "--libs", "rialto").split()
+    run("cc", "-Wall", "-Wextra", "-Werror", "-o", tmp_path / "it", REPOSITORY / "tests/suites/kit/defaults.c", *flags)
+    with subprocess.Popen([tmp_path / "it"], stdout=subprocess.PIPE, text=True) as engine:
+        for line in engine.stdout:
+            {"kill\n": node.kill, "start\n": node.start}[line]()
+        assert engine.wait() == 0
+
+
 def test_the_first_order_of_each_language(programs, node):
     said = {user: run(*programs[user][1]) for user in ("PYTHON", "RUST", "C", "JAVA")}
     assert said["PYTHON"].startswith("40\nBook(bids=[], asks=[Level(price=Decimal('10.00'), shares=60, orders=1)])"), (
@@ -359,20 +371,41 @@ def test_ctrl_c_ends_a_wait(node):
         assert it.communicate(timeout=60)[1].endswith("KeyboardInterrupt\n")
 
 
+def benchmarked(venue, programs, users):
+    """Starts the venue, and a driver for each user. The drivers share a CPU that the venue does not use."""
+    (node,) = venue.nodes
+    node.config["venue"]["durability"] = "memory"  # the disk's sync would hide each difference
+    node.start()
+    # Or else the times depend on which driver happens to share a CPU with the venue.
+    *others, own = sorted(os.sched_getaffinity(0))
+    for pid in node.process.family():
+        run("taskset", "--all-tasks", "--cpu-list", "--pid", ",".join(map(str, others or [own])), pid)
+    commands = {user: ["taskset", "--cpu-list", own, *programs[user][0]] for user in users}
+    return [Driver([node], node.host, user, commands[user], has_feed=False) for user in users]
+
+
+def test_order_rate(programs):
+    """The benchmark of client/README.md: C and Python take turns, as fast as they can. Times are not judged."""
+    users, count = ["C", "ENGINE"], 20_000
+    made = settings(users)
+    made["capacity"] |= {"segment_mib": 32, "fair_use": False}
+    made["gateway"]["wait_max_ms"] = 0
+    for session in made["session"]:
+        session |= {"rate": 1_000_000, "burst": 1_000_000}
+    with Venue(made) as venue:
+        drivers, rates = benchmarked(venue, programs, users), {user: [] for user in users}
+        for _ in range(15 if LONG else 3):
+            for it in drivers:
+                rates[it.user].append(count * 1e9 / int(it.ask("flood", it.user, count)[0]))
+    c, python = (statistics.median(rates[user]) for user in users)
+    print(f"\nC sends {c:,.0f} orders a second, and Python {python:,.0f}: {python / c:.2f} times as many", end="")
+
+
 def test_round_trip(programs):
     """The benchmark of docs/connect.md: the languages take turns, at 2,000 orders a second. Times are not judged."""
-    users = ["RUST", "C", "PYTHON"]
-    made = settings(users)
-    made["venue"]["durability"] = "memory"  # the disk's sync would hide each difference
-    with Venue(made) as venue:
-        venue.nodes[0].start()
-        # Or else the times depend on which driver happens to share a CPU with the venue.
-        *others, own = sorted(os.sched_getaffinity(0))
-        for pid in venue.nodes[0].process.family():
-            run("taskset", "--all-tasks", "--cpu-list", "--pid", ",".join(map(str, others or [own])), pid)
-        commands = {user: ["taskset", "--cpu-list", own, *programs[user][0]] for user in users}
-        drivers = [Driver(venue.nodes, venue.nodes[0].host, user, commands[user], has_feed=False) for user in users]
-        times = {user: [] for user in users}
+    users = ["RUST", "C", "PYTHON", "ENGINE"]
+    with Venue(settings(users)) as venue:
+        drivers, times = benchmarked(venue, programs, users), {user: [] for user in users}
         for _ in range(100 if LONG else 5):
             for it in drivers:
                 times[it.user] += map(int, it.ask("bench", it.user, 200, 500_000))

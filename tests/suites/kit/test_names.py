@@ -66,4 +66,4 @@ def test_python_has_each_name(section):
         if name[0].isupper():
             assert hasattr(rialto, name) or hasattr(builtins, name), name
         else:
-            assert f'"{name}"' in events if "Events" in section else f" {name}: " in stubs, name
+            assert f'"{name.removeprefix("feed_")}"' in events if "Events" in section else f" {name}: " in stubs, name

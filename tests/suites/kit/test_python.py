@@ -1,4 +1,4 @@
-"""What only the Python package has: its prices, its exceptions, its iterators, and a session that outlasts a pause."""
+"""Python's blocking clients: their prices, exceptions and iterators, and a session that outlasts a pause."""
 
 import importlib.metadata
 import os
@@ -19,7 +19,7 @@ GATEWAY, FEED = "127.0.0.1:9001", ("239.192.0.1:9101", "239.192.0.2:9102", "127.
 
 @pytest.fixture
 def alfa(node):
-    with rialto.Broker(GATEWAY, "ALFA01", "01" * 32, cancel_on_disconnect=True) as broker:
+    with rialto.Broker(GATEWAY, "ALFA01", "01" * 32) as broker:
         yield broker
 
 
@@ -63,8 +63,8 @@ def test_orders_reports_and_messages_follow_a_trade_and_its_bust(alfa, node):
     with rialto.Feed(*FEED) as feed:
         order = alfa.buy("ALPH", 100, "10.00", id="mine")
         node.rialto("order", "sell", "ALPH", 30, "10.00", "--user", "BRVO01")
-        # Longer than the session timeout. Cancel on disconnect would end the order.
-        time.sleep(6)
+        time.sleep(6)  # longer than the session timeout
+        assert "disconnected" not in (it.kind for it in alfa.events(0))
         assert (order.state, order.open, order.executed, order.cash) == ("open", 70, 30, 300)
         order.replace(50, "9.99")
         node.rialto("admin", "bust", 1, "--why", "test")
@@ -184,13 +184,14 @@ for it in rialto.Broker({GATEWAY!r}, "ALFA01", "01" * 32).events(): print(it.kin
         assert [it.kind for it in standby.events(0) if isinstance(it, rialto.Event)] == ["ready"]
 
 
-def test_after_an_outage_a_session_ends_its_own_old_login_and_keeps_its_orders(alfa, node):
-    order = alfa.buy("ALPH", 100, "9.00")
-    node.freeze()
-    assert "disconnected" in (it.kind for it in alfa.events(60))
-    node.thaw()
-    assert "ready" in (it.kind for it in alfa.events(60))
-    assert order.state == "open", "it has waited for the old login's end, which cancels"
+def test_after_an_outage_a_session_ends_its_own_old_login_and_keeps_its_orders(node):
+    with rialto.Broker(GATEWAY, "ALFA01", "01" * 32, cancel_on_disconnect=True) as alfa:
+        order = alfa.buy("ALPH", 100, "9.00")
+        node.freeze()
+        assert "disconnected" in (it.kind for it in alfa.events(60))
+        node.thaw()
+        assert "ready" in (it.kind for it in alfa.events(60))
+        assert order.state == "open", "it has waited for the old login's end, which cancels"
 
 
 def test_a_position_that_may_be_wrong_is_an_error(alfa, node):
@@ -288,6 +289,10 @@ def test_a_sheet_is_all_that_a_member_needs():
         assert "rejected" in run(in_c, sheet, "10000001"), "only the other account has these shares"
         assert "accepted" in run(in_c, sheet, "10000002")
         assert 'snapshots = "127.0.0.1:9104"' in sheet.read_text(), "the feed below does without it: no services run"
+        with rialto.Client(sheet=sheet) as client:
+            assert "ready" in (it.kind for it in client)
+            client.enter("sell", "BETA", 2_000, "25.00", account="10000002")
+            assert "Add" in (it.kind for it in client)
         with rialto.Broker.from_sheet(sheet) as broker, rialto.Feed.from_sheet(sheet) as feed:
             assert broker.sell("BETA", 2_000, "25.00", account="10000002").open == 2_000
             until("the feed has it", lambda: feed.book("BETA").asks)
@@ -296,7 +301,8 @@ def test_a_sheet_is_all_that_a_member_needs():
 
 
 def test_the_stubs_fit_the_package(tmp_path):
-    run(sys.executable, "-m", "mypy", "--strict", REPOSITORY / "examples/first_order.py", cwd=tmp_path)
+    typed = "examples/first_order.py", "examples/market_maker.py", "client/python/src/async_events.py"
+    run(sys.executable, "-m", "mypy", "--strict", *(REPOSITORY / file for file in typed), cwd=tmp_path)
     (tmp_path / "allowed").write_text("rialto.rialto\nrialto.__all__\nrialto.Message.__getattr__\n")
     run(
         sys.executable,
