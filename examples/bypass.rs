@@ -14,14 +14,15 @@ mod common;
 
 use common::*;
 use rialto::agent::{Agent, IdleStrategy, Runner, RunnerOptions};
-use rialto::broker::{Broker, BrokerConfig, BrokerEvent, NewOrder, SettledBy};
+use rialto::broker::{BrokerConfig, SettledBy};
+use rialto::client::{Event, Order, Session, Update};
 use rialto::clock::{Clock, SystemClock};
 use rialto::net::XdpPort;
 use rialto::net::xdp::{Duties, Nic, NicConfig, PathWish, XdpError};
 use rialto::subscriber::{FeedHandler, FeedListener, FeedOptions};
 use rialto::types::*;
 use rialto::wire::itch::FeedMessage;
-use rialto::wire::ouch::Outbound;
+use rialto::wire::ouch::Report;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -62,8 +63,8 @@ impl FeedListener for Seen {
 /// Both sessions, the feed and the NIC's own duties.
 struct Engine {
     clock: SystemClock,
-    buyer: Broker<XdpPort>,
-    seller: Broker<XdpPort>,
+    buyer: Session<XdpPort>,
+    seller: Session<XdpPort>,
     feed: FeedHandler<XdpPort>,
     seen: Seen,
     executions: u64,
@@ -77,12 +78,12 @@ impl Engine {
     fn poll(&mut self) -> Nanos {
         let now = self.clock.now();
         let Engine { buyer, seller, feed, seen, executions, refusals, open, .. } = self;
-        let mut take = |event: BrokerEvent| {
+        let mut take = |event: Event| {
             tell(&event);
             match event {
-                BrokerEvent::Report { report: Outbound::Executed(_), .. } => *executions += 1,
-                BrokerEvent::Report { report: Outbound::Rejected(_), .. } => *refusals += 1,
-                BrokerEvent::Settled(settled) => {
+                Event::Report(Update { report: Report::Executed(_), .. }) => *executions += 1,
+                Event::Report(Update { report: Report::Rejected(_), .. }) => *refusals += 1,
+                Event::Settled(settled) => {
                     *open -= 1;
                     *refusals += u64::from(settled.by == SettledBy::NotApplied);
                 }
@@ -155,16 +156,16 @@ fn main() {
 
     let mut engine = Engine {
         clock,
-        buyer: Broker::new(buyer, buyer_port.alone(receive, transmit))
+        buyer: Session::new(buyer, buyer_port.alone(receive, transmit))
             .unwrap_or_else(|e| fail(&e.to_string())),
-        seller: Broker::new(seller, seller_port).unwrap_or_else(|e| fail(&e.to_string())),
+        seller: Session::new(seller, seller_port).unwrap_or_else(|e| fail(&e.to_string())),
         feed: FeedHandler::new(line_a, line_b, request, vec![repair], FeedOptions::default()),
         seen: Seen::default(),
         executions: 0,
         refusals: 0,
         open: 0,
     };
-    engine.wait("both logins", |e| e.buyer.is_caught_up() && e.seller.is_caught_up());
+    engine.wait("both logins", |e| e.buyer.ready().is_ok() && e.seller.ready().is_ok());
     engine.wait("the feed", |e| e.feed.session().is_some() && e.feed.missing() == 0);
     // Today's earlier trades came by report and by repair.
     let (executions, traded) = (engine.executions, engine.seen.executions);
@@ -174,7 +175,7 @@ fn main() {
         begin = begin.plus(gap_ns);
         while engine.poll() < begin {}
         let begun = engine.clock.now();
-        let order = |side| NewOrder::limit(side, symbol, Quantity(1), price);
+        let order = |side| Order::new(side, symbol, 1).limit(price);
         let sent = [engine.seller.enter(&order(Side::Sell)), engine.buyer.enter(&order(Side::Buy))];
         if let Some(error) = sent.into_iter().find_map(Result::err) {
             fail(&format!("pair {pair}: {error}"));

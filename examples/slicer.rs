@@ -10,10 +10,9 @@
 mod common;
 
 use common::*;
-use rialto::broker::*;
-use rialto::clock::{Clock, SystemClock};
-use rialto::types::*;
-use std::process::exit;
+use rialto_client::broker::{BrokerConfig, Decimal, Position, StartAt};
+use rialto_client::types::*;
+use rialto_client::{Client, ClientEvent, Error, Event, FeedEvent, Lifetime, Order, Report};
 use std::time::Duration;
 
 const USAGE: &str = "\
@@ -53,12 +52,21 @@ impl Parent {
     }
 }
 
-fn main() {
+/// What has happened since the order began.
+struct Run {
+    began: Nanos,
+    next_piece: Nanos,
+    /// Between the best bid and the best offer.
+    mid_at_start: Option<u64>,
+    /// Of all trades in the symbol.
+    market_shares: u64,
+    market_cash: u128,
+}
+
+fn main() -> Result<(), Error> {
     let mut options = Options::read(USAGE);
     let config = BrokerConfig {
         start_at: StartAt::Live, // this program is about its own pieces only
-        cancel_on_disconnect: true,
-        keep_unsettled: false,
         ..session(&mut options, "ALFA01", "01*32")
     };
     let (buy, sell) = (options.find("buy", number), options.find("sell", number));
@@ -77,137 +85,126 @@ fn main() {
         piece_max: options.get("piece", "1000", number).clamp(1, 999_999),
         every_ns: options.get("every", "500ms", duration),
     };
-    let mut market = Market::join(&mut options, parent.symbol);
+    let mut client = open(&mut options, config)?;
     options.done();
-    if parent.share.is_some() && !market.has_feed() {
-        fail("--share needs market data: give --feed-a, --feed-b, --repair and --interface");
+
+    let mut waits_since = Some(client.now());
+    let mut run: Option<Run> = None;
+    // `None` until the feed is current or stale. Without a feed, equal pieces are still possible.
+    let mut has_feed = None;
+    let mut own = Position::default();
+    let mut timeout = Duration::ZERO;
+    loop {
+        match client.poll(std::mem::take(&mut timeout)) {
+            Some(ClientEvent::Feed(FeedEvent::Message(update))) => {
+                if let (Some(run), Some(trade), true) =
+                    (&mut run, update.trade, update.symbol == parent.symbol)
+                {
+                    run.market_shares += trade.shares;
+                    run.market_cash += u128::from(trade.price.0) * u128::from(trade.shares);
+                }
+            }
+            Some(ClientEvent::Feed(FeedEvent::Current)) => has_feed = Some(true),
+            Some(ClientEvent::Feed(FeedEvent::Stale)) => has_feed = Some(false),
+            Some(ClientEvent::Feed(_)) => {}
+            Some(ClientEvent::Session(Event::Report(update))) => {
+                own = client.session()?.orders().position(parent.symbol);
+                match update.report {
+                    Report::Executed(_) => say!("{}", update.report),
+                    Report::Rejected(_) => break say!("{}", update.report),
+                    _ => {}
+                }
+            }
+            Some(ClientEvent::Session(Event::EndOfDay)) => break say!("the day is over"),
+            Some(ClientEvent::Session(Event::NewSession { .. })) => {
+                break say!(
+                    "the venue has begun a new session: check how much of the order is done before you continue"
+                );
+            }
+            Some(ClientEvent::Session(event)) => tell(&event),
+            // All events are read, however busy the feed is.
+            None => {
+                timeout = Duration::from_millis(1);
+                tell_silence(&client, &mut waits_since);
+                if has_feed == Some(false) && parent.share.is_some() && run.is_none() {
+                    fail(
+                        "--share needs market data: give --feed-a, --feed-b, --repair and --interface",
+                    );
+                }
+                // The last piece is over, and all its executions are known.
+                if has_feed.is_some() && client.is_settled() && client.orders()?.live().len() == 0 {
+                    let run = run.get_or_insert_with(|| Run::begin(&client, &parent));
+                    if !run.send_piece(&mut client, &parent, own.bought + own.sold)? {
+                        break;
+                    }
+                }
+            }
+        }
+    }
+    report(&own, &parent, run.as_ref());
+    client.close()
+}
+
+impl Run {
+    fn begin(client: &Client, parent: &Parent) -> Run {
+        let now = client.now();
+        let best = |side| {
+            Some(u64::from(
+                client.feed().ok()?.levels(now, parent.symbol, side).ok()?.next()?.price.0,
+            ))
+        };
+        Run {
+            began: now,
+            next_piece: now.plus(parent.every_ns),
+            mid_at_start: best(Side::Buy).zip(best(Side::Sell)).map(|(bid, ask)| bid.midpoint(ask)),
+            market_shares: 0,
+            market_cash: 0,
+        }
     }
 
-    let clock = SystemClock::new();
-    let (mut waits_since, mut leaves_since) = (Some(clock.now()), None);
-    let mut broker = connect(config);
-    let mut own = OwnOrders::new();
-    let mut started: Option<Nanos> = None;
-    let mut next_piece = Nanos(0);
-    let mut pending: Option<Sent> = None;
-    let (mut rejected, mut lost) = (false, false);
-    let mut arrival = (None, None);
-    loop {
-        let now = clock.now();
-        market.poll(now);
-        let work = broker.poll(now, |event| {
-            if event == BrokerEvent::EndOfDay && started.is_some() {
-                report(&own, &parent, &market, arrival); // `tell` ends the program
-            }
-            tell(&event);
-            match event {
-                BrokerEvent::Report { report, .. } => match own.apply(&report) {
-                    Some(Change::Executed { .. }) => say!("{}", Words(&report)),
-                    Some(Change::Rejected { .. }) => {
-                        say!("{}", Words(&report));
-                        rejected = true;
-                    }
-                    _ => {}
-                },
-                BrokerEvent::Settled(settled)
-                    if pending.is_some_and(|sent| sent.sequence == settled.sequence)
-                        && settled.by != SettledBy::Report =>
-                {
-                    // Nothing of it was done. Or that is unknown: then its reports, if there are any, come
-                    // before this is caught up, and no other piece goes out until then.
-                    pending = None;
-                }
-                // Reports of before cannot be had any more: how much of the order is done is not known.
-                BrokerEvent::SessionChanged { .. } if started.is_some() => {
-                    say!(
-                        "the venue has begun a new session: check how much of the order is done \
-                         before you continue"
-                    );
-                    lost = true;
-                }
-                BrokerEvent::LoggedOff => exit(0),
-                _ => {}
-            }
-        });
-        tell_silence(&broker, &mut waits_since, now);
-        if work == 0 {
-            std::thread::sleep(Duration::from_micros(200));
-        }
-        if broker.state() == State::LoggingOff {
-            wait_for_logoff(&mut leaves_since, now);
-            continue;
-        }
-        // A piece is over when its order is: filled, canceled or refused.
-        if let Some(sent) = pending
-            && broker.unsettled() == 0
-            && own.get(sent.urn).is_none()
-        {
-            pending = None;
-        }
-        if lost || rejected && pending.is_none() {
-            report(&own, &parent, &market, arrival);
-            broker.logoff();
-            continue;
-        }
-        if !broker.is_caught_up() || !broker.is_bound() || pending.is_some() {
-            continue;
-        }
-        let Some(start) = started else {
-            if market.is_caught_up() {
-                market.forget_trades();
-                arrival = market.best();
-                started = Some(now);
-                next_piece = now.plus(parent.every_ns);
-            }
-            continue;
-        };
-        let position = own.position(parent.symbol);
-        let done = position.bought + position.sold;
-        let elapsed = now.since(start);
+    /// Sends the piece that is due when so many shares are `done`. False when the order is over.
+    fn send_piece(
+        &mut self,
+        client: &mut Client,
+        parent: &Parent,
+        done: u64,
+    ) -> Result<bool, Error> {
+        let now = client.now();
+        let elapsed = now.since(self.began);
         if done >= parent.quantity || elapsed > parent.over_ns.saturating_add(parent.every_ns) {
-            report(&own, &parent, &market, arrival);
-            broker.logoff();
-            continue;
+            return Ok(false);
         }
-        if now < next_piece {
-            continue;
-        }
-        let others = market.trades().shares.saturating_sub(done);
+        let others = self.market_shares.saturating_sub(done);
         let due = parent.scheduled(elapsed, others).saturating_sub(done).min(parent.piece_max);
-        if due > 0 {
-            let quantity = Quantity(due as u32);
-            let order = NewOrder::immediate(parent.side, parent.symbol, quantity, parent.limit);
-            pending = broker.enter(&order).ok();
-            broker.flush(now);
-            next_piece = now.plus(parent.every_ns);
+        if due > 0 && now >= self.next_piece {
+            let piece = Order::new(parent.side, parent.symbol, due as u32).limit(parent.limit);
+            match client.enter(&piece.lifetime(Lifetime::Immediate)) {
+                Ok(_) => self.next_piece = now.plus(parent.every_ns),
+                Err(Error::WindowFull | Error::NotReady(_)) => {} // the next round tries again
+                Err(error) => return Err(error),
+            }
         }
+        Ok(true)
     }
 }
 
 /// Average cash per share in 1/10,000.
-fn average(cash: u128, shares: u64) -> u64 {
-    (cash / shares.max(1) as u128) as u64
+fn average(cash: u128, shares: u64) -> Decimal {
+    Decimal((cash / u128::from(shares)) as u64)
 }
 
-fn report(
-    own: &OwnOrders,
-    parent: &Parent,
-    market: &Market,
-    arrival: (Option<Price>, Option<Price>),
-) {
-    let p = own.position(parent.symbol);
-    let (done, cash) = (p.bought + p.sold, p.paid + p.received);
+fn report(own: &Position, parent: &Parent, run: Option<&Run>) {
+    let done = own.bought + own.sold;
     say!("{done} of {} {} done", parent.quantity, parent.symbol);
     if done > 0 {
-        say!("average price        {}", Decimal(average(cash, done)));
+        say!("average price        {}", average(own.paid + own.received, done));
     }
-    if let (Some(bid), Some(ask)) = arrival {
-        let middle = (bid.0 as u64 + ask.0 as u64) / 2;
-        say!("mid price at start   {}", Decimal(middle));
+    let Some(run) = run else { return };
+    if let Some(mid) = run.mid_at_start {
+        say!("mid price at start   {}", Decimal(mid));
     }
-    let trades = market.trades();
-    if trades.shares > 0 {
-        say!("market's average     {}", Decimal(average(trades.cash, trades.shares)));
-        say!("share of its volume  {} %", done * 100 / trades.shares.max(done).max(1));
+    if run.market_shares > 0 {
+        say!("market's average     {}", average(run.market_cash, run.market_shares));
+        say!("share of its volume  {} %", done * 100 / run.market_shares.max(done));
     }
 }

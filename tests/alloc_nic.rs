@@ -6,7 +6,8 @@
 mod counting;
 
 use counting::calls_of;
-use rialto::broker::{Broker, BrokerConfig, BrokerEvent, NewOrder};
+use rialto::broker::{BrokerConfig, NewOrder};
+use rialto::client::{Event, Session, Update};
 use rialto::clock::{Clock, SystemClock};
 use rialto::config::Config;
 use rialto::net::UdpPort;
@@ -84,7 +85,7 @@ fn thread_of(name: &str) -> i32 {
 
 /// One broker that trades with itself: every second order takes what the one before it left.
 struct Desk {
-    broker: Broker<UdpPort>,
+    broker: Session<UdpPort>,
     clock: SystemClock,
     entered: u64,
     accepted: u64,
@@ -93,9 +94,9 @@ struct Desk {
 impl Desk {
     fn connect(gateway: SocketAddrV4, clock: SystemClock) -> Desk {
         let user = User::new("ALFA01").unwrap();
-        let config = BrokerConfig::new(user, [1; 32], vec![gateway]);
+        let config = BrokerConfig::relay(user, [1; 32], vec![gateway]);
         let port = UdpPort::bind(SocketAddrV4::new([0, 0, 0, 0].into(), 0)).unwrap();
-        let broker = Broker::new(config, port).unwrap();
+        let broker = Session::new(config, port).unwrap();
         let mut desk = Desk { broker, clock, entered: 0, accepted: 0 };
         let until = clock.now().plus(PATIENCE_NS);
         while !desk.broker.is_bound() || !desk.broker.is_caught_up() {
@@ -108,10 +109,10 @@ impl Desk {
     fn poll(&mut self) {
         let accepted = &mut self.accepted;
         self.broker.poll(self.clock.now(), |event| {
-            use rialto::wire::ouch::Outbound;
+            use rialto::wire::ouch::Report;
             match event {
-                BrokerEvent::Report { report: Outbound::Accepted(_), .. } => *accepted += 1,
-                BrokerEvent::Report { report: Outbound::Rejected(refusal), .. } => {
+                Event::Report(Update { report: Report::Accepted(_), .. }) => *accepted += 1,
+                Event::Report(Update { report: Report::Rejected(refusal), .. }) => {
                     panic!("after {accepted} accepted: {refusal:?}")
                 }
                 _ => {}
@@ -128,7 +129,7 @@ impl Desk {
                 let side = if self.entered.is_multiple_of(2) { Side::Sell } else { Side::Buy };
                 let symbol = Symbol::new("ALPH").unwrap();
                 let order = NewOrder::limit(side, symbol, Quantity(1), Price(100_000));
-                self.broker.enter(&order).unwrap();
+                self.broker.send(&order).unwrap();
                 self.entered += 1;
             }
             self.broker.flush(self.clock.now());

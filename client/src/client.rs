@@ -37,6 +37,7 @@ const LOGOFF_NS: u64 = 1_000_000_000;
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum ClientEvent {
     /// Of the session. [`Event::Settled`] comes only for a message that was not applied, or may not have been.
+    /// [`Event::LoggedIn`] does not come.
     Session(Event),
     /// Of the feed.
     Feed(FeedEvent),
@@ -85,7 +86,7 @@ struct SlowPath {
 impl<P: Port> Client<P> {
     /// Takes over a session and a feed that were not polled yet. The first poll begins the login.
     pub fn new(session: Option<Session<P>>, feed: Option<Feed<P>>) -> Client<P> {
-        let of_session = session.iter().filter_map(|session| session.broker().poll_fd());
+        let of_session = session.iter().filter_map(|session| session.poll_fd());
         let of_feed = feed.iter().flat_map(|feed| feed.handler().ports()).filter_map(Port::poll_fd);
         let fds: Vec<_> = of_session.chain(of_feed).collect();
         Client {
@@ -139,6 +140,7 @@ impl<P: Port> Client<P> {
                     {
                         return;
                     }
+                    Event::LoggedIn(_) => return,
                     Event::LoginRefused(RefusedCode::Time) => clock.catch_up(),
                     _ => {}
                 }
@@ -235,11 +237,10 @@ impl<P: Port> Client<P> {
     /// complete, so an engine that sends only at such moments needs no record of what is under way.
     pub fn is_settled(&self) -> bool {
         self.session.as_ref().is_some_and(|session| {
-            let broker = session.broker();
             session.ready().is_ok()
-                && broker.is_bound()
-                && broker.is_caught_up()
-                && broker.unsettled() == 0
+                && session.is_bound()
+                && session.is_caught_up()
+                && session.unsettled() == 0
         })
     }
 
@@ -275,7 +276,7 @@ impl<P: Port> Client<P> {
     /// That of [`Client::session`].
     pub fn session_mut(&mut self) -> Result<&mut Session<P>, Error> {
         let session = self.session.as_mut().ok_or_else(|| lacks("session"))?;
-        session.broker_mut().note_time(self.clock.now());
+        session.note_time(self.clock.now());
         Ok(session)
     }
 

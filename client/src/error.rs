@@ -1,6 +1,6 @@
 //! The one error of [`Session`](crate::Session), [`blocking`](crate::blocking), and of reading names and prices.
 
-use crate::broker::{ConfigErrors, RejectWords, SendError, refusal_text};
+use crate::broker::{ConfigErrors, RejectWords, refusal_text};
 use rialto_base::types::conflicts::Conflict;
 use rialto_base::types::{TextError, Urn};
 use rialto_base::wire::session::RefusedCode;
@@ -70,17 +70,5 @@ impl From<TextError> for Error {
 impl From<ConfigErrors> for Error {
     fn from(errors: ConfigErrors) -> Error {
         Error::Invalid(errors.to_string())
-    }
-}
-
-impl From<SendError> for Error {
-    fn from(error: SendError) -> Error {
-        match error {
-            SendError::NotLoggedIn => Error::NotReady("the session is not logged in"),
-            SendError::WindowFull => Error::WindowFull,
-            SendError::UrnsUsedUp => {
-                Error::NotReady("the session has used all references of the day")
-            }
-        }
     }
 }

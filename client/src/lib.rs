@@ -29,7 +29,7 @@
 //!
 //! | module | has |
 //! |---|---|
-//! | [`broker`], [`subscriber`] | the rules of the two protocols: login, repeats, failover, repair, snapshots |
+//! | [`broker`], [`subscriber`] | the settings and values of the two protocols, and a feed as bytes |
 //! | [`wire`] | the codecs of OUCH 5.0, ITCH 5.0 and MoldUDP64 |
 //! | [`net`] | ports: UDP sockets, a network in memory, and with the feature `af_xdp` kernel bypass |
 //! | [`agent`], [`clock`] | polling on a thread that is pinned to a CPU |
@@ -59,7 +59,7 @@ pub use sheet::Sheet;
 #[doc(inline)]
 pub use wire::itch::FeedMessage;
 #[doc(inline)]
-pub use wire::ouch::report::Report;
+pub use wire::ouch::Report;
 
 pub mod broker;
 pub mod subscriber;

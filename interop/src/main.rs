@@ -330,7 +330,7 @@ fn bodies(file: &Path, ports: &[u16]) -> Result<()> {
             continue;
         }
         for block in blocks {
-            let one = if to && rialto_client::wire::ouch::decode_inbound(block).is_err() {
+            let one = if to && rialto_client::wire::ouch::Request::decode(block).is_err() {
                 // Malformed on purpose by the traffic: no other implementation to ask.
                 orders.skipped += 1;
                 Ok(())

@@ -7,7 +7,7 @@
 
 use crate::fields::{self, Fields};
 use anyhow::{Context, Result, bail};
-use rialto_client::wire::ouch::{Inbound, Outbound, decode_inbound};
+use rialto_client::wire::ouch::{Report, Request};
 use slouch::msg::{
     AccountQuery, CancelOrder, EnterOrder, OuchRequest, OuchResponse, ReplaceOrder, TagValue,
 };
@@ -75,12 +75,12 @@ fn our_first_tag(appendage: &rialto_client::wire::ouch::Appendage) -> String {
     }
 }
 
-/// A report as our decoder reads it; `None` for our own N.
-pub fn ours(report: &Outbound) -> Option<Fields> {
-    let mut f: Fields = vec![("timestamp", report.timestamp().to_string())];
+/// A report as our decoder reads it; `None` for our own N, and for the kinds that tests/kinds.rs and tests/requests.rs compare.
+pub fn ours(report: &Report) -> Option<Fields> {
+    let mut f: Fields = vec![("timestamp", report.head().1.to_string())];
     match report {
-        Outbound::SystemEvent(m) => f.push(("S code", fields::letter(m.code))),
-        Outbound::Accepted(m) => f.extend([
+        Report::System(m) => f.push(("S code", fields::letter(m.code))),
+        Report::Accepted(m) => f.extend([
             ("A urn", m.urn.0.to_string()),
             ("side", fields::letter(m.side.letter())),
             ("quantity", m.quantity.0.to_string()),
@@ -96,7 +96,7 @@ pub fn ours(report: &Outbound) -> Option<Fields> {
             ("cl_ord_id", m.cl_ord_id.text()),
             ("first tag", our_first_tag(&m.appendage)),
         ]),
-        Outbound::Replaced(m) => f.extend([
+        Report::Replaced(m) => f.extend([
             ("U old_urn", m.old_urn.0.to_string()),
             ("urn", m.urn.0.to_string()),
             ("side", fields::letter(m.side.letter())),
@@ -113,12 +113,12 @@ pub fn ours(report: &Outbound) -> Option<Fields> {
             ("cl_ord_id", m.cl_ord_id.text()),
             ("first tag", "none".into()),
         ]),
-        Outbound::Canceled(m) => f.extend([
+        Report::Canceled(m) => f.extend([
             ("C urn", m.urn.0.to_string()),
             ("decrement", m.decrement.0.to_string()),
             ("reason", fields::letter(m.reason)),
         ]),
-        Outbound::Executed(m) => f.extend([
+        Report::Executed(m) => f.extend([
             ("E urn", m.urn.0.to_string()),
             ("quantity", m.quantity.0.to_string()),
             ("price", m.price.0.to_string()),
@@ -126,14 +126,14 @@ pub fn ours(report: &Outbound) -> Option<Fields> {
             ("match_number", m.match_number.0.to_string()),
             ("first tag", "none".into()),
         ]),
-        Outbound::Rejected(m) => f.extend([
+        Report::Rejected(m) => f.extend([
             ("J urn", m.urn.0.to_string()),
             ("reason", format!("{:#06x}", m.reason)),
             ("cl_ord_id", m.cl_ord_id.text()),
         ]),
-        Outbound::CancelRefused(m) => f.push(("I urn", m.urn.0.to_string())),
-        Outbound::QueryResponse(m) => f.push(("Q next_urn", m.next_urn.to_string())),
-        Outbound::NotApplied(_) => return None,
+        Report::CancelRefused(m) => f.push(("I urn", m.urn.0.to_string())),
+        Report::Query(m) => f.push(("Q next_urn", m.next_urn.to_string())),
+        _ => return None,
     }
     Some(f)
 }
@@ -240,8 +240,10 @@ pub fn by_slouch(block: &[u8]) -> Result<Fields> {
 
 /// Compares one report.
 pub fn compare_report(block: &[u8], tally: &mut Tally) -> Result<()> {
-    let report =
-        Outbound::decode(block).map_err(|error| anyhow::anyhow!("{error:?}: {block:02x?}"))?;
+    let report = Report::decode(block);
+    if let Report::Unknown(_) = report {
+        bail!("report {block:02x?} cannot be read");
+    }
     let Some(ours) = ours(&report) else {
         tally.skipped += 1;
         return Ok(());
@@ -281,9 +283,9 @@ fn flag(letter: u8) -> Option<bool> {
 }
 
 /// slouch's bytes of the same message; `None` when it cannot say it.
-pub fn encoded_by_slouch(message: &Inbound) -> Option<Vec<u8>> {
+pub fn encoded_by_slouch(message: &Request) -> Option<Vec<u8>> {
     let request = match message {
-        Inbound::Enter(m) => {
+        Request::Enter(m) => {
             let mut request = EnterOrder::new(
                 urn(m.urn).ok()?,
                 from_letter!(Side, m.side)?,
@@ -306,7 +308,7 @@ pub fn encoded_by_slouch(message: &Inbound) -> Option<Vec<u8>> {
             }
             OuchRequest::EnterOrder(request)
         }
-        Inbound::Replace(m) => OuchRequest::ReplaceOrder(
+        Request::Replace(m) => OuchRequest::ReplaceOrder(
             ReplaceOrder::new(
                 urn(m.old_urn).ok()?,
                 urn(m.urn).ok()?,
@@ -319,10 +321,11 @@ pub fn encoded_by_slouch(message: &Inbound) -> Option<Vec<u8>> {
             )
             .ok()?,
         ),
-        Inbound::Cancel(m) => {
+        Request::Cancel(m) => {
             OuchRequest::CancelOrder(CancelOrder::new(urn(m.urn).ok()?, m.quantity.0).ok()?)
         }
-        Inbound::Query => OuchRequest::AccountQuery(AccountQuery::new()),
+        Request::Query => OuchRequest::AccountQuery(AccountQuery::new()),
+        _ => return None,
     };
     Some(request.encode())
 }
@@ -331,18 +334,18 @@ pub fn encoded_by_slouch(message: &Inbound) -> Option<Vec<u8>> {
 /// slouch's bytes as the same message. X and Q: slouch adds an empty appendage.
 pub fn compare_order(block: &[u8], tally: &mut Tally) -> Result<()> {
     let message =
-        decode_inbound(block).map_err(|error| anyhow::anyhow!("{error}: {block:02x?}"))?;
+        Request::decode(block).map_err(|error| anyhow::anyhow!("{error}: {block:02x?}"))?;
     let Some(theirs) = encoded_by_slouch(&message) else {
         tally.skipped += 1;
         return Ok(());
     };
     let same = theirs == block
-        || (matches!(message, Inbound::Cancel(_) | Inbound::Query)
+        || (matches!(message, Request::Cancel(_) | Request::Query)
             && theirs.strip_suffix(&[0, 0]) == Some(block));
     if !same {
         bail!("order: {block:02x?} on the wire, slouch writes {theirs:02x?}");
     }
-    if decode_inbound(&theirs) != Ok(message) {
+    if Request::decode(&theirs) != Ok(message) {
         bail!("slouch's bytes {theirs:02x?} are not read as {message:?}");
     }
     tally.messages += 1;

@@ -223,7 +223,7 @@ pub fn day_file(messages: &[itch::FeedMessage]) -> Vec<u8> {
 }
 
 /// Messages of a client, in letters and texts that slouch can say too.
-pub fn orders(seed: u64, count: usize) -> Vec<ouch::Inbound> {
+pub fn orders(seed: u64, count: usize) -> Vec<ouch::Request> {
     let mut random = Random::new(seed);
     let price = |random: &mut Random| match random.below(8) {
         0 => u64::from(Price::MARKET.0),
@@ -231,7 +231,7 @@ pub fn orders(seed: u64, count: usize) -> Vec<ouch::Inbound> {
     };
     (0..count)
         .map(|_| match random.below(4) {
-            0 => ouch::Inbound::Enter(ouch::Enter {
+            0 => ouch::Request::Enter(ouch::Enter {
                 urn: Urn(random.bits() as u32),
                 side: random.letter(b"BSTE"),
                 quantity: Quantity(random.quantity()),
@@ -247,9 +247,12 @@ pub fn orders(seed: u64, count: usize) -> Vec<ouch::Inbound> {
                     account: (random.below(2) == 0)
                         .then(|| AccountName::new("FRMA").expect("fits")),
                     min_quantity: (random.below(2) == 0).then(|| random.quantity()),
+                    ..Default::default()
                 },
+                origin: None,
+                is_late: false,
             }),
-            1 => ouch::Inbound::Replace(ouch::Replace {
+            1 => ouch::Request::Replace(ouch::Replace {
                 old_urn: Urn(random.bits() as u32),
                 urn: Urn(random.bits() as u32),
                 quantity: Quantity(random.quantity()),
@@ -258,12 +261,16 @@ pub fn orders(seed: u64, count: usize) -> Vec<ouch::Inbound> {
                 display: random.letter(b"YNA"),
                 iso: random.letter(b"YN"),
                 cl_ord_id: random.cl_ord_id(),
+                keeps_old: false,
+                origin: None,
+                is_late: false,
             }),
-            2 => ouch::Inbound::Cancel(ouch::Cancel {
+            2 => ouch::Request::Cancel(ouch::Cancel {
                 urn: Urn(random.bits() as u32),
                 quantity: Quantity(random.quantity()),
+                origin: None,
             }),
-            _ => ouch::Inbound::Query,
+            _ => ouch::Request::Query,
         })
         .collect()
 }
@@ -295,7 +302,7 @@ pub const REASONS: [u16; 22] = [
 ];
 
 /// Reports of the exchange.
-pub fn reports(seed: u64, count: usize) -> Vec<ouch::Outbound> {
+pub fn reports(seed: u64, count: usize) -> Vec<ouch::Report> {
     let mut random = Random::new(seed);
     (0..count)
         .map(|i| {
@@ -304,11 +311,11 @@ pub fn reports(seed: u64, count: usize) -> Vec<ouch::Outbound> {
             let quantity = Quantity(random.quantity());
             let price = Price(random.price());
             match random.below(9) {
-                0 => ouch::Outbound::SystemEvent(ouch::SystemEvent {
+                0 => ouch::Report::System(ouch::SystemEvent {
                     timestamp,
                     code: random.letter(b"SE"),
                 }),
-                1 => ouch::Outbound::Accepted(ouch::Accepted {
+                1 => ouch::Report::Accepted(ouch::Accepted {
                     timestamp,
                     urn,
                     side: random.side(),
@@ -327,9 +334,11 @@ pub fn reports(seed: u64, count: usize) -> Vec<ouch::Outbound> {
                         account: (random.below(2) == 0)
                             .then(|| AccountName::new("FRM").expect("fits")),
                         min_quantity: (random.below(2) == 0).then(|| random.quantity()),
+                        ..Default::default()
                     },
+                    short: None,
                 }),
-                2 => ouch::Outbound::Replaced(ouch::Replaced {
+                2 => ouch::Report::Replaced(ouch::Replaced {
                     timestamp,
                     old_urn: Urn(random.bits() as u32),
                     urn,
@@ -345,14 +354,16 @@ pub fn reports(seed: u64, count: usize) -> Vec<ouch::Outbound> {
                     cross: random.letter(b"N"),
                     state: random.letter(b"LD"),
                     cl_ord_id: random.cl_ord_id(),
+                    short: None,
                 }),
-                3 => ouch::Outbound::Canceled(ouch::Canceled {
+                3 => ouch::Report::Canceled(ouch::Canceled {
                     timestamp,
                     urn,
                     decrement: quantity,
                     reason: random.letter(b"UIKZE"),
+                    refused: None,
                 }),
-                4 => ouch::Outbound::Executed(ouch::Executed {
+                4 => ouch::Report::Executed(ouch::Executed {
                     timestamp,
                     urn,
                     quantity,
@@ -360,18 +371,15 @@ pub fn reports(seed: u64, count: usize) -> Vec<ouch::Outbound> {
                     liquidity: random.letter(b"AR"),
                     match_number: MatchNumber(random.bits()),
                 }),
-                5 => ouch::Outbound::Rejected(ouch::Rejected {
+                5 => ouch::Report::Rejected(ouch::Rejected {
                     timestamp,
                     urn,
                     reason: REASONS[i % REASONS.len()],
                     cl_ord_id: random.cl_ord_id(),
                 }),
-                6 => ouch::Outbound::QueryResponse(ouch::QueryResponse {
-                    timestamp,
-                    next_urn: urn.0,
-                }),
-                7 => ouch::Outbound::CancelRefused(ouch::CancelRefused { timestamp, urn }),
-                _ => ouch::Outbound::NotApplied(ouch::NotApplied {
+                6 => ouch::Report::Query(ouch::QueryResponse { timestamp, next_urn: urn.0 }),
+                7 => ouch::Report::CancelRefused(ouch::CancelRefused { timestamp, urn }),
+                _ => ouch::Report::NotApplied(ouch::NotApplied {
                     timestamp,
                     from: random.bits(),
                     count: 1 + random.below(65_536) as u32,
@@ -459,10 +467,10 @@ pub fn capture(seed: u64, gateway: u16, feed: u16, request: u16) -> Vec<Datagram
     send(down.0, down.1, own(session::Block::Challenge(challenge)));
     send(up.0, up.1, own(session::Block::Login(login)));
     send(down.0, down.1, own(session::Block::Accepted(accepted)));
-    let mut blocks: Vec<Vec<u8>> = orders(seed, 100).iter().map(order_bytes).collect();
+    let mut blocks: Vec<Vec<u8>> = orders(seed, 100).iter().map(ouch::Request::to_bytes).collect();
     blocks.push(Vec::new());
     packets(token, 1, &blocks).into_iter().for_each(|packet| send(up.0, up.1, packet));
-    let blocks: Vec<Vec<u8>> = reports(seed, 300).iter().map(report_bytes).collect();
+    let blocks: Vec<Vec<u8>> = reports(seed, 300).iter().map(ouch::Report::to_bytes).collect();
     packets(downstream, 1, &blocks).into_iter().for_each(|packet| send(down.0, down.1, packet));
     let applied = session::Applied { applied: 101, next_report: 301, epoch: 1 };
     send(down.0, down.1, own(session::Block::Applied(applied)));
@@ -483,19 +491,5 @@ pub fn capture(seed: u64, gateway: u16, feed: u16, request: u16) -> Vec<Datagram
     send(client, server(request), header(name, 10, 30));
     send(server(request), client, packets(name, 10, &blocks[9..39]).remove(0));
     send(server(50_000), group, header(name, next, mold::END_OF_SESSION));
-    out
-}
-
-/// The bytes of one order.
-pub fn order_bytes(message: &ouch::Inbound) -> Vec<u8> {
-    let mut out = vec![0; message.size()];
-    message.encode(&mut out);
-    out
-}
-
-/// The bytes of one report.
-pub fn report_bytes(report: &ouch::Outbound) -> Vec<u8> {
-    let mut out = vec![0; report.size()];
-    report.encode(&mut out);
     out
 }

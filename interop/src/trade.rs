@@ -187,12 +187,12 @@ impl Trader {
 
     /// Sends messages in slouch's words, in one datagram, until they are applied and all reports
     /// are there.
-    pub fn settle(&mut self, messages: &[codec::Inbound]) -> Result<()> {
+    pub fn settle(&mut self, messages: &[codec::Request]) -> Result<()> {
         let mut blocks = Vec::new();
         for message in messages {
             let block = ouch::encoded_by_slouch(message)
                 .with_context(|| format!("slouch cannot say {message:?}"))?;
-            if codec::decode_inbound(&block) != Ok(*message) {
+            if codec::Request::decode(&block) != Ok(*message) {
                 bail!("slouch's bytes {block:02x?} are not read as {message:?}");
             }
             blocks.push(block);
@@ -228,7 +228,7 @@ impl Trader {
 
     /// Asks for a heartbeat's worth of reports that others caused.
     pub fn catch_up(&mut self) -> Result<()> {
-        self.settle(&[codec::Inbound::Query])
+        self.settle(&[codec::Request::Query])
     }
 
     /// Logs off; the answer is not waited for.
@@ -259,6 +259,8 @@ fn order(urn: Urn, side: u8, quantity: u32, symbol: Symbol, price: u64) -> codec
         cross: b'N',
         cl_ord_id: ClOrdId::new(&format!("order {}", urn.0)).unwrap_or_default(),
         appendage: codec::Appendage::default(),
+        origin: None,
+        is_late: false,
     }
 }
 
@@ -270,7 +272,7 @@ pub fn round(
     price: u64,
     lot: u32,
 ) -> Result<()> {
-    use codec::Inbound::*;
+    use codec::Request::*;
     let (bid, replaced) = (buyer.urn(), buyer.urn());
     buyer.settle(&[
         Enter(order(bid, b'B', 10 * lot, symbol, price)),
@@ -283,8 +285,11 @@ pub fn round(
             display: b'Y',
             iso: b'N',
             cl_ord_id: ClOrdId::new("replaced").unwrap_or_default(),
+            keeps_old: false,
+            origin: None,
+            is_late: false,
         }),
-        Cancel(codec::Cancel { urn: replaced, quantity: Quantity(15 * lot) }),
+        Cancel(codec::Cancel { urn: replaced, quantity: Quantity(15 * lot), origin: None }),
     ])?;
     let (hit, unknown, all, ask) = (seller.urn(), seller.urn(), seller.urn(), seller.urn());
     let nowhere = Symbol::new("NOSUCH").unwrap_or_default();
@@ -300,7 +305,10 @@ pub fn round(
         Enter(order(ask, b'S', lot, symbol, price + 1_000)),
         Query,
     ])?;
-    buyer.settle(&[Cancel(codec::Cancel { urn: replaced, quantity: Quantity(0) }), Query])?;
-    seller.settle(&[Cancel(codec::Cancel { urn: ask, quantity: Quantity(0) })])?;
+    buyer.settle(&[
+        Cancel(codec::Cancel { urn: replaced, quantity: Quantity(0), origin: None }),
+        Query,
+    ])?;
+    seller.settle(&[Cancel(codec::Cancel { urn: ask, quantity: Quantity(0), origin: None })])?;
     buyer.catch_up()
 }

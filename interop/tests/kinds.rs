@@ -4,7 +4,7 @@
 //! force `1`, and reason `T` of restated.
 
 use rialto_client::types::*;
-use rialto_client::wire::ouch::{self, Cross, GoodTill, Instructions, Notice, Outbound};
+use rialto_client::wire::ouch::{self, Cross, GoodTill, Instructions, Report};
 use rialto_interop::ouch::{Tally, compare_report};
 use rialto_interop::sample;
 use slouch::msg::{EnterOrder, OuchRequest, OuchResponse, TagValue};
@@ -22,14 +22,15 @@ fn slouch_writes_each_kind_and_reads_its_accepted() {
     let (urn, quantity, appendage) = (Urn(7), Quantity(1_000), ouch::Appendage::default());
     let (tif, display, capacity, iso, cross) = (b'0', b'Y', b'P', b'N', b'N');
     #[rustfmt::skip]
-    let order = ouch::Inbound::Enter(ouch::Enter {
+    let order = ouch::Enter {
         urn, side: b'B', quantity, symbol, price: 10_0000, tif, display, capacity, iso, cross, cl_ord_id, appendage,
-    });
+        origin: None, is_late: false,
+    };
     #[rustfmt::skip]
-    let accepted = Outbound::Accepted(ouch::Accepted {
+    let accepted = ouch::Accepted {
         timestamp: TWO_PM, urn, side: Side::Buy, quantity, symbol, price: Price(10_0000), tif, display,
-        order_ref: OrderRef(9), capacity, iso, cross, state: b'L', cl_ord_id, appendage,
-    });
+        order_ref: OrderRef(9), capacity, iso, cross, state: b'L', cl_ord_id, short: None, appendage,
+    };
     let check = |set: fn(&mut Instructions), tif: &[u8], display, cross, tag: Option<TagValue>| {
         let tif = theirs::TimeInForce::parse(tif).unwrap().1;
         let mut their_order = EnterOrder::assert_new(
@@ -46,15 +47,25 @@ fn slouch_writes_each_kind_and_reads_its_accepted() {
             theirs::OrderToken::from("ID 1").unwrap(),
         );
         tag.into_iter().for_each(|tag| their_order.add_option(tag).unwrap());
-        let (mut asked, mut bytes) = (Instructions::default(), [0; ouch::REPORT_BYTES_MAX]);
+        let mut asked = Instructions::default();
         set(&mut asked);
-        let len = order.encode(&mut bytes);
-        let len = asked.put(&mut bytes, len);
-        assert_eq!(bytes[..len], OuchRequest::EnterOrder(their_order).encode());
+        let order = order.with(&asked);
+        assert_eq!(
+            ouch::Request::Enter(order).to_bytes(),
+            OuchRequest::EnterOrder(their_order).encode()
+        );
 
-        let len = accepted.encode(&mut bytes);
-        let len = asked.put(&mut bytes, len);
-        let OuchResponse::OrderAccepted(m) = read(&bytes[..len]) else { panic!("{asked:?}") };
+        let ouch::Enter { appendage, .. } = order;
+        let accepted = ouch::Accepted {
+            tif: order.tif,
+            display: order.display,
+            cross: order.cross,
+            appendage,
+            ..accepted
+        };
+        let OuchResponse::OrderAccepted(m) = read(&Report::Accepted(accepted).to_bytes()) else {
+            panic!("{asked:?}")
+        };
         let found = (m.time_in_force(), m.display(), m.cross_type(), m.options().first().copied());
         assert_eq!(found, (tif, display, cross, tag));
     };
@@ -70,10 +81,10 @@ fn slouch_writes_each_kind_and_reads_its_accepted() {
 
 #[test]
 fn slouch_reads_restated_broken_and_each_liquidity() {
-    let (timestamp, urn, mut bytes) = (TWO_PM, Urn(7), [0; ouch::OUTBOUND_BYTES_MAX]);
+    let (timestamp, urn, mut bytes) = (TWO_PM, Urn(7), [0; ouch::REPORT_BYTES_MAX]);
     let (shown_ref, quantity) = (OrderRef(5 << 32 | 2), Quantity(200));
     let restated = ouch::Restated { timestamp, urn, reason: b'R', shown_ref, quantity };
-    let len = Notice::Restated(restated).encode(&mut bytes);
+    let len = Report::Restated(restated).encode(&mut bytes);
     let OuchResponse::OrderRestated(m) = read(&bytes[..len]) else { panic!("{bytes:?}") };
     assert_eq!((m.timestamp().to_string().as_str(), m.user_ref_num().val()), ("14:00:00", 7));
     assert_eq!(
@@ -86,18 +97,18 @@ fn slouch_reads_restated_broken_and_each_liquidity() {
     assert_eq!(m.options()[..], [TagValue::DisplayQuantity(200)]);
 
     let broken = ouch::Broken { timestamp, urn, match_number: MatchNumber(265), reason: b'S' };
-    let len = Notice::Broken(broken).encode(&mut bytes);
+    let len = Report::Broken(broken).encode(&mut bytes);
     let OuchResponse::BrokenTrade(m) = read(&bytes[..len]) else { panic!("{bytes:?}") };
     assert_eq!((m.timestamp().to_string().as_str(), m.user_ref_num().val()), ("14:00:00", 7));
     assert_eq!((m.match_number(), m.reason()), (265, BrokenReason::Supervisory));
 
     let mut tally = Tally::default();
     let executions = sample::reports(5, 200).into_iter().filter_map(|report| match report {
-        Outbound::Executed(m) => Some(m),
+        Report::Executed(m) => Some(m),
         _ => None,
     });
     for (executed, liquidity) in executions.zip(*b"JOKC") {
-        let len = Outbound::Executed(ouch::Executed { liquidity, ..executed }).encode(&mut bytes);
+        let len = Report::Executed(ouch::Executed { liquidity, ..executed }).encode(&mut bytes);
         compare_report(&bytes[..len], &mut tally).unwrap();
     }
     assert_eq!(tally.messages, 4);

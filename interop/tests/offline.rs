@@ -49,7 +49,7 @@ fn a_witness_that_reads_another_value_is_noticed() {
 fn slouch_reads_every_report() {
     let mut tally = ouch::Tally::default();
     for report in sample::reports(5, 5_000) {
-        ouch::compare_report(&sample::report_bytes(&report), &mut tally).unwrap();
+        ouch::compare_report(&report.to_bytes(), &mut tally).unwrap();
     }
     // An eighth is our own N, which no standard knows.
     assert!(tally.messages > 4_000 && tally.skipped < 1_000, "{tally}");
@@ -60,13 +60,13 @@ fn slouch_knows_every_reason() {
     let mut tally = ouch::Tally::default();
     for reason in sample::REASONS {
         let report =
-            rialto_client::wire::ouch::Outbound::Rejected(rialto_client::wire::ouch::Rejected {
+            rialto_client::wire::ouch::Report::Rejected(rialto_client::wire::ouch::Rejected {
                 timestamp: 1,
                 urn: Urn(1),
                 reason,
                 cl_ord_id: ClOrdId::BLANK,
             });
-        ouch::compare_report(&sample::report_bytes(&report), &mut tally).unwrap();
+        ouch::compare_report(&report.to_bytes(), &mut tally).unwrap();
     }
     assert_eq!(tally.messages, sample::REASONS.len());
 }
@@ -75,7 +75,7 @@ fn slouch_knows_every_reason() {
 fn slouch_writes_every_order_as_we_do() {
     let mut tally = ouch::Tally::default();
     for order in sample::orders(6, 5_000) {
-        ouch::compare_order(&sample::order_bytes(&order), &mut tally).unwrap();
+        ouch::compare_order(&order.to_bytes(), &mut tally).unwrap();
     }
     assert_eq!((tally.messages, tally.skipped), (5_000, 0), "{tally}");
 }

@@ -3,7 +3,7 @@
 //! slouch 0.0.3 does not know tag 29, and decodes no request.
 
 use rialto_client::types::{Alpha, Urn};
-use rialto_client::wire::ouch::{self, Instructions, Request, Response};
+use rialto_client::wire::ouch::{self, Appendage, Control, Report, Request};
 use rialto_interop::sample;
 use slouch::msg::{
     DisableOrderEntry, EnableOrderEntry, MassCancel, OuchRequest, OuchResponse, TagValue,
@@ -19,7 +19,13 @@ fn slouch_writes_each_request_and_reads_each_response() {
     let (our_urn, our_firm) = (Urn(0x0102_0304), Alpha(*b"ACCT"));
     let cancel = |side| {
         let symbol = Alpha(*b"MSFT    ");
-        Request::MassCancel(ouch::MassCancel { urn: our_urn, firm: our_firm, symbol, side })
+        Request::MassCancel(ouch::MassCancel {
+            urn: our_urn,
+            firm: our_firm,
+            symbol,
+            side,
+            origin: None,
+        })
     };
     let switch =
         |enable| Request::SwitchEntry(ouch::SwitchEntry { urn: our_urn, firm: our_firm, enable });
@@ -33,7 +39,14 @@ fn slouch_writes_each_request_and_reads_each_response() {
         let len = ours.encode(&mut bytes);
         assert_eq!(bytes[..len], theirs.encode());
 
-        let len = Response::new(50_400_000_000_000, ours).encode(&mut bytes);
+        let control = match ours {
+            Request::MassCancel(m) => Control::MassCancel { symbol: m.symbol, side: m.side },
+            Request::SwitchEntry(m) if m.enable => Control::EnableEntry,
+            _ => Control::DisableEntry,
+        };
+        let done =
+            ouch::Done { timestamp: 50_400_000_000_000, urn: our_urn, firm: our_firm, control };
+        let len = Report::Done(done).encode(&mut bytes);
         let (read, time, read_urn, read_firm) = match OuchResponse::parse(&bytes[..len]).unwrap().1
         {
             OuchResponse::MassCancelResponse(m) => {
@@ -61,13 +74,10 @@ fn slouch_writes_each_request_and_reads_each_response() {
 fn slouch_reads_post_only_in_accepted() {
     let mut read = 0;
     for report in sample::reports(5, 200) {
-        let ouch::Outbound::Accepted(m) = report else { continue };
-        let plain = ouch::Outbound::Accepted(ouch::Accepted { appendage: Default::default(), ..m });
-        let mut bytes = [0; ouch::REPORT_BYTES_MAX];
-        let len = plain.encode(&mut bytes);
-        let len = Instructions::new(true, None).put(&mut bytes, len);
-        let OuchResponse::OrderAccepted(theirs) = OuchResponse::parse(&bytes[..len]).unwrap().1
-        else {
+        let ouch::Report::Accepted(m) = report else { continue };
+        let appendage = Appendage { post_only: true, ..Appendage::default() };
+        let bytes = Report::Accepted(ouch::Accepted { appendage, ..m }).to_bytes();
+        let OuchResponse::OrderAccepted(theirs) = OuchResponse::parse(&bytes).unwrap().1 else {
             panic!("{m:?}");
         };
         assert_eq!(theirs.options().first(), Some(&TagValue::PostOnly(true)));

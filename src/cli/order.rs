@@ -89,6 +89,9 @@ pub struct Arguments {
     /// Give up after this time without an answer
     #[arg(long, global = true, value_name = "MS", default_value_t = 3_000)]
     timeout_ms: u64,
+    /// Log in even if another program is logged in as this user. That ends its login, and its orders stay
+    #[arg(long, global = true)]
+    take_over: bool,
     /// Print each line as a JSON object
     #[arg(long, global = true)]
     json: bool,
@@ -207,11 +210,7 @@ enum Verb {
         follow: bool,
     },
     /// Prints this session's open orders and what it traded today
-    List {
-        /// Log in even if another program is logged in as this user; this ends its login
-        #[arg(long)]
-        take_over: bool,
-    },
+    List,
 }
 
 #[derive(Args, Debug)]
@@ -249,7 +248,8 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
         eprintln!("rialto: --symbol {symbol}: {} has no such symbol", a.config.display());
         return Ok(ExitCode::from(WRONG));
     }
-    if matches!(a.verb, Verb::List { take_over: false })
+    if matches!(a.verb, Verb::List)
+        && !a.take_over
         && let Some(config) = &config
         && let Some((own, logged)) = list::from_logs(config, user)
     {
@@ -268,20 +268,29 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
     let config = BrokerConfig {
         start_at,
         packet_mac: a.mac,
+        cancel_on_disconnect: false,
+        keep_unsettled: true,
         ..BrokerConfig::new(user, key, gateways.clone())
     };
     let mut connection = rialto_client::Session::open(config)?;
-    if matches!(a.verb, Verb::List { take_over: false }) {
-        connection.broker_mut().give_way();
+    if !a.take_over {
+        connection.give_way();
     }
     let mut session =
         Session::start(connection, Duration::from_millis(a.timeout_ms), output, tail)?;
     if let Some((gateway, why)) = session.log_in(&gateways)? {
-        match (why, &a.verb) {
-            (RefusedCode::BoundElsewhere, Verb::List { .. }) => eprintln!(
-                "rialto: another program is logged in as {user} at {gateway}. To end its login \
-                 and log in here, use --take-over. On the exchange's host `list` needs no login: \
-                 name the venue's configuration with --config"
+        let instead = match a.verb {
+            Verb::List => {
+                "On the exchange's host `list` needs no login: name the venue's configuration with --config"
+            }
+            _ => {
+                "Nothing was sent. Use another user of the firm, or wait until that program has ended"
+            }
+        };
+        match why {
+            RefusedCode::BoundElsewhere => eprintln!(
+                "rialto: another program is logged in as {user} at {gateway}. {instead}. To end its login \
+                 and log in here, use --take-over"
             ),
             _ => eprintln!("rialto: login at {gateway} refused: {}", refusal_text(why)),
         }
@@ -299,7 +308,7 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
         Verb::Replace { urn, quantity, price, follow } => {
             session.replace(Urn(urn), quantity, price, follow)
         }
-        Verb::List { .. } => {
+        Verb::List => {
             session.broker.session(|session| {
                 list::print(session.orders(), &list::Logged::default(), &numbers, output)
             });

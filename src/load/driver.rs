@@ -7,10 +7,12 @@ use crate::flow::{FlowCommand, FlowOp};
 use rialto_base::agent::Agent;
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::*;
-use rialto_base::wire::ouch::{Cancel, Instructions, Outbound};
+use rialto_base::wire::ouch::{Cancel, Instructions, Report};
 use rialto_base::wire::session::RefusedCode;
 use rialto_client::broker::*;
 use rialto_client::subscriber::FeedHandler;
+use rialto_client::{Error, Order};
+use rialto_client::{Event, Session, Update};
 use rialto_net::xdp::Errand;
 use rialto_net::{AnyPort, UdpPort};
 use std::collections::{BTreeMap, VecDeque};
@@ -46,8 +48,8 @@ pub trait Observer {
     /// The library has taken the message of `row`.
     fn on_sent(&mut self, seat: usize, row: &FlowCommand, sent: Sent, message: &Message) {}
 
-    /// Every event of the library, with the bytes of a report.
-    fn on_event(&mut self, seat: usize, event: &BrokerEvent, block: &[u8], now: Nanos) {}
+    /// Every event of the library.
+    fn on_event(&mut self, seat: usize, event: &Event, now: Nanos) {}
 }
 
 impl Observer for () {}
@@ -97,7 +99,8 @@ struct Seat {
     /// The order that the last Rejected named: it is settled right after it.
     rejected: Urn,
     has_ended: bool,
-    refusal: Option<RefusedCode>,
+    /// The name of its last login's session.
+    name: SessionName,
     is_displaced: bool,
 }
 
@@ -124,7 +127,7 @@ pub struct Driver<O> {
     pub(super) clock: SystemClock,
     pub(super) books: Books,
     pub(super) feed: Option<FeedHandler<UdpPort>>,
-    brokers: Vec<Broker<AnyPort>>,
+    brokers: Vec<Session<AnyPort>>,
     users: Vec<User>,
     seats: Vec<Seat>,
     symbols: Vec<Symbol>,
@@ -133,7 +136,7 @@ pub struct Driver<O> {
 }
 
 impl<O: Observer> Driver<O> {
-    /// `symbols`: by their index in the flow. Nothing is sent before the first poll. Err: a session's settings are wrong.
+    /// The sessions must be relays. `symbols`: by their index in the flow. Nothing is sent before the first poll. Err: a session's settings are wrong.
     pub fn new(
         sessions: Vec<(BrokerConfig, AnyPort)>,
         symbols: Vec<Symbol>,
@@ -142,7 +145,9 @@ impl<O: Observer> Driver<O> {
     ) -> Result<Driver<O>, LoadError> {
         let users = sessions.iter().map(|(config, _)| config.user).collect();
         let seats = sessions.iter().map(|_| Seat::default()).collect();
-        let brokers = sessions.into_iter().map(|(config, port)| Broker::new(config, port));
+        let brokers = sessions.into_iter().map(|(config, port)| {
+            Session::new(BrokerConfig { keep_unsettled: true, ..config }, port)
+        });
         let brokers =
             brokers.collect::<Result<_, _>>().map_err(|error| LoadError(error.to_string()))?;
         let (tally, orders, lost, reasons) = Default::default();
@@ -173,7 +178,7 @@ impl<O: Observer> Driver<O> {
     }
 
     /// The sessions, in the order in which they were given.
-    pub fn brokers(&mut self) -> &mut [Broker<AnyPort>] {
+    pub fn brokers(&mut self) -> &mut [Session<AnyPort>] {
         &mut self.brokers
     }
 
@@ -195,11 +200,10 @@ impl<O: Observer> Driver<O> {
     /// Why a session is not logged in; `None` if all are.
     pub(super) fn absent(&self) -> Option<String> {
         let absent = (0..self.brokers.len()).filter(|at| !self.brokers[*at].is_bound());
-        let at =
-            absent.min_by_key(|at| self.seats[*at].refusal != Some(RefusedCode::NotAuthorised))?;
+        let at = absent.min_by_key(|at| !is_locked_out(&self.brokers[*at]))?;
         let (user, gateway) = (self.users[at], self.brokers[at].gateway());
-        Some(match self.seats[at].refusal {
-            Some(why) => format!("the login of {user} was refused: {}", refusal_text(why)),
+        Some(match self.brokers[at].refusal() {
+            Some((_, why)) => format!("the login of {user} was refused: {}", refusal_text(why)),
             None => format!(
                 "no answer from {gateway}. Check that the venue runs there, and that no firewall blocks UDP"
             ),
@@ -208,7 +212,7 @@ impl<O: Observer> Driver<O> {
 
     /// True if the venue does not accept the key or the address of a session. Waiting does not help then.
     pub(super) fn is_locked_out(&self) -> bool {
-        self.seats.iter().any(|seat| seat.refusal == Some(RefusedCode::NotAuthorised))
+        self.brokers.iter().any(is_locked_out)
     }
 
     /// True when every session has all reports of a day that is over.
@@ -219,7 +223,7 @@ impl<O: Observer> Driver<O> {
     /// Begins to log in to the next day.
     pub fn next_day(&mut self) {
         self.seats.iter_mut().for_each(|seat| seat.has_ended = false);
-        self.brokers.iter_mut().for_each(Broker::login);
+        self.brokers.iter_mut().for_each(Session::login);
     }
 
     /// Gives the library the message of `row`, which was `due` then. False: its session has no room, so try again after
@@ -252,11 +256,7 @@ impl<O: Observer> Driver<O> {
                 order.tif = if rests { TimeInForce::Day } else { TimeInForce::Immediate };
                 let instructions = observer.choose(seat, row, &mut order);
                 let is_plain = instructions == Instructions::default();
-                let sent = if is_plain {
-                    broker.enter(&order)
-                } else {
-                    broker.enter_with(&order, instructions, None)
-                };
+                let sent = broker.send(&Order::of_parts(order, instructions));
                 sent.map(|sent| {
                     seats[seat].first_urn.get_or_insert(sent.urn);
                     let (name, id) = (Name { seat, urn: sent.urn }, rests.then_some(row.order_id));
@@ -272,9 +272,10 @@ impl<O: Observer> Driver<O> {
             Some((name, total)) => {
                 let left =
                     if row.op == FlowOp::Cancel { 0 } else { total.saturating_sub(row.quantity.0) };
-                broker.cancel(name.urn, Quantity(left)).map(|sent| {
+                let cancel = Cancel::new(name.urn, Quantity(left));
+                broker.send(cancel).map(|sent| {
                     books.orders.cancel(name, row.order_id, left, sent.sequence);
-                    (sent, Message::Cancel(Cancel { urn: name.urn, quantity: Quantity(left) }))
+                    (sent, Message::Cancel(cancel))
                 })
             }
         };
@@ -293,7 +294,7 @@ impl<O: Observer> Driver<O> {
             Err(_) if seats[seat].is_displaced => {
                 Err(LoadError(format!("another program has logged in as {user}")))
             }
-            Err(SendError::NotLoggedIn) => Ok(books.skip()),
+            Err(Error::NotReady(_)) if broker.next_urn().is_some() => Ok(books.skip()),
             Err(error) => Err(LoadError(format!("{user} cannot send: {error}"))),
         }
     }
@@ -310,8 +311,8 @@ impl<O: Observer> Driver<O> {
         let mut work = 0;
         for (index, (broker, seat)) in brokers.iter_mut().zip(seats).enumerate() {
             let now = clock.now();
-            work += broker.poll_with_bytes(now, |event, block| {
-                observer.on_event(index, &event, block, now);
+            work += broker.poll(now, |event| {
+                observer.on_event(index, &event, now);
                 books.on_event(index, seat, &event, now);
             });
         }
@@ -332,37 +333,23 @@ impl<O: Observer> Driver<O> {
     }
 }
 
+fn is_locked_out(session: &Session<AnyPort>) -> bool {
+    matches!(session.refusal(), Some((_, RefusedCode::NotAuthorised)))
+}
+
 impl Books {
     fn skip(&mut self) -> bool {
         self.tally.skipped += 1;
         true
     }
 
-    fn on_event(&mut self, index: usize, seat: &mut Seat, event: &BrokerEvent, now: Nanos) {
+    fn on_event(&mut self, index: usize, seat: &mut Seat, event: &Event, now: Nanos) {
         match event {
-            BrokerEvent::Report { report, .. } => self.on_report(index, seat, report, now),
-            BrokerEvent::Settled(settled) => self.on_settled(index, seat, settled, now),
-            BrokerEvent::LoggedIn(login) => {
-                (seat.day, seat.refusal) = (Some(day_of(login.name)), None)
-            }
-            BrokerEvent::Refused { why, .. }
-                if *why != RefusedCode::NotLeader || seat.refusal.is_none() =>
-            {
-                seat.refusal = Some(*why);
-            }
-            BrokerEvent::Disconnected(Gone::Displaced) => seat.is_displaced = true,
-            BrokerEvent::SessionChanged { old, new } => {
-                let resting = self.orders.forget(index);
-                // The same date under another letter: the venue has given the day up.
-                if day_of(*old)[1..] == day_of(*new)[1..] {
-                    self.lost.note(
-                        resting,
-                        format_args!("{old} continues as {new}, without its open orders"),
-                    );
-                }
-                seat.first_urn = None;
-            }
-            BrokerEvent::EndOfDay => {
+            Event::Report(Update { report, .. }) => self.on_report(index, seat, report, now),
+            Event::Settled(settled) => self.on_settled(index, seat, settled, now),
+            Event::LoggedIn(login) => self.on_login(index, seat, login.name),
+            Event::Disconnected(Gone::Displaced) => seat.is_displaced = true,
+            Event::EndOfDay => {
                 self.orders.forget(index);
                 (seat.has_ended, seat.day, seat.first_urn) = (true, None, None);
             }
@@ -370,12 +357,27 @@ impl Books {
         }
     }
 
-    fn on_report(&mut self, index: usize, seat: &mut Seat, report: &Outbound, now: Nanos) {
+    fn on_login(&mut self, index: usize, seat: &mut Seat, new: SessionName) {
+        let old = std::mem::replace(&mut seat.name, new);
+        seat.day = Some(day_of(new));
+        if old.is_blank() || old == new {
+            return;
+        }
+        let resting = self.orders.forget(index);
+        // The same date under another letter: the venue has given the day up.
+        if day_of(old)[1..] == day_of(new)[1..] {
+            self.lost
+                .note(resting, format_args!("{old} continues as {new}, without its open orders"));
+        }
+        seat.first_urn = None;
+    }
+
+    fn on_report(&mut self, index: usize, seat: &mut Seat, report: &Report, now: Nanos) {
         let (urn, shares) = match report {
-            Outbound::Accepted(m) => (m.urn, Quantity(0)),
-            Outbound::Rejected(m) => (m.urn, Quantity(0)),
-            Outbound::Executed(m) => (m.urn, m.quantity),
-            Outbound::Canceled(m) => (m.urn, m.decrement),
+            Report::Accepted(m) => (m.urn, Quantity(0)),
+            Report::Rejected(m) => (m.urn, Quantity(0)),
+            Report::Executed(m) => (m.urn, m.quantity),
+            Report::Canceled(m) => (m.urn, m.decrement),
             _ => return,
         };
         if seat.first_urn.is_none_or(|first| urn < first) {
@@ -383,8 +385,8 @@ impl Books {
         }
         let name = Name { seat: index, urn };
         match report {
-            Outbound::Accepted(m) => return self.orders.on_accepted(name, m.order_ref),
-            Outbound::Rejected(m) => {
+            Report::Accepted(m) => return self.orders.on_accepted(name, m.order_ref),
+            Report::Rejected(m) => {
                 seat.rejected = urn;
                 if m.reason == RejectReason::PortRate as u16 {
                     self.timing.on_throttled(now);
@@ -395,7 +397,7 @@ impl Books {
             _ => {}
         }
         let Some(order) = self.orders.take(name, shares) else { return };
-        if let Outbound::Executed(m) = report {
+        if let Report::Executed(m) = report {
             self.tally.executions += 1;
             self.seen.iter_mut().for_each(|seen| seen.on_executed(seat.day.unwrap_or_default(), m));
         } else if let Some(first) = seat.pending.front()

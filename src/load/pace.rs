@@ -7,7 +7,9 @@ use super::{Figures, Timing};
 use crate::flow::FlowCommand;
 use rialto_base::clock::Clock;
 use rialto_base::types::{Nanos, Quantity};
-use rialto_client::broker::{Broker, State};
+use rialto_base::wire::ouch;
+use rialto_client::Session;
+use rialto_client::broker::State;
 use std::time::Duration;
 
 const MS: u64 = 1_000_000;
@@ -174,7 +176,7 @@ impl<O: Observer> Driver<O> {
         loop {
             let resting: Vec<_> = self.books.orders.resting().map(|(name, _)| name).collect();
             if resting.is_empty() || resting.len() >= before {
-                self.brokers().iter_mut().for_each(Broker::logoff);
+                self.brokers().iter_mut().for_each(Session::logoff);
                 self.until(500 * MS, |driver| {
                     driver.brokers().iter().all(|broker| broker.state() == State::Stopped)
                 });
@@ -183,8 +185,9 @@ impl<O: Observer> Driver<O> {
             before = resting.len();
             for some in resting.chunks((rate / 100).clamp(10, 512) as usize) {
                 // One that is not taken now is tried in the next round.
-                some.iter()
-                    .for_each(|name| _ = self.brokers()[name.seat].cancel(name.urn, Quantity(0)));
+                some.iter().for_each(|name| {
+                    _ = self.brokers()[name.seat].send(ouch::Cancel::new(name.urn, Quantity(0)))
+                });
                 self.until(10 * MS, |_| false);
             }
             self.until(1_000 * MS, |driver| driver.books.orders.resting().next().is_none());

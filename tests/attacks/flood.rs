@@ -17,9 +17,10 @@ use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::random::SplitMix64;
 use rialto_base::types::*;
 use rialto_base::wire::mold::{self, Header, PacketBuilder};
-use rialto_base::wire::ouch::Outbound;
+use rialto_base::wire::ouch::Report;
 use rialto_base::wire::session::{Block, Challenge, Login, VERSION, make_token};
-use rialto_client::broker::{Broker, BrokerConfig, BrokerEvent, NewOrder};
+use rialto_client::broker::{BrokerConfig, NewOrder};
+use rialto_client::{Event, Session, Update};
 use rialto_net::{DATAGRAM_BYTES_MAX, Port, UdpPort};
 use std::io::{BufRead, BufReader};
 use std::net::{Ipv4Addr, SocketAddrV4};
@@ -85,7 +86,7 @@ const KINDS: [Kind; 5] =
 
 /// A broker that sends on a schedule and reads what it is told.
 struct Trader {
-    broker: Broker<UdpPort>,
+    broker: Session<UdpPort>,
     side: Side,
     sent: u64,
     answered: u64,
@@ -103,9 +104,12 @@ fn any() -> SocketAddrV4 {
 impl Trader {
     fn connect(user: &str, key: u8, side: Side, gateway: SocketAddrV4) -> Result<Trader, String> {
         let user = User::new(user).ok_or("user name")?;
-        let config = BrokerConfig::new(user, [key; 32], vec![gateway]);
+        let config = BrokerConfig {
+            keep_unsettled: true,
+            ..BrokerConfig::relay(user, [key; 32], vec![gateway])
+        };
         let port = UdpPort::bind(any()).map_err(|e| e.to_string())?;
-        let broker = Broker::new(config, port).map_err(|e| e.to_string())?;
+        let broker = Session::new(config, port).map_err(|e| e.to_string())?;
         let due = vec![Nanos(0); 1 << 16];
         let zero = (0, 0, None, 0, 0);
         let (sent, answered, next_report, lost_sessions, holes) = zero;
@@ -115,12 +119,12 @@ impl Trader {
     fn poll(&mut self, clock: &SystemClock, times: &mut Histogram<u64>) -> usize {
         let Trader { broker, answered, next_report, lost_sessions, holes, due, .. } = self;
         broker.poll(clock.now(), |event| match event {
-            BrokerEvent::Report { number, report } => {
+            Event::Report(Update { number, report, .. }) => {
                 *holes += u64::from(next_report.is_some_and(|next| next != number));
                 *next_report = Some(number + 1);
                 let urn = match report {
-                    Outbound::Accepted(a) => a.urn,
-                    Outbound::Rejected(j) => j.urn,
+                    Report::Accepted(a) => a.urn,
+                    Report::Rejected(j) => j.urn,
                     _ => return,
                 };
                 let at = &mut due[urn.0 as usize & 0xFFFF];
@@ -130,7 +134,7 @@ impl Trader {
                     *at = Nanos(0);
                 }
             }
-            BrokerEvent::Disconnected(_) => *lost_sessions += 1,
+            Event::Disconnected(_) => *lost_sessions += 1,
             _ => {}
         })
     }
@@ -140,7 +144,7 @@ impl Trader {
         let price = Price(if self.side == Side::Buy { 10_000 } else { 10_000_000 });
         let symbol = Symbol::new("ALPH").ok_or("symbol")?;
         let order = NewOrder::immediate(self.side, symbol, Quantity(1), price);
-        let sent = self.broker.enter(&order).map_err(|e| format!("order not sent: {e:?}"))?;
+        let sent = self.broker.send(&order).map_err(|e| format!("order not sent: {e:?}"))?;
         let urn = sent.urn;
         self.due[urn.0 as usize & 0xFFFF] = due;
         self.sent += 1;

@@ -9,7 +9,7 @@ use rialto::exchange::view::LevelView;
 use rialto::net::{MemoryPort, Port};
 use rialto::types::*;
 use rialto::wire::mold;
-use rialto::wire::ouch::Outbound;
+use rialto::wire::ouch::Report;
 use rialto::wire::session::*;
 use rialto_base::counters::CounterSet;
 use rialto_path::gateway::Rate;
@@ -24,14 +24,14 @@ const VICTIM: usize = 2;
 #[derive(PartialEq, Debug)]
 struct Outcome {
     /// Reports of the traders by millisecond, with their numbers.
-    heard: Vec<(u64, usize, u64, Outbound)>,
+    heard: Vec<(u64, usize, u64, Report)>,
     /// Feed messages with their numbers.
     feed: Vec<(u64, Vec<u8>)>,
     commands: Seq,
     hash: u64,
     /// As above, of reports only, without references and match numbers: these count the orders of
     /// everyone, the attacker's valid ones too.
-    reports: Vec<(u64, usize, Outbound)>,
+    reports: Vec<(u64, usize, Report)>,
     levels: Vec<LevelView>,
 }
 
@@ -123,15 +123,15 @@ impl Stage {
     }
 }
 
-fn masked(report: Outbound) -> Outbound {
+fn masked(report: Report) -> Report {
     match report {
-        Outbound::Accepted(mut a) => {
+        Report::Accepted(mut a) => {
             a.order_ref = OrderRef(0);
-            Outbound::Accepted(a)
+            Report::Accepted(a)
         }
-        Outbound::Executed(mut e) => {
+        Report::Executed(mut e) => {
             e.match_number = MatchNumber(0);
-            Outbound::Executed(e)
+            Report::Executed(e)
         }
         other => other,
     }
@@ -379,7 +379,7 @@ fn reordered_and_half_duplicate_packets_execute_each_order_at_most_once() {
     let accepted: Vec<u32> = victims_reports
         .iter()
         .map(|(_, report)| match report {
-            Outbound::Accepted(a) => a.urn.0,
+            Report::Accepted(a) => a.urn.0,
             other => panic!("{other:?}"),
         })
         .collect();

@@ -7,7 +7,7 @@ use rialto::exchange::command::Mode;
 use rialto::exchange::event::EventBody;
 use rialto::store::{Control, DayView, LogIndex};
 use rialto::types::*;
-use rialto::wire::ouch::Outbound;
+use rialto::wire::ouch::Report;
 use rialto_path::gateway::Rate;
 use rialto_replay::replay::{Until, replay};
 
@@ -33,7 +33,7 @@ fn flood(
     client: &mut RawClient,
     urn: &mut u32,
     mode: Mode,
-) -> Vec<(u64, Outbound)> {
+) -> Vec<(u64, Report)> {
     let mut reports = Vec::new();
     for _ in 0..2_000 {
         if venue.status.mode() == mode {
@@ -51,9 +51,9 @@ fn flood(
     panic!("never {mode:?}: {} percent", percent(venue));
 }
 
-fn reason(report: &Outbound) -> Option<u16> {
+fn reason(report: &Report) -> Option<u16> {
     match report {
-        Outbound::Rejected(rejected) => Some(rejected.reason),
+        Report::Rejected(rejected) => Some(rejected.reason),
         _ => None,
     }
 }
@@ -79,7 +79,7 @@ fn cancels_only_then_a_halt_then_everything_again() {
     let mut reports = flood(&mut venue, &mut maker, &mut urn, Mode::CancelOnly);
     let at = percent(&venue);
     assert!((50..90).contains(&at), "cancels only at {at} percent");
-    assert!(reports.iter().all(|(_, report)| matches!(report, Outbound::Accepted(_))));
+    assert!(reports.iter().all(|(_, report)| matches!(report, Report::Accepted(_))));
 
     // Orders and replaces are refused, each with the mode's reason; cancels go on.
     maker.send(&[&sell(urn, 1_000_000), &replace(1, urn + 1, 1_000_100), &cancel(2)]);
@@ -87,7 +87,7 @@ fn cancels_only_then_a_halt_then_everything_again() {
     venue.run(MS);
     let told = maker.reports();
     assert_eq!(told.iter().filter_map(|(_, r)| reason(r)).collect::<Vec<_>>(), [0x22, 0x22]);
-    assert!(matches!(told[2].1, Outbound::Canceled(c) if c.urn == Urn(2)));
+    assert!(matches!(told[2].1, Report::Canceled(c) if c.urn == Urn(2)));
     reports.extend(told);
 
     let told = flood(&mut venue, &mut maker, &mut urn, Mode::Halt);
@@ -99,7 +99,7 @@ fn cancels_only_then_a_halt_then_everything_again() {
     venue.run(MS);
     let told = maker.reports();
     assert_eq!(told.iter().filter_map(|(_, r)| reason(r)).collect::<Vec<_>>(), [0x07, 0x07]);
-    assert!(matches!(told[2].1, Outbound::CancelRefused(c) if c.urn == Urn(1)));
+    assert!(matches!(told[2].1, Report::CancelRefused(c) if c.urn == Urn(1)));
     reports.extend(told);
     // Reports are served, and so are logins.
     maker.request(2, 3);
@@ -175,7 +175,7 @@ fn a_hot_tier_full_to_the_last_byte_stops_the_reading_and_then_goes_on() {
     maker.send_raw(&last);
     venue.run(MS);
     reports.extend(maker.reports());
-    let answered = |r: &Outbound| matches!(r, Outbound::Accepted(_) | Outbound::Rejected(_));
+    let answered = |r: &Report| matches!(r, Report::Accepted(_) | Report::Rejected(_));
     let answers = reports.iter().filter(|(_, report)| answered(report)).count();
     assert_eq!(answers, urn as usize - 1, "each order has one answer");
     maker.send(&[&sell(urn, 1_000_000)]);

@@ -37,11 +37,14 @@ fn day() -> Venue {
     run_to(&mut venue, 1_210);
     taker.send(&[&enter(1, b'B', 1_000_000, |order| order.quantity = Quantity(4_000))]);
     run_to(&mut venue, 1_400);
-    let all = MassCancel { urn: Urn(101), firm: Alpha::BLANK, symbol: Alpha::BLANK, side: None };
-    let request = Request::MassCancel(all);
-    let mut bytes = vec![0; request.size()];
-    request.encode(&mut bytes);
-    maker.send(&[&bytes]);
+    let all = MassCancel {
+        urn: Urn(101),
+        firm: Alpha::BLANK,
+        symbol: Alpha::BLANK,
+        side: None,
+        origin: None,
+    };
+    maker.send(&[&Request::MassCancel(all).to_bytes()]);
     run_to(&mut venue, 1_600);
     taker.send(&[&buy(2, 990_000), &buy(3, 990_000)]);
     run_to(&mut venue, 2_500);

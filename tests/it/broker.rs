@@ -15,18 +15,19 @@ mod worked;
 
 use fake::*;
 use rialto::broker::*;
+use rialto::client::Event;
 use rialto::net::MemoryNetwork;
 use rialto::types::*;
 use rialto::wire::mold::{Header, PacketBuilder};
-use rialto::wire::ouch::Outbound;
+use rialto::wire::ouch::Report;
 use rialto::wire::session::RefusedCode;
 
-fn is_logged_in(event: &BrokerEvent) -> bool {
-    matches!(event, BrokerEvent::LoggedIn(_))
+fn is_logged_in(event: &Event) -> bool {
+    matches!(event, Event::LoggedIn(_))
 }
 
-fn is_gone(gone: Gone) -> impl Fn(&BrokerEvent) -> bool {
-    move |event| *event == BrokerEvent::Disconnected(gone)
+fn is_gone(gone: Gone) -> impl Fn(&Event) -> bool {
+    move |event| *event == Event::Disconnected(gone)
 }
 
 /// Messages in the datagrams that gateway `index` received: first sequence and blocks.
@@ -41,8 +42,8 @@ fn sequences(bench: &Bench) -> Vec<(usize, u64, u16)> {
     bench.fake.received.iter().filter(token).map(header).filter(messages).collect()
 }
 
-fn accepted_report(urn: u32) -> Outbound {
-    Outbound::Accepted(rialto::wire::ouch::Accepted {
+fn accepted_report(urn: u32) -> Report {
+    Report::Accepted(rialto::wire::ouch::Accepted {
         timestamp: 1,
         urn: Urn(urn),
         side: Side::Buy,
@@ -58,5 +59,6 @@ fn accepted_report(urn: u32) -> Outbound {
         state: b'L',
         cl_ord_id: ClOrdId::BLANK,
         appendage: Default::default(),
+        short: None,
     })
 }

@@ -16,15 +16,16 @@ fn side() -> impl Strategy<Value = Side> {
 }
 
 fn appendage() -> impl Strategy<Value = ouch::Appendage> {
-    (option::of(alpha()), option::of(any::<u32>()))
-        .prop_map(|(account, min_quantity)| ouch::Appendage { account, min_quantity })
+    (option::of(alpha()), option::of(any::<u32>())).prop_map(|(account, min_quantity)| {
+        ouch::Appendage { account, min_quantity, ..Default::default() }
+    })
 }
 
-fn inbound() -> impl Strategy<Value = ouch::Inbound> {
+fn inbound() -> impl Strategy<Value = ouch::Request> {
     let enter = (any::<(u32, u32, u64)>(), any::<[u8; 6]>(), alpha(), alpha(), appendage())
         .prop_map(|((urn, quantity, price), letters, symbol, cl_ord_id, appendage)| {
             let [side, tif, display, capacity, iso, cross] = letters;
-            ouch::Inbound::Enter(ouch::Enter {
+            ouch::Request::Enter(ouch::Enter {
                 urn: Urn(urn),
                 side,
                 quantity: Quantity(quantity),
@@ -37,11 +38,13 @@ fn inbound() -> impl Strategy<Value = ouch::Inbound> {
                 cross,
                 cl_ord_id,
                 appendage,
+                origin: None,
+                is_late: false,
             })
         });
     let replace = (any::<(u32, u32, u32, u64)>(), any::<[u8; 3]>(), alpha()).prop_map(
         |((old_urn, urn, quantity, price), [tif, display, iso], cl_ord_id)| {
-            ouch::Inbound::Replace(ouch::Replace {
+            ouch::Request::Replace(ouch::Replace {
                 old_urn: Urn(old_urn),
                 urn: Urn(urn),
                 quantity: Quantity(quantity),
@@ -50,17 +53,24 @@ fn inbound() -> impl Strategy<Value = ouch::Inbound> {
                 display,
                 iso,
                 cl_ord_id,
+                keeps_old: false,
+                origin: None,
+                is_late: false,
             })
         },
     );
     let cancel = any::<(u32, u32)>().prop_map(|(urn, quantity)| {
-        ouch::Inbound::Cancel(ouch::Cancel { urn: Urn(urn), quantity: Quantity(quantity) })
+        ouch::Request::Cancel(ouch::Cancel {
+            urn: Urn(urn),
+            quantity: Quantity(quantity),
+            origin: None,
+        })
     });
-    prop_oneof![enter, replace, cancel, Just(ouch::Inbound::Query)]
+    prop_oneof![enter, replace, cancel, Just(ouch::Request::Query)]
 }
 
-fn outbound() -> impl Strategy<Value = ouch::Outbound> {
-    use ouch::Outbound;
+fn outbound() -> impl Strategy<Value = ouch::Report> {
+    use ouch::Report;
     let order = || {
         (
             any::<(u64, u32, u32, u32, u32, u64)>(),
@@ -73,12 +83,12 @@ fn outbound() -> impl Strategy<Value = ouch::Outbound> {
     };
     prop_oneof![
         any::<(u64, u8)>().prop_map(|(timestamp, code)| {
-            Outbound::SystemEvent(ouch::SystemEvent { timestamp, code })
+            Report::System(ouch::SystemEvent { timestamp, code })
         }),
         order().prop_map(|(numbers, letters, side, symbol, cl_ord_id, appendage)| {
             let (timestamp, urn, _, quantity, price, order_ref) = numbers;
             let [tif, display, capacity, iso, cross, state] = letters;
-            Outbound::Accepted(ouch::Accepted {
+            Report::Accepted(ouch::Accepted {
                 timestamp,
                 urn: Urn(urn),
                 side,
@@ -94,12 +104,13 @@ fn outbound() -> impl Strategy<Value = ouch::Outbound> {
                 state,
                 cl_ord_id,
                 appendage,
+                short: None,
             })
         }),
         order().prop_map(|(numbers, letters, side, symbol, cl_ord_id, _)| {
             let (timestamp, old_urn, urn, quantity, price, order_ref) = numbers;
             let [tif, display, capacity, iso, cross, state] = letters;
-            Outbound::Replaced(ouch::Replaced {
+            Report::Replaced(ouch::Replaced {
                 timestamp,
                 old_urn: Urn(old_urn),
                 urn: Urn(urn),
@@ -115,15 +126,16 @@ fn outbound() -> impl Strategy<Value = ouch::Outbound> {
                 cross,
                 state,
                 cl_ord_id,
+                short: None,
             })
         }),
         any::<(u64, u32, u32, u8)>().prop_map(|(timestamp, urn, decrement, reason)| {
             let (urn, decrement) = (Urn(urn), Quantity(decrement));
-            Outbound::Canceled(ouch::Canceled { timestamp, urn, decrement, reason })
+            Report::Canceled(ouch::Canceled { timestamp, urn, decrement, reason, refused: None })
         }),
         any::<(u64, u32, u32, u32, u8, u64)>().prop_map(
             |(timestamp, urn, quantity, price, liquidity, match_number)| {
-                Outbound::Executed(ouch::Executed {
+                Report::Executed(ouch::Executed {
                     timestamp,
                     urn: Urn(urn),
                     quantity: Quantity(quantity),
@@ -134,16 +146,16 @@ fn outbound() -> impl Strategy<Value = ouch::Outbound> {
             }
         ),
         (any::<(u64, u32, u16)>(), alpha()).prop_map(|((timestamp, urn, reason), cl_ord_id)| {
-            Outbound::Rejected(ouch::Rejected { timestamp, urn: Urn(urn), reason, cl_ord_id })
+            Report::Rejected(ouch::Rejected { timestamp, urn: Urn(urn), reason, cl_ord_id })
         }),
         any::<(u64, u32)>().prop_map(|(timestamp, urn)| {
-            Outbound::CancelRefused(ouch::CancelRefused { timestamp, urn: Urn(urn) })
+            Report::CancelRefused(ouch::CancelRefused { timestamp, urn: Urn(urn) })
         }),
         any::<(u64, u32)>().prop_map(|(timestamp, next_urn)| {
-            Outbound::QueryResponse(ouch::QueryResponse { timestamp, next_urn })
+            Report::Query(ouch::QueryResponse { timestamp, next_urn })
         }),
         any::<(u64, u64, u32)>().prop_map(|(timestamp, from, count)| {
-            Outbound::NotApplied(ouch::NotApplied { timestamp, from, count })
+            Report::NotApplied(ouch::NotApplied { timestamp, from, count })
         }),
     ]
 }
@@ -348,15 +360,13 @@ fn bytes_of(len: usize, encode: impl FnOnce(&mut [u8]) -> usize) -> Vec<u8> {
 
 /// Whatever the bytes: no decoder panics, and what one accepts encodes to what it reads again.
 fn survive(bytes: &[u8]) {
-    let _ = ouch::malformed_fields(bytes);
-    if let Ok(message) = ouch::decode_inbound(bytes) {
-        let again = bytes_of(message.size(), |out| message.encode(out));
-        assert_eq!(ouch::decode_inbound(&again), Ok(message));
+    let _ = ouch::Malformed::of(bytes);
+    if let Ok(message) = ouch::Request::decode(bytes) {
+        let again = message.to_bytes();
+        assert_eq!(ouch::Request::decode(&again), Ok(message));
     }
-    if let Ok(message) = ouch::Outbound::decode(bytes) {
-        let again = bytes_of(message.size(), |out| message.encode(out));
-        assert_eq!(ouch::Outbound::decode(&again), Ok(message));
-    }
+    let report = ouch::Report::decode(bytes);
+    assert_eq!(ouch::Report::decode(&report.to_bytes()), report);
     if let Ok(message) = itch::FeedMessage::decode(bytes) {
         let again = bytes_of(message.size(), |out| message.encode(out));
         assert_eq!(again.len(), bytes.len());
@@ -390,16 +400,16 @@ proptest! {
 
     #[test]
     fn inbound_round_trip(message in inbound()) {
-        let bytes = bytes_of(message.size(), |out| message.encode(out));
-        prop_assert!(bytes.len() <= ouch::INBOUND_BYTES_MAX);
-        prop_assert_eq!(ouch::decode_inbound(&bytes), Ok(message));
+        let bytes = message.to_bytes();
+        prop_assert!(bytes.len() <= ouch::REQUEST_BYTES_MAX);
+        prop_assert_eq!(ouch::Request::decode(&bytes), Ok(message));
     }
 
     #[test]
     fn outbound_round_trip(message in outbound()) {
-        let bytes = bytes_of(message.size(), |out| message.encode(out));
-        prop_assert!(bytes.len() <= ouch::OUTBOUND_BYTES_MAX);
-        prop_assert_eq!(ouch::Outbound::decode(&bytes), Ok(message));
+        let bytes = message.to_bytes();
+        prop_assert!(bytes.len() <= ouch::REPORT_BYTES_MAX);
+        prop_assert_eq!(ouch::Report::decode(&bytes), message);
     }
 
     #[test]
@@ -442,14 +452,14 @@ proptest! {
 
     #[test]
     fn changed_inbound_never_panics(message in inbound(), how in changes()) {
-        let mut bytes = bytes_of(message.size(), |out| message.encode(out));
+        let mut bytes = message.to_bytes();
         change(&mut bytes, &how);
         survive(&bytes);
     }
 
     #[test]
     fn changed_outbound_never_panics(message in outbound(), how in changes()) {
-        let mut bytes = bytes_of(message.size(), |out| message.encode(out));
+        let mut bytes = message.to_bytes();
         change(&mut bytes, &how);
         survive(&bytes);
     }

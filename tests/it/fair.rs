@@ -42,7 +42,7 @@ impl Scene {
     }
 
     fn enter(&mut self) {
-        self.world.firms[0].broker.enter(&order(Side::Sell, "AAPL", 100, 50_0000)).unwrap();
+        self.world.firms[0].broker.send(&order(Side::Sell, "AAPL", 100, 50_0000)).unwrap();
         self.listen();
     }
 
@@ -138,12 +138,12 @@ fn reports_wait_for_a_long_command_while_its_public_messages_leave() {
     const MATCHES: u32 = 600;
     let mut scene = Scene::new(&apart());
     for _ in 0..MATCHES {
-        scene.world.firms[0].broker.enter(&order(Side::Sell, "AAPL", 1, 50_0000)).unwrap();
+        scene.world.firms[0].broker.send(&order(Side::Sell, "AAPL", 1, 50_0000)).unwrap();
         scene.world.run(MS);
         scene.listen();
     }
     let mut publisher = scene.take_publisher();
-    scene.world.firms[1].broker.enter(&order(Side::Buy, "AAPL", MATCHES, 50_0000)).unwrap();
+    scene.world.firms[1].broker.send(&order(Side::Buy, "AAPL", MATCHES, 50_0000)).unwrap();
     let before = scene.world.firms[0].reports.len();
     let mut turns = 0;
     while scene.world.firms[0].reports.len() == before {
@@ -161,12 +161,12 @@ fn after_a_restart_sessions_stay_alive_while_their_reports_wait_for_a_slow_feed(
     const MATCHES: u32 = 300;
     let mut world = open_market(&settings().set("feed.line_bytes_per_second", 10_000));
     for _ in 0..MATCHES {
-        world.firms[0].broker.enter(&order(Side::Sell, "AAPL", 1, 50_0000)).unwrap();
+        world.firms[0].broker.send(&order(Side::Sell, "AAPL", 1, 50_0000)).unwrap();
         world.run(15 * MS);
     }
     world.until(|world| world.firms[0].reports.len() > MATCHES as usize);
     let before = world.firms[0].reports.len();
-    world.firms[1].broker.enter(&order(Side::Buy, "AAPL", MATCHES, 50_0000)).unwrap();
+    world.firms[1].broker.send(&order(Side::Buy, "AAPL", MATCHES, 50_0000)).unwrap();
     world.run(10 * MS);
     world.kill();
     world.start().unwrap();

@@ -78,26 +78,24 @@ fn alpha<const N: usize>(text: &str) -> Alpha<N> {
 }
 
 #[track_caller]
-fn check_inbound(heading: &str, fields: Fields, message: ouch::Inbound) {
+fn check_inbound(heading: &str, fields: Fields, message: ouch::Request) {
     let bytes = join(fields);
-    let mut out = [0xEE; ouch::INBOUND_BYTES_MAX];
-    assert_eq!(message.size(), bytes.len());
+    let mut out = [0xEE; ouch::REQUEST_BYTES_MAX];
     let len = message.encode(&mut out);
     assert_eq!(text_hex(&out[..len]), text_hex(&bytes), "{heading}: encoded");
     assert!(out[len..].iter().all(|&b| b == 0xEE), "{heading}: wrote beyond its size");
-    assert_eq!(ouch::decode_inbound(&bytes), Ok(message), "{heading}: decoded");
+    assert_eq!(ouch::Request::decode(&bytes), Ok(message), "{heading}: decoded");
     check_page(OUCH_PAGE, heading, fields);
 }
 
 #[track_caller]
-fn check_outbound(heading: &str, fields: Fields, message: ouch::Outbound) {
+fn check_outbound(heading: &str, fields: Fields, message: ouch::Report) {
     let bytes = join(fields);
-    let mut out = [0xEE; ouch::OUTBOUND_BYTES_MAX];
-    assert_eq!(message.size(), bytes.len());
+    let mut out = [0xEE; ouch::REPORT_BYTES_MAX];
     let len = message.encode(&mut out);
     assert_eq!(text_hex(&out[..len]), text_hex(&bytes), "{heading}: encoded");
     assert!(out[len..].iter().all(|&b| b == 0xEE), "{heading}: wrote beyond its size");
-    assert_eq!(ouch::Outbound::decode(&bytes), Ok(message), "{heading}: decoded");
+    assert_eq!(ouch::Report::decode(&bytes), message, "{heading}: decoded");
     check_page(OUCH_PAGE, heading, fields);
 }
 

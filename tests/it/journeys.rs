@@ -8,7 +8,7 @@ use rialto::store::{DayView, LogIndex};
 use rialto::subscriber::{BookMirror, FeedHandler, FeedOptions};
 use rialto::types::*;
 use rialto::wire::itch::FeedMessage;
-use rialto::wire::ouch::Outbound;
+use rialto::wire::ouch::Report;
 use std::net::{Ipv4Addr, SocketAddrV4};
 
 #[test]
@@ -29,7 +29,7 @@ fn order_to_execution_report() {
 
     // The taker: accepted, then executed, at the price of the resting order; numbers go on from S.
     let reports = taker.reports();
-    let [(2, Outbound::Accepted(accepted)), (3, Outbound::Executed(taken))] = &reports[..] else {
+    let [(2, Report::Accepted(accepted)), (3, Report::Executed(taken))] = &reports[..] else {
         panic!("{reports:?}");
     };
     assert_eq!((accepted.urn, accepted.cl_ord_id.text().as_str()), (Urn(1), "ORDER1"));
@@ -39,7 +39,7 @@ fn order_to_execution_report() {
     assert!(taken.timestamp <= since_midnight && taken.timestamp + MS > since_midnight);
     // The maker: the same match.
     let reports = maker.reports();
-    let [(3, Outbound::Executed(made))] = &reports[..] else { panic!("{reports:?}") };
+    let [(3, Report::Executed(made))] = &reports[..] else { panic!("{reports:?}") };
     assert_eq!((made.match_number, made.liquidity), (taken.match_number, b'A'));
 
     // Settled: K tells it within a millisecond.
@@ -95,7 +95,7 @@ fn execution_to_market_data() {
         .reports()
         .iter()
         .filter_map(|(_, r)| match r {
-            Outbound::Executed(e) => Some(e.match_number),
+            Report::Executed(e) => Some(e.match_number),
             _ => None,
         })
         .collect();
@@ -151,7 +151,7 @@ fn event_to_replica_reader_and_report() {
         .reports()
         .iter()
         .filter_map(|(n, r)| match r {
-            Outbound::Executed(x) => Some((*n, x.quantity.0)),
+            Report::Executed(x) => Some((*n, x.quantity.0)),
             _ => None,
         })
         .collect();

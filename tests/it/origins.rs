@@ -1,35 +1,28 @@
 //! The origin of an order: its tag on the wire, and its way through the gateway into the event log.
 
-use crate::venue::client::{buy, cancel, encode, replace};
+use crate::venue::client::{buy, cancel, replace};
 use crate::venue::{Options, Venue, genesis};
 use rialto::exchange::event::{Event, EventBody};
 use rialto::exchange::genesis::Genesis;
 use rialto::types::{LongText, Origin};
-use rialto::wire::ouch::{self, WITH_ORIGIN_BYTES_MAX};
+use rialto::wire::ouch::{self, Malformed, REQUEST_BYTES_MAX, Request, RequestError};
 
 fn origin(client_id: &str, key: &str) -> Origin {
     Origin { client_id: LongText::new(client_id).unwrap(), key: LongText::new(key).unwrap() }
 }
 
 fn with(block: &[u8], origin: &Origin) -> Vec<u8> {
-    let mut out = [0xEE; WITH_ORIGIN_BYTES_MAX];
-    let len = ouch::encode_with_origin(&ouch::decode_inbound(block).unwrap(), origin, &mut out);
-    out[..len].into()
-}
-
-/// `block` after `put` has added to it.
-fn grown(block: &[u8], put: impl Fn(&mut [u8], usize) -> usize) -> Vec<u8> {
-    let mut out = [block, &[0xEE; 200]].concat();
-    let len = put(&mut out, block.len());
-    out[..len].into()
+    Request::decode(block).unwrap().with_origin(*origin).to_bytes()
 }
 
 fn named(block: &[u8], id: &str) -> Vec<u8> {
-    grown(block, |out, len| ouch::put_origin(out, len, &origin(id, "")))
+    with(block, &origin(id, ""))
 }
 
+/// A replace with tag 204 behind its other tags.
 fn kept(block: &[u8]) -> Vec<u8> {
-    grown(block, ouch::put_keep)
+    let tags = [&block[40..], b"\x02\xCCY"].concat();
+    [&block[..38], &(tags.len() as u16).to_be_bytes(), &tags].concat()
 }
 
 /// An order with these tags.
@@ -37,8 +30,8 @@ fn order(urn: u32, tags: &[u8]) -> Vec<u8> {
     [&buy(urn, 1_000)[..45], &(tags.len() as u16).to_be_bytes(), tags].concat()
 }
 
-fn split(block: &[u8]) -> Option<(Origin, Vec<u8>)> {
-    ouch::split_origin(block, &mut [0; 512]).map(|(origin, plain)| (origin, plain.into()))
+fn origin_of(block: &[u8]) -> Option<Origin> {
+    Request::decode(block).ok()?.origin().copied()
 }
 
 #[test]
@@ -50,18 +43,22 @@ fn the_tag_has_the_bytes_of_the_page() {
     assert_eq!(with(&cancel(1), &said), [&cancel(1), &b"\0\x07"[..], tag].concat());
     assert_eq!(with(b"Q", &said), b"Q");
     for tags in [[firm, tag], [tag, firm]] {
-        assert_eq!(split(&order(1, &tags.concat())), Some((said, order(1, firm))));
+        assert_eq!(
+            Request::decode(&order(1, &tags.concat())),
+            Request::decode(&with(&order(1, firm), &said))
+        );
     }
 }
 
 #[test]
 fn the_longest_message_fills_its_buffer() {
     let longest = origin(&"i".repeat(64), &"k".repeat(64));
-    let plain = order(1, b"\x05\x02ACC1\x05\x03\0\0\0\x01");
+    let tags = b"\x05\x02ACC1\x05\x03\0\0\0\x01\x02\x0cP\x02\x1dW\x03\x1eG1\x05\x05\0\0\0\x01\x09\xca\0\0\0\0\0\0\0\x01\x05\x0f\0\0\0\x01";
+    let mut plain = order(1, tags);
+    plain[26] = b'6';
     let block = with(&plain, &longest);
-    assert_eq!(block.len() + ouch::INSTRUCTIONS_BYTES_MAX, WITH_ORIGIN_BYTES_MAX);
-    assert_eq!(split(&block), Some((longest, encode(&ouch::decode_inbound(&plain).unwrap()))));
-    (0..block.len()).for_each(|cut| assert_eq!(split(&block[..cut]), None, "{cut} bytes"));
+    assert_eq!((block.len(), origin_of(&block)), (REQUEST_BYTES_MAX, Some(longest)));
+    (0..block.len()).for_each(|cut| assert_eq!(origin_of(&block[..cut]), None, "{cut} bytes"));
 }
 
 #[test]
@@ -72,7 +69,8 @@ fn a_tag_that_is_not_valid_is_no_origin() {
     for tag in
         [b"\x01\xC9", &b"\x03\xC9\x02a"[..], b"\x03\xC9\x01\n", cut_character, &long_id, &long_key]
     {
-        assert_eq!(split(&order(1, tag)), None, "{tag:?}");
+        assert_eq!(Request::decode(&order(1, tag)), Err(RequestError::TagValue(201)), "{tag:?}");
+        assert_eq!(Malformed::of(&order(1, tag)).origin, None, "{tag:?}");
     }
 }
 
@@ -121,14 +119,11 @@ fn an_older_day_takes_the_order_without_its_origin() {
 }
 
 #[test]
-fn tags_are_added_to_whole_messages_of_their_kinds_only() {
-    let plain = replace(1, 2, 9);
-    assert_eq!(kept(&plain)[38..], *b"\0\x03\x02\xCCY");
-    assert_eq!(kept(&plain[..38]), kept(&plain), "without the appendage's length");
-    for cut in [0, 37, 39] {
-        assert_eq!(named(&kept(&plain[..cut]), "a"), plain[..cut]);
-    }
-    assert_eq!([kept(&buy(1, 9)), kept(&cancel(1))], [buy(1, 9), cancel(1)]);
+fn a_replace_that_keeps_its_order_has_tag_204() {
+    let Ok(Request::Replace(plain)) = Request::decode(&replace(1, 2, 9)) else { panic!("refused") };
+    let request = Request::Replace(ouch::Replace { keeps_old: true, ..plain });
+    assert_eq!(request.to_bytes(), kept(&replace(1, 2, 9)));
+    assert_eq!(Request::decode(&request.to_bytes()), Ok(request));
 }
 
 #[test]

@@ -10,21 +10,21 @@ use rialto::exchange::genesis::Genesis;
 use rialto::net::Port;
 use rialto::types::*;
 use rialto::wire::mold::{self, Packet};
-use rialto::wire::ouch::{self, Instructions, Notice, Outbound, Request, Response};
+use rialto::wire::ouch::{self, Instructions, Report, Request};
 
 fn tagged(order: Vec<u8>, tags: &[u8]) -> Vec<u8> {
     [&order[..45], &(tags.len() as u16).to_be_bytes(), tags].concat()
 }
 
-fn bytes(request: Request) -> Vec<u8> {
-    let mut bytes = vec![0; request.size()];
-    request.encode(&mut bytes);
-    bytes
-}
-
 fn mass_cancel(urn: u32, symbol: &str, side: Option<u8>) -> Request {
     let symbol = Symbol::new(symbol).unwrap_or_default();
-    Request::MassCancel(ouch::MassCancel { urn: Urn(urn), firm: Alpha::BLANK, symbol, side })
+    Request::MassCancel(ouch::MassCancel {
+        urn: Urn(urn),
+        firm: Alpha::BLANK,
+        symbol,
+        side,
+        origin: None,
+    })
 }
 
 fn switch(urn: u32, enable: bool) -> Request {
@@ -45,27 +45,20 @@ fn blocks(client: &mut RawClient) -> Vec<Vec<u8>> {
 
 /// Letter and URN, then the instructions or the reason.
 fn word(block: &[u8]) -> String {
-    match Outbound::decode(block) {
-        Ok(Outbound::Accepted(m)) => {
-            let Instructions { post_only, self_match, .. } = Instructions::of_accepted(block);
+    match Report::decode(block) {
+        Report::Accepted(m) => {
+            let Instructions { post_only, self_match, .. } = m.instructions();
             let letters =
                 post_only.then_some(b'P').into_iter().chain(self_match.map(|s| s.letter()));
             format!("A{}{}", m.urn.0, letters.map(char::from).collect::<String>())
         }
-        Ok(Outbound::Canceled(m)) => format!("C{}{}", m.urn.0, char::from(m.reason)),
-        Ok(Outbound::Rejected(m)) => format!("J{}:{:x}", m.urn.0, m.reason),
-        Ok(_) => char::from(block[0]).into(),
-        Err(_) => match Notice::decode(block) {
-            Ok(Notice::Restated(m)) => {
-                format!("R{}{}{}", m.urn.0, char::from(m.reason), m.quantity.0)
-            }
-            Ok(Notice::Broken(m)) => format!("B{}:{}", m.urn.0, m.match_number.0),
-            _ => format!(
-                "{}{}",
-                char::from(block[0]),
-                Response::decode(block).unwrap().request.urn().0
-            ),
-        },
+        Report::Canceled(m) => format!("C{}{}", m.urn.0, char::from(m.reason)),
+        Report::Rejected(m) => format!("J{}:{:x}", m.urn.0, m.reason),
+        Report::Restated(m) => format!("R{}{}{}", m.urn.0, char::from(m.reason), m.quantity.0),
+        Report::Broken(m) => format!("B{}:{}", m.urn.0, m.match_number.0),
+        Report::Done(m) => format!("{}{}", char::from(block[0]), m.urn.0),
+        Report::Unknown(_) => panic!("{block:?}"),
+        _ => char::from(block[0]).into(),
     }
 }
 
@@ -90,19 +83,20 @@ fn logged_in(genesis: fn(usize) -> Genesis) -> (Venue, RawClient) {
 fn requests_are_answered_after_their_effects() {
     let (mut venue, mut client) = logged_in(genesis);
     let sells = mass_cancel(4, "AAPL", Some(b'S'));
-    let orders = [buy(1, 1_000), sell(2, 2_000), buy(3, 1_000), bytes(sells)];
+    let orders = [buy(1, 1_000), sell(2, 2_000), buy(3, 1_000), sells.to_bytes()];
     let reports = exchange(&mut venue, &mut client, &orders);
     assert_eq!(words(&reports), "A1 A2 A3 C2U X4");
-    assert_eq!(Response::decode(&reports[4]).unwrap().request, sells);
+    let repeated = ouch::Control::MassCancel { symbol: Alpha(*b"AAPL    "), side: Some(b'S') };
+    assert!(matches!(Report::decode(&reports[4]), Report::Done(m) if m.control == repeated));
     let cases = [
         // A side of 0 must not become "both sides".
-        (bytes(mass_cancel(5, "", Some(0))), "J5:9"),
-        (bytes(mass_cancel(6, "NONE", None)), "J6:17"),
-        (bytes(mass_cancel(7, "MSFT", None)), "X7"),
-        (bytes(mass_cancel(8, "", None))[..16].to_vec(), "N"),
-        (bytes(switch(8, false)), "G8"),
+        (mass_cancel(5, "", Some(0)).to_bytes(), "J5:9"),
+        (mass_cancel(6, "NONE", None).to_bytes(), "J6:17"),
+        (mass_cancel(7, "MSFT", None).to_bytes(), "X7"),
+        (mass_cancel(8, "", None).to_bytes()[..16].to_vec(), "N"),
+        (switch(8, false).to_bytes(), "G8"),
         (buy(9, 1_000), "J9:c"),
-        (bytes(switch(10, true)), "K10"),
+        (switch(10, true).to_bytes(), "K10"),
         (buy(11, 1_000), "A11"),
     ];
     for (message, expected) in cases {
@@ -141,12 +135,13 @@ fn each_value_of_the_tags_reaches_the_exchange_and_is_repeated() {
 fn replay_has_the_same_bytes_from_memory_and_from_the_log() {
     let (mut venue, mut client) = logged_in(genesis);
     let longest = tagged(buy(1, 1_000), b"\x05\x02A00 \x05\x03\0\0\0\0\x02\x0CP\x02\x1DO");
-    let requests = [mass_cancel(2, "", Some(b'B')), switch(3, false), switch(4, true)].map(bytes);
+    let requests = [mass_cancel(2, "", Some(b'B')), switch(3, false), switch(4, true)]
+        .map(|request| request.to_bytes());
     let mut live = exchange(&mut venue, &mut client, &[longest, requests[0].clone()]);
     live.extend(exchange(&mut venue, &mut client, &requests[1..]));
     assert_eq!(
         (words(&live).as_str(), live[0].len()),
-        ("A1PO C1U X2 G3 K4", ouch::OUTBOUND_BYTES_MAX + 6)
+        ("A1PO C1U X2 G3 K4", ouch::REPORT_BYTES_MAX + 6)
     );
     for from_the_log in [0, 5] {
         venue = venue.restart(MS);
@@ -169,8 +164,8 @@ fn older_days_answer_as_before() {
         tagged(buy(1, 1_000), b"\x02\x1DN"),
         tagged(buy(2, 1_000), b"\x02\x1DW"),
         tagged(buy(3, 1_000), b"\x02\x0CP"),
-        bytes(mass_cancel(4, "", None)),
-        bytes(switch(4, false)),
+        mass_cancel(4, "", None).to_bytes(),
+        switch(4, false).to_bytes(),
         buy(4, 1_000),
     ];
     for (day, expected) in [(first, "J1:f J2:f J3:f N N A4"), (second, "A1 J2:f J3:f N N A4")] {

@@ -9,12 +9,13 @@ pub mod market;
 
 use crate::venue::world::*;
 use market::*;
-use rialto::broker::{BrokerEvent, NewOrder, SettledBy};
+use rialto::broker::{NewOrder, SettledBy};
+use rialto::client::Event as SessionEvent;
 use rialto::exchange::event::EventBody;
 use rialto::exchange::genesis::Limits;
 use rialto::store::{DayView, LogIndex};
 use rialto::types::*;
-use rialto::wire::ouch::Outbound;
+use rialto::wire::ouch::Report;
 use rialto_node::StartError;
 use rialto_node::day::{Next, next_day};
 use std::collections::BTreeMap;
@@ -26,7 +27,7 @@ fn name(text: &str) -> SessionName {
 /// Trades a little and leaves orders of both firms in the book.
 fn trade(world: &mut World) {
     let enter = |world: &mut World, firm: usize, order: NewOrder| {
-        world.firms[firm].broker.enter(&order).unwrap();
+        world.firms[firm].broker.send(&order).unwrap();
         world.settle();
     };
     enter(world, 0, order(Side::Sell, "AAPL", 300, 50_0000));
@@ -66,7 +67,7 @@ fn cash_and_shares_are_carried_and_every_number_starts_anew() {
         assert_eq!(genesis.feed_session(), name(&format!("RIALTOA{session}")));
         for firm in &world.firms {
             let login = firm.events.iter().rev().find_map(|e| match e {
-                BrokerEvent::LoggedIn(login) => Some(*login),
+                SessionEvent::LoggedIn(login) => Some(*login),
                 _ => None,
             });
             let login = login.unwrap();
@@ -87,9 +88,9 @@ fn cash_and_shares_are_carried_and_every_number_starts_anew() {
         assert_eq!(holdings(&exchange), moved(day));
         assert!(!world.hot().join(format!("RIALTO-{date}")).exists());
         for firm in &world.firms {
-            assert_eq!(firm.events.last(), Some(&BrokerEvent::EndOfDay));
+            assert_eq!(firm.events.last(), Some(&SessionEvent::EndOfDay));
             let last = firm.reports.last().unwrap();
-            assert!(matches!(last.1, Outbound::SystemEvent(s) if s.code == b'E'), "{last:?}");
+            assert!(matches!(last.1, Report::System(s) if s.code == b'E'), "{last:?}");
         }
         assert_eq!(world.heard.ends.len(), day as usize);
         assert_eq!(world.heard.books.open_orders(), 0);
@@ -113,7 +114,7 @@ fn cash_and_shares_are_carried_and_every_number_starts_anew() {
         world.start().unwrap();
         world.until(|w| w.firms.iter().all(|f| f.broker.is_caught_up()));
         for firm in &world.firms {
-            let changed = |e: &BrokerEvent| matches!(e, BrokerEvent::SessionChanged { .. });
+            let changed = |e: &SessionEvent| matches!(e, SessionEvent::NewSession { .. });
             assert!(firm.events.iter().any(changed));
         }
         world.skip_to(until.plus(HOUR));
@@ -140,10 +141,14 @@ fn the_old_name_is_answered_with_the_new_one() {
     world.firms = vec![firm];
     world.until(|w| w.firms[0].broker.is_caught_up());
     let new = name("FIRM00A003");
-    assert!(world.firms[0].has(BrokerEvent::SessionChanged { old, new }));
+    assert!(
+        world.firms[0].has(SessionEvent::NewSession { is_complete: true })
+            && old != new
+            && world.firms[0].broker.session_name() == Some(new)
+    );
     let numbers: Vec<u64> = world.firms[0].reports.iter().map(|r| r.0).collect();
     assert_eq!(numbers, [1]);
-    let urn = world.firms[0].broker.enter(&order(Side::Sell, "AAPL", 1, 50_0000)).unwrap().urn;
+    let urn = world.firms[0].broker.send(&order(Side::Sell, "AAPL", 1, 50_0000)).unwrap().urn;
     assert_eq!(urn, Urn(1));
 }
 
@@ -155,7 +160,7 @@ fn many_orders_expire_in_bounded_steps() {
         let firm = (i % 2) as usize;
         let side = if firm == 0 { Side::Sell } else { Side::Buy };
         let price = if firm == 0 { 60_0000 } else { 1_0000 } + i / 100 * 100;
-        while world.firms[firm].broker.enter(&order(side, "MSFT", 1, price)).is_err() {
+        while world.firms[firm].broker.send(&order(side, "MSFT", 1, price)).is_err() {
             world.run(MS);
         }
     }
@@ -177,9 +182,9 @@ fn many_orders_expire_in_bounded_steps() {
     assert!(expired.values().all(|&n| n <= 256));
     assert_eq!(holdings(&exchange), moved(0), "what orders held is free again");
     for firm in &world.firms {
-        let canceled = firm.reports.iter().filter(|r| matches!(r.1, Outbound::Canceled(_))).count();
+        let canceled = firm.reports.iter().filter(|r| matches!(r.1, Report::Canceled(_))).count();
         assert_eq!(canceled as u32, ORDERS / 2);
-        assert_eq!(firm.events.last(), Some(&BrokerEvent::EndOfDay));
+        assert_eq!(firm.events.last(), Some(&SessionEvent::EndOfDay));
     }
 }
 
@@ -192,8 +197,7 @@ fn orders_in_flight_at_the_end_are_applied_or_taken_back_never_both() {
     while !world.over() {
         for firm in &mut world.firms {
             for _ in 0..3 {
-                sent +=
-                    usize::from(firm.broker.enter(&order(Side::Buy, "AAPL", 1, 1_0000)).is_ok());
+                sent += usize::from(firm.broker.send(&order(Side::Buy, "AAPL", 1, 1_0000)).is_ok());
             }
         }
         // Brokers send, the venue's agents take their turns, nobody waits for rest.
@@ -210,7 +214,7 @@ fn orders_in_flight_at_the_end_are_applied_or_taken_back_never_both() {
     let accepted = events.iter().filter(|e| matches!(e.body, EventBody::Accepted(_))).count();
     let (mut reported, mut withdrawn) = (0, 0);
     for firm in &world.firms {
-        assert_eq!(firm.events.last(), Some(&BrokerEvent::EndOfDay));
+        assert_eq!(firm.events.last(), Some(&SessionEvent::EndOfDay));
         for settled in &firm.settled {
             match settled.by {
                 SettledBy::Report => reported += 1,
@@ -244,16 +248,16 @@ fn an_ended_day_still_answers_replay_and_repair() {
     cut(&world, true);
     world.until(|world| world.over());
     world.run(3 * SECOND);
-    assert!(!world.firms[0].has(BrokerEvent::EndOfDay));
-    assert_eq!(world.firms[1].events.last(), Some(&BrokerEvent::EndOfDay));
+    assert!(!world.firms[0].has(SessionEvent::EndOfDay));
+    assert_eq!(world.firms[1].events.last(), Some(&SessionEvent::EndOfDay));
     assert_eq!(world.heard.ends, [0u64; 0]);
     cut(&world, false);
     world.run(1_200 * MS);
-    assert_eq!(world.firms[0].events.last(), Some(&BrokerEvent::EndOfDay));
+    assert_eq!(world.firms[0].events.last(), Some(&SessionEvent::EndOfDay));
     let numbers: Vec<u64> = world.firms[0].reports.iter().map(|r| r.0).collect();
     assert_eq!(numbers, (1..=numbers.len() as u64).collect::<Vec<_>>());
     let last = world.firms[0].reports.last().unwrap();
-    assert!(matches!(last.1, Outbound::SystemEvent(s) if s.code == b'E'), "{last:?}");
+    assert!(matches!(last.1, Report::System(s) if s.code == b'E'), "{last:?}");
     assert_eq!(world.heard.ends.len(), 1);
     assert!(world.feed.as_ref().unwrap().counters().repaired > 0);
     assert!(world.venue().status.day_over().is_some());
@@ -261,7 +265,7 @@ fn an_ended_day_still_answers_replay_and_repair() {
     world.firms[0].broker.login();
     world.run(SECOND);
     assert!(!world.firms[0].broker.is_bound());
-    assert!(world.firms[0].events.iter().any(|e| matches!(e, BrokerEvent::Refused { .. })));
+    assert!(world.firms[0].events.iter().any(|e| matches!(e, SessionEvent::LoginRefused(_))));
     // And it is told the end again by the next process, should this one die now.
     world.kill();
     world.start().unwrap();
@@ -284,7 +288,7 @@ fn a_day_that_nobody_ended_is_ended_before_the_next_begins() {
     world.start().unwrap();
     let facts = &world.venue().facts;
     assert!(facts.ended_late && facts.day.ends_with("2025-01-02"), "{facts:?}");
-    world.firms[0].broker.enter(&order(Side::Buy, "AAPL", 1, 90_0000)).unwrap();
+    world.firms[0].broker.send(&order(Side::Buy, "AAPL", 1, 90_0000)).unwrap();
     let ended = world.roll_off();
     let (exchange, events) = replayed(&ended);
     assert_eq!(holdings(&exchange), moved(1));

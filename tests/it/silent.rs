@@ -4,14 +4,14 @@
 use crate::roll::market::*;
 use crate::venue::client::{RawClient, Received, buy};
 use crate::venue::world::*;
-use rialto::broker::BrokerEvent;
+use rialto::client::Event;
 use rialto::config::AgentName;
 use rialto::exchange::mass::STEP_ORDERS;
 use rialto::net::{MemoryPort, Port};
 use rialto::store::LogIndex;
 use rialto::types::*;
 use rialto::wire::mold::{END_OF_SESSION, HEADER_BYTES, Header};
-use rialto::wire::ouch::Outbound;
+use rialto::wire::ouch::Report;
 use rialto::wire::session::*;
 use rialto_node::topology::Switch;
 use rialto_path::publisher::RESENT_MESSAGES;
@@ -35,7 +35,7 @@ fn commands(world: &World) -> Seq {
 
 /// Executions that each firm was told.
 fn executions(world: &World) -> [usize; 2] {
-    let is_one = |(_, report): &&(u64, Outbound)| matches!(report, Outbound::Executed(_));
+    let is_one = |(_, report): &&(u64, Report)| matches!(report, Report::Executed(_));
     [0, 1].map(|firm| world.firms[firm].reports.iter().filter(is_one).count())
 }
 
@@ -132,9 +132,9 @@ fn a_silent_front_sequences_nothing_and_serves_once_it_is_switched_on() {
     switch.turn_on();
     world.until(|w| w.firms.iter().all(|firm| firm.broker.is_caught_up()));
     world.run(100 * MS);
-    world.firms[0].broker.enter(&order(Side::Sell, "AAPL", 300, 50_0000)).unwrap();
+    world.firms[0].broker.send(&order(Side::Sell, "AAPL", 300, 50_0000)).unwrap();
     world.settle();
-    world.firms[1].broker.enter(&order(Side::Buy, "AAPL", 100, 50_0000)).unwrap();
+    world.firms[1].broker.send(&order(Side::Buy, "AAPL", 100, 50_0000)).unwrap();
     world.run(10 * MS);
     assert_eq!(executions(&world), [1, 1]);
     let heard = world.heard.sessions[0].1;
@@ -148,14 +148,14 @@ fn a_silent_front_sequences_nothing_and_serves_once_it_is_switched_on() {
 #[test]
 fn a_silent_front_follows_a_day_that_others_have_traded_in() {
     let mut world = open_market(&settings());
-    world.firms[0].broker.enter(&order(Side::Sell, "AAPL", 300, 50_0000)).unwrap();
+    world.firms[0].broker.send(&order(Side::Sell, "AAPL", 300, 50_0000)).unwrap();
     world.run(10 * MS);
     let heard = world.heard.sessions[0].1;
     world.kill();
     let switch = Switch::silent();
     world.start_behind(&switch).unwrap();
     let before = commands(&world);
-    world.firms[1].broker.enter(&order(Side::Buy, "AAPL", 100, 50_0000)).unwrap();
+    world.firms[1].broker.send(&order(Side::Buy, "AAPL", 100, 50_0000)).unwrap();
     world.run(300 * MS);
     assert_eq!(commands(&world), before);
     assert_eq!(world.firms[1].broker.unsettled(), 1, "no answer");
@@ -166,7 +166,7 @@ fn a_silent_front_follows_a_day_that_others_have_traded_in() {
     world.until(|w| w.firms.iter().all(|f| f.broker.is_caught_up() && f.broker.unsettled() == 0));
     world.run(10 * MS);
     for firm in &world.firms {
-        let logins = firm.events.iter().filter(|event| matches!(event, BrokerEvent::LoggedIn(_)));
+        let logins = firm.events.iter().filter(|event| matches!(event, Event::LoggedIn(_)));
         assert_eq!(logins.count(), 1);
     }
     assert_eq!(executions(&world), [1, 1]);

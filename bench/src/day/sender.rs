@@ -5,9 +5,10 @@ use super::{DayArgs, PLAIN_BYTES, Result};
 use crate::real::{self, Mix, Unusual};
 use rialto_base::clock::SystemClock;
 use rialto_base::types::*;
-use rialto_base::wire::ouch::{Cross, GoodTill, Instructions, Outbound};
-use rialto_client::broker::{BrokerConfig, BrokerEvent, NewOrder, TimeInForce};
+use rialto_base::wire::ouch::{Cross, GoodTill, Instructions, Report};
+use rialto_client::broker::{BrokerConfig, NewOrder, TimeInForce};
 use rialto_client::subscriber::{FeedHandler, FeedOptions};
+use rialto_client::{Event, Update};
 use rialto_load::flow::{FlowCommand, FlowOp, SymbolFlow, Synthetic, SyntheticOptions};
 use rialto_load::{Driver, Figures, Observer, Pace, day_shape};
 use rialto_net::{AnyPort, UdpPort};
@@ -144,8 +145,8 @@ impl Observer for Members {
         with
     }
 
-    fn on_event(&mut self, _: usize, event: &BrokerEvent, _: &[u8], _: Nanos) {
-        if let BrokerEvent::Report { report: Outbound::Executed(m), .. } = event {
+    fn on_event(&mut self, _: usize, event: &Event, _: Nanos) {
+        if let Event::Report(Update { report: Report::Executed(m), .. }) = event {
             self.auctions[0] += u64::from(m.liquidity == b'O');
             self.auctions[1] += u64::from(m.liquidity == b'C');
         }
@@ -166,7 +167,7 @@ fn connect(addresses: &Addresses) -> Result<Driver<Members>> {
         let port =
             UdpPort::bind(SocketAddrV4::new(Ipv4Addr::LOCALHOST, 0)).map_err(|e| e.to_string())?;
         let name = User::new(&user(index)).expect("a short name");
-        Ok((BrokerConfig::new(name, key(index), addresses.gateways.clone()), AnyPort::Udp(port)))
+        Ok((BrokerConfig::relay(name, key(index), addresses.gateways.clone()), AnyPort::Udp(port)))
     };
     let accounts = |session| {
         let own =

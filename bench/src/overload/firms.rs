@@ -13,8 +13,10 @@ use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::random::SplitMix64;
 use rialto_base::types::*;
 use rialto_base::wire::mold::{HEADER_BYTES, Header, LENGTH_BYTES};
-use rialto_base::wire::ouch::Outbound;
-use rialto_client::broker::{Broker, BrokerConfig, BrokerEvent, NewOrder, SettledBy};
+use rialto_base::wire::ouch;
+use rialto_base::wire::ouch::Report;
+use rialto_client::broker::{BrokerConfig, NewOrder, SettledBy};
+use rialto_client::{Event, Update};
 use rialto_net::{Port, UdpPort};
 use std::cell::Cell;
 use std::collections::VecDeque;
@@ -155,7 +157,7 @@ impl Port for Socket {
 }
 
 struct Session {
-    broker: Broker<Socket>,
+    broker: rialto_client::Session<Socket>,
     firm: usize,
     /// Its far orders that were accepted, and for which no cancel is under way.
     far: VecDeque<Urn>,
@@ -178,13 +180,13 @@ impl Session {
             None => NewOrder::limit(Side::Buy, symbol, Quantity(1), FAR_PRICE),
             Some(&urn) => {
                 // Without room in the window, it tries again at its next turn.
-                if self.broker.cancel(urn, Quantity(0)).is_ok() {
+                if self.broker.send(ouch::Cancel::new(urn, Quantity(0))).is_ok() {
                     self.cancels.extend(self.far.pop_front());
                 }
                 return true;
             }
         };
-        self.broker.enter(&order).is_ok()
+        self.broker.send(&order).is_ok()
     }
 
     fn poll(&mut self, now: Nanos, outcome: &mut Outcome) {
@@ -192,23 +194,23 @@ impl Session {
         let Outcome { firms, latency, cancels_lost, .. } = outcome;
         let tally = &mut firms[*firm];
         broker.poll(now, |event| match event {
-            BrokerEvent::Report { report: Outbound::Accepted(m), .. } => {
+            Event::Report(Update { report: Report::Accepted(m), .. }) => {
                 *accepted = m.urn;
                 far.extend((m.price == FAR_PRICE).then_some(m.urn));
             }
-            BrokerEvent::Report { report: Outbound::Executed(m), .. } => {
+            Event::Report(Update { report: Report::Executed(m), .. }) => {
                 tally.trades += u64::from(m.liquidity == b'R');
             }
-            BrokerEvent::Settled(m) if m.kind == b'X' => {
+            Event::Settled(m) if m.kind == b'X' => {
                 let lost = cancels.pop_front().filter(|_| m.by == SettledBy::NotApplied);
                 *cancels_lost += u64::from(lost.is_some());
                 far.extend(lost);
             }
-            BrokerEvent::Settled(m) if m.urn == *accepted => {
+            Event::Settled(m) if m.urn == *accepted => {
                 tally.accepted += 1;
                 latency.saturating_record(m.at.since(m.first_sent).max(1));
             }
-            BrokerEvent::Settled(_) => tally.refused += 1,
+            Event::Settled(_) => tally.refused += 1,
             _ => {}
         });
     }
@@ -231,12 +233,12 @@ impl Firms {
             let name = User::new(&user(number)).unwrap_or_default();
             let config = BrokerConfig {
                 dead_time_ms: 15_000,
-                ..BrokerConfig::new(name, key(number), gateways.into())
+                ..BrokerConfig::relay(name, key(number), gateways.into())
             };
             let port = UdpPort::bind(SocketAddrV4::new(Ipv4Addr::LOCALHOST, 0))
                 .map_err(|e| e.to_string())?;
             let port = Socket { port, drops_allowances: Rc::default() };
-            let broker = Broker::new(config, port).map_err(|e| e.to_string())?;
+            let broker = rialto_client::Session::new(config, port).map_err(|e| e.to_string())?;
             let (firm, far, cancels) =
                 (real::firm_index(number) as usize, VecDeque::new(), VecDeque::new());
             Ok(Session { broker, firm, far, cancels, accepted: Urn(0), offered: 0 })
@@ -255,7 +257,7 @@ impl Firms {
                 (NewOrder::limit(Side::Sell, firms.symbols[at], STANDING.0, PRICE), Outcome::new());
             let firm = firms.sessions[at].firm;
             while outcome.firms[firm].accepted < STANDING.1.into() {
-                firms.sessions[at].broker.enter(&order).map_err(|e| e.to_string())?;
+                firms.sessions[at].broker.send(&order).map_err(|e| e.to_string())?;
                 firms.settle(&mut outcome)?;
                 if outcome.firms[firm].refused > 100 {
                     return Err("the venue refuses the standing orders".into());

@@ -5,6 +5,7 @@
 
 mod longest;
 
+use rialto_client::Event;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::path::PathBuf;
 use std::process::Stdio;
@@ -13,7 +14,7 @@ use std::time::Duration;
 use clap::Args;
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::*;
-use rialto_client::broker::{Broker, BrokerConfig, BrokerEvent, NewOrder, StartAt};
+use rialto_client::broker::{BrokerConfig, NewOrder, StartAt};
 use rialto_control::admin::{self, Sweep};
 use rialto_exchange::act::{Deed, Limit, Outcome as Acted, Target, Why};
 use rialto_net::UdpPort;
@@ -184,7 +185,7 @@ impl Site {
             let order = |n| {
                 NewOrder::limit(Side::Sell, name(&symbol(MAKER)), Quantity(1), price(n % LEVELS))
             };
-            while left > 0 && broker.enter(&order(left)).is_ok() {
+            while left > 0 && broker.send(&order(left)).is_ok() {
                 left -= 1;
             }
             left == 0 && broker.unsettled() == 0
@@ -206,7 +207,7 @@ impl Site {
         let (before, mut taker) = (self.resting()?, Session::log_in(TAKER, self.gateway)?);
         let order =
             NewOrder::immediate(Side::Buy, name(&symbol(TAKER)), Quantity(quantity), price(LEVELS));
-        taker.broker.enter(&order).map_err(text)?;
+        taker.broker.send(&order).map_err(text)?;
         let begun = taker.clock.now();
         taker.until(|_, reported| reported)?;
         let took_ns = taker.clock.now().since(begun);
@@ -239,16 +240,17 @@ impl Site {
 
 /// A session of the library's broker, which repeats what is lost.
 struct Session {
-    broker: Broker<UdpPort>,
+    broker: rialto_client::Session<UdpPort>,
     clock: SystemClock,
 }
 
 impl Session {
     fn log_in(session: u32, gateway: SocketAddrV4) -> Result<Session, String> {
-        let config = BrokerConfig::new(name(&user(session)), key(session), vec![gateway]);
+        let config = BrokerConfig::relay(name(&user(session)), key(session), vec![gateway]);
         let port = UdpPort::bind(SocketAddrV4::new(Ipv4Addr::LOCALHOST, 0)).map_err(text)?;
         let broker =
-            Broker::new(BrokerConfig { start_at: StartAt::Live, ..config }, port).map_err(text)?;
+            rialto_client::Session::new(BrokerConfig { start_at: StartAt::Live, ..config }, port)
+                .map_err(text)?;
         let mut session = Session { broker, clock: SystemClock::new() };
         session.until(|broker, _| broker.is_bound())?;
         Ok(session)
@@ -257,13 +259,13 @@ impl Session {
     /// Polls until `step` returns true. Its second argument says whether a report has just come.
     fn until(
         &mut self,
-        mut step: impl FnMut(&mut Broker<UdpPort>, bool) -> bool,
+        mut step: impl FnMut(&mut rialto_client::Session<UdpPort>, bool) -> bool,
     ) -> Result<(), String> {
         let (begun, mut reported) = (self.clock.now(), false);
         while !step(&mut self.broker, std::mem::take(&mut reported)) {
             let now = self.clock.now();
             self.broker.flush(now);
-            self.broker.poll(now, |event| reported |= matches!(event, BrokerEvent::Report { .. }));
+            self.broker.poll(now, |event| reported |= matches!(event, Event::Report(_)));
             check_interrupt()?;
             if Duration::from_nanos(now.since(begun)) > TIMEOUT {
                 return Err("the venue does not answer".into());

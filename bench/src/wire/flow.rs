@@ -11,8 +11,8 @@
 
 use rialto_base::types::{AccountName, ClOrdId, Price, Quantity, Symbol, Urn};
 use rialto_base::wire::mold::PacketBuilder;
-use rialto_base::wire::ouch::{Appendage, Cancel, Enter, GoodTill, Inbound, Instructions};
-use rialto_base::wire::ouch::{INBOUND_BYTES_MAX, INSTRUCTIONS_BYTES_MAX};
+use rialto_base::wire::ouch::REQUEST_BYTES_MAX;
+use rialto_base::wire::ouch::{Appendage, Cancel, Enter, GoodTill, Instructions, Request};
 
 use crate::real::{self, Mix, Rules, Unusual};
 
@@ -39,7 +39,7 @@ const GOOD_TILL: GoodTill = GoodTill::Seconds(3_600);
 #[derive(Clone, Copy, Debug)]
 pub struct Message {
     /// As it is encoded.
-    inbound: Inbound,
+    inbound: Request,
     unusual: Option<Unusual>,
     /// Reference of the order that the answer names.
     pub urn: u32,
@@ -51,23 +51,30 @@ impl Message {
     /// Adds it to `packet`, which must have room.
     #[inline]
     pub fn push(&self, packet: &mut PacketBuilder<&mut [u8]>) {
-        let (Some(kind), Inbound::Enter(order)) = (self.unusual, &self.inbound) else {
-            packet.push(self.inbound.size(), |block| _ = self.inbound.encode(block));
-            return;
+        let mut block = [0; REQUEST_BYTES_MAX];
+        let len = match (self.unusual, &self.inbound) {
+            (Some(kind), Request::Enter(order)) => {
+                Request::Enter(kind.of(*order)).encode(&mut block)
+            }
+            (_, request) => request.encode(&mut block),
         };
+        packet.push_bytes(&block[..len]);
+    }
+}
+
+impl Unusual {
+    /// `order` as one of this kind.
+    fn of(self, order: Enter) -> Enter {
         // Beyond the prices at which pairs trade: the exchange rejects a stop that the last match has reached.
         let stop = if order.side == b'B' { MIDDLE + 2 * TICK } else { MIDDLE - 2 * TICK };
         let mut instructions = Instructions::default();
-        match kind {
+        match self {
             Unusual::Iceberg => instructions.peak = Some(real::PEAK),
             Unusual::Hidden => instructions.hidden = true,
             Unusual::Stop => instructions.stop = Some(Price(stop)),
             Unusual::GoodTill => instructions.good_till = Some(GOOD_TILL),
         }
-        let mut block = [0; INBOUND_BYTES_MAX + INSTRUCTIONS_BYTES_MAX];
-        self.inbound.encode(&mut block);
-        let len = instructions.put(&mut block, self.inbound.size());
-        packet.push_bytes(&block[..len]);
+        order.with(&instructions)
     }
 }
 
@@ -132,8 +139,8 @@ impl Flow {
             }
             1 | 3 | 5 => {
                 let urn = self.resting;
-                let cancel = Cancel { urn: Urn(urn), quantity: Quantity(0) };
-                Message { inbound: Inbound::Cancel(cancel), unusual: None, urn, cancels: true }
+                let cancel = Cancel { urn: Urn(urn), quantity: Quantity(0), origin: None };
+                Message { inbound: Request::Cancel(cancel), unusual: None, urn, cancels: true }
             }
             _ => {
                 let away = TICK * (2 + self.next_urn % LEVELS);
@@ -145,7 +152,7 @@ impl Flow {
                 message
             }
         };
-        if let (Some(real), Inbound::Enter(order)) = (&mut self.real, &message.inbound) {
+        if let (Some(real), Request::Enter(order)) = (&mut self.real, &message.inbound) {
             // The order at the touch must be there for its twin, and nobody cancels it.
             let fits = |kind| order.tif == DAY && (step != 6 || kind != Unusual::Stop);
             message.unusual = real.mix.next(fits);
@@ -184,8 +191,10 @@ impl Flow {
             cross: b'N',
             cl_ord_id: ClOrdId::BLANK,
             appendage,
+            origin: None,
+            is_late: false,
         };
-        Message { inbound: Inbound::Enter(enter), unusual: None, urn, cancels: false }
+        Message { inbound: Request::Enter(enter), unusual: None, urn, cancels: false }
     }
 }
 
@@ -203,14 +212,14 @@ mod tests {
             let who = i / packed % 2;
             let message = flows[who].next();
             match message.inbound {
-                Inbound::Enter(e) if e.tif == IMMEDIATE => {
+                Request::Enter(e) if e.tif == IMMEDIATE => {
                     let maker = open.iter().find(|(_, o)| o.0 != e.side && o.1 == e.price);
                     let (&key, _) = maker.expect("its twin rests");
                     assert_eq!((who, key.0), (1, 0));
                     open.remove(&key);
                     bought[usize::from(e.side == b'B')] += 1;
                 }
-                Inbound::Enter(e) => {
+                Request::Enter(e) => {
                     let meets = |o: &(u8, u64)| match e.side {
                         b'B' => o.0 == b'S' && o.1 <= e.price,
                         _ => o.0 == b'B' && o.1 >= e.price,
@@ -218,7 +227,7 @@ mod tests {
                     assert!(!open.values().any(meets), "what rests does not trade");
                     open.insert((who, message.urn), (e.side, e.price));
                 }
-                Inbound::Cancel(_) => {
+                Request::Cancel(_) => {
                     open.remove(&(who, message.urn)).expect("it is open");
                 }
                 _ => unreachable!("the script has no other message"),
@@ -238,7 +247,7 @@ mod tests {
     fn orders_put_there_before_do_not_trade() {
         let mut flow = Flow::new(0, 1);
         for _ in 0..1_000 {
-            let Inbound::Enter(e) = flow.deep().inbound else { unreachable!("an order") };
+            let Request::Enter(e) = flow.deep().inbound else { unreachable!("an order") };
             let touch = u64::from(MIDDLE);
             assert!(if e.side == b'B' { e.price < touch - 100 } else { e.price > touch + 100 });
         }

@@ -8,7 +8,7 @@ use af_xdp::{Copying, HugePages, Interface, Socket, SocketConfig, Umem, UmemConf
 use clap::Args;
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::wire::mold::PacketBuilder;
-use rialto_base::wire::ouch::{Accepted, Outbound};
+use rialto_base::wire::ouch::{Accepted, Report};
 use rialto_host::wire::Wire;
 use rialto_net::{Port, UdpPort};
 use std::error::Error;
@@ -111,7 +111,7 @@ fn answers(
             let Some((session, blocks)) = reports(seats, bytes) else { return };
             let Some(found) = found.get_mut(session) else { return };
             for block in blocks {
-                if let Ok(Outbound::Accepted(accepted)) = Outbound::decode(block) {
+                if let Report::Accepted(accepted) = Report::decode(block) {
                     *found = Some(accepted);
                 }
             }

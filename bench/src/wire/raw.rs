@@ -224,7 +224,7 @@ fn send(tx: &mut Tx, template: &Template, payload: &[u8]) {
 mod tests {
     use super::*;
     use rialto_base::wire::itch::{FeedMessage, ItchError};
-    use rialto_base::wire::ouch::{Outbound, OutboundError};
+    use rialto_base::wire::ouch::Report;
 
     /// The venue's own codecs take each message at its length, and at no other.
     #[test]
@@ -250,9 +250,9 @@ mod tests {
         let reports =
             [(b'A', ACCEPTED_BYTES, 13), (b'C', CANCELED_BYTES, 0), (b'E', EXECUTED_BYTES, 0)];
         for (letter, bytes, side) in reports {
-            let read = |bytes| Outbound::decode(&message(letter, bytes, side)).map(|m| m.size());
-            assert_eq!(read(bytes), Ok(bytes));
-            assert_eq!(read(bytes - 1), Err(OutboundError::Length));
+            let read = |bytes| Report::decode(&message(letter, bytes, side));
+            assert_eq!(read(bytes).to_bytes().len(), bytes);
+            assert_eq!(read(bytes - 1), Report::Unknown(letter));
         }
     }
 }

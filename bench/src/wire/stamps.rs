@@ -10,7 +10,7 @@ use hdrhistogram::Histogram;
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::{Nanos, SessionName};
 use rialto_base::wire::mold::{self, Packet};
-use rialto_base::wire::ouch::Outbound;
+use rialto_base::wire::ouch::Report;
 use rialto_base::wire::session::PACKET_TAG_BYTES;
 use rialto_net::{BURST, DATAGRAM_BYTES_MAX, Port};
 
@@ -224,9 +224,9 @@ impl Port for &mut Stamped {
         {
             let (came, is_stamped) = (came.unwrap_or_else(|| self.clock.wall()), came.is_some());
             orders_in(&buffer[..length], |name, urn, cancels, block| {
-                let (sequenced, order_ref) = match Outbound::decode(block) {
-                    Ok(Outbound::Accepted(report)) => (report.timestamp, report.order_ref.0),
-                    Ok(Outbound::Canceled(report)) => (report.timestamp, 0),
+                let (sequenced, order_ref) = match Report::decode(block) {
+                    Report::Accepted(report) => (report.timestamp, report.order_ref.0),
+                    Report::Canceled(report) => (report.timestamp, 0),
                     _ => (0, 0),
                 };
                 let answer = Answer { came, is_stamped, sequenced, order_ref };

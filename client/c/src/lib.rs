@@ -270,7 +270,7 @@ pub unsafe extern "C" fn rialto_get_allowance(
     unsafe {
         with(client, |client| {
             let size = size_field(allowance, "allowance")?;
-            let broker = client.inner.session_mut()?.broker();
+            let broker = client.inner.session_mut()?;
             let told = broker.allowance();
             let value = rialto_allowance {
                 size,

@@ -285,7 +285,7 @@ pub struct Allowance(usize, Option<Told>);
 
 impl Allowance {
     pub fn of<P: Port>(session: &Session<P>) -> Allowance {
-        Allowance(session.broker().free(), session.broker().allowance())
+        Allowance(session.free(), session.allowance())
     }
 }
 

@@ -161,7 +161,7 @@ impl Polled for Desk {
     }
 
     fn cancels_after_ns(&self) -> Option<u64> {
-        self.session.broker().cancels_after_ns()
+        self.session.cancels_after_ns()
     }
 
     fn has_orders_at_stake(&self) -> bool {
@@ -172,7 +172,7 @@ impl Polled for Desk {
                 Some(GoodTill::Canceled | GoodTill::Date(_))
             )
         };
-        self.session.broker().unsettled() > 0 || !own.live().all(outlasts_the_session)
+        self.session.unsettled() > 0 || !own.live().all(outlasts_the_session)
     }
 }
 
@@ -180,7 +180,7 @@ impl Records {
     fn take(&mut self, event: Event) {
         // A blocked firm's login is refused again and again.
         let is_repeat = matches!(event, Event::LoginRefused(why) if self.refusal == Some(why));
-        if !is_repeat && !matches!(event, Event::Settled(_)) {
+        if !is_repeat && !matches!(event, Event::Settled(_) | Event::LoggedIn(_)) {
             self.unread.push((self.day, event));
             self.events += 1;
         }
@@ -193,9 +193,9 @@ impl Records {
                 let Some(answer) = self.answers.remove(&sequence) else { return };
                 let named = self.last.filter(|_| by == SettledBy::Report);
                 let ticket = named.and_then(|update| match update.report {
-                    Report::Accepted(_, asked) => {
+                    Report::Accepted(m) => {
                         let order = update.order?;
-                        Some(self.ticket(order, order.executed, asked))
+                        Some(self.ticket(order, order.executed, m.instructions()))
                     }
                     _ => None,
                 });
@@ -264,8 +264,8 @@ impl Records {
     }
 
     fn follow(&mut self, update: &Update) {
-        if let Report::Done(response) = update.report {
-            self.done = response.request.urn();
+        if let Report::Done(m) = update.report {
+            self.done = m.urn;
         }
         let first = update.execution.map(|it| it.first_urn).or(update.order.map(|it| it.first_urn));
         let Some(ticket) = first.and_then(|first| self.held(first)) else { return };
@@ -283,13 +283,11 @@ impl Records {
                 notional.0 -= undone.price.times(undone.quantity).0;
             }
             (Report::Restated(m), _) if m.reason == b'T' => status.instructions.stop = None,
-            (Report::Canceled(m, refused), _)
-                if update.order.is_some_and(|order| order.open.0 == 0) =>
-            {
+            (Report::Canceled(m), _) if update.order.is_some_and(|order| order.open.0 == 0) => {
                 let cause = cancel_cause(m.reason, &status.instructions);
                 status.cancel_reason =
-                    Some(if refused.is_some() { "its replace was refused" } else { cause });
-                status.refused_replace = refused;
+                    Some(if m.refused.is_some() { "its replace was refused" } else { cause });
+                status.refused_replace = m.refused;
             }
             _ => {}
         }
@@ -298,16 +296,20 @@ impl Records {
 }
 
 impl Broker {
-    /// Logs in with the default settings, and waits until all earlier reports of the day have come. The arguments are
+    /// Logs in, and waits until all earlier reports of the day have come. Its orders stay when it ends. The arguments are
     /// those of [`settings::session`](crate::settings::session).
     ///
     /// # Errors
     /// [`Error::Invalid`], [`Error::Host`], [`Error::LoginRefused`].
     pub fn connect(gateways: &str, user: &str, key: &str) -> Result<Broker, Error> {
-        Broker::connect_with(crate::settings::session(gateways, user, key)?, Options::default())
+        let config = crate::settings::session(gateways, user, key)?;
+        Broker::connect_with(
+            BrokerConfig { cancel_on_disconnect: false, ..config },
+            Options::default(),
+        )
     }
 
-    /// As [`Broker::connect`]. At night it tries until the timeout has passed. `keep_unsettled` is always off: after a
+    /// As [`Broker::connect`], but `config` says whether the orders stay: by default they do not. At night it tries until the timeout has passed. `keep_unsettled` is always off: after a
     /// lost login nobody waits for an old message any more.
     pub fn connect_with(config: BrokerConfig, options: Options) -> Result<Broker, Error> {
         let session = Session::open(BrokerConfig { keep_unsettled: false, ..config })?;
@@ -322,7 +324,7 @@ impl Broker {
     /// [`Error::Host`] without a thread.
     pub fn start(session: Session<UdpPort>, options: Options) -> Result<Broker, Error> {
         let (fds, tickets, answers) =
-            (session.broker().poll_fd().into_iter().collect(), BTreeMap::new(), BTreeMap::new());
+            (session.poll_fd().into_iter().collect(), BTreeMap::new(), BTreeMap::new());
         let records = Records {
             unread: Unread::new(options.unread_max),
             events: 0,
@@ -349,14 +351,14 @@ impl Broker {
         })?;
         self.await_login().inspect_err(|_| {
             // Nobody waits for it any more, so it must not throw out a program that logs in later.
-            _ = self.with(|desk| desk.session.broker_mut().give_way_in_this_login());
+            _ = self.with(|desk| desk.session.give_way_in_this_login());
         })
     }
 
     fn await_login(&self) -> Result<(), Error> {
         let ready = self.0.wait_while_it_moves(
             self.0.options.timeout,
-            |desk| desk.session.broker().next_report(),
+            |desk| desk.session.next_report(),
             |desk| match desk.records.refusal {
                 Some(why @ (RefusedCode::NotAuthorised | RefusedCode::Time)) => {
                     Some(Err(Error::LoginRefused(why)))
@@ -367,12 +369,12 @@ impl Broker {
         let desk = self.0.lock()?;
         match (ready, desk.records.refusal) {
             (Some(()), _) => Ok(()),
-            _ if desk.session.broker().is_bound() => {
+            _ if desk.session.is_bound() => {
                 Err(Error::Timeout("the earlier reports of the day have stopped coming".into()))
             }
             (_, Some(why)) => Err(Error::LoginRefused(why)),
             _ => {
-                let gateways = desk.session.broker().gateways().iter().map(ToString::to_string);
+                let gateways = desk.session.config().gateways.iter().map(ToString::to_string);
                 let gateways = gateways.collect::<Vec<_>>().join(", ");
                 Err(Error::Timeout(match desk.session.refusal() {
                     Some(_) => format!(
@@ -403,7 +405,7 @@ impl Broker {
     ) -> Result<(Sent, Answer), Error> {
         // A login that is lost, and being renewed, is waited for.
         let is_renewing =
-            |session: &Session<UdpPort>| session.ready().is_ok() && !session.broker().has_binding();
+            |session: &Session<UdpPort>| session.ready().is_ok() && !session.has_binding();
         self.0
             .wait(self.0.options.timeout, |desk| (!is_renewing(&desk.session)).then_some(Ok(())))?;
         let place = Arc::new(OnceLock::new());
@@ -426,11 +428,11 @@ impl Broker {
 
     /// Waits until the allowance has room for an order, but no longer than an order may be kept back.
     fn await_allowance(&self) -> Result<(), Error> {
-        let Some(allowance) = self.with(|desk| desk.session.broker().allowance())? else {
+        let Some(allowance) = self.with(|desk| desk.session.allowance())? else {
             return Ok(());
         };
         let most = Duration::from_nanos(allowance.hold_max_ns()).min(self.0.options.timeout);
-        self.0.wait(most, |desk| (desk.session.broker().free() > 0).then_some(Ok(()))).map(drop)
+        self.0.wait(most, |desk| (desk.session.free() > 0).then_some(Ok(()))).map(drop)
     }
 
     /// `None` when the timeout has passed.
@@ -610,10 +612,10 @@ impl Broker {
                 return Some(stopped);
             }
             let Desk { session, records, .. } = desk;
-            let (own, broker) = (session.orders(), session.broker());
-            let is_night = !broker.has_binding() && session.ready().is_err();
+            let own = session.orders();
+            let is_night = !session.has_binding() && session.ready().is_err();
             let is_in_doubt = records.answers.values().any(|place| Arc::strong_count(place) == 1);
-            let is_known = !is_in_doubt && (broker.is_caught_up() || is_night);
+            let is_known = !is_in_doubt && (session.is_caught_up() || is_night);
             let ticket = |order: &OwnOrder| {
                 records.ticket(
                     own.without_busts(order),
@@ -678,7 +680,7 @@ impl Broker {
     }
 
     /// As [`Broker::next_report`], and from the same queue, but also what happens to the session: a login, its loss, the
-    /// first refusal of a row, the end of a day and a new one. There is no [`Event::Settled`].
+    /// first refusal of a row, the end of a day and a new one. There is no [`Event::Settled`] and no [`Event::LoggedIn`].
     ///
     /// # Errors
     /// As [`Broker::next_report`].
@@ -703,7 +705,7 @@ impl Broker {
         self.with(|desk| desk.session.logoff())?;
         let off = self.0.wait(timeout, |desk| desk.session.is_logged_off().then_some(Ok(())));
         // Or else the background thread would go on to log in and off.
-        self.with(|desk| desk.session.broker_mut().stop())?;
+        self.with(|desk| desk.session.stop())?;
         off?.ok_or_else(|| Error::Timeout("the exchange has not answered the logoff".into()))
     }
 }
@@ -711,16 +713,12 @@ impl Broker {
 impl Desk {
     /// True while it is logged in, and has all reports.
     fn is_up_to_date(&self) -> bool {
-        self.session.ready().is_ok() && self.session.broker().is_caught_up()
+        self.session.ready().is_ok() && self.session.is_caught_up()
     }
 
     /// An error if the session is closed or displaced.
     fn stopped<R>(&self) -> Option<Result<R, Error>> {
-        self.session
-            .ready()
-            .err()
-            .filter(|_| self.session.broker().state() == State::Stopped)
-            .map(Err)
+        self.session.ready().err().filter(|_| self.session.state() == State::Stopped).map(Err)
     }
 }
 

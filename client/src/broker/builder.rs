@@ -177,23 +177,17 @@ impl Order {
         asked.conflict().map_or(Ok(()), |conflict| Err(conflict.into()))
     }
 
-    /// Writes it as OUCH's Enter with this reference, and returns the length. Panics when `out` is too short:
-    /// [`ouch::WITH_ORIGIN_BYTES_MAX`] is always enough.
+    /// It as OUCH's Enter, with this reference.
     #[inline]
-    pub fn encode(&self, urn: Urn, out: &mut [u8]) -> usize {
-        encode_with(&self.terms().message(urn), self.instructions, self.origin.as_ref(), out)
+    pub fn request(&self, urn: Urn) -> ouch::Request {
+        let message = ouch::Enter { origin: self.origin, ..self.terms().message(urn) };
+        ouch::Request::Enter(message.with(&self.instructions))
     }
 }
 
-/// Writes an order or a replace with all that goes with it; returns the length.
-#[inline]
-pub(super) fn encode_with(
-    message: &ouch::Inbound,
-    instructions: Instructions,
-    origin: Option<&Origin>,
-    out: &mut [u8],
-) -> usize {
-    let len = message.encode(out);
-    let len = origin.map_or(len, |origin| ouch::put_origin(out, len, origin));
-    if instructions == Instructions::default() { len } else { instructions.put(out, len) }
+impl From<&Order> for ouch::Request {
+    #[inline]
+    fn from(order: &Order) -> ouch::Request {
+        order.request(Urn(0))
+    }
 }

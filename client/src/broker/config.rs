@@ -1,4 +1,4 @@
-//! What a broker's connection is told at construction, checked once.
+//! What a session is told at construction, checked once.
 //!
 //! Consumes plain values, produces a checked [`BrokerConfig`] or every error at once. Must not
 //! know files or text formats: a program reads those and fills this in.
@@ -47,14 +47,14 @@ pub struct BrokerConfig {
     /// reached (`public` behind NAT), because the login's HMAC covers address and port. List every node of a
     /// cluster: the library follows the leader.
     pub gateways: Vec<SocketAddrV4>,
-    /// Ask the exchange to cancel every open order when the session ends.
+    /// The exchange cancels the open orders when the session ends, but those that are good till canceled. True by default.
     pub cancel_on_disconnect: bool,
     /// Sign every packet, and accept only signed ones; true by default. Without it, a packet that was changed on its way is traded.
     pub packet_mac: bool,
     /// Dead time asked for, ms: 0 = 5,000, else clamped by the exchange into 1,000..=15,000.
     pub dead_time_ms: u16,
     /// Downstream name wanted; blank = the current one. A name other than the exchange's current
-    /// one is answered with the current one and reported as `SessionChanged`.
+    /// one is answered with the current one and reported as `NewSession`.
     pub wanted: SessionName,
     /// Repeat an unsettled message after this many ns at the earliest. The wait follows the round
     /// trips: twice about the longest of the last thousand, the login's being the first; each wait
@@ -71,26 +71,26 @@ pub struct BrokerConfig {
     /// room for a new one, so that one lost datagram followed by another loses nothing. 0 = off:
     /// right on a clean network, where they only make datagrams longer.
     pub repeat_previous: u16,
-    /// After a reconnect, go on with the messages that the exchange had not applied (true, the
-    /// default), or take them back and refuse new ones while not bound (false: an order that
-    /// waited seconds for a reconnect may be at a price nobody wants any more). See also
-    /// [`Broker::withdraw_after_refusal`](super::Broker::withdraw_after_refusal).
+    /// Orders wait for a lost login, and are sent after it. False by default: they are withdrawn, and new ones are refused
+    /// meanwhile, because their prices may be stale. Cancels always wait. No order waits through a block or for a new key.
     pub keep_unsettled: bool,
     /// First report wanted at the first login of this process.
     pub start_at: StartAt,
+    /// See [`BrokerConfig::relay`].
+    pub is_relay: bool,
     /// Seed of client nonces and of the back-off's jitter; `None` = the operating system's
     /// randomness. A seed is for tests and simulation only.
     pub seed: Option<u64>,
 }
 
 impl BrokerConfig {
-    /// Defaults for `user`, `key` and `gateways`: the packet MAC, and no cancel on disconnect.
+    /// Defaults for `user`, `key` and `gateways`: the packet MAC, cancel on disconnect, and no order waits for a lost login.
     pub fn new(user: User, key: [u8; 32], gateways: Vec<SocketAddrV4>) -> BrokerConfig {
         BrokerConfig {
             user,
             key,
             gateways,
-            cancel_on_disconnect: false,
+            cancel_on_disconnect: true,
             packet_mac: true,
             dead_time_ms: 0,
             wanted: SessionName::BLANK,
@@ -98,9 +98,21 @@ impl BrokerConfig {
             resend_max_ns: 1_000_000_000,
             window: WINDOW,
             repeat_previous: 0,
-            keep_unsettled: true,
+            keep_unsettled: false,
             start_at: StartAt::Rebuild,
+            is_relay: false,
             seed: None,
+        }
+    }
+
+    /// For a gateway or a load generator, which keeps its own records and uses [`Session::send`](crate::Session::send). The session
+    /// keeps no orders and positions, and stops at the end of a day until [`Session::login`](crate::Session::login). Its orders
+    /// stay when it ends.
+    pub fn relay(user: User, key: [u8; 32], gateways: Vec<SocketAddrV4>) -> BrokerConfig {
+        BrokerConfig {
+            is_relay: true,
+            cancel_on_disconnect: false,
+            ..BrokerConfig::new(user, key, gateways)
         }
     }
 

@@ -1,68 +1,34 @@
-//! What a broker's connection tells its owner.
+//! What the protocol tells its session, and the values in those events.
 //!
-//! Produced by `Broker::poll`, in the order in which it holds: a `Settled` comes right after the
-//! report that names its message (A, U or J): executions and cancels that it caused follow. When no
+//! A `Settled` comes right after the report that names its message: executions and cancels that the message caused follow. When no
 //! report names it, it comes after every report that it caused.
 
 use std::net::SocketAddrV4;
 
 use rialto_base::types::*;
-use rialto_base::wire::ouch::Outbound;
+use rialto_base::wire::ouch::Report;
 use rialto_base::wire::session::RefusedCode;
 
-/// One thing that happened.
+/// One thing that happened. [`Event`](crate::Event) says what each means to a program.
 #[derive(Clone, Copy, PartialEq, Debug)]
-pub enum BrokerEvent {
-    /// A login was accepted; messages may be sent. Comes before the reports of this binding.
+pub(crate) enum ProtocolEvent {
+    /// Comes before the reports of this binding.
     LoggedIn(LoggedIn),
-    /// A login was refused; tried again at `retry_at` without being asked to. In a cluster `NotLeader` is normal: every
-    /// node but one says so.
+    /// A login was refused, and is tried again. In a cluster every node but one says `NotLeader`.
     Refused {
-        /// Who said so.
         gateway: SocketAddrV4,
-        /// Why. Not authenticated (SESSION, J): a hint.
         why: RefusedCode,
-        /// Next attempt, at this gateway or the next one of the list.
-        retry_at: Nanos,
     },
-    /// The binding is gone. Unsettled messages are kept and sent after the next login, unless the
-    /// exchange had applied them, or somebody else logged in between: then they are `Unknown`.
     Disconnected(Gone),
-    /// The exchange goes on under another downstream name (a new day, or its memory was lost):
-    /// own orders must be rebuilt from the reports that follow, numbered from 1 again, and
-    /// compared with own records. Unsettled messages follow as `Settled { by: Unknown }`.
-    SessionChanged {
-        /// Name until now; blank where `BrokerConfig::wanted` was, and the number in `StartAt::Report` is not one
-        /// of this session.
-        old: SessionName,
-        /// Name from now on.
-        new: SessionName,
-    },
-    /// The next report, in order, each exactly once.
+    /// The exchange goes on under another downstream name. Unsettled messages follow as `Unknown`, and then `LoggedIn`.
+    SessionChanged,
     Report {
-        /// Its number in the downstream, from 1.
         number: u64,
-        /// What it says.
-        report: Outbound,
+        report: Report,
     },
-    /// A report that is no [`Outbound`]; it counts as delivered. `ouch::Response::decode` reads those with the letters
-    /// X, G and K from the bytes of `Broker::poll_with_bytes`, and `ouch::Notice::decode` R and B.
-    UnknownReport {
-        /// Its number.
-        number: u64,
-        /// First byte, 0 when empty.
-        letter: u8,
-    },
-    /// A message is concluded: what became of it is known. How much of it has been reported by now
-    /// stands at [`SettledBy`].
     Settled(Settled),
-    /// The exchange answered a logoff; `Broker::login` starts again.
     LoggedOff,
-    /// The day is over and every report of it was delivered, as far as the exchange still served
-    /// them. What was not applied by then follows no more: it stands before as `Settled`, by
-    /// `Withdrawn`. `Broker::login` logs in to the next day: refused with `NoSession`, or unanswered,
-    /// until that begins; then `SessionChanged` with the new name and `LoggedIn`, and every number
-    /// starts at 1.
+    /// The day is over, and its reports were delivered as far as the exchange still served them. The protocol has stopped.
     EndOfDay,
 }
 
@@ -117,9 +83,9 @@ pub enum Gone {
     /// Nothing heard for the dead time; logging in again.
     Silence,
     /// The exchange says that the token is dead; logging in again. An operator may have ended the session. If its firm
-    /// is blocked or its key is replaced, `Refused` follows.
+    /// is blocked or its key is replaced, `LoginRefused` follows.
     TokenDead,
-    /// Another login of the same user took over. This one stays down until `Broker::login`, so
+    /// Another login of the same user took over. This one stays down until `Session::login`, so
     /// that two processes do not chase each other.
     Displaced,
 }
@@ -127,7 +93,7 @@ pub enum Gone {
 /// A concluded message, with what is needed to measure it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Settled {
-    /// Client sequence.
+    /// Client sequence, as in its [`Sent`](super::Sent).
     pub sequence: u64,
     /// URN it brought; 0 for cancel and query.
     pub urn: Urn,
@@ -146,22 +112,21 @@ pub struct Settled {
 /// How a message was concluded.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum SettledBy {
-    /// A, U, J or an `ouch::Response` named its URN (the report stands right before). Executions and cancels of the order
+    /// A report named its URN (the report stands right before). Executions and cancels of the order
     /// may follow, also those that happened at once.
     Report,
     /// Applied, and every report through that moment was delivered: what it caused, if anything,
     /// stands before. Only the cancels of a long mass cancel, and its answer, may follow.
     Applied,
     /// N covered it: it was not applied and never will be. Whoever still wants it sends it again
-    /// under a new URN.
+    /// under a new URN. The session has tried that itself for a cancel.
     NotApplied,
-    /// Taken back and not sent again. Either above what the exchange had applied at a new login
-    /// (`keep_unsettled = false`, or `withdraw_after_refusal`), or the day ended before it: it was not applied.
+    /// It was not applied, and is not sent again: the login was lost, or the day ended before it.
     Withdrawn,
-    /// The exchange goes on under another name (`SessionChanged`); or there was another login between
+    /// The exchange goes on under another name (`NewSession`); or there was another login between
     /// the last one and this, another process's or one whose answer was lost, so that the number may
     /// stand for another process's message; or the day ended and its last reports, or the K that comes
     /// with its end, could not be had. It may have been applied: only reports tell, and under the same
-    /// name they have told once `Broker::is_caught_up` after the login. Do not send it again before.
+    /// name they have told at the next `Ready`. Do not send it again before.
     Unknown,
 }

@@ -6,7 +6,7 @@
 use std::net::SocketAddrV4;
 
 use super::renewal::Renewal;
-use super::state::{Core, Phase};
+use super::state::{Phase, Protocol};
 use rialto_base::types::*;
 use rialto_base::wire::session::{Accepted, PacketKeys, same_token};
 
@@ -32,7 +32,7 @@ pub(super) struct Leader {
     gateway: usize,
 }
 
-impl Core {
+impl Protocol {
     /// The address in use.
     pub fn address(&self) -> SocketAddrV4 {
         self.config.gateways[self.gateway]
@@ -115,9 +115,9 @@ impl Core {
         }
     }
 
-    /// The gateway in use did not answer a login, or is not the leader. Returns when the next one is tried: at once,
+    /// The gateway in use did not answer a login, or is not the leader. The next one is tried at once,
     /// and after a pause when all were tried. Pauses have jitter, so that a whole market does not return at one moment.
-    pub fn pass_over(&mut self, now: Nanos) -> Nanos {
+    pub fn pass_over(&mut self, now: Nanos) {
         self.renewal.iter_mut().for_each(Renewal::on_outage);
         self.failures = self.failures.saturating_add(1);
         self.next_gateway();
@@ -131,7 +131,6 @@ impl Core {
             0
         };
         self.phase = Phase::Waiting { until: now.plus(wait) };
-        now.plus(wait)
     }
 }
 

@@ -1,15 +1,13 @@
-//! The broker's side of order entry over UDP: what a firm's trading engine links against.
+//! The settings, values and protocol of order entry over UDP. [`Session`](crate::Session) is the client.
 //!
-//! Consumes orders, replaces, cancels and other requests; produces every report of the session in order,
-//! exactly once, whatever the network does to datagrams, and tells of each message what became of
-//! it. Polled by its owner; no thread, no clock, no allocation per message. Must not know
-//! anything of the exchange's inside: it sees [`rialto_base::wire`] and [`rialto_net`] only. The session
-//! is specified in `wire/session.md`. [`Session`](crate::Session) adds own orders and positions, and is simpler to use.
+//! The protocol consumes requests; it produces every report of the session in order, exactly once, whatever the network does to
+//! datagrams, and tells of each message what became of it. It has no thread and no clock, and allocates nothing for a message. Must
+//! not know anything of the exchange's inside. `wire/session.md` specifies it.
 
 mod allowance;
 pub(crate) mod builder;
-mod client;
 mod config;
+mod control;
 mod event;
 mod gateways;
 mod horizons;
@@ -27,18 +25,18 @@ mod timers;
 mod window;
 
 pub use allowance::{Allowance, is_cancel};
-pub use client::Broker;
 pub use config::{
     BrokerConfig, ConfigError, ConfigErrors, DEAD_TIME_MS_DEFAULT, RESEND_AFTER_NS, StartAt,
     WINDOW, WINDOW_MAX,
 };
-pub use event::{BrokerEvent, Gone, LoggedIn, Settled, SettledBy, refusal_text};
-pub use order::{NewOrder, OrderFilter, ReplaceOrder, SendError, Sent, TimeInForce};
-pub use orders::{Change, Execution, OrderState, OwnOrder, OwnOrders, Position};
+pub(crate) use event::ProtocolEvent;
+pub use event::{Gone, LoggedIn, Settled, SettledBy, refusal_text};
+pub use order::{NewOrder, OrderFilter, Sent, TimeInForce};
+pub use orders::{Effect, Execution, OrderState, OwnOrder, OwnOrders, Position};
 #[doc(inline)]
 pub use rialto_base::wire::ouch::words::{
-    Decimal, FullWords, KindWords, NoticeWords, RejectWords, ResponseWords, Words, cancel_cause,
-    cancel_text, reject_text,
+    Decimal, KindWords, RejectWords, cancel_cause, cancel_text, reject_text,
 };
+pub(crate) use state::Protocol;
 pub use state::{BrokerCounters, State};
 pub use window::FORWARD_BYTES_MAX;

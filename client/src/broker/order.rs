@@ -22,7 +22,7 @@ impl TimeInForce {
     }
 }
 
-/// A new order. The exchange checks everything; nothing is checked here.
+/// The terms that every [`Order`](crate::Order) has. The exchange checks everything; nothing is checked here.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct NewOrder {
     /// Side.
@@ -79,8 +79,9 @@ impl NewOrder {
         }
     }
 
-    pub(super) fn message(&self, urn: Urn) -> ouch::Inbound {
-        ouch::Inbound::Enter(ouch::Enter {
+    #[inline]
+    pub(super) fn message(&self, urn: Urn) -> ouch::Enter {
+        ouch::Enter {
             urn,
             side: self.side.letter(),
             quantity: self.quantity,
@@ -95,43 +96,18 @@ impl NewOrder {
             appendage: ouch::Appendage {
                 account: self.account,
                 min_quantity: self.min_quantity.map(|q| q.0),
+                ..ouch::Appendage::default()
             },
-        })
+            origin: None,
+            is_late: false,
+        }
     }
 }
 
-/// A replace: the old order leaves, a new one takes its place at the back of the queue.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct ReplaceOrder {
-    /// URN of the live order.
-    pub old: Urn,
-    /// Everything executed in the whole replace chain plus the open quantity wanted.
-    pub total: Quantity,
-    /// New limit.
-    pub price: Price,
-    /// How long the new order lives.
-    pub tif: TimeInForce,
-    /// Free text, echoed in reports.
-    pub cl_ord_id: ClOrdId,
-}
-
-impl ReplaceOrder {
-    /// A replace that stays for the day.
-    pub fn new(old: Urn, total: Quantity, price: Price) -> ReplaceOrder {
-        ReplaceOrder { old, total, price, tif: TimeInForce::Day, cl_ord_id: ClOrdId::BLANK }
-    }
-
-    pub(super) fn message(&self, urn: Urn) -> ouch::Inbound {
-        ouch::Inbound::Replace(ouch::Replace {
-            old_urn: self.old,
-            urn,
-            quantity: self.total,
-            price: self.price.0 as u64,
-            tif: self.tif.letter(),
-            display: b'Y',
-            iso: b'N',
-            cl_ord_id: self.cl_ord_id,
-        })
+impl From<&NewOrder> for ouch::Request {
+    #[inline]
+    fn from(order: &NewOrder) -> ouch::Request {
+        ouch::Request::Enter(order.message(Urn(0)))
     }
 }
 
@@ -152,13 +128,16 @@ impl OrderFilter {
         self.symbol.is_none_or(|wanted| wanted == symbol)
             && (self.side.is_none() || self.side == side)
     }
+}
 
-    pub(super) fn message(&self, urn: Urn) -> ouch::Request {
+impl From<&OrderFilter> for ouch::Request {
+    fn from(filter: &OrderFilter) -> ouch::Request {
         ouch::Request::MassCancel(ouch::MassCancel {
-            urn,
-            firm: self.account.unwrap_or(AccountName::BLANK),
-            symbol: self.symbol.unwrap_or(Symbol::BLANK),
-            side: self.side.map(Side::letter),
+            urn: Urn(0),
+            firm: filter.account.unwrap_or(AccountName::BLANK),
+            symbol: filter.symbol.unwrap_or(Symbol::BLANK),
+            side: filter.side.map(Side::letter),
+            origin: None,
         })
     }
 }
@@ -170,19 +149,4 @@ pub struct Sent {
     pub sequence: u64,
     /// URN; 0 for cancel and query.
     pub urn: Urn,
-}
-
-/// Why a message was not taken. Nothing was sent and no number was used.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
-pub enum SendError {
-    /// Never logged in yet, logging off, displaced, refused by the venue, or the day is over.
-    #[error("not logged in: poll until LoggedIn")]
-    NotLoggedIn,
-    /// As many unsettled messages as the window holds: the exchange does not answer fast enough. Or a new order or a replace is
-    /// beyond the session's [`Allowance`](super::Allowance).
-    #[error("window full, or the session's allowance is used up: poll, and try again")]
-    WindowFull,
-    /// All 2^32 - 1 references of the session and day are used.
-    #[error("no user reference numbers are left for today")]
-    UrnsUsedUp,
 }

@@ -4,9 +4,8 @@
 //! produces the state of each own order and the shares and cash that its executions moved. Must
 //! not know how reports arrive. Allocates only when one of its lists grows.
 
-use crate::Report;
 use rialto_base::types::*;
-use rialto_base::wire::ouch::{GoodTill, Instructions, Outbound};
+use rialto_base::wire::ouch::{self, GoodTill, Instructions, Report};
 
 /// State of an own order.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -103,50 +102,13 @@ pub struct Execution {
     pub first_urn: Urn,
 }
 
-/// What a report changed.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Change {
-    /// A new order lives.
-    Accepted(OwnOrder),
-    /// It traded; `state` is `Filled` when nothing is left.
-    Executed {
-        /// After the execution.
-        order: OwnOrder,
-        /// Shares of this execution.
-        quantity: Quantity,
-        /// Price of this execution.
-        price: Price,
-    },
-    /// It lost open shares; `state` is `Canceled` when nothing is left.
-    Canceled {
-        /// After it.
-        order: OwnOrder,
-        /// Shares taken off.
-        decrement: Quantity,
-        /// `CancelReason` letter.
-        reason: u8,
-    },
-    /// `new` took the place of `old`.
-    Replaced {
-        /// The old order, gone.
-        old: OwnOrder,
-        /// The new order.
-        new: OwnOrder,
-    },
-    /// An order or replace was refused; no order changed.
-    Rejected {
-        /// Its reference.
-        urn: Urn,
-        /// `RejectReason` number.
-        reason: u16,
-    },
-    /// A cancel was refused; no order changed.
-    CancelRefused {
-        /// The order that stays.
-        urn: Urn,
-    },
-    /// A report about an order that is not known here: tracking began after its Accepted.
-    Unknown(Urn),
+/// What a report is about.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct Effect {
+    /// The order as it stands afterwards. `None` if that order had ended before, or was never accepted.
+    pub order: Option<OwnOrder>,
+    /// The execution that it makes or undoes.
+    pub execution: Option<Execution>,
 }
 
 /// An order, with what its Accepted said besides.
@@ -163,7 +125,8 @@ const ENDED_MIN: usize = 32;
 /// Symbols for which [`OwnOrders::with_capacity`] reserves memory.
 const SYMBOLS: usize = 1_024;
 
-/// Live orders and positions of one session. References and match numbers rise, so the lists grow at their ends.
+/// Live orders and positions of one session: see [`Session::orders`](crate::Session::orders). References and match numbers rise, so
+/// the lists grow at their ends.
 #[derive(Clone, Debug, Default)]
 pub struct OwnOrders {
     /// By reference. Ended orders stay until they outnumber the live ones.
@@ -176,13 +139,8 @@ pub struct OwnOrders {
 }
 
 impl OwnOrders {
-    /// Nothing known yet.
-    pub fn new() -> OwnOrders {
-        OwnOrders::default()
-    }
-
-    /// The same, with memory for so many live orders and executions.
-    pub fn with_capacity(orders: usize, executions: usize) -> OwnOrders {
+    /// With memory for so many live orders and executions.
+    pub(crate) fn with_capacity(orders: usize, executions: usize) -> OwnOrders {
         OwnOrders {
             orders: Vec::with_capacity(2 * orders + ENDED_MIN + 1),
             live: 0,
@@ -191,134 +149,104 @@ impl OwnOrders {
         }
     }
 
-    /// Forgets everything: at `SessionChanged`, before the reports from 1 follow.
-    pub fn clear(&mut self) {
+    /// Forgets everything: in a new session, before the reports from 1 follow.
+    pub(crate) fn clear(&mut self) {
         self.orders.clear();
         self.live = 0;
         self.positions.clear();
         self.executions.clear();
     }
 
-    /// As [`OwnOrders::apply`], for the block of a report of any kind, as `Broker::poll_with_bytes` hands it out. It also
-    /// keeps each order's [`instructions`](OwnOrders::instructions), and takes a broken execution out of the position. For
-    /// that it keeps every execution of the day, 40 bytes each.
-    ///
-    /// Restated and broken change no [`OwnOrder`], and give `None`; a broken execution that is not known gives `Unknown`.
-    pub fn apply_block(&mut self, block: &[u8]) -> Option<Change> {
-        self.apply_report(&Report::decode(block))
+    /// Applies the next report. A session does that itself: this is for reports from a log. Every execution of the day is kept
+    /// for a bust, in 40 bytes. Amortised O(log orders).
+    pub fn apply(&mut self, report: &Report) -> Effect {
+        let order = match report {
+            Report::Accepted(m) => Some(self.on_accepted(m)),
+            Report::Replaced(m) => self.on_replaced(m),
+            Report::Executed(m) => return self.on_executed(m).unwrap_or_default(),
+            Report::Canceled(m) => self.reduce(m.urn, m.decrement, OrderState::Canceled).copied(),
+            Report::Broken(m) => {
+                return Effect { order: self.get(m.urn).copied(), execution: self.on_broken(m) };
+            }
+            Report::Restated(m) if m.reason == b'T' => self.entry_mut(m.urn).map(|entry| {
+                entry.instructions.stop = None;
+                entry.order
+            }),
+            _ => self.get(report.head().2).copied(),
+        };
+        Effect { order, execution: None }
     }
 
-    /// [`OwnOrders::apply_block`] for a block that is decoded.
-    pub(crate) fn apply_report(&mut self, report: &Report) -> Option<Change> {
-        let change = report.outbound().and_then(|report| self.apply(&report));
-        match (*report, change) {
-            (Report::Accepted(m, instructions), _) => {
-                self.entry_mut(m.urn)?.instructions = instructions
-            }
-            (Report::Restated(m), _) if m.reason == b'T' => {
-                self.entry_mut(m.urn)?.instructions.stop = None
-            }
-            (Report::Executed(m), Some(Change::Executed { order, quantity, price })) => {
-                let (OwnOrder { symbol, side, urn, first_urn, .. }, match_number) =
-                    (order, m.match_number);
-                let at =
-                    self.executions.partition_point(|known| known.match_number <= match_number);
-                self.executions.insert(
-                    at,
-                    Execution { symbol, side, quantity, price, match_number, urn, first_urn },
-                );
-            }
-            (Report::Broken(m), _) => {
-                let Some(at) = self.find_execution(m.match_number, m.urn) else {
-                    return Some(Change::Unknown(m.urn));
-                };
-                let undone = self.executions.remove(at);
-                let (shares, cash) = self.position_mut(undone.symbol).of(undone.side);
-                *shares -= u64::from(undone.quantity.0);
-                *cash -= u128::from(undone.price.times(undone.quantity).0);
-            }
-            _ => {}
-        }
-        change
+    fn on_accepted(&mut self, m: &ouch::Accepted) -> OwnOrder {
+        let order = OwnOrder {
+            urn: m.urn,
+            first_urn: m.urn,
+            order_ref: m.order_ref,
+            symbol: m.symbol,
+            side: m.side,
+            price: m.price,
+            open: m.quantity,
+            executed: Quantity(0),
+            notional: Notional(0),
+            account: m.appendage.account,
+            cl_ord_id: m.cl_ord_id,
+            state: OrderState::Live,
+        };
+        self.insert(Entry { order, instructions: m.instructions(), accepted: m.timestamp });
+        order
     }
 
-    /// Applies the next report; `None` when it is about no order (S, Q, N). Amortised O(log orders).
-    pub fn apply(&mut self, report: &Outbound) -> Option<Change> {
-        match report {
-            Outbound::Accepted(m) => {
-                let order = OwnOrder {
-                    urn: m.urn,
-                    first_urn: m.urn,
-                    order_ref: m.order_ref,
-                    symbol: m.symbol,
-                    side: m.side,
-                    price: m.price,
-                    open: m.quantity,
-                    executed: Quantity(0),
-                    notional: Notional(0),
-                    account: m.appendage.account,
-                    cl_ord_id: m.cl_ord_id,
-                    state: OrderState::Live,
-                };
-                self.insert(Entry {
-                    order,
-                    instructions: Instructions::default(),
-                    accepted: m.timestamp,
-                });
-                Some(Change::Accepted(order))
-            }
-            Outbound::Replaced(m) => {
-                let Some(entry) = self.entry_mut(m.old_urn) else {
-                    return Some(Change::Unknown(m.old_urn));
-                };
-                let new = OwnOrder {
-                    urn: m.urn,
-                    order_ref: m.order_ref,
-                    price: m.price,
-                    open: m.quantity,
-                    cl_ord_id: m.cl_ord_id,
-                    ..entry.order
-                };
-                (entry.order.open, entry.order.state) = (Quantity(0), OrderState::Replaced);
-                let (old, entry) = (entry.order, Entry { order: new, ..*entry });
-                self.live -= 1;
-                self.insert(entry);
-                Some(Change::Replaced { old, new })
-            }
-            Outbound::Executed(m) => {
-                let Some(Entry { order, .. }) = self.entry_mut(m.urn) else {
-                    return Some(Change::Unknown(m.urn));
-                };
-                let cash = m.price.times(m.quantity);
-                order.open.0 = order.open.0.saturating_sub(m.quantity.0);
-                order.executed.0 = order.executed.0.saturating_add(m.quantity.0);
-                order.notional.0 = order.notional.0.saturating_add(cash.0);
-                if order.open.0 == 0 {
-                    order.state = OrderState::Filled;
-                }
-                let order = *order;
-                let (shares, sum) = self.position_mut(order.symbol).of(order.side);
-                *shares += u64::from(m.quantity.0);
-                *sum += u128::from(cash.0);
-                self.live -= usize::from(order.state != OrderState::Live);
-                Some(Change::Executed { order, quantity: m.quantity, price: m.price })
-            }
-            Outbound::Canceled(m) => {
-                let Some(Entry { order, .. }) = self.entry_mut(m.urn) else {
-                    return Some(Change::Unknown(m.urn));
-                };
-                order.open.0 = order.open.0.saturating_sub(m.decrement.0);
-                if order.open.0 == 0 {
-                    order.state = OrderState::Canceled;
-                }
-                let order = *order;
-                self.live -= usize::from(order.state != OrderState::Live);
-                Some(Change::Canceled { order, decrement: m.decrement, reason: m.reason })
-            }
-            Outbound::Rejected(m) => Some(Change::Rejected { urn: m.urn, reason: m.reason }),
-            Outbound::CancelRefused(m) => Some(Change::CancelRefused { urn: m.urn }),
-            Outbound::SystemEvent(_) | Outbound::QueryResponse(_) | Outbound::NotApplied(_) => None,
+    fn on_replaced(&mut self, m: &ouch::Replaced) -> Option<OwnOrder> {
+        let old = self.entry_mut(m.old_urn)?;
+        let order = OwnOrder {
+            urn: m.urn,
+            order_ref: m.order_ref,
+            price: m.price,
+            open: m.quantity,
+            cl_ord_id: m.cl_ord_id,
+            ..old.order
+        };
+        let new = Entry { order, ..*old };
+        (old.order.open, old.order.state) = (Quantity(0), OrderState::Replaced);
+        self.live -= 1;
+        self.insert(new);
+        Some(order)
+    }
+
+    fn on_executed(&mut self, m: &ouch::Executed) -> Option<Effect> {
+        let ouch::Executed { urn, quantity, price, match_number, .. } = *m;
+        let cash = price.times(quantity);
+        let order = self.reduce(urn, quantity, OrderState::Filled)?;
+        order.executed.0 = order.executed.0.saturating_add(quantity.0);
+        order.notional.0 = order.notional.0.saturating_add(cash.0);
+        let order @ OwnOrder { symbol, side, first_urn, .. } = *order;
+        let (shares, sum) = self.position_mut(symbol).of(side);
+        *shares += u64::from(quantity.0);
+        *sum += u128::from(cash.0);
+        let execution = Execution { symbol, side, quantity, price, match_number, urn, first_urn };
+        let at = self.executions.partition_point(|known| known.match_number <= match_number);
+        self.executions.insert(at, execution);
+        Some(Effect { order: Some(order), execution: Some(execution) })
+    }
+
+    fn on_broken(&mut self, m: &ouch::Broken) -> Option<Execution> {
+        let undone = self.executions.remove(self.find_execution(m.match_number, m.urn)?);
+        let (shares, cash) = self.position_mut(undone.symbol).of(undone.side);
+        *shares -= u64::from(undone.quantity.0);
+        *cash -= u128::from(undone.price.times(undone.quantity).0);
+        Some(undone)
+    }
+
+    /// Takes open shares off a live order. Without any it gets the state `ended`.
+    fn reduce(&mut self, urn: Urn, shares: Quantity, ended: OrderState) -> Option<&mut OwnOrder> {
+        let at = self.find(urn)?;
+        let order = &mut self.orders[at].order;
+        order.open.0 = order.open.0.saturating_sub(shares.0);
+        if order.open.0 == 0 {
+            order.state = ended;
+            self.live -= 1;
         }
+        Some(order)
     }
 
     fn insert(&mut self, entry: Entry) {
@@ -375,8 +303,7 @@ impl OwnOrders {
         found
     }
 
-    /// What a live order's Accepted repeated of its instructions; a stop that has entered is none any more. The default if
-    /// the order did not come through [`OwnOrders::apply_block`].
+    /// What a live order's Accepted repeated of its instructions; a stop that has entered is none any more.
     pub fn instructions(&self, urn: Urn) -> Instructions {
         self.find(urn).map(|at| self.orders[at].instructions).unwrap_or_default()
     }
@@ -388,8 +315,7 @@ impl OwnOrders {
         Some(accepted.saturating_add(u64::from(seconds) * 1_000_000_000))
     }
 
-    /// An execution that came through [`OwnOrders::apply_block`], until it is broken. The report of that has neither shares
-    /// nor price: ask before you apply it.
+    /// An execution of today that is not busted.
     pub fn execution(&self, match_number: MatchNumber, urn: Urn) -> Option<Execution> {
         self.find_execution(match_number, urn).map(|at| self.executions[at])
     }

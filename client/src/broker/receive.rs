@@ -8,14 +8,15 @@ use std::net::SocketAddrV4;
 
 use super::allowance::Pacer;
 use super::config::StartAt;
-use super::event::{BrokerEvent, Gone, LoggedIn};
+use super::event::{Gone, LoggedIn, ProtocolEvent};
 use super::gateways::is_higher;
 use super::renewal::Renewal;
 use super::reports::{EARLY_BYTES, Place};
-use super::state::{Binding, Core, Logoff, Phase};
+use super::state::{Binding, Logoff, Phase, Protocol};
+use super::window::Keeps;
 use rialto_base::types::*;
 use rialto_base::wire::mold::{self, HEADER_BYTES, Header, LENGTH_BYTES, Packet};
-use rialto_base::wire::ouch::{Outbound, Response};
+use rialto_base::wire::ouch::Report;
 use rialto_base::wire::session::{self, Block, RefusedCode};
 
 /// A refusal that carries no nonce of ours is believed when nothing else is heard for this long:
@@ -26,14 +27,14 @@ const REFUSED_NS: u64 = 200_000_000;
 /// Longest wait after a refusal. Ten failures a second from one address silence it (SESSION 2).
 const REFUSED_NS_MAX: u64 = 5_000_000_000;
 
-impl Core {
+impl Protocol {
     /// Handles one datagram.
     pub fn on_datagram(
         &mut self,
         bytes: &[u8],
         from: SocketAddrV4,
         now: Nanos,
-        on_event: &mut impl FnMut(BrokerEvent, &[u8]),
+        on_event: &mut impl FnMut(ProtocolEvent),
     ) {
         let Some(from) = self.config.gateways.iter().position(|gateway| *gateway == from) else {
             self.counters.foreign += 1;
@@ -56,7 +57,7 @@ impl Core {
         bytes: &[u8],
         from: usize,
         now: Nanos,
-        on_event: &mut impl FnMut(BrokerEvent, &[u8]),
+        on_event: &mut impl FnMut(ProtocolEvent),
     ) {
         // Only K and W carry the packet MAC. The letter stands behind head and length.
         let is_sealed = matches!(bytes.get(HEADER_BYTES + LENGTH_BYTES), Some(b'K' | b'W'));
@@ -140,7 +141,7 @@ impl Core {
         accepted: &session::Accepted,
         from: usize,
         now: Nanos,
-        on_event: &mut impl FnMut(BrokerEvent, &[u8]),
+        on_event: &mut impl FnMut(ProtocolEvent),
     ) {
         // A login that was given up may be committed after all, in the pause before the next attempt too:
         // its A comes late, or in answer to the first L under the same nonce.
@@ -169,7 +170,7 @@ impl Core {
             keys,
             client_nonce: accepted.client_nonce,
             next_report: accepted.next_report,
-            dead_ns: Core::dead_ns(accepted.dead_time_ms),
+            dead_ns: Protocol::dead_ns(accepted.dead_time_ms),
             last_heard: now,
             last_sign: now,
             quiet_step: 2,
@@ -179,7 +180,7 @@ impl Core {
             ended: None,
             applied_told: 0,
         };
-        self.renewal = self.gives_way_after_loss.then(|| Renewal::new(binding.dead_ns));
+        self.renewal = Some(Renewal::new(binding.dead_ns));
         self.phase = Phase::Bound(binding);
         self.pacer.iter_mut().for_each(|pacer| pacer.lift(accepted.epoch));
         self.failures = 0;
@@ -204,7 +205,7 @@ impl Core {
             epoch: accepted.epoch,
             generation: accepted.generation,
         };
-        on_event(BrokerEvent::LoggedIn(logged_in), &[]);
+        on_event(ProtocolEvent::LoggedIn(logged_in));
         self.conclude_applied(now, on_event);
     }
 
@@ -214,7 +215,7 @@ impl Core {
         &mut self,
         accepted: &session::Accepted,
         now: Nanos,
-        on_event: &mut impl FnMut(BrokerEvent, &[u8]),
+        on_event: &mut impl FnMut(ProtocolEvent),
     ) {
         let new = accepted.downstream;
         let old = self.name.unwrap_or(self.config.wanted);
@@ -239,7 +240,7 @@ impl Core {
             next => next as u64,
         };
         if changed {
-            on_event(BrokerEvent::SessionChanged { old, new }, &[]);
+            on_event(ProtocolEvent::SessionChanged);
             self.give_up_all(now, on_event);
             self.window.restart(accepted.applied);
             self.reports.restart(1);
@@ -266,8 +267,8 @@ impl Core {
             self.give_up_all(now, on_event);
             self.window.restart(accepted.applied);
         }
-        if !self.keeps_unsettled() {
-            self.withdraw(now, on_event);
+        if !self.config.keep_unsettled || self.locked_out {
+            self.withdraw(Keeps::Cancels, now, on_event);
         }
         self.next_urn = self.next_urn.max(next_urn);
     }
@@ -277,7 +278,7 @@ impl Core {
         refused: &session::Refused,
         from: usize,
         now: Nanos,
-        on_event: &mut impl FnMut(BrokerEvent, &[u8]),
+        on_event: &mut impl FnMut(ProtocolEvent),
     ) {
         let ours = refused.client_nonce;
         match &mut self.phase {
@@ -312,7 +313,7 @@ impl Core {
                 let blank = ours == [0; 16];
                 if gone == Gone::TokenDead && matches!(binding.logoff, Logoff::Sent(_)) {
                     self.phase = Phase::Stopped;
-                    on_event(BrokerEvent::LoggedOff, &[]);
+                    on_event(ProtocolEvent::LoggedOff);
                 } else if ours == binding.client_nonce {
                     self.disconnect(gone, now, on_event);
                 } else if blank && binding.doubt.is_none() {
@@ -331,7 +332,7 @@ impl Core {
         code: RefusedCode,
         gateway: SocketAddrV4,
         now: Nanos,
-        on_event: &mut impl FnMut(BrokerEvent, &[u8]),
+        on_event: &mut impl FnMut(ProtocolEvent),
     ) {
         if let Some(renewal) = self.renewal.as_mut().filter(|_| code == RefusedCode::BoundElsewhere)
         {
@@ -343,8 +344,8 @@ impl Core {
             return;
         }
         self.locked_out |= matches!(code, RefusedCode::NoSession | RefusedCode::NotAuthorised);
-        let retry_at = if code == RefusedCode::NotLeader {
-            self.pass_over(now)
+        if code == RefusedCode::NotLeader {
+            self.pass_over(now);
         } else {
             self.failures = self.failures.saturating_add(1);
             let rounds = self.failures as usize / self.config.gateways.len();
@@ -353,12 +354,10 @@ impl Core {
                 // The end of a day refuses all brokers at once. Without jitter they would stay in step until the next one.
                 wait = REFUSED_NS_MAX - self.entropy.next() % (REFUSED_NS_MAX / 4);
             }
-            let until = now.plus(wait);
             self.next_gateway();
-            self.phase = Phase::Waiting { until };
-            until
-        };
-        on_event(BrokerEvent::Refused { gateway, why: code, retry_at }, &[]);
+            self.phase = Phase::Waiting { until: now.plus(wait) };
+        }
+        on_event(ProtocolEvent::Refused { gateway, why: code });
     }
 
     fn on_applied(&mut self, applied: &session::Applied, token: Token, now: Nanos) {
@@ -390,7 +389,7 @@ impl Core {
         bytes: &[u8],
         name: SessionName,
         now: Nanos,
-        on_event: &mut impl FnMut(BrokerEvent, &[u8]),
+        on_event: &mut impl FnMut(ProtocolEvent),
     ) {
         // Reports may overtake A. Without a binding nothing tells them from forged ones; they are
         // dropped and asked for after A.
@@ -415,7 +414,7 @@ impl Core {
                 self.reports.confirm(header.sequence);
                 if matches!(binding.logoff, Logoff::Sent(_)) {
                     self.phase = Phase::Stopped;
-                    on_event(BrokerEvent::LoggedOff, &[]);
+                    on_event(ProtocolEvent::LoggedOff);
                     return;
                 }
                 // The day's last report comes after every login. Without a report since this one, the end
@@ -445,7 +444,7 @@ impl Core {
         number: u64,
         block: &[u8],
         now: Nanos,
-        on_event: &mut impl FnMut(BrokerEvent, &[u8]),
+        on_event: &mut impl FnMut(ProtocolEvent),
     ) {
         match self.reports.place(number, block) {
             Place::Old => self.counters.duplicates += 1,
@@ -466,41 +465,24 @@ impl Core {
         number: u64,
         block: &[u8],
         now: Nanos,
-        on_event: &mut impl FnMut(BrokerEvent, &[u8]),
+        on_event: &mut impl FnMut(ProtocolEvent),
     ) {
         self.reports.advance();
         if let Phase::Bound(Binding { ended: Some(since), .. }) = &mut self.phase {
             *since = now;
         }
-        let Ok(report) = Outbound::decode(block) else {
-            let letter = block.first().copied().unwrap_or(0);
-            on_event(BrokerEvent::UnknownReport { number, letter }, block);
-            let answered = Response::decode(block).ok().map(|response| response.request.urn());
-            if let Some(through) = answered.and_then(|urn| self.window.find_urn(urn)) {
-                self.settle(through, now);
-                self.conclude(through, Some(through), now, on_event);
-            }
-            return;
-        };
-        on_event(BrokerEvent::Report { number, report }, block);
-        let through = match report {
-            Outbound::Accepted(m) => self.window.find_urn(m.urn),
-            Outbound::Replaced(m) => self.window.find_urn(m.urn),
-            Outbound::Rejected(m) => self.window.find_urn(m.urn),
-            Outbound::NotApplied(m) => {
-                self.window.mark_not_applied(m.from, m.count);
-                m.from.checked_add(m.count as u64).map(|end| end.saturating_sub(1))
-            }
-            _ => None,
-        };
-        if let Some(through) = through {
-            let named = !matches!(report, Outbound::NotApplied(_));
-            if named {
-                self.settle(through, now);
-            } else if self.window.settle_through(through) {
+        let report = Report::decode(block);
+        on_event(ProtocolEvent::Report { number, report });
+        if let Some(named) = report.answered().and_then(|urn| self.window.find_urn(urn)) {
+            self.settle(named, now);
+            self.conclude(named, Some(named), now, on_event);
+        } else if let Report::NotApplied(m) = report {
+            self.window.mark_not_applied(m.from, m.count);
+            let Some(end) = m.from.checked_add(m.count.into()) else { return };
+            if self.window.settle_through(end.saturating_sub(1)) {
                 self.repeats = 0;
             }
-            self.conclude(through, named.then_some(through), now, on_event);
+            self.conclude(end.saturating_sub(1), None, now, on_event);
         }
     }
 }

@@ -5,7 +5,7 @@
 
 use super::allowance::Pacer;
 use super::config::{BrokerConfig, DEAD_TIME_MS_DEFAULT};
-use super::event::{BrokerEvent, Gone};
+use super::event::{Gone, ProtocolEvent};
 use super::gateways::Leader;
 use super::horizons::Horizons;
 use super::login::{Attempt, Entropy, Pending};
@@ -19,11 +19,11 @@ use rialto_base::wire::session::{Nonce, PacketKeys};
 /// What the connection is doing.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum State {
-    /// Nothing, until [`Broker::login`](super::Broker::login): displaced, logged off, or the day is over.
+    /// Nothing, until [`Session::login`](crate::Session::login): displaced or logged off. A relay also stops at the end of a day.
     Stopped,
     /// Logging in, or waiting to try again.
     LoggingIn,
-    /// Logged in. Messages go out at once until the day ends: see [`Broker::is_bound`](super::Broker::is_bound).
+    /// Logged in. Messages go out at once until the day ends: see [`Session::is_bound`](crate::Session::is_bound).
     Bound,
     /// A logoff was asked for. A binding that is lost before it is answered is renewed first.
     LoggingOff,
@@ -107,69 +107,65 @@ pub(super) enum Phase {
 
 /// Everything but the port, so that both can be borrowed at once.
 #[derive(Debug)]
-pub(super) struct Core {
-    pub config: BrokerConfig,
-    pub entropy: Entropy,
-    pub phase: Phase,
+pub(crate) struct Protocol {
+    pub(super) config: BrokerConfig,
+    pub(super) entropy: Entropy,
+    pub(super) phase: Phase,
     /// Index of the gateway in use.
-    pub gateway: usize,
+    pub(super) gateway: usize,
     /// `None` before the first login.
-    pub leader: Option<Leader>,
+    pub(super) leader: Option<Leader>,
     /// The address in use is the leader's again: all unsettled messages are due.
-    pub repeat_all: bool,
+    pub(super) repeat_all: bool,
     /// Gateways that did not answer in a row, and refusals: the back-off grows with it.
-    pub failures: u32,
+    pub(super) failures: u32,
     /// A bit for each gateway, modulo 64: the last login there got no H in time; that H came later.
-    pub unanswered: u64,
-    pub far: u64,
-    pub last_login_time: Nanos,
+    pub(super) unanswered: u64,
+    pub(super) far: u64,
+    pub(super) last_login_time: Nanos,
     /// A signed login that was given up, neither accepted nor refused: it may be committed yet.
-    pub pending: Option<Pending>,
+    pub(super) pending: Option<Pending>,
     /// Name of the last binding.
-    pub name: Option<SessionName>,
+    pub(super) name: Option<SessionName>,
     /// Its login generation, 0 = none.
-    pub generation: u32,
+    pub(super) generation: u32,
     /// Logins signed since its A: as many generations may be our own.
-    pub signed_logins: u32,
+    pub(super) signed_logins: u32,
     /// A logoff was asked for: the next binding is to be left, too.
-    pub leaving: bool,
-    /// See [`Broker::give_way`](super::Broker::give_way).
-    pub gives_way: bool,
-    /// See [`Broker::give_way_after_loss`](super::Broker::give_way_after_loss).
-    pub gives_way_after_loss: bool,
-    /// With that setting, from an accepted login until the program asks for another one.
-    pub renewal: Option<Renewal>,
-    /// See [`Broker::withdraw_after_refusal`](super::Broker::withdraw_after_refusal).
-    pub withdraws_after_refusal: bool,
-    /// The venue has refused the user or the key since the last binding.
-    pub locked_out: bool,
+    pub(super) leaving: bool,
+    /// No login ends that of another program.
+    pub(super) gives_way: bool,
+    /// From an accepted login until the program asks for another one.
+    pub(super) renewal: Option<Renewal>,
+    /// The venue has refused the user or the key since the last binding. That may last for hours, so no order waits for its end.
+    pub(super) locked_out: bool,
     /// `None`: the venue tells no allowance.
-    pub pacer: Option<Pacer>,
-    /// See [`Broker::ignore_allowance`](super::Broker::ignore_allowance).
-    pub ignores_allowance: bool,
-    pub window: Window,
-    pub reports: Reports,
+    pub(super) pacer: Option<Pacer>,
+    /// No message is refused or delayed for the allowance.
+    pub(super) ignores_allowance: bool,
+    pub(super) window: Window,
+    pub(super) reports: Reports,
     /// Next reference; above `u32::MAX` = used up.
-    pub next_urn: u64,
-    pub horizons: Horizons,
-    pub round_trip: RoundTrip,
+    pub(super) next_urn: u64,
+    pub(super) horizons: Horizons,
+    pub(super) round_trip: RoundTrip,
     /// Careful repetition: one datagram at a time until this number is settled.
-    pub recover_until: u64,
+    pub(super) recover_until: u64,
     /// End (exclusive) and time of the last datagram of a careful repetition.
-    pub chunk: (u64, Nanos),
+    pub(super) chunk: (u64, Nanos),
     /// Wait before each repeat of it.
-    pub chunk_wait_ns: u64,
+    pub(super) chunk_wait_ns: u64,
     /// Times that it was repeated.
-    pub chunk_repeats: u32,
+    pub(super) chunk_repeats: u32,
     /// Repeats in a row without progress.
-    pub repeats: u32,
-    pub counters: BrokerCounters,
+    pub(super) repeats: u32,
+    pub(super) counters: BrokerCounters,
 }
 
-impl Core {
+impl Protocol {
     /// Nothing sent or heard yet; the first login is due at once. Allocates everything. The settings were checked.
-    pub fn new(config: BrokerConfig) -> Core {
-        Core {
+    pub fn new(config: BrokerConfig) -> Protocol {
+        Protocol {
             entropy: Entropy::new(config.seed),
             phase: Phase::Waiting { until: Nanos(0) },
             gateway: 0,
@@ -185,9 +181,7 @@ impl Core {
             signed_logins: 0,
             leaving: false,
             gives_way: false,
-            gives_way_after_loss: false,
             renewal: None,
-            withdraws_after_refusal: false,
             locked_out: false,
             pacer: None,
             ignores_allowance: false,
@@ -206,20 +200,15 @@ impl Core {
         }
     }
 
-    /// Whether a message that the application enters now is taken.
-    pub fn may_take(&self) -> bool {
+    /// Whether a message is taken now. `may_wait`: it may wait for a login that is being renewed.
+    pub fn may_take(&self, may_wait: bool) -> bool {
         match &self.phase {
             Phase::Stopped => false,
             Phase::Bound(binding) => !self.leaving && binding.ended.is_none(),
             Phase::Waiting { .. } | Phase::Login(_) => {
-                self.name.is_some() && self.keeps_unsettled() && !self.leaving
+                may_wait && self.name.is_some() && !self.locked_out && !self.leaving
             }
         }
-    }
-
-    /// Whether messages wait for the next login.
-    pub fn keeps_unsettled(&self) -> bool {
-        self.config.keep_unsettled && !(self.locked_out && self.withdraws_after_refusal)
     }
 
     /// Dead time in ns as granted; an exchange that grants less than a second is not believed.
@@ -229,12 +218,7 @@ impl Core {
     }
 
     /// The binding is gone and the next login begins at once, at the next gateway.
-    pub fn disconnect(
-        &mut self,
-        gone: Gone,
-        now: Nanos,
-        on_event: &mut impl FnMut(BrokerEvent, &[u8]),
-    ) {
+    pub fn disconnect(&mut self, gone: Gone, now: Nanos, on_event: &mut impl FnMut(ProtocolEvent)) {
         self.phase = match gone {
             Gone::Displaced => Phase::Stopped,
             Gone::Silence | Gone::TokenDead => Phase::Waiting { until: now },
@@ -242,6 +226,6 @@ impl Core {
         if gone == Gone::Silence {
             self.next_gateway();
         }
-        on_event(BrokerEvent::Disconnected(gone), &[]);
+        on_event(ProtocolEvent::Disconnected(gone));
     }
 }

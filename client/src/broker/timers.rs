@@ -4,10 +4,11 @@
 
 use std::ops::Range;
 
-use super::event::{BrokerEvent, Gone};
+use super::event::{Gone, ProtocolEvent};
 use super::gateways::REPEATS_PER_GATEWAY;
 use super::login::{Attempt, Step};
-use super::state::{Binding, Core, Logoff, Phase};
+use super::state::{Binding, Logoff, Phase, Protocol};
+use super::window::Keeps;
 use rialto_base::types::*;
 use rialto_base::wire::mold::{
     END_OF_SESSION, HEADER_BYTES, HEARTBEAT, Header, PAYLOAD_BYTES_MAX, PacketBuilder,
@@ -31,13 +32,13 @@ const REPEAT_ALL_MAX: u64 = 500;
 /// An unanswered logoff is repeated after this.
 const LOGOFF_NS: u64 = 20_000_000;
 
-impl Core {
+impl Protocol {
     /// Everything that time brings.
     pub fn on_time(
         &mut self,
         now: Nanos,
         port: &mut impl Port,
-        on_event: &mut impl FnMut(BrokerEvent, &[u8]),
+        on_event: &mut impl FnMut(ProtocolEvent),
     ) {
         self.note_time(now);
         match &self.phase {
@@ -72,7 +73,7 @@ impl Core {
 
     /// Tokens come back, and the age of new messages begins.
     #[inline]
-    pub fn note_time(&mut self, now: Nanos) {
+    pub(crate) fn note_time(&mut self, now: Nanos) {
         self.window.note_time(now);
         self.pacer.iter_mut().for_each(|pacer| pacer.pass(now));
     }
@@ -121,7 +122,7 @@ impl Core {
         &mut self,
         now: Nanos,
         port: &mut impl Port,
-        on_event: &mut impl FnMut(BrokerEvent, &[u8]),
+        on_event: &mut impl FnMut(ProtocolEvent),
     ) {
         self.conclude_applied(now, on_event);
         if let Some(gone) = self.doubt(now, port) {
@@ -141,11 +142,11 @@ impl Core {
             // What K settled and no report concluded shows, too, that reports are missing: then nothing
             // can be said of any message.
             if complete && self.window.all_concluded() {
-                self.withdraw(now, on_event);
+                self.withdraw(Keeps::Nothing, now, on_event);
             } else {
                 self.give_up_all(now, on_event);
             }
-            on_event(BrokerEvent::EndOfDay, &[]);
+            on_event(ProtocolEvent::EndOfDay);
             return;
         }
         let has_overslept = self.renewal.as_mut().is_some_and(|renewal| renewal.has_overslept(now));

@@ -9,18 +9,19 @@
 //! ```
 //!
 //! A number gets its bytes once and never others (session.md 4 and 13): repeats copy the slot. Only the mark of an order
-//! that is too old changes one.
+//! that is too old changes one, and a new login.
 //! Consumes encoded messages and what the exchange said about numbers; produces slots to send and
 //! conclusions in order. Must not know sockets or time sources.
 
 use rialto_base::types::*;
 use rialto_base::wire::mold::LENGTH_BYTES;
-use rialto_base::wire::ouch::WITH_ORIGIN_BYTES_MAX;
+use rialto_base::wire::ouch::{Cancel, REQUEST_BYTES_MAX, Request};
 use rialto_base::wire::session::late_letter;
+use std::num::NonZeroU64;
 
-/// Bytes of the longest message that [`Broker::forward`](super::Broker::forward) takes: an Enter with all instructions, the
+/// Bytes of the longest message that [`Session::forward`](crate::Session::forward) takes: an Enter with all instructions, the
 /// longest origin, and the four other tags that may state their default.
-pub const FORWARD_BYTES_MAX: usize = WITH_ORIGIN_BYTES_MAX + 4 * 3;
+pub const FORWARD_BYTES_MAX: usize = REQUEST_BYTES_MAX + 4 * 3;
 /// Bytes of the longest message sent.
 pub(super) const MESSAGE_BYTES_MAX: usize = FORWARD_BYTES_MAX;
 const _: () = assert!(MESSAGE_BYTES_MAX <= u8::MAX as usize);
@@ -36,6 +37,8 @@ pub(super) struct Slot {
     pub transmissions: u16,
     /// URN that the message brings, 0 for X, Q and what was forwarded.
     pub urn: Urn,
+    /// The number under which the program knows it: that of its first try. `None` for a placeholder.
+    pub known_as: Option<NonZeroU64>,
     /// When its age began. Before [`Window::note_time`]: how long it had waited when it was taken, ns.
     since: Nanos,
     /// First transmission.
@@ -44,6 +47,8 @@ pub(super) struct Slot {
     pub last_sent: Nanos,
     /// An N covered it.
     pub not_applied: bool,
+    /// How often it may still be taken again under a new number. Only a cancel may.
+    pub retries: u8,
     /// Transmitted again after a wait in vain.
     repeated: bool,
     bytes: [u8; MESSAGE_BYTES_MAX],
@@ -59,9 +64,18 @@ impl Slot {
         since: Nanos(0),
         first_sent: Nanos(0),
         last_sent: Nanos(0),
+        known_as: None,
         not_applied: false,
+        retries: 0,
         repeated: false,
     };
+
+    /// A message that only uses up its number: a cancel of URN 0, which no order has.
+    fn placeholder() -> Slot {
+        let (mut slot, request) = (Slot::EMPTY, Request::from(Cancel::new(Urn(0), Quantity(0))));
+        slot.len = request.encode(&mut slot.bytes) as u8;
+        Slot { kind: request.letter(), ..slot }
+    }
 
     /// Transmitted, and never waited for in vain: its answer tells a round trip.
     pub fn is_clean(&self) -> bool {
@@ -72,6 +86,14 @@ impl Slot {
     pub fn message(&self) -> &[u8] {
         &self.bytes[..self.len as usize]
     }
+}
+
+/// Which unsettled messages stay when the others are withdrawn.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Keeps {
+    Nothing,
+    /// Those that may be retried.
+    Cancels,
 }
 
 /// The ring. Every number `base..next` has a slot.
@@ -175,6 +197,7 @@ impl Window {
         (slot.kind, slot.urn, slot.transmissions) = (kind, urn, 0);
         (slot.first_sent, slot.last_sent) = (Nanos(0), Nanos(0));
         (slot.not_applied, slot.repeated) = (false, false);
+        (slot.known_as, slot.retries) = (NonZeroU64::new(sequence), 0);
         slot.since = Nanos(0);
         let len = fill(&mut slot.bytes);
         assert!(0 < len && len <= MESSAGE_BYTES_MAX, "message longer than a slot");
@@ -182,6 +205,20 @@ impl Window {
         self.undated = self.undated.min(sequence);
         self.next += 1;
         Some(sequence)
+    }
+
+    /// The message `sequence` may be retried so often, and stays at a new login.
+    pub fn allow_retries(&mut self, sequence: u64, retries: u8) {
+        self.slots[self.index(sequence)].retries = retries;
+    }
+
+    /// Takes `slot`, which was just concluded and may be retried, under the next number.
+    pub fn retry(&mut self, slot: &Slot) {
+        assert!(self.free() > 0, "its own place is free");
+        let retries = slot.retries - 1;
+        self.slots[self.index(self.next)] =
+            Slot { not_applied: false, repeated: true, retries, ..*slot };
+        self.next += 1;
     }
 
     /// The message that was pushed last had waited for `ns` before. No effect after [`Window::note_time`].
@@ -272,14 +309,21 @@ impl Window {
         Some((sequence, slot))
     }
 
-    /// Takes back the youngest message that is not known to be applied.
-    pub fn withdraw_last(&mut self) -> Option<(u64, Slot)> {
-        if self.next == self.settled {
-            return None;
+    /// Takes back the messages that are not known to be applied, the youngest first, and shows each to `on_withdrawn`. One that
+    /// stays keeps its number, so placeholders take those before it.
+    pub fn withdraw(&mut self, keeps: Keeps, mut on_withdrawn: impl FnMut(&Slot)) {
+        for sequence in (self.settled..self.next).rev() {
+            let slot = &mut self.slots[self.index(sequence)];
+            if keeps == Keeps::Cancels && slot.retries > 0 {
+                continue;
+            }
+            on_withdrawn(slot);
+            match sequence + 1 == self.next {
+                true => self.next = sequence,
+                false => *slot = Slot::placeholder(),
+            }
         }
-        self.next -= 1;
         self.cursor = self.cursor.min(self.next);
-        Some((self.next, self.slots[self.index(self.next)]))
     }
 
     /// A new binding in which the exchange has applied through `applied`: what is above it is to

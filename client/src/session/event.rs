@@ -2,7 +2,7 @@
 
 #[cfg(doc)]
 use super::Session;
-use crate::broker::{Execution, Gone, OwnOrder, Settled, SettledBy};
+use crate::broker::{Execution, Gone, LoggedIn, OwnOrder, Settled, SettledBy};
 use crate::{Error, Report};
 use rialto_base::types::*;
 use rialto_base::wire::session::RefusedCode;
@@ -12,6 +12,8 @@ use std::fmt;
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum Event {
+    /// The exchange has accepted a login. [`Session::cancel_all`] works from now on. The earlier reports of the day follow.
+    LoggedIn(LoggedIn),
     /// The session is logged in, and all earlier reports of the day were delivered. It takes orders from now on. Comes
     /// again after each new login.
     Ready,
@@ -111,9 +113,9 @@ impl Update {
         match self.report {
             Report::System(m) => it.code = m.code,
             Report::Replaced(m) => it.old_urn = m.old_urn,
-            Report::Canceled(m, refused) => {
+            Report::Canceled(m) => {
                 (it.quantity, it.code, it.reject_reason) =
-                    (m.decrement, m.reason, refused.unwrap_or(0))
+                    (m.decrement, m.reason, m.refused.unwrap_or(0))
             }
             Report::Executed(m) => {
                 (it.quantity, it.price, it.match_number, it.code) =
@@ -143,6 +145,7 @@ impl fmt::Display for Event {
                     SettledBy::Unknown => "may have been applied: look at the open orders",
                 }
             }
+            Event::LoggedIn(_) => "the login is accepted; reading the earlier reports",
             Event::Ready => "logged in",
             Event::Disconnected(Gone::Displaced) => "another program has logged in as this user",
             Event::Disconnected(_) => "disconnected; logging in again",

@@ -3,9 +3,10 @@
 use anyhow::{Context, bail};
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::*;
-use rialto_client::broker::{
-    Broker, BrokerConfig, BrokerEvent, NewOrder, SendError, SettledBy, TimeInForce,
-};
+use rialto_base::wire::ouch;
+use rialto_client::Error;
+use rialto_client::broker::{BrokerConfig, NewOrder, SettledBy, TimeInForce};
+use rialto_client::{Event, Session};
 use rialto_control::config::Config;
 use rialto_load::flow::{FlowCommand, FlowOp, Synthetic, SyntheticOptions};
 use rialto_net::UdpPort;
@@ -43,7 +44,7 @@ impl Traded {
 }
 
 struct Desk {
-    broker: Broker<UdpPort>,
+    broker: Session<UdpPort>,
     /// Number and due time of orders without an answer.
     waiting: VecDeque<(u64, u64)>,
 }
@@ -64,8 +65,8 @@ impl Trader {
         let desk = |session: &rialto_control::config::SessionConfig| -> anyhow::Result<Desk> {
             let port = UdpPort::bind(SocketAddrV4::new(Ipv4Addr::LOCALHOST, 0))?;
             let gateway = config.gateways();
-            let broker = BrokerConfig::new(session.spec.user, session.key, gateway);
-            Ok(Desk { broker: Broker::new(broker, port)?, waiting: VecDeque::new() })
+            let broker = BrokerConfig::relay(session.spec.user, session.key, gateway);
+            Ok(Desk { broker: Session::new(broker, port)?, waiting: VecDeque::new() })
         };
         let own = config.sessions.iter().filter(|session| !session.services);
         let desks = own.map(desk).collect::<anyhow::Result<Vec<_>>>()?;
@@ -130,7 +131,7 @@ impl Trader {
         for Desk { broker, waiting } in desks {
             broker.flush(Nanos(now()));
             work += broker.poll(Nanos(now()), |event| {
-                let BrokerEvent::Settled(settled) = event else { return };
+                let Event::Settled(settled) = event else { return };
                 while let Some((sequence, due)) = waiting.front().copied()
                     && sequence <= settled.sequence
                 {
@@ -154,7 +155,7 @@ impl Trader {
                     order.tif = TimeInForce::Immediate;
                 }
                 let desk = &mut self.desks[index];
-                desk.broker.enter(&order).map(|sent| {
+                desk.broker.send(&order).map(|sent| {
                     desk.waiting.push_back((sent.sequence, due));
                     if row.op == FlowOp::New {
                         self.orders.insert(row.order_id, (index, sent.urn, row.quantity.0));
@@ -173,11 +174,11 @@ impl Trader {
                 if total == 0 {
                     self.orders.remove(&row.order_id);
                 }
-                self.desks[index].broker.cancel(urn, Quantity(total)).map(|_| ())
+                self.desks[index].broker.send(ouch::Cancel::new(urn, Quantity(total))).map(|_| ())
             }
         };
         match result {
-            Ok(()) | Err(SendError::WindowFull | SendError::NotLoggedIn) => Ok(()),
+            Ok(()) | Err(Error::WindowFull | Error::NotReady(_)) => Ok(()),
             Err(error) => bail!("a broker cannot send: {error}"),
         }
     }

@@ -5,18 +5,14 @@
 //! words mean.
 
 use rialto_base::types::*;
-use rialto_base::wire::ouch::{self, Inbound};
-use rialto_client::broker::FORWARD_BYTES_MAX;
+use rialto_base::wire::ouch::{self, Request};
 use rialto_exchange::event::{Event, EventBody};
 
 /// The OUCH message of a note; `None` for more than 64 bytes of words.
 pub fn message(words: &str) -> Option<Vec<u8>> {
     let origin = Origin { key: LongText::new(words)?, ..Origin::default() };
-    let cancel = Inbound::Cancel(ouch::Cancel { urn: Urn(0), quantity: Quantity(0) });
-    let mut bytes = vec![0; FORWARD_BYTES_MAX];
-    let length = ouch::encode_with_origin(&cancel, &origin, &mut bytes);
-    bytes.truncate(length);
-    Some(bytes)
+    let cancel = ouch::Cancel { urn: Urn(0), quantity: Quantity(0), origin: Some(origin) };
+    Some(Request::Cancel(cancel).to_bytes())
 }
 
 /// Who has sent the note that `event` may be, and its words. Any session can send any words, so check whose they are.

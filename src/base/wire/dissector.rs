@@ -2,8 +2,6 @@
 
 use super::itch::FeedMessage;
 use super::layout::{Field, Form, Layout, Wire};
-use super::ouch::instructions::{LAST_DATE, STOP_PRICE};
-use super::ouch::requests::{REQUESTS, RESPONSES};
 use super::ouch::*;
 use super::{mold, session};
 
@@ -28,13 +26,41 @@ fn rows(layouts: &[Layout]) -> String {
     layouts.iter().map(|m| row(m.letter.unwrap(), m.name, &words(m.fields, 0))).collect()
 }
 
-/// Mass cancel, disable and enable, whose fields begin at `start`, behind those of `head`.
-fn requests(letters: [u8; 3], head: &str, start: usize) -> String {
-    let all = [MassCancel::LAYOUT, SwitchEntry::LAYOUT, SwitchEntry::LAYOUT];
-    let fields = |at: usize| format!("{head}{}", words(all[at].fields, start));
-    (0..3)
-        .map(|at| row(letters[at], ["MassCancel", "Disable", "Enable"][at], &fields(at)))
-        .collect()
+/// Rows for messages that have the fields of `layout` under other letters and names.
+fn rows_like(layout: Layout, kinds: &[(u8, &str)]) -> String {
+    kinds.iter().map(|&(letter, name)| row(letter, name, &words(layout.fields, 0))).collect()
+}
+
+fn requests() -> String {
+    [
+        rows(&[Enter::LAYOUT, Replace::LAYOUT, Cancel::LAYOUT]),
+        row(b'Q', "Query", ""),
+        rows_like(Enter::LAYOUT, &[(b'o', "LateEnter")]),
+        rows_like(Replace::LAYOUT, &[(b'u', "LateReplace")]),
+        rows(&[MassCancel::LAYOUT]),
+        rows_like(SwitchEntry::LAYOUT, &[(b'D', "Disable"), (b'E', "Enable")]),
+    ]
+    .concat()
+}
+
+fn reports() -> String {
+    let layouts = [
+        SystemEvent::LAYOUT,
+        Accepted::LAYOUT,
+        Replaced::LAYOUT,
+        Canceled::LAYOUT,
+        Executed::LAYOUT,
+        Rejected::LAYOUT,
+        CancelRefused::LAYOUT,
+        QueryResponse::LAYOUT,
+        NotApplied::LAYOUT,
+        Restated::LAYOUT,
+        Broken::LAYOUT,
+    ];
+    let mass_cancel = format!("{}, symbol {} 8 Text", words(Done::LAYOUT.fields, 0), Done::SIZE);
+    rows(&layouts)
+        + &row(b'X', "MassCancel", &mass_cancel)
+        + &rows_like(Done::LAYOUT, &[(b'G', "Disable"), (b'K', "Enable")])
 }
 
 fn tables() -> String {
@@ -47,25 +73,13 @@ fn tables() -> String {
         Applied::LAYOUT,
         Allowance::LAYOUT,
     ];
-    let inbound = rows(&[Enter::LAYOUT, Replace::LAYOUT, Cancel::LAYOUT]) + &row(b'Q', "Query", "");
-    let late = row(b'o', "LateEnter", &words(Enter::LAYOUT.fields, 0))
-        + &row(b'u', "LateReplace", &words(Replace::LAYOUT.fields, 0));
-    let outbound = rows(Outbound::LAYOUTS) + &rows(&[Restated::LAYOUT, Broken::LAYOUT]);
-    let ours = [
-        (REFUSED_REPLACE_TAG, "RefusedReplace"),
-        (ORIGIN_TAG, "Origin"),
-        (STOP_PRICE, "StopPrice"),
-        (LAST_DATE, "LastDate"),
-        (KEEP_TAG, "KeepOld"),
-    ];
-    let standard = (0..=u8::MAX).filter_map(|number| Some((number, tag_name(number)?)));
-    let tags = standard.chain(ours).map(|(number, name)| format!("[{number}] = \"{name}\","));
+    let tags = TAGS.map(|tag| format!("[{}] = \"{}\",", tag.tag, tag.name));
     let tables = [
         ("OWN", rows(&own)),
-        ("INBOUND", inbound + &late + &requests(REQUESTS, "", 1)),
-        ("OUTBOUND", outbound + &requests(RESPONSES, "timestamp 1 8 Number, ", 9)),
+        ("INBOUND", requests()),
+        ("OUTBOUND", reports()),
         ("FEED", rows(FeedMessage::LAYOUTS)),
-        ("TAGS", format!("    {}\n", tags.collect::<Vec<_>>().join(" "))),
+        ("TAGS", format!("    {}\n", tags.join(" "))),
     ];
     let tables = tables.map(|(name, rows)| format!("local {name} = {{\n{rows}}}\n")).concat();
     format!("local HEADER = \"{}\"\n{tables}", words(mold::Header::LAYOUT.fields, 0))

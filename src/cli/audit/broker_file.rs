@@ -9,13 +9,13 @@ use super::restarts::Restarts;
 use crate::cli::witness::evidence::{EvidenceReader, FIGURES};
 use anyhow::Context;
 use rialto_base::types::*;
-use rialto_base::wire::ouch::{self, Inbound, Outbound};
+use rialto_base::wire::ouch::{self, Report, Request};
 use std::path::{Path, PathBuf};
 
 /// A message and what became of it.
 #[derive(Clone, Copy, Debug)]
 pub struct Message {
-    pub inbound: Inbound,
+    pub inbound: Request,
     /// `R`, `K`, `N`, `W`, `?`; 0 = none.
     pub conclusion: u8,
     /// How often the log says that it was applied.
@@ -89,7 +89,7 @@ impl BrokerFile {
             let (first, time) = (record.number(0), record.time);
             match record.letter {
                 b'M' => {
-                    let inbound = ouch::decode_inbound(record.rest(12)).ok();
+                    let inbound = ouch::Request::decode(record.rest(12)).ok();
                     let inbound = inbound.with_context(|| {
                         format!("{}: message {first} cannot be read", path.display())
                     })?;
@@ -138,7 +138,7 @@ impl BrokerFile {
         &mut self,
         name: &str,
         sequence: u64,
-        inbound: Inbound,
+        inbound: Request,
         sent: Nanos,
         faults: &mut Faults,
     ) {
@@ -150,10 +150,10 @@ impl BrokerFile {
             return;
         }
         let (urn, entered) = match inbound {
-            Inbound::Enter(m) => (m.urn, m.quantity.0),
+            Request::Enter(m) => (m.urn, m.quantity.0),
             // States what was executed before, too: at least nothing beyond it may execute.
-            Inbound::Replace(m) => (m.urn, m.quantity.0),
-            Inbound::Cancel(_) | Inbound::Query => (Urn(0), 0),
+            Request::Replace(m) => (m.urn, m.quantity.0),
+            _ => (Urn(0), 0),
         };
         if urn != Urn(0) {
             let order = self.order(urn);
@@ -201,20 +201,12 @@ impl BrokerFile {
         }
         self.next_report = number + 1;
         self.reports += 1;
-        let report = match Outbound::decode(bytes) {
-            Ok(report) => report,
-            // Such as a bust. It is compared with the log like every report.
-            Err(ouch::OutboundError::UnknownType(_)) => return,
-            Err(_) => {
-                faults.add(|| format!("{name}: report {number} cannot be read"));
-                return;
-            }
-        };
+        let report = Report::decode(bytes);
         let (urn, refused) = match report {
-            Outbound::Accepted(m) => (m.urn, false),
-            Outbound::Replaced(m) => (m.urn, false),
-            Outbound::Rejected(m) => (m.urn, true),
-            Outbound::Executed(m) => {
+            Report::Accepted(m) => (m.urn, false),
+            Report::Replaced(m) => (m.urn, false),
+            Report::Rejected(m) => (m.urn, true),
+            Report::Executed(m) => {
                 self.executions.push((m.match_number.0, m.quantity.0));
                 let order = self.order(m.urn);
                 order.executed = order.executed.saturating_add(m.quantity.0);
@@ -226,6 +218,10 @@ impl BrokerFile {
                 }
                 return;
             }
+            Report::Unknown(_) => {
+                return faults.add(|| format!("{name}: report {number} cannot be read"));
+            }
+            // Such as a bust. It is compared with the log like every report.
             _ => return,
         };
         let order = self.order(urn);

@@ -7,7 +7,7 @@
 use super::Faults;
 use super::broker_file::BrokerFile;
 use super::day::Told;
-use rialto_base::wire::ouch::Inbound;
+use rialto_base::wire::ouch::Request;
 use rialto_exchange::command::{MessageBody, MessageHead, Verdict};
 use rialto_exchange::event::EventBody;
 use std::collections::BTreeMap;
@@ -82,17 +82,17 @@ pub(super) fn applied(
 }
 
 /// The fields that say what is wanted.
-fn same(sent: &Inbound, logged: &MessageBody) -> bool {
+fn same(sent: &Request, logged: &MessageBody) -> bool {
     match (sent, logged) {
-        (Inbound::Enter(s), MessageBody::Enter(l) | MessageBody::EnterWith(l, _)) => {
+        (Request::Enter(s), MessageBody::Enter(l) | MessageBody::EnterWith(l, _)) => {
             (s.urn, s.side, s.quantity, s.symbol, s.price, s.tif)
                 == (l.urn, l.side, l.quantity, l.symbol, l.price, l.tif)
         }
-        (Inbound::Replace(s), MessageBody::Replace(l)) => {
+        (Request::Replace(s), MessageBody::Replace(l)) => {
             (s.old_urn, s.urn, s.quantity, s.price) == (l.old_urn, l.urn, l.quantity, l.price)
         }
-        (Inbound::Cancel(s), MessageBody::Cancel(l)) => (s.urn, s.quantity) == (l.urn, l.quantity),
-        (Inbound::Query, MessageBody::Query) => true,
+        (Request::Cancel(s), MessageBody::Cancel(l)) => (s.urn, s.quantity) == (l.urn, l.quantity),
+        (Request::Query, MessageBody::Query) => true,
         _ => false,
     }
 }

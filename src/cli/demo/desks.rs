@@ -10,8 +10,9 @@ use crate::cli::witness::records;
 use anyhow::{Context, ensure};
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::*;
-use rialto_base::wire::ouch::{Inbound, Outbound};
-use rialto_client::broker::{BrokerConfig, BrokerEvent, LoggedIn, OwnOrders, Sent};
+use rialto_base::wire::ouch::{Report, Request};
+use rialto_client::broker::{BrokerConfig, LoggedIn, OwnOrders, Sent};
+use rialto_client::{Event, Update};
 use rialto_load::flow::{FlowCommand, FlowOp};
 use rialto_load::{Driver, Message, Observer, Pace};
 use rialto_net::{AnyPort, LossyPort, UdpPort};
@@ -69,7 +70,7 @@ pub fn driver<O: Observer>(
             ppm => AnyPort::Lossy(LossyPort::new(port, 1_000 + index as u64, ppm)),
         };
         let name = User::new(&user(index)).context("user name")?;
-        let config = BrokerConfig::new(name, key(index), plan.gateways());
+        let config = BrokerConfig::relay(name, key(index), plan.gateways());
         anyhow::Ok((BrokerConfig { resend_max_ns: plan.resend_max_ns, ..config }, port))
     };
     let sessions = (0..BROKERS).map(session).collect::<Result<_, _>>()?;
@@ -142,7 +143,7 @@ impl Observer for Evidence {
         if let (Some(file), Ok(())) = (self.files.get_mut(seat), &self.written) {
             let message = match message {
                 Message::Enter(order) => records::enter(order, sent.urn),
-                Message::Cancel(cancel) => Inbound::Cancel(*cancel),
+                Message::Cancel(cancel) => Request::Cancel(*cancel),
             };
             self.written = records::message(file, sent, &message, self.clock.now());
         }
@@ -158,18 +159,18 @@ impl Observer for Evidence {
         }
     }
 
-    fn on_event(&mut self, seat: usize, event: &BrokerEvent, block: &[u8], now: Nanos) {
+    fn on_event(&mut self, seat: usize, event: &Event, now: Nanos) {
         let today = &mut self.today[seat];
         // A new day has a new name. Only a change within the day is a fault for the audit.
-        if today.login.is_none() && matches!(event, BrokerEvent::SessionChanged { .. }) {
+        if today.login.is_none() && matches!(event, Event::NewSession { .. }) {
             return;
         }
         if let (Some(file), Ok(())) = (self.files.get_mut(seat), &self.written) {
-            self.written = records::event(file, event, block, now);
+            self.written = records::event(file, event, now);
         }
         let report = match event {
-            BrokerEvent::Report { report, .. } => report,
-            BrokerEvent::LoggedIn(login) => {
+            Event::Report(Update { report, .. }) => report,
+            Event::LoggedIn(login) => {
                 today.login.get_or_insert(*login);
                 return;
             }
@@ -180,15 +181,15 @@ impl Observer for Evidence {
         }
         let row = |urn| self.rows.as_ref()?.get(&(seat, urn)).copied();
         match report {
-            Outbound::Accepted(m) => {
+            Report::Accepted(m) => {
                 self.references.extend(row(m.urn).map(|(id, _)| (id, m.order_ref.0)))
             }
-            Outbound::Executed(m) => {
+            Report::Executed(m) => {
                 if let Some((_, Some(at))) = row(m.urn) {
                     self.expected[at].matches.push(m.match_number.0);
                 }
             }
-            Outbound::Canceled(m) => today.expired += u64::from(matches!(m.reason, b'T' | b'E')),
+            Report::Canceled(m) => today.expired += u64::from(matches!(m.reason, b'T' | b'E')),
             _ => {}
         }
     }

@@ -8,9 +8,10 @@ use anyhow::bail;
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::*;
 use rialto_base::wire::itch::FeedMessage;
-use rialto_base::wire::ouch::{self, Instructions, Outbound};
+use rialto_base::wire::ouch::{Instructions, Report};
 use rialto_client::broker::*;
 use rialto_client::subscriber::*;
+use rialto_client::{Event, Session, Update};
 use rialto_load::{Driver, Observer};
 use rialto_net::{AnyPort, LossyPort, UdpPort};
 use rialto_node::say;
@@ -125,18 +126,19 @@ pub struct Reports {
 }
 
 impl Observer for Reports {
-    fn on_event(&mut self, seat: usize, event: &BrokerEvent, block: &[u8], _now: Nanos) {
-        if !matches!(event, BrokerEvent::Report { .. } | BrokerEvent::UnknownReport { .. }) {
-            return;
-        }
-        self.own[seat].apply_block(block);
-        if let BrokerEvent::Report { report: report @ Outbound::Rejected(_), .. } = event {
-            self.refused = Some(Words(report).to_string());
-        } else if let BrokerEvent::Report { report: Outbound::Executed(m), .. } = event {
-            say!("    {}: {} executed at {}", user(seat), m.quantity.0, price(m.price));
-        } else if let Ok(notice @ ouch::Notice::Restated(m)) = ouch::Notice::decode(block) {
-            self.restated.push(m.reason);
-            say!("    {}: {}", user(seat), NoticeWords(&notice));
+    fn on_event(&mut self, seat: usize, event: &Event, _now: Nanos) {
+        let Event::Report(Update { report, .. }) = event else { return };
+        self.own[seat].apply(report);
+        match report {
+            Report::Rejected(_) => self.refused = Some(report.to_string()),
+            Report::Executed(m) => {
+                say!("    {}: {} executed at {}", user(seat), m.quantity.0, price(m.price))
+            }
+            Report::Restated(m) => {
+                self.restated.push(m.reason);
+                say!("    {}: {report}", user(seat));
+            }
+            _ => {}
         }
     }
 }
@@ -183,7 +185,7 @@ impl<'a> Floor<'a> {
 
     /// Waits until every broker is logged in.
     pub fn log_in(&mut self) -> anyhow::Result<()> {
-        self.until("the logins", |floor| floor.driver.brokers().iter().all(Broker::is_caught_up))
+        self.until("the logins", |floor| floor.driver.brokers().iter().all(Session::is_caught_up))
     }
 
     /// Enters an order, and waits for its reports.
@@ -197,7 +199,9 @@ impl<'a> Floor<'a> {
         let limit =
             if order.price == Price::MARKET { "any price".into() } else { price(order.price) };
         say!("  {} {side} {} at {limit}{}", user(broker), order.quantity.0, KindWords(&with));
-        self.driver.brokers()[broker].enter_with(&order, with, None)?;
+        let tif = if with.stop.is_some() { TimeInForce::Day } else { order.tif };
+        self.driver.brokers()[broker]
+            .send(&rialto_client::Order::of_parts(NewOrder { tif, ..order }, with))?;
         self.until("the answer to an order", |floor| {
             floor.driver.brokers()[broker].unsettled() == 0
         })?;

@@ -11,7 +11,8 @@ use rialto_base::agent::Agent;
 use rialto_base::clock::{Clock, ManualClock, SystemClock};
 use rialto_base::random::SplitMix64;
 use rialto_base::types::*;
-use rialto_client::broker::{Broker, BrokerConfig, NewOrder};
+use rialto_client::Session;
+use rialto_client::broker::{BrokerConfig, NewOrder};
 use rialto_control::config::{AgentName, Config, DayEnd, Durability};
 use rialto_load::flow::{SymbolFlow, SyntheticOptions};
 use rialto_net::{AnyPort, MemoryNetwork, MemoryPort};
@@ -110,7 +111,7 @@ impl Market<'_> {
 struct Day {
     clock: ManualClock,
     venue: Assembly,
-    brokers: Vec<Broker<MemoryPort>>,
+    brokers: Vec<Session<MemoryPort>>,
 }
 
 impl Day {
@@ -128,20 +129,20 @@ impl Day {
             assemble(config, Surroundings { clock: clock.clone(), storage, hot, ports, entropy })?;
         let broker = |index: usize| {
             let name = User::new(&user(index)).context("user name")?;
-            let mut options = BrokerConfig::new(name, key(index), vec![gateway]);
+            let mut options = BrokerConfig::relay(name, key(index), vec![gateway]);
             options.dead_time_ms = SESSION_TIMEOUT_MS;
             let port = network.bind(SocketAddrV4::new(*gateway.ip(), 1 + index as u16))?;
-            Ok(Broker::new(options, port)?)
+            Ok(Session::new(options, port)?)
         };
         let brokers = (0..BROKERS).map(broker).collect::<anyhow::Result<_>>()?;
         let mut day = Day { clock, venue, brokers };
-        day.wait("the logins", |day| day.brokers.iter().all(Broker::is_caught_up))?;
+        day.wait("the logins", |day| day.brokers.iter().all(Session::is_caught_up))?;
         Ok(day)
     }
 
     /// Sends an order at once. The venue sees the orders in the order of these calls, at the next [`Day::pass`].
     fn send(&mut self, broker: usize, order: &NewOrder) -> anyhow::Result<()> {
-        self.brokers[broker].enter(order).context("a broker cannot send")?;
+        self.brokers[broker].send(order).context("a broker cannot send")?;
         self.brokers[broker].flush(self.clock.now());
         Ok(())
     }
@@ -179,8 +180,8 @@ impl Day {
     /// Logs the brokers off and stops the venue. With `ends` the day ends at that time; without, it stays open.
     fn leave(mut self, ends: Option<Nanos>) -> anyhow::Result<()> {
         self.wait("the last answers", |day| day.brokers.iter().all(|b| b.unsettled() == 0))?;
-        self.brokers.iter_mut().for_each(Broker::logoff);
-        self.wait("the logoffs", |day| !day.brokers.iter().any(Broker::is_bound))?;
+        self.brokers.iter_mut().for_each(Session::logoff);
+        self.wait("the logoffs", |day| !day.brokers.iter().any(Session::is_bound))?;
         if let Some(ends) = ends {
             self.pass(ends.since(self.clock.now()));
             self.wait("its end", |day| day.venue.status.day_over().is_some())?;

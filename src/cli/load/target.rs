@@ -6,7 +6,8 @@ use crate::cli::text::money;
 use anyhow::{Context, ensure};
 use rialto_base::clock::SystemClock;
 use rialto_base::types::*;
-use rialto_client::broker::{Broker, BrokerConfig, StartAt};
+use rialto_client::Session;
+use rialto_client::broker::{BrokerConfig, StartAt};
 use rialto_client::subscriber::{FeedAddresses, FeedHandler, FeedOptions};
 use rialto_control::config::{Config, SessionConfig};
 use rialto_control::practice;
@@ -117,12 +118,12 @@ impl Target {
         let config = |&(user, key): &(User, [u8; 32])| BrokerConfig {
             start_at: StartAt::Live,
             packet_mac: a.mac,
-            ..BrokerConfig::new(user, key, self.gateways.clone())
+            ..BrokerConfig::relay(user, key, self.gateways.clone())
         };
         let sessions = self.sessions.iter().map(config).zip(ports).collect();
         let mut driver = Driver::new(sessions, self.symbols.clone(), clock, ())?;
         // It must not throw a broker's own program out.
-        driver.brokers().iter_mut().for_each(Broker::give_way);
+        driver.brokers().iter_mut().for_each(Session::give_way);
         errand.into_iter().for_each(|errand| driver.set_errand(errand));
         if let Some(([group_a, group_b], repair)) = self.feed.clone() {
             let addresses = FeedAddresses::new([group_a, group_b], interface, repair);

@@ -7,7 +7,7 @@ use super::requests::Progress;
 use super::session::Session;
 use anyhow::bail;
 use rialto_base::types::*;
-use rialto_client::broker::{Broker, OrderFilter, OrderState, OwnOrder};
+use rialto_client::broker::{OrderFilter, OrderState, OwnOrder};
 use rialto_client::{Error, Report};
 use rialto_net::UdpPort;
 use rialto_node::text::counted;
@@ -35,7 +35,7 @@ impl Fate {
     /// Takes over what a report changed; `order` is its order afterwards. One that is not among `fates` is none of ours.
     pub(super) fn note(fates: &mut BTreeMap<Urn, Fate>, report: &Report, order: Option<OwnOrder>) {
         let (urn, fate) = match (report, order.map(|order| order.state)) {
-            (Report::Canceled(m, _), Some(OrderState::Canceled)) => {
+            (Report::Canceled(m), Some(OrderState::Canceled)) => {
                 let asked = m.reason == CancelReason::User as u8;
                 (m.urn, if asked { Fate::Canceled } else { Fate::Gone })
             }
@@ -118,8 +118,11 @@ impl Session {
     }
 
     /// Prints reports until the connection's messages are as `is_done` wants them.
-    fn await_window(&mut self, is_done: fn(&Broker<UdpPort>) -> bool) -> anyhow::Result<()> {
-        self.print_until(|this| this.broker.session(|session| is_done(session.broker())))
+    fn await_window(
+        &mut self,
+        is_done: fn(&rialto_client::Session<UdpPort>) -> bool,
+    ) -> anyhow::Result<()> {
+        self.print_until(|this| this.broker.session(|session| is_done(&*session)))
             .map_err(|stop| self.in_doubt(stop))
     }
 }
@@ -127,11 +130,11 @@ impl Session {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use rialto_base::wire::ouch::{self, Outbound};
-    use rialto_client::broker::{Change, OwnOrders};
+    use rialto_base::wire::ouch::{self, Report};
+    use rialto_client::broker::OwnOrders;
 
-    fn accepted(urn: u32) -> Outbound {
-        Outbound::Accepted(ouch::Accepted {
+    fn accepted(urn: u32) -> Report {
+        Report::Accepted(ouch::Accepted {
             timestamp: 0,
             urn: Urn(urn),
             side: Side::Buy,
@@ -147,16 +150,17 @@ mod tests {
             state: b'L',
             cl_ord_id: ClOrdId::BLANK,
             appendage: ouch::Appendage::default(),
+            short: None,
         })
     }
 
-    fn canceled(urn: u32, shares: u32, reason: u8) -> Outbound {
+    fn canceled(urn: u32, shares: u32, reason: u8) -> Report {
         let (urn, decrement) = (Urn(urn), Quantity(shares));
-        Outbound::Canceled(ouch::Canceled { timestamp: 0, urn, decrement, reason })
+        Report::Canceled(ouch::Canceled { timestamp: 0, urn, decrement, reason, refused: None })
     }
 
-    fn executed(urn: u32, shares: u32) -> Outbound {
-        Outbound::Executed(ouch::Executed {
+    fn executed(urn: u32, shares: u32) -> Report {
+        Report::Executed(ouch::Executed {
             timestamp: 0,
             urn: Urn(urn),
             quantity: Quantity(shares),
@@ -168,7 +172,7 @@ mod tests {
 
     #[test]
     fn each_order_has_the_fate_that_its_reports_tell() {
-        let mut own = OwnOrders::new();
+        let mut own = OwnOrders::default();
         (1..=6).for_each(|urn| _ = own.apply(&accepted(urn)));
         let mut fates: BTreeMap<Urn, Fate> = (1..=5).map(|urn| (Urn(urn), Fate::Open)).collect();
         let refused = ouch::CancelRefused { timestamp: 0, urn: Urn(4) };
@@ -177,15 +181,12 @@ mod tests {
             canceled(1, 6, b'U'),
             executed(2, 10),
             canceled(3, 10, b'Z'),
-            Outbound::CancelRefused(refused),
+            Report::CancelRefused(refused),
             canceled(6, 10, b'U'), // not asked for
         ];
         for report in &reports {
-            let order = match own.apply(report).unwrap() {
-                Change::Executed { order, .. } | Change::Canceled { order, .. } => Some(order),
-                _ => None,
-            };
-            Fate::note(&mut fates, &Report::of(*report, &[]), order);
+            let order = own.apply(report).order;
+            Fate::note(&mut fates, report, order);
         }
         let found: Vec<Fate> = fates.into_values().collect();
         assert_eq!(found, [Fate::Canceled, Fate::Gone, Fate::Gone, Fate::Refused, Fate::Open]);

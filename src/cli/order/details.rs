@@ -5,12 +5,12 @@
 
 use super::list::running_day;
 use rialto_base::types::*;
-use rialto_base::wire::ouch::{Cross, GoodTill, Instructions, REPORT_BYTES_MAX};
+use rialto_base::wire::ouch::{Cross, GoodTill, Instructions};
 use rialto_client::Report;
 use rialto_client::broker::{RejectWords, cancel_cause, reject_text};
 use rialto_control::config::Config;
 use rialto_exchange::event::{Barred, Event, EventBody, EventHead};
-use rialto_path::gateway::write_report;
+use rialto_path::gateway::report_of;
 use rialto_store::{LogIndex, Reader};
 
 /// The event log from the start of this command on.
@@ -32,14 +32,11 @@ impl Tail {
     /// The event behind `report`, which has this `number`; `None` if this node does not have it yet. Ask in the order of
     /// the reports. Cost: the events since the last call.
     pub(super) fn event(&mut self, number: u64, report: &Report) -> Option<EventBody> {
-        let mut bytes = [0; REPORT_BYTES_MAX];
         loop {
             let record = self.events.next().ok()??;
             if EventHead::get(record.payload)?.report == number
                 && let Some(event) = Event::decode(record.kind, record.payload)
-                && let Some(len) =
-                    write_report(&event, record.time.since(self.midnight), &mut bytes)
-                && Report::decode(&bytes[..len]) == *report
+                && report_of(&event, record.time.since(self.midnight)) == Some(*report)
             {
                 return Some(event.body);
             }
@@ -67,11 +64,10 @@ impl Details {
     /// The report as one line.
     pub(super) fn words(&self, report: &Report) -> String {
         match report {
-            Report::Accepted(m, _) => Report::Accepted(*m, self.instructions).to_string(),
             Report::Rejected(m) => {
                 format!("rejected: order {}: {:#06X}, {}", m.urn.0, m.reason, self.cause(m.reason))
             }
-            Report::Canceled(m, None) => {
+            Report::Canceled(m) if m.refused.is_none() => {
                 let why = cancel_cause(m.reason, &self.instructions);
                 format!("canceled: order {} loses {} shares: {why}", m.urn.0, m.decrement.0)
             }

@@ -7,13 +7,13 @@ use super::details::{fee_text, fee_words};
 use super::output::{Output, add_kind, price_text, side_text};
 use crate::cli::text::{money, time_of_day};
 use rialto_base::types::*;
-use rialto_base::wire::ouch::{GoodTill, REPORT_BYTES_MAX};
+use rialto_base::wire::ouch::GoodTill;
 use rialto_client::broker::{KindWords, OwnOrders};
 use rialto_control::config::Config;
 use rialto_exchange::event::{Event, EventBody};
 use rialto_exchange::genesis::Genesis;
 use rialto_exchange::roster::Roster;
-use rialto_path::gateway::write_report;
+use rialto_path::gateway::report_of;
 use rialto_replay::replay::{genesis, stored_genesis};
 use rialto_store::{DayView, LogIndex, files, newest_days};
 use serde_json::json;
@@ -61,8 +61,7 @@ fn read_day(
 /// Orders and trades of `user` from the logs; `None` when they cannot be read, or the day has no such user. Cost: reads
 /// the event log of the day.
 pub(super) fn from_logs(config: &Config, user: User) -> Option<(OwnOrders, Logged)> {
-    let (mut own, mut logged, mut bytes) =
-        (OwnOrders::new(), Logged::default(), [0; REPORT_BYTES_MAX]);
+    let (mut own, mut logged) = (OwnOrders::default(), Logged::default());
     let roster = read_day(config, |roster, event, time, midnight| {
         if let EventBody::Conditioned(m) = event.body
             && roster.session(user) == Some(m.session)
@@ -72,19 +71,16 @@ pub(super) fn from_logs(config: &Config, user: User) -> Option<(OwnOrders, Logge
         }
         if event.head.report > 0
             && roster.session(user) == Some(event.head.session)
-            && let Some(len) = write_report(event, time.since(midnight), &mut bytes)
+            && let Some(report) = report_of(event, time.since(midnight))
         {
-            let paid = match event.body {
-                EventBody::Executed(m) => own.get(m.urn).map(|order| (order.symbol, m.fee)),
-                EventBody::Broken(m) => {
-                    own.execution(m.match_number, m.urn).map(|e| (e.symbol, -m.fee))
-                }
-                _ => None,
+            let fee = match event.body {
+                EventBody::Executed(m) => m.fee,
+                EventBody::Broken(m) => -m.fee,
+                _ => 0,
             };
-            if let Some((symbol, fee)) = paid {
-                *logged.fees.entry(symbol).or_default() += fee;
+            if let Some(execution) = own.apply(&report).execution {
+                *logged.fees.entry(execution.symbol).or_default() += fee;
             }
-            own.apply_block(&bytes[..len]);
         }
     })?;
     roster.session(user).map(|_| (own, logged))

@@ -3,7 +3,7 @@
 use super::details::{Details, fee_text};
 use crate::cli::text::{money, time_of_day};
 use rialto_base::types::*;
-use rialto_base::wire::ouch::{Cross, GoodTill, Instructions, Request};
+use rialto_base::wire::ouch::{Control, Cross, GoodTill, Instructions};
 use rialto_client::Report;
 use rialto_control::config::date_text;
 use rialto_node::say;
@@ -74,7 +74,7 @@ impl Output {
     /// Prints a report with its time.
     pub(super) fn report(self, report: &Report, details: &Details) {
         let mut fields = match report {
-            Report::Accepted(m, _) => json!({
+            Report::Accepted(m) => json!({
                 "type": "accepted", "order": m.urn.0, "symbol": m.symbol.text(), "side": side_text(m.side),
                 "shares": m.quantity.0, "price": price_text(m.price), "id": m.cl_ord_id.text(),
             }),
@@ -86,9 +86,9 @@ impl Output {
                 "type": "executed", "order": m.urn.0, "shares": m.quantity.0, "price": price_text(m.price),
                 "match": m.match_number.0, "liquidity": char::from(m.liquidity), "fee": details.fee().map(fee_text),
             }),
-            Report::Canceled(m, refused) => json!({
+            Report::Canceled(m) => json!({
                 "type": "canceled", "order": m.urn.0, "shares": m.decrement.0, "reason": char::from(m.reason),
-                "replace_refused": refused.filter(|_| m.reason == CancelReason::User as u8),
+                "replace_refused": m.refused.filter(|_| m.reason == CancelReason::User as u8),
             }),
             Report::Rejected(m) => {
                 json!({ "type": "rejected", "order": m.urn.0, "reason": m.reason })
@@ -100,14 +100,13 @@ impl Output {
             Report::Broken(m) => {
                 json!({ "type": "broken", "order": m.urn.0, "match": m.match_number.0 })
             }
-            Report::Done(response) => match response.request {
-                Request::MassCancel(_) => json!({ "type": "mass_canceled" }),
-                Request::SwitchEntry(m) => {
-                    let account = (!m.firm.is_blank()).then(|| m.firm.text());
-                    json!({ "type": "order_entry", "enabled": m.enable, "account": account })
-                }
-                _ => json!({ "type": "note" }),
-            },
+            Report::Done(m) if matches!(m.control, Control::MassCancel { .. }) => {
+                json!({ "type": "mass_canceled" })
+            }
+            Report::Done(m) => {
+                let account = (!m.firm.is_blank()).then(|| m.firm.text());
+                json!({ "type": "order_entry", "enabled": m.control == Control::EnableEntry, "account": account })
+            }
             _ => json!({ "type": "note" }),
         };
         if let Report::Accepted(..) = report {

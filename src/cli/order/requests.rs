@@ -55,8 +55,8 @@ impl Session {
         enable: bool,
     ) -> anyhow::Result<ExitCode> {
         let applied = self.broker.request(|session| match enable {
-            true => Ok(session.broker_mut().enable_entry(account)?),
-            false => Ok(session.broker_mut().disable_entry(account)?),
+            true => session.enable_entry(account),
+            false => session.disable_entry(account),
         });
         let answer = self.await_done(applied);
         self.conclude(answer)
@@ -64,7 +64,7 @@ impl Session {
 
     /// Asks the venue for its time, ns since midnight.
     pub(super) fn ask_time(&mut self) -> anyhow::Result<u64> {
-        self.broker.session(|session| session.broker_mut().query())?;
+        self.broker.session(|session| session.send(rialto_base::wire::ouch::Request::Query))?;
         self.print_until(|this| this.venue_time.is_some())
             .map_err(|stop| anyhow::anyhow!("{}. The order was not sent", self.words(stop)))?;
         Ok(self.venue_time.unwrap_or_default())

@@ -184,8 +184,8 @@ impl Session {
 
     fn note(&mut self, &Update { report, order, .. }: &Update) {
         match report {
-            Report::Accepted(m, instructions) => _ = self.instructions.insert(m.urn, instructions),
-            Report::Done(response) => self.done = response.request.urn(),
+            Report::Accepted(m) => _ = self.instructions.insert(m.urn, m.instructions()),
+            Report::Done(m) => self.done = m.urn,
             Report::Query(m) => self.venue_time = Some(m.timestamp),
             _ => {}
         }

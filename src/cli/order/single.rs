@@ -80,7 +80,7 @@ impl Session {
         let is_done = |this: &Session| {
             clock.now().since(answered) > AFTER_NS
                 && !is_followed()
-                && this.broker.session(|session| session.broker().is_caught_up())
+                && this.broker.session(|session| session.is_caught_up())
         };
         loop {
             match self.print_until(is_done) {

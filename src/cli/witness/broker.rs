@@ -15,8 +15,10 @@ use anyhow::ensure;
 use clap::Args;
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::*;
-use rialto_base::wire::ouch::{self, REPORT_BYTES_MAX};
+use rialto_base::wire::ouch;
+use rialto_client::Error;
 use rialto_client::broker::*;
+use rialto_client::{Event, Update};
 use rialto_control::config::Config;
 use rialto_load::flow::{FlowCommand, FlowOp, SymbolFlow, Synthetic, SyntheticOptions};
 use rialto_net::UdpPort;
@@ -72,7 +74,7 @@ struct Order {
 
 struct Session {
     user: String,
-    broker: Broker<TapPort<UdpPort>>,
+    broker: rialto_client::Session<TapPort<UdpPort>>,
     copies: SharedCopies,
     file: EvidenceWriter,
     /// Messages sent.
@@ -179,7 +181,8 @@ fn sessions(a: &Arguments, config: &Config) -> anyhow::Result<Vec<Session>> {
         if !wanted {
             continue;
         }
-        let mut settings = BrokerConfig::new(user, session.key, config.gateways());
+        let mut settings = BrokerConfig::relay(user, session.key, config.gateways());
+        settings.keep_unsettled = true;
         settings.window = a.window;
         settings.packet_mac = !a.no_mac;
         settings.cancel_on_disconnect = a.cancel_on_disconnect.is_some();
@@ -190,7 +193,7 @@ fn sessions(a: &Arguments, config: &Config) -> anyhow::Result<Vec<Session>> {
         let port = UdpPort::bind(SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, 0))?;
         sessions.push(Session {
             user: user.text(),
-            broker: Broker::new(settings, TapPort::new(port, copies.clone()))?,
+            broker: rialto_client::Session::new(settings, TapPort::new(port, copies.clone()))?,
             copies,
             file: EvidenceWriter::create(&a.out, Witness::Broker, &user.text())?,
             sent: 0,
@@ -228,8 +231,8 @@ fn send(
         FlowOp::Cancel if row.order_id.is_multiple_of(REPLACE_EVERY) => {
             let Some(order) = orders.get_mut(&row.order_id) else { return Ok(true) };
             let price = Price(row.price.0 + 100);
-            let replace = ReplaceOrder::new(order.urn, Quantity(order.total), price);
-            let Some(sent) = sessions[order.session].replace(&replace, now)? else {
+            let replace = ouch::Replace::new(order.urn, Quantity(order.total), price);
+            let Some(sent) = sessions[order.session].send(replace.into(), now)? else {
                 return Ok(false);
             };
             order.urn = sent.urn;
@@ -256,49 +259,26 @@ fn send(
 impl Session {
     fn enter(&mut self, order: &NewOrder, now: Nanos) -> anyhow::Result<Option<Sent>> {
         if self.sent % QUERY_EVERY == QUERY_EVERY - 1 {
-            let sent = self.broker.query();
-            self.note(sent, &ouch::Inbound::Query, now)?;
+            self.send(ouch::Request::Query, now)?;
         }
-        let sent = self.broker.enter(order);
-        let message = records::enter(order, sent.map_or(Urn(0), |s| s.urn));
-        self.note(sent, &message, now)
-    }
-
-    fn replace(&mut self, replace: &ReplaceOrder, now: Nanos) -> anyhow::Result<Option<Sent>> {
-        let sent = self.broker.replace(replace);
-        let urn = sent.map_or(Urn(0), |s| s.urn);
-        let message = ouch::Inbound::Replace(ouch::Replace {
-            old_urn: replace.old,
-            urn,
-            quantity: replace.total,
-            price: u64::from(replace.price.0),
-            tif: b'0',
-            display: b'Y',
-            iso: b'N',
-            cl_ord_id: replace.cl_ord_id,
-        });
-        self.note(sent, &message, now)
+        self.send(records::enter(order, Urn(0)), now)
     }
 
     fn cancel(&mut self, urn: Urn, total: Quantity, now: Nanos) -> anyhow::Result<bool> {
-        let sent = self.broker.cancel(urn, total);
-        let message = ouch::Inbound::Cancel(ouch::Cancel { urn, quantity: total });
-        Ok(self.note(sent, &message, now)?.is_some())
+        Ok(self.send(ouch::Cancel::new(urn, total).into(), now)?.is_some())
     }
 
-    /// Writes down a message that the connection took, as this process meant it.
-    fn note(
-        &mut self,
-        sent: Result<Sent, SendError>,
-        message: &ouch::Inbound,
-        now: Nanos,
-    ) -> anyhow::Result<Option<Sent>> {
-        let sent = match sent {
+    /// Writes the message down, as this process meant it, if the session takes it.
+    fn send(&mut self, mut request: ouch::Request, now: Nanos) -> anyhow::Result<Option<Sent>> {
+        let sent = match self.broker.send(request) {
             Ok(sent) => sent,
-            Err(SendError::WindowFull | SendError::NotLoggedIn) => return Ok(None),
+            Err(Error::WindowFull | Error::NotReady(_)) if self.broker.next_urn().is_some() => {
+                return Ok(None);
+            }
             Err(e) => anyhow::bail!("{} cannot send: {e}", self.user),
         };
-        records::message(&mut self.file, sent, message, now)?;
+        request.set_urn(sent.urn);
+        records::message(&mut self.file, sent, &request, now)?;
         self.sent += 1;
         self.entered = true;
         Ok(Some(sent))
@@ -307,9 +287,9 @@ impl Session {
     fn poll(&mut self, now: Nanos) -> anyhow::Result<usize> {
         let Session { broker, copies, file, day_ended, .. } = self;
         let mut fault = Ok(());
-        let work = broker.poll_with_bytes(now, |event, block| {
-            *day_ended |= matches!(event, BrokerEvent::EndOfDay);
-            let kept = keep(&event, block, now, file, copies);
+        let work = broker.poll(now, |event| {
+            *day_ended |= matches!(event, Event::EndOfDay);
+            let kept = keep(&event, now, file, copies);
             if fault.is_ok() {
                 fault = kept;
             }
@@ -338,22 +318,20 @@ impl Session {
 }
 
 fn keep(
-    event: &BrokerEvent,
-    block: &[u8],
+    event: &Event,
     now: Nanos,
     file: &mut EvidenceWriter,
     copies: &SharedCopies,
 ) -> std::io::Result<()> {
     match event {
-        BrokerEvent::Report { number, report } => {
+        Event::Report(Update { number, report, .. }) => {
             // What the library read must be what the wire said, byte for byte.
-            let mut bytes = [0; REPORT_BYTES_MAX];
-            if !copies.borrow().holds(*number, records::report(report, block, &mut bytes)) {
+            if !copies.borrow().holds(*number, &report.to_bytes()) {
                 file.append(b'X', now, &[&number.to_le_bytes()])?;
             }
         }
-        BrokerEvent::LoggedIn(login) => copies.borrow_mut().follow(login.name),
+        Event::LoggedIn(login) => copies.borrow_mut().follow(login.name),
         _ => {}
     }
-    records::event(file, event, block, now)
+    records::event(file, event, now)
 }

@@ -22,7 +22,6 @@ use super::pending::Pending;
 use super::refusals::Refusals;
 use super::session_auth::Authenticator;
 use super::throttle::Throttle;
-use super::translate::Offered;
 use crate::board::{Binding, SessionBoard};
 use crate::sequencer::Commands;
 use arrival::Arrivals;
@@ -37,7 +36,7 @@ use rialto_base::planted::{self, Bug};
 use rialto_base::ring::Producer;
 use rialto_base::types::*;
 use rialto_base::wire::mold::{self, Header, Packet};
-use rialto_base::wire::ouch::Defaults;
+use rialto_base::wire::ouch::Offered;
 use rialto_base::wire::session::{
     FLAG_PACKET_MAC, PACKET_TAG_BYTES, PacketKeys, RefusedCode, open_packet, packet_keys,
     same_token, token_slot,
@@ -110,9 +109,8 @@ struct IngressState<C> {
     tokens_in_log: bool,
     /// [`GatewayConfig::long_ids`].
     long_ids: bool,
-    offered: Offered,
     /// Which tags and messages the day takes.
-    defaults: Defaults,
+    offered: Offered,
     epoch: u32,
     sessions: Box<[Session]>,
     /// Downstream names, sorted, for replay requests; with room for those of the spare slots.
@@ -181,8 +179,7 @@ impl<P: Port, C: Commands> Ingress<P, C> {
             auth: Authenticator::new(config),
             tokens_in_log: config.tokens_in_log,
             long_ids: config.long_ids,
-            offered: Offered { conditions: config.conditions, groups: config.groups },
-            defaults: config.defaults(),
+            offered: config.offered(),
             epoch: config.epoch,
             sessions: sessions.collect(),
             users: names.len(),

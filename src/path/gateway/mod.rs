@@ -34,12 +34,12 @@ pub use ingress::{Ingress, IngressCounters};
 pub use refusals::{Refusal, Refusals, Why};
 pub use resend::{Resender, ResenderCounters};
 pub use session_auth::Entropy;
-pub use translate::{encode_report, report_of, response_of, write_report};
+pub use translate::{report_of, write_report};
 
 use rialto_base::limits::{Limit, Limits};
 use rialto_base::types::*;
 use rialto_base::wire::mold::PAYLOAD_BYTES_MAX;
-use rialto_base::wire::ouch::Defaults;
+use rialto_base::wire::ouch::Offered;
 use std::net::{Ipv4Addr, SocketAddrV4};
 
 /// Reports that egress keeps in memory per session, unless configured otherwise (session.md 15).
@@ -145,11 +145,12 @@ impl GatewayConfig {
         self.sessions.resize(slots.max(self.sessions.len()), spare);
     }
 
-    fn defaults(&self) -> Defaults {
-        match (self.tokens_in_log, self.acts) {
-            (true, _) => Defaults::Refused,
-            (false, false) => Defaults::Ignored,
-            (false, true) => Defaults::OfFirm,
+    fn offered(&self) -> Offered {
+        Offered {
+            default_tags: !self.tokens_in_log,
+            controls: self.acts,
+            conditions: self.conditions,
+            groups: self.groups,
         }
     }
 }

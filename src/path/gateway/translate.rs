@@ -1,189 +1,78 @@
-//! Translation: OUCH blocks into command bodies, events into OUCH reports.
+//! Translation: OUCH requests into command bodies, events into OUCH reports.
 //!
 //! Pure functions; field by field, nothing is checked that the exchange checks.
 
 use rialto_base::types::*;
-use rialto_base::wire::mold;
 use rialto_base::wire::ouch::{
-    self, Appendage, Defaults, GoodTill, Inbound, Instructions, Notice, Outbound, Request,
-    Response, SelfMatch,
+    self, Appendage, Control, Expiry, GoodTill, Malformed, Report, Request, SelfMatch,
 };
 use rialto_exchange::act::Prevention;
-use rialto_exchange::command::{self, Conditions, MessageBody, Unparsed, Verdict};
-use rialto_exchange::event::{CanceledBy, Event, EventBody, FLAGS_ECHO};
+use rialto_exchange::command::{self, Conditions, MessageBody, Unparsed};
+use rialto_exchange::event::{self, CanceledBy, Event, EventBody, FLAGS_ECHO};
 
-/// More than an order with every tag that is allowed, but its origin.
-const ORDER_BYTES_MAX: usize = 128;
-/// The bits of the flags of Accepted that need tags of [`Instructions`].
+/// The bits of the flags of Accepted that need more tags than account and minimum quantity.
 const INSTRUCTIONS: u8 = command::FLAG_POST_ONLY | command::FLAGS_PREVENTION | FLAGS_ECHO;
 
-/// Which tags of [`Instructions`] a day takes, besides those that every day from core version 3 on does. See `GatewayConfig`.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct Offered {
-    pub conditions: bool,
-    pub groups: bool,
-}
-
-/// Calls `then` with what a well-formed O, U, X or Q says (session.md 8, 10); `None` for any other block, and for one with an
-/// origin, instructions or tag 204. Each kind of message has its own call of `then`.
+/// What a request says (session.md 8).
 #[inline(always)]
-pub(super) fn with_body<R>(
-    block: &[u8],
-    defaults: Defaults,
-    then: impl FnOnce(MessageBody) -> R,
-) -> Option<R> {
-    ouch::decode_with(
-        block,
-        defaults,
-        #[inline(always)]
-        |message| match message {
-            Inbound::Enter(m) => then(MessageBody::Enter(enter(&m))),
-            Inbound::Replace(m) => then(MessageBody::Replace(command::Replace {
-                old_urn: m.old_urn,
-                urn: m.urn,
-                quantity: m.quantity,
-                tif: m.tif,
-                display: m.display,
-                iso: m.iso,
-                keep_old: 0,
-                price: m.price,
-                cl_ord_id: m.cl_ord_id,
-                zero_tail: [0; 2],
-            })),
-            Inbound::Cancel(m) => {
-                then(MessageBody::Cancel(command::Cancel { urn: m.urn, quantity: m.quantity }))
-            }
-            Inbound::Query => then(MessageBody::Query),
+pub(super) fn body_of(request: &Request) -> MessageBody {
+    match request {
+        Request::Enter(m) => match conditions(&m.appendage) {
+            Conditions::NONE => MessageBody::Enter(enter(m)),
+            conditions => MessageBody::EnterWith(enter(m), conditions),
         },
-    )
-    .ok()
-}
-
-/// What any block says, and whether it is well-formed.
-pub(super) fn body_of(
-    block: &[u8],
-    defaults: Defaults,
-    offered: Offered,
-) -> (Verdict, MessageBody) {
-    let later = || (defaults == Defaults::OfFirm).then(|| later_body(block, offered)).flatten();
-    match with_body(block, defaults, |body| body).or_else(later) {
-        Some(body) => (Verdict::Ok, body),
-        None => {
-            let fields = ouch::malformed_fields(block);
-            let unparsed = Unparsed {
-                letter: fields.letter,
-                has_urn: fields.urn.is_some() as u8,
-                urn: fields.urn.unwrap_or_default(),
-                cl_ord_id: fields.cl_ord_id,
-            };
-            (Verdict::Malformed, MessageBody::Unparsed(unparsed))
+        Request::Replace(m) => MessageBody::Replace(command::Replace {
+            old_urn: m.old_urn,
+            urn: m.urn,
+            quantity: m.quantity,
+            tif: m.tif,
+            display: m.display,
+            iso: m.iso,
+            keep_old: flag(m.keeps_old, command::KEEP_OLD),
+            price: m.price,
+            cl_ord_id: m.cl_ord_id,
+            zero_tail: [0; 2],
+        }),
+        Request::Cancel(m) => {
+            MessageBody::Cancel(command::Cancel { urn: m.urn, quantity: m.quantity })
         }
-    }
-}
-
-/// What a block says that only days from core version 3 on take: a request, an order with instructions, or a replace that
-/// keeps the old order.
-fn later_body(block: &[u8], offered: Offered) -> Option<MessageBody> {
-    let mut bytes = [0; ORDER_BYTES_MAX];
-    if let Some((instructions, plain)) = ouch::split_instructions(block, &mut bytes) {
-        let Ok(Inbound::Enter(m)) = ouch::decode_inbound(plain) else { return None };
-        if instructions.group.is_some() && !offered.groups {
-            return None;
-        }
-        let order = enter(&m).with_group(instructions.group);
-        let order = command::Enter { flags: order.flags | flags_of(instructions), ..order };
-        let conditions = Conditions {
-            peak: instructions.peak.unwrap_or(Quantity(0)),
-            stop: instructions.stop.unwrap_or(Price(0)),
-            until: instructions.good_till.map_or(0, GoodTill::value),
-        };
-        if conditions == Conditions::NONE {
-            return Some(MessageBody::Enter(order));
-        }
-        return offered.conditions.then_some(MessageBody::EnterWith(order, conditions));
-    }
-    if let Some(plain) = ouch::split_keep(block, &mut bytes) {
-        let body = with_body(plain, Defaults::OfFirm, |body| body)?;
-        let MessageBody::Replace(m) = body else { return None };
-        return Some(MessageBody::Replace(command::Replace { keep_old: command::KEEP_OLD, ..m }));
-    }
-    let zero = [0; 3];
-    Some(match Request::decode(block).ok()? {
-        Request::MassCancel(ouch::MassCancel { urn, firm, symbol, side }) => {
+        Request::MassCancel(m) => MessageBody::MassCancel(command::MassCancel {
+            urn: m.urn,
+            firm: m.firm,
+            symbol: m.symbol,
             // In a command 0 means both sides: a letter 0 must stay one that the exchange refuses.
-            let side = side.map_or(0, |letter| if letter == 0 { b'?' } else { letter });
-            MessageBody::MassCancel(command::MassCancel { urn, firm, symbol, side, zero })
-        }
-        Request::SwitchEntry(ouch::SwitchEntry { urn, firm, enable }) => {
-            MessageBody::SwitchEntry(command::SwitchEntry {
-                urn,
-                firm,
-                enable: enable.into(),
-                zero,
-            })
-        }
-        _ => return None,
+            side: m.side.map_or(0, |letter| if letter == 0 { b'?' } else { letter }),
+            zero: [0; 3],
+        }),
+        Request::SwitchEntry(m) => MessageBody::SwitchEntry(command::SwitchEntry {
+            urn: m.urn,
+            firm: m.firm,
+            enable: m.enable.into(),
+            zero: [0; 3],
+        }),
+        Request::Query => MessageBody::Query,
+    }
+}
+
+/// What the log keeps of a block that is no request (session.md 10).
+pub(super) fn unparsed(fields: &Malformed) -> MessageBody {
+    MessageBody::Unparsed(Unparsed {
+        letter: fields.letter,
+        has_urn: fields.urn.is_some().into(),
+        urn: fields.urn.unwrap_or_default(),
+        cl_ord_id: fields.cl_ord_id,
     })
 }
 
-fn flags_of(instructions: Instructions) -> u8 {
-    let prevention = instructions.self_match.map(|self_match| match self_match {
-        SelfMatch::None => Prevention::None,
-        SelfMatch::Newest => Prevention::Newest,
-        SelfMatch::Oldest => Prevention::Oldest,
-        SelfMatch::Both => Prevention::Both,
-        SelfMatch::Decrement => Prevention::Decrement,
-        _ => unreachable!("the decoder of this release makes no other mode"),
-    });
-    let post_only = if instructions.post_only { command::FLAG_POST_ONLY } else { 0 };
-    post_only | prevention.map_or(0, Prevention::flags)
-}
-
-/// Adds an order's instructions, its mark and the condition that it echoes to its Accepted in `out[..len]`; returns the new
-/// length. It takes values: a reference to the event would make the caller store every event.
-#[cold]
-#[inline(never)]
-fn put_instructions(
-    [flags, tif]: [u8; 2],
-    (mark, group): (Option<ShortMark>, Option<SelfMatchGroup>),
-    echoed: Conditions,
-    out: &mut [u8],
-    len: usize,
-) -> usize {
-    let self_match = Prevention::of_flags(flags).map(|prevention| match prevention {
-        Prevention::None => SelfMatch::None,
-        Prevention::Newest => SelfMatch::Newest,
-        Prevention::Oldest => SelfMatch::Oldest,
-        Prevention::Both => SelfMatch::Both,
-        Prevention::Decrement => SelfMatch::Decrement,
-    });
-    let mut instructions = Instructions::new(flags & command::FLAG_POST_ONLY != 0, self_match);
-    instructions.peak = (echoed.peak.0 != 0).then_some(echoed.peak);
-    instructions.stop = (echoed.stop.0 != 0).then_some(echoed.stop);
-    instructions.good_till = GoodTill::new(tif, echoed.until);
-    (instructions.short, instructions.group) = (mark, group);
-    instructions.put(out, len)
-}
-
-/// For a block that [`body_of`] found malformed, if it has the tag of an origin: what it says without that tag, and the
-/// origin.
-#[cold]
-pub(super) fn body_and_origin_of(
-    block: &[u8],
-    defaults: Defaults,
-    offered: Offered,
-) -> Option<(Verdict, MessageBody, Origin)> {
-    let mut bytes = [0; mold::BLOCK_BYTES_MAX];
-    let (origin, plain) = ouch::split_origin(block, &mut bytes)?;
-    let (verdict, body) = body_of(plain, defaults, offered);
-    Some((verdict, body, origin))
+#[inline(always)]
+fn flag(is_set: bool, flag: u8) -> u8 {
+    if is_set { flag } else { 0 }
 }
 
 #[inline(always)]
 fn enter(m: &ouch::Enter) -> command::Enter {
-    let Appendage { account, min_quantity } = m.appendage;
-    let flag = |present: bool, flag: u8| if present { flag } else { 0 };
-    command::Enter {
+    let Appendage { account, min_quantity, post_only, self_match, group, .. } = m.appendage;
+    let order = command::Enter {
         urn: m.urn,
         quantity: m.quantity,
         price: m.price,
@@ -198,87 +87,122 @@ fn enter(m: &ouch::Enter) -> command::Enter {
         iso: m.iso,
         cross: m.cross,
         flags: flag(account.is_some(), command::FLAG_ACCOUNT)
-            | flag(min_quantity.is_some(), command::FLAG_MIN_QUANTITY),
+            | flag(min_quantity.is_some(), command::FLAG_MIN_QUANTITY)
+            | flag(post_only, command::FLAG_POST_ONLY)
+            | self_match.map_or(0, |mode| prevention(mode).flags()),
         group: [0; 2],
         zero: 0,
+    };
+    order.with_group(group)
+}
+
+#[inline(always)]
+fn conditions(tags: &Appendage) -> Conditions {
+    Conditions {
+        peak: tags.peak.unwrap_or(Quantity(0)),
+        stop: tags.stop.unwrap_or(Price(0)),
+        until: tags.expiry.map_or(0, Expiry::value),
     }
 }
 
-/// The report that an event is to its session; `timestamp` in ns since midnight. `None` for events
-/// that are no report (the table in `event.rs`), and for those that only [`write_report`] writes.
+fn prevention(mode: SelfMatch) -> Prevention {
+    match mode {
+        SelfMatch::None => Prevention::None,
+        SelfMatch::Newest => Prevention::Newest,
+        SelfMatch::Oldest => Prevention::Oldest,
+        SelfMatch::Both => Prevention::Both,
+        SelfMatch::Decrement => Prevention::Decrement,
+        _ => unreachable!("the decoder of this release makes no other mode"),
+    }
+}
+
+fn self_match(prevention: Prevention) -> SelfMatch {
+    match prevention {
+        Prevention::None => SelfMatch::None,
+        Prevention::Newest => SelfMatch::Newest,
+        Prevention::Oldest => SelfMatch::Oldest,
+        Prevention::Both => SelfMatch::Both,
+        Prevention::Decrement => SelfMatch::Decrement,
+    }
+}
+
+/// The report that an event is to its session; `timestamp` in ns since midnight. `None` for an event that is no report (the
+/// table in `event.rs`).
+pub fn report_of(event: &Event, timestamp: u64) -> Option<Report> {
+    with_report(event, timestamp, |report| *report)
+}
+
+/// Calls `then` with [`report_of`] the event. Each kind has its own call, so an inlined `then` needs no further `match`.
 #[inline(always)]
-pub fn report_of(event: &Event, timestamp: u64) -> Option<Outbound> {
+pub(super) fn with_report<R>(
+    event: &Event,
+    timestamp: u64,
+    then: impl FnOnce(&Report) -> R,
+) -> Option<R> {
     Some(match &event.body {
         EventBody::SessionMark(m) => {
-            Outbound::SystemEvent(ouch::SystemEvent { timestamp, code: m.code })
+            then(&Report::System(ouch::SystemEvent { timestamp, code: m.code }))
         }
-        EventBody::Accepted(m) => Outbound::Accepted(ouch::Accepted {
-            timestamp,
-            urn: m.urn,
-            side: m.side,
-            quantity: m.quantity,
-            symbol: m.symbol,
-            price: m.price,
-            tif: m.tif,
-            display: m.display,
-            order_ref: m.order_ref,
-            capacity: m.capacity,
-            iso: m.iso,
-            cross: m.cross,
-            state: m.state,
-            cl_ord_id: m.cl_ord_id,
-            appendage: Appendage {
-                account: (m.flags & command::FLAG_ACCOUNT != 0).then_some(m.account_name),
-                min_quantity: (m.flags & (command::FLAG_MIN_QUANTITY | FLAGS_ECHO)
-                    == command::FLAG_MIN_QUANTITY)
-                    .then_some(m.min_quantity.0),
-            },
-        }),
-        EventBody::Executed(m) => Outbound::Executed(ouch::Executed {
+        EventBody::Accepted(m) if m.flags & INSTRUCTIONS | m.marks == 0 => {
+            then(&Report::Accepted(accepted(m, timestamp)))
+        }
+        EventBody::Accepted(m) => {
+            std::hint::cold_path();
+            then(&Report::Accepted(with_instructions(accepted(m, timestamp), m, event)))
+        }
+        EventBody::Executed(m) => then(&Report::Executed(ouch::Executed {
             timestamp,
             urn: m.urn,
             quantity: m.quantity,
             price: m.price,
             liquidity: m.liquidity,
             match_number: m.match_number,
-        }),
-        EventBody::Canceled(m) => Outbound::Canceled(ouch::Canceled {
+        })),
+        EventBody::Canceled(m) => then(&Report::Canceled(ouch::Canceled {
             timestamp,
             urn: m.urn,
             decrement: m.decrement,
             reason: m.reason,
-        }),
-        EventBody::Replaced(m) => Outbound::Replaced(ouch::Replaced {
-            timestamp,
-            old_urn: m.old_urn,
-            urn: m.urn,
-            side: m.side,
-            quantity: m.quantity,
-            symbol: m.symbol,
-            price: m.price,
-            tif: m.tif,
-            display: m.display,
-            order_ref: m.order_ref,
-            capacity: m.capacity,
-            iso: m.iso,
-            cross: m.cross,
-            state: m.state,
-            cl_ord_id: m.cl_ord_id,
-        }),
-        EventBody::Rejected(m) => Outbound::Rejected(ouch::Rejected {
+            // A trade correction's cancel has a reason too, but clients would take it for that of a replace.
+            refused: (m.refused != 0 && m.by != CanceledBy::Operator as u8).then_some(m.refused),
+        })),
+        EventBody::Replaced(m) => then(&Report::Replaced(replaced(m, timestamp))),
+        EventBody::Rejected(m) => then(&Report::Rejected(ouch::Rejected {
             timestamp,
             urn: m.urn,
             reason: m.reason,
             cl_ord_id: m.cl_ord_id,
-        }),
+        })),
         EventBody::NotApplied(m) => {
-            Outbound::NotApplied(ouch::NotApplied { timestamp, from: m.from, count: m.count })
+            then(&Report::NotApplied(ouch::NotApplied { timestamp, from: m.from, count: m.count }))
         }
         EventBody::CancelRefused(m) => {
-            Outbound::CancelRefused(ouch::CancelRefused { timestamp, urn: m.urn })
+            then(&Report::CancelRefused(ouch::CancelRefused { timestamp, urn: m.urn }))
         }
         EventBody::QueryResponse(m) => {
-            Outbound::QueryResponse(ouch::QueryResponse { timestamp, next_urn: m.next_urn })
+            then(&Report::Query(ouch::QueryResponse { timestamp, next_urn: m.next_urn }))
+        }
+        EventBody::Restated(m) => then(&Report::Restated(ouch::Restated {
+            timestamp,
+            urn: m.urn,
+            reason: m.reason,
+            shown_ref: m.shown_ref,
+            quantity: m.quantity,
+        })),
+        EventBody::Broken(m) => then(&Report::Broken(ouch::Broken {
+            timestamp,
+            urn: m.urn,
+            match_number: m.match_number,
+            reason: b'S',
+        })),
+        EventBody::MassCanceled(m) => {
+            let side = (m.side != 0).then_some(m.side);
+            let control = Control::MassCancel { symbol: m.symbol, side };
+            then(&Report::Done(ouch::Done { timestamp, urn: m.urn, firm: m.firm, control }))
+        }
+        EventBody::EntrySwitched(m) => {
+            let control = if m.enable != 0 { Control::EnableEntry } else { Control::DisableEntry };
+            then(&Report::Done(ouch::Done { timestamp, urn: m.urn, firm: m.firm, control }))
         }
         EventBody::System(_)
         | EventBody::Directory(_)
@@ -297,9 +221,7 @@ pub fn report_of(event: &Event, timestamp: u64) -> Option<Outbound> {
         | EventBody::Shown(_)
         | EventBody::Looked(_)
         | EventBody::Swept(_)
-        | EventBody::MassCanceled(_)
         | EventBody::Conditioned(_)
-        | EventBody::Restated(_)
         | EventBody::Withdrawn(_)
         | EventBody::Traded(_)
         | EventBody::Crossed(_)
@@ -307,89 +229,79 @@ pub fn report_of(event: &Event, timestamp: u64) -> Option<Outbound> {
         | EventBody::Collars(_)
         | EventBody::BreakerLevels(_)
         | EventBody::BreakerReached(_)
-        | EventBody::Broken(_)
-        | EventBody::Lacking(_)
-        | EventBody::EntrySwitched(_) => return None,
+        | EventBody::Lacking(_) => return None,
     })
 }
 
-/// Writes `report`, which [`report_of`] made of `event`, as it goes to its session: with an order's
-/// instructions or why a replace was refused, which [`Outbound`] has no place for.
-///
-/// Returns the length, at most `REPORT_BYTES_MAX`, which
-/// `out` must have.
+/// Writes [`report_of`] the event, and returns its length: at most `REPORT_BYTES_MAX`, which `out` must have.
+pub fn write_report(event: &Event, timestamp: u64, out: &mut [u8]) -> Option<usize> {
+    report_of(event, timestamp).map(|report| report.encode(out))
+}
+
+/// With account and minimum quantity as its only tags.
 #[inline(always)]
-pub fn encode_report(event: &Event, report: &Outbound, out: &mut [u8]) -> usize {
-    let len = report.encode(out);
-    match &event.body {
-        // A repair's cancel has a reason too, but clients would take it for that of a replace.
-        EventBody::Canceled(m) if m.refused != 0 && m.by != CanceledBy::Operator as u8 => {
-            ouch::put_refused_replace(out, len, m.refused)
-        }
-        EventBody::Accepted(m) if m.flags & INSTRUCTIONS | m.marks != 0 => {
-            let names = (m.short_mark(), event.echoed_group());
-            put_instructions([m.flags, m.tif], names, event.echoed(), out, len)
-        }
-        EventBody::Replaced(m) if m.mark != 0 => {
-            let mark = ShortMark::from_number(m.mark);
-            mark.into_iter().for_each(|mark| ouch::put_short_mark(out, mark));
-            len
-        }
-        _ => len,
+fn accepted(m: &event::Accepted, timestamp: u64) -> ouch::Accepted {
+    let has_min_quantity =
+        m.flags & (command::FLAG_MIN_QUANTITY | FLAGS_ECHO) == command::FLAG_MIN_QUANTITY;
+    ouch::Accepted {
+        timestamp,
+        urn: m.urn,
+        side: m.side,
+        quantity: m.quantity,
+        symbol: m.symbol,
+        price: m.price,
+        tif: m.tif,
+        display: m.display,
+        order_ref: m.order_ref,
+        capacity: m.capacity,
+        iso: m.iso,
+        cross: m.cross,
+        state: m.state,
+        cl_ord_id: m.cl_ord_id,
+        short: None,
+        appendage: Appendage {
+            account: (m.flags & command::FLAG_ACCOUNT != 0).then_some(m.account_name),
+            min_quantity: has_min_quantity.then_some(m.min_quantity.0),
+            ..Appendage::default()
+        },
     }
 }
 
-/// The report X, G or K that an event is to its session; `None` for every other event.
-pub fn response_of(event: &Event, timestamp: u64) -> Option<Response> {
-    let request = match event.body {
-        EventBody::MassCanceled(m) => {
-            let side = (m.side != 0).then_some(m.side);
-            Request::MassCancel(ouch::MassCancel {
-                urn: m.urn,
-                firm: m.firm,
-                symbol: m.symbol,
-                side,
-            })
-        }
-        EventBody::EntrySwitched(m) => Request::SwitchEntry(ouch::SwitchEntry {
-            urn: m.urn,
-            firm: m.firm,
-            enable: m.enable != 0,
-        }),
-        _ => return None,
+/// Adds the mark and the instructions of `m`, which is the body of `event`.
+#[inline(always)]
+fn with_instructions(report: ouch::Accepted, m: &event::Accepted, event: &Event) -> ouch::Accepted {
+    let Conditions { peak, stop, until } = event.echoed();
+    let appendage = Appendage {
+        post_only: m.flags & command::FLAG_POST_ONLY != 0,
+        self_match: Prevention::of_flags(m.flags).map(self_match),
+        group: event.echoed_group(),
+        peak: (peak.0 != 0).then_some(peak),
+        stop: (stop.0 != 0).then_some(stop),
+        expiry: GoodTill::new(m.tif, until).and_then(GoodTill::expiry),
+        ..report.appendage
     };
-    Some(Response::new(timestamp, request))
+    ouch::Accepted { short: m.short_mark(), appendage, ..report }
 }
 
-/// The report R or B that an event is to its session; `None` for every other event.
-fn notice_of(event: &Event, timestamp: u64) -> Option<Notice> {
-    Some(match event.body {
-        EventBody::Restated(m) => Notice::Restated(ouch::Restated {
-            timestamp,
-            urn: m.urn,
-            reason: m.reason,
-            shown_ref: m.shown_ref,
-            quantity: m.quantity,
-        }),
-        EventBody::Broken(m) => Notice::Broken(ouch::Broken {
-            timestamp,
-            urn: m.urn,
-            match_number: m.match_number,
-            reason: b'S',
-        }),
-        _ => return None,
-    })
-}
-
-/// Writes the report of any kind that `event` is, as it goes to its session; `None` if it is none. Returns the length,
-/// at most `REPORT_BYTES_MAX`, which `out` must have.
-pub fn write_report(event: &Event, timestamp: u64, out: &mut [u8]) -> Option<usize> {
-    match report_of(event, timestamp) {
-        Some(report) => Some(encode_report(event, &report, out)),
-        None => match notice_of(event, timestamp) {
-            Some(notice) => Some(notice.encode(out)),
-            None => response_of(event, timestamp).map(|response| response.encode(out)),
-        },
+#[inline(always)]
+fn replaced(m: &event::Replaced, timestamp: u64) -> ouch::Replaced {
+    ouch::Replaced {
+        timestamp,
+        old_urn: m.old_urn,
+        urn: m.urn,
+        side: m.side,
+        quantity: m.quantity,
+        symbol: m.symbol,
+        price: m.price,
+        tif: m.tif,
+        display: m.display,
+        order_ref: m.order_ref,
+        capacity: m.capacity,
+        iso: m.iso,
+        cross: m.cross,
+        state: m.state,
+        cl_ord_id: m.cl_ord_id,
+        short: m.short_mark(),
     }
 }
 
@@ -397,48 +309,9 @@ pub fn write_report(event: &Event, timestamp: u64, out: &mut [u8]) -> Option<usi
 mod tests {
     use super::*;
 
-    const ALL: Offered = Offered { conditions: true, groups: true };
-
-    /// Earlier days refuse what they always refused.
-    #[test]
-    fn an_option_that_states_the_default_is_refused_on_old_days() {
-        let order = ouch::Enter {
-            urn: Urn(1),
-            side: b'B',
-            quantity: Quantity(100),
-            symbol: Alpha(*b"ALPH    "),
-            price: 10_0000,
-            tif: b'0',
-            display: b'Y',
-            capacity: b'P',
-            iso: b'N',
-            cross: b'N',
-            cl_ord_id: Alpha::BLANK,
-            appendage: Appendage::default(),
-        };
-        let mut bytes = [0; ouch::INBOUND_BYTES_MAX];
-        let length = Inbound::Enter(order).encode(&mut bytes);
-        let post_only = [&bytes[..length - 2], &[0, 3, 2, 12, b'N']].concat();
-        assert_eq!(body_of(&post_only, Defaults::Ignored, ALL).0, Verdict::Ok);
-        assert_ne!(body_of(&post_only, Defaults::Refused, ALL).0, Verdict::Ok);
-
-        // A day that cannot keep to a group must not take the order without it.
-        let before_groups = Offered { groups: false, ..ALL };
-        let group = |name: &[u8; 2], offered| {
-            let block = [&bytes[..length - 2], &[0, 4, 3, 30], name].concat();
-            match body_of(&block, Defaults::OfFirm, offered) {
-                (Verdict::Ok, MessageBody::Enter(order)) => Some(order.group()),
-                _ => None,
-            }
-        };
-        assert_eq!(group(b"A ", ALL), Some(SelfMatchGroup::new("A")));
-        assert_eq!(group(b"A ", before_groups), None);
-        assert_eq!(group(b"  ", before_groups), Some(None));
-        assert_eq!([b" A", b"\0\0", b"A\xff"].map(|name| group(name, ALL)), [None; 3]);
-    }
-
     #[test]
     fn enter_keeps_every_field_and_notes_the_tags() {
+        let (account, min_quantity) = (AccountName::new("ACC1"), Some(5));
         let sent = ouch::Enter {
             urn: Urn(7),
             side: b'B',
@@ -451,12 +324,11 @@ mod tests {
             iso: b'Y',
             cross: b'O',
             cl_ord_id: ClOrdId::new("ID-1").unwrap(),
-            appendage: Appendage { account: AccountName::new("ACC1"), min_quantity: Some(5) },
+            appendage: Appendage { account, min_quantity, ..Appendage::default() },
+            origin: None,
+            is_late: false,
         };
-        let mut block = [0; ouch::INBOUND_BYTES_MAX];
-        let len = Inbound::Enter(sent).encode(&mut block);
-        let (verdict, body) = body_of(&block[..len], Defaults::OfFirm, ALL);
-        assert_eq!(verdict, Verdict::Ok);
+        let body = body_of(&Request::Enter(sent));
         let MessageBody::Enter(got) = body else { panic!("{body:?}") };
         assert_eq!((got.urn, got.price, got.quantity), (Urn(7), 0x1_0000_0001, Quantity(100)));
         assert_eq!((got.side, got.tif, got.display), (b'B', b'3', b'N'));
@@ -467,16 +339,17 @@ mod tests {
 
     #[test]
     fn malformed_blocks_keep_what_can_be_read() {
-        let cases: [(&[u8], u8, Option<u32>); 5] = [
+        let cases: [(&[u8], u8, Option<u32>); 6] = [
             (b"", 0, None),
             (b"Z123", b'Z', None),
             (b"O\0\0\0", b'O', None),
             (b"O\0\0\0\x09", b'O', Some(9)),
+            (b"o\0\0\0\x09", b'O', Some(9)),
             (b"U\0\0\0\x01\0\0\0\x02", b'U', Some(2)),
         ];
         for (block, letter, urn) in cases {
-            let (verdict, body) = body_of(block, Defaults::OfFirm, ALL);
-            assert_eq!(verdict, Verdict::Malformed);
+            assert!(Request::decode(block).is_err());
+            let body = unparsed(&Malformed::of(block));
             let MessageBody::Unparsed(unparsed) = body else { panic!("{body:?}") };
             assert_eq!(unparsed.letter, letter, "{block:?}");
             assert_eq!((unparsed.has_urn == 1).then_some(unparsed.urn.0), urn, "{block:?}");

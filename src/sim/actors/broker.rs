@@ -13,16 +13,13 @@ use crate::plan::keys::has_fair_use;
 use crate::plan::{Feature, Plan};
 use crate::{Actor, Dice, GATEWAY, Stage, Tally, broker_host, key, user};
 use rialto_base::types::*;
-use rialto_base::wire::ouch::{
-    Instructions, Notice, Outbound, REPORT_BYTES_MAX, Response, put_refused_replace,
-    refused_replace,
-};
+use rialto_base::wire::ouch;
+use rialto_base::wire::ouch::{Instructions, Report};
+use rialto_client::Order;
 use rialto_client::broker::*;
+use rialto_client::{Event, Session, Update};
 use rialto_net::{MemoryNetwork, MemoryPort};
 use std::net::SocketAddrV4;
-
-/// Offset of the side in OUCH's Replaced.
-const REPLACED_SIDE: usize = 17;
 
 const MS: u64 = 1_000_000;
 /// Resting orders that a hoarder wants: more than one command may cancel.
@@ -40,15 +37,14 @@ struct Journal {
 
 /// One process of the user.
 struct Desk {
-    broker: Broker<MemoryPort>,
+    broker: Session<MemoryPort>,
     /// As far as reports were handled.
     journal: Journal,
     /// Logs in again then, when it stopped.
     login_at: Nanos,
     /// What it signs logins with.
     key: [u8; 32],
-    /// Events, and the bytes that a report came in.
-    events: Vec<(BrokerEvent, Vec<u8>)>,
+    events: Vec<Event>,
 }
 
 /// See the module's head.
@@ -141,7 +137,7 @@ impl BrokerActor {
             _ => Journal { next_report: 1, ..Journal::default() },
         };
         let key = self.office.borrow().keys.get(&self.user).copied().unwrap_or(key(self.slot));
-        let mut config = BrokerConfig::new(self.user, key, vec![GATEWAY]);
+        let mut config = BrokerConfig::relay(self.user, key, vec![GATEWAY]);
         config.cancel_on_disconnect = self.cancel_on_disconnect;
         config.packet_mac = self.packet_mac;
         config.dead_time_ms = self.dice.pick(&[0, 1_000, 1_000, 2_000, 20_000]);
@@ -158,19 +154,16 @@ impl BrokerActor {
         let port = 5_000 + (self.lives % 20_000) as u16;
         let address = SocketAddrV4::new(broker_host(self.slot), port);
         let port = self.network.bind(address).expect("each life has a port of its own");
-        let mut broker = Broker::new(config, port).expect("settings that are allowed");
-        broker.withdraw_after_refusal();
+        let broker = Session::new(config, port).expect("settings that are allowed");
         Box::new(Desk { broker, journal, login_at: Nanos(0), key, events: Vec::new() })
     }
 
     /// One process polls and handles what it is told.
     fn run(&mut self, desk: &mut Desk, now: Nanos) -> usize {
         let mut events = std::mem::take(&mut desk.events);
-        let mut done = desk.broker.poll_with_bytes(now, |event, block| {
-            events.push((event, block.to_vec()));
-        });
-        for (event, block) in events.drain(..) {
-            self.on_event(desk, &event, &block, now);
+        let mut done = desk.broker.poll(now, |event| events.push(event));
+        for event in events.drain(..) {
+            self.on_event(desk, &event, now);
         }
         desk.events = events;
         if desk.broker.state() == State::Stopped && now >= desk.login_at {
@@ -181,59 +174,51 @@ impl BrokerActor {
         done
     }
 
-    fn on_event(&mut self, desk: &mut Desk, event: &BrokerEvent, block: &[u8], now: Nanos) {
+    fn on_event(&mut self, desk: &mut Desk, event: &Event, now: Nanos) {
         let slot = SessionSlot(self.slot as u16);
         match event {
-            BrokerEvent::LoggedIn(m) => {
+            Event::LoggedIn(m) => {
                 self.tally.logins += 1;
                 desk.journal.name = Some(m.name);
             }
-            BrokerEvent::SessionChanged { new, .. } => {
-                desk.journal = Journal { name: Some(*new), next_report: 1, own: OwnOrders::new() };
+            Event::NewSession { .. } => {
+                desk.journal = Journal {
+                    name: desk.broker.session_name(),
+                    next_report: 1,
+                    ..Journal::default()
+                };
             }
-            BrokerEvent::Report { number, report } => {
-                desk.journal.own.apply_block(block);
+            Event::Report(Update { number, report: Report::Unknown(letter), .. }) => {
+                let what = format!("{}: report {number}, letter {letter}", self.name());
+                self.seen.borrow_mut().fault("a report cannot be read", what, now);
+            }
+            Event::Report(Update { number, report, .. }) => {
+                desk.journal.own.apply(report);
                 if desk.broker.is_caught_up() {
                     self.rush.on_report(&mut self.dice, report);
                 }
-                let mut bytes = vec![0; REPORT_BYTES_MAX];
-                let mut len = report.encode(&mut bytes);
-                if let Some(reason) = refused_replace(block) {
-                    len = put_refused_replace(&mut bytes, len, reason);
-                }
-                // A decoded report has no place for these tags, or for the side of a short sale in Replaced.
-                let has_more = Instructions::of_accepted(block) != Instructions::default()
-                    || block[0] == b'U' && b"TE".contains(&block[REPLACED_SIDE]);
-                self.deliver(desk, *number, if has_more { block } else { &bytes[..len] }, now);
+                // Written again, so that the observers also check what the library has read.
+                self.deliver(desk, *number, &report.to_bytes(), now);
                 if let Some(name) = desk.journal.name {
                     self.count(name, *number, report);
                 }
             }
-            BrokerEvent::UnknownReport { number, .. }
-                if Response::decode(block).is_ok() || Notice::decode(block).is_ok() =>
-            {
-                desk.journal.own.apply_block(block);
-                self.deliver(desk, *number, block, now);
-            }
-            BrokerEvent::UnknownReport { number, letter } => {
-                let what = format!("{}: report {number}, letter {letter}", self.name());
-                self.seen.borrow_mut().fault("a report cannot be read", what, now);
-            }
-            BrokerEvent::Settled(m) => {
+            Event::Settled(m) => {
                 self.cancels.settle(m.sequence, m.by);
                 let Some(name) = desk.journal.name else { return };
                 let concluded = Concluded { slot, name, sequence: m.sequence, by: m.by };
                 self.seen.borrow_mut().concluded.push(concluded);
             }
-            BrokerEvent::Disconnected(_) | BrokerEvent::LoggedOff | BrokerEvent::EndOfDay => {
+            Event::Disconnected(_) | Event::LoggedOff | Event::EndOfDay => {
                 desk.login_at = now.plus(self.dice.between(50, 800) * MS);
             }
-            BrokerEvent::Refused { why, .. } => {
+            Event::LoginRefused(why) => {
                 if let Some(key) = self.office.borrow_mut().on_refused(self.user, desk.key, *why) {
                     desk.key = key;
                     desk.broker.set_key(key);
                 }
             }
+            _ => {}
         }
     }
 
@@ -255,7 +240,7 @@ impl BrokerActor {
     }
 
     /// Each report once, however often it is replayed.
-    fn count(&mut self, name: SessionName, number: u64, report: &Outbound) {
+    fn count(&mut self, name: SessionName, number: u64, report: &Report) {
         if self.counted.0 != Some(name) {
             self.counted = (Some(name), 0);
         }
@@ -264,8 +249,8 @@ impl BrokerActor {
         }
         self.counted.1 = number;
         self.tally.reports += 1;
-        self.tally.executions += matches!(report, Outbound::Executed(_)) as u64;
-        self.tally.rejects += matches!(report, Outbound::Rejected(_)) as u64;
+        self.tally.executions += matches!(report, Report::Executed(_)) as u64;
+        self.tally.rejects += matches!(report, Report::Rejected(_)) as u64;
     }
 
     fn trade(&mut self, now: Nanos) {
@@ -278,7 +263,7 @@ impl BrokerActor {
                 let Some((order, how)) = self.rush.order(&mut self.dice, &self.flow.symbols) else {
                     break;
                 };
-                if desk.broker.enter_with(&order, how, None).is_err() {
+                if desk.broker.send(&Order::of_parts(order, how)).is_err() {
                     break;
                 }
                 self.rush.sent();
@@ -288,7 +273,11 @@ impl BrokerActor {
             return;
         }
         for _ in 0..self.lasting_left.min(LASTING_BURST) {
-            if desk.broker.enter_with(&self.flow.passive(&mut self.dice), lasting(), None).is_ok() {
+            if desk
+                .broker
+                .send(&Order::of_parts(self.flow.passive(&mut self.dice), lasting()))
+                .is_ok()
+            {
                 self.lasting_left -= 1;
                 self.tally.orders += 1;
             }
@@ -323,34 +312,28 @@ impl BrokerActor {
                         let spec = self.flow.spec(order.symbol);
                         vary(&mut self.dice, &spec, now, (&mut order, &mut how));
                     }
-                    match &origin {
-                        _ if controls || trading => {
-                            desk.broker.enter_with(&order, how, origin.as_ref())
-                        }
-                        Some(origin) => desk.broker.enter_from(&order, origin),
-                        None => desk.broker.enter(&order),
-                    }
-                    .map(|_| (1, 0))
+                    let order = Order::of_parts(order, how);
+                    desk.broker
+                        .send(&origin.map_or(order, |origin| order.origin(origin)))
+                        .map(|_| (1, 0))
                 }
-                Wish::MassCancel(filter) => desk.broker.mass_cancel(&filter).map(|_| (0, 1)),
+                Wish::MassCancel(filter) => desk.broker.send(&filter).map(|_| (0, 1)),
                 Wish::Switch(account, true) => desk.broker.enable_entry(account).map(|_| (0, 0)),
                 Wish::Switch(account, false) => desk.broker.disable_entry(account).map(|_| (0, 0)),
-                Wish::Replace(replace) => match &origin {
+                Wish::Replace(replace) => {
                     // Else its letters are those of a plain order.
-                    _ if (trading || self.carries) && self.dice.percent(90) => {
-                        let how = desk.journal.own.instructions(replace.old);
-                        desk.broker.replace_with(&replace, how, origin.as_ref())
-                    }
-                    Some(origin) => desk.broker.replace_from(&replace, origin),
-                    None => desk.broker.replace(&replace),
+                    let how = match (trading || self.carries) && self.dice.percent(90) {
+                        true => desk.journal.own.instructions(replace.old_urn),
+                        false => Instructions::default(),
+                    };
+                    desk.broker.send(ouch::Replace { origin, ..replace }.with(&how)).map(|_| (0, 1))
                 }
-                .map(|_| (0, 1)),
                 Wish::Cancel(urn, total) => {
-                    let sent = desk.broker.cancel(urn, total);
-                    self.cancels.sent(sent.ok());
+                    let sent = desk.broker.send(ouch::Cancel::new(urn, total));
+                    self.cancels.sent(sent.as_ref().ok().copied());
                     sent.map(|_| (0, 1))
                 }
-                Wish::Query => desk.broker.query().map(|_| (0, 0)),
+                Wish::Query => desk.broker.send(ouch::Request::Query).map(|_| (0, 0)),
             };
             let Ok((orders, changes)) = sent else { break };
             self.tally.orders += orders;

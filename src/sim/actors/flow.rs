@@ -9,6 +9,7 @@ use crate::deeds::CENTRE;
 use crate::plan::keys::traded_symbols;
 use crate::plan::{Feature, Plan};
 use rialto_base::types::*;
+use rialto_base::wire::ouch;
 use rialto_base::wire::ouch::{Instructions, SelfMatch};
 use rialto_client::broker::*;
 use rialto_control::config::Config;
@@ -20,7 +21,7 @@ pub enum Wish {
     /// A new order.
     Enter(NewOrder),
     /// Another price or quantity.
-    Replace(ReplaceOrder),
+    Replace(ouch::Replace),
     /// Fewer shares.
     Cancel(Urn, Quantity),
     /// The next reference.
@@ -194,12 +195,12 @@ impl Flow {
             _ => self.quantity(dice, &spec).0,
         };
         let total = Quantity(order.executed.0 + open);
-        let mut replace = ReplaceOrder::new(order.urn, total, self.price(dice, &spec));
+        let mut replace = ouch::Replace::new(order.urn, total, self.price(dice, &spec));
         if dice.percent(10) && self.has(Feature::Ioc) {
-            replace.tif = TimeInForce::Immediate;
+            replace.tif = b'3';
         }
         if dice.percent(5) && self.has(Feature::BadOrders) {
-            replace.price = Price(0);
+            replace.price = 0;
         }
         Wish::Replace(replace)
     }

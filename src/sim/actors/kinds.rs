@@ -6,7 +6,7 @@
 use crate::Dice;
 use crate::deeds::CENTRE;
 use rialto_base::types::*;
-use rialto_base::wire::ouch::{Cross, GoodTill, Instructions, Outbound};
+use rialto_base::wire::ouch::{Cross, GoodTill, Instructions, Report};
 use rialto_client::broker::{NewOrder, TimeInForce};
 use rialto_exchange::genesis::SymbolSpec;
 
@@ -47,6 +47,9 @@ pub(crate) fn vary(
                 let stop = if order.side == Side::Buy { CENTRE + away } else { CENTRE - away };
                 how.stop = Some(Price(stop));
                 order.price = dice.pick(&[order.price, Price::MARKET]);
+                if order.price == Price::MARKET {
+                    order.tif = TimeInForce::Day;
+                }
             }
             10 => how.good_till = Some(GoodTill::Seconds(dice.pick(&[1, 1, 1, 2, 3, 86_400]))),
             11 | 12 => {
@@ -91,17 +94,13 @@ impl Rush {
     }
 
     /// An accepted order for the running call says that there is one.
-    pub(crate) fn on_report(&mut self, dice: &mut Dice, report: &Outbound) {
+    pub(crate) fn on_report(&mut self, dice: &mut Dice, report: &Report) {
         match report {
-            Outbound::Accepted(m)
-                if b"OH".contains(&m.cross) && self.tries > 0 && !self.is_on() =>
-            {
+            Report::Accepted(m) if b"OH".contains(&m.cross) && self.tries > 0 && !self.is_on() => {
                 (self.symbol, self.left) = (m.symbol, dice.between(300, 560));
                 self.tries -= 1;
             }
-            Outbound::Rejected(m) if m.reason == NO_CALL && m.cl_ord_id.0[0] == b'R' => {
-                self.left = 0
-            }
+            Report::Rejected(m) if m.reason == NO_CALL && m.cl_ord_id.0[0] == b'R' => self.left = 0,
             _ => {}
         }
     }

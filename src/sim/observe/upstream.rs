@@ -413,11 +413,35 @@ impl Fields<'_> {
 
 /// The block without the tag of an origin, and that origin; the block as it is if it has no valid one.
 fn without_origin(block: &[u8]) -> (Vec<u8>, Option<Origin>) {
-    let mut plain = vec![0; block.len()];
-    match rialto_base::wire::ouch::split_origin(block, &mut plain) {
-        Some((origin, plain)) => (plain.into(), Some(origin)),
-        None => (block.into(), None),
+    split_origin(block).map_or((block.into(), None), |(plain, origin)| (plain, Some(origin)))
+}
+
+fn split_origin(block: &[u8]) -> Option<(Vec<u8>, Origin)> {
+    let fixed = match block.first()? {
+        b'O' => 45,
+        b'U' => 38,
+        b'X' => 9,
+        b'C' => 17,
+        _ => return None,
+    };
+    let (length, tags) = block.get(fixed..)?.split_first_chunk()?;
+    if usize::from(u16::from_be_bytes(*length)) != tags.len() {
+        return None;
     }
+    let mut start = 0;
+    let value = loop {
+        let length = usize::from(*tags.get(start)?);
+        match tags.get(start + 1..start + 1 + length)?.split_first()? {
+            (201, value) => break value,
+            _ => start += 1 + length,
+        }
+    };
+    let (&id_bytes, texts) = value.split_first()?;
+    let (id, key) = texts.split_at_checked(id_bytes.into())?;
+    let text = |bytes| LongText::new(std::str::from_utf8(bytes).ok()?);
+    let others = [&tags[..start], &tags[start + 2 + value.len()..]].concat();
+    let plain = [&block[..fixed], &(others.len() as u16).to_be_bytes(), &others].concat();
+    Some((plain, Origin { client_id: text(id)?, key: text(key)? }))
 }
 
 /// What a block says by ouch.md: well-formed or not, and the body of its command.

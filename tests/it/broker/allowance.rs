@@ -1,6 +1,7 @@
 //! The library keeps to what W tells it.
 
 use super::*;
+use rialto::wire::ouch;
 use rialto::wire::session;
 
 const FREE: session::Allowance = session::Allowance {
@@ -27,8 +28,9 @@ fn told(config: BrokerConfig, allowance: session::Allowance) -> Bench {
 /// Enters orders until one is refused, and returns how many were taken.
 fn fill(bench: &mut Bench) -> usize {
     let free = bench.broker.free();
-    let taken = std::iter::from_fn(|| bench.broker.enter(&order()).ok()).count();
-    assert_eq!((taken, bench.broker.enter(&order())), (free, Err(SendError::WindowFull)));
+    let taken = std::iter::from_fn(|| bench.broker.send(&order()).ok()).count();
+    assert_eq!(taken, free);
+    assert!(matches!(bench.broker.send(&order()), Err(rialto::client::Error::WindowFull)));
     taken
 }
 
@@ -43,7 +45,7 @@ fn an_order_beyond_the_allowance_is_refused_at_the_call_and_a_cancel_is_not() {
         let allowance = bench.broker.allowance().unwrap();
         assert_eq!((allowance.rate, allowance.burst, allowance.is_limited), (100, 4, true));
         assert_eq!(fill(&mut bench), 4);
-        bench.broker.cancel(Urn(1), Quantity(0)).unwrap();
+        bench.broker.send(ouch::Cancel::new(Urn(1), Quantity(0))).unwrap();
         bench.step();
         assert_eq!(letters(&bench), "OOOOX");
         let mut taken = 0;
@@ -60,7 +62,7 @@ fn an_order_beyond_the_allowance_is_refused_at_the_call_and_a_cancel_is_not() {
 fn what_has_left_before_the_first_allowance_counts_against_it() {
     let mut bench = Bench::bound(config());
     bench.fake.send_allowance(FREE, bench.now);
-    (0..30).for_each(|_| _ = bench.broker.enter(&order()).unwrap());
+    (0..30).for_each(|_| _ = bench.broker.send(&order()).unwrap());
     bench.broker.flush(bench.now);
     bench.broker.poll(bench.now, |_| {});
     assert_eq!(fill(&mut bench), 70);
@@ -82,7 +84,7 @@ fn many_cancels_leave_no_faster_than_the_venue_takes_them() {
     let mut bench = told(config(), FREE);
     let begun = bench.now;
     for urn in 1..=1_000 {
-        bench.broker.cancel(Urn(urn), Quantity(0)).unwrap();
+        bench.broker.send(ouch::Cancel::new(Urn(urn), Quantity(0))).unwrap();
     }
     while bench.fake.done.len() < 1_000 {
         bench.run(1);
@@ -99,9 +101,9 @@ fn many_cancels_leave_no_faster_than_the_venue_takes_them() {
 fn a_query_waits_for_a_token_that_cancels_have_used_up() {
     let mut bench = told(config(), FREE);
     for urn in 1..=100 {
-        bench.broker.cancel(Urn(urn), Quantity(0)).unwrap();
+        bench.broker.send(ouch::Cancel::new(Urn(urn), Quantity(0))).unwrap();
     }
-    bench.broker.query().unwrap();
+    bench.broker.send(ouch::Request::Query).unwrap();
     bench.step();
     assert_eq!(letters(&bench), "X".repeat(100));
     bench.run(6);
@@ -112,7 +114,7 @@ fn a_query_waits_for_a_token_that_cancels_have_used_up() {
 fn orders_leave_an_eighth_of_the_window_to_cancels() {
     let mut bench = told(BrokerConfig { window: 16, ..config() }, FREE);
     assert_eq!((fill(&mut bench), bench.broker.free_for_cancels()), (14, 2));
-    bench.broker.cancel(Urn(1), Quantity(0)).unwrap();
+    bench.broker.send(ouch::Cancel::new(Urn(1), Quantity(0))).unwrap();
 }
 
 #[test]
@@ -121,7 +123,7 @@ fn an_order_that_has_waited_too_long_is_marked_whether_it_is_repeated_or_has_nev
     bench.fake.loses_inbound = true;
     for wait_ms in [100, 500, 100] {
         bench.enter();
-        bench.broker.cancel(Urn(1), Quantity(0)).unwrap();
+        bench.broker.send(ouch::Cancel::new(Urn(1), Quantity(0))).unwrap();
         bench.run(wait_ms);
     }
     bench.enter();

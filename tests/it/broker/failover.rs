@@ -3,6 +3,7 @@
 use super::fake::*;
 use super::{is_gone, sequences};
 use rialto::broker::*;
+use rialto::client::Event;
 use rialto::net::MemoryNetwork;
 use rialto::wire::session::RefusedCode;
 
@@ -226,10 +227,9 @@ fn without_a_leader_the_login_goes_on_and_never_pauses_for_long() {
     let mut bench = cluster(0, config());
     lose_leader(&mut bench);
     bench.run(10_000);
-    let refused = |event: &BrokerEvent| {
-        matches!(event, BrokerEvent::Refused { why: RefusedCode::NotLeader, .. })
-    };
-    assert!(bench.events.iter().all(refused) && bench.events.len() <= 3 * 51);
+    assert!(matches!(bench.broker.refusal(), Some((_, RefusedCode::NotLeader))));
+    // Each attempt is two datagrams.
+    assert!(bench.events.is_empty() && bench.broker.counters().sent <= 2 * 3 * 51);
     elect(&mut bench, 1, 6);
     bench.run_until(255, |b| b.broker.is_bound());
 }
@@ -239,5 +239,5 @@ fn a_logoff_finds_the_new_leader() {
     let mut bench = bound(config());
     elect_unheard(&mut bench, 2, 6);
     bench.broker.logoff();
-    bench.run_until(200, |b| b.has(|event| *event == BrokerEvent::LoggedOff));
+    bench.run_until(200, |b| b.has(|event| *event == Event::LoggedOff));
 }

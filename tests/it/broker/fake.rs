@@ -2,10 +2,11 @@
 //! number of gateway addresses, and knobs for everything that can go wrong.
 
 use rialto::broker::*;
+use rialto::client::{Event, Session, Update};
 use rialto::net::{MemoryNetwork, MemoryPort, Port};
 use rialto::types::*;
 use rialto::wire::mold::{self, END_OF_SESSION, HEARTBEAT, Header, Packet, PacketBuilder};
-use rialto::wire::ouch::{self, Inbound, Outbound};
+use rialto::wire::ouch::{self, Report, Request};
 use rialto::wire::session::{self, Block, RefusedCode};
 use std::collections::VecDeque;
 use std::net::SocketAddrV4;
@@ -122,7 +123,7 @@ impl<P: Port> Fake<P> {
             commit_ns: 0,
             committing: VecDeque::new(),
         };
-        fake.report(Outbound::SystemEvent(ouch::SystemEvent {
+        fake.report(Report::System(ouch::SystemEvent {
             timestamp: time_of_day(START),
             code: b'S',
         }));
@@ -135,15 +136,15 @@ impl<P: Port> Fake<P> {
     }
 
     /// Adds a report; it leaves with the next pump.
-    pub fn report(&mut self, report: Outbound) {
-        let mut out = [0; ouch::OUTBOUND_BYTES_MAX];
+    pub fn report(&mut self, report: Report) {
+        let mut out = [0; ouch::REPORT_BYTES_MAX];
         let len = report.encode(&mut out);
         self.reports.push(out[..len].to_vec());
     }
 
     pub fn executed(&mut self, urn: Urn, quantity: u32, match_number: u64) {
         self.traded.push((urn, quantity));
-        self.report(Outbound::Executed(ouch::Executed {
+        self.report(Report::Executed(ouch::Executed {
             timestamp: self.stamp(),
             urn,
             quantity: Quantity(quantity),
@@ -321,7 +322,7 @@ impl<P: Port> Fake<P> {
             return;
         }
         if sequence > self.next {
-            self.report(Outbound::NotApplied(ouch::NotApplied {
+            self.report(Report::NotApplied(ouch::NotApplied {
                 timestamp: self.stamp(),
                 from: self.next,
                 count: (sequence - self.next) as u32,
@@ -332,14 +333,14 @@ impl<P: Port> Fake<P> {
         // As on a day of core version 2, and as a venue before 0.6 answers the mark of a late order.
         if ouch::Request::decode(block).is_ok() || block[0].is_ascii_lowercase() {
             let refusal = ouch::NotApplied { timestamp: self.stamp(), from: sequence, count: 1 };
-            self.report(Outbound::NotApplied(refusal));
+            self.report(Report::NotApplied(refusal));
             return;
         }
-        match ouch::decode_inbound(block).expect("the client sends what is offered") {
-            Inbound::Enter(m) if m.urn.0 > self.last_urn => {
+        match ouch::Request::decode(block).expect("the client sends what is offered") {
+            Request::Enter(m) if m.urn.0 > self.last_urn => {
                 self.last_urn = m.urn.0;
                 if m.quantity.0 == 0 {
-                    self.report(Outbound::Rejected(ouch::Rejected {
+                    self.report(Report::Rejected(ouch::Rejected {
                         timestamp: self.stamp(),
                         urn: m.urn,
                         reason: RejectReason::Quantity as u16,
@@ -348,7 +349,7 @@ impl<P: Port> Fake<P> {
                     return;
                 }
                 self.live.push(m.urn);
-                self.report(Outbound::Accepted(ouch::Accepted {
+                self.report(Report::Accepted(ouch::Accepted {
                     timestamp: self.stamp(),
                     urn: m.urn,
                     side: Side::from_letter(m.side).unwrap(),
@@ -364,13 +365,14 @@ impl<P: Port> Fake<P> {
                     state: b'L',
                     cl_ord_id: m.cl_ord_id,
                     appendage: m.appendage,
+                    short: None,
                 }));
             }
-            Inbound::Replace(m) if m.urn.0 > self.last_urn => {
+            Request::Replace(m) if m.urn.0 > self.last_urn => {
                 let Some(at) = self.live.iter().position(|urn| *urn == m.old_urn) else { return };
                 self.live[at] = m.urn;
                 self.last_urn = m.urn.0;
-                self.report(Outbound::Replaced(ouch::Replaced {
+                self.report(Report::Replaced(ouch::Replaced {
                     timestamp: self.stamp(),
                     old_urn: m.old_urn,
                     urn: m.urn,
@@ -386,25 +388,28 @@ impl<P: Port> Fake<P> {
                     cross: b'N',
                     state: b'L',
                     cl_ord_id: m.cl_ord_id,
+                    short: None,
                 }));
             }
-            Inbound::Cancel(m) => {
+            Request::Cancel(m) => {
                 let Some(at) = self.live.iter().position(|urn| *urn == m.urn) else { return };
                 self.live.remove(at);
                 let traded: u32 =
                     self.traded.iter().filter(|(urn, _)| *urn == m.urn).map(|(_, q)| q).sum();
-                self.report(Outbound::Canceled(ouch::Canceled {
+                self.report(Report::Canceled(ouch::Canceled {
                     timestamp: self.stamp(),
                     urn: m.urn,
                     decrement: Quantity(100 - traded),
                     reason: b'U',
+                    refused: None,
                 }));
             }
-            Inbound::Query => self.report(Outbound::QueryResponse(ouch::QueryResponse {
+            Request::Query => self.report(Report::Query(ouch::QueryResponse {
                 timestamp: self.stamp(),
                 next_urn: self.last_urn + 1,
             })),
-            Inbound::Enter(_) | Inbound::Replace(_) => {}
+            Request::Enter(_) | Request::Replace(_) => {}
+            other => panic!("the scripted exchange does not know {other:?}"),
         }
     }
 
@@ -532,15 +537,20 @@ impl<P: Port> Fake<P> {
 pub struct Bench {
     pub network: MemoryNetwork,
     pub fake: Fake<MemoryPort>,
-    pub broker: Broker<MemoryPort>,
+    pub broker: Session<MemoryPort>,
     pub now: Nanos,
-    pub events: Vec<BrokerEvent>,
+    pub events: Vec<Event>,
 }
 
 pub fn config() -> BrokerConfig {
     let gateways = GATEWAYS.iter().map(|a| address(a)).collect();
     // Without the packet MAC, so that a test can write datagrams by hand.
-    BrokerConfig { seed: Some(7), packet_mac: false, ..BrokerConfig::new(user(), KEY, gateways) }
+    BrokerConfig {
+        seed: Some(7),
+        packet_mac: false,
+        keep_unsettled: true,
+        ..BrokerConfig::relay(user(), KEY, gateways)
+    }
 }
 
 impl Bench {
@@ -556,7 +566,7 @@ impl Bench {
         let ports = gateways.iter().map(|a| network.bind(address(a)).unwrap()).collect();
         let fake = Fake::new(ports);
         let port = network.bind(address(CLIENT)).unwrap();
-        let broker = Broker::new(config, port).unwrap();
+        let broker = Session::new(config, port).unwrap();
         Bench { network, fake, broker, now: START, events: Vec::new() }
     }
 
@@ -603,7 +613,7 @@ impl Bench {
     }
 
     pub fn enter(&mut self) -> Sent {
-        self.broker.enter(&order()).unwrap()
+        self.broker.send(&order()).unwrap()
     }
 
     /// Sends raw bytes to the client from any address.
@@ -617,10 +627,8 @@ impl Bench {
 
     /// Numbers of the reports delivered.
     pub fn delivered(&self) -> Vec<u64> {
-        let number = |event: &BrokerEvent| match event {
-            BrokerEvent::Report { number, .. } | BrokerEvent::UnknownReport { number, .. } => {
-                Some(*number)
-            }
+        let number = |event: &Event| match event {
+            Event::Report(Update { number, .. }) => Some(*number),
             _ => None,
         };
         self.events.iter().filter_map(number).collect()
@@ -628,14 +636,14 @@ impl Bench {
 
     /// Messages concluded: sequence and how.
     pub fn settled(&self) -> Vec<(u64, SettledBy)> {
-        let settled = |event: &BrokerEvent| match event {
-            BrokerEvent::Settled(s) => Some((s.sequence, s.by)),
+        let settled = |event: &Event| match event {
+            Event::Settled(s) => Some((s.sequence, s.by)),
             _ => None,
         };
         self.events.iter().filter_map(settled).collect()
     }
 
-    pub fn has(&self, what: impl Fn(&BrokerEvent) -> bool) -> bool {
+    pub fn has(&self, what: impl Fn(&Event) -> bool) -> bool {
         self.events.iter().any(what)
     }
 }

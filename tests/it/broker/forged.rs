@@ -1,13 +1,14 @@
 //! Forged, broken and lost datagrams cost time at most.
 
 use super::*;
+use rialto::wire::ouch;
 
 #[test]
 fn packet_mac_covers_both_directions() {
     let mut bench = Bench::bound(BrokerConfig { packet_mac: true, ..config() });
     let urn = bench.enter().urn;
     bench.step();
-    bench.broker.cancel(urn, Quantity(0)).unwrap();
+    bench.broker.send(ouch::Cancel::new(urn, Quantity(0))).unwrap();
     bench.run(1_500);
     assert_eq!(bench.settled(), [(1, SettledBy::Report), (2, SettledBy::Applied)]);
     assert_eq!(bench.broker.counters().bad_mac, 0);
@@ -140,7 +141,7 @@ fn loss_costs_time_but_never_truth() {
         bench.run_until(20_000, |b| b.broker.is_bound());
         let mut sent = 0;
         for round in 0..2_000u64 {
-            if (round * 7 + seed) % 3 == 0 && bench.broker.enter(&order()).is_ok() {
+            if (round * 7 + seed) % 3 == 0 && bench.broker.send(&order()).is_ok() {
                 sent += 1;
             }
             if seed % 4 == 3 && round % 500 == 499 {

@@ -1,6 +1,7 @@
 //! Logins, refusals and reconnects, and how a session and a day end.
 
 use super::*;
+use rialto::client::Event;
 
 #[test]
 fn silence_then_login_then_everything_above_the_applied_mark_goes_out_again() {
@@ -41,7 +42,7 @@ fn unsettled_messages_can_be_taken_back_at_a_reconnect() {
     bench.fake.heartbeats = false;
     bench.enter();
     bench.run(1_500);
-    assert_eq!(bench.broker.enter(&order()), Err(SendError::NotLoggedIn));
+    assert!(matches!(bench.broker.send(&order()), Err(rialto::client::Error::NotReady(_))));
     bench.fake.loses_inbound = false;
     bench.fake.heartbeats = true;
     bench.run(1_500);
@@ -60,7 +61,7 @@ fn a_dead_gateway_is_left_before_the_session_dies() {
     bench.enter();
     bench.run(300);
     assert_eq!(bench.settled(), [(1, SettledBy::Report)]);
-    assert!(!bench.has(|e| matches!(e, BrokerEvent::Disconnected(_))));
+    assert!(!bench.has(|e| matches!(e, Event::Disconnected(_))));
 }
 
 #[test]
@@ -128,9 +129,15 @@ fn refusals_are_told_and_tried_again() {
         let mut bench = Bench::new(config());
         bench.fake.refuses = Some(code);
         bench.run(1_000);
-        let told = |e: &BrokerEvent| matches!(e, BrokerEvent::Refused { why, .. } if *why == code);
-        assert!(bench.has(told), "{code:?}");
-        assert!(bench.events.len() < 12, "backs off: {code:?} {}", bench.events.len());
+        assert_eq!(bench.broker.refusal().map(|(_, why)| why), Some(code));
+        let is_told = bench.has(|e| *e == Event::LoginRefused(code));
+        assert_eq!(is_told, code != RefusedCode::NotLeader, "every follower says that");
+        // Each attempt is two datagrams.
+        assert!(
+            bench.broker.counters().sent <= 2 * 12,
+            "backs off: {code:?} {:?}",
+            bench.broker.counters()
+        );
         bench.fake.refuses = None;
         bench.run_until(6_000, |b| b.broker.is_bound());
     }
@@ -138,23 +145,22 @@ fn refusals_are_told_and_tried_again() {
 
 #[test]
 fn brokers_that_are_refused_together_do_not_stay_in_step() {
-    let last_refusal = |seed| {
+    let next_refusal = |seed| {
         let mut bench = Bench::new(BrokerConfig { seed: Some(seed), ..config() });
         bench.fake.refuses = Some(RefusedCode::NoSession);
         bench.run(30_000);
-        let Some(&BrokerEvent::Refused { retry_at, .. }) = bench.events.last() else { panic!() };
-        assert!(retry_at.since(bench.now) <= 5_000_000_000);
-        retry_at
+        bench.events.clear();
+        bench.run_until(5_001, |b| !b.events.is_empty());
+        bench.now
     };
-    assert_ne!(last_refusal(1), last_refusal(2));
+    assert_ne!(next_refusal(1), next_refusal(2));
 }
 
 #[test]
 fn a_wrong_key_is_refused_by_either_side() {
     let mut bench = Bench::new(BrokerConfig { key: [2; 32], ..config() });
     bench.run(300);
-    let told =
-        |e: &BrokerEvent| matches!(e, BrokerEvent::Refused { why: RefusedCode::NotAuthorised, .. });
+    let told = |e: &Event| matches!(e, Event::LoginRefused(RefusedCode::NotAuthorised));
     assert!(bench.has(told));
 
     let mut bench = Bench::new(config());
@@ -179,7 +185,7 @@ fn dead_token_is_believed_with_our_nonce_and_doubted_without() {
     bench.fake.refuse(0, address(CLIENT), RefusedCode::NoSession, [5; 16]);
     bench.fake.refuse(0, address(CLIENT), RefusedCode::BoundElsewhere, [0; 16]);
     bench.run(200);
-    assert!(!bench.has(|e| matches!(e, BrokerEvent::Disconnected(_))));
+    assert!(!bench.has(|e| matches!(e, Event::Disconnected(_))));
     assert!(bench.broker.is_bound());
 
     // True, without a nonce.
@@ -202,7 +208,7 @@ fn displaced_stays_down_until_told() {
     bench.run(500);
     assert!(bench.has(is_gone(Gone::Displaced)));
     assert_eq!(bench.broker.state(), State::Stopped);
-    assert_eq!(bench.broker.enter(&order()), Err(SendError::NotLoggedIn));
+    assert!(matches!(bench.broker.send(&order()), Err(rialto::client::Error::NotReady(_))));
     bench.broker.login();
     bench.run_until(100, |b| b.broker.is_bound());
     let sent = bench.enter();
@@ -270,12 +276,11 @@ fn another_name_starts_anew() {
     let nonce = bench.fake.client_nonce();
     bench.fake.kill();
     bench.fake.loses_inbound = false;
-    let old = bench.fake.name;
     let new = rialto::wire::session::stream_name(&user(), b'B', 31);
     bench.fake.name = new;
     bench.fake.refuse(0, address(CLIENT), RefusedCode::NoSession, nonce);
     bench.run_until(100, |b| b.broker.is_caught_up());
-    assert!(bench.has(|e| *e == BrokerEvent::SessionChanged { old, new }));
+    assert!(bench.has(|e| *e == Event::NewSession { is_complete: false }));
     assert_eq!(bench.settled(), [(1, SettledBy::Unknown)]);
     assert_eq!(bench.delivered(), [1], "numbered anew");
     assert_eq!(bench.broker.session_name(), Some(new));
@@ -287,8 +292,7 @@ fn a_persisted_name_of_another_day_is_told() {
     let start_at = StartAt::Report(500);
     let mut bench = Bench::new(BrokerConfig { wanted: yesterday, start_at, ..config() });
     bench.run_until(100, |b| b.broker.is_caught_up());
-    let old = yesterday;
-    assert!(bench.has(|e| matches!(e, BrokerEvent::SessionChanged { old: o, .. } if *o == old)));
+    assert!(bench.has(|e| matches!(e, Event::NewSession { .. })));
     assert_eq!(bench.delivered(), [1]);
 }
 
@@ -300,11 +304,11 @@ fn logoff_waits_for_messages_and_is_repeated_until_answered() {
     bench.broker.logoff();
     bench.run(20);
     assert_eq!(bench.broker.state(), State::LoggingOff);
-    assert_eq!(bench.broker.enter(&order()), Err(SendError::NotLoggedIn));
+    assert!(matches!(bench.broker.send(&order()), Err(rialto::client::Error::NotReady(_))));
     bench.fake.loses_inbound = false;
     bench.run(100);
     assert_eq!(bench.settled(), [(1, SettledBy::Report)]);
-    assert_eq!(bench.events.last(), Some(&BrokerEvent::LoggedOff));
+    assert_eq!(bench.events.last(), Some(&Event::LoggedOff));
     assert!(!bench.fake.is_bound());
     assert_eq!(bench.broker.state(), State::Stopped);
     bench.broker.login();
@@ -324,11 +328,11 @@ fn a_logoff_outlives_a_reconnect() {
     bench.run(5);
     assert!(bench.has(is_gone(Gone::TokenDead)));
     assert_eq!(bench.broker.state(), State::LoggingOff);
-    assert_eq!(bench.broker.enter(&order()), Err(SendError::NotLoggedIn));
+    assert!(matches!(bench.broker.send(&order()), Err(rialto::client::Error::NotReady(_))));
     bench.fake.loses_inbound = false;
     bench.run(1_000);
     assert_eq!(bench.settled(), [(1, SettledBy::Report)]);
-    assert_eq!(bench.events.last(), Some(&BrokerEvent::LoggedOff));
+    assert_eq!(bench.events.last(), Some(&Event::LoggedOff));
     bench.broker.login();
     bench.run_until(100, |b| b.broker.is_bound());
     bench.run(100);
@@ -339,16 +343,13 @@ fn a_logoff_outlives_a_reconnect() {
 fn end_of_day_comes_after_its_last_report() {
     let mut bench = Bench::bound(config());
     bench.fake.sends_reports = false;
-    bench.fake.report(Outbound::SystemEvent(rialto::wire::ouch::SystemEvent {
-        timestamp: 5,
-        code: b'E',
-    }));
+    bench.fake.report(Report::System(rialto::wire::ouch::SystemEvent { timestamp: 5, code: b'E' }));
     bench.step();
     let now = bench.now;
     bench.fake.send_end_of_day(now);
     bench.run(20);
     assert_eq!(bench.delivered(), [2]);
-    assert_eq!(bench.events.last(), Some(&BrokerEvent::EndOfDay));
+    assert_eq!(bench.events.last(), Some(&Event::EndOfDay));
     assert_eq!(bench.broker.state(), State::Stopped);
 }
 
@@ -360,10 +361,7 @@ fn the_last_reports_of_a_day_are_asked_for_until_the_dead_time_brings_none() {
     bench.enter();
     bench.run(1); // applied, and K says so; its report is lost
     bench.fake.executed(Urn(1), 100, 1);
-    bench.fake.report(Outbound::SystemEvent(rialto::wire::ouch::SystemEvent {
-        timestamp: 5,
-        code: b'E',
-    }));
+    bench.fake.report(Report::System(rialto::wire::ouch::SystemEvent { timestamp: 5, code: b'E' }));
     bench.step();
     let now = bench.now;
     bench.fake.send_applied(now);
@@ -373,7 +371,7 @@ fn the_last_reports_of_a_day_are_asked_for_until_the_dead_time_brings_none() {
     bench.run(1_000);
     assert_eq!(bench.delivered(), [2, 3, 4]);
     assert_eq!(bench.settled(), [(1, SettledBy::Report)]);
-    assert_eq!(bench.events.last(), Some(&BrokerEvent::EndOfDay));
+    assert_eq!(bench.events.last(), Some(&Event::EndOfDay));
 }
 
 #[test]
@@ -390,5 +388,5 @@ fn a_day_that_ends_without_its_reports_concludes_every_message_as_unknown() {
     bench.fake.send_end_of_day(now);
     bench.run(8_000);
     assert_eq!(bench.settled(), [(1, SettledBy::Unknown), (2, SettledBy::Unknown)]);
-    assert_eq!(bench.events.last(), Some(&BrokerEvent::EndOfDay));
+    assert_eq!(bench.events.last(), Some(&Event::EndOfDay));
 }

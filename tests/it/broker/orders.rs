@@ -1,11 +1,13 @@
 //! Messages to the exchange: repeats, the window, and what the applied mark settles.
 
 use super::*;
+use rialto::client::{Event, Update};
+use rialto::wire::ouch;
 
 #[test]
 fn login_order_report_settled() {
     let mut bench = Bench::new(config());
-    assert_eq!(bench.broker.enter(&order()), Err(SendError::NotLoggedIn));
+    assert!(matches!(bench.broker.send(&order()), Err(rialto::client::Error::NotReady(_))));
     bench.run_until(10, |b| b.broker.is_caught_up());
     assert!(is_logged_in(&bench.events[0]));
     assert_eq!(bench.delivered(), [1], "the day's first report was asked for");
@@ -14,7 +16,7 @@ fn login_order_report_settled() {
     bench.step();
     assert_eq!(bench.delivered(), [1, 2]);
     assert_eq!(bench.settled(), [(1, SettledBy::Report)]);
-    let Some(BrokerEvent::Settled(s)) = bench.events.last() else { panic!() };
+    let Some(Event::Settled(s)) = bench.events.last() else { panic!() };
     assert_eq!((s.kind, s.first_sent, s.transmissions), (b'O', bench.now, 1));
 }
 
@@ -35,11 +37,11 @@ fn superfluous_messages_are_concluded_by_the_applied_mark_alone() {
     let mut bench = Bench::bound(config());
     let first = bench.enter();
     bench.step();
-    bench.broker.cancel(first.urn, Quantity(0)).unwrap();
-    bench.broker.cancel(first.urn, Quantity(0)).unwrap();
-    let dead = ReplaceOrder::new(first.urn, Quantity(50), Price(9_0000));
-    bench.broker.replace(&dead).unwrap();
-    bench.broker.query().unwrap();
+    bench.broker.send(ouch::Cancel::new(first.urn, Quantity(0))).unwrap();
+    bench.broker.send(ouch::Cancel::new(first.urn, Quantity(0))).unwrap();
+    let dead = ouch::Replace::new(first.urn, Quantity(50), Price(9_0000));
+    bench.broker.send(dead).unwrap();
+    bench.broker.send(ouch::Request::Query).unwrap();
     bench.run(1);
     use SettledBy::*;
     assert_eq!(
@@ -57,7 +59,7 @@ fn applied_is_concluded_only_after_its_reports() {
     bench.events.clear();
     bench.fake.sends_reports = false;
     bench.fake.answers_replay = false;
-    bench.broker.cancel(urn, Quantity(0)).unwrap();
+    bench.broker.send(ouch::Cancel::new(urn, Quantity(0))).unwrap();
     bench.run(3);
     assert_eq!(bench.broker.unsettled(), 0, "K stops the repeats");
     assert_eq!(bench.events, [], "but its report is not here");
@@ -163,12 +165,12 @@ fn an_overtaken_message_is_told_and_never_applied() {
     let second = bench.enter();
     bench.step();
     assert_eq!(bench.settled(), [(1, SettledBy::NotApplied), (2, SettledBy::Report)]);
-    let position = |what: fn(&BrokerEvent) -> bool| bench.events.iter().position(what).unwrap();
+    let position = |what: fn(&Event) -> bool| bench.events.iter().position(what).unwrap();
     let told = position(|e| {
-        matches!(e, BrokerEvent::Report { report: Outbound::NotApplied(n), .. }
+        matches!(e, Event::Report(Update { report: Report::NotApplied(n), .. })
             if (n.from, n.count) == (1, 1))
     });
-    assert!(told < position(|e| matches!(e, BrokerEvent::Settled(_))));
+    assert!(told < position(|e| matches!(e, Event::Settled(_))));
     assert_eq!(bench.fake.live, [second.urn]);
     let again = bench.enter();
     assert_eq!((again.sequence, again.urn), (3, Urn(3)), "wanted still: under a new reference");
@@ -194,7 +196,7 @@ fn a_full_window_refuses() {
         bench.enter();
     }
     let next = bench.broker.next_urn();
-    assert_eq!(bench.broker.enter(&order()), Err(SendError::WindowFull));
+    assert!(matches!(bench.broker.send(&order()), Err(rialto::client::Error::WindowFull)));
     assert_eq!(bench.broker.next_urn(), next, "nothing used up");
     bench.fake.loses_inbound = false;
     bench.step();

@@ -8,9 +8,11 @@ use crate::venue::world::Firm;
 use crate::venue::{GATEWAY, MS, Options, Venue, key, user};
 use rialto::agent::Agent;
 use rialto::broker::*;
+use rialto::client::{Event as SessionEvent, Update};
 use rialto::exchange::event::{Event, EventBody};
 use rialto::types::*;
-use rialto::wire::ouch::{Outbound, refused_replace};
+use rialto::wire::ouch;
+use rialto::wire::ouch::Report;
 use std::collections::BTreeSet;
 
 fn firm_of(venue: &Venue, slot: u16, change: impl FnOnce(&mut BrokerConfig)) -> Firm {
@@ -18,7 +20,8 @@ fn firm_of(venue: &Venue, slot: u16, change: impl FnOnce(&mut BrokerConfig)) -> 
 }
 
 fn firm_at(venue: &Venue, slot: u16, host: u8, change: impl FnOnce(&mut BrokerConfig)) -> Firm {
-    let mut config = BrokerConfig::new(user(slot as usize), key(slot as usize), vec![GATEWAY]);
+    let mut config = BrokerConfig::relay(user(slot as usize), key(slot as usize), vec![GATEWAY]);
+    config.keep_unsettled = true;
     config.seed = Some(slot as u64 + venue.now().0);
     change(&mut config);
     Firm::new(&venue.network, host, config)
@@ -92,9 +95,9 @@ fn a_day_of_two_brokers() {
     let mut venue = Venue::new();
     let mut firms = [firm_of(&venue, 0, |_| {}), firm_of(&venue, 1, |c| c.packet_mac = false)];
     run_until(&mut venue, &mut firms, all_caught_up);
-    let ask = firms[0].broker.enter(&limit(Side::Sell, 100, 1_000_000)).unwrap();
+    let ask = firms[0].broker.send(&limit(Side::Sell, 100, 1_000_000)).unwrap();
     run(&mut venue, &mut firms, MS);
-    firms[1].broker.enter(&limit(Side::Buy, 40, 1_000_000)).unwrap();
+    firms[1].broker.send(&limit(Side::Buy, 40, 1_000_000)).unwrap();
     run(&mut venue, &mut firms, MS);
     assert_eq!((firms[0].letters(), firms[1].letters()), ("SAE".into(), "SAE".into()));
     let symbol = Symbol::new("AAPL").unwrap();
@@ -102,11 +105,10 @@ fn a_day_of_two_brokers() {
     assert_eq!(firms[1].own.position(symbol).cash(), -40_000_000);
 
     let total = Quantity(40 + 50);
-    let new =
-        firms[0].broker.replace(&ReplaceOrder::new(ask.urn, total, Price(1_000_100))).unwrap();
-    firms[0].broker.query().unwrap();
-    firms[0].broker.cancel(ask.urn, Quantity(0)).unwrap(); // gone already
-    firms[0].broker.cancel(new.urn, Quantity(40 + 10)).unwrap();
+    let new = firms[0].broker.send(ouch::Replace::new(ask.urn, total, Price(1_000_100))).unwrap();
+    firms[0].broker.send(ouch::Request::Query).unwrap();
+    firms[0].broker.send(ouch::Cancel::new(ask.urn, Quantity(0))).unwrap(); // gone already
+    firms[0].broker.send(ouch::Cancel::new(new.urn, Quantity(40 + 10))).unwrap();
     run(&mut venue, &mut firms, 2 * MS);
     assert_eq!(firms[0].letters(), "SAEUQC");
     let order = *firms[0].own.get(new.urn).unwrap();
@@ -124,10 +126,10 @@ fn a_day_of_two_brokers() {
 
     firms.iter_mut().for_each(|f| f.broker.logoff());
     run(&mut venue, &mut firms, 100 * MS);
-    assert!(firms.iter().all(|f| f.session_events().last() == Some(&BrokerEvent::LoggedOff)));
+    assert!(firms.iter().all(|f| f.session_events().last() == Some(&SessionEvent::LoggedOff)));
     firms.iter_mut().for_each(|f| f.broker.login());
     run_until(&mut venue, &mut firms, all_caught_up);
-    let sent = firms[0].broker.enter(&limit(Side::Sell, 1, 1_000_000)).unwrap();
+    let sent = firms[0].broker.send(&limit(Side::Sell, 1, 1_000_000)).unwrap();
     assert_eq!((sent.sequence, sent.urn), (6, Urn(3)));
     run(&mut venue, &mut firms, 2 * MS);
     assert_eq!(firms[0].letters(), "SAEUQCA");
@@ -146,13 +148,15 @@ fn a_refused_replace_tells_why_now_and_when_it_is_replayed() {
     ];
     let mut told = Vec::new();
     for (total, price, _) in rows {
-        let order = firms[0].broker.enter(&limit(Side::Buy, 10, 1_000_000)).unwrap();
+        let order = firms[0].broker.send(&limit(Side::Buy, 10, 1_000_000)).unwrap();
         run(&mut venue, &mut firms, 2 * MS);
-        let replace = ReplaceOrder::new(order.urn, Quantity(total), Price(price));
-        firms[0].broker.replace(&replace).unwrap();
+        let replace = ouch::Replace::new(order.urn, Quantity(total), Price(price));
+        firms[0].broker.send(replace).unwrap();
         for _ in 0..50 {
-            firms[0].broker.poll_with_bytes(venue.now(), |_, block| {
-                told.extend(refused_replace(block));
+            firms[0].broker.poll(venue.now(), |event| {
+                if let SessionEvent::Report(Update { report: Report::Canceled(m), .. }) = event {
+                    told.extend(m.refused);
+                }
             });
             venue.settle();
         }
@@ -163,12 +167,13 @@ fn a_refused_replace_tells_why_now_and_when_it_is_replayed() {
     let mut again = firm_at(&venue, 0, 9, |_| {});
     let mut replayed = Vec::new();
     for _ in 0..200 {
-        again.broker.poll_with_bytes(venue.now(), |event, block| {
-            if let BrokerEvent::Report { report, .. } = &event
-                && let Some(reason) = refused_replace(block)
+        again.broker.poll(venue.now(), |event| {
+            if let SessionEvent::Report(Update { report: report @ Report::Canceled(m), .. }) =
+                &event
+                && let Some(reason) = m.refused
             {
                 replayed.push(reason);
-                let words = FullWords(report, block).to_string();
+                let words = report.to_string();
                 assert!(words.contains(reject_text(reason)), "{words}");
             }
         });
@@ -184,7 +189,7 @@ fn a_new_process_rebuilds_its_orders_and_takes_over() {
     let mut firms = vec![firm_of(&venue, 0, |_| {})];
     run_until(&mut venue, &mut firms, all_caught_up);
     for i in 0..300 {
-        firms[0].broker.enter(&limit(Side::Buy, 10, 990_000 + i * 100)).unwrap();
+        firms[0].broker.send(&limit(Side::Buy, 10, 990_000 + i * 100)).unwrap();
         run(&mut venue, &mut firms, MS);
     }
     let before: Vec<OwnOrder> = firms[0].own.live().copied().collect();
@@ -195,7 +200,7 @@ fn a_new_process_rebuilds_its_orders_and_takes_over() {
     run_until(&mut venue, std::slice::from_mut(&mut again), all_caught_up);
     let after: Vec<OwnOrder> = again.own.live().copied().collect();
     assert_eq!(after, before);
-    let sent = again.broker.cancel(before[7].urn, Quantity(0)).unwrap();
+    let sent = again.broker.send(ouch::Cancel::new(before[7].urn, Quantity(0))).unwrap();
     assert_eq!(sent.sequence, 301);
     run(&mut venue, std::slice::from_mut(&mut again), 2 * MS);
     assert_eq!(again.own.live().len(), 299);
@@ -209,11 +214,11 @@ fn cancel_on_disconnect_after_silence() {
         c.dead_time_ms = 1_000;
     })];
     run_until(&mut venue, &mut firms, all_caught_up);
-    firms[0].broker.enter(&limit(Side::Buy, 10, 990_000)).unwrap();
+    firms[0].broker.send(&limit(Side::Buy, 10, 990_000)).unwrap();
     run(&mut venue, &mut firms, 2 * MS);
     venue.network.set_cut(GATEWAY, true);
     run(&mut venue, &mut firms, 3_000 * MS);
-    assert!(firms[0].events.contains(&BrokerEvent::Disconnected(Gone::Silence)));
+    assert!(firms[0].events.contains(&SessionEvent::Disconnected(Gone::Silence)));
     venue.network.set_cut(GATEWAY, false);
     run_until(&mut venue, &mut firms, all_caught_up);
     assert_eq!(firms[0].letters(), "SAC");
@@ -253,17 +258,17 @@ fn loss_cuts_and_restarts_change_nothing_that_counts() {
             let _ = match random(10) {
                 0..5 => {
                     let side = if random(2) == 0 { Side::Buy } else { Side::Sell };
-                    firm.broker.enter(&limit(side, quantity, price))
+                    firm.broker.send(&limit(side, quantity, price))
                 }
                 5 | 6 => {
                     let urn = pick(&mut random).unwrap_or(Urn(1));
-                    firm.broker.cancel(urn, Quantity(0))
+                    firm.broker.send(ouch::Cancel::new(urn, Quantity(0)))
                 }
                 7 | 8 => {
                     let old = pick(&mut random).unwrap_or(Urn(1));
-                    firm.broker.replace(&ReplaceOrder::new(old, Quantity(quantity), Price(price)))
+                    firm.broker.send(ouch::Replace::new(old, Quantity(quantity), Price(price)))
                 }
-                _ => firm.broker.query(),
+                _ => firm.broker.send(ouch::Request::Query),
             };
             run(&mut venue, &mut firms, random(5) * MS / 4);
             if round % 250 == 249 {
@@ -337,13 +342,13 @@ fn a_rebuild_longer_than_the_dead_time_keeps_the_session() {
     });
     let mut firms = vec![firm_of(&venue, 0, |_| {})];
     run_until(&mut venue, &mut firms, all_caught_up);
-    firms[0].broker.enter(&limit(Side::Buy, 10, 500_000)).unwrap();
+    firms[0].broker.send(&limit(Side::Buy, 10, 500_000)).unwrap();
     run(&mut venue, &mut firms, MS);
     let symbol = Symbol::new("AAPL").unwrap();
     for _ in 0..200 {
         for _ in 0..50 {
             let order = NewOrder::immediate(Side::Buy, symbol, Quantity(1), Price(490_000));
-            firms[0].broker.enter(&order).unwrap();
+            firms[0].broker.send(&order).unwrap();
         }
         run(&mut venue, &mut firms, 2 * MS);
     }
@@ -365,18 +370,18 @@ fn what_another_process_did_under_a_number_is_not_told_as_ones_own() {
     let mut venue = Venue::new();
     let mut firms = vec![firm_at(&venue, 0, 1, |_| {})];
     run_until(&mut venue, &mut firms, all_caught_up);
-    let live = firms[0].broker.enter(&limit(Side::Buy, 5, 980_000)).unwrap();
+    let live = firms[0].broker.send(&limit(Side::Buy, 5, 980_000)).unwrap();
     run(&mut venue, &mut firms, 2 * MS);
     let first = "10.0.1.1:5000".parse().unwrap();
     venue.network.set_cut(first, true);
-    firms[0].broker.cancel(live.urn, Quantity(0)).unwrap();
-    firms[0].broker.enter(&limit(Side::Buy, 100, 990_000)).unwrap();
+    firms[0].broker.send(ouch::Cancel::new(live.urn, Quantity(0))).unwrap();
+    firms[0].broker.send(&limit(Side::Buy, 100, 990_000)).unwrap();
     run(&mut venue, &mut firms, MS);
     // Another process takes over, uses the same two numbers and the same URN, and dies.
     firms.push(firm_at(&venue, 0, 77, |_| {}));
     run_until(&mut venue, &mut firms, |f| f[1].broker.is_caught_up());
-    firms[1].broker.query().unwrap();
-    firms[1].broker.enter(&limit(Side::Sell, 7, 1_010_000)).unwrap();
+    firms[1].broker.send(ouch::Request::Query).unwrap();
+    firms[1].broker.send(&limit(Side::Sell, 7, 1_010_000)).unwrap();
     run(&mut venue, &mut firms, 2 * MS);
     firms.truncate(1);
     venue.network.set_cut(first, false);
@@ -385,32 +390,30 @@ fn what_another_process_did_under_a_number_is_not_told_as_ones_own() {
     use SettledBy::*;
     assert_eq!(told, [(1, Report), (2, Unknown), (3, Unknown)]);
     assert_eq!(firms[0].own.live().len(), 2, "the own one and the other process's");
-    let next = firms[0].broker.enter(&limit(Side::Buy, 100, 990_000)).unwrap();
+    let next = firms[0].broker.send(&limit(Side::Buy, 100, 990_000)).unwrap();
     assert_eq!((next.sequence, next.urn), (4, Urn(3)));
     run(&mut venue, &mut firms, 2 * MS);
     assert_eq!(firms[0].settled.last().map(|s| (s.sequence, s.by)), Some((4, Report)));
 }
 
-fn same(body: &EventBody, report: &Outbound) -> bool {
+fn same(body: &EventBody, report: &Report) -> bool {
     match (body, report) {
-        (EventBody::SessionMark(a), Outbound::SystemEvent(b)) => a.code == b.code,
-        (EventBody::Accepted(a), Outbound::Accepted(b)) => {
+        (EventBody::SessionMark(a), Report::System(b)) => a.code == b.code,
+        (EventBody::Accepted(a), Report::Accepted(b)) => {
             (a.urn, a.order_ref, a.quantity) == (b.urn, b.order_ref, b.quantity)
         }
-        (EventBody::Executed(a), Outbound::Executed(b)) => {
+        (EventBody::Executed(a), Report::Executed(b)) => {
             (a.urn, a.match_number, a.quantity) == (b.urn, b.match_number, b.quantity)
         }
-        (EventBody::Canceled(a), Outbound::Canceled(b)) => {
+        (EventBody::Canceled(a), Report::Canceled(b)) => {
             (a.urn, a.decrement, a.reason) == (b.urn, b.decrement, b.reason)
         }
-        (EventBody::Replaced(a), Outbound::Replaced(b)) => {
+        (EventBody::Replaced(a), Report::Replaced(b)) => {
             (a.old_urn, a.urn, a.quantity) == (b.old_urn, b.urn, b.quantity)
         }
-        (EventBody::Rejected(a), Outbound::Rejected(b)) => (a.urn, a.reason) == (b.urn, b.reason),
-        (EventBody::NotApplied(a), Outbound::NotApplied(b)) => {
-            (a.from, a.count) == (b.from, b.count)
-        }
-        (EventBody::QueryResponse(a), Outbound::QueryResponse(b)) => a.next_urn == b.next_urn,
+        (EventBody::Rejected(a), Report::Rejected(b)) => (a.urn, a.reason) == (b.urn, b.reason),
+        (EventBody::NotApplied(a), Report::NotApplied(b)) => (a.from, a.count) == (b.from, b.count),
+        (EventBody::QueryResponse(a), Report::Query(b)) => a.next_urn == b.next_urn,
         _ => false,
     }
 }

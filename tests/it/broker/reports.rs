@@ -1,6 +1,7 @@
 //! Reports come once and in order, whatever the network does.
 
 use super::*;
+use rialto::client::{Event, Update};
 
 #[test]
 fn doubled_and_reordered_reports_come_once_in_order() {
@@ -57,9 +58,9 @@ fn a_long_day_is_rebuilt_in_chunks_and_own_orders_with_it() {
     }
     bench.run_until(200, |b| b.broker.is_caught_up());
     assert_eq!(bench.delivered(), (1..=6_001).collect::<Vec<u64>>());
-    let mut own = OwnOrders::new();
+    let mut own = OwnOrders::default();
     for event in &bench.events {
-        if let BrokerEvent::Report { report, .. } = event {
+        if let Event::Report(Update { report, .. }) = event {
             own.apply(report);
         }
     }

@@ -4,8 +4,10 @@
 
 use super::fake::*;
 use rialto::broker::*;
+use rialto::client::Session;
 use rialto::net::{MemoryNetwork, MemoryPort, Port};
 use rialto::types::*;
+use rialto::wire::ouch;
 use std::fmt::Write;
 
 const PAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/src/base/wire/session.md");
@@ -27,7 +29,7 @@ fn hex(bytes: &[u8]) -> String {
 
 struct Worked {
     fake: Fake<MemoryPort>,
-    broker: Broker<MemoryPort>,
+    broker: Session<MemoryPort>,
     now: Nanos,
     number: usize,
     text: String,
@@ -71,8 +73,8 @@ fn worked_exchange() -> String {
     let gateway = address("127.0.0.1:9001");
     let client = address("127.0.0.1:40000");
     let fake = Fake::new(vec![network.bind(gateway).unwrap()]);
-    let config = BrokerConfig { seed: Some(1), ..BrokerConfig::new(user(), KEY, vec![gateway]) };
-    let broker = Broker::new(config, network.bind(client).unwrap()).unwrap();
+    let config = BrokerConfig { seed: Some(1), ..BrokerConfig::relay(user(), KEY, vec![gateway]) };
+    let broker = Session::new(config, network.bind(client).unwrap()).unwrap();
     assert_eq!(broker.port().local(), client);
     let mut w = Worked { fake, broker, now: START, number: 0, text: String::new() };
 
@@ -83,7 +85,7 @@ fn worked_exchange() -> String {
     );
     w.turn(&["asks for report 1, which came before the login"], &["report 1: S, the day begins"]);
     let order = NewOrder { cl_ord_id: ClOrdId::new("first").unwrap(), ..order() };
-    let first = w.broker.enter(&order).unwrap();
+    let first = w.broker.send(&order).unwrap();
     w.turn(
         &["message 1: O, URN 1, buy 100 ALPH at 10.0000, day"],
         &["report 2: A, URN 1, order reference 4294967296", "K: applied 1, next report 3"],
@@ -93,12 +95,12 @@ fn worked_exchange() -> String {
     w.fake.pump(w.now);
     w.show(true, &[]);
     w.show(false, &["report 3: E, URN 1 trades 40 at 10.0000, it was resting, match 1"]);
-    w.broker.cancel(first.urn, Quantity(0)).unwrap();
+    w.broker.send(ouch::Cancel::new(first.urn, Quantity(0))).unwrap();
     w.turn(
         &["message 2: X, URN 1, nothing stays open"],
         &["report 4: C, URN 1 loses 60 shares, as asked for", "K: applied 2, next report 5"],
     );
-    w.broker.cancel(first.urn, Quantity(0)).unwrap();
+    w.broker.send(ouch::Cancel::new(first.urn, Quantity(0))).unwrap();
     w.turn(&["message 3: X of an order that is gone"], &["K alone: applied 3, no report"]);
     w.poll();
     w.now = w.now.plus(1_000 * MS);

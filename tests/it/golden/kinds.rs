@@ -2,18 +2,13 @@
 
 use super::*;
 use crate::venue::client::buy;
-use ouch::{Cross, GoodTill, Instructions, Notice, OutboundError};
+use ouch::{Cross, GoodTill, Instructions, Report, Request};
 
 #[track_caller]
-fn check_notice(heading: &str, fields: Fields, notice: Notice) {
-    let (bytes, mut out) = (join(fields), [0xEE; ouch::OUTBOUND_BYTES_MAX]);
-    let len = notice.encode(&mut out);
-    assert_eq!(text_hex(&out[..len]), text_hex(&bytes));
-    assert_eq!(Notice::decode(&bytes), Ok(notice));
-    assert_eq!(Notice::decode(&bytes[..len - 1]), Err(OutboundError::Length));
-    // The client library of 0.2 passes over a report with this error.
-    assert_eq!(ouch::Outbound::decode(&bytes), Err(OutboundError::UnknownType(bytes[0])));
-    check_page(OUCH_PAGE, heading, fields);
+fn check_whole(heading: &str, fields: Fields, report: Report) {
+    check_outbound(heading, fields, report);
+    let bytes = join(fields);
+    assert_eq!(Report::decode(&bytes[..bytes.len() - 1]), Report::Unknown(bytes[0]));
 }
 
 #[test]
@@ -30,7 +25,7 @@ fn ouch_restated_and_broken() {
     ];
     let (shown_ref, quantity) = (OrderRef(5 << 32 | 2), Quantity(200));
     let restated = ouch::Restated { timestamp, urn, reason: b'R', shown_ref, quantity };
-    check_notice("### R: restated", fields, Notice::Restated(restated));
+    check_whole("### R: restated", fields, Report::Restated(restated));
     let fields: Fields = &[
         (0, "type", "42"),
         (1, "timestamp", "00002dd6aa18c000"),
@@ -40,7 +35,7 @@ fn ouch_restated_and_broken() {
         (22, "clordid", "2020202020202020202020202020"),
     ];
     let broken = ouch::Broken { timestamp, urn, match_number: MatchNumber(265), reason: b'S' };
-    check_notice("### B: broken trade", fields, Notice::Broken(broken));
+    check_whole("### B: broken trade", fields, Report::Broken(broken));
 }
 
 /// An O with these five letters, from time in force to cross, and these tags.
@@ -55,11 +50,11 @@ fn each_kind_has_its_letters_and_tags() {
     let check = |letters: &str, tags: &str, set: fn(&mut Instructions)| {
         let mut asked = Instructions::default();
         set(&mut asked);
-        let mut out = [buy(1, 1_000), vec![0xEE; ouch::INSTRUCTIONS_BYTES_MAX]].concat();
-        let len = asked.put(&mut out, 47);
-        assert_eq!(text_hex(&out[..len]), text_hex(&order(letters, tags)));
-        let plain = order(letters, "");
-        assert_eq!(ouch::split_instructions(&out[..len], &mut [0; 64]), Some((asked, &plain[..])));
+        let Ok(Request::Enter(plain)) = Request::decode(&buy(1, 1_000)) else { panic!("refused") };
+        let (sent, bytes) = (plain.with(&asked), order(letters, tags));
+        assert_eq!(text_hex(&Request::Enter(sent).to_bytes()), text_hex(&bytes));
+        assert_eq!(Request::decode(&bytes), Ok(Request::Enter(sent)));
+        assert_eq!(sent.instructions(), asked);
     };
     check("0NANN", "", |i| i.hidden = true);
     check("0YANO", "", |i| i.cross = Some(Cross::Open));
@@ -91,6 +86,6 @@ fn no_tag_of_a_kind_is_ignored() {
         ("0YANN", "05ca 00017318", "a price of 4 bytes"),
         ("0YANN", "0305 0001", "a peak of 2 bytes"),
     ] {
-        assert_eq!(ouch::split_instructions(&order(letters, tags), &mut [0; 64]), None, "{why}");
+        assert!(Request::decode(&order(letters, tags)).is_err(), "{why}");
     }
 }

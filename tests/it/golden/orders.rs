@@ -28,7 +28,7 @@ fn ouch_enter() {
     check_inbound(
         "### O: enter order",
         fields,
-        ouch::Inbound::Enter(ouch::Enter {
+        ouch::Request::Enter(ouch::Enter {
             urn: Urn(0x0102_0304),
             side: b'B',
             quantity: Quantity(999_999),
@@ -40,7 +40,13 @@ fn ouch_enter() {
             iso: b'N',
             cross: b'N',
             cl_ord_id: Alpha(cl_ord_id),
-            appendage: ouch::Appendage { account: Some(alpha("ACC1")), min_quantity: Some(100) },
+            appendage: ouch::Appendage {
+                account: Some(alpha("ACC1")),
+                min_quantity: Some(100),
+                ..Default::default()
+            },
+            origin: None,
+            is_late: false,
         }),
     );
 }
@@ -62,7 +68,7 @@ fn ouch_replace() {
     check_inbound(
         "### U: replace order",
         fields,
-        ouch::Inbound::Replace(ouch::Replace {
+        ouch::Request::Replace(ouch::Replace {
             old_urn: Urn(0x0102_0304),
             urn: Urn(0x0506_0708),
             quantity: Quantity(200),
@@ -71,6 +77,9 @@ fn ouch_replace() {
             display: b'N',
             iso: b'N',
             cl_ord_id: alpha("ABCDEFGHIJKLMN"),
+            keeps_old: false,
+            origin: None,
+            is_late: false,
         }),
     );
 }
@@ -80,9 +89,13 @@ fn ouch_cancel_and_query() {
     check_inbound(
         "### X: cancel order",
         &[(0, "type", "58"), (1, "urn", "ffffffff"), (5, "quantity", "0000000a")],
-        ouch::Inbound::Cancel(ouch::Cancel { urn: Urn(u32::MAX), quantity: Quantity(10) }),
+        ouch::Request::Cancel(ouch::Cancel {
+            urn: Urn(u32::MAX),
+            quantity: Quantity(10),
+            origin: None,
+        }),
     );
-    check_inbound("### Q: account query, 1 byte", &[(0, "type", "51")], ouch::Inbound::Query);
+    check_inbound("### Q: account query, 1 byte", &[(0, "type", "51")], ouch::Request::Query);
 }
 
 // ----- exchange to client -----
@@ -92,7 +105,7 @@ fn ouch_system_event() {
     check_outbound(
         "### S: system event",
         &[(0, "type", "53"), (1, "timestamp", "00002dd6aa18c000"), (9, "code", "45")],
-        ouch::Outbound::SystemEvent(ouch::SystemEvent { timestamp: TWO_PM, code: b'E' }),
+        ouch::Report::System(ouch::SystemEvent { timestamp: TWO_PM, code: b'E' }),
     );
 }
 
@@ -121,7 +134,7 @@ fn ouch_accepted() {
     check_outbound(
         "### A: accepted",
         fields,
-        ouch::Outbound::Accepted(ouch::Accepted {
+        ouch::Report::Accepted(ouch::Accepted {
             timestamp: TWO_PM + 1,
             urn: Urn(0x0102_0304),
             side: Side::Sell,
@@ -136,7 +149,12 @@ fn ouch_accepted() {
             cross: b'N',
             state: b'L',
             cl_ord_id: alpha("my-order"),
-            appendage: ouch::Appendage { account: Some(alpha("AC2")), min_quantity: Some(100) },
+            appendage: ouch::Appendage {
+                account: Some(alpha("AC2")),
+                min_quantity: Some(100),
+                ..Default::default()
+            },
+            short: None,
         }),
     );
 }
@@ -165,7 +183,7 @@ fn ouch_replaced() {
     check_outbound(
         "### U: replaced",
         fields,
-        ouch::Outbound::Replaced(ouch::Replaced {
+        ouch::Report::Replaced(ouch::Replaced {
             timestamp: TWO_PM + 2,
             old_urn: Urn(1),
             urn: Urn(2),
@@ -181,6 +199,7 @@ fn ouch_replaced() {
             cross: b'N',
             state: b'L',
             cl_ord_id: alpha("replaced"),
+            short: None,
         }),
     );
 }
@@ -196,22 +215,24 @@ fn ouch_canceled() {
             (13, "decrement", "0000012c"),
             (17, "reason", "55"),
         ],
-        ouch::Outbound::Canceled(ouch::Canceled {
+        ouch::Report::Canceled(ouch::Canceled {
             timestamp: TWO_PM + 3,
             urn: Urn(7),
             decrement: Quantity(300),
             reason: CancelReason::User as u8,
+            refused: None,
         }),
     );
 }
 
 #[test]
 fn ouch_canceled_by_a_replace_that_was_refused() {
-    let canceled = ouch::Outbound::Canceled(ouch::Canceled {
+    let canceled = ouch::Report::Canceled(ouch::Canceled {
         timestamp: TWO_PM + 3,
         urn: Urn(7),
         decrement: Quantity(300),
         reason: CancelReason::User as u8,
+        refused: Some(RejectReason::Price as u16),
     });
     let fields: Fields = &[
         (0, "canceled", "4300002dd6aa18c003000000070000012c55"),
@@ -220,12 +241,7 @@ fn ouch_canceled_by_a_replace_that_was_refused() {
         (21, "tag", "c8"),
         (22, "refused", "001d"),
     ];
-    let mut out = [0; ouch::OUTBOUND_BYTES_MAX];
-    let len = canceled.encode(&mut out);
-    let len = ouch::put_refused_replace(&mut out, len, RejectReason::Price as u16);
-    assert_eq!(text_hex(&out[..len]), text_hex(&join(fields)));
-    assert_eq!(ouch::refused_replace(&out[..len]), Some(RejectReason::Price as u16));
-    check_page(OUCH_PAGE, "### C after a replace", fields);
+    check_outbound("### C after a replace", fields, canceled);
 }
 
 #[test]
@@ -242,7 +258,7 @@ fn ouch_executed() {
             (26, "match number", "0000000000000102"),
             (34, "appendage", "0000"),
         ],
-        ouch::Outbound::Executed(ouch::Executed {
+        ouch::Report::Executed(ouch::Executed {
             timestamp: TWO_PM + 4,
             urn: Urn(7),
             quantity: Quantity(100),
@@ -264,7 +280,7 @@ fn ouch_rejected() {
             (13, "reason", "0029"),
             (15, "clordid", "746f6f2d66617374202020202020"),
         ],
-        ouch::Outbound::Rejected(ouch::Rejected {
+        ouch::Report::Rejected(ouch::Rejected {
             timestamp: TWO_PM + 5,
             urn: Urn(8),
             reason: RejectReason::PortRate as u16,
@@ -278,7 +294,7 @@ fn ouch_cancel_refused() {
     check_outbound(
         "### I: cancel refused",
         &[(0, "type", "49"), (1, "timestamp", "00002dd6aa18c006"), (9, "urn", "00000007")],
-        ouch::Outbound::CancelRefused(ouch::CancelRefused { timestamp: TWO_PM + 6, urn: Urn(7) }),
+        ouch::Report::CancelRefused(ouch::CancelRefused { timestamp: TWO_PM + 6, urn: Urn(7) }),
     );
 }
 
@@ -287,7 +303,7 @@ fn ouch_query_response_and_not_applied() {
     check_outbound(
         "### Q: account query response",
         &[(0, "type", "51"), (1, "timestamp", "00002dd6aa18c006"), (9, "next urn", "00000009")],
-        ouch::Outbound::QueryResponse(ouch::QueryResponse { timestamp: TWO_PM + 6, next_urn: 9 }),
+        ouch::Report::Query(ouch::QueryResponse { timestamp: TWO_PM + 6, next_urn: 9 }),
     );
     check_outbound(
         "### N: not applied",
@@ -297,7 +313,7 @@ fn ouch_query_response_and_not_applied() {
             (9, "from", "0000000100000002"),
             (17, "count", "00010000"),
         ],
-        ouch::Outbound::NotApplied(ouch::NotApplied {
+        ouch::Report::NotApplied(ouch::NotApplied {
             timestamp: TWO_PM + 7,
             from: 0x1_0000_0002,
             count: 65_536,
@@ -317,17 +333,17 @@ const X_FIXED: &str = "58 00000001 00000000";
 #[test]
 fn ouch_options_that_state_what_holds_anyway_are_passed_over() {
     for fixed in [O_FIXED, U_FIXED, X_FIXED] {
-        let plain = ouch::decode_inbound(&hex(fixed)).unwrap();
+        let plain = ouch::Request::decode(&hex(fixed)).unwrap();
         // CustomerType N, PriceType L, PostOnly N, TradeNow N, SharesLocated N, a blank Firm.
         let tags = "02 04 4e 02 06 4c 02 0c 4e 02 10 4e 02 19 4e 05 02 20202020";
         let bytes = [hex(fixed), hex("0015"), hex(tags)].concat();
-        assert_eq!(ouch::decode_inbound(&bytes), Ok(plain));
+        assert_eq!(ouch::Request::decode(&bytes), Ok(plain));
     }
 }
 
 #[test]
 fn ouch_no_self_match_prevention_and_no_minimum_are_passed_over() {
-    let decode = |fixed: &str, rest: &str| ouch::decode_inbound(&[hex(fixed), hex(rest)].concat());
+    let decode = |fixed: &str, rest: &str| ouch::Request::decode(&[hex(fixed), hex(rest)].concat());
     for fixed in [O_FIXED, U_FIXED, X_FIXED] {
         // AiqStrategy N, the port's default, and SharesLocated Y.
         for rest in ["0003 02 1d 4e", "0003 02 1d 2a", "0003 02 19 59"] {
@@ -339,7 +355,7 @@ fn ouch_no_self_match_prevention_and_no_minimum_are_passed_over() {
         assert_eq!(decode(fixed, no_minimum), decode(fixed, "0000"));
         assert!(decode(fixed, no_minimum).is_ok());
     }
-    let Ok(ouch::Inbound::Enter(enter)) = decode(O_FIXED, no_minimum) else { panic!("refused") };
+    let Ok(ouch::Request::Enter(enter)) = decode(O_FIXED, no_minimum) else { panic!("refused") };
     assert_eq!(enter.appendage.min_quantity, Some(0), "the report repeats it");
 }
 
@@ -347,14 +363,14 @@ fn ouch_no_self_match_prevention_and_no_minimum_are_passed_over() {
 fn ouch_a_blank_firm_beside_another_one_is_a_contradiction() {
     for tags in ["05 02 20202020 05 02 41312020", "05 02 41312020 05 02 20202020"] {
         let bytes = [hex(O_FIXED), hex("000c"), hex(tags)].concat();
-        assert_eq!(ouch::decode_inbound(&bytes), Err(ouch::InboundError::DoubledTag(2)));
+        assert_eq!(ouch::Request::decode(&bytes), Err(ouch::RequestError::DoubledTag(2)));
     }
 }
 
 #[test]
 fn ouch_malformed_input_is_refused_by_name() {
-    use ouch::InboundError::*;
-    let rows: &[(&str, &str, ouch::InboundError, Option<&str>)] = &[
+    use ouch::RequestError::*;
+    let rows: &[(&str, &str, ouch::RequestError, Option<&str>)] = &[
         ("", "", Empty, None),
         ("", "4d 00000001 42 00000064", UnknownType(b'M'), None),
         ("", "4f 00000001", Length, None),
@@ -368,10 +384,14 @@ fn ouch_malformed_input_is_refused_by_name() {
         (O_FIXED, "0005 05 02 414343", Appendage, None),
         (O_FIXED, "0002 01 08", UnknownTag(8), None),
         (O_FIXED, "0002 01 00", UnknownTag(0), None),
-        (O_FIXED, "0003 02 0c 50", UnsupportedTag(12), Some("PostOnly")),
+        (U_FIXED, "0003 02 0c 50", UnsupportedTag(12), Some("PostOnly")),
         (O_FIXED, "000a 09 01 0000000000000001", UnsupportedTag(1), Some("SecondaryOrdRefNum")),
         (O_FIXED, "0003 02 1c 01", UnsupportedTag(28), Some("UserRefIndex")),
-        (O_FIXED, "0003 02 1d 59", UnsupportedTag(29), Some("AiqStrategy")),
+        (U_FIXED, "0003 02 1d 59", UnsupportedTag(29), Some("AiqStrategy")),
+        (O_FIXED, "0003 02 1d 77", TagValue(29), Some("AiqStrategy")),
+        (O_FIXED, "0003 02 cc 59", UnsupportedTag(204), Some("KeepOld")),
+        (U_FIXED, "0003 02 cc 4e", TagValue(204), Some("KeepOld")),
+        ("51", "0003 02 c9 00", UnsupportedTag(201), Some("Origin")),
         (U_FIXED, "0004 03 1e 0001", UnsupportedTag(30), Some("AiqGroupId")),
         (O_FIXED, "000c 05 02 41434331 05 02 41434331", DoubledTag(2), Some("Firm")),
         (O_FIXED, "0006 02 0c 4e 02 0c 4e", DoubledTag(12), Some("PostOnly")),
@@ -386,16 +406,15 @@ fn ouch_malformed_input_is_refused_by_name() {
     ];
     for (fixed, rest, error, tag) in rows {
         let bytes = [hex(fixed), hex(rest)].concat();
-        let got = ouch::decode_inbound(&bytes).expect_err(rest);
+        let got = ouch::Request::decode(&bytes).expect_err(rest);
         assert_eq!(got, *error, "{fixed} {rest}");
-        assert_eq!(got.tag_name(), *tag, "{fixed} {rest}");
         if let Some(name) = tag {
             assert!(got.to_string().contains(name), "{got}");
         }
     }
     // Without any appendage, and with an empty one where the standard of 2023 has none.
     for (fixed, rest) in [(O_FIXED, ""), (U_FIXED, ""), (X_FIXED, "0000"), ("51", "0000")] {
-        assert!(ouch::decode_inbound(&[hex(fixed), hex(rest)].concat()).is_ok());
+        assert!(ouch::Request::decode(&[hex(fixed), hex(rest)].concat()).is_ok());
     }
 }
 
@@ -419,8 +438,13 @@ fn ouch_malformed_fields() {
         (b"Zzzzzzzzz", b'Z', None, blank),
     ];
     for (bytes, letter, urn, cl_ord_id) in rows {
-        let want = ouch::Malformed { letter: *letter, urn: urn.map(Urn), cl_ord_id: *cl_ord_id };
-        assert_eq!(ouch::malformed_fields(bytes), want, "{}", text_hex(bytes));
+        let want = ouch::Malformed {
+            letter: *letter,
+            urn: urn.map(Urn),
+            cl_ord_id: *cl_ord_id,
+            origin: None,
+        };
+        assert_eq!(ouch::Malformed::of(bytes), want, "{}", text_hex(bytes));
     }
 }
 
@@ -430,13 +454,14 @@ fn ouch_page_lists_every_tag() {
     for tag in ouch::TAGS {
         assert!(tag.tag > last, "in the order of the numbers");
         last = tag.tag;
-        let row = format!("| {} | {} | {} | ", tag.tag, tag.name, tag.value_bytes);
+        let bytes = tag.value_bytes.map_or("varies".into(), |bytes| bytes.to_string());
+        let row = format!("| {} | {} | {bytes} | ", tag.tag, tag.name);
         let at = OUCH_PAGE.find(&row).unwrap_or_else(|| panic!("page lacks {row:?}"));
-        let rest = &OUCH_PAGE[at + row.len()..];
-        // Those of `Instructions` are no fields of `Appendage`.
+        // A value that states no default.
+        let order = [hex(O_FIXED), vec![0, 3, 2, tag.tag, b'?']].concat();
         assert_eq!(
-            rest.starts_with("unsupported"),
-            !tag.offered && ![5, 12, 15].contains(&tag.tag),
+            OUCH_PAGE[at + row.len()..].starts_with("unsupported"),
+            ouch::Request::decode(&order) == Err(ouch::RequestError::UnsupportedTag(tag.tag)),
             "{row}"
         );
     }
@@ -446,15 +471,13 @@ fn ouch_page_lists_every_tag() {
 fn a_client_passes_over_tags_that_it_does_not_know() {
     let fixed = "41 0000000000000001 00000001 42 00000064 4141504c20202020 000000000016ed24 30 59
         0000000100000000 50 4e 4e 4c 6964202020202020202020202020";
-    let bytes = [hex(fixed), hex("000a 02 0c 50 05 02 41434331 00")].concat();
-    assert_eq!(ouch::Outbound::decode(&bytes), Err(ouch::OutboundError::Length));
-    let bytes = [hex(fixed), hex("0009 02 0c 50 05 02 41434331")].concat();
-    let Ok(ouch::Outbound::Accepted(accepted)) = ouch::Outbound::decode(&bytes) else {
-        panic!("not read")
-    };
+    let bytes = [hex(fixed), hex("000a 02 63 50 05 02 41434331 00")].concat();
+    assert_eq!(ouch::Report::decode(&bytes), ouch::Report::Unknown(b'A'));
+    let bytes = [hex(fixed), hex("0009 02 63 50 05 02 41434331")].concat();
+    let ouch::Report::Accepted(accepted) = ouch::Report::decode(&bytes) else { panic!("not read") };
     assert_eq!(accepted.appendage.account, Some(alpha("ACC1")));
     let bad = ["53 0000000000000001", "7a", ""];
     for bytes in bad {
-        assert!(ouch::Outbound::decode(&hex(bytes)).is_err());
+        assert!(matches!(ouch::Report::decode(&hex(bytes)), ouch::Report::Unknown(_)));
     }
 }

@@ -234,7 +234,7 @@ fn session_worked_login() {
     }
 
     // 5. First order.
-    let order = ouch::Inbound::Enter(ouch::Enter {
+    let order = ouch::Request::Enter(ouch::Enter {
         urn: Urn(1),
         side: b'B',
         quantity: Quantity(100),
@@ -247,8 +247,10 @@ fn session_worked_login() {
         cross: b'N',
         cl_ord_id: alpha("first-order"),
         appendage: ouch::Appendage::default(),
+        origin: None,
+        is_late: false,
     });
-    let mut out = [0; ouch::INBOUND_BYTES_MAX];
+    let mut out = [0; ouch::REQUEST_BYTES_MAX];
     let len = order.encode(&mut out);
     let order = datagram(token, 1, &out[..len]);
     assert_eq!(order.len(), 69);

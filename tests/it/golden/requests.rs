@@ -2,11 +2,11 @@
 
 use super::*;
 use crate::venue::client::buy;
-use ouch::{InboundError, Instructions, OutboundError, Request, Response, SelfMatch};
+use ouch::{Control, Instructions, Report, Request, RequestError, SelfMatch};
 
 fn mass_cancel(side: Option<u8>) -> Request {
     let (urn, firm, symbol) = (Urn(0x0102_0304), alpha("ACC1"), alpha("MSFT"));
-    Request::MassCancel(ouch::MassCancel { urn, firm, symbol, side })
+    Request::MassCancel(ouch::MassCancel { urn, firm, symbol, side, origin: None })
 }
 
 fn switch(enable: bool) -> Request {
@@ -15,21 +15,24 @@ fn switch(enable: bool) -> Request {
 
 #[track_caller]
 fn check_request(bytes: &[u8], request: Request) {
-    let mut out = [0xEE; ouch::REQUEST_BYTES_MAX];
-    let len = request.encode(&mut out);
-    assert_eq!((text_hex(&out[..len]), request.size()), (text_hex(bytes), len));
+    assert_eq!(text_hex(&request.to_bytes()), text_hex(bytes));
     assert_eq!(Request::decode(bytes), Ok(request));
-    assert_eq!(ouch::decode_inbound(bytes), Err(InboundError::UnknownType(bytes[0])));
+}
+
+fn done(request: Request) -> Report {
+    let control = match request {
+        Request::MassCancel(m) => Control::MassCancel { symbol: m.symbol, side: m.side },
+        Request::SwitchEntry(m) if m.enable => Control::EnableEntry,
+        _ => Control::DisableEntry,
+    };
+    let (urn, firm) = (request.urn().unwrap(), alpha("ACC1"));
+    Report::Done(ouch::Done { timestamp: TWO_PM, urn, firm, control })
 }
 
 #[track_caller]
 fn check_response(bytes: &[u8], request: Request) {
-    let (response, mut out) = (Response::new(TWO_PM, request), [0xEE; ouch::REPORT_BYTES_MAX]);
-    let len = response.encode(&mut out);
-    assert_eq!(text_hex(&out[..len]), text_hex(bytes));
-    assert_eq!(Response::decode(bytes), Ok(response));
-    // The client library of 0.2 passes over a report with this error.
-    assert_eq!(ouch::Outbound::decode(bytes), Err(OutboundError::UnknownType(bytes[0])));
+    assert_eq!(text_hex(&done(request).to_bytes()), text_hex(bytes));
+    assert_eq!(Report::decode(bytes), done(request));
 }
 
 #[test]
@@ -57,7 +60,7 @@ fn ouch_mass_cancel_and_its_response() {
     check_page(OUCH_PAGE, "### X: mass cancel done", response);
     check_response(&join(response), mass_cancel(Some(b'S')));
     let later_tag = [&join(response)[..25], &[0, 3, 2, 99, 1]].concat();
-    assert_eq!(Response::decode(&later_tag), Ok(Response::new(TWO_PM, mass_cancel(None))));
+    assert_eq!(Report::decode(&later_tag), done(mass_cancel(None)));
 }
 
 #[test]
@@ -89,16 +92,16 @@ fn malformed_requests_name_their_fault() {
     let cases = [
         (cancel, "", Ok(mass_cancel(None))),
         (disable, "", Ok(switch(false))),
-        ("", "", Err(InboundError::Empty)),
-        ("4d", "", Err(InboundError::UnknownType(b'M'))),
-        ("43 01020304 41434331 4d534654202020", "", Err(InboundError::Length)),
-        ("45 00000007 414343", "", Err(InboundError::Length)),
-        (cancel, "0004 021b42", Err(InboundError::Appendage)),
-        (cancel, "0006 021b42 021b53", Err(InboundError::DoubledTag(27))),
-        (cancel, "0004 031b4242", Err(InboundError::TagLength(27))),
-        (cancel, "0004 03180001", Err(InboundError::UnsupportedTag(24))),
-        (cancel, "0003 026300", Err(InboundError::UnknownTag(99))),
-        (disable, "0003 021b42", Err(InboundError::UnsupportedTag(27))),
+        ("", "", Err(RequestError::Empty)),
+        ("4d", "", Err(RequestError::UnknownType(b'M'))),
+        ("43 01020304 41434331 4d534654202020", "", Err(RequestError::Length)),
+        ("45 00000007 414343", "", Err(RequestError::Length)),
+        (cancel, "0004 021b42", Err(RequestError::Appendage)),
+        (cancel, "0006 021b42 021b53", Err(RequestError::DoubledTag(27))),
+        (cancel, "0004 031b4242", Err(RequestError::TagLength(27))),
+        (cancel, "0004 03180001", Err(RequestError::UnsupportedTag(24))),
+        (cancel, "0003 026300", Err(RequestError::UnknownTag(99))),
+        (disable, "0003 021b42", Err(RequestError::UnsupportedTag(27))),
     ];
     for (fixed, appendage, expected) in cases {
         assert_eq!(
@@ -115,17 +118,17 @@ fn instructions_are_tags_12_and_29() {
         let tags = hex(tags);
         [&buy(1, 1_000)[..45], &(tags.len() as u16).to_be_bytes(), &tags].concat()
     };
-    let split = |tags: &str| {
-        ouch::split_instructions(&order(tags), &mut [0; 64])
-            .map(|(found, plain)| (found, plain.to_vec()))
+    let read = |tags: &str| match Request::decode(&order(tags)) {
+        Ok(Request::Enter(m)) => Some(m),
+        _ => None,
     };
-    let (firm, both) = ("050241434331", Instructions::new(true, Some(SelfMatch::Both)));
-    let mut out = [order(firm), vec![0xEE; 6]].concat();
-    assert_eq!(Instructions::default().put(&mut out, 53), 53);
-    assert_eq!((both.put(&mut out, 53), out), (59, order("050241434331 020c50 021d42")));
-    assert_eq!(split("021d42 050241434331 020c50"), Some((both, order(firm))));
-    assert_eq!(split("020c4e 021d2a"), Some((Instructions::default(), order(""))));
+    let (plain, both) =
+        (read("050241434331").unwrap(), Instructions::new(true, Some(SelfMatch::Both)));
+    assert_eq!(plain.with(&Instructions::default()), plain);
+    assert_eq!(Request::Enter(plain.with(&both)).to_bytes(), order("050241434331 020c50 021d42"));
+    assert_eq!(read("021d42 050241434331 020c50"), Some(plain.with(&both)));
+    assert_eq!(read("020c4e 021d2a").unwrap(), read("").unwrap());
     for bad in ["020c50 020c4e", "021d2a 021d57", "020c59", "021d77", "031d5757", "011d", "021d"] {
-        assert_eq!(split(bad), None, "{bad}");
+        assert_eq!(read(bad), None, "{bad}");
     }
 }

@@ -23,8 +23,8 @@ fn malformed_blocks_by_the_table() {
     let told: Vec<(char, u64)> = reports
         .iter()
         .map(|(_, r)| match r {
-            Outbound::NotApplied(n) => ('N', n.from),
-            Outbound::Rejected(j) => {
+            Report::NotApplied(n) => ('N', n.from),
+            Report::Rejected(j) => {
                 assert_eq!(j.reason, RejectReason::Other as u16);
                 ('J', j.urn.0 as u64)
             }

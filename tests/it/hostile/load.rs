@@ -16,9 +16,9 @@ fn throttle_verdicts() {
     let told: Vec<String> = reports
         .iter()
         .map(|(_, r)| match r {
-            Outbound::Rejected(j) => format!("J{}:{:#x}", j.urn.0, j.reason),
-            Outbound::Canceled(c) => format!("C{}{}", c.urn.0, c.reason as char),
-            Outbound::NotApplied(n) => format!("N{},{}", n.from, n.count),
+            Report::Rejected(j) => format!("J{}:{:#x}", j.urn.0, j.reason),
+            Report::Canceled(c) => format!("C{}{}", c.urn.0, c.reason as char),
+            Report::NotApplied(n) => format!("N{},{}", n.from, n.count),
             other => panic!("{other:?}"),
         })
         .collect();
@@ -122,7 +122,7 @@ fn a_datagram_for_which_there_is_no_room_at_once_is_taken_in_parts() {
     let urns: Vec<u32> = reports
         .iter()
         .map(|(_, report)| match report {
-            Outbound::Accepted(a) => a.urn.0,
+            Report::Accepted(a) => a.urn.0,
             other => panic!("{other:?}"),
         })
         .collect();

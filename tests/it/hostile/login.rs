@@ -170,7 +170,7 @@ fn an_old_token_says_nothing_after_a_new_login() {
     client.send(&[&buy(7, 1_000)]);
     venue.settle();
     let reports = client.reports();
-    let [(2, Outbound::Accepted(a))] = &reports[..] else { panic!("{reports:?}") };
+    let [(2, Report::Accepted(a))] = &reports[..] else { panic!("{reports:?}") };
     assert_eq!(a.urn, Urn(7));
 }
 

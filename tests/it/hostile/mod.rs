@@ -30,7 +30,7 @@ use rialto::agent::Agent;
 use rialto::exchange::command::{Command, Phase};
 use rialto::net::Port;
 use rialto::types::*;
-use rialto::wire::ouch::Outbound;
+use rialto::wire::ouch::Report;
 use rialto::wire::session::*;
 use rialto_base::counters::CounterSet;
 use rialto_path::gateway::Rate;
@@ -75,7 +75,7 @@ fn rejects(client: &mut RawClient) -> Vec<(u32, u16)> {
         .reports()
         .iter()
         .filter_map(|(_, r)| match r {
-            Outbound::Rejected(j) => Some((j.urn.0, j.reason)),
+            Report::Rejected(j) => Some((j.urn.0, j.reason)),
             _ => None,
         })
         .collect()
@@ -86,7 +86,7 @@ fn not_applied(client: &mut RawClient) -> Vec<(u64, u32)> {
         .reports()
         .iter()
         .filter_map(|(_, r)| match r {
-            Outbound::NotApplied(n) => Some((n.from, n.count)),
+            Report::NotApplied(n) => Some((n.from, n.count)),
             _ => None,
         })
         .collect()

@@ -8,7 +8,7 @@ fn gaps_are_told_and_later_blocks_stand() {
     client.send_at(4, &[&buy(1, 1_000)]);
     venue.settle();
     let reports = client.reports();
-    let [(2, Outbound::NotApplied(n)), (3, Outbound::Accepted(a))] = &reports[..] else {
+    let [(2, Report::NotApplied(n)), (3, Report::Accepted(a))] = &reports[..] else {
         panic!("{reports:?}");
     };
     assert_eq!((n.from, n.count, a.urn), (1, 3, Urn(1)));
@@ -159,7 +159,7 @@ fn references_up_to_the_last_and_not_beyond() {
     client.send(&[&buy(u32::MAX, 1_000), &buy(1, 1_000), &buy(0, 1_000), b"Q"]);
     venue.settle();
     let reports = client.reports();
-    let [(2, Outbound::Accepted(a)), (3, Outbound::QueryResponse(q))] = &reports[..] else {
+    let [(2, Report::Accepted(a)), (3, Report::Query(q))] = &reports[..] else {
         panic!("{reports:?}");
     };
     assert_eq!((a.urn, q.next_urn), (Urn(u32::MAX), 0));

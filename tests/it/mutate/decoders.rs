@@ -6,7 +6,7 @@ use super::{MUTATIONS, Random, Tally, mutate_some};
 use rialto_base::types::*;
 use rialto_base::wire::itch::{self, ItchError};
 use rialto_base::wire::mold::{self, BadPacket, Header, Packet};
-use rialto_base::wire::ouch::{self, Inbound, InboundError, Outbound, OutboundError};
+use rialto_base::wire::ouch::{self, Control, Report, Request, RequestError};
 use rialto_base::wire::session::{self, Block};
 use rialto_control::admin::wire::{self as admin, Datagram, Topic, Wish};
 use rialto_control::admin::{Channel, VenueKey};
@@ -42,23 +42,19 @@ rows!(MOLD mold_row(BadPacket) {
     BadPacket::Blocks => "blocks",
 });
 
-rows!(INBOUND inbound_row(InboundError) {
-    InboundError::Empty => "empty",
-    InboundError::UnknownType(_) => "unknown type",
-    InboundError::Length => "length",
-    InboundError::Appendage => "appendage",
-    InboundError::UnknownTag(_) => "unknown tag",
-    InboundError::UnsupportedTag(_) => "unsupported tag",
-    InboundError::DoubledTag(_) => "doubled tag",
-    InboundError::TagLength(_) => "tag length",
+rows!(INBOUND inbound_row(RequestError) {
+    RequestError::Empty => "empty",
+    RequestError::UnknownType(_) => "unknown type",
+    RequestError::Length => "length",
+    RequestError::Appendage => "appendage",
+    RequestError::UnknownTag(_) => "unknown tag",
+    RequestError::UnsupportedTag(_) => "unsupported tag",
+    RequestError::DoubledTag(_) => "doubled tag",
+    RequestError::TagLength(_) => "tag length",
+    RequestError::TagValue(_) => "tag value",
 });
 
-rows!(OUTBOUND outbound_row(OutboundError) {
-    OutboundError::Empty => "empty",
-    OutboundError::UnknownType(_) => "unknown type",
-    OutboundError::Length => "length",
-    OutboundError::Value => "value",
-});
+const OUTBOUND: &[&str] = &["ok", "unknown"];
 
 rows!(ITCH itch_row(ItchError) {
     ItchError::Empty => "empty",
@@ -201,12 +197,12 @@ fn targets() -> Vec<Target> {
     for (name, sample) in OWN_NAMES.into_iter().zip(OWN_SAMPLES) {
         targets.push(Target { name, sample, decode: decode_own, answers: PLAIN });
     }
-    let mut plain =
-        |name, sample, decode| targets.push(Target { name, sample, decode, answers: PLAIN });
-    plain("OUCH requests CDE", request_bytes, decode_request);
-    plain("OUCH responses XGK", response_bytes, decode_response);
-    plain("OUCH notices RB", notice_bytes, decode_notice);
-    plain("OUCH instructions O", instructed_bytes, decode_instructions);
+    let mut add =
+        |name, sample, decode, answers| targets.push(Target { name, sample, decode, answers });
+    add("OUCH in CDE", request_bytes, decode_inbound, INBOUND);
+    add("OUCH in instructions", instructed_bytes, decode_inbound, INBOUND);
+    add("OUCH out XGK", done_bytes, decode_outbound, OUTBOUND);
+    add("OUCH out RB", notice_bytes, decode_outbound, OUTBOUND);
     targets
 }
 
@@ -363,10 +359,11 @@ fn decode_itch(bytes: &[u8]) -> &'static str {
 }
 
 fn decode_inbound(bytes: &[u8]) -> &'static str {
-    match ouch::decode_inbound(bytes) {
+    match ouch::Request::decode(bytes) {
         Err(why) => {
-            let fields = ouch::malformed_fields(bytes);
-            assert_eq!(fields.letter, bytes.first().copied().unwrap_or(0));
+            let fields = ouch::Malformed::of(bytes);
+            let letter = bytes.first().copied().unwrap_or(0);
+            assert_eq!(fields.letter, session::letter_before_late(letter).unwrap_or(letter));
             let enough = match fields.letter {
                 b'O' => bytes.len() >= 5,
                 b'U' => bytes.len() >= 9,
@@ -377,9 +374,9 @@ fn decode_inbound(bytes: &[u8]) -> &'static str {
             inbound_row(&why)
         }
         Ok(message) => {
-            let mut again = [0; ouch::INBOUND_BYTES_MAX];
+            let mut again = [0; ouch::REQUEST_BYTES_MAX];
             let len = message.encode(&mut again);
-            let read: Inbound = ouch::decode_inbound(&again[..len]).expect("what is encoded");
+            let read: Request = ouch::Request::decode(&again[..len]).expect("what is encoded");
             assert_eq!(read, message);
             "ok"
         }
@@ -387,45 +384,21 @@ fn decode_inbound(bytes: &[u8]) -> &'static str {
 }
 
 fn decode_outbound(bytes: &[u8]) -> &'static str {
-    match Outbound::decode(bytes) {
-        Err(why) => outbound_row(&why),
-        Ok(report) => {
-            let mut again = [0; ouch::REPORT_BYTES_MAX];
-            let len = report.encode(&mut again);
-            assert_eq!(Outbound::decode(&again[..len]), Ok(report));
-            "ok"
-        }
-    }
+    let report = Report::decode(bytes);
+    assert_eq!(Report::decode(&report.to_bytes()), report);
+    if matches!(report, Report::Unknown(_)) { "unknown" } else { "ok" }
 }
 
 fn request_bytes(random: &mut Random) -> Vec<u8> {
     samples::request_bytes(random, 7)
 }
 
-fn decode_request(bytes: &[u8]) -> &'static str {
-    let Ok(request) = ouch::Request::decode(bytes) else { return "refused" };
-    let mut again = [0; ouch::REQUEST_BYTES_MAX];
-    let len = request.encode(&mut again);
-    assert!(
-        again[..len] == *bytes || again[..len] == [bytes, &[0, 0]].concat(),
-        "nothing is ignored"
-    );
-    "ok"
-}
-
-fn response_bytes(random: &mut Random) -> Vec<u8> {
-    let request = ouch::Request::decode(&request_bytes(random)).unwrap();
-    let mut bytes = [0; ouch::REPORT_BYTES_MAX];
-    let len = ouch::Response::new(random.draw() >> 17, request).encode(&mut bytes);
-    bytes[..len].to_vec()
-}
-
-fn decode_response(bytes: &[u8]) -> &'static str {
-    let Ok(response) = ouch::Response::decode(bytes) else { return "refused" };
-    let mut again = [0; ouch::REPORT_BYTES_MAX];
-    let len = response.encode(&mut again);
-    assert_eq!(ouch::Response::decode(&again[..len]), Ok(response));
-    "ok"
+fn done_bytes(random: &mut Random) -> Vec<u8> {
+    let mass_cancel = |side| Control::MassCancel { symbol: Alpha(*b"AAPL    "), side };
+    let controls =
+        [mass_cancel(None), mass_cancel(Some(b'S')), Control::DisableEntry, Control::EnableEntry];
+    let (timestamp, control) = (random.draw() >> 17, *random.pick(&controls));
+    Report::Done(ouch::Done { timestamp, urn: Urn(7), firm: Alpha(*b"A01 "), control }).to_bytes()
 }
 
 fn notice_bytes(random: &mut Random) -> Vec<u8> {
@@ -433,42 +406,19 @@ fn notice_bytes(random: &mut Random) -> Vec<u8> {
     let (timestamp, urn, number) = (random.draw() >> 17, Urn(7), random.draw());
     let (shown_ref, quantity, reason) = (OrderRef(number), Quantity(100), *random.pick(b"RTS"));
     let notice = match random.one_in(2) {
-        true => {
-            ouch::Notice::Restated(ouch::Restated { timestamp, urn, reason, shown_ref, quantity })
-        }
-        false => ouch::Notice::Broken(ouch::Broken {
+        true => Report::Restated(ouch::Restated { timestamp, urn, reason, shown_ref, quantity }),
+        false => Report::Broken(ouch::Broken {
             timestamp,
             urn,
             match_number: MatchNumber(number),
             reason,
         }),
     };
-    let mut bytes = [0; ouch::OUTBOUND_BYTES_MAX];
-    let len = notice.encode(&mut bytes);
-    bytes[..len].to_vec()
-}
-
-fn decode_notice(bytes: &[u8]) -> &'static str {
-    let Ok(notice) = ouch::Notice::decode(bytes) else { return "refused" };
-    let mut again = [0; ouch::OUTBOUND_BYTES_MAX];
-    let len = notice.encode(&mut again);
-    assert_eq!(ouch::Notice::decode(&again[..len]), Ok(notice));
-    "ok"
+    notice.to_bytes()
 }
 
 fn instructed_bytes(random: &mut Random) -> Vec<u8> {
     samples::instructed_bytes(random, 7)
-}
-
-fn decode_instructions(bytes: &[u8]) -> &'static str {
-    let mut again = [0; 120 + ouch::INSTRUCTIONS_BYTES_MAX];
-    let Some((found, plain)) = ouch::split_instructions(bytes, &mut again[..120]) else {
-        return "refused";
-    };
-    let plain = plain.to_vec();
-    let len = found.put(&mut again, plain.len());
-    assert_eq!(ouch::split_instructions(&again[..len], &mut [0; 120]), Some((found, &plain[..])));
-    "ok"
 }
 
 fn decode_own(bytes: &[u8]) -> &'static str {

@@ -19,7 +19,7 @@ use crate::venue::{GATEWAY, GATEWAY_KEY, MS, Options, START, Venue, client::*, k
 use rialto_base::agent::Agent;
 use rialto_base::counters::CounterSet;
 use rialto_base::types::*;
-use rialto_base::wire::ouch::{Accepted, Outbound, Rejected};
+use rialto_base::wire::ouch::{Accepted, Rejected, Report};
 use rialto_base::wire::session::{
     Block, FLAG_CANCEL_ON_DISCONNECT, FLAG_PACKET_MAC, PACKET_TAG_BYTES, challenge_nonce,
     packet_keys, seal_packet,
@@ -419,12 +419,12 @@ impl Round {
                 assert_eq!(number, self.next_report[trader], "reports of a trader have a hole");
                 self.next_report[trader] += 1;
                 match report {
-                    Outbound::Accepted(Accepted { urn, .. })
-                    | Outbound::Rejected(Rejected { urn, .. }) => {
+                    Report::Accepted(Accepted { urn, .. })
+                    | Report::Rejected(Rejected { urn, .. }) => {
                         self.answered[trader] += 1;
                         assert_eq!(urn.0, self.answered[trader], "answered once, in order");
                     }
-                    Outbound::NotApplied(n) => panic!("a trader lost {n:?}"),
+                    Report::NotApplied(n) => panic!("a trader lost {n:?}"),
                     _ => {}
                 }
             }

@@ -4,7 +4,7 @@ use super::Random;
 use rialto_base::types::*;
 use rialto_base::wire::itch;
 use rialto_base::wire::mold::{self, Header, PacketBuilder};
-use rialto_base::wire::ouch::{self, Appendage, Inbound, Outbound};
+use rialto_base::wire::ouch::{self, Appendage, Report, Request};
 use rialto_base::wire::session::*;
 
 pub const SYMBOLS: [&str; 4] = ["AAPL", "TSLA", "ZVZZT", ""];
@@ -61,20 +61,23 @@ pub fn enter(random: &mut Random, urn: u32) -> ouch::Enter {
         appendage: Appendage {
             account,
             min_quantity: if random.one_in(60) { Some(7) } else { min_quantity },
+            ..Default::default()
         },
+        origin: None,
+        is_late: false,
     }
 }
 
 /// O, U, X or Q under the new reference `urn`; U and X mostly of an order in `live`.
-pub fn inbound(random: &mut Random, urn: u32, live: &[u32]) -> Inbound {
+pub fn inbound(random: &mut Random, urn: u32, live: &[u32]) -> Request {
     let old = |random: &mut Random| {
         let near = live.is_empty() || random.one_in(4);
         let near = near.then(|| urn.saturating_sub(random.below(40) as u32));
         Urn(near.unwrap_or_else(|| *random.pick(live)))
     };
     match random.below(10) {
-        0..=5 => Inbound::Enter(enter(random, urn)),
-        6 | 7 => Inbound::Replace(ouch::Replace {
+        0..=5 => Request::Enter(enter(random, urn)),
+        6 | 7 => Request::Replace(ouch::Replace {
             old_urn: old(random),
             urn: Urn(urn),
             quantity: quantity(random),
@@ -83,17 +86,21 @@ pub fn inbound(random: &mut Random, urn: u32, live: &[u32]) -> Inbound {
             display: letter(random, b"YN", b'A'),
             iso: letter(random, b"N", b'Y'),
             cl_ord_id: ClOrdId::BLANK,
+            keeps_old: false,
+            origin: None,
+            is_late: false,
         }),
-        8 => Inbound::Cancel(ouch::Cancel {
+        8 => Request::Cancel(ouch::Cancel {
             urn: old(random),
             quantity: if random.one_in(2) { Quantity(0) } else { quantity(random) },
+            origin: None,
         }),
-        _ => Inbound::Query,
+        _ => Request::Query,
     }
 }
 
 pub fn inbound_bytes(random: &mut Random, urn: u32, live: &[u32]) -> Vec<u8> {
-    let mut bytes = [0; ouch::INBOUND_BYTES_MAX];
+    let mut bytes = [0; ouch::REQUEST_BYTES_MAX];
     let len = inbound(random, urn, live).encode(&mut bytes);
     let mut bytes = bytes[..len].to_vec();
     // An appendage by hand: one tag of the standard, its length right or not.
@@ -128,18 +135,15 @@ pub fn request_bytes(random: &mut Random, urn: u32) -> Vec<u8> {
     let symbol = Symbol::new(random.pick::<&str>(&SYMBOLS)).unwrap_or_default();
     let side = *random.pick(&[None, Some(b'B'), Some(b'S'), Some(0)]);
     let request = match random.below(3) {
-        0 => ouch::Request::MassCancel(ouch::MassCancel { urn, firm, symbol, side }),
+        0 => ouch::Request::MassCancel(ouch::MassCancel { urn, firm, symbol, side, origin: None }),
         kind => ouch::Request::SwitchEntry(ouch::SwitchEntry { urn, firm, enable: kind == 1 }),
     };
-    let mut bytes = vec![0; request.size()];
-    request.encode(&mut bytes);
-    bytes
+    request.to_bytes()
 }
 
 /// An O with instructions, mostly.
 pub fn instructed_bytes(random: &mut Random, urn: u32) -> Vec<u8> {
-    let mut bytes = [0; ouch::INBOUND_BYTES_MAX + ouch::INSTRUCTIONS_BYTES_MAX];
-    let len = Inbound::Enter(enter(random, urn)).encode(&mut bytes);
+    let order = enter(random, urn);
     let self_match = ouch::SelfMatch::from_letter(*random.pick(b"*NWOBD"));
     let mut instructions = ouch::Instructions::new(random.one_in(2), self_match);
     let value = 1 + random.below(30_000) as u32;
@@ -148,12 +152,11 @@ pub fn instructed_bytes(random: &mut Random, urn: u32) -> Vec<u8> {
     instructions.peak = random.one_in(4).then_some(Quantity(value));
     instructions.stop = random.one_in(4).then_some(Price(value * 100));
     instructions.good_till = ouch::GoodTill::new(*random.pick(b"0061"), value);
-    let len = instructions.put(&mut bytes, len);
-    bytes[..len].to_vec()
+    Request::Enter(order.with(&instructions)).to_bytes()
 }
 
 /// Report number `kind` of nine.
-pub fn outbound(random: &mut Random, kind: usize) -> Outbound {
+pub fn outbound(random: &mut Random, kind: usize) -> Report {
     let timestamp = random.draw() >> 17;
     let urn = Urn(random.draw() as u32);
     let order = enter(random, urn.0);
@@ -161,8 +164,8 @@ pub fn outbound(random: &mut Random, kind: usize) -> Outbound {
     let price = Price(order.price as u32);
     let order_ref = OrderRef(random.draw());
     match kind {
-        0 => Outbound::SystemEvent(ouch::SystemEvent { timestamp, code: b'S' }),
-        1 => Outbound::Accepted(ouch::Accepted {
+        0 => Report::System(ouch::SystemEvent { timestamp, code: b'S' }),
+        1 => Report::Accepted(ouch::Accepted {
             timestamp,
             urn,
             side,
@@ -178,8 +181,9 @@ pub fn outbound(random: &mut Random, kind: usize) -> Outbound {
             state: b'L',
             cl_ord_id: order.cl_ord_id,
             appendage: order.appendage,
+            short: None,
         }),
-        2 => Outbound::Replaced(ouch::Replaced {
+        2 => Report::Replaced(ouch::Replaced {
             timestamp,
             old_urn: Urn(1),
             urn,
@@ -195,14 +199,16 @@ pub fn outbound(random: &mut Random, kind: usize) -> Outbound {
             cross: order.cross,
             state: b'L',
             cl_ord_id: order.cl_ord_id,
+            short: None,
         }),
-        3 => Outbound::Canceled(ouch::Canceled {
+        3 => Report::Canceled(ouch::Canceled {
             timestamp,
             urn,
             decrement: order.quantity,
             reason: b'U',
+            refused: None,
         }),
-        4 => Outbound::Executed(ouch::Executed {
+        4 => Report::Executed(ouch::Executed {
             timestamp,
             urn,
             quantity: order.quantity,
@@ -210,15 +216,15 @@ pub fn outbound(random: &mut Random, kind: usize) -> Outbound {
             liquidity: b'A',
             match_number: MatchNumber(random.draw()),
         }),
-        5 => Outbound::Rejected(ouch::Rejected {
+        5 => Report::Rejected(ouch::Rejected {
             timestamp,
             urn,
             reason: 0x0F,
             cl_ord_id: order.cl_ord_id,
         }),
-        6 => Outbound::QueryResponse(ouch::QueryResponse { timestamp, next_urn: urn.0 }),
-        7 => Outbound::CancelRefused(ouch::CancelRefused { timestamp, urn }),
-        _ => Outbound::NotApplied(ouch::NotApplied { timestamp, from: random.draw(), count: 3 }),
+        6 => Report::Query(ouch::QueryResponse { timestamp, next_urn: urn.0 }),
+        7 => Report::CancelRefused(ouch::CancelRefused { timestamp, urn }),
+        _ => Report::NotApplied(ouch::NotApplied { timestamp, from: random.draw(), count: 3 }),
     }
 }
 

@@ -4,12 +4,12 @@ use super::market::*;
 use super::trade;
 use crate::program::rialto;
 use crate::venue::world::*;
-use rialto::broker::ReplaceOrder;
 use rialto::exchange::act::*;
 use rialto::exchange::command::kind;
 use rialto::exchange::roster::Roster;
 use rialto::store::{CommitPolicy, LogIndex};
 use rialto::types::*;
+use rialto::wire::ouch;
 use rialto::wire::ouch::{GoodTill, Instructions};
 use serde_json::Value;
 
@@ -112,16 +112,13 @@ fn busy_day() -> World {
         Deed::Split { symbol, new: 3, old: 2 },
     ];
     act(&mut world, &deeds);
-    world.firms[0].broker.enter(&order(Side::Sell, "NEWC", 11, 9_0000)).unwrap();
-    world.firms[0]
-        .broker
-        .replace(&ReplaceOrder::new(Urn(1), Quantity(400), Price(52_0000)))
-        .unwrap();
+    world.firms[0].broker.send(&order(Side::Sell, "NEWC", 11, 9_0000)).unwrap();
+    world.firms[0].broker.send(ouch::Replace::new(Urn(1), Quantity(400), Price(52_0000))).unwrap();
     world.run(SECOND);
-    world.firms[1].broker.enter(&order(Side::Buy, "NEWC", 11, 9_0000)).unwrap();
+    world.firms[1].broker.send(&order(Side::Buy, "NEWC", 11, 9_0000)).unwrap();
     let mut refused = order(Side::Buy, "MSFT", 1, 9_0000);
     refused.cl_ord_id = name("my-order");
-    world.firms[1].broker.enter(&refused).unwrap();
+    world.firms[1].broker.send(&refused).unwrap();
     world.run(SECOND);
     act(&mut world, &[Deed::Cancel { target: Target::Symbol(name("AAPL")) }]);
     world
@@ -146,7 +143,10 @@ fn commands_show_fees_hidden_shares_auctions_busts_and_carried_orders() {
     (iceberg.peak, iceberg.good_till) = (Some(Quantity(100)), Some(GoodTill::Canceled));
     let enter = |world: &mut World, side: Side, shares, price, how| {
         let order = order(side, "AAPL", shares, price);
-        world.firms[usize::from(side == Side::Buy)].broker.enter_with(&order, how, None).unwrap();
+        world.firms[usize::from(side == Side::Buy)]
+            .broker
+            .send(&rialto::client::Order::of_parts(order, how))
+            .unwrap();
         world.run(SECOND);
     };
     enter(&mut world, Side::Sell, 100, 50_0000, hidden);
@@ -306,12 +306,12 @@ fn find_shows_the_way_of_an_order_by_each_of_its_ids() {
     let mut quote = order(Side::Buy, "AAPL", 1, 1_0000);
     quote.cl_ord_id = name("same");
     for _ in 0..25 {
-        world.firms[0].broker.enter(&quote).unwrap();
+        world.firms[0].broker.send(&quote).unwrap();
     }
     for urn in 29..229 {
         world.run(MS);
-        let replace = ReplaceOrder::new(Urn(urn), Quantity(urn), Price(1_0000));
-        world.firms[0].broker.replace(&replace).unwrap();
+        let replace = ouch::Replace::new(Urn(urn), Quantity(urn), Price(1_0000));
+        world.firms[0].broker.send(replace).unwrap();
     }
     world.run(SECOND);
     assert_has(&run(&world, "admin find same", 0), &["not shown: 5 more uses"]);

@@ -21,7 +21,7 @@ fn phase(world: &World) -> Phase {
 fn cross(world: &mut World, price: u32) {
     world.until(|world| world.firms.iter().all(|firm| firm.broker.is_caught_up()));
     for (firm, side) in [(0, Side::Buy), (1, Side::Sell)] {
-        world.firms[firm].broker.enter(&order(side, "AAPL", 10, price)).unwrap();
+        world.firms[firm].broker.send(&order(side, "AAPL", 10, price)).unwrap();
         world.run(10 * MS);
     }
 }

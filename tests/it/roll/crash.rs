@@ -5,7 +5,6 @@ use super::market::*;
 use super::{moved, trade};
 use crate::length;
 use crate::venue::world::*;
-use rialto::broker::SendError;
 use rialto::exchange::command::kind;
 use rialto::exchange::event::EventBody;
 use rialto::store::{Day, DayView, LogIndex};
@@ -21,7 +20,7 @@ fn world() -> World {
     trade(&mut world);
     for i in 0..ORDERS {
         let order = order(Side::Sell, "AAPL", 1, 80_0000 + i * 100);
-        while world.firms[1].broker.enter(&order) == Err(SendError::WindowFull) {
+        while matches!(world.firms[1].broker.send(&order), Err(rialto::client::Error::WindowFull)) {
             world.run(MS);
         }
     }

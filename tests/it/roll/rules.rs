@@ -162,7 +162,7 @@ fn trial_days_follow_each_other_under_the_next_dates() {
         world.run(100 * MS);
         trade(&mut world);
         let report = world.firms[0].reports[1].1;
-        let rialto::wire::ouch::Outbound::Accepted(accepted) = report else { panic!("{report:?}") };
+        let rialto::wire::ouch::Report::Accepted(accepted) = report else { panic!("{report:?}") };
         assert!(accepted.timestamp / HOUR == 12, "times are the clock's, not the date's");
         let dir = world.roll_off();
         assert!(dir.ends_with(format!("2025-01-0{day}")), "{}", dir.display());

@@ -10,7 +10,7 @@ use rialto::net::{MemoryNetwork, MemoryPort, Port};
 use rialto::store::*;
 use rialto::types::*;
 use rialto::wire::mold::{self, Header};
-use rialto::wire::ouch::Outbound;
+use rialto::wire::ouch::Report;
 use rialto::wire::session::Accepted;
 use rialto_node::StartError;
 use rialto_replay::replay::{Until, replay};
@@ -133,7 +133,7 @@ impl Scene {
     }
 
     /// Asks for `count` reports from `from` on.
-    pub fn reports(&mut self, slot: usize, from: u64, count: u16) -> Vec<(u64, Outbound)> {
+    pub fn reports(&mut self, slot: usize, from: u64, count: u16) -> Vec<(u64, Report)> {
         self.run(100 * MS);
         self.clients[slot].take();
         self.clients[slot].request(from, count);

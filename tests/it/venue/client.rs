@@ -5,7 +5,7 @@ use super::{GATEWAY, MS, Venue, key, user};
 use rialto_base::clock::ManualClock;
 use rialto_base::types::*;
 use rialto_base::wire::mold::{self, END_OF_SESSION, Header, PacketBuilder};
-use rialto_base::wire::ouch::{self, Appendage, Inbound, Outbound};
+use rialto_base::wire::ouch::{self, Appendage, Report, Request};
 use rialto_base::wire::session::*;
 use rialto_net::{MemoryPort, Port};
 use std::net::SocketAddrV4;
@@ -14,7 +14,7 @@ use std::net::SocketAddrV4;
 #[derive(Clone, PartialEq, Debug)]
 pub enum Received {
     Own(Block),
-    Reports(u64, Vec<Outbound>),
+    Reports(u64, Vec<Report>),
     Heartbeat(u64),
     End(u64),
 }
@@ -252,7 +252,7 @@ impl RawClient {
     }
 
     /// The reports that have arrived, numbers checked to be without holes within each datagram.
-    pub fn reports(&mut self) -> Vec<(u64, Outbound)> {
+    pub fn reports(&mut self) -> Vec<(u64, Report)> {
         let mut reports = Vec::new();
         for received in self.take() {
             if let Received::Reports(first, blocks) = received {
@@ -274,18 +274,8 @@ pub fn accepted_bytes(accepted: &Accepted) -> [u8; ACCEPTED_BYTES] {
     bytes
 }
 
-pub fn letter(report: &Outbound) -> char {
-    match report {
-        Outbound::SystemEvent(_) => 'S',
-        Outbound::Accepted(_) => 'A',
-        Outbound::Replaced(_) => 'U',
-        Outbound::Canceled(_) => 'C',
-        Outbound::Executed(_) => 'E',
-        Outbound::Rejected(_) => 'J',
-        Outbound::CancelRefused(_) => 'I',
-        Outbound::QueryResponse(_) => 'Q',
-        Outbound::NotApplied(_) => 'N',
-    }
+pub fn letter(report: &Report) -> char {
+    report.head().0.into()
 }
 
 /// A client may ignore its allowance, and this one does.
@@ -316,10 +306,9 @@ fn read(datagram: &[u8], keys: &Option<PacketKeys>) -> Received {
         mold::Packet::Messages(blocks) if header.sequence == 0 => {
             Received::Own(Block::read(blocks.into_iter().next().unwrap()).unwrap())
         }
-        mold::Packet::Messages(blocks) => Received::Reports(
-            header.sequence,
-            blocks.map(|b| Outbound::decode(b).expect("a report")).collect(),
-        ),
+        mold::Packet::Messages(blocks) => {
+            Received::Reports(header.sequence, blocks.map(Report::decode).collect())
+        }
         mold::Packet::Request => panic!("the exchange asked for a replay"),
     }
 }
@@ -339,9 +328,11 @@ pub fn enter(urn: u32, side: u8, price: u32, change: impl FnOnce(&mut ouch::Ente
         cross: b'N',
         cl_ord_id: ClOrdId::new(&format!("ORDER{urn}")).unwrap_or_default(),
         appendage: Appendage::default(),
+        origin: None,
+        is_late: false,
     };
     change(&mut order);
-    encode(&Inbound::Enter(order))
+    encode(&Request::Enter(order))
 }
 
 pub fn buy(urn: u32, price: u32) -> Vec<u8> {
@@ -353,11 +344,11 @@ pub fn sell(urn: u32, price: u32) -> Vec<u8> {
 }
 
 pub fn cancel(urn: u32) -> Vec<u8> {
-    encode(&Inbound::Cancel(ouch::Cancel { urn: Urn(urn), quantity: Quantity(0) }))
+    encode(&Request::Cancel(ouch::Cancel { urn: Urn(urn), quantity: Quantity(0), origin: None }))
 }
 
 pub fn replace(old_urn: u32, urn: u32, price: u32) -> Vec<u8> {
-    encode(&Inbound::Replace(ouch::Replace {
+    encode(&Request::Replace(ouch::Replace {
         old_urn: Urn(old_urn),
         urn: Urn(urn),
         quantity: Quantity(100),
@@ -366,11 +357,14 @@ pub fn replace(old_urn: u32, urn: u32, price: u32) -> Vec<u8> {
         display: b'Y',
         iso: b'N',
         cl_ord_id: ClOrdId::BLANK,
+        keeps_old: false,
+        origin: None,
+        is_late: false,
     }))
 }
 
-pub fn encode(message: &Inbound) -> Vec<u8> {
-    let mut bytes = [0; ouch::INBOUND_BYTES_MAX];
+pub fn encode(message: &Request) -> Vec<u8> {
+    let mut bytes = [0; ouch::REQUEST_BYTES_MAX];
     let len = message.encode(&mut bytes);
     bytes[..len].to_vec()
 }

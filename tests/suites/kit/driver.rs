@@ -96,7 +96,7 @@ impl Driver {
                 }
             }
             "allowance" => {
-                let broker = self.session.broker();
+                let broker = &self.session;
                 let told = broker.allowance().unwrap();
                 let limits = [told.rate, told.burst, told.wait_max_ms, told.is_limited.into()];
                 said.push(broker.free().to_string());
@@ -150,7 +150,11 @@ fn main() -> Result<(), Error> {
         .then(|| Feed::join(&settings::feed(&it[4], &it[5], &it[6], None)?, None))
         .transpose()?;
     let mut driver = Driver {
-        session: Session::open(settings::session(&it[1], &it[2], &it[3])?)?,
+        session: Session::open(rialto::broker::BrokerConfig {
+            cancel_on_disconnect: false,
+            keep_unsettled: true,
+            ..settings::session(&it[1], &it[2], &it[3])?
+        })?,
         feed,
         clock: SystemClock::new(),
     };

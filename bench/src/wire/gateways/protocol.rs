@@ -4,7 +4,7 @@ use std::io::{self, Write};
 
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::{Alpha, gregorian};
-use rialto_base::wire::ouch::{Enter, Inbound, decode_inbound};
+use rialto_base::wire::ouch::{Enter, Request};
 use rialto_base::wire::soup::{LoginRequest, Packet};
 
 /// What a connection speaks.
@@ -48,8 +48,8 @@ impl Session {
 
     /// Appends the message for an OUCH order or cancel to `out`. In FIX an order's ClOrdID is its UserRefNum.
     pub fn write(&mut self, block: &[u8], out: &mut Vec<u8>) {
-        match (self.protocol == Protocol::Fix).then(|| decode_inbound(block)) {
-            Some(Ok(Inbound::Enter(Enter { urn, side, quantity, symbol, price, tif, .. }))) => {
+        match (self.protocol == Protocol::Fix).then(|| Request::decode(block)) {
+            Some(Ok(Request::Enter(Enter { urn, side, quantity, symbol, price, tif, .. }))) => {
                 let (id, side, shares) = (urn.0, 1 + u8::from(side == b'S'), quantity.0);
                 let (symbol, price, tif) = (symbol.text(), price as f64 / 1e4, tif as char);
                 let fields = format_args!(
@@ -57,7 +57,7 @@ impl Session {
                 );
                 self.fix('D', fields, out);
             }
-            Some(Ok(Inbound::Cancel(cancel))) => {
+            Some(Ok(Request::Cancel(cancel))) => {
                 self.fix('F', format_args!("11=X{0}\x0141={0}", cancel.urn.0), out);
             }
             _ => soup(Packet::Unsequenced(block), out),

@@ -8,7 +8,8 @@ use super::venue::Venue;
 use super::{End, Io, MESSAGES_PER_TURN, SECOND, own_pace};
 use rialto_base::bucket::Bucket;
 use rialto_base::types::*;
-use rialto_base::wire::ouch::{self, Notice, Outbound, REPORT_BYTES_MAX, Request};
+use rialto_base::wire::ouch::{self, Malformed, REPORT_BYTES_MAX, Request};
+use rialto_base::wire::session::letter_before_late;
 use rialto_base::wire::soup::Packet;
 use rialto_client::broker::{FORWARD_BYTES_MAX, is_cancel};
 use rialto_exchange::event::{Event, EventBody};
@@ -49,7 +50,7 @@ pub fn report_of(event: &Event, timestamp: u64) -> Option<([u8; REPORT_BYTES_MAX
         // SoupBinTCP has no N, but the later reports must keep their numbers.
         EventBody::NotApplied(_) => {
             let (reason, cl_ord_id) = (RejectReason::Other as u16, ClOrdId::BLANK);
-            Outbound::Rejected(ouch::Rejected { timestamp, urn: Urn(0), reason, cl_ord_id })
+            ouch::Report::Rejected(ouch::Rejected { timestamp, urn: Urn(0), reason, cl_ord_id })
                 .encode(&mut bytes)
         }
         _ => write_report(event, timestamp, &mut bytes)?,
@@ -68,9 +69,9 @@ fn copy_of(Report { kind, order, time, user, .. }: &Report, venue: &Venue) -> Ve
         (Kind::Executed(_), quantity, price, liquidity) => {
             let executed =
                 ouch::Executed { timestamp, urn, quantity, price, liquidity, match_number };
-            Outbound::Executed(executed).encode(&mut report)
+            ouch::Report::Executed(executed).encode(&mut report)
         }
-        _ => Notice::Broken(ouch::Broken { timestamp, urn, match_number, reason: b'S' })
+        _ => ouch::Report::Broken(ouch::Broken { timestamp, urn, match_number, reason: b'S' })
             .encode(&mut report),
     };
     let mut client_id = [b' '; LongText::BYTES_MAX];
@@ -92,10 +93,9 @@ fn copy_of(Report { kind, order, time, user, .. }: &Report, venue: &Venue) -> Ve
 
 /// True for a message that the exchange answers with an OUCH report, or rightly with none. Any other gets N.
 pub fn is_answered(message: &[u8]) -> bool {
-    let mut plain = [0; PACKET_BYTES_MAX];
-    let bare = ouch::split_origin(message, &mut plain).map_or(message, |(_, bare)| bare);
-    let has_urn = ouch::malformed_fields(message).urn.is_some();
-    has_urn || ouch::decode_inbound(bare).is_ok() || Request::decode(bare).is_ok()
+    // Only a client library may mark an order as late.
+    let is_late = message.first().copied().and_then(letter_before_late).is_some();
+    !is_late && (Malformed::of(message).urn.is_some() || Request::decode(message).is_ok())
 }
 
 /// True for what is passed to the exchange: also a request of OUCH 5.0 that it will refuse, such as a Modify.

@@ -10,8 +10,9 @@ use rialto_base::types::*;
 use rialto_base::wire::mold::{HEADER_BYTES, LENGTH_BYTES, PAYLOAD_BYTES_MAX};
 use rialto_base::wire::session::RefusedCode;
 use rialto_client::broker::{
-    self, Broker, BrokerConfig, BrokerEvent, FORWARD_BYTES_MAX, StartAt, State, WINDOW, is_cancel,
+    self, BrokerConfig, FORWARD_BYTES_MAX, StartAt, State, WINDOW, is_cancel,
 };
+use rialto_client::{Event as SessionEvent, Session};
 use rialto_exchange::event::{EndedBy, Event, EventBody, NotApplied};
 use rialto_net::UdpPort;
 use std::net::{Ipv4Addr, SocketAddrV4};
@@ -116,7 +117,7 @@ impl Window {
 
 /// See the module's head.
 pub struct Uplink {
-    broker: Broker<UdpPort>,
+    broker: Session<UdpPort>,
     /// Its own: a login needs the time of day as it is set now.
     clock: SystemClock,
     /// Of our login, as the exchange has answered it, and of the last login in the log.
@@ -148,12 +149,11 @@ impl Uplink {
     ) -> anyhow::Result<Uplink> {
         let config = BrokerConfig {
             cancel_on_disconnect: cancels,
-            keep_unsettled: false,
             start_at: StartAt::Live,
-            ..BrokerConfig::new(user, key, gateways.into())
+            ..BrokerConfig::relay(user, key, gateways.into())
         };
         let port = UdpPort::bind(SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, 0))?;
-        let mut broker = Broker::new(config, port)?;
+        let mut broker = Session::new(config, port)?;
         // The window keeps to it. The library would split a datagram.
         broker.ignore_allowance();
         Ok(Uplink {
@@ -280,26 +280,26 @@ impl Uplink {
         }
         let mut why = None;
         self.broker.poll(now, |event| match event {
-            BrokerEvent::LoggedIn(login)
+            SessionEvent::LoggedIn(login)
                 if login.name == self.name && self.generation.is_none() =>
             {
                 self.generation = Some(login.generation);
                 self.logged_in_at = now;
                 (self.window.sent, self.window.next_urn) = (login.applied, login.next_urn);
             }
-            BrokerEvent::LoggedIn(_) => {
+            SessionEvent::LoggedIn(_) => {
                 why = Some("the exchange is in another day than this host".into())
             }
-            BrokerEvent::Refused { why: RefusedCode::NotAuthorised, .. } => {
+            SessionEvent::LoginRefused(RefusedCode::NotAuthorised) => {
                 why = Some(NOT_AUTHORISED.into())
             }
-            BrokerEvent::Refused { why: code, .. } if code != RefusedCode::NotLeader => {
+            SessionEvent::LoginRefused(code) => {
                 why = Some(format!(
                     "the exchange refuses the gateway: {}",
                     broker::refusal_text(code)
                 ));
             }
-            BrokerEvent::Disconnected(_) => self.lost_at = Some(now),
+            SessionEvent::Disconnected(_) => self.lost_at = Some(now),
             _ => {}
         });
         if self.window.applied < self.window.sent

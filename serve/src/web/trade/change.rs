@@ -14,8 +14,8 @@ use crate::live::records::accounts::*;
 use crate::web::http::Problem;
 use axum::http::StatusCode;
 use rialto_base::types::*;
+use rialto_base::wire::ouch::Replace;
 use rialto_base::wire::ouch::{GoodTill, Instructions};
-use rialto_client::broker::ReplaceOrder;
 use tokio::time::Instant;
 
 impl Trading {
@@ -62,8 +62,6 @@ impl Trading {
             };
         }
         let desk = self.own_desk(caller, &old)?;
-        let replace =
-            ReplaceOrder { cl_ord_id: id, ..ReplaceOrder::new(old.key.urn, total, price) };
         let client_id =
             request.client_order_id.clone().or(self.order_answer(&old)?.client_order_id);
         let origin = self.origin(caller, client_id.as_deref().unwrap_or_default());
@@ -76,7 +74,13 @@ impl Trading {
             Some(_) => Some(self.past_ids().await),
             None => None,
         };
-        let ask = Ask::Replace(replace, instructions, origin);
+        let replace = Replace {
+            cl_ord_id: id,
+            origin,
+            keeps_old: origin.is_some(),
+            ..Replace::new(old.key.urn, total, price)
+        };
+        let ask = Ask::Replace(replace.with(&instructions));
         let known = desk.begin(account, id, terms, ask, past)?;
         if let Some(client) = &client_id {
             self.note_id(id, client, origin);

@@ -10,9 +10,8 @@ use crate::live::follow::Live;
 use crate::live::records::Records;
 use crate::live::records::accounts::{Order, Terms};
 use rialto_base::types::*;
-use rialto_base::wire::ouch::Instructions;
 use rialto_client as client;
-use rialto_client::broker::{OrderFilter, ReplaceOrder};
+use rialto_client::broker::OrderFilter;
 use rialto_exchange::roster::Access;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
@@ -27,9 +26,8 @@ pub const ASKS_MAX: usize = 1_024;
 pub enum Ask {
     /// A new order, with its origin if the day's log can keep one.
     Enter(client::Order),
-    /// A replace, with the instructions of its order, and an origin in the same way. A day whose log keeps origins also
-    /// keeps the old order if the replace is refused.
-    Replace(ReplaceOrder, Instructions, Option<Origin>),
+    /// A replace, with an origin in the same way. A day whose log keeps origins also keeps the old order if the replace is refused.
+    Replace(rialto_base::wire::ouch::Replace),
     /// Cancels an order down to a total.
     Cancel(Urn, Quantity, oneshot::Sender<()>),
     /// Cancels all orders of an account that this session entered, of the filter's symbol and side; tells which it tried.

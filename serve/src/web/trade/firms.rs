@@ -8,7 +8,6 @@ use crate::config::{Config, FirmConfig};
 use crate::live::follow::Live;
 use anyhow::{Context, bail};
 use rialto_base::types::*;
-use rialto_client::broker::Broker;
 use rialto_net::UdpPort;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4};
@@ -101,7 +100,10 @@ impl Firms {
     ) -> anyhow::Result<Running> {
         let port = UdpPort::bind(SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, 0))
             .context("a port for orders")?;
-        let broker = Broker::new(broker_config(user, setup.key, self.gateways.clone()), port)?;
+        let broker = rialto_client::Session::new(
+            broker_config(user, setup.key, self.gateways.clone()),
+            port,
+        )?;
         let (desk, asks) = Desk::new(user, live.clone());
         let (desk, link, accounts) =
             (Arc::new(desk), (broker, pace_of(setup.rate)), setup.accounts.clone());

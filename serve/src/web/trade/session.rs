@@ -21,9 +21,9 @@ use rialto_base::bucket::Bucket;
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::*;
 use rialto_base::wire::session::RefusedCode;
+use rialto_client::Event;
 use rialto_client::broker::{
-    Broker, BrokerConfig, BrokerEvent, Gone, Settled, SettledBy, StartAt, State, WINDOW,
-    refusal_text,
+    BrokerConfig, Gone, Settled, SettledBy, StartAt, State, WINDOW, refusal_text,
 };
 use rialto_net::Port;
 use std::collections::{BTreeMap, VecDeque};
@@ -48,11 +48,9 @@ const OVERLAP_NS: u64 = node::STALE_NS;
 /// How the services log in for a firm.
 pub fn broker_config(user: User, key: [u8; 32], gateways: Vec<SocketAddrV4>) -> BrokerConfig {
     BrokerConfig {
-        // An order that waited for a new login may be at a price that nobody wants any more.
-        keep_unsettled: false,
         // The event log has all reports.
         start_at: StartAt::Live,
-        ..BrokerConfig::new(user, key, gateways)
+        ..BrokerConfig::relay(user, key, gateways)
     }
 }
 
@@ -84,7 +82,7 @@ pub struct Session<P> {
     desk: Arc<Desk>,
     live: Arc<Live>,
     asks: Receiver<Request>,
-    broker: Broker<P>,
+    broker: rialto_client::Session<P>,
     /// Session name of the last login.
     name: Option<SessionName>,
     /// `None` while this host is not active.
@@ -136,7 +134,7 @@ impl<P: Port> Session<P> {
     pub fn new(
         (desk, asks): (Arc<Desk>, Receiver<Request>),
         live: Arc<Live>,
-        (mut broker, pace): (Broker<P>, Bucket),
+        (mut broker, pace): (rialto_client::Session<P>, Bucket),
         deadlines: Arc<Deadlines>,
         accounts: Vec<AccountName>,
     ) -> Session<P> {
@@ -236,7 +234,7 @@ impl<P: Port> Session<P> {
 
     /// Messages that may leave now without being above the rate. Those under way cost from their answer on: the exchange
     /// may get them late and all at once.
-    fn room(broker: &Broker<P>, pace: &Bucket, now: Nanos) -> u64 {
+    fn room(broker: &rialto_client::Session<P>, pace: &Bucket, now: Nanos) -> u64 {
         let under_way = WINDOW - broker.free_for_cancels();
         pace.at(now).level().saturating_sub(under_way as u64)
     }
@@ -277,12 +275,7 @@ impl<P: Port> Session<P> {
     fn take(&mut self, id: ClOrdId, ask: Ask, waited_ns: u64) {
         let sent = match ask {
             Ask::Enter(order) => self.broker.send(&order),
-            Ask::Replace(replace, instructions, origin @ Some(_)) => {
-                self.broker.replace_or_keep(&replace, instructions, origin.as_ref())
-            }
-            Ask::Replace(replace, instructions, None) => {
-                self.broker.replace_with(&replace, instructions, None)
-            }
+            Ask::Replace(replace) => self.broker.send(replace),
             Ask::Cancel(urn, total, done) => {
                 return self.begin_sweep(vec![(urn, total)], Done::One(done));
             }
@@ -315,9 +308,9 @@ impl<P: Port> Session<P> {
         }
     }
 
-    fn on_event(&mut self, event: BrokerEvent, now: Nanos) {
+    fn on_event(&mut self, event: Event, now: Nanos) {
         match event {
-            BrokerEvent::LoggedIn(login) => {
+            Event::LoggedIn(login) => {
                 tracing::info!("session {}: logged in", self.desk.user);
                 self.live.node.note_login(true);
                 (self.told, self.new_day, self.name) = (None, false, Some(login.name));
@@ -327,7 +320,7 @@ impl<P: Port> Session<P> {
                 state.login = Some(Login { name, generation });
                 (state.open, state.applied, state.is_unauthorised) = (false, login.applied, false);
             }
-            BrokerEvent::SessionChanged { .. } => {
+            Event::NewSession { .. } => {
                 // References begin anew: a cancel of yesterday's must not meet an order of today.
                 self.new_day = true;
                 self.sweeps.clear();
@@ -340,13 +333,11 @@ impl<P: Port> Session<P> {
                 let unknown = std::mem::take(&mut self.unknown);
                 unknown.into_iter().for_each(|message| self.lost(message));
             }
-            BrokerEvent::Settled(settled) => {
+            Event::Settled(settled) => {
                 self.pace.pass(now).spend(1);
                 self.settled(settled);
             }
-            // In a cluster the broker goes on to the next node.
-            BrokerEvent::Refused { why: RefusedCode::NotLeader, .. } => {}
-            BrokerEvent::Refused { why, .. } => {
+            Event::LoginRefused(why) => {
                 self.desk.state().is_unauthorised = why == RefusedCode::NotAuthorised;
                 if why == RefusedCode::NotAuthorised {
                     self.live.node.note_login(false);
@@ -359,14 +350,14 @@ impl<P: Port> Session<P> {
                 let ahead = u64::try_from(self.clock.wall_step_ns()).unwrap_or(0);
                 self.clock = self.clock.ahead_by(ahead);
             }
-            BrokerEvent::Disconnected(gone) => {
+            Event::Disconnected(gone) => {
                 self.close();
                 if gone == Gone::Displaced {
                     self.displaced(now);
                 }
             }
-            BrokerEvent::EndOfDay | BrokerEvent::LoggedOff => {
-                self.ended = (event == BrokerEvent::EndOfDay).then_some(now);
+            Event::EndOfDay | Event::LoggedOff => {
+                self.ended = (event == Event::EndOfDay).then_some(now);
                 self.close();
                 self.broker.login();
             }
@@ -542,7 +533,9 @@ mod tests {
         let address = |port| SocketAddrV4::new(Ipv4Addr::LOCALHOST, port);
         let network = MemoryNetwork::new();
         let [gateway, port] = [1, 2].map(|port| network.bind(address(port)).unwrap());
-        let broker = Broker::new(broker_config(user, [1; 32], vec![address(1)]), port).unwrap();
+        let broker =
+            rialto_client::Session::new(broker_config(user, [1; 32], vec![address(1)]), port)
+                .unwrap();
         let link = (broker, Bucket::new(100, 100));
         let deadlines = Arc::new(Deadlines::open(dir).unwrap());
         (Session::new((Arc::new(desk), asks), live, link, deadlines, Vec::new()), gateway)
@@ -564,7 +557,7 @@ mod tests {
         // The broker knows of the end before the records do.
         live.set(records(&day));
         session.name = genesis.downstream_name(SessionSlot(0));
-        session.on_event(BrokerEvent::EndOfDay, Nanos(1));
+        session.on_event(Event::EndOfDay, Nanos(1));
         assert!(session.is_between_days(Nanos(2)));
         assert!(!session.is_between_days(Nanos(1 + END_READ_NS)), "the day may go on after all");
         day.apply(&Command::EndOfDay);

@@ -1,25 +1,8 @@
-//! What makes an order more than a plain one: its tags 5, 12, 15, 29, 30, 202 and 203, and the letters that go with them.
-//!
-//! [`Appendage`](super::Appendage) has no place for the tags. So they are added behind a message that is encoded, and taken
-//! out of a block before that is decoded: an order without them runs no code of this module.
+//! [`Instructions`]: what makes an order more than a plain one. OUCH spreads that over four letters and seven tags.
 
-use super::appendage::{AIQ_STRATEGY, POST_ONLY, put_tag, tags};
-use super::inbound::{ENTER_LETTERS, ENTER_SIDE, REPLACE_LETTERS, order_bytes};
-use super::outbound::{ACCEPTED_BYTES, ACCEPTED_LETTERS, REPORT_SIDES};
-use crate::types::{Alpha, Price, Quantity, SelfMatchGroup, ShortMark, gregorian};
-
-/// Bytes that [`Instructions::put`] adds at most.
-pub const INSTRUCTIONS_BYTES_MAX: usize = 3 + 3 + 4 + 6 + 10 + 6;
-
-const MAX_FLOOR: u8 = 5;
-const EXPIRE_TIME: u8 = 15;
-const AIQ_GROUP: u8 = 30;
-/// The venue's own, as is the next one.
-pub(crate) const STOP_PRICE: u8 = 202;
-pub(crate) const LAST_DATE: u8 = 203;
-/// The tags of [`Instructions`].
-const NUMBERS: [u8; 7] =
-    [POST_ONLY, AIQ_STRATEGY, AIQ_GROUP, MAX_FLOOR, EXPIRE_TIME, STOP_PRICE, LAST_DATE];
+use super::report::mark_short;
+use super::{Accepted, Appendage, Enter, Expiry, Replace};
+use crate::types::{Price, Quantity, SelfMatchGroup, ShortMark};
 
 /// What happens when an incoming order meets a resting order of its own group: the value of tag 29.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -113,13 +96,20 @@ impl GoodTill {
         })
     }
 
+    /// The tag that goes with its time in force.
+    #[inline]
+    pub fn expiry(self) -> Option<Expiry> {
+        match self {
+            GoodTill::Seconds(seconds) => Some(Expiry::Seconds(seconds)),
+            GoodTill::Date(days) => Some(Expiry::Date(days)),
+            GoodTill::Time | GoodTill::Canceled => None,
+        }
+    }
+
     /// Its seconds or date; 0 = not stated.
     #[inline]
     pub fn value(self) -> u32 {
-        match self {
-            GoodTill::Seconds(value) | GoodTill::Date(value) => value,
-            GoodTill::Time | GoodTill::Canceled => 0,
-        }
+        self.expiry().map_or(0, Expiry::value)
     }
 }
 
@@ -155,169 +145,71 @@ impl Instructions {
         Instructions { post_only, self_match, ..Instructions::default() }
     }
 
-    /// Adds its letters and tags to the Enter or Accepted that fills `out[..len]`; returns the new length, at most
-    /// [`INSTRUCTIONS_BYTES_MAX`] more. A Replace gets only the letters, and other messages nothing. Panics when `out` is
-    /// too short.
-    pub fn put(&self, out: &mut [u8], mut len: usize) -> usize {
-        let letters = [
-            self.good_till.map(GoodTill::letter),
-            self.hidden.then_some(b'N'),
-            self.cross.map(|cross| cross as u8),
-        ];
-        for (&at, letter) in letter_places(&out[..len]).iter().zip(letters) {
-            out[at] = letter.unwrap_or(out[at]);
-        }
-        let Some(fixed) = fixed_bytes(&out[..len]) else { return len };
-        if let Some(mark) = self.short {
-            put_short_mark(out, mark);
-        }
-        let mut tag = |number, value: &[u8]| len = put_tag(out, fixed, len, number, value);
-        if self.post_only {
-            tag(POST_ONLY, b"P");
-        }
-        if let Some(self_match) = self.self_match {
-            tag(AIQ_STRATEGY, &[self_match.letter()]);
-        }
-        if let Some(group) = self.group {
-            tag(AIQ_GROUP, &group.0);
-        }
-        if let Some(peak) = self.peak {
-            tag(MAX_FLOOR, &peak.0.to_be_bytes());
-        }
-        if let Some(stop) = self.stop {
-            tag(STOP_PRICE, &u64::from(stop.0).to_be_bytes());
-        }
-        match self.good_till {
-            Some(GoodTill::Seconds(seconds)) => tag(EXPIRE_TIME, &seconds.to_be_bytes()),
-            Some(GoodTill::Date(days)) => {
-                let (year, month, day) = gregorian::date_of(days.into());
-                let date = u32::try_from(year * 10_000 + month * 100 + day).unwrap_or(u32::MAX);
-                tag(LAST_DATE, &date.to_be_bytes());
-            }
-            _ => {}
-        }
-        len
-    }
-
-    /// What an Accepted repeats. On a day of core version 3 an iceberg or a stop lacks its seconds or date. Later one that
-    /// has them lacks its group.
-    /// `block` is a report as it came; the default for every other report. O(tags).
-    pub fn of_accepted(block: &[u8]) -> Instructions {
-        if block.first() != Some(&b'A') {
-            return Instructions::default();
-        }
-        let mut found = Instructions::of_letters(block);
-        let all = block.get(ACCEPTED_BYTES..).and_then(|bytes| tags(bytes).ok());
-        for (number, value) in all.into_iter().flatten().map_while(Result::ok) {
-            // A value of a later release says nothing to this one.
-            let _ = found.take(number, value);
-        }
-        found
-    }
-
-    /// What the fixed part of an Enter or Accepted says.
-    fn of_letters(block: &[u8]) -> Instructions {
-        let &[tif, display, cross] = letter_places(block) else { return Instructions::default() };
+    /// What an order's tags say, and its time in force, display and cross.
+    fn of(
+        tags: &Appendage,
+        [tif, display, cross]: [u8; 3],
+        short: Option<ShortMark>,
+    ) -> Instructions {
+        let Appendage { post_only, self_match, group, peak, stop, expiry, .. } = *tags;
         let crosses = [Cross::Open, Cross::Reopen, Cross::Close];
         Instructions {
-            good_till: GoodTill::new(block[tif], 0),
-            hidden: block[display] == b'N',
-            short: ShortMark::from_letter(
-                block[if block[0] == b'O' { ENTER_SIDE } else { REPORT_SIDES[0] }],
-            ),
-            cross: crosses.into_iter().find(|known| *known as u8 == block[cross]),
-            ..Instructions::default()
+            post_only,
+            self_match,
+            hidden: display == b'N',
+            cross: crosses.into_iter().find(|known| *known as u8 == cross),
+            peak,
+            stop,
+            good_till: GoodTill::new(tif, expiry.map_or(0, Expiry::value)),
+            short,
+            group,
         }
     }
 
-    /// Notes one of its tags; `None` for another tag, for a value that is not valid, and for seconds or a date with another
-    /// time in force than theirs. No number may be 0, which a command has for "absent".
-    fn take(&mut self, number: u8, value: &[u8]) -> Option<()> {
-        let word = || value.try_into().ok().map(u32::from_be_bytes).filter(|&word| word != 0);
-        match (number, value) {
-            (POST_ONLY, b"P") => self.post_only = true,
-            (POST_ONLY, b"N") | (AIQ_STRATEGY, b"*") | (AIQ_GROUP, b"  ") => {}
-            (AIQ_GROUP, &[first @ b'!'..=b'~', second @ b' '..=b'~']) => {
-                self.group = Some(Alpha([first, second]));
-            }
-            (AIQ_STRATEGY, &[letter]) => self.self_match = Some(SelfMatch::from_letter(letter)?),
-            (MAX_FLOOR, _) => self.peak = Some(Quantity(word()?)),
-            (STOP_PRICE, _) => {
-                let price = value.try_into().ok().map(u64::from_be_bytes).filter(|&p| p != 0)?;
-                self.stop = Some(Price(u32::try_from(price).unwrap_or(u32::MAX)));
-            }
-            (EXPIRE_TIME, _) if self.good_till == Some(GoodTill::Time) => {
-                self.good_till = Some(GoodTill::Seconds(word()?));
-            }
-            (LAST_DATE, _) if self.good_till == Some(GoodTill::Canceled) => {
-                let date = u64::from(word()?);
-                let days = gregorian::days_of(date / 10_000, date / 100 % 100, date % 100);
-                self.good_till = Some(GoodTill::Date(days.filter(|&days| days != 0)? as u32));
-            }
-            _ => return None,
-        }
-        Some(())
+    /// `tif` and `display`, or the letters that these instructions need in their place.
+    #[inline]
+    fn letters(&self, tif: u8, display: u8) -> (u8, u8) {
+        (self.good_till.map_or(tif, GoodTill::letter), if self.hidden { b'N' } else { display })
     }
 }
 
-/// The instructions of a new order, and its block without their tags, for [`decode_inbound`](super::decode_inbound). The
-/// new block is written to `out`; it keeps its letters.
-///
-/// `None` when the block is no O with a well-formed appendage, when one of these tags is not valid or comes twice, and
-/// when `out` is too short for the new block. O(length).
-pub fn split_instructions<'a>(block: &[u8], out: &'a mut [u8]) -> Option<(Instructions, &'a [u8])> {
-    let fixed = fixed_bytes(block).filter(|_| block[0] == b'O')?;
-    let (mut found, mut len) = (Instructions::of_letters(block), fixed + 2);
-    let mut seen = [false; NUMBERS.len()];
-    let head = out.get_mut(..len)?;
-    head[..fixed].copy_from_slice(&block[..fixed]);
-    head[fixed..].fill(0);
-    for tag in tags(&block[fixed..]).ok()? {
-        let (number, value) = tag.ok()?;
-        match NUMBERS.iter().position(|&known| known == number) {
-            None => len = put_tag(out.get_mut(..len + 2 + value.len())?, fixed, len, number, value),
-            Some(at) if seen[at] => return None,
-            Some(at) => {
-                seen[at] = true;
-                found.take(number, value)?;
-            }
-        }
+impl Enter {
+    /// What its letters and tags say.
+    pub fn instructions(&self) -> Instructions {
+        let letters = [self.tif, self.display, self.cross];
+        Instructions::of(&self.appendage, letters, ShortMark::from_letter(self.side))
     }
-    Some((found, &out[..len]))
-}
 
-/// Marks the Enter, Accepted or Replaced of a sell at the start of `out`; any other message stays as it is. `U` is taken for
-/// the report. Panics when `out` is too short.
-#[inline]
-pub fn put_short_mark(out: &mut [u8], mark: ShortMark) {
-    let at = match out[0] {
-        b'O' => ENTER_SIDE,
-        b'A' => REPORT_SIDES[0],
-        b'U' => REPORT_SIDES[1],
-        _ => return,
-    };
-    if out[at] == b'S' {
-        out[at] = mark.letter();
+    /// The same order with the letters and tags of `instructions`.
+    #[inline]
+    #[must_use]
+    pub fn with(mut self, instructions: &Instructions) -> Enter {
+        let Instructions { post_only, self_match, group, peak, stop, .. } = *instructions;
+        let expiry = instructions.good_till.and_then(GoodTill::expiry);
+        self.appendage =
+            Appendage { post_only, self_match, group, peak, stop, expiry, ..self.appendage };
+        (self.tif, self.display) = instructions.letters(self.tif, self.display);
+        self.cross = instructions.cross.map_or(self.cross, |cross| cross as u8);
+        mark_short(&mut self.side, instructions.short);
+        self
     }
 }
 
-/// Where a message has time in force, display and cross, as far as it has them; nowhere if it is cut.
-fn letter_places(block: &[u8]) -> &'static [usize] {
-    let places: &[usize] = match block.first() {
-        Some(b'O') => &ENTER_LETTERS,
-        Some(b'U') => &REPLACE_LETTERS,
-        Some(b'A') => &ACCEPTED_LETTERS,
-        _ => &[],
-    };
-    if places.iter().all(|&at| at < block.len()) { places } else { &[] }
+impl Replace {
+    /// The same replace for an order that has these `instructions`. The new order keeps them all. But the replace must repeat
+    /// their time in force and display, or the exchange cancels the order.
+    #[inline]
+    #[must_use]
+    pub fn with(mut self, instructions: &Instructions) -> Replace {
+        (self.tif, self.display) = instructions.letters(self.tif, self.display);
+        self
+    }
 }
 
-/// Bytes of the fixed part of an Enter or an Accepted that has its appendage's length field.
-fn fixed_bytes(block: &[u8]) -> Option<usize> {
-    let fixed = match block.first()? {
-        b'O' => order_bytes(b'O')?,
-        b'A' => ACCEPTED_BYTES,
-        _ => return None,
-    };
-    (block.len() >= fixed + 2).then_some(fixed)
+impl Accepted {
+    /// The instructions that it repeats. On a day of core version 3 an iceberg or a stop lacks its seconds or date. On later days one that
+    /// has them lacks its group.
+    pub fn instructions(&self) -> Instructions {
+        Instructions::of(&self.appendage, [self.tif, self.display, self.cross], self.short)
+    }
 }

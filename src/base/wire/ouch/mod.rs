@@ -1,4 +1,4 @@
-//! OUCH 5.0: the messages of order entry, inbound (client to exchange) and outbound.
+//! OUCH 5.0: the messages of order entry. A client sends a [`Request`], and the exchange sends a [`Report`].
 //!
 //! Consumes and produces one block's bytes. Source: Nasdaq OUCH 5.0, April 2023; tables, order of
 //! checks and what malformed input gets stand in `ouch.md`. Fields that only the exchange judges
@@ -6,44 +6,28 @@
 //! Must not know sessions, sequence numbers or the book.
 
 mod appendage;
-mod inbound;
-pub(super) mod instructions;
-mod keep;
+mod instructions;
 mod lifetime;
-mod notices;
-mod origin;
-mod outbound;
-mod refused_replace;
-#[doc(hidden)]
-pub mod report;
-pub(super) mod requests;
+mod malformed;
+mod report;
+mod request;
+mod tags;
 // `rialto_client::broker` shows these.
 #[cfg_attr(not(clippy), doc(hidden))]
 pub mod words;
 
-#[doc(hidden)]
-pub use appendage::Defaults;
-pub use appendage::{Appendage, TAGS, Tag, tag_name};
-#[doc(hidden)]
-pub use inbound::decode_with;
-pub use inbound::{
-    Cancel, Enter, INBOUND_BYTES_MAX, Inbound, InboundError, Malformed, Replace, decode_inbound,
-    malformed_fields,
-};
-pub use instructions::{
-    Cross, GoodTill, INSTRUCTIONS_BYTES_MAX, Instructions, SelfMatch, put_short_mark,
-    split_instructions,
-};
-pub use keep::{KEEP_TAG, put_keep, split_keep};
+pub use appendage::{Appendage, Expiry};
+pub use instructions::{Cross, GoodTill, Instructions, SelfMatch};
 pub use lifetime::Lifetime;
-pub use notices::{Broken, Notice, Restated};
-pub use origin::{ORIGIN_TAG, WITH_ORIGIN_BYTES_MAX, encode_with_origin, put_origin, split_origin};
-pub use outbound::{
-    Accepted, CancelRefused, Canceled, Executed, NotApplied, OUTBOUND_BYTES_MAX, Outbound,
-    OutboundError, QueryResponse, REPORT_BYTES_MAX, Rejected, Replaced, SystemEvent,
+pub use malformed::{Malformed, RequestError};
+pub use report::{
+    Accepted, Broken, CancelRefused, Canceled, Control, Done, Executed, NotApplied, QueryResponse,
+    REPORT_BYTES_MAX, Rejected, Replaced, Report, Restated, SystemEvent,
 };
-pub use refused_replace::{REFUSED_REPLACE_TAG, put_refused_replace, refused_replace};
-pub use requests::{MassCancel, REQUEST_BYTES_MAX, Request, Response, SwitchEntry};
+pub use request::{
+    Cancel, Enter, MassCancel, Offered, REQUEST_BYTES_MAX, Replace, Request, SwitchEntry,
+};
+pub use tags::{TAGS, Tag, tag_name};
 
 /// Quantities stay below this (OUCH 5.0, Enter Order).
 pub const QUANTITY_LIMIT: u32 = 1_000_000;

@@ -4,26 +4,12 @@
 
 mod kinds;
 
-pub use kinds::{KindWords, NoticeWords, cancel_cause};
+pub use kinds::{KindWords, cancel_cause};
 
 use std::fmt;
 
-use super::report::Report;
+use super::{Canceled, Control, Done, Report, Restated};
 use crate::types::*;
-use crate::wire::ouch::{Notice, Outbound, Request, Response};
-
-/// Shows a report as one line, such as `accepted: order 7 buys 100 ALPH at 10.05`.
-#[derive(Clone, Copy, Debug)]
-pub struct Words<'a>(pub &'a Outbound);
-
-/// As [`Words`], with what only the report's block says: an order's kind, and why a replace was refused. The block is that of
-/// `Broker::poll_with_bytes`.
-#[derive(Clone, Copy, Debug)]
-pub struct FullWords<'a>(pub &'a Outbound, pub &'a [u8]);
-
-/// Shows the answer to a mass cancel or to a switch of order entry as one line.
-#[derive(Clone, Copy, Debug)]
-pub struct ResponseWords<'a>(pub &'a Response);
 
 /// Shows every cause that a reject reason can have: [`reject_text`], and the controls that use the same number.
 #[derive(Clone, Copy, Debug)]
@@ -63,13 +49,14 @@ fn verb(side: Side) -> &'static str {
     }
 }
 
-impl fmt::Display for Words<'_> {
+/// One line, such as `accepted: order 7 buys 100 ALPH at 10.05`.
+impl fmt::Display for Report {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.0 {
-            Outbound::SystemEvent(m) if m.code == b'S' => f.write_str("the day begins"),
-            Outbound::SystemEvent(m) if m.code == b'E' => f.write_str("the day is over"),
-            Outbound::SystemEvent(m) => write!(f, "system event {:?}", m.code as char),
-            Outbound::Accepted(m) => {
+        match self {
+            Report::System(m) if m.code == b'S' => f.write_str("the day begins"),
+            Report::System(m) if m.code == b'E' => f.write_str("the day is over"),
+            Report::System(m) => write!(f, "system event {:?}", m.code as char),
+            Report::Accepted(m) => {
                 write!(
                     f,
                     "accepted: order {} {} {} {} at {}",
@@ -80,11 +67,12 @@ impl fmt::Display for Words<'_> {
                     Limit(m.price)
                 )?;
                 match m.tif {
-                    b'3' if m.cross == b'N' => f.write_str(", immediate or cancel"),
-                    _ => write!(f, ", exchange's reference {}", m.order_ref.0),
+                    b'3' if m.cross == b'N' => f.write_str(", immediate or cancel")?,
+                    _ => write!(f, ", exchange's reference {}", m.order_ref.0)?,
                 }
+                KindWords(&m.instructions()).fmt(f)
             }
-            Outbound::Replaced(m) => write!(
+            Report::Replaced(m) => write!(
                 f,
                 "replaced: order {} takes the place of {} and {} {} {} at {}",
                 m.urn.0,
@@ -94,14 +82,8 @@ impl fmt::Display for Words<'_> {
                 m.symbol,
                 Limit(m.price)
             ),
-            Outbound::Canceled(m) => write!(
-                f,
-                "canceled: order {} loses {} shares: {}",
-                m.urn.0,
-                m.decrement.0,
-                cancel_text(m.reason)
-            ),
-            Outbound::Executed(m) => write!(
+            Report::Canceled(m) => canceled(m, f),
+            Report::Executed(m) => write!(
                 f,
                 "executed: order {} trades {} at {}, match {}{}",
                 m.urn.0,
@@ -117,92 +99,77 @@ impl fmt::Display for Words<'_> {
                     _ => "",
                 }
             ),
-            Outbound::Rejected(m) => {
+            Report::Rejected(m) => {
                 let why = RejectWords(m.reason);
                 write!(f, "rejected: order {}: {:#06X}, {why}", m.urn.0, m.reason)
             }
-            Outbound::CancelRefused(m) => {
+            Report::CancelRefused(m) => {
                 let why = "the venue is halted, or the symbol's auction is making its matches";
                 write!(f, "cancel refused: order {} stays open, as {why}", m.urn.0)
             }
-            Outbound::QueryResponse(m) => write!(f, "next reference: {}", m.next_urn),
-            Outbound::NotApplied(m) if m.count == 1 => {
+            Report::Query(m) => write!(f, "next reference: {}", m.next_urn),
+            Report::NotApplied(m) if m.count == 1 => {
                 write!(f, "not applied: message {} was lost or not understood", m.from)
             }
-            Outbound::NotApplied(m) => write!(
+            Report::NotApplied(m) => write!(
                 f,
                 "not applied: messages {} to {} were lost",
                 m.from,
                 m.from.saturating_add(m.count as u64).saturating_sub(1)
             ),
-        }
-    }
-}
-
-impl fmt::Display for FullWords<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        Report::of(*self.0, self.1).fmt(f)
-    }
-}
-
-impl fmt::Display for Report {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match *self {
-            Report::Accepted(m, asked) => {
-                write!(f, "{}{}", Words(&Outbound::Accepted(m)), KindWords(&asked))
-            }
-            Report::Canceled(m, Some(reason)) if m.reason != CancelReason::User as u8 => {
-                write!(
-                    f,
-                    "canceled: order {} loses {} shares: the exchange cannot keep it: {reason:#06X}, {}",
-                    m.urn.0,
-                    m.decrement.0,
-                    RejectWords(reason)
-                )
-            }
-            Report::Canceled(m, Some(reason)) => write!(
+            Report::Restated(m) => restated(m, f),
+            Report::Broken(m) => write!(
                 f,
-                "canceled: order {} loses {} shares: its replace was refused: {reason:#06X}, {}",
-                m.urn.0,
-                m.decrement.0,
-                RejectWords(reason)
+                "broken: match {} of order {} is undone by the venue; shares and cash go back, the order does not",
+                m.match_number.0, m.urn.0
             ),
-            Report::Restated(m) => NoticeWords(&Notice::Restated(m)).fmt(f),
-            Report::Broken(m) => NoticeWords(&Notice::Broken(m)).fmt(f),
-            Report::Done(response) => ResponseWords(&response).fmt(f),
-            other => match other.outbound() {
-                Some(report) => Words(&report).fmt(f),
-                None => write!(
-                    f,
-                    "a report of type '{}', which this release does not know",
-                    other.head().0.escape_ascii()
-                ),
-            },
+            Report::Done(m) => done(m, f),
+            Report::Unknown(letter) => write!(
+                f,
+                "a report of type '{}', which this release does not know",
+                letter.escape_ascii()
+            ),
         }
     }
 }
 
-impl fmt::Display for ResponseWords<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let whose = |account: AccountName| match account.is_blank() {
-            true => "this session".to_string(),
-            false => format!("account {account}"),
-        };
-        match self.0.request {
-            Request::MassCancel(m) => {
-                let side = match m.side.and_then(Side::from_letter) {
-                    Some(Side::Buy) => "buy ",
-                    Some(Side::Sell) => "sell ",
-                    None => "",
-                };
-                write!(f, "mass cancel done: {side}orders of {}", whose(m.firm))?;
-                if m.symbol.is_blank() { Ok(()) } else { write!(f, " in {}", m.symbol) }
-            }
-            Request::SwitchEntry(m) => {
-                let state = if m.enable { "enabled" } else { "disabled" };
-                write!(f, "order entry is {state} for {}", whose(m.firm))
-            }
+fn canceled(m: &Canceled, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+    write!(f, "canceled: order {} loses {} shares: ", m.urn.0, m.decrement.0)?;
+    let Some(refused) = m.refused else { return f.write_str(cancel_text(m.reason)) };
+    let cause = match m.reason == CancelReason::User as u8 {
+        true => "its replace was refused",
+        false => "the exchange cannot keep it",
+    };
+    write!(f, "{cause}: {refused:#06X}, {}", RejectWords(refused))
+}
+
+fn restated(m: &Restated, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+    write!(f, "restated: order {} ", m.urn.0)?;
+    let shares = m.quantity.0;
+    match m.reason {
+        b'R' => write!(f, "shows a new peak of {shares}, at the back of the queue"),
+        b'T' => write!(f, "has reached its stop price, and enters with {shares} shares"),
+        _ => f.write_str("has changed for a reason this program does not know"),
+    }
+}
+
+fn done(m: &Done, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+    let whose = match m.firm.is_blank() {
+        true => "this session".to_string(),
+        false => format!("account {}", m.firm),
+    };
+    match m.control {
+        Control::MassCancel { symbol, side } => {
+            let side = match side.and_then(Side::from_letter) {
+                Some(Side::Buy) => "buy ",
+                Some(Side::Sell) => "sell ",
+                None => "",
+            };
+            write!(f, "mass cancel done: {side}orders of {whose}")?;
+            if symbol.is_blank() { Ok(()) } else { write!(f, " in {symbol}") }
         }
+        Control::DisableEntry => write!(f, "order entry is disabled for {whose}"),
+        Control::EnableEntry => write!(f, "order entry is enabled for {whose}"),
     }
 }
 
@@ -332,7 +299,7 @@ mod tests {
 
     #[test]
     fn a_report_is_one_plain_line() {
-        let report = Outbound::Executed(ouch::Executed {
+        let report = Report::Executed(ouch::Executed {
             timestamp: 0,
             urn: Urn(7),
             quantity: Quantity(40),
@@ -340,14 +307,14 @@ mod tests {
             liquidity: b'R',
             match_number: MatchNumber(3),
         });
-        assert_eq!(Words(&report).to_string(), "executed: order 7 trades 40 at 10.05, match 3");
-        let report = Outbound::Rejected(ouch::Rejected {
+        assert_eq!(report.to_string(), "executed: order 7 trades 40 at 10.05, match 3");
+        let report = Report::Rejected(ouch::Rejected {
             timestamp: 0,
             urn: Urn(8),
             reason: RejectReason::Symbol as u16,
             cl_ord_id: ClOrdId::BLANK,
         });
-        assert_eq!(Words(&report).to_string(), "rejected: order 8: 0x0017, unknown symbol");
+        assert_eq!(report.to_string(), "rejected: order 8: 0x0017, unknown symbol");
         assert_eq!(Decimal(12_3456).to_string(), "12.3456");
     }
 

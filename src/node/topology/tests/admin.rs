@@ -286,7 +286,7 @@ fn a_match_is_found_in_every_segment() {
         let mut world = b.world();
         world.rest_orders(100);
         let buy = NewOrder::limit(Side::Buy, name("ALPH"), Quantity(1_000), Price(11_0000));
-        world.firms[1].broker.enter(&buy).unwrap();
+        world.firms[1].broker.send(&buy).unwrap();
         world.run(MS);
     }
     let day = b.client(ANNA).venue().unwrap().day;

@@ -7,6 +7,7 @@ use crate::cluster::home::Force;
 use crate::cluster::view::{NoVoid, View};
 use crate::cluster::{self, Console, Instruction, Role, Stop, Verb};
 use crate::topology::{Joined, Joining};
+use rialto_base::wire::ouch;
 use rialto_control::config::Failover;
 use rialto_net::memory::Line;
 use rialto_path::sequencer::inbound::OWN_BATCH;
@@ -62,8 +63,8 @@ impl World {
 
     pub(super) fn trade(&mut self) {
         let before = self.firms[1].reports.len();
-        self.firms[0].broker.enter(&order(Side::Sell, 10_0000)).unwrap();
-        self.firms[1].broker.enter(&order(Side::Buy, 10_0000)).unwrap();
+        self.firms[0].broker.send(&order(Side::Sell, 10_0000)).unwrap();
+        self.firms[1].broker.send(&order(Side::Buy, 10_0000)).unwrap();
         self.until(|cluster| cluster.firms[1].reports.len() == before + 2);
     }
 }
@@ -74,7 +75,7 @@ fn at_level_disk_one_sync_serves_all_commands_that_wait() {
     cluster.run(50 * MS);
     let (saves, reports) = (cluster.machines[0].report().saves, cluster.firms[0].reports.len());
     let World { firms, machines, clock, .. } = &mut cluster;
-    (0..queries).for_each(|_| _ = firms[0].broker.query().unwrap());
+    (0..queries).for_each(|_| _ = firms[0].broker.send(ouch::Request::Query).unwrap());
     firms[0].broker.flush(clock.now());
     (0..10).for_each(|_| _ = machines[0].duty_cycle(clock));
     cluster.until(|cluster| cluster.firms[0].reports.len() == reports + queries);
@@ -119,7 +120,7 @@ fn a_void_on_one_node_reaches_the_others() {
     let mut cluster = trading_cluster(settings());
     let poison =
         NewOrder { cl_ord_id: rialto_exchange::fixture::poison(), ..order(Side::Sell, 11_0000) };
-    cluster.firms[0].broker.enter(&poison).unwrap();
+    cluster.firms[0].broker.send(&poison).unwrap();
     let is_halted = |machine: &Machine| machine.report().halted_before.0 != 0;
     cluster.until(|c| c.machines.iter().all(is_halted) && c.machines[0].report().serves());
     assert_eq!(cluster.machines[0].report().level, cluster::Level::Halted);
@@ -163,7 +164,7 @@ fn a_leader_returns_without_an_operator_after_a_crash_between_two_datagrams() {
         cluster.trade();
         let term = cluster.machines[0].report().term;
         cluster.network.crash_after(address(1, RAFT_PORT), datagrams);
-        cluster.firms[0].broker.enter(&order(Side::Sell, 11_0000)).unwrap();
+        cluster.firms[0].broker.send(&order(Side::Sell, 11_0000)).unwrap();
         cluster.until(|cluster| cluster.machines[0].shared().is_none());
         let leads_anew = |m: &Machine| m.report().term > term && m.report().serves();
         cluster.until(|cluster| cluster.machines.iter().any(leads_anew));
@@ -230,7 +231,7 @@ fn trading_beside_a_full_disk(accounts: usize) -> World {
     cluster.run(S);
     for _ in 0..100 {
         // Without a commit there is no login.
-        _ = cluster.firms[0].broker.enter(&order(Side::Sell, 11_0000));
+        _ = cluster.firms[0].broker.send(&order(Side::Sell, 11_0000));
         cluster.run(2 * MS);
     }
     assert_ne!(cluster.machines[1].report().day_failed, 0);
@@ -308,7 +309,7 @@ fn two_voters_that_split_the_vote_replace_a_leader_that_cannot_commit() {
     let narrow = Some(Line { bytes_max: 600, ..Line::GOOD });
     (2..=3)
         .for_each(|to| cluster.network.set_line(*address(1, 0).ip(), *address(to, 0).ip(), narrow));
-    (0..30).for_each(|_| _ = cluster.firms[0].broker.enter(&order(Side::Sell, 11_0000)).unwrap());
+    (0..30).for_each(|_| _ = cluster.firms[0].broker.send(&order(Side::Sell, 11_0000)).unwrap());
     cluster.until(|cluster| cluster.machines[1..].iter().any(|m| m.report().serves()));
 }
 

@@ -36,10 +36,10 @@ fn until_mode(world: &mut World, mode: Mode) {
 /// Acceptances and refusals that the first firm was told of.
 fn answers(world: &World) -> (usize, usize) {
     let reports = &world.firms[0].reports;
-    let count = |what: fn(&Outbound) -> bool| reports.iter().filter(|(_, r)| what(r)).count();
+    let count = |what: fn(&Report) -> bool| reports.iter().filter(|(_, r)| what(r)).count();
     (
-        count(|r| matches!(r, Outbound::Accepted(_))),
-        count(|r| matches!(r, Outbound::Rejected(m) if matches!(m.reason, 0x07 | 0x22))),
+        count(|r| matches!(r, Report::Accepted(_))),
+        count(|r| matches!(r, Report::Rejected(m) if matches!(m.reason, 0x07 | 0x22))),
     )
 }
 

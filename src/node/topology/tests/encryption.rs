@@ -108,7 +108,7 @@ fn no_datagram_of_raft_of_a_fetch_or_of_a_console_shows_an_order() {
     }
     cluster.until(|cluster| cluster.firms.iter().all(|firm| firm.broker.is_bound()));
     let order = NewOrder { cl_ord_id: ClOrdId::new(ID).unwrap(), ..order(Side::Buy, 9_0000) };
-    cluster.firms[0].broker.enter(&order).unwrap();
+    cluster.firms[0].broker.send(&order).unwrap();
     cluster.run(200 * MS);
     cluster.promote(2);
 

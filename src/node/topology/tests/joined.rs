@@ -1,6 +1,7 @@
 //! Gateway and sequencer on one thread, and on two.
 
 use super::*;
+use rialto_base::wire::ouch;
 use rialto_path::sequencer::inbound::OWN_BATCH;
 
 /// More blocks in one datagram than are sequenced in one cycle: each is answered once and in order,
@@ -19,9 +20,9 @@ fn either_way_a_datagram_of_many_blocks_is_answered_whole() {
         assert_eq!(sequencers, usize::from(!joined));
         let queries = OWN_BATCH + 144;
         for _ in 0..queries {
-            world.firms[0].broker.query().unwrap();
+            world.firms[0].broker.send(ouch::Request::Query).unwrap();
         }
-        world.firms[1].broker.query().unwrap();
+        world.firms[1].broker.send(ouch::Request::Query).unwrap();
         let now = world.clock.now();
         for firm in &mut world.firms {
             firm.broker.flush(now);

@@ -22,7 +22,7 @@ use crate::StartError;
 use rialto_base::agent::Agent;
 use rialto_base::clock::{Clock, ManualClock};
 use rialto_base::types::*;
-use rialto_base::wire::ouch::Outbound;
+use rialto_base::wire::ouch::Report;
 use rialto_client::broker::{BrokerConfig, NewOrder};
 use rialto_control::config::AgentName;
 use rialto_exchange::command::Mode;
@@ -90,7 +90,7 @@ impl World {
             while self.firms[0].broker.free() == 0 {
                 self.run(MS);
             }
-            self.firms[0].broker.enter(&order(Side::Sell, 11_0000)).unwrap();
+            self.firms[0].broker.send(&order(Side::Sell, 11_0000)).unwrap();
         }
         self.run(MS);
     }

@@ -3,6 +3,7 @@
 use super::cluster::trading_cluster;
 use super::*;
 use crate::cluster::view::View;
+use rialto_base::wire::ouch;
 use rialto_client::{Lifetime, Order};
 use rialto_replay::replay::stored_genesis;
 use rialto_store::{DayView, data_dir};
@@ -74,7 +75,7 @@ fn while_the_market_is_open_an_operator_must_accept_the_loss() {
 fn a_binding_command_after_the_close_takes_the_promise_back_before_it_is_answered() {
     let mut cluster = after_the_close();
     let reports = cluster.firms[0].reports.len();
-    cluster.firms[0].broker.cancel(Urn(1), Quantity(0)).unwrap();
+    cluster.firms[0].broker.send(ouch::Cancel::new(Urn(1), Quantity(0))).unwrap();
     cluster.until(|cluster| cluster.firms[0].reports.len() > reports);
     assert!(!cluster.files().exists(&Path::new(DAY).join(data_dir::QUIET)));
     assert!(cluster.needs_force_after_a_power_cut());

@@ -69,8 +69,8 @@ fn dead_twice() -> (World, Seq) {
 
 fn dead_twice_after(mut world: World) -> (World, Seq) {
     world.rest_orders(5);
-    world.firms[0].broker.enter(&poison()).unwrap();
-    world.firms[0].broker.enter(&order(Side::Sell, 10_0000)).unwrap();
+    world.firms[0].broker.send(&poison()).unwrap();
+    world.firms[0].broker.send(&order(Side::Sell, 10_0000)).unwrap();
     world.run(5 * MS);
     assert!(world.venue.is_none(), "the order has killed it");
     assert_eq!(world.died.take().as_deref(), Some("poisoned order 6"));
@@ -129,7 +129,7 @@ fn twice_dead_it_stands_halted_until_two_people_void_the_command() {
     assert_eq!(world.venue().status.applied(), Seq(command.0 - 1));
     // Reports and repair are served, heartbeats keep the sessions, nothing new is taken.
     let written = world.venue().day.control().written(LogIndex::Command);
-    world.firms[1].broker.enter(&order(Side::Buy, 10_0000)).unwrap();
+    world.firms[1].broker.send(&order(Side::Buy, 10_0000)).unwrap();
     world.run(10 * S);
     assert_eq!(world.venue().day.control().written(LogIndex::Command), written);
     for firm in &world.firms {
@@ -138,7 +138,7 @@ fn twice_dead_it_stands_halted_until_two_people_void_the_command() {
     assert_eq!(world.firms[0].reports.len(), seen);
     assert_eq!((world.firms[0].broker.unsettled(), world.firms[1].broker.unsettled()), (2, 1));
     // Who comes back gets no new binding, but no wrong answer either.
-    let stranger = BrokerConfig::new(User::new("ALFA01").unwrap(), [9; 32], vec![GATEWAY]);
+    let stranger = BrokerConfig::relay(User::new("ALFA01").unwrap(), [9; 32], vec![GATEWAY]);
     let late = Firm::new(&world.network, 9, BrokerConfig { seed: Some(9), ..stranger });
     world.firms.push(late);
     world.run(2 * S);
@@ -172,7 +172,7 @@ fn twice_dead_it_stands_halted_until_two_people_void_the_command() {
     assert_eq!(world.firms[0].broker.unsettled() + world.firms[1].broker.unsettled(), 0);
     // The one that was sent into the halt is too old to trade.
     let last = world.firms[1].reports.last().unwrap().1;
-    assert!(matches!(last, Outbound::Rejected(late) if late.reason == 0x0028), "{last:?}");
+    assert!(matches!(last, Report::Rejected(late) if late.reason == 0x0028), "{last:?}");
     world.firms.iter().for_each(Firm::check);
     obeyed_everywhere(&mut world, command);
 }

@@ -10,11 +10,10 @@ use crate::gateway::allowance::Times;
 use crate::gateway::client::{Client, address_of};
 use crate::gateway::credentials::Credentials;
 use crate::gateway::reports::ReportMemory;
-use crate::gateway::translate::{encode_report, report_of, write_report};
+use crate::gateway::translate::with_report;
 use rialto_base::limits::Limit;
 use rialto_base::planted::{self, Bug};
 use rialto_base::types::*;
-use rialto_base::wire::ouch::REPORT_BYTES_MAX;
 use rialto_exchange::event::{Event, EventBody, EventHead, LoggedIn};
 use rialto_exchange::roster::Roster;
 use rialto_store::Record;
@@ -146,35 +145,34 @@ impl Table {
         true
     }
 
-    /// Puts the report that `event` is into memory; false if [`report_of`] makes none of it.
+    /// Puts the report that `event` is into memory; false if it is none.
     #[inline(always)]
     fn keep_report(&mut self, event: &Event, time: Nanos) -> bool {
         let EventHead { session, report: number, .. } = event.head;
         if number == 0 || usize::from(session.0) >= self.clients.len() {
             return false;
         }
-        let Some(report) = report_of(event, time.since(self.midnight)) else { return false };
-        self.memory.put(
-            session,
-            number,
-            #[inline(always)]
-            |out| encode_report(event, &report, out),
+        let memory = &mut self.memory;
+        let kept = with_report(
+            event,
+            time.since(self.midnight),
+            #[cfg_attr(not(debug_assertions), inline(always))]
+            |report| {
+                memory.put(
+                    session,
+                    number,
+                    #[inline(always)]
+                    |out| report.encode(out),
+                )
+            },
         );
-        true
+        kept.is_some()
     }
 
-    /// The same for a report of any kind.
+    /// One copy of [`Table::keep_report`] for the events that are not ordinary.
+    #[inline(never)]
     fn keep_any(&mut self, event: &Event, time: Nanos) -> bool {
-        let EventHead { session, report: number, .. } = event.head;
-        let is_report = number != 0 && usize::from(session.0) < self.clients.len();
-        let mut bytes = [0; REPORT_BYTES_MAX];
-        let len = write_report(event, time.since(self.midnight), &mut bytes);
-        let Some(len) = len.filter(|_| is_report) else { return false };
-        self.memory.put(session, number, |out| {
-            out[..len].copy_from_slice(&bytes[..len]);
-            len
-        });
-        true
+        self.keep_report(event, time)
     }
 
     /// Moves the numbers of the event's session, calls `between`, and moves the session's deadlines. `is_kept`: the event

@@ -6,14 +6,14 @@
 use super::overload::{Admission, Block, Message};
 use super::{FLIGHT_NS, IngressState};
 use crate::gateway::asks::Ask;
-use crate::gateway::translate::{body_and_origin_of, body_of, with_body};
+use crate::gateway::translate::{body_of, unparsed};
 use crate::gateway::{JUMP_MAX, UNCOMMITTED_MAX};
 use crate::sequencer::Commands;
 use rialto_base::limits::Limit;
 use rialto_base::planted::{self, Bug};
 use rialto_base::types::*;
 use rialto_base::wire::mold::{self, Blocks, Header};
-use rialto_base::wire::session::letter_before_late;
+use rialto_base::wire::ouch::{Malformed, Request};
 use rialto_exchange::command::{Command, Logoff, MessageBody, MessageHead, Verdict};
 
 /// Most blocks that one datagram can hold (all empty).
@@ -40,6 +40,16 @@ pub(super) enum Turn {
     Done,
     /// There was room for so many blocks of it (as [`Datagram::taken`]).
     NoRoom(u16),
+}
+
+/// What the limits say of a block, whatever it contains.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum Timing {
+    InTime,
+    /// Beyond the session's rate.
+    Throttled,
+    /// Overload control refuses it, if it is an order or a replace.
+    Late,
 }
 
 impl<C: Commands> IngressState<C> {
@@ -118,7 +128,6 @@ impl<C: Commands> IngressState<C> {
         if self.overload.is_some() && self.is_screened(slot, header, received, now) {
             return self.sequence_screened(Datagram { taken: skip, ..datagram }, now);
         }
-        let defaults = self.defaults;
         let mut blocks = Blocks::of_parsed(bytes, header.count);
         if skip > 0 {
             blocks.nth(usize::from(skip) - 1);
@@ -128,25 +137,16 @@ impl<C: Commands> IngressState<C> {
                 return Turn::NoRoom(at);
             }
             let client_seq = header.sequence.saturating_add(u64::from(at));
-            let (head, is_throttled) = self.begin_message(slot, client_seq, received, now);
-            let commands = &mut self.commands;
-            let plain = match is_throttled {
-                false => with_body(
-                    block,
-                    defaults,
-                    #[cfg_attr(not(debug_assertions), inline(always))]
-                    |body| commands.put(&Command::Message(head, body), now),
-                ),
-                true => None,
+            let put = match self.begin_message(slot, client_seq, received, now) {
+                (head, Timing::InTime) => self.put_block(head, block, Timing::InTime, now),
+                (head, timing) => self.put_any_block(head, block, timing, now),
             };
-            let put =
-                plain.unwrap_or_else(|| self.put_any(head, block, (is_throttled, false), now));
             debug_assert!(put, "there was room");
         }
         Turn::Done
     }
 
-    /// Counts a block as sequenced. Returns its head, and true if it is beyond the session's rate.
+    /// Counts a block as sequenced. Returns its head, and whether it is within the session's rate.
     #[inline(always)]
     fn begin_message(
         &mut self,
@@ -154,9 +154,10 @@ impl<C: Commands> IngressState<C> {
         client_seq: u64,
         received: Nanos,
         now: Nanos,
-    ) -> (MessageHead, bool) {
+    ) -> (MessageHead, Timing) {
         let session = &mut self.sessions[slot.0 as usize];
-        let is_throttled = !session.throttle.admit_block();
+        let timing =
+            if session.throttle.admit_block() { Timing::InTime } else { Timing::Throttled };
         session.pending.push(client_seq);
         let head = MessageHead {
             session: slot,
@@ -167,7 +168,7 @@ impl<C: Commands> IngressState<C> {
             received: received.min(now), // the log has no receipt after the time of its command
         };
         self.counters.messages.add(1);
-        (head, is_throttled)
+        (head, timing)
     }
 
     /// The blocks from `taken` on, while overload control must see each of them.
@@ -191,9 +192,10 @@ impl<C: Commands> IngressState<C> {
                 self.counters.late_messages.add(1);
                 continue;
             }
-            let (head, is_throttled) = self.begin_message(slot, client_seq, received, now);
-            let is_late = admission == Some(Admission::Refused);
-            let put = self.put_any(head, bytes, (is_throttled, is_late), now);
+            let (head, timing) = self.begin_message(slot, client_seq, received, now);
+            let is_late = timing == Timing::InTime && admission == Some(Admission::Refused);
+            let timing = if is_late { Timing::Late } else { timing };
+            let put = self.put_any_block(head, bytes, timing, now);
             debug_assert!(put, "there was room");
         }
         Turn::Done
@@ -232,48 +234,80 @@ impl<C: Commands> IngressState<C> {
         })
     }
 
-    /// Sequences any block with its verdict, also one that is malformed, is beyond the rate, is late, is a request about many
-    /// orders, or has an origin or instructions. False = no room.
+    /// Sequences a block with its verdict. False = no room.
+    #[inline(always)]
+    fn put_block(&mut self, head: MessageHead, block: &[u8], timing: Timing, now: Nanos) -> bool {
+        Request::decode_with(
+            block,
+            self.offered,
+            #[cfg_attr(not(debug_assertions), inline(always))]
+            move |request| match request {
+                Ok(request) => {
+                    let head = MessageHead { verdict: self.verdict_of(request, timing), ..head };
+                    self.put_message(head, body_of(request), request.origin(), now)
+                }
+                Err(_) => self.put_malformed(head, block, timing, now),
+            },
+        )
+    }
+
+    /// One copy of [`Self::put_block`] for all callers that do not know the timing when they are compiled.
     #[inline(never)]
-    fn put_any(
+    fn put_any_block(
         &mut self,
         head: MessageHead,
         block: &[u8],
-        (is_throttled, is_late): (bool, bool),
+        timing: Timing,
         now: Nanos,
     ) -> bool {
-        let mut bytes = [0; u8::MAX as usize];
-        let given_up = as_before_late(block, &mut bytes);
-        // An order can grow old behind its own session's rate, or during an outage. That is no overload.
-        let is_only_given_up = given_up.is_some() && !is_late;
-        let (block, is_late) = given_up.map_or((block, is_late), |order| (order, true));
-        let defaults = self.defaults;
-        let (mut verdict, mut body) = body_of(block, defaults, self.offered);
-        let mut origin = None;
-        if verdict == Verdict::Malformed
-            && let Some(found) = body_and_origin_of(block, defaults, self.offered)
-        {
-            // The logs of an older day have no place for it. The order is the same without it.
-            (verdict, body, origin) = (found.0, found.1, self.long_ids.then_some(found.2));
-        }
-        if is_throttled {
-            verdict = Verdict::Throttled;
-        }
-        let adds_risk = matches!(
-            body,
-            MessageBody::Enter(_) | MessageBody::EnterWith(..) | MessageBody::Replace(_)
-        );
-        let adds_risk = adds_risk || planted::is(Bug::LateCancel);
-        let is_late = is_late && adds_risk && verdict == Verdict::Ok;
-        match verdict {
-            Verdict::Ok if is_only_given_up => self.counters.given_up_messages.add(is_late.into()),
-            Verdict::Ok => self.counters.late_messages.add(is_late.into()),
-            Verdict::Malformed => self.counters.malformed_messages.add(1),
-            Verdict::Throttled => self.counters.throttled_messages.add(1),
-        }
-        let head =
-            MessageHead { verdict: if is_late { Verdict::LATE } else { verdict as u8 }, ..head };
-        let command = match &origin {
+        self.put_block(head, block, timing, now)
+    }
+
+    /// The verdict of a well-formed request. Counts it if it is a refusal.
+    #[inline(always)]
+    fn verdict_of(&self, request: &Request, timing: Timing) -> u8 {
+        let adds_risk = matches!(request, Request::Enter(_) | Request::Replace(_));
+        let (counter, verdict) = match timing {
+            Timing::Throttled => (&self.counters.throttled_messages, Verdict::Throttled as u8),
+            Timing::Late if adds_risk || planted::is(Bug::LateCancel) => {
+                (&self.counters.late_messages, Verdict::LATE)
+            }
+            // An order can grow old behind its own session's rate, or during an outage. That is no overload.
+            _ if request.is_late() => (&self.counters.given_up_messages, Verdict::LATE),
+            _ => return Verdict::Ok as u8,
+        };
+        counter.add(1);
+        verdict
+    }
+
+    #[cold]
+    #[inline(never)]
+    fn put_malformed(
+        &mut self,
+        head: MessageHead,
+        block: &[u8],
+        timing: Timing,
+        now: Nanos,
+    ) -> bool {
+        let (counter, verdict) = match timing {
+            Timing::Throttled => (&self.counters.throttled_messages, Verdict::Throttled),
+            _ => (&self.counters.malformed_messages, Verdict::Malformed),
+        };
+        counter.add(1);
+        let (head, fields) = (MessageHead { verdict: verdict as u8, ..head }, Malformed::of(block));
+        self.put_message(head, unparsed(&fields), fields.origin.as_ref(), now)
+    }
+
+    #[inline(always)]
+    fn put_message(
+        &mut self,
+        head: MessageHead,
+        body: MessageBody,
+        origin: Option<&Origin>,
+        now: Nanos,
+    ) -> bool {
+        // The logs of an older day have no place for an origin. The order is the same without it.
+        let command = match origin.filter(|_| self.long_ids) {
             None => Command::Message(head, body),
             Some(origin) => Command::MessageFrom(head, body, origin),
         };
@@ -332,13 +366,4 @@ impl<C: Commands> IngressState<C> {
             self.limits.count(Limit::Uncommitted);
         }
     }
-}
-
-/// The order or replace that a client has marked as late, with its own letter, in `out`. `None` for any other block.
-fn as_before_late<'a>(block: &[u8], out: &'a mut [u8]) -> Option<&'a [u8]> {
-    let letter = letter_before_late(*block.first()?)?;
-    let order = out.get_mut(..block.len())?;
-    order.copy_from_slice(block);
-    order[0] = letter;
-    Some(order)
 }

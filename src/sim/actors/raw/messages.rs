@@ -6,7 +6,7 @@
 use super::{ALONE_NS, CHAT_REPORTS, RawClient};
 use crate::actors::flow::Wish;
 use rialto_base::types::*;
-use rialto_base::wire::ouch::{Appendage, Cancel, Enter, INBOUND_BYTES_MAX, Inbound, Replace};
+use rialto_base::wire::ouch::{Appendage, Cancel, Enter, REQUEST_BYTES_MAX, Replace, Request};
 use rialto_client::broker::{NewOrder, TimeInForce};
 
 /// The messages in each datagram of a flood. They are more than may be under way, so the last ones must be dropped.
@@ -17,15 +17,15 @@ pub(super) fn flood() -> impl Iterator<Item = usize> {
 impl RawClient {
     /// A block that a library would send, or nearly.
     pub(super) fn block(&mut self) -> Vec<u8> {
-        let mut out = vec![0; INBOUND_BYTES_MAX];
+        let mut out = vec![0; REQUEST_BYTES_MAX];
         let urn = Urn(self.urn);
         let message = match self.flow.wish(&mut self.dice, &[]) {
             Wish::Enter(order) => {
                 self.urn = self.urn.saturating_add(1 + self.dice.below(3) as u32);
                 self.tally.orders += 1;
-                Inbound::Enter(self.enter(&order, urn))
+                Request::Enter(self.enter(&order, urn))
             }
-            _ if self.dice.percent(30) => Inbound::Replace(Replace {
+            _ if self.dice.percent(30) => Request::Replace(Replace {
                 old_urn: Urn(self.dice.between(1, self.urn as u64) as u32),
                 urn,
                 quantity: Quantity(self.dice.below(100) as u32),
@@ -34,10 +34,14 @@ impl RawClient {
                 display: self.dice.pick(b"YYYNQ"),
                 iso: self.dice.pick(b"NNNY"),
                 cl_ord_id: ClOrdId::BLANK,
+                keeps_old: false,
+                origin: None,
+                is_late: false,
             }),
-            _ => Inbound::Cancel(Cancel {
+            _ => Request::Cancel(Cancel {
                 urn: Urn(self.dice.between(1, self.urn as u64) as u32),
                 quantity: Quantity(self.dice.below(20) as u32),
+                origin: None,
             }),
         };
         let len = message.encode(&mut out);
@@ -78,7 +82,10 @@ impl RawClient {
             appendage: Appendage {
                 account: order.account,
                 min_quantity: order.min_quantity.map(|q| q.0),
+                ..Default::default()
             },
+            origin: None,
+            is_late: false,
         }
     }
 
@@ -152,7 +159,7 @@ impl RawClient {
         let message = match self.chat_rests && self.chat.is_multiple_of(2) {
             true => {
                 let (urn, quantity) = (Urn(self.urn.saturating_sub(1)), Quantity(0));
-                Inbound::Cancel(Cancel { urn, quantity })
+                Request::Cancel(Cancel { urn, quantity, origin: None })
             }
             false => {
                 let mut order = self.flow.far(&mut self.dice);
@@ -161,10 +168,10 @@ impl RawClient {
                 }
                 self.tally.orders += 1;
                 self.urn = self.urn.saturating_add(1);
-                Inbound::Enter(self.enter(&order, Urn(self.urn - 1)))
+                Request::Enter(self.enter(&order, Urn(self.urn - 1)))
             }
         };
-        let mut block = vec![0; INBOUND_BYTES_MAX];
+        let mut block = vec![0; REQUEST_BYTES_MAX];
         let len = message.encode(&mut block);
         self.put(token, self.next, &[&block[..len]]);
         self.next += 1;

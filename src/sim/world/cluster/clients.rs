@@ -11,10 +11,13 @@ use crate::plan::cluster::{BROKERS, ClusterPlan, SYMBOL};
 use crate::plan::keys::traded_symbols;
 use crate::{Dice, GROUP_A, GROUP_B, broker_host, key, subscriber_host, user};
 use rialto_base::types::*;
-use rialto_base::wire::ouch::{Instructions, Notice, Outbound, Response};
+use rialto_base::wire::ouch;
+use rialto_base::wire::ouch::{Instructions, Report};
 use rialto_base::wire::session::RefusedCode;
+use rialto_client::Order;
 use rialto_client::broker::*;
 use rialto_client::subscriber::{BookMirror, FeedHandler, FeedListener, FeedOptions};
+use rialto_client::{Event, Session, Update};
 use rialto_control::config::Config;
 use rialto_exchange::genesis::SymbolSpec;
 use rialto_exchange::mass::STEP_ORDERS;
@@ -27,7 +30,7 @@ use std::net::SocketAddrV4;
 /// an act has added its session.
 pub(super) struct Trader {
     slot: usize,
-    broker: Broker<MemoryPort>,
+    broker: Session<MemoryPort>,
     dice: Dice,
     office: SharedOffice,
     key: [u8; 32],
@@ -64,7 +67,7 @@ impl Trader {
         office: SharedOffice,
     ) -> Trader {
         let mut dice = Dice::new(plan.seed, &format!("broker {slot}"));
-        let mut config = BrokerConfig::new(user(slot), key(slot), venue.gateways());
+        let mut config = BrokerConfig::relay(user(slot), key(slot), venue.gateways());
         dice.shuffle(&mut config.gateways);
         let carries = plan.features.carries() && slot == 2;
         config.cancel_on_disconnect = slot == 0 || dice.percent(50) && !carries;
@@ -77,7 +80,7 @@ impl Trader {
         let port = network.bind(address).expect("a free port");
         Trader {
             slot,
-            broker: Broker::new(config, port).expect("settings that are allowed"),
+            broker: Session::new(config, port).expect("settings that are allowed"),
             dice,
             office,
             key: key(slot),
@@ -88,7 +91,7 @@ impl Trader {
             rush: if plan.trading && slot == 1 { Rush::waiting() } else { Rush::default() },
             name: SessionName::BLANK,
             next_report: 1,
-            own: OwnOrders::new(),
+            own: OwnOrders::default(),
             unsettled: BTreeMap::new(),
             act_at: Nanos(0),
             silent_until: Nanos(0),
@@ -117,21 +120,21 @@ impl Trader {
             self.broker.set_key(self.key);
         }
         let mut events = Vec::new();
-        let done = self.broker.poll_with_bytes(now, |e, block| events.push((e, block.to_vec())));
-        for (event, block) in events {
+        let done = self.broker.poll(now, |event| events.push(event));
+        for event in events {
             match event {
-                BrokerEvent::LoggedIn(login) => {
+                Event::LoggedIn(login) => {
                     note(format!("broker {} logs in at {}", self.slot, login.gateway))
                 }
-                BrokerEvent::Disconnected(why) => {
+                Event::Disconnected(why) => {
                     note(format!("broker {} is disconnected: {why:?}", self.slot))
                 }
-                BrokerEvent::Refused { why, .. } if why != RefusedCode::NotLeader => {
+                Event::LoginRefused(why) => {
                     note(format!("broker {} is refused: {why:?}", self.slot))
                 }
                 _ => {}
             }
-            self.on_event(event, &block, ledger)
+            self.on_event(event, ledger)
                 .map_err(|(rule, what)| (rule, format!("broker {}: {what}", self.slot)))?;
         }
         if now >= self.act_at {
@@ -142,28 +145,24 @@ impl Trader {
         Ok(done)
     }
 
-    fn on_event(&mut self, event: BrokerEvent, block: &[u8], ledger: &mut Ledger) -> Checked {
+    fn on_event(&mut self, event: Event, ledger: &mut Ledger) -> Checked {
         match event {
-            BrokerEvent::LoggedIn(login) => (self.name, self.shut_out_of) = (login.name, None),
-            BrokerEvent::SessionChanged { new, .. } => {
-                (self.name, self.next_report, self.own) = (new, 1, OwnOrders::new());
+            Event::LoggedIn(login) => (self.name, self.shut_out_of) = (login.name, None),
+            Event::NewSession { .. } => {
+                let new = self.broker.session_name().expect("it has logged in");
+                (self.name, self.next_report, self.own) = (new, 1, OwnOrders::default());
             }
-            BrokerEvent::Report { number, report } => {
-                self.on_report(number, block, ledger)?;
+            Event::Report(Update { number, report, .. }) => {
+                self.on_report(number, &report.to_bytes(), ledger)?;
                 self.own.apply(&report);
                 self.rush.on_report(&mut self.dice, &report);
-                if let Outbound::Accepted(order) = report {
+                if let Report::Accepted(order) = report {
                     // An order of the day before is accepted again.
                     let count = order.cl_ord_id.text()[2..].parse().unwrap_or(0);
                     self.accepted = self.accepted.max(count);
                 }
             }
-            BrokerEvent::UnknownReport { number, .. }
-                if Response::decode(block).is_ok() || Notice::decode(block).is_ok() =>
-            {
-                self.on_report(number, block, ledger)?;
-            }
-            BrokerEvent::Refused { why, .. } => {
+            Event::LoginRefused(why) => {
                 if why == RefusedCode::NoSession {
                     self.shut_out_of = ledger.feed();
                 }
@@ -174,7 +173,7 @@ impl Trader {
                     self.broker.set_key(key);
                 }
             }
-            BrokerEvent::Settled(Settled { sequence, by, .. }) => {
+            Event::Settled(Settled { sequence, by, .. }) => {
                 self.cancels.settle(sequence, by);
                 match (by, self.unsettled.remove(&sequence)) {
                     (SettledBy::Report | SettledBy::Applied, _) => {
@@ -209,7 +208,7 @@ impl Trader {
             match self.dice.percent(70) {
                 true if self.has_controls && self.dice.percent(50) => {
                     // Not taken when the window is full: the next try follows.
-                    let _ = self.broker.mass_cancel(&OrderFilter::default());
+                    let _ = self.broker.send(&OrderFilter::default());
                 }
                 true => self.broker.logoff(),
                 false => self.silent_until = now.plus(self.dice.between(500, 1_500) * MS),
@@ -241,7 +240,7 @@ impl Trader {
             let oldest = self.own.live().map(|order| order.urn).min();
             if let Some(urn) = oldest.filter(|_| self.slot > 0 && resting > 20) {
                 // Not taken when the window is full: the order rests longer.
-                self.cancels.sent(self.broker.cancel(urn, Quantity(0)).ok());
+                self.cancels.sent(self.broker.send(ouch::Cancel::new(urn, Quantity(0))).ok());
             }
         }
     }
@@ -265,14 +264,8 @@ impl Trader {
     /// Sends an order under a new id, which begins with the letter `mark`. False when the window is full.
     fn send(&mut self, order: NewOrder, how: Instructions, mark: &str) -> bool {
         let id = ClOrdId::new(&format!("{mark}-{}", self.entered + 1)).expect("a short id");
-        let order = NewOrder { cl_ord_id: id, ..order };
-        let sent = match origin_of(&id) {
-            origin if how != Instructions::default() => {
-                self.broker.enter_with(&order, how, origin.as_ref())
-            }
-            Some(origin) => self.broker.enter_from(&order, &origin),
-            None => self.broker.enter(&order),
-        };
+        let order = Order::of_parts(order, how).id(id);
+        let sent = self.broker.send(&origin_of(&id).map_or(order, |origin| order.origin(origin)));
         if let Ok(sent) = sent {
             self.entered += 1;
             self.unsettled.insert(sent.sequence, id);

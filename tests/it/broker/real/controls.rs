@@ -2,10 +2,11 @@
 
 use super::*;
 use crate::venue::{GATEWAY_KEY, genesis};
+use rialto::client::{Event as SessionEvent, Update};
 use rialto::exchange::act::{Act, Deed, Outcome, Why};
 use rialto::exchange::command::Command;
 use rialto::exchange::genesis::Genesis;
-use rialto::wire::ouch::{Instructions, Response, SelfMatch};
+use rialto::wire::ouch::{Instructions, SelfMatch};
 use rialto::wire::session::RefusedCode;
 
 /// A venue with room for acts, and one broker that is logged in.
@@ -40,15 +41,12 @@ fn act(venue: &mut Venue, deed: Deed) -> Deed {
 fn heard(venue: &mut Venue, firm: &mut Firm) -> Vec<String> {
     let mut lines = Vec::new();
     for _ in 0..20 {
-        firm.broker.poll_with_bytes(venue.now(), |event, block| match event {
-            BrokerEvent::Report { report, .. } => {
+        firm.broker.poll(venue.now(), |event| match event {
+            SessionEvent::Report(Update { report, .. }) => {
                 firm.own.apply(&report);
-                lines.push(Words(&report).to_string());
+                lines.push(report.to_string());
             }
-            BrokerEvent::UnknownReport { .. } => {
-                lines.push(ResponseWords(&Response::decode(block).unwrap()).to_string())
-            }
-            BrokerEvent::Settled(settled) => firm.settled.push(settled),
+            SessionEvent::Settled(settled) => firm.settled.push(settled),
             _ => {}
         });
         venue.run(MS / 10);
@@ -73,19 +71,22 @@ fn an_order_that_meets_one_of_its_firm_does_what_it_asked_for() {
         (true, SelfMatch::Oldest, [100, 0], Some(b'G')),
     ] {
         let firm = &mut firms[0];
-        let sell = firm.broker.enter(&limit(Side::Sell, 100, 1_000_000)).unwrap();
+        let sell = firm.broker.send(&limit(Side::Sell, 100, 1_000_000)).unwrap();
         // The longest message that there is.
         let text = LongText::new(&"x".repeat(64)).unwrap();
         let (account, min_quantity) = (AccountName::new("A00"), Some(Quantity(0)));
         let buy = NewOrder { account, min_quantity, ..limit(Side::Buy, 30, 1_000_000) };
         let (instructions, origin) =
             (Instructions::new(post_only, Some(mode)), Origin { client_id: text, key: text });
-        let buy = firm.broker.enter_with(&buy, instructions, Some(&origin)).unwrap();
+        let buy = firm
+            .broker
+            .send(&rialto::client::Order::of_parts(buy, instructions).origin(origin))
+            .unwrap();
         let lines = heard(&mut venue, firm);
         let found = [sell, buy].map(|sent| firm.own.get(sent.urn).map_or(0, |order| order.open.0));
         assert_eq!(found, left, "{mode:?}: {lines:?}");
         assert!(lines[2].contains(reason.map_or("executed", cancel_text)), "{mode:?}: {lines:?}");
-        firm.broker.mass_cancel(&OrderFilter::default()).unwrap();
+        firm.broker.send(&OrderFilter::default()).unwrap();
         heard(&mut venue, firm);
     }
 }
@@ -96,16 +97,16 @@ fn a_mass_cancel_takes_what_it_names_and_a_switch_stops_new_orders() {
     let other = Symbol::new("MSFT").unwrap();
     let (buy, sell) = (limit(Side::Buy, 1, 900_000), limit(Side::Sell, 2, 1_100_000));
     for order in [buy, sell, NewOrder { symbol: other, ..buy }] {
-        firm.broker.enter(&order).unwrap();
+        firm.broker.send(&order).unwrap();
     }
     heard(&mut venue, &mut firm);
     let filter = OrderFilter { account: None, symbol: Some(buy.symbol), side: Some(Side::Buy) };
-    assert_eq!(firm.broker.mass_cancel(&filter).unwrap().urn, Urn(4));
-    firm.broker.mass_cancel(&OrderFilter { account: AccountName::new("A01"), ..filter }).unwrap();
+    assert_eq!(firm.broker.send(&filter).unwrap().urn, Urn(4));
+    firm.broker.send(&OrderFilter { account: AccountName::new("A01"), ..filter }).unwrap();
     firm.broker.disable_entry(None).unwrap();
-    firm.broker.enter(&buy).unwrap();
+    firm.broker.send(&buy).unwrap();
     firm.broker.enable_entry(None).unwrap();
-    firm.broker.enter(&buy).unwrap();
+    firm.broker.send(&buy).unwrap();
     let lines = heard(&mut venue, &mut firm);
     let expected = [
         "canceled: order 1",
@@ -130,11 +131,11 @@ fn an_older_day_refuses_the_controls_and_the_session_goes_on() {
     let (mut venue, [mut firm]) =
         begin_with(|sessions| Genesis { core_version: 2, ..genesis(sessions) });
     let buy = limit(Side::Buy, 1, 900_000);
-    firm.broker.enter_with(&buy, Instructions::default(), None).unwrap();
-    firm.broker.mass_cancel(&OrderFilter::default()).unwrap();
+    firm.broker.send(&rialto::client::Order::of_parts(buy, Instructions::default())).unwrap();
+    firm.broker.send(&OrderFilter::default()).unwrap();
     firm.broker.disable_entry(None).unwrap();
-    firm.broker.enter_with(&buy, Instructions::new(true, None), None).unwrap();
-    firm.broker.enter(&buy).unwrap();
+    firm.broker.send(&rialto::client::Order::of_parts(buy, Instructions::new(true, None))).unwrap();
+    firm.broker.send(&buy).unwrap();
     let lines = heard(&mut venue, &mut firm);
     use SettledBy::*;
     let by: Vec<SettledBy> = firm.settled.iter().map(|s| s.by).collect();
@@ -145,7 +146,6 @@ fn an_older_day_refuses_the_controls_and_the_session_goes_on() {
 #[test]
 fn no_order_waits_for_the_end_of_a_block_or_for_a_new_key() {
     let (mut venue, mut firms) = begin();
-    firms[0].broker.withdraw_after_refusal();
     let (firm, user, buy) = (Alpha::new("F00").unwrap(), user(0), limit(Side::Buy, 1, 900_000));
     for (deed, refusal) in [
         (Deed::Disconnect { user }, None),
@@ -155,11 +155,11 @@ fn no_order_waits_for_the_end_of_a_block_or_for_a_new_key() {
         firms[0].events.clear();
         let deed = act(&mut venue, deed);
         // The broker has not heard of it yet.
-        let late = firms[0].broker.enter(&buy).unwrap();
+        let late = firms[0].broker.send(&buy).unwrap();
         if let Some(code) = refusal {
-            let is_refusal = |event: &BrokerEvent| matches!(event, BrokerEvent::Refused { why, .. } if *why == code);
+            let is_refusal = |event: &SessionEvent| matches!(event, SessionEvent::LoginRefused(why) if *why == code);
             run_until(&mut venue, &mut firms, |firms| firms[0].events.iter().any(is_refusal));
-            assert_eq!(firms[0].broker.enter(&buy), Err(SendError::NotLoggedIn));
+            assert!(matches!(firms[0].broker.send(&buy), Err(rialto::client::Error::NotReady(_))));
         }
         match deed {
             Deed::Block { .. } => _ = act(&mut venue, Deed::Unblock { firm, own: false }),
@@ -171,7 +171,7 @@ fn no_order_waits_for_the_end_of_a_block_or_for_a_new_key() {
         run_until(&mut venue, &mut firms, all_caught_up);
         assert_eq!(
             firms[0].session_events()[0],
-            BrokerEvent::Disconnected(Gone::TokenDead),
+            SessionEvent::Disconnected(Gone::TokenDead),
             "{deed}"
         );
         let last = firms[0].settled.last().unwrap();
@@ -179,20 +179,6 @@ fn no_order_waits_for_the_end_of_a_block_or_for_a_new_key() {
         assert_eq!((last.urn, last.by), (late.urn, by), "{deed}");
         assert_eq!(open(&firms[0]), [(1, 1)], "{deed}");
     }
-}
-
-#[test]
-fn by_default_orders_wait_through_refused_logins() {
-    let (mut venue, mut firms) = begin();
-    let (firm, buy) = (Alpha::new("F00").unwrap(), limit(Side::Buy, 1, 900_000));
-    act(&mut venue, Deed::Block { firm, cancel: false, own: false });
-    firms[0].broker.enter(&buy).unwrap();
-    let is_refusal = |event: &BrokerEvent| matches!(event, BrokerEvent::Refused { .. });
-    run_until(&mut venue, &mut firms, |firms| firms[0].events.iter().any(is_refusal));
-    firms[0].broker.enter(&buy).unwrap();
-    act(&mut venue, Deed::Unblock { firm, own: false });
-    run_until(&mut venue, &mut firms, all_caught_up);
-    assert_eq!(open(&firms[0]), [(1, 1), (2, 1)]);
 }
 
 #[test]
@@ -204,7 +190,7 @@ fn forwarded_messages_keep_their_references_and_each_is_settled_once() {
     for message in [buy(40, 1_000), buy(40, 1_000), buy(7, 1_000), cancel(40), longest] {
         firms[0].broker.forward(&message).unwrap();
     }
-    assert_eq!(firms[0].broker.enter(&limit(Side::Buy, 1, 1_000)).unwrap().urn, Urn(41));
+    assert_eq!(firms[0].broker.send(&limit(Side::Buy, 1, 1_000)).unwrap().urn, Urn(41));
     run_until(&mut venue, &mut firms, all_caught_up);
     assert_eq!(firms[0].letters(), "SACNA");
     let settled: Vec<_> = firms[0].settled.iter().map(|s| (s.sequence, s.kind, s.by)).collect();

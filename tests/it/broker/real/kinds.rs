@@ -6,38 +6,26 @@ use crate::sessions::act;
 use rialto::exchange::act::{Deed, Party, Standing};
 use rialto::exchange::command::{Conditions, Enter};
 use rialto::exchange::genesis::{Carried, Genesis};
-use rialto::wire::ouch::{Cross, GoodTill, Instructions, Notice};
+use rialto::wire::ouch;
+use rialto::wire::ouch::{Cross, GoodTill, Instructions};
 
-/// Lets 20 ms pass. `firm.own` follows as an old program does, `own` with every block. Returns the reports in words.
-fn heard(venue: &mut Venue, firm: &mut Firm, own: &mut OwnOrders) -> String {
-    let mut lines = String::new();
+/// Lets 20 ms pass. Returns the reports in words.
+fn heard(venue: &mut Venue, firm: &mut Firm) -> String {
+    let before = firm.reports.len();
     for _ in 0..200 {
-        firm.broker.poll_with_bytes(venue.now(), |event, block| {
-            own.apply_block(block);
-            match event {
-                BrokerEvent::Report { report, .. } => {
-                    firm.own.apply(&report);
-                    lines += &format!("{}\n", FullWords(&report, block));
-                }
-                BrokerEvent::UnknownReport { .. } => {
-                    lines += &format!("{}\n", NoticeWords(&Notice::decode(block).unwrap()));
-                }
-                BrokerEvent::Settled(settled) => firm.settled.push(settled),
-                _ => {}
-            }
-        });
+        firm.poll(venue.now());
         venue.run(MS / 10);
     }
-    lines
+    firm.reports[before..].iter().map(|(_, report)| format!("{report}\n")).collect()
 }
 
-fn begin(genesis: fn(usize) -> Genesis) -> (Venue, Firm, OwnOrders) {
+fn begin(genesis: fn(usize) -> Genesis) -> (Venue, Firm) {
     let mut venue = Venue::with(Options { genesis, reports_kept: 512, ..Options::default() });
-    let (mut firm, mut own) = (firm_of(&venue, 0, |_| {}), OwnOrders::new());
+    let mut firm = firm_of(&venue, 0, |_| {});
     for _ in 0..100 {
-        heard(&mut venue, &mut firm, &mut own);
+        heard(&mut venue, &mut firm);
         if firm.broker.is_caught_up() {
-            return (venue, firm, own);
+            return (venue, firm);
         }
     }
     panic!("never caught up");
@@ -51,7 +39,7 @@ fn with(set: fn(&mut Instructions)) -> Instructions {
 
 #[test]
 fn each_kind_is_entered_and_replaced() {
-    let (mut venue, mut firm, mut own) = begin(with_kinds);
+    let (mut venue, mut firm) = begin(with_kinds);
     for asked in [
         with(|i| i.hidden = true),
         with(|i| i.peak = Some(Quantity(10))),
@@ -61,43 +49,54 @@ fn each_kind_is_entered_and_replaced() {
         with(|i| i.good_till = Some(GoodTill::Date(20_100))),
         with(|i| (i.good_till, i.hidden) = (Some(GoodTill::Canceled), true)),
     ] {
-        let old =
-            firm.broker.enter_with(&limit(Side::Buy, 100, 1_000_000), asked, None).unwrap().urn;
-        let lines = heard(&mut venue, &mut firm, &mut own);
-        assert_eq!(own.instructions(old), asked, "{lines}");
-        let replace = ReplaceOrder::new(old, Quantity(50), Price(990_000));
-        let new = firm.broker.replace_with(&replace, own.instructions(old), None).unwrap().urn;
-        let lines = heard(&mut venue, &mut firm, &mut own);
-        assert_eq!(own.get(new).map(|order| order.open), Some(Quantity(50)), "{lines}");
-        assert_eq!([new, old].map(|urn| own.instructions(urn)), [asked, Instructions::default()]);
+        let old = firm
+            .broker
+            .send(&rialto::client::Order::of_parts(limit(Side::Buy, 100, 1_000_000), asked))
+            .unwrap()
+            .urn;
+        let lines = heard(&mut venue, &mut firm);
+        assert_eq!(firm.own.instructions(old), asked, "{lines}");
+        let replace = ouch::Replace::new(old, Quantity(50), Price(990_000));
+        let new = firm.broker.send(replace.with(&firm.own.instructions(old))).unwrap().urn;
+        let lines = heard(&mut venue, &mut firm);
+        assert_eq!(firm.own.get(new).map(|order| order.open), Some(Quantity(50)), "{lines}");
+        assert_eq!(
+            [new, old].map(|urn| firm.own.instructions(urn)),
+            [asked, Instructions::default()]
+        );
     }
-    assert!(own.live().eq(firm.own.live()));
 }
 
 #[test]
 fn own_orders_follow_a_stop_and_a_bust() {
-    let (mut venue, mut firm, mut own) = begin(with_kinds);
+    let (mut venue, mut firm) = begin(with_kinds);
     let (symbol, price, quantity) = (Symbol::new("AAPL").unwrap(), Price(1_000_000), Quantity(10));
     let stop = with(|i| i.stop = Some(Price(1_000_000)));
-    firm.broker.enter_with(&NewOrder::market(Side::Buy, symbol, Quantity(5)), stop, None).unwrap();
-    firm.broker.enter_with(&limit(Side::Buy, 7, 900_000), stop, None).unwrap();
-    firm.broker.enter(&limit(Side::Sell, 100, price.0)).unwrap();
-    firm.broker.enter(&limit(Side::Buy, 10, price.0)).unwrap();
-    let lines = heard(&mut venue, &mut firm, &mut own);
+    firm.broker
+        .send(&rialto::client::Order::of_parts(
+            NewOrder::limit(Side::Buy, symbol, Quantity(5), Price::MARKET),
+            stop,
+        ))
+        .unwrap();
+    firm.broker.send(&rialto::client::Order::of_parts(limit(Side::Buy, 7, 900_000), stop)).unwrap();
+    firm.broker.send(&limit(Side::Sell, 100, price.0)).unwrap();
+    firm.broker.send(&limit(Side::Buy, 10, price.0)).unwrap();
+    let lines = heard(&mut venue, &mut firm);
     assert!(lines.contains("order 1 has reached its stop price, and enters with 5"), "{lines}");
-    assert_eq!((own.get(Urn(2)).unwrap().open.0, own.instructions(Urn(2)).stop), (7, None));
+    assert_eq!(
+        (firm.own.get(Urn(2)).unwrap().open.0, firm.own.instructions(Urn(2)).stop),
+        (7, None)
+    );
     let (account, user) = (Alpha::new("A00").unwrap(), user(0));
     let [buyer, seller] = [4, 3].map(|urn| Party { fee: 0, urn: Urn(urn), account, user });
     let (number, standing) = (MatchNumber(1), Standing::NONE);
     act(&mut venue, Deed::Bust { number, symbol, price, quantity, buyer, seller, standing });
-    let lines = heard(&mut venue, &mut firm, &mut own);
+    let lines = heard(&mut venue, &mut firm);
     assert!(lines.starts_with("broken: match 1 of order 4 is undone"), "{lines}");
     assert_eq!(
-        own.position(symbol),
+        firm.own.position(symbol),
         Position { bought: 5, sold: 5, paid: 5_000_000, received: 5_000_000 }
     );
-    assert_eq!(firm.own.position(symbol).bought, 15, "an old program does not see it");
-    assert!(own.live().eq(firm.own.live()));
 }
 
 /// More of them than egress keeps in memory. The last one is off the tick.
@@ -133,18 +132,17 @@ fn with_carried(sessions: usize) -> Genesis {
 
 #[test]
 fn orders_of_the_day_before_are_known_after_the_login() {
-    let (mut venue, mut firm, mut own) = begin(with_carried);
+    let (mut venue, mut firm) = begin(with_carried);
     assert!(venue.resender.counters().reports.get() > 0);
-    assert_eq!((own.live().len(), firm.settled.len()), (1_499, 0));
-    assert_eq!(own.get(Urn(7)).unwrap().cl_ord_id.text(), "old-7");
-    assert_eq!(own.instructions(Urn(7)).good_till, Some(GoodTill::Date(20_100)));
-    let replace = ReplaceOrder::new(Urn(7), Quantity(50), Price(990_000));
-    let sent = firm.broker.replace_with(&replace, own.instructions(Urn(7)), None).unwrap();
-    let lines = heard(&mut venue, &mut firm, &mut own);
+    assert_eq!((firm.own.live().len(), firm.settled.len()), (1_499, 0));
+    assert_eq!(firm.own.get(Urn(7)).unwrap().cl_ord_id.text(), "old-7");
+    assert_eq!(firm.own.instructions(Urn(7)).good_till, Some(GoodTill::Date(20_100)));
+    let replace = ouch::Replace::new(Urn(7), Quantity(50), Price(990_000));
+    let sent = firm.broker.send(replace.with(&firm.own.instructions(Urn(7)))).unwrap();
+    let lines = heard(&mut venue, &mut firm);
     assert!(lines.starts_with("replaced: order 1501 takes the place of 7"), "{lines}");
     assert_eq!(
         firm.settled.iter().map(|s| (s.urn, s.by)).collect::<Vec<_>>(),
         [(sent.urn, SettledBy::Report)]
     );
-    assert!(own.live().eq(firm.own.live()));
 }

@@ -2,7 +2,7 @@
 
 use crate::counting::calls;
 use crate::venue::{GATEWAY, MS, Options, Venue, key, user};
-use rialto::broker::BrokerConfig;
+use rialto::broker::{BrokerConfig, OrderFilter, SettledBy, State};
 use rialto::client::{Error, Event, Lifetime, Order, Report, Session};
 use rialto::net::MemoryPort;
 use rialto::types::conflicts::Conflict;
@@ -71,7 +71,7 @@ fn the_check_of_an_order_refuses_what_the_exchange_rejects() {
             order = if has(2) { order.limit(Price(1_000_000)) } else { order };
             order = if has(3) { order.peak(5) } else { order };
             order = if has(4) { order.stop(Price(1_100_000)) } else { order };
-            session.broker_mut().send(&order).unwrap();
+            session.send(&order).unwrap();
             match (order.check(), settle(&mut venue, &mut session).0) {
                 // The exchange accepts an immediate post-only order, and cancels it.
                 (Ok(()), None)
@@ -81,4 +81,94 @@ fn the_check_of_an_order_refuses_what_the_exchange_rejects() {
             }
         }
     }
+}
+
+/// Lets `ms` pass. Returns the client sequence of each message that was settled, and how.
+fn run(venue: &mut Venue, session: &mut Session<MemoryPort>, ms: u64) -> Vec<(u64, SettledBy)> {
+    let mut settled = Vec::new();
+    for _ in 0..ms {
+        session.poll(venue.now(), |event| {
+            if let Event::Settled(it) = event {
+                settled.push((it.sequence, it.by));
+            }
+        });
+        venue.run(MS);
+    }
+    settled
+}
+
+/// Sends what the session has taken into a network that loses it.
+fn lose(venue: &Venue, session: &mut Session<MemoryPort>) {
+    venue.network.set_loss(1_000_000);
+    session.flush(venue.now());
+    venue.network.set_loss(0);
+}
+
+fn bid(lifetime: Lifetime) -> Order {
+    Order::buy(AAPL, 10).limit(Price(900_000)).lifetime(lifetime)
+}
+
+fn open(session: &Session<MemoryPort>) -> Vec<u32> {
+    session.orders().live().map(|order| order.urn.0).collect()
+}
+
+#[test]
+fn a_cancel_that_an_order_overtakes_is_sent_again_and_settled_once() {
+    let (mut venue, mut session) = begin();
+    let first = session.enter(&bid(Lifetime::Day)).unwrap();
+    run(&mut venue, &mut session, 3);
+    let cancel = session.cancel(first.urn, 0).unwrap();
+    lose(&venue, &mut session);
+    let second = session.enter(&bid(Lifetime::Day)).unwrap();
+    let settled = run(&mut venue, &mut session, 20);
+    assert_eq!(
+        settled,
+        [(second.sequence, SettledBy::Report), (cancel.sequence, SettledBy::Applied)]
+    );
+    assert_eq!(open(&session), [second.urn.0]);
+}
+
+#[test]
+fn a_mass_cancel_is_sent_again_unless_it_would_cancel_a_later_order() {
+    let (mut venue, mut session) = begin();
+    let first = session.enter(&bid(Lifetime::Day)).unwrap();
+    run(&mut venue, &mut session, 3);
+    let all = session.cancel_all(&OrderFilter::default()).unwrap();
+    lose(&venue, &mut session);
+    let second = session.enter(&bid(Lifetime::Day)).unwrap();
+    assert_eq!(run(&mut venue, &mut session, 20)[0], (all.sequence, SettledBy::NotApplied));
+    assert_eq!(open(&session), [first.urn.0, second.urn.0]);
+
+    let all = session.cancel_all(&OrderFilter::default()).unwrap();
+    lose(&venue, &mut session);
+    session.cancel(first.urn, 0).unwrap();
+    assert_eq!(run(&mut venue, &mut session, 20)[1], (all.sequence, SettledBy::Report));
+    assert_eq!(open(&session), [0; 0]);
+}
+
+#[test]
+fn after_a_lost_login_orders_are_dropped_and_cancels_arrive() {
+    let (mut venue, mut session) = begin();
+    // Cancel on disconnect takes the last one, and spares the others.
+    let lifetimes =
+        [Lifetime::TillCanceled, Lifetime::TillCanceled, Lifetime::TillCanceled, Lifetime::Day];
+    let [early, late, kept, _] = lifetimes.map(|it| session.enter(&bid(it)).unwrap().urn);
+    run(&mut venue, &mut session, 3);
+    venue.network.set_loss(1_000_000);
+    let before = session.enter(&bid(Lifetime::Day)).unwrap();
+    let first = session.cancel(early, 0).unwrap();
+    let after = session.enter(&bid(Lifetime::Day)).unwrap();
+    assert_eq!(run(&mut venue, &mut session, 6_000), []);
+    assert_eq!(session.state(), State::LoggingIn);
+    assert!(matches!(session.enter(&bid(Lifetime::Day)), Err(Error::NotReady(_))));
+    let second = session.cancel(late, 0).unwrap();
+
+    venue.network.set_loss(0);
+    let (withdrawn, applied) = (SettledBy::Withdrawn, SettledBy::Applied);
+    let expected = [(after, withdrawn), (before, withdrawn), (first, applied), (second, applied)];
+    assert_eq!(
+        run(&mut venue, &mut session, 3_000),
+        expected.map(|(sent, by)| (sent.sequence, by))
+    );
+    assert_eq!(open(&session), [kept.0]);
 }

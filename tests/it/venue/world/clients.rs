@@ -1,19 +1,20 @@
 //! A broker and a subscriber of the client library, which keep what they receive.
 
 use rialto_base::types::{Nanos, SessionName};
-use rialto_base::wire::ouch::Outbound;
-use rialto_client::broker::{Broker, BrokerConfig, BrokerEvent, OwnOrders, Settled, SettledBy};
+use rialto_base::wire::ouch::Report;
+use rialto_client::broker::{BrokerConfig, OwnOrders, Settled, SettledBy};
 use rialto_client::subscriber::{BookMirror, FeedListener};
+use rialto_client::{Event, Session, Update};
 use rialto_net::{MemoryNetwork, MemoryPort};
 use std::net::{Ipv4Addr, SocketAddrV4};
 
 /// A member's program.
 pub struct Firm {
-    pub broker: Broker<MemoryPort>,
+    pub broker: Session<MemoryPort>,
     /// All that the broker has passed on, in order.
-    pub events: Vec<BrokerEvent>,
+    pub events: Vec<Event>,
     /// The reports among the events, with their numbers.
-    pub reports: Vec<(u64, Outbound)>,
+    pub reports: Vec<(u64, Report)>,
     /// The outcomes of sent messages among the events.
     pub settled: Vec<Settled>,
     /// Its orders according to the reports.
@@ -25,11 +26,11 @@ impl Firm {
     pub fn new(network: &MemoryNetwork, host: u8, config: BrokerConfig) -> Firm {
         let port = network.bind(SocketAddrV4::new(Ipv4Addr::new(10, 0, 1, host), 5_000)).unwrap();
         Firm {
-            broker: Broker::new(config, port).unwrap(),
+            broker: Session::new(config, port).unwrap(),
             events: Vec::new(),
             reports: Vec::new(),
             settled: Vec::new(),
-            own: OwnOrders::new(),
+            own: OwnOrders::default(),
         }
     }
 
@@ -37,31 +38,31 @@ impl Firm {
     pub fn poll(&mut self, now: Nanos) -> usize {
         self.broker.poll(now, |event| {
             match event {
-                BrokerEvent::Report { number, report } => {
+                Event::Report(Update { number, report, .. }) => {
                     self.own.apply(&report);
                     self.reports.push((number, report));
                 }
-                BrokerEvent::Settled(settled) => self.settled.push(settled),
+                Event::Settled(settled) => self.settled.push(settled),
                 _ => {}
             }
             self.events.push(event);
         })
     }
 
-    pub fn has(&self, wanted: BrokerEvent) -> bool {
+    pub fn has(&self, wanted: Event) -> bool {
         self.events.contains(&wanted)
     }
 
     /// The events about the session itself, such as logins and disconnects.
-    pub fn session_events(&self) -> Vec<BrokerEvent> {
+    pub fn session_events(&self) -> Vec<Event> {
         let events = self.events.iter().copied();
         events
-            .filter(|event| !matches!(event, BrokerEvent::Report { .. } | BrokerEvent::Settled(_)))
+            .filter(|event| !matches!(event, Event::Report(_) | Event::Settled(_) | Event::Ready))
             .collect()
     }
 
     pub fn disconnects(&self) -> usize {
-        self.events.iter().filter(|event| matches!(event, BrokerEvent::Disconnected(_))).count()
+        self.events.iter().filter(|event| matches!(event, Event::Disconnected(_))).count()
     }
 
     /// How many of its messages the venue has declared not applied.

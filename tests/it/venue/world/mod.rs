@@ -117,8 +117,10 @@ impl World {
     /// A broker for the session in `slot`, which knows only the first machine. The world polls it once it is in `firms`.
     pub fn firm(&self, slot: u8, change: impl FnOnce(&mut BrokerConfig)) -> Firm {
         let session = &self.config.sessions[usize::from(slot)];
-        let mut config =
-            BrokerConfig::new(session.spec.user, session.key, vec![self.config.gateway.listen]);
+        let mut config = BrokerConfig {
+            keep_unsettled: true,
+            ..BrokerConfig::relay(session.spec.user, session.key, vec![self.config.gateway.listen])
+        };
         config.seed = Some(u64::from(slot) + 1);
         change(&mut config);
         Firm::new(&self.network, slot + 1, config)

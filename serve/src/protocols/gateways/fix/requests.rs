@@ -15,8 +15,7 @@ use crate::config::Login;
 use crate::protocols::gateways::report::{ENDING_REPLACE, Order, Terms, alias};
 use crate::protocols::gateways::{Io, SECOND};
 use rialto_base::types::*;
-use rialto_base::wire::ouch::{self, Inbound, Request};
-use rialto_client::broker::FORWARD_BYTES_MAX;
+use rialto_base::wire::ouch::{self, REQUEST_BYTES_MAX, Request};
 use std::collections::{BTreeSet, VecDeque};
 use std::io;
 
@@ -73,11 +72,9 @@ pub struct Asked<'a> {
     pub is_doubtful: bool,
 }
 
-/// An OUCH message, and whether it uses up the next URN.
+/// What a request becomes.
 struct Ouch {
-    bytes: [u8; FORWARD_BYTES_MAX],
-    length: usize,
-    has_urn: bool,
+    request: Request,
     /// Of a new order.
     terms: Option<Terms>,
     /// It gets the note [`ENDING_REPLACE`].
@@ -85,10 +82,8 @@ struct Ouch {
 }
 
 impl Ouch {
-    fn new(has_urn: bool, write: impl FnOnce(&mut [u8]) -> usize) -> Ouch {
-        let mut bytes = [0; FORWARD_BYTES_MAX];
-        let length = write(&mut bytes);
-        Ouch { bytes, length, has_urn, terms: None, is_ending_replace: false }
+    fn new(request: Request) -> Ouch {
+        Ouch { request, terms: None, is_ending_replace: false }
     }
 }
 
@@ -220,16 +215,18 @@ impl Desk {
                 .check(asked, io)
                 .and_then(|()| self.translate(message, order.as_ref(), io))
             {
-                Ok(mut ouch) => {
+                Ok(ouch) => {
                     let client_id = LongText::new(client_id).expect("it was checked");
                     let key = LongText::new(ENDING_REPLACE).filter(|_| ouch.is_ending_replace);
                     let origin = Origin { client_id, key: key.unwrap_or_default() };
-                    let length = ouch::put_origin(&mut ouch.bytes, ouch.length, &origin);
-                    let Some(sequence) = io.forward(&ouch.bytes[..length], has_cancel) else {
+                    let mut bytes = [0; REQUEST_BYTES_MAX];
+                    let length = ouch.request.with_origin(origin).encode(&mut bytes);
+                    let Some(sequence) = io.forward(&bytes[..length], has_cancel) else {
                         return Ok(Decision::Waits);
                     };
                     let entered = ouch.terms.map(|terms| (Urn(io.window.next_urn), terms));
-                    io.window.next_urn = io.window.next_urn.wrapping_add(ouch.has_urn.into());
+                    io.window.next_urn =
+                        io.window.next_urn.wrapping_add(ouch.request.urn().is_some().into());
                     self.unanswered.push_back(Unanswered { sequence, number, id, chain, entered });
                     return Ok(Decision::Forwarded);
                 }
@@ -313,13 +310,13 @@ impl Desk {
                 if self.host.next_opening.is_some_and(|opens| terms.expires > opens) {
                     return Err(EXPIRES_TOO_LATE.into());
                 }
-                let ouch = Ouch::new(true, |out| order.id(cl_ord_id).encode(urn, out));
+                let ouch = Ouch::new(order.id(cl_ord_id).request(urn));
                 Ok(Ouch { terms: Some(terms), ..ouch })
             }
             ("q", _) => {
                 let request =
                     ouch::MassCancel { urn, ..terms::mass_cancel(message, self.scope(io))? };
-                Ok(Ouch::new(true, |out| Request::MassCancel(request).encode(out)))
+                Ok(Ouch::new(Request::MassCancel(request)))
             }
             (_, None) => Err(Refusal::of(
                 Cause::Unknown,
@@ -380,8 +377,9 @@ fn open_orders<'a>(
 
 /// `total`: the shares that it has executed today, and those that stay open.
 fn cancel(order: &Order, total: u32) -> Ouch {
-    let cancel = Inbound::Cancel(ouch::Cancel { urn: order.urn, quantity: Quantity(total) });
-    Ouch::new(false, |out| cancel.encode(out))
+    let cancel =
+        Request::Cancel(ouch::Cancel { urn: order.urn, quantity: Quantity(total), origin: None });
+    Ouch::new(cancel)
 }
 
 fn replace(order: &Order, wanted: &Order, urn: Urn, cl_ord_id: ClOrdId) -> Ouch {
@@ -391,7 +389,7 @@ fn replace(order: &Order, wanted: &Order, urn: Urn, cl_ord_id: ClOrdId) -> Ouch 
     if only_reduces || wanted.quantity <= order.quantity - order.leaves {
         return Ouch { is_ending_replace: total == 0, ..cancel(order, total) };
     }
-    let replace = Inbound::Replace(ouch::Replace {
+    let replace = Request::Replace(ouch::Replace {
         old_urn: order.urn,
         urn,
         quantity: Quantity(total),
@@ -400,11 +398,11 @@ fn replace(order: &Order, wanted: &Order, urn: Urn, cl_ord_id: ClOrdId) -> Ouch 
         display: terms::display(&order.terms),
         iso: b'N',
         cl_ord_id,
+        keeps_old: true,
+        origin: None,
+        is_late: false,
     });
-    Ouch::new(true, |out| {
-        let length = replace.encode(out);
-        ouch::put_keep(out, length)
-    })
+    Ouch::new(replace)
 }
 
 /// True if `input` has an OrderCancelRequest or an OrderMassCancelRequest.

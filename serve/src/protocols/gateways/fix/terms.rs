@@ -310,5 +310,11 @@ pub fn mass_cancel(message: &Message<'_>, scope: Scope<'_>) -> Result<ouch::Mass
         return Err("a mass cancel takes Side 1 or 2; 2 includes short sales".into());
     }
     let side = (terms.side != 0).then_some(terms.side);
-    Ok(ouch::MassCancel { urn: Urn(0), firm: terms.account, symbol: terms.symbol, side })
+    Ok(ouch::MassCancel {
+        urn: Urn(0),
+        firm: terms.account,
+        symbol: terms.symbol,
+        side,
+        origin: None,
+    })
 }

@@ -15,7 +15,7 @@ use crate::protocols::gateways::{Io, MS, SECOND};
 use engine::{Engine, Habit};
 use rialto_base::random::SplitMix64;
 use rialto_base::types::*;
-use rialto_base::wire::ouch::{self, Inbound};
+use rialto_base::wire::ouch::Request;
 use rialto_control::config::Config;
 use rialto_exchange::Exchange;
 use rialto_exchange::command::{self, Command, MessageBody, MessageHead, Phase, Verdict, body};
@@ -85,16 +85,15 @@ impl Day {
 
     /// Takes a message of the gateway.
     fn take(&mut self, message: &[u8], now: Nanos) {
-        let mut plain = [0; 256];
-        let (origin, plain) = ouch::split_origin(message, &mut plain).unwrap();
-        let body = match ouch::decode_inbound(plain).unwrap() {
-            Inbound::Enter(m) => order(m.urn, m.side, m.quantity.0, m.tif),
-            Inbound::Cancel(m) => {
+        let request = Request::decode(message).unwrap();
+        let body = match request {
+            Request::Enter(m) => order(m.urn, m.side, m.quantity.0, m.tif),
+            Request::Cancel(m) => {
                 MessageBody::Cancel(command::Cancel { urn: m.urn, quantity: m.quantity })
             }
             other => panic!("{other:?}"),
         };
-        self.send(OWN, body, &origin, now);
+        self.send(OWN, body, request.origin().unwrap(), now);
     }
 
     fn events(&self) -> impl DoubleEndedIterator<Item = &Event> {

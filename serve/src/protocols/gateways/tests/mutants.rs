@@ -7,7 +7,7 @@ use crate::protocols::gateways::reports::Reports;
 use crate::protocols::gateways::spool::Spool;
 use crate::protocols::gateways::uplink::Window;
 use crate::protocols::gateways::{End, Io, SECOND, fix, soup};
-use rialto_base::wire::ouch::{self, Inbound, Request};
+use rialto_base::wire::ouch::{self, Request};
 use rialto_base::wire::soup::Packet;
 use rialto_client::broker::FORWARD_BYTES_MAX;
 use std::collections::BTreeSet;
@@ -138,17 +138,10 @@ fn fix_answers_every_mutant_with_good_messages() {
             seen.insert(format!("{}{}", value("35=").unwrap(), value("373=").unwrap_or_default()));
         }
         for message in sent {
-            let (mut plain, mut bare) = ([0; 256], [0; 256]);
-            let (_, plain) = ouch::split_origin(&message, &mut plain).unwrap();
-            let plain = match plain[0] {
-                b'O' => ouch::split_instructions(plain, &mut bare).map_or(plain, |(_, bare)| bare),
-                b'U' => ouch::split_keep(plain, &mut bare).unwrap(),
-                _ => plain,
-            };
-            assert!(
-                ouch::decode_inbound(plain).is_ok() || Request::decode(plain).is_ok(),
-                "{input:?}"
-            );
+            let request =
+                Request::decode(&message).unwrap_or_else(|why| panic!("{why}: {input:?}"));
+            assert!(request.origin().is_some(), "{input:?}");
+            assert!(!matches!(request, Request::Replace(m) if !m.keeps_old), "{input:?}");
             seen.insert(format!("OUCH {}", char::from(message[0])));
         }
         // A gap that no mutant fills would hide all later ones.
@@ -180,7 +173,7 @@ fn soup_passes_on_only_requests_of_ouch() {
     };
     let (urn, quantity) = (Urn(1), Quantity(2));
     let samples = [
-        encoded(&|out| Inbound::Cancel(ouch::Cancel { urn, quantity }).encode(out)),
+        encoded(&|out| Request::Cancel(ouch::Cancel { urn, quantity, origin: None }).encode(out)),
         encoded(&|out| {
             Request::SwitchEntry(ouch::SwitchEntry { urn, firm: Alpha::BLANK, enable: true })
                 .encode(out)

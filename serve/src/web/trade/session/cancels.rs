@@ -10,7 +10,8 @@ use crate::web::trade::desk::{Ask, UnderWay, Way};
 use crate::web::trade::entry::has_controls;
 use rialto_base::clock::Clock;
 use rialto_base::types::*;
-use rialto_client::broker::{OrderFilter, SendError};
+use rialto_base::wire::ouch;
+use rialto_client::broker::OrderFilter;
 use rialto_net::Port;
 use std::time::Duration;
 use tokio::sync::oneshot;
@@ -92,7 +93,7 @@ impl<P: Port> Session<P> {
                 == Some(true);
         self.begin_sweep(open, done);
         if is_mass {
-            let sent = self.broker.mass_cancel(&OrderFilter { account: Some(account), ..filter });
+            let sent = self.broker.send(&OrderFilter { account: Some(account), ..filter });
             self.requested(sent);
         }
     }
@@ -109,7 +110,7 @@ impl<P: Port> Session<P> {
     }
 
     /// The newest sweep waits for this request, if it was taken.
-    fn requested(&mut self, sent: Result<rialto_client::broker::Sent, SendError>) {
+    fn requested(&mut self, sent: Result<rialto_client::broker::Sent, rialto_client::Error>) {
         if let (Ok(sent), Some(sweep)) = (sent, self.sweeps.get_mut(&self.sweeps_begun)) {
             (sweep.waits, sweep.under_way) = (true, 1);
             self.sent.insert(
@@ -177,7 +178,7 @@ impl<P: Port> Session<P> {
                 && (!mass || mass_under_way < CANCELS_MAX)
                 && Self::room(&self.broker, &self.pace, now) > if mass { reserved } else { 0 }
                 && let Some(&(urn, total)) = sweep.left.last()
-                && let Ok(sent) = self.broker.cancel(urn, total)
+                && let Ok(sent) = self.broker.send(ouch::Cancel::new(urn, total))
             {
                 sweep.left.pop();
                 sweep.under_way += 1;

@@ -78,7 +78,8 @@ mod tests {
             (MemoryNetwork::new(), |port| SocketAddrV4::new(Ipv4Addr::LOCALHOST, port));
         let mut gateway = network.bind(address(1)).unwrap();
         let config = broker_config(user, [1; 32], vec![address(1)]);
-        let broker = Broker::new(config, network.bind(address(2)).unwrap()).unwrap();
+        let broker =
+            rialto_client::Session::new(config, network.bind(address(2)).unwrap()).unwrap();
         let dir = tempfile::tempdir().unwrap();
         let deadlines = Arc::new(Deadlines::open(dir.path()).unwrap());
         deadlines.set(account, Some(0)).unwrap();

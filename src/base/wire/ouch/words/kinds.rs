@@ -1,19 +1,15 @@
-//! Kinds of orders in words, and the reports that only they get. Cold, as `words` is.
+//! Kinds of orders in words. Cold, as `words` is.
 
 use std::fmt;
 
 use super::{Decimal, cancel_text};
 use crate::types::{ShortMark, gregorian};
-use crate::wire::ouch::{Cross, GoodTill, Instructions, Notice};
+use crate::wire::ouch::{Cross, GoodTill, Instructions};
 
 /// Shows the kind of an order, to stand behind its price: `, shows 100 at a time, good till canceled`. Nothing for a plain
 /// order, for post-only and for self-match prevention.
 #[derive(Clone, Copy, Debug)]
 pub struct KindWords<'a>(pub &'a Instructions);
-
-/// Shows restated or broken as one line.
-#[derive(Clone, Copy, Debug)]
-pub struct NoticeWords<'a>(pub &'a Notice);
 
 impl fmt::Display for KindWords<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -46,29 +42,6 @@ impl fmt::Display for KindWords<'_> {
             }
             Some(GoodTill::Canceled) => f.write_str(", good till canceled"),
             None => Ok(()),
-        }
-    }
-}
-
-impl fmt::Display for NoticeWords<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.0 {
-            Notice::Restated(m) => {
-                write!(f, "restated: order {} ", m.urn.0)?;
-                let shares = m.quantity.0;
-                match m.reason {
-                    b'R' => write!(f, "shows a new peak of {shares}, at the back of the queue"),
-                    b'T' => {
-                        write!(f, "has reached its stop price, and enters with {shares} shares")
-                    }
-                    _ => f.write_str("has changed for a reason this program does not know"),
-                }
-            }
-            Notice::Broken(m) => write!(
-                f,
-                "broken: match {} of order {} is undone by the venue; shares and cash go back, the order does not",
-                m.match_number.0, m.urn.0
-            ),
         }
     }
 }

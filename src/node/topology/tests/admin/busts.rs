@@ -10,7 +10,7 @@ pub(super) fn trade(b: &Bench, cents: impl IntoIterator<Item = u32>) {
     for price in cents.into_iter().map(|cents| Price(cents * 100)) {
         for (firm, side) in [(0, Side::Sell), (1, Side::Buy)] {
             let order = NewOrder::limit(side, name("ALPH"), Quantity(10), price);
-            world.firms[firm].broker.enter(&order).unwrap();
+            world.firms[firm].broker.send(&order).unwrap();
             world.run(MS);
         }
     }
@@ -108,7 +108,7 @@ fn a_self_match_is_no_price_that_stands() {
         let (mut world, order) =
             (b.world(), NewOrder::limit(side, name("ALPH"), Quantity(10), Price(5_0000)));
         let declines = Instructions::new(false, Some(SelfMatch::None));
-        world.firms[0].broker.enter_with(&order, declines, None).unwrap();
+        world.firms[0].broker.send(&rialto_client::Order::of_parts(order, declines)).unwrap();
         world.run(MS);
     }
     trade(&b, [100]);

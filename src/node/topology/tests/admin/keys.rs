@@ -11,7 +11,7 @@ impl World {
     fn logs_in(&mut self, user: &str, key: [u8; 32]) -> bool {
         self.firms.clear();
         let mut firm =
-            Firm::new(&self.network, 9, BrokerConfig::new(name(user), key, vec![GATEWAY]));
+            Firm::new(&self.network, 9, BrokerConfig::relay(name(user), key, vec![GATEWAY]));
         for _ in 0..20 {
             self.run(MS);
             firm.poll(self.now());
@@ -90,7 +90,7 @@ fn both_keys_of_an_overlap_work_until_the_day_ends() {
         }
         let mut world = b.world();
         let reports = world.firms[0].reports.len();
-        world.firms[0].broker.enter(&order(Side::Buy, 9_0000)).unwrap();
+        world.firms[0].broker.send(&order(Side::Buy, 9_0000)).unwrap();
         world.run(2_000 * MS);
         assert!(world.firms[0].reports.len() > reports, "the login goes on");
     }
