@@ -65,11 +65,8 @@ fn genesis(args: &AuctionArgs) -> Genesis {
         firms: vec![name(0)],
         accounts: (0..SESSIONS).map(account).collect(),
         sessions: (0..SESSIONS).map(session).collect(),
-        tick_ranges: Vec::new(),
-        references: Vec::new(),
-        openings: Vec::new(),
-        admin: Default::default(),
         trading: every_kind(),
+        ..Genesis::empty()
     }
 }
 

@@ -383,9 +383,12 @@ impl Running {
         let names = self.live.read(|records| {
             let now = Some((records.day().clone(), records.roster().numbers.all().len()));
             (std::mem::replace(seen, now) != *seen)
-                .then(|| (records.roster().clone(), records.register().clone()))
+                .then(|| (records.roster().clone(), records.genesis().clone()))
         });
-        if names.flatten().is_some_and(|(roster, of_day)| config.follow(&roster, &of_day.history)) {
+        if names
+            .flatten()
+            .is_some_and(|(roster, of_day)| config.follow(&roster, &of_day.register.history))
+        {
             self.reload(config);
         }
     }

@@ -80,5 +80,5 @@ pub(super) fn refuse_other(
 /// The day before `day`, as its Genesis names it; `None` for a day outside the audit chain, or one that cannot be read.
 fn link_of(day: &FoundDay) -> Option<Link> {
     let mut commands = DayView::open(&day.dir).ok()?.log(LogIndex::Command).reader().ok()?;
-    read_genesis(&mut commands).ok()?.0.link()
+    read_genesis(&mut commands).ok()?.0.genesis().link
 }

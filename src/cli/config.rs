@@ -6,7 +6,6 @@ mod example;
 use super::init::sheet;
 use clap::{Args, Subcommand};
 use rialto_base::clock::{Clock, SystemClock};
-use rialto_base::types::Nanos;
 use rialto_control::config::spoken as hours;
 use rialto_control::config::{ClusterConfig, Config, Durability, LevelConfig, VOTERS_MAX};
 use rialto_control::practice;
@@ -95,15 +94,10 @@ pub fn run(arguments: Arguments) -> anyhow::Result<ExitCode> {
 fn sheet_of(firm: FirmName, path: &Path) -> anyhow::Result<String> {
     let (config, values) = (super::today::load_file(path)?, sheet::values(path)?);
     let Some(day) = newest_days(&*files(), &config.data)?.0 else {
-        return sheet::of(
-            &config,
-            &values,
-            (&config.genesis(Nanos(0), b'A', 0), config.register()),
-            firm,
-        );
+        return sheet::of(&config, &values, &sheet::first_day(&config), firm);
     };
     let stored = rialto_replay::replay::stored_genesis(&DayView::open(&day.dir)?)?;
-    sheet::of(&config, &values, (stored.genesis(), stored.register()), firm)
+    sheet::of(&config, &values, stored.genesis(), firm)
 }
 
 fn check(path: PathBuf) -> anyhow::Result<ExitCode> {

@@ -15,10 +15,9 @@ use rialto_base::types::*;
 use rialto_exchange::command::Command;
 use rialto_exchange::event::Event;
 use rialto_exchange::genesis::Genesis;
-use rialto_exchange::identity::Identities;
 use rialto_node::say;
 use rialto_node::text::{counted, grouped};
-use rialto_replay::replay::stored_genesis;
+use rialto_replay::replay::genesis;
 use rialto_store::{DayView, LogIndex, files, newest_days};
 use serde::Serialize;
 use std::path::{Path, PathBuf};
@@ -125,15 +124,12 @@ fn find(data: &Path, a: &Arguments) -> anyhow::Result<Findings> {
         })?;
         let dir = dir.canonicalize()?;
         let name = dir.file_name().unwrap_or_default().to_string_lossy().into_owned();
-        let stored = stored_genesis(&view)?;
-        let (genesis, identities) = (stored.genesis().clone(), stored.identities().clone());
-        let day =
-            Day { genesis, identities, numbers: stored.register().numbers.clone(), view, name };
+        let day = Day { genesis: genesis(&view)?, view, name };
         // The newest day is read for the id of an earlier one only if it has that order.
         if let Some(ApiId::Order(id)) = wanted.of_day
             && wanted.day.as_ref() != Some(&day.name)
             && a.day.is_none()
-            && !day.identities.names(id)
+            && !day.genesis.identities.names(id)
             && data.join(id.day.name()).is_dir()
         {
             continue;
@@ -166,8 +162,6 @@ struct Day {
     name: String,
     view: DayView,
     genesis: Genesis,
-    numbers: rialto_base::types::AccountNumbers,
-    identities: Identities,
 }
 
 /// A record of either log, with its number and time.

@@ -53,7 +53,7 @@ pub struct Exchange {
 impl Exchange {
     /// The exchange of a day that begins now with these values: [`Exchange::of_day`].
     pub fn new(genesis: &Genesis) -> Result<Exchange, GenesisError> {
-        Exchange::of_day(&StoredGenesis::new(genesis)?)
+        Exchange::of_day(&StoredGenesis::new(genesis.clone())?)
     }
 
     /// Builds every table of the day and touches it, so that `apply` never allocates. Errors when
@@ -62,7 +62,7 @@ impl Exchange {
         let genesis = stored.genesis();
         let capacities = genesis.capacities;
         let orders_max = capacities.orders_max;
-        let market = Market::new(stored);
+        let market = Market::new(genesis);
         let widest = market.roster.symbols.iter().map(|listing| SymbolSpec {
             price_min: listing.book.0,
             price_max: listing.book.1,
@@ -87,6 +87,7 @@ impl Exchange {
             at.map_or(Price(0), |at| genesis.references[at].price)
         };
         let weights = genesis.trading.breakers.iter().flat_map(|breakers| &breakers.weights);
+        let sharing = Sharing::of(genesis.has_fair_use);
         let mut state = State {
             rules: genesis.rules()?,
             market,
@@ -95,8 +96,8 @@ impl Exchange {
             index: OrderIndex::new(genesis.sessions_max(), orders_max, genesis.hash_seed),
             orders_sum: 0,
             orders_max,
-            sharing: Sharing::FirstCome,
-            orders_open_below: orders_max,
+            sharing,
+            orders_open_below: sharing.open_below(orders_max),
             journal: Journal::of(genesis),
             sweeps: Sweeps::new(),
             unwinding: Unwinding::new(genesis),
@@ -117,12 +118,16 @@ impl Exchange {
             windows: Vec::with_capacity(genesis.symbols_max()),
             index_references: weights.map(reference).collect(),
             groups: Table::new(orders_max as usize + 1, Alpha::BLANK),
-            timetables: stored.timetables().clone(),
+            timetables: genesis.timetables.clone(),
             midnight: genesis.midnight,
         };
         state.agenda.busy.reserve_exact(genesis.symbols_max());
         genesis.symbols.iter().for_each(|_| state.add_symbol());
-        follow_annex(&mut state, stored);
+        genesis
+            .prevention_by_account
+            .iter()
+            .for_each(|&firm| state.wallet.prevent_by_account(firm));
+        genesis.binding_prevention.iter().for_each(|&firm| state.wallet.bind_prevention(firm));
         breakers::alert_all(&mut state);
         let mut sessions = Sessions::new(&genesis.sessions, genesis.sessions_max());
         for slot in (0..genesis.accounts.len() as u16).map(AccountSlot) {
@@ -210,10 +215,6 @@ impl Exchange {
                 }
             }
             (Day::Before, Command::Genesis(bytes)) => {
-                if *genesis_read == 0 {
-                    genesis.take_history_of(bytes);
-                    follow_annex(state, genesis);
-                }
                 let rest = &genesis.bytes()[*genesis_read..];
                 assert!(!bytes.is_empty() && rest.starts_with(bytes), "Genesis of another day");
                 *genesis_read += bytes.len();
@@ -457,16 +458,6 @@ impl Exchange {
     pub fn check(&self) {
         crate::state::check::check(self.genesis(), &self.state, &self.sessions);
     }
-}
-
-/// Takes over the rules for which the values of Genesis have no field.
-fn follow_annex(state: &mut State, stored: &StoredGenesis) {
-    state.sharing = Sharing::of(stored.has_fair_use());
-    state.orders_open_below = state.sharing.open_below(state.orders_max);
-    stored.register().inherited_deeds().for_each(|deed| state.market.roster.apply(&deed));
-    state.timetables.clone_from(stored.timetables());
-    stored.prevention_by_account().iter().for_each(|&firm| state.wallet.prevent_by_account(firm));
-    stored.binding_prevention().iter().for_each(|&firm| state.wallet.bind_prevention(firm));
 }
 
 /// One block of a session: sequence, then verdict, then message.

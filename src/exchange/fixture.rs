@@ -67,10 +67,6 @@ pub fn genesis() -> Genesis {
             account("B1", 1, Limits::default()),
         ],
         sessions: vec![session("ALFA01", 0, 0), session("ALFA02", 0, 0), session("BETA01", 1, 2)],
-        tick_ranges: Vec::new(),
-        references: Vec::new(),
-        openings: Vec::new(),
-        admin: Default::default(),
-        trading: Default::default(),
+        ..Genesis::empty()
     }
 }

@@ -18,7 +18,7 @@ mod timetables;
 
 use crate::act::Deed;
 use crate::act::roster::{Place, Roster};
-use crate::day::genesis::{Genesis, StoredGenesis};
+use crate::day::genesis::Genesis;
 use crate::event::{Conditioned, Event, EventBody, Executed, Rejected};
 use rialto_base::types::*;
 use std::collections::{BTreeMap, BTreeSet};
@@ -230,19 +230,6 @@ impl Oversight {
         Oversight { newer: strict.newer.filter(|_| genesis.core_version >= 5), ..strict }
     }
 
-    /// The same with the rules that only a stored Genesis has.
-    pub fn of_day(stored: &StoredGenesis) -> Oversight {
-        let places = stored.has_fair_use().then(|| places::Places::new(stored.genesis()));
-        let mut oversight = Oversight { places, ..Oversight::new(stored.genesis()) };
-        if let Some(newer) = &mut oversight.newer {
-            newer.orders.groups = groups::Groups::of_day(stored);
-            newer.timetables = timetables::Times::of_day(stored);
-            let held = stored.register().held.iter().filter_map(|&it| oversight.roster.locate(it));
-            held.for_each(|locate| newer.prices.hold(locate));
-        }
-        oversight
-    }
-
     /// As [`Oversight::new`], with the checks of core version 5 whatever the day's version.
     pub fn strict(genesis: &Genesis) -> Oversight {
         let holdings = (0..).zip(&genesis.accounts).flat_map(|(slot, account)| {
@@ -253,14 +240,14 @@ impl Oversight {
         Oversight {
             roster: Roster::of(genesis),
             newer: Some(Newer {
-                orders: orders::Orders::new(is_sixth),
+                orders: orders::Orders::new(is_sixth, groups::Groups::new(genesis)),
                 prices: prices::Prices::new(genesis),
                 ranges: ranges::Ranges::new(genesis),
                 index: is_sixth.then(breakers::Index::default),
                 limits: is_sixth.then(limits::Limits::default),
-                timetables: timetables::Times::default(),
+                timetables: timetables::Times::new(genesis),
             }),
-            places: None,
+            places: genesis.has_fair_use.then(|| places::Places::new(genesis)),
             symbols: BTreeMap::new(),
             orders: BTreeMap::new(),
             conditioned: None,

@@ -12,7 +12,7 @@ use rialto_base::agent::{Agent, HOUSEKEEPING_INTERVAL_NS};
 use rialto_base::counters::counters;
 use rialto_base::limits::{Bound, Limit};
 use rialto_base::types::*;
-use rialto_exchange::closing::Handover;
+use rialto_exchange::closing::Closing;
 use rialto_exchange::command::kind;
 use rialto_exchange::{Census, Exchange};
 use rialto_replay::applier::{Applier, Coming, NoExchange, Step, Unreadable, read_genesis};
@@ -343,7 +343,7 @@ fn note_tick(exchange: &Exchange, seq: Seq, status: &EngineStatus) {
 #[cold]
 fn note_closing(exchange: &Exchange, last: Seq, status: &EngineStatus) {
     if exchange.day_over() && exchange.prices_known() {
-        status.set_closing(Handover::of(exchange, last));
+        status.set_closing(Closing::of(exchange, last));
     }
 }
 

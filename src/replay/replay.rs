@@ -82,7 +82,7 @@ pub fn genesis(view: &DayView) -> Result<Genesis, ReplayError> {
     Ok(stored_genesis(view)?.genesis().clone())
 }
 
-/// The same with its bytes, its link, and the identities of its carried orders.
+/// The same with its bytes.
 pub fn stored_genesis(view: &DayView) -> Result<StoredGenesis, ReplayError> {
     Ok(read_genesis(&mut view.log(LogIndex::Command).reader()?)?.0)
 }

@@ -105,11 +105,7 @@ fn genesis(plan: &Plan, core_version: u16) -> Genesis {
                 default_account: AccountSlot(i),
             })
             .collect(),
-        tick_ranges: Vec::new(),
-        references: Vec::new(),
-        openings: Vec::new(),
-        admin: Default::default(),
-        trading: Default::default(),
+        ..Genesis::empty()
     }
 }
 

@@ -123,11 +123,8 @@ impl Service for Following {
             None => closes::before(&self.data, &self.own, &place.day, (&genesis, &companies)),
         };
         let watch = self.live.watch();
-        let new = Records::new(&place.day, genesis, &closes)
-            .continuing(stored.identities())
-            .named(stored.register().clone())
-            .linked(Arc::new(companies))
-            .watching(&watch);
+        let new =
+            Records::new(&place.day, genesis, &closes).linked(Arc::new(companies)).watching(&watch);
         self.unseen = match saved {
             // The delay may have been shorter when they were saved.
             Some(state) => new.restored(state).filter(|records| self.is_due(records.time())),

@@ -114,7 +114,7 @@ fn read_keys(path: &Path) -> anyhow::Result<Vec<PublicKey>> {
 
 fn link_of(day: &FoundDay) -> anyhow::Result<Option<Link>> {
     let view = DayView::open(&day.dir)?;
-    Ok(read_genesis(&mut view.log(LogIndex::Command).reader()?)?.0.link())
+    Ok(read_genesis(&mut view.log(LogIndex::Command).reader()?)?.0.genesis().link)
 }
 
 /// True if a command follows Genesis.

@@ -9,7 +9,7 @@ use anyhow::{Context, bail, ensure};
 use rialto_base::types::{AccountSlot, Seq};
 use rialto_exchange::Exchange;
 use rialto_exchange::act::Deed;
-use rialto_exchange::closing::{Closing, Handover};
+use rialto_exchange::closing::Closing;
 use rialto_node::day::{IDENTITIES_FILE, identities_bytes};
 use rialto_node::text::grouped;
 use rialto_replay::replay::{Until, replay, stored_genesis};
@@ -61,8 +61,8 @@ pub fn verify(day: &FoundDay) -> anyhow::Result<String> {
     let path = day.dir.join(data_dir::CLOSING);
     let balances = match std::fs::read(&path) {
         Ok(bytes) => {
-            let closing = Handover::decode(&bytes).context("the file `closing` is damaged")?;
-            let made = Handover::of(&done.exchange, done.seq);
+            let closing = Closing::decode(&bytes).context("the file `closing` is damaged")?;
+            let made = Closing::of(&done.exchange, done.seq);
             ensure!(
                 (&closing.accounts, &closing.symbols) == (&made.accounts, &made.symbols),
                 "the file `closing` has other balances than the logs"
@@ -86,7 +86,7 @@ pub fn verify(day: &FoundDay) -> anyhow::Result<String> {
             );
             // The venue may note a later command: those after the day's end change nothing.
             ensure!(
-                Closing { command: made.command, ..closing.closing } == made.closing,
+                Closing { command: made.command, ..closing } == made,
                 "the file `closing` has another end of the day than the logs"
             );
             "closing balances"

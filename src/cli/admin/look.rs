@@ -115,8 +115,8 @@ pub fn stored_history(
     let view = DayView::open(&dir).with_context(|| {
         format!("{} cannot be read as a day's directory; `rialto days` lists them", dir.display())
     })?;
-    let stored = rialto_replay::replay::stored_genesis(&view)?;
-    let (midnight, mut roster) = (stored.genesis().midnight, Roster::of_day(&stored));
+    let genesis = rialto_replay::replay::genesis(&view)?;
+    let (midnight, mut roster) = (genesis.midnight, Roster::of(&genesis));
     let (mut events, mut recorder) = (view.log(LogIndex::Event).reader()?, Recorder::default());
     let mut records = Vec::<Record>::new();
     while let Some(stored) = events.next()? {

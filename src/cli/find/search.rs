@@ -40,7 +40,7 @@ pub(super) fn search(day: &Day, wanted: &Wanted) -> anyhow::Result<Hits> {
         client_ids: digests.chain(ClOrdId::new(&wanted.text)).collect(),
         roster: Roster::of(&day.genesis),
         recorder: Recorder::default(),
-        steps: Steps::new(DayCode::of_name(&day.name), day.identities.clone()),
+        steps: Steps::new(DayCode::of_name(&day.name), day.genesis.identities.clone()),
         firsts: BTreeMap::new(),
         genesis: Seq(0),
         hits: Hits::default(),

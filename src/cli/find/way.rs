@@ -73,8 +73,7 @@ pub(super) fn follow(day: &Day, hits: &[Hit]) -> anyhow::Result<Vec<Found>> {
         steps: Vec::new(),
     };
     let mut ways: Vec<Way> = hits.iter().map(way).collect();
-    let (mut roster, mut recorder) =
-        (Roster::of(&day.genesis).numbered(&day.numbers), Recorder::default());
+    let (mut roster, mut recorder) = (Roster::of(&day.genesis), Recorder::default());
     let mut acts: BTreeMap<Seq, Record> = BTreeMap::new();
     day.read(|logged| match logged {
         Logged::Command(seq, _, Command::Genesis(_)) => {

@@ -192,9 +192,9 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
     for (name, key) in a.operators.iter().zip(&keys.operators) {
         made.write(&a.dir.join(format!("operators/{name}.key")), key.text())?;
     }
-    let first_day = config.genesis(rialto_base::types::Nanos(0), b'A', 0);
+    let first_day = sheet::first_day(&config);
     for firm in &keys.members {
-        let text = sheet::of(&config, &values, (&first_day, config.register()), *firm)?;
+        let text = sheet::of(&config, &values, &first_day, *firm)?;
         made.write(&a.dir.join(format!("members/{firm}.toml")), text)?;
     }
     if let Some(tls) = &tls {

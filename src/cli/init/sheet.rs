@@ -1,11 +1,11 @@
 //! A member's sheet: its addresses, keys and accounts, as `rialto_client::Sheet` reads them.
 
 use anyhow::Context;
-use rialto_base::types::{Locate, hex};
+use rialto_base::types::{Locate, Nanos, hex};
 use rialto_client::broker::Decimal;
 use rialto_control::config::{Config, SnapshotsConfig, Table, Value, read_key_text, serve};
 use rialto_exchange::act::FirmName;
-use rialto_exchange::genesis::{Genesis, Register};
+use rialto_exchange::genesis::Genesis;
 use std::collections::BTreeMap;
 use std::net::SocketAddrV4;
 use std::path::Path;
@@ -25,14 +25,14 @@ fn tables<'a>(serve: &'a Table, key: &str) -> impl Iterator<Item = &'a Table> + 
     all.iter().filter_map(|one| if let Value::Table(table) = one { Some(table) } else { None })
 }
 
+/// The accounts and their numbers with which a venue of `config` will begin.
+pub fn first_day(config: &Config) -> Genesis {
+    Genesis { register: config.register().clone(), ..config.genesis(Nanos(0), b'A', 0) }
+}
+
 /// The sheet of `firm`, with the accounts that it has on a day. It has the firm's first session with a key, its first login
 /// over FIX, the API key whose id is the firm's name, and the services' certificate. Err: it has no such session. O(accounts + symbols).
-pub fn of(
-    config: &Config,
-    serve: &Table,
-    (day, register): (&Genesis, &Register),
-    firm: FirmName,
-) -> anyhow::Result<String> {
+pub fn of(config: &Config, serve: &Table, day: &Genesis, firm: FirmName) -> anyhow::Result<String> {
     let sessions = || {
         config
             .sessions
@@ -117,7 +117,7 @@ pub fn of(
     sheet += "\n# Each account's number, and the letters that OUCH has for it.\n[accounts]\n";
     let own = day.accounts.iter().filter(|account| day.firms[usize::from(account.firm)] == firm);
     sheet.extend(own.map(|account| {
-        format!("{:?} = {:?}\n", register.numbers.shown(account.name), account.name)
+        format!("{:?} = {:?}\n", day.register.numbers.shown(account.name), account.name)
     }));
     Ok(sheet)
 }

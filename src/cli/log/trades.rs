@@ -69,7 +69,7 @@ impl Trades {
         }
         Ok(Trades {
             midnight: day.genesis().midnight,
-            roster: Roster::of_day(day),
+            roster: Roster::of(day.genesis()),
             csv,
             first: None,
         })
@@ -79,7 +79,7 @@ impl Trades {
     pub fn next_day(self, day: &StoredGenesis) -> Trades {
         Trades {
             midnight: day.genesis().midnight,
-            roster: Roster::of_day(day),
+            roster: Roster::of(day.genesis()),
             first: None,
             ..self
         }

@@ -14,7 +14,7 @@ use rialto_exchange::event::{Event, EventBody};
 use rialto_exchange::genesis::Genesis;
 use rialto_exchange::roster::Roster;
 use rialto_path::gateway::report_of;
-use rialto_replay::replay::{genesis, stored_genesis};
+use rialto_replay::replay::genesis;
 use rialto_store::{DayView, LogIndex, files, newest_days};
 use serde_json::json;
 use std::collections::BTreeMap;
@@ -46,7 +46,7 @@ fn read_day(
     mut look: impl FnMut(&Roster, &Event, Nanos, Nanos),
 ) -> Option<Roster> {
     let (view, day) = running_day(config)?;
-    let mut roster = Roster::of(&day).numbered(&stored_genesis(&view).ok()?.register().numbers);
+    let mut roster = Roster::of(&day);
     let mut events = view.log(LogIndex::Event).reader().ok()?;
     while let Some(record) = events.next().ok()? {
         let Some(event) = Event::decode(record.kind, record.payload) else { continue };
@@ -89,7 +89,7 @@ pub(super) fn from_logs(config: &Config, user: User) -> Option<(OwnOrders, Logge
 /// The account numbers with which the running day began. Cost: reads its Genesis, unless `config` has no number.
 pub(super) fn first_numbers(config: &Config) -> Option<AccountNumbers> {
     config.register().numbers.all().first()?;
-    Some(stored_genesis(&running_day(config)?.0).ok()?.register().numbers.clone())
+    Some(running_day(config)?.1.register.numbers)
 }
 
 /// The names of now. Cost: reads the event log of the day.

@@ -1,12 +1,12 @@
 //! What a day starts with: the first record of its command log, made from a configuration.
 //!
 //! Consumes a [`Config`], a date and a time; produces a [`Genesis`]. Must not know the day before: `rialto_node::day` carries
-//! balances and prices over.
+//! balances, prices and names over, and then adds what depends on them.
 
 use super::{Config, DayEnd, civil_date, symbols};
 use rialto_base::types::{Nanos, Price, Symbol};
 use rialto_exchange::act::{Deed, Limit, Target, WHOLE};
-use rialto_exchange::genesis::{CORE_VERSION, Genesis, GenesisError, ladders, pages_needed};
+use rialto_exchange::genesis::{Genesis, GenesisError, ladders, pages_needed};
 
 impl Config {
     /// First record of a day that starts at `now`.
@@ -23,7 +23,6 @@ impl Config {
         let (_, midnight) = self.trading_day(if trial { now } else { begins.min(now) });
         let (_, _, _, day_of_year) = civil_date(days);
         let mut genesis = Genesis {
-            core_version: CORE_VERSION,
             midnight,
             day_of_year,
             incarnation,
@@ -35,7 +34,6 @@ impl Config {
             accounts: self.accounts.clone(),
             sessions: self.sessions.iter().map(|s| s.spec).collect(),
             tick_ranges: self.tick_ranges.clone(),
-            references: Vec::new(),
             // A program may have put other accounts into it.
             openings: match self.openings.len() == self.accounts.len() {
                 true => self.openings.clone(),
@@ -43,6 +41,7 @@ impl Config {
             },
             admin: self.administration(),
             trading: self.trading_of(days),
+            ..Genesis::empty()
         };
         self.set_bands(&mut genesis, |_, _| None);
         genesis
@@ -52,6 +51,19 @@ impl Config {
     /// with it, given the configured one; without any that one counts.
     pub fn set_bands(&self, genesis: &mut Genesis, last: impl Fn(Symbol, Price) -> Option<Price>) {
         symbols::set_bands(genesis, &self.symbols, &self.bands, last);
+    }
+
+    /// Sets fair use, and each firm's kind of self-match prevention. `genesis` must have all its firms, also those that acts of
+    /// earlier days have added.
+    pub fn set_firm_rules(&self, genesis: &mut Genesis) {
+        let name = |firm: u16| genesis.firms.get(usize::from(firm)).copied();
+        let is_binding =
+            |&firm: &u16| name(firm).is_some_and(|it| self.binding_prevention.contains(&it));
+        let is_by_account = |&firm: &u16| self.prevention.is_by_account(name(firm));
+        let firms = 0..genesis.firms_max() as u16;
+        genesis.binding_prevention = firms.clone().filter(is_binding).collect();
+        genesis.prevention_by_account = firms.filter(is_by_account).collect();
+        genesis.has_fair_use = self.fair_use;
     }
 
     /// A sentence if the band of some symbol, around its configured reference, has more prices than its book can hold at once.

@@ -8,19 +8,18 @@ use super::{Config, SessionConfig};
 use rialto_base::types::*;
 use rialto_exchange::act::{Deed, Target};
 use rialto_exchange::closing::Setting;
-use rialto_exchange::genesis::{AccountSpec, Band, Genesis, SessionSpec, StoredGenesis};
+use rialto_exchange::genesis::{AccountSpec, Band, Genesis, SessionSpec};
 use std::collections::{BTreeMap, BTreeSet};
 
 impl Config {
-    /// This configuration with the symbols, firms, accounts and sessions that were configured for the day `stored`. Its accounts
+    /// This configuration with the symbols, firms, accounts and sessions that were configured for `day`. Its accounts
     /// have no cash and no shares. The sessions' keys and addresses, and all values outside these tables, stay its own.
     /// O(size of the Genesis).
-    pub fn with_market_of(&self, stored: &StoredGenesis) -> Config {
-        let day = stored.genesis();
+    pub fn with_market_of(&self, day: &Genesis) -> Config {
         let [symbols, firms, accounts, sessions] = configured_counts(day);
         let mut config = self.clone();
         config.is_partial = false;
-        config.names.register = (**stored.register()).clone();
+        config.names.register = day.register.clone();
         config.firms = day.firms[..firms].to_vec();
         let empty = |account: &AccountSpec| {
             let AccountSpec { name, firm, limits, .. } = *account;
@@ -31,14 +30,14 @@ impl Config {
         config.sessions = self.sessions_of(&day.sessions[..sessions]);
         config.standing = self.standing_of(day);
         config.take_symbols(day, symbols, &self.bands_of(day));
-        let binding = stored.binding_prevention().iter();
+        let binding = day.binding_prevention.iter();
         config.binding_prevention = binding.map(|&firm| day.firms[usize::from(firm)]).collect();
-        let by_account = BTreeSet::from_iter(stored.prevention_by_account().iter().copied());
+        let by_account = BTreeSet::from_iter(day.prevention_by_account.iter().copied());
         let differs =
             |(at, _): &(u16, _)| by_account.contains(at) != self.prevention.venue.by_account;
         config.prevention.other_scope =
             (0..).zip(&day.firms).filter(differs).map(|(_, firm)| *firm).collect();
-        // The day has them as instants: see `StoredGenesis::timetables`.
+        // The day has them as instants, in `Genesis::timetables`.
         config.auction_times.clear();
 
         // These rules name symbols and accounts by their places.

@@ -6,29 +6,26 @@
 //! `exchange.md`, Closing balances. Must not know files.
 
 mod acts;
+mod codec;
 mod corporate;
-mod handover;
 mod history;
+mod names;
 mod orders;
 mod volumes;
 mod weights;
 
 pub use acts::{Configured, Lasting, Setting};
+pub use codec::ClosingError;
 pub use corporate::{Adjustment, CorporateAction};
-pub use handover::Handover;
 pub use orders::OpenOrder;
 pub use weights::IndexWeight;
 
-use super::genesis::{Opening, TRANSFERS_KEPT, Volume};
+use super::genesis::{Opening, Register, TRANSFERS_KEPT, Volume};
 use crate::Exchange;
 use crate::act::{Limit, Target};
 use rialto_base::planted::{self, Bug};
 use rialto_base::types::*;
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt::Write;
-
-/// First line of the file.
-const HEAD: &str = "rialto closing 1";
 
 /// How a day closed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -50,7 +47,7 @@ pub struct ClosingAccount {
     pub shares: BTreeMap<Symbol, u64>,
 }
 
-/// The balances of a day.
+/// All that a day leaves to the next one, under the names of the day itself.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Closing {
     /// How it closed.
@@ -83,20 +80,10 @@ pub struct Closing {
     pub volumes: Vec<Volume>,
     /// The symbols of the breakers' index. Empty before core version 7.
     pub weights: BTreeMap<Symbol, IndexWeight>,
-}
-
-/// Why bytes are no closing balances.
-#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
-pub enum ClosingError {
-    /// Written by a later release, or no such file.
-    #[error("it does not begin with \"{HEAD}\"")]
-    Head,
-    /// The checksum in the last line is missing or wrong.
-    #[error("it is incomplete or was changed: its checksum is wrong")]
-    Checksum,
-    /// A line that says nothing.
-    #[error("line {0} cannot be read")]
-    Line(usize),
+    /// The day's register with what acts have added, and without the companies' names.
+    pub register: Register,
+    /// The symbols that have another name on the next day; blank = delisted.
+    pub next_names: BTreeMap<Symbol, Symbol>,
 }
 
 impl Closing {
@@ -149,9 +136,11 @@ impl Closing {
             transfers,
             volumes: volumes::volumes(exchange),
             weights: weights::weights(exchange),
+            register: names::register(exchange),
             ..Closing::empty()
         };
         closing.add_corporate_actions(roster);
+        closing.next_names = names::next_names(roster, &closing.actions);
         // A day that was given up may have lost its last cancels.
         if exchange.day_over() {
             closing.keep_orders(exchange);
@@ -182,146 +171,9 @@ impl Closing {
             orders: Vec::new(),
             volumes: Vec::new(),
             weights: BTreeMap::new(),
+            register: Register::default(),
+            next_names: BTreeMap::new(),
         }
-    }
-
-    /// The lines of the file, fields separated by tabs: a name may hold a blank.
-    pub fn encode(&self) -> Vec<u8> {
-        self.encode_with("")
-    }
-
-    /// The same with `more` lines before the checksum.
-    fn encode_with(&self, more: &str) -> Vec<u8> {
-        let close = match self.close {
-            Close::Over => "over",
-            Close::GivenUp => "given up",
-        };
-        let mut out = format!(
-            "{HEAD}\nclose\t{close}\ncore\t{}\ncommand\t{}\nstate\t{:016x}\n",
-            self.core_version, self.command.0, self.state_hash
-        );
-        // Writing to a String does not fail.
-        for (symbol, price) in &self.symbols {
-            let _ = match price {
-                Some(price) => {
-                    writeln!(out, "symbol\t{}\t{}", symbol.text(), money_text(price.0.into()))
-                }
-                None => writeln!(out, "symbol\t{}\t-", symbol.text()),
-            };
-        }
-        for account in &self.accounts {
-            let _ = write!(out, "account\t{}\t{}", account.name.text(), money_text(account.cash.0));
-            for (symbol, shares) in &account.shares {
-                let _ = write!(out, "\t{}\t{shares}", symbol.text());
-            }
-            out.push('\n');
-        }
-        for (symbol, (price, configured)) in &self.references {
-            let [price, configured] = [price, configured].map(|price| money_text(price.0.into()));
-            let _ = writeln!(out, "reference\t{}\t{price}\t{configured}", symbol.text());
-        }
-        for (name, Opening { cash, shares }) in &self.openings {
-            let _ = writeln!(out, "opening\t{}\t{}\t{shares:08x}", name.text(), money_text(cash.0));
-        }
-        out.extend(self.acts.iter().map(|act| format!("act\t{}\n", act.line())));
-        out.extend(self.actions.iter().map(|action| format!("action\t{}\n", action.line())));
-        out.extend(self.adjustments.iter().map(|one| format!("adjustment\t{}\n", one.line())));
-        for [id, deed] in &self.transfers {
-            let _ = writeln!(out, "transfer\t{id:016x}\t{deed:016x}");
-        }
-        out.extend(self.orders.iter().map(|order| format!("order\t{}\n", order.line())));
-        for Volume { firm, date, shares } in &self.volumes {
-            let _ = writeln!(out, "volume\t{firm}\t{date}\t{shares}");
-        }
-        for (symbol, weight) in &self.weights {
-            let _ = writeln!(out, "weight\t{symbol}\t{}", weight.line());
-        }
-        out += more;
-        let sum = crc32c::crc32c(out.as_bytes());
-        let _ = writeln!(out, "checksum\t{sum:08x}");
-        out.into_bytes()
-    }
-
-    /// Reads the file; anything but what [`Closing::encode`] wrote is an error.
-    pub fn decode(bytes: &[u8]) -> Result<Closing, ClosingError> {
-        let text = std::str::from_utf8(bytes).map_err(|_| ClosingError::Checksum)?;
-        if text.lines().next() != Some(HEAD) {
-            return Err(ClosingError::Head);
-        }
-        let at = text.rfind("checksum\t").ok_or(ClosingError::Checksum)?;
-        let sum = format!("checksum\t{:08x}\n", crc32c::crc32c(&bytes[..at]));
-        if text[at..] != sum {
-            return Err(ClosingError::Checksum);
-        }
-        let mut closing = Closing::empty();
-        for (number, line) in (1..).zip(text[..at].lines()).skip(1) {
-            closing.take(line).ok_or(ClosingError::Line(number))?;
-        }
-        Ok(closing)
-    }
-
-    /// Takes one line; `None` when it says nothing. Lines of a kind that is not known are passed over:
-    /// a later release may add some.
-    fn take(&mut self, line: &str) -> Option<()> {
-        let mut fields = line.split('\t');
-        match fields.next()? {
-            "close" => {
-                self.close = match fields.next()? {
-                    "over" => Close::Over,
-                    "given up" => Close::GivenUp,
-                    _ => return None,
-                }
-            }
-            "core" => self.core_version = fields.next()?.parse().ok()?,
-            "command" => self.command = Seq(fields.next()?.parse().ok()?),
-            "state" => self.state_hash = u64::from_str_radix(fields.next()?, 16).ok()?,
-            "symbol" => {
-                let symbol = Symbol::new(fields.next()?)?;
-                let price = match fields.next()? {
-                    "-" => None,
-                    price => Some(Price(read_money(price)?.try_into().ok()?)),
-                };
-                self.symbols.push((symbol, price));
-            }
-            "account" => {
-                let name = AccountName::new(fields.next()?)?;
-                let cash = Notional(read_money(fields.next()?)?);
-                let mut shares = BTreeMap::new();
-                while let Some(symbol) = fields.next() {
-                    shares.insert(Symbol::new(symbol)?, fields.next()?.parse().ok()?);
-                }
-                self.accounts.push(ClosingAccount { name, cash, shares });
-            }
-            "reference" => {
-                let symbol = Symbol::new(fields.next()?)?;
-                let mut price = || Some(Price(read_money(fields.next()?)?.try_into().ok()?));
-                self.references.insert(symbol, (price()?, price()?));
-            }
-            "opening" => {
-                let name = AccountName::new(fields.next()?)?;
-                let cash = Notional(read_money(fields.next()?)?);
-                let shares = u32::from_str_radix(fields.next()?, 16).ok()?;
-                self.openings.insert(name, Opening { cash, shares });
-            }
-            "act" => self.acts.push(Lasting::read(fields)?),
-            "action" => self.actions.push(CorporateAction::read(&fields.collect::<Vec<_>>())?),
-            "adjustment" => self.adjustments.push(Adjustment::read(&fields.collect::<Vec<_>>())?),
-            "transfer" => {
-                let mut mark = || u64::from_str_radix(fields.next()?, 16).ok();
-                self.transfers.push([mark()?, mark()?]);
-            }
-            "order" => self.orders.push(OpenOrder::read(&fields.collect::<Vec<_>>())?),
-            "volume" => self.volumes.push(Volume {
-                firm: Alpha::new(fields.next()?)?,
-                date: fields.next()?.parse().ok()?,
-                shares: fields.next()?.parse().ok()?,
-            }),
-            "weight" => {
-                self.weights.insert(Symbol::new(fields.next()?)?, IndexWeight::read(fields)?);
-            }
-            _ => {}
-        }
-        Some(())
     }
 
     /// The price of a symbol's last match, else the day's reference price; that one also if an operator has moved the band
@@ -355,25 +207,6 @@ impl Closing {
     pub fn symbols(&self) -> BTreeSet<Symbol> {
         self.symbols.iter().map(|(symbol, _)| *symbol).collect()
     }
-}
-
-fn read_money(text: &str) -> Option<u64> {
-    parse_decimal(text, 4)
-}
-
-/// Without the zeros at the end.
-fn hex(bytes: &[u8]) -> String {
-    let used = bytes.iter().rposition(|&byte| byte != 0).map_or(0, |last| last + 1);
-    let digits: Vec<String> = bytes[..used].iter().map(|byte| format!("{byte:02x}")).collect();
-    digits.concat()
-}
-
-fn read_hex<const N: usize>(text: &str) -> Option<[u8; N]> {
-    let mut bytes = [0; N];
-    for at in (0..text.len()).step_by(2) {
-        *bytes.get_mut(at / 2)? = u8::from_str_radix(text.get(at..at + 2)?, 16).ok()?;
-    }
-    Some(bytes)
 }
 
 #[cfg(test)]
@@ -423,6 +256,33 @@ mod tests {
         assert_eq!(closing.next_reference(lots, configured), Some(day), "it did not trade");
         assert_eq!(closing.next_reference(apple, Price(2_000)), None, "ten for one");
         assert_eq!(Closing::decode(&closing.encode()), Ok(closing));
+    }
+
+    /// Stored files have these lines in this order.
+    #[test]
+    fn names_and_their_history_keep_their_lines() {
+        let lines = "\
+            rialto closing 1\nclose\tgiven up\ncore\t7\ncommand\t9\nstate\t00000000000000ff\n\
+            symbol\tAAPL\t-\n\
+            weight\tAAPL\t5\t2\t1\n\
+            number\tABCD\t0098765\n\
+            number\tQXRT\t0012345\n\
+            renamed\tAPPL\tAAPL\n\
+            next\tAAPL\t\n\
+            held\tAAPL\n\
+            repriced\tLOTS\n\
+            day\t2026-12-23-B\n\
+            ticker\t1\tAAPL\t2026-12-01\n\
+            known\tQXRT\tALFA\t2026-12-02\n\
+            former\tQXRT\t0054321\tBRVO\t2026-12-03\n\
+            row\tAPPL\t00000007\t1\n\
+            renamed_firm\tBRVO\tALFA\t2026-12-04\n";
+        let file =
+            |lines: &str| format!("{lines}checksum\t{:08x}\n", crc32c::crc32c(lines.as_bytes()));
+        let closing = Closing::decode(file(lines).as_bytes()).unwrap();
+        assert_eq!(String::from_utf8(closing.encode()).unwrap(), file(lines));
+        let of_later_release = file(&format!("{lines}unknown\tAAPL\n"));
+        assert_eq!(Closing::decode(of_later_release.as_bytes()), Ok(closing));
     }
 
     #[test]

@@ -1,16 +1,20 @@
 //! Genesis: what a day begins with, everything `apply` depends on that is no later command.
 //!
-//! Has the values: topology makes them from a checked configuration, `stored` reads them from the day's
-//! first records, and writes those. `replay DIR` needs nothing else. Must not know files or keys: session
+//! Has the values: topology makes them from a checked configuration, `codec` turns them into bytes and back, and
+//! `stored` into the day's first records. `replay DIR` needs nothing else. Must not know files or keys: session
 //! keys stay with the gateway and never reach a log.
 
 mod admin;
 mod calls;
+mod codec;
 mod history;
 mod lasting;
+mod link;
 mod register;
 mod splits;
 mod stored;
+#[cfg(test)]
+mod tests;
 mod timetables;
 mod trading;
 
@@ -20,13 +24,15 @@ pub use admin::{
 };
 pub(crate) use calls::FAILOVER_NS;
 pub use calls::{Auctions, BandWidth, Breakers, Pauses};
+pub use codec::begun_by;
 pub use history::{
     CompanyId, Created, FormerName, KnownAccount, ListingRow, NameHistory, RenamedFirm, Ticker,
 };
 pub use lasting::{Carried, LASTING_MAX, LastingOrders};
+pub use link::{Link, SealFormat};
 pub use register::{COMPANY_BYTES_MAX, Register};
 pub use splits::SplitRatio;
-pub use stored::{GenesisReader, Link, SealFormat, StoredGenesis, begun_by};
+pub use stored::{GenesisReader, StoredGenesis};
 pub use timetables::Timetables;
 pub use trading::{Trading, Volume};
 
@@ -34,6 +40,7 @@ use super::rules::Rules;
 use crate::act::deeds::Bounds;
 pub use crate::book::order_book::pages_needed;
 use crate::book::ticks::{Ladder, TickRange};
+use crate::orders::identity::Identities;
 use rialto_base::types::*;
 
 /// Symbols of a day at most.
@@ -196,6 +203,24 @@ pub struct Genesis {
     pub admin: Administration,
     /// Fees, auctions, bands and further order types. Empty before core version 3.
     pub trading: Trading,
+    /// What clients know of the carried orders. Empty before core version 4.
+    pub identities: Identities,
+    /// Account numbers, companies, and the history of their names. Empty before core version 4.
+    pub register: Register,
+    /// Indexes of the firms in which no order and no risk officer can turn self-match prevention off, rising. Empty before core
+    /// version 5.
+    pub binding_prevention: Vec<u16>,
+    /// No firm can take a shared table alone (`exchange.md`, Fair use). False before core version 6.
+    pub has_fair_use: bool,
+    /// Indexes of the firms whose self-match prevention holds only within an account or a named group, rising. They include the
+    /// spare places, for firms that acts add. Empty before core version 6.
+    pub prevention_by_account: Vec<u16>,
+    /// The symbols that trade only in auctions. Empty before core version 6, and in a day without auctions.
+    pub timetables: Timetables,
+    /// `None` for a day that begins outside the audit chain, and before core version 3.
+    pub link: Option<Link>,
+    /// How the day is sealed. The first format without a link, and before core version 5.
+    pub seal_format: SealFormat,
 }
 
 /// The price around which a symbol's band lies.
@@ -247,6 +272,37 @@ pub enum GenesisError {
 }
 
 impl Genesis {
+    /// A day of the newest core version that has nothing: the rest of a literal. It needs capacities, a symbol and an account
+    /// to pass [`Genesis::check`].
+    pub fn empty() -> Genesis {
+        Genesis {
+            core_version: CORE_VERSION,
+            midnight: Nanos(0),
+            day_of_year: 1,
+            incarnation: b'A',
+            feed_name: Alpha::BLANK,
+            hash_seed: 0,
+            capacities: Capacities { orders_max: 0, price_pages_max: 0 },
+            symbols: Vec::new(),
+            firms: Vec::new(),
+            accounts: Vec::new(),
+            sessions: Vec::new(),
+            tick_ranges: Vec::new(),
+            references: Vec::new(),
+            openings: Vec::new(),
+            admin: Administration::default(),
+            trading: Trading::default(),
+            identities: Identities::default(),
+            register: Register::default(),
+            binding_prevention: Vec::new(),
+            has_fair_use: false,
+            prevention_by_account: Vec::new(),
+            timetables: Timetables::default(),
+            link: None,
+            seal_format: SealFormat::One,
+        }
+    }
+
     /// Downstream session name of a slot: user, incarnation, day of year (session.md, Frames).
     pub fn downstream_name(&self, slot: SessionSlot) -> Option<SessionName> {
         let session = self.sessions.get(slot.0 as usize)?;

@@ -51,7 +51,48 @@ impl Genesis {
         ensure(self.rules()?.acts() || !self.trading.any(), "trading rules before core version 3")?;
         self.trading_fault(self.rules()?)
             .map_or(Ok(()), |fault| Err(GenesisError::Inconsistent(fault)))?;
-        self.check_admin()
+        self.check_admin()?;
+        self.check_firm_rules()?;
+        self.timetables.check(self)?;
+        self.check_names_and_link()
+    }
+
+    fn check_firm_rules(&self) -> Checked {
+        let (binding, by_account) = (&self.binding_prevention, &self.prevention_by_account);
+        let rules = self.rules()?;
+        ensure(
+            rules.at_least(5) || binding.is_empty(),
+            "a binding prevention before core version 5",
+        )?;
+        ensure(
+            rules.at_least(6) || by_account.is_empty(),
+            "a prevention by account before core version 6",
+        )?;
+        ensure(rules.at_least(6) || !self.has_fair_use, "fair use before core version 6")?;
+        let below = |firms: &[u16], count| firms.iter().all(|&firm| usize::from(firm) < count);
+        ensure(below(binding, self.firms.len()), "a binding prevention of an unknown firm")?;
+        ensure(below(by_account, self.firms_max()), "a prevention by account of an unknown firm")
+    }
+
+    fn check_names_and_link(&self) -> Checked {
+        let rules = self.rules()?;
+        ensure(
+            self.has_identities() || self.identities.is_empty(),
+            "identities without carried orders, or before core version 4",
+        )?;
+        ensure(
+            rules.at_least(self.register.core_version_min()),
+            "a register of a later core version",
+        )?;
+        ensure(
+            self.trading.auctions.is_some() || self.register.held.is_empty(),
+            "a hold in a day without auctions",
+        )?;
+        ensure(rules.at_least(3) || self.link.is_none(), "a link before core version 3")?;
+        ensure(
+            (rules.at_least(5) && self.link.is_some()) || self.seal_format == SealFormat::One,
+            "the second seal without a link, or before core version 5",
+        )
     }
 
     fn check_admin(&self) -> Checked {
@@ -226,6 +267,11 @@ mod tests {
             ("version 1", |g| (g.core_version, g.references) = (1, vec![reference(1)])),
             ("begins between", |g| g.tick_ranges = vec![range(100, 100), range(20_050, 200)]),
             ("the smallest", |g| g.tick_ranges = vec![range(0, 200)]),
+            ("binding prevention of an unknown", |g| g.binding_prevention = vec![2]),
+            ("by account of an unknown", |g| g.prevention_by_account = vec![2]),
+            ("a hold", |g| _ = g.register.held.insert(g.symbols[0].symbol)),
+            ("a timetable", |g| g.timetables.set(Locate(1), [g.midnight])),
+            ("second seal", |g| g.seal_format = SealFormat::Two),
         ];
         for &(why, change) in cases {
             let mut genesis = fixture::genesis();

@@ -52,11 +52,7 @@ fn genesis() -> Genesis {
         firms: vec![Alpha(*b"ALFA"), Alpha(*b"BRVO")],
         accounts: vec![account(b"A001", 0), account(b"B001", 1)],
         sessions: vec![session(b"ALFA01", 0), session(b"BRVO01", 1)],
-        tick_ranges: Vec::new(),
-        references: Vec::new(),
-        openings: Vec::new(),
-        admin: Default::default(),
-        trading: Default::default(),
+        ..Genesis::empty()
     }
 }
 

@@ -157,7 +157,7 @@ impl Naive {
         self.check_not_revoked(by)?;
         self.check_allowed(member, &sent)?;
         let ends_prevention = matches!(sent, SetPrevention { prevention: Prevention::None, .. });
-        refuse_if(ends_prevention && self.binding.contains(&member), Refusal::NotAllowed)?;
+        refuse_if(ends_prevention && self.has_binding_prevention(member), Refusal::NotAllowed)?;
         let approves = matches!(sent, Approve { .. });
         if let Approve { request, .. } | Decline { request } = sent {
             let asked = self.waiting(time).find(|asked| asked.acted.number == request);

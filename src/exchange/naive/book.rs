@@ -49,7 +49,8 @@ impl Naive {
     fn prevention(&self, taker: &Order, maker: &Order) -> Prevention {
         let firm = self.firm_of_account(taker.account);
         let default = self.controls.preventions.get(&firm).copied();
-        let is_allowed = |asked: &_| *asked != Prevention::None || !self.binding.contains(&firm);
+        let is_allowed =
+            |asked: &_| *asked != Prevention::None || !self.has_binding_prevention(firm);
         let asked = Prevention::of_flags(taker.flags).filter(is_allowed).or(default);
         asked.filter(|_| self.are_one_group(taker, maker)).unwrap_or(Prevention::None)
     }
@@ -60,8 +61,9 @@ impl Naive {
             return false;
         }
         let both_name = a.group.is_some() && b.group.is_some();
-        let is_binding = self.binding.contains(&self.firm_of_account(a.account));
-        let is_whole_firm = !self.by_account.contains(&firm) && (is_binding || !both_name);
+        let is_binding = self.has_binding_prevention(self.firm_of_account(a.account));
+        let is_whole_firm =
+            !self.genesis.prevention_by_account.contains(&firm) && (is_binding || !both_name);
         is_whole_firm || a.account == b.account || (both_name && a.group == b.group)
     }
 

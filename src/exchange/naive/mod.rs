@@ -36,7 +36,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 use crate::act::{Act, Deed, Limit, Record, Target};
 use crate::command::{Command, Mode, Phase, SymbolState};
-use crate::day::genesis::{Genesis, GenesisError, StoredGenesis, Timetables};
+use crate::day::genesis::{Genesis, GenesisError};
 use crate::day::rules::Rules;
 use crate::event::*;
 use crate::state::state_hash;
@@ -228,12 +228,6 @@ pub struct Naive {
     is_booked: bool,
     /// The symbol at which the last step for all has ended with work left; 0 = none.
     turn: u16,
-    /// The firms whose prevention is binding.
-    binding: Vec<Alpha<4>>,
-    /// The indexes of those whose prevention holds by account.
-    by_account: Vec<u16>,
-    timetables: Timetables,
-    fair_use: bool,
     /// Renames and delistings of an earlier incarnation.
     waiting: Vec<Deed>,
     /// Times of the command being applied, and of the last Tick, ns.
@@ -265,27 +259,12 @@ pub struct Naive {
 }
 
 impl Naive {
-    /// As [`Naive::new`], for a day's stored Genesis, whose bytes may also have identities and a link.
-    pub fn of_day(stored: &StoredGenesis) -> Result<Naive, GenesisError> {
-        let (genesis, firms) = (stored.genesis(), stored.binding_prevention().iter());
-        let binding = firms.map(|&firm| genesis.firms[usize::from(firm)]).collect();
-        let (genesis_left, fair_use) = (stored.bytes().len(), stored.has_fair_use());
-        let waiting = stored.register().waiting_deeds().collect();
-        let by_account = stored.prevention_by_account().to_vec();
-        let timetables = Timetables::clone(stored.timetables());
-        let mut naive = Naive {
-            genesis_left,
-            binding,
-            by_account,
-            timetables,
-            fair_use,
-            waiting,
-            ..Naive::new(genesis)?
-        };
-        for (market, spec) in naive.markets.iter_mut().zip(&genesis.symbols) {
-            market.is_held = stored.register().held.contains(&spec.symbol);
-        }
-        Ok(naive)
+    /// True when the firm cannot turn its self-match prevention off.
+    fn has_binding_prevention(&self, firm: Alpha<4>) -> bool {
+        self.genesis
+            .binding_prevention
+            .iter()
+            .any(|&at| self.genesis.firms[usize::from(at)] == firm)
     }
 
     /// The renames and delistings with which the day has begun.
@@ -327,11 +306,7 @@ impl Naive {
             parts: VecDeque::new(),
             is_booked: false,
             turn: 0,
-            binding: Vec::new(),
-            by_account: Vec::new(),
-            timetables: Timetables::default(),
-            fair_use: false,
-            waiting: Vec::new(),
+            waiting: genesis.register.waiting_deeds().collect(),
             now: 0,
             ticked: 0,
             served: 0,
@@ -366,6 +341,9 @@ impl Naive {
             naive.book_prices[band.locate.0 as usize - 1] = (band.price_min.0, band.price_max.0);
         }
         genesis.admin.standing.iter().for_each(|record| naive.set(record.deed));
+        for (market, spec) in naive.markets.iter_mut().zip(&genesis.symbols) {
+            market.is_held = genesis.register.held.contains(&spec.symbol);
+        }
         Ok(naive)
     }
 

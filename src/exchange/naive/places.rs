@@ -26,12 +26,12 @@ const ADDED_POOL: usize = 64;
 impl Naive {
     /// The reason of a firm that gets no place in the table with this reason of its own.
     pub(super) fn full(&self, own: RejectCode) -> u16 {
-        if self.fair_use { own.0 } else { RejectReason::ProcessingError as u16 }
+        if self.genesis.has_fair_use { own.0 } else { RejectReason::ProcessingError as u16 }
     }
 
     /// True when a firm that holds so many of the `used` places gets another one.
     pub(super) fn grants(&self, held: usize, used: usize, places: usize) -> bool {
-        used < places && (!self.fair_use || held <= places - used)
+        used < places && (!self.genesis.has_fair_use || held <= places - used)
     }
 
     /// Open orders of which something is true: those of the firm of `order`, and all.
@@ -45,7 +45,7 @@ impl Naive {
     fn full_table(&self, order: &Order, way: Way) -> Option<RejectCode> {
         let orders_max = self.genesis.capacities.orders_max as usize;
         let needs_page = order.is_in_book() && !order.hidden;
-        if self.fair_use && way == Way::Carried {
+        if self.genesis.has_fair_use && way == Way::Carried {
             let pages = self.pages(order.locate);
             let has_page = pages.contains_key(&self.page_of(order.locate, order.price.0))
                 || pages.len() < self.pool(order.locate);
@@ -88,7 +88,9 @@ impl Naive {
         }
         match order.rests().then(|| self.full_table(&order, way)).flatten() {
             None => Ok(order),
-            Some(own) if self.fair_use && way != Way::Carried && self.would_trade(&order) => {
+            Some(own)
+                if self.genesis.has_fair_use && way != Way::Carried && self.would_trade(&order) =>
+            {
                 Ok(Order { lacks: own.0, ..order })
             }
             Some(own) => Err(No { reason: self.full(own), barred: None }),
@@ -128,12 +130,12 @@ impl Naive {
             (self.page_of(locate, price), self.pages(locate), self.pool(locate));
         let (low, high) = self.book_prices[locate.0 as usize - 1];
         let band = (self.page_of(locate, high) - self.page_of(locate, low)) as usize + 1;
-        if pages.contains_key(&page) || (self.fair_use && band <= pool) {
+        if pages.contains_key(&page) || (self.genesis.has_fair_use && band <= pool) {
             return true;
         }
         let left = pool - pages.len();
         let is_near = |other: u32| self.page_of(locate, other).abs_diff(page) <= NEAR;
-        let record = if self.fair_use { self.price_of(locate) } else { 0 };
+        let record = if self.genesis.has_fair_use { self.price_of(locate) } else { 0 };
         if record != 0 && is_near(record) {
             return left >= 1;
         }

@@ -406,7 +406,7 @@ impl Naive {
             return;
         }
         let Some(&first) = self.closing.front() else { return self.sweep_on(STEP) };
-        if !self.fair_use {
+        if !self.genesis.has_fair_use {
             return self.cancel_some(None, MASS_CANCEL_MAX);
         }
         let is_shared = !self.sweeps.is_empty();

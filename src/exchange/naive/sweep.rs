@@ -157,7 +157,7 @@ impl Naive {
         if let Some(first) = self.step(first, most) {
             self.sweeps.insert(0, first);
         }
-        if self.fair_use && firm.is_some() {
+        if self.genesis.has_fair_use && firm.is_some() {
             let mut sweeps = std::mem::take(&mut self.sweeps);
             sweeps.sort_by_key(|sweep| self.firm_of_asker(sweep.asker) == firm);
             self.sweeps = sweeps;

@@ -39,11 +39,7 @@ fn genesis() -> Genesis {
         firms: vec![Alpha::new("ONE").unwrap(), Alpha::new("TWO").unwrap()],
         accounts: vec![account("A1", 0), account("B1", 1)],
         sessions: vec![session("ONE", 0), session("TWO", 1)],
-        tick_ranges: Vec::new(),
-        references: Vec::new(),
-        openings: Vec::new(),
-        admin: Default::default(),
-        trading: Default::default(),
+        ..Genesis::empty()
     }
 }
 

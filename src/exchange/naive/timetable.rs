@@ -11,7 +11,7 @@ const NEVER: Option<u64> = Some(u64::MAX);
 
 impl Naive {
     pub(super) fn has_timetable(&self, locate: Locate) -> bool {
-        !self.timetables.of(locate).is_empty()
+        !self.genesis.timetables.of(locate).is_empty()
     }
 
     /// True when a symbol with a timetable has no further auction.
@@ -21,7 +21,13 @@ impl Naive {
 
     /// The times of a symbol that are still to come.
     fn times_left(&self, locate: Locate) -> Vec<u64> {
-        self.timetables.of(locate).iter().map(|at| at.0).filter(|&at| at > self.now).collect()
+        self.genesis
+            .timetables
+            .of(locate)
+            .iter()
+            .map(|at| at.0)
+            .filter(|&at| at > self.now)
+            .collect()
     }
 
     /// Begins the call for the next time. Without one it is a closing call without an end.
@@ -98,7 +104,7 @@ impl Naive {
     }
 
     pub(super) fn say_next_auction(&mut self, locate: Locate) {
-        let Some(last) = self.timetables.of(locate).last() else { return };
+        let Some(last) = self.genesis.timetables.of(locate).last() else { return };
         let comes = self.market(locate).call.is_some_and(|call| !call.lapsed && call.end != NEVER);
         let at = if comes { self.times_left(locate).first().copied().unwrap_or(last.0) } else { 0 };
         let seconds = (at.saturating_sub(self.genesis.midnight.0) / SECOND) as u32;

@@ -1,7 +1,7 @@
 //! Between which orders a firm has asked for self-match prevention.
 
 use crate::act::roster::Roster;
-use crate::day::genesis::StoredGenesis;
+use crate::day::genesis::Genesis;
 use rialto_base::types::*;
 
 /// An order's account, and the group that it names.
@@ -20,9 +20,9 @@ pub(super) fn firm(roster: &Roster, account: AccountSlot) -> u16 {
 }
 
 impl Groups {
-    pub(super) fn of_day(stored: &StoredGenesis) -> Groups {
-        let by_account = stored.prevention_by_account().to_vec();
-        Groups { by_account, binding: stored.binding_prevention().to_vec() }
+    pub(super) fn new(genesis: &Genesis) -> Groups {
+        let by_account = genesis.prevention_by_account.clone();
+        Groups { by_account, binding: genesis.binding_prevention.clone() }
     }
 
     pub(super) fn is_binding(&self, firm: u16) -> bool {

@@ -48,7 +48,7 @@ struct Command {
 pub(super) struct Orders {
     /// From core version 6 on an account's own orders begin no pause and no extension.
     is_sixth: bool,
-    pub(super) groups: Groups,
+    groups: Groups,
     open: BTreeMap<OrderRef, Order>,
     conditioned: Option<Conditioned>,
     first_side: Option<(Executed, Option<Order>)>,
@@ -56,8 +56,8 @@ pub(super) struct Orders {
 }
 
 impl Orders {
-    pub(super) fn new(is_sixth: bool) -> Orders {
-        Orders { is_sixth, ..Orders::default() }
+    pub(super) fn new(is_sixth: bool, groups: Groups) -> Orders {
+        Orders { is_sixth, groups, ..Orders::default() }
     }
 
     /// True when the two are of one group, and a prevention of their firm or of `incoming` would stop their match.

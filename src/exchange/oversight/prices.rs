@@ -106,6 +106,9 @@ impl Prices {
         for (locate, listing) in (1..).map(Locate).zip(&roster.symbols) {
             prices.symbol(locate).restart_band(listing.reference, false);
         }
+        for locate in genesis.register.held.iter().filter_map(|&symbol| roster.locate(symbol)) {
+            prices.hold(locate);
+        }
         prices
     }
 
@@ -136,7 +139,7 @@ impl Prices {
     }
 
     /// The symbol begins the day in a hold.
-    pub(super) fn hold(&mut self, locate: Locate) {
+    fn hold(&mut self, locate: Locate) {
         let symbol = self.symbol(locate);
         (symbol.is_held, symbol.began_held) = (true, true);
     }

@@ -3,16 +3,15 @@
 use super::{Breach, ensure};
 use crate::act::Deed;
 use crate::act::roster::Roster;
-use crate::day::genesis::{StoredGenesis, Timetables};
+use crate::day::genesis::{Genesis, Timetables};
 use crate::event::{Crossed, EventBody};
 use rialto_base::types::*;
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 
 /// Each event costs O(log symbols), and an auction O(its symbol's times) more.
 #[derive(Default)]
 pub(super) struct Times {
-    timetables: Arc<Timetables>,
+    timetables: Timetables,
     begun: Nanos,
     market_has_closed: bool,
     /// The time and the cross of each symbol's last auction.
@@ -22,8 +21,8 @@ pub(super) struct Times {
 }
 
 impl Times {
-    pub(super) fn of_day(stored: &StoredGenesis) -> Times {
-        Times { timetables: stored.timetables().clone(), ..Times::default() }
+    pub(super) fn new(genesis: &Genesis) -> Times {
+        Times { timetables: genesis.timetables.clone(), ..Times::default() }
     }
 
     pub(super) fn on_event(

@@ -16,7 +16,7 @@ pub(crate) use stale::StaleLimits;
 use crate::act::deeds::{Deed, ShortTest, WHOLE};
 use crate::act::roster::Roster;
 use crate::command::{Mode, Phase};
-use crate::day::genesis::{StoredGenesis, SymbolSpec};
+use crate::day::genesis::{Genesis, SymbolSpec};
 use crate::event::{Enacted, TradingAction};
 use rialto_base::types::*;
 
@@ -99,8 +99,7 @@ pub(crate) struct Market {
 
 impl Market {
     /// The market before Genesis is applied. Allocates.
-    pub(crate) fn new(stored: &StoredGenesis) -> Market {
-        let genesis = stored.genesis();
+    pub(crate) fn new(genesis: &Genesis) -> Market {
         let weights =
             genesis.trading.breakers.as_ref().map_or(0, |breakers| breakers.weights.len());
         let mut market = Market {
@@ -111,7 +110,7 @@ impl Market {
             closed: false,
             second: 0,
             symbols: Vec::with_capacity(genesis.symbols_max()),
-            roster: Roster::of_day(stored),
+            roster: Roster::of(genesis),
             breaker: Breaker::NONE,
             causes: std::array::from_fn(|_| Cause::none(weights)),
             witnesses: Witnesses::none(weights),
@@ -261,7 +260,7 @@ mod tests {
     #[test]
     fn names_are_found() {
         let genesis = fixture::genesis();
-        let market = Market::new(&StoredGenesis::new(&genesis).unwrap());
+        let market = Market::new(&genesis);
         for (i, spec) in genesis.symbols.iter().enumerate() {
             assert_eq!(market.locate(spec.symbol), Some(Locate(i as u16 + 1)));
         }

@@ -36,7 +36,6 @@ use crate::state::unwinding::Unwinding;
 use rialto_base::planted::{self, Bug};
 use rialto_base::table::Table;
 use rialto_base::types::*;
-use std::sync::Arc;
 
 /// What the symbols have to do, in sums.
 #[derive(Default)]
@@ -99,7 +98,7 @@ pub(crate) struct State {
     pub(crate) index_references: Vec<Price>,
     /// By slot; only an order with [`OPTION_GROUPED`] has an entry. An order's own line has no room for it.
     pub(crate) groups: Table<SelfMatchGroup>,
-    pub(crate) timetables: Arc<Timetables>,
+    pub(crate) timetables: Timetables,
     /// That of Genesis.
     pub(crate) midnight: Nanos,
 }

@@ -353,28 +353,29 @@ fn the_rule_book_is_right_about_one_firm() {
 }
 
 /// The venue of the section "Groups".
-pub(super) fn grouping() -> StoredGenesis {
+pub(super) fn grouping() -> Genesis {
     let mut genesis = meeting_rules();
     let prevention = Deed::SetPrevention { firm: name("ALFA"), prevention: Prevention::Newest };
     genesis.admin.standing.extend([Record::configured(prevention)]);
-    StoredGenesis::new(&genesis).unwrap().with_prevention_by_account(|_| true)
+    genesis.prevention_by_account = (0..genesis.firms_max() as u16).collect();
+    genesis
 }
 
 #[test]
 fn the_rule_book_is_right_about_groups() {
-    run_steps_of_day(&grouping(), "| case | steps | trades | price of record | left |");
+    run_steps(&grouping(), "| case | steps | trades | price of record | left |");
 }
 
 /// The venue of the section "Shares that trade only in auctions".
-pub(super) fn with_timetable() -> StoredGenesis {
+pub(super) fn with_timetable() -> Genesis {
     let mut timetables = Timetables::default();
     timetables.set(Locate(1), [20, 40, 60].map(|seconds| Nanos(seconds * 1_000_000_000)));
-    StoredGenesis::new(&meeting_rules()).unwrap().with_timetables(timetables).unwrap()
+    Genesis { timetables, ..meeting_rules() }
 }
 
 #[test]
 fn the_rule_book_is_right_about_timetables() {
-    run_steps_of_day(&with_timetable(), "| case | steps | auctions | left | price of record |");
+    run_steps(&with_timetable(), "| case | steps | auctions | left | price of record |");
 }
 
 #[test]
@@ -421,12 +422,8 @@ fn cents(Price(price): Price) -> String {
 
 /// Runs the table with this head. Its columns behind "steps" are results.
 pub(super) fn run_steps(genesis: &Genesis, head: &str) {
-    run_steps_of_day(&StoredGenesis::new(genesis).unwrap(), head);
-}
-
-fn run_steps_of_day(stored: &StoredGenesis, head: &str) {
     for row in table(head) {
-        let (mut case, mut urn, mut events) = (Case::open_day(stored), 0, Vec::new());
+        let (mut case, mut urn, mut events) = (Case::open(genesis), 0, Vec::new());
         row["steps"].split(' ').for_each(|word| step(&mut case, &mut urn, word, &mut events));
         let trade = |[buy, sell]: [Executed; 2]| {
             format!("{}/{}:{}@{}", buy.urn.0, sell.urn.0, buy.quantity.0, cents(buy.price))

@@ -4,7 +4,7 @@ use super::acts::name;
 use super::cases::{grouping, meeting_rules, repairing, step, with_timetable};
 use super::*;
 use crate::act::{Deed, Limit, Outcome, Refusal, Target};
-use crate::day::closing::Handover;
+use crate::day::closing::Closing;
 use crate::day::genesis::Reference;
 
 /// A case, and the words of the rule book that it has done so far.
@@ -15,12 +15,8 @@ struct Steps {
 }
 
 impl Steps {
-    fn of_day(stored: &StoredGenesis) -> Steps {
-        Steps { case: Case::open_day(stored), urn: 0, events: Vec::new() }
-    }
-
     fn of(genesis: &Genesis) -> Steps {
-        Steps::of_day(&StoredGenesis::new(genesis).unwrap())
+        Steps { case: Case::open(genesis), urn: 0, events: Vec::new() }
     }
 
     /// Returns the events of these words.
@@ -152,7 +148,7 @@ fn a_corrected_band_reaches_the_market_orders_of_both_sides() {
 
 #[test]
 fn a_group_survives_a_replace_a_trigger_and_the_night() {
-    let mut steps = Steps::of_day(&grouping());
+    let mut steps = Steps::of(&grouping());
     steps.run("S10@10.10/group=AB/tif=1 B10@10.20/stop=10.00/group=AB/second");
     let group = |events: &[Event]| events.iter().find_map(Event::echoed_group);
     assert_eq!(group(&steps.case.history.last().unwrap().1), Some(name("AB")));
@@ -168,13 +164,13 @@ fn a_group_survives_a_replace_a_trigger_and_the_night() {
 
 #[test]
 fn names_narrow_the_prevention_of_a_whole_firm_unless_it_is_binding() {
-    let trades = |binding: &[Alpha<4>], orders: &str| {
-        let whole_firm = grouping().with_prevention_by_account(|_| false);
-        let mut steps = Steps::of_day(&whole_firm.with_binding_prevention(binding));
+    let trades = |binding: &[u16], orders: &str| {
+        let whole_firm = Genesis { prevention_by_account: Vec::new(), ..grouping() };
+        let mut steps = Steps::of(&Genesis { binding_prevention: binding.to_vec(), ..whole_firm });
         steps.run(orders).iter().any(|event| matches!(event, EventBody::Executed(_)))
     };
     let named = "S10@10.00/group=A B10@10.00/second/group=B";
-    assert!(trades(&[], named) && !trades(&[name("ALFA")], named));
+    assert!(trades(&[], named) && !trades(&[0], named));
     assert!(!trades(&[], "S10@10.00/group=A B10@10.00/second"));
 }
 
@@ -192,7 +188,7 @@ fn next_auctions(case: &Case) -> Vec<u32> {
 
 #[test]
 fn the_feed_says_each_next_auction_and_the_last_one_closes_the_symbol() {
-    let mut steps = Steps::of_day(&with_timetable());
+    let mut steps = Steps::of(&with_timetable());
     steps.run("wait=21 hold wait=20 uncross wait=20");
     assert_eq!(next_auctions(&steps.case), [20, 40, 0, 60, 0]);
     assert_eq!(steps.case.verdict("0 O 9 B 10 AAPL 100000"), Some((2, 0)));
@@ -213,16 +209,15 @@ fn a_hold_keeps_crossed_orders_apart_on_the_next_day_also_under_another_name() {
         let mut renamed = Steps::of(&meeting_rules());
         renamed.run("hold");
         renamed.case.act("OP", Deed::Rename { symbol, to }, Outcome::Done);
-        Handover::of(&renamed.case.exchange, Seq(0)).into_next_day().1
+        Closing::of(&renamed.case.exchange, Seq(0)).into_next_day().register
     };
     assert_eq!(renamed.held, [to].into());
 
     steps.case.run("end");
     let mut next = meeting_rules();
     next.trading.lasting.carried = steps.case.exchange.lasting();
-    let (_, register) = Handover::of(&steps.case.exchange, Seq(0)).into_next_day();
-    let next = StoredGenesis::continuing(&next, Default::default(), register, None).unwrap();
-    let mut steps = Steps::of_day(&next);
+    next.register = Closing::of(&steps.case.exchange, Seq(0)).into_next_day().register;
+    let mut steps = Steps::of(&next);
     steps.run("opening open wait=30");
     assert_eq!(steps.case.exchange.open_orders(), 2);
     steps.run("uncross");
@@ -233,16 +228,15 @@ fn a_hold_keeps_crossed_orders_apart_on_the_next_day_also_under_another_name() {
 fn a_new_reference_ends_lasting_orders_with_the_date_and_not_with_an_incarnation() {
     let mut steps = Steps::of(&meeting_rules());
     steps.run("B10@9.00/tif=1 reference=9.50");
-    let mut left = Handover::of(&steps.case.exchange, Seq(0));
-    left.closing.keep_orders(&steps.case.exchange);
+    let mut left = Closing::of(&steps.case.exchange, Seq(0));
+    left.keep_orders(&steps.case.exchange);
     assert!(!left.orders[0].void, "the day may begin again");
-    assert!(left.clone().into_next_day().0.orders[0].void, "another date follows");
+    assert!(left.clone().into_next_day().orders[0].void, "another date follows");
 
     let mut again = meeting_rules();
     again.trading.lasting.carried = steps.case.exchange.lasting();
-    let register = Handover::decode(&left.encode()).unwrap().register;
-    let again = StoredGenesis::continuing(&again, Default::default(), register, None).unwrap();
-    let mut case = Case::open_day(&again);
+    again.register = Closing::decode(&left.encode()).unwrap().register;
+    let mut case = Case::open(&again);
     case.run("end");
-    assert!(Handover::of(&case.exchange, Seq(0)).orders[0].void);
+    assert!(Closing::of(&case.exchange, Seq(0)).orders[0].void);
 }

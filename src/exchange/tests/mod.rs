@@ -23,7 +23,7 @@ use super::Exchange;
 use super::command::Command;
 use super::event::{Event, EventBody, Executed};
 use super::fixture;
-use crate::day::genesis::{Genesis, StoredGenesis};
+use crate::day::genesis::Genesis;
 use rialto_base::types::*;
 
 /// One exchange under test.
@@ -43,37 +43,22 @@ pub(super) struct Case {
 impl Case {
     /// After Genesis; nobody logged in, market not open.
     pub(super) fn start(genesis: &Genesis) -> Case {
-        Case::start_with(genesis, &genesis.encode())
-    }
-
-    /// The same with these bytes as its first command.
-    fn start_with(genesis: &Genesis, bytes: &[u8]) -> Case {
         let exchange = Exchange::new(genesis).unwrap();
         let clients = vec![(1, 0); genesis.sessions.len()];
         let (history, is_unchecked) = (Vec::new(), false);
         let mut case = Case { exchange, seq: 0, passed: 0, clients, history, is_unchecked };
-        case.apply(&Command::Genesis(bytes));
+        case.apply(&Command::Genesis(&genesis.encode()));
         case
     }
 
     /// Market open, every session logged in, with cancel on disconnect, under generation 1.
     pub(super) fn open(genesis: &Genesis) -> Case {
-        Case::open_with(genesis, &genesis.encode())
-    }
-
-    /// The same with these bytes as its first command.
-    fn open_with(genesis: &Genesis, bytes: &[u8]) -> Case {
-        let mut case = Case::start_with(genesis, bytes);
+        let mut case = Case::start(genesis);
         for slot in 0..genesis.sessions.len() {
             case.run(&format!("login {slot} gen=1 time=1 flags=1"));
         }
         case.run("phase open");
         case
-    }
-
-    /// Market open, for a day with the rules that only a stored Genesis has.
-    fn open_day(stored: &StoredGenesis) -> Case {
-        Case::open_with(stored.genesis(), stored.bytes())
     }
 
     /// Applies one command and checks the whole state.

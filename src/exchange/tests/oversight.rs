@@ -2,8 +2,8 @@
 
 use super::cases::{grouping, meeting_rules, repairing, step, with_timetable};
 use super::*;
-use crate::day::closing::{Closing, Handover};
-use crate::day::genesis::{CORE_VERSION, Register};
+use crate::day::closing::Closing;
+use crate::day::genesis::CORE_VERSION;
 use crate::oversight::{Breach, Oversight};
 use rialto_base::planted::Bug::{self, *};
 
@@ -78,30 +78,30 @@ const FAULTS_OF_4: [(Breach, Bug, &str); 16] = [
 
 /// The same for core version 6, each with its venue.
 #[allow(clippy::type_complexity)]
-const FAULTS_OF_5: [(Breach, Bug, fn() -> StoredGenesis, &str); 13] = [
+const FAULTS_OF_5: [(Breach, Bug, fn() -> Genesis, &str); 13] = [
     (
         Breach::WrongHalt,
         BustHaltsAgain,
-        breaking,
+        repairing,
         "call S10@8.00 B10@8.00 uncross wait=912 S10@7.90 B10@7.90 bust=1",
     ),
-    (Breach::WrongHalt, IndexKeepsReference, breaking, "reference=5 S10@5.00 B10@5.00 wait=1"),
+    (Breach::WrongHalt, IndexKeepsReference, repairing, "reference=5 S10@5.00 B10@5.00 wait=1"),
     (
         Breach::Unrepaired,
         IndexKeepsReference,
-        breaking,
+        repairing,
         "call S10@5.00 B10@5.00 uncross wait=1 reference=5",
     ),
     (
         Breach::StaleLimit,
         RepairKeepsLimits,
-        breaking,
+        repairing,
         "S10@9.60 B10@9.60 B10@M/close price=12.00 continue closed wait=1",
     ),
     (
         Breach::StaleLimit,
         RepairKeepsLimits,
-        breaking,
+        repairing,
         "reference=1 B10@M/close reference=10 continue closed wait=1",
     ),
     (Breach::WrongGroup, PreventionIgnoresGroups, grouping, "S10@10.00 B10@10.00/second"),
@@ -117,34 +117,26 @@ const FAULTS_OF_5: [(Breach, Bug, fn() -> StoredGenesis, &str); 13] = [
         grouping,
         "call S10@10.00 B10@10.00/second uncross",
     ),
-    (Breach::SelfMatch, OwnOrdersPause, breaking, "B10@5.00 S10@5.00"),
-    (Breach::SelfMatch, OwnOrdersPause, breaking, "opening B10@5.00 S10@5.00 open wait=1"),
-    (Breach::LateHalt, BreakerWaitsForTick, breaking, "price=8.10 B20@8.00 S10@8.00 S10@8.00"),
+    (Breach::SelfMatch, OwnOrdersPause, repairing, "B10@5.00 S10@5.00"),
+    (Breach::SelfMatch, OwnOrdersPause, repairing, "opening B10@5.00 S10@5.00 open wait=1"),
+    (Breach::LateHalt, BreakerWaitsForTick, repairing, "price=8.10 B20@8.00 S10@8.00 S10@8.00"),
     (
         Breach::LateHalt,
         BreakerWaitsForTick,
-        breaking,
+        repairing,
         "price=8.10 B20@8.00 S10@M/stop=8.00 S10@8.00",
     ),
     (Breach::OffTimetable, AuctionEndsTimetable, with_timetable, "wait=21"),
 ];
 
-fn breaking() -> StoredGenesis {
-    StoredGenesis::new(&repairing()).unwrap()
-}
-
 /// Runs the steps on `day`, and lets oversight of `promised` watch them.
-fn watch(
-    day: &StoredGenesis,
-    promised: &StoredGenesis,
-    steps: &str,
-) -> (Case, Result<Oversight, Breach>) {
-    let (mut case, mut urn, mut events) = (Case::open_day(day), 0, Vec::new());
+fn watch(day: &Genesis, promised: &Genesis, steps: &str) -> (Case, Result<Oversight, Breach>) {
+    let (mut case, mut urn, mut events) = (Case::open(day), 0, Vec::new());
     for word in steps.split(' ') {
         case.is_unchecked = word.len() > 7 && word.starts_with("wait=");
         step(&mut case, &mut urn, word, &mut events);
     }
-    let mut oversight = Oversight::of_day(promised);
+    let mut oversight = Oversight::new(promised);
     let found = case.history.iter().try_for_each(|(time, events)| {
         events.iter().try_for_each(|event| oversight.on_event(event, *time))?;
         oversight.end_command()
@@ -152,8 +144,9 @@ fn watch(
     (case, found.map(|()| oversight))
 }
 
-fn of_version_5(day: &StoredGenesis) -> StoredGenesis {
-    StoredGenesis::new(&Genesis { core_version: 5, ..day.genesis().clone() }).unwrap()
+fn of_version_5(day: &Genesis) -> Genesis {
+    let (prevention_by_account, timetables) = Default::default();
+    Genesis { core_version: 5, prevention_by_account, timetables, ..day.clone() }
 }
 
 #[test]
@@ -165,21 +158,20 @@ fn finds_the_faults_of_core_version_5_and_none_in_the_present_rules() {
 }
 
 /// What oversight says of the closing file of `day`, and of the day that begins with it.
-fn over_night(day: &StoredGenesis) -> [Result<(), Breach>; 2] {
-    let (mut case, watched) = watch(day, &breaking(), "S10@10.00 B10@10.00 price=9.80 hold");
+fn over_night(day: &Genesis) -> [Result<(), Breach>; 2] {
+    let (mut case, watched) = watch(day, &repairing(), "S10@10.00 B10@10.00 price=9.80 hold");
     let watched = watched.unwrap();
     case.run("end");
-    let (symbol, close) = Closing::of(&case.exchange, Seq(0)).symbols[0];
-    let left = Handover::decode(&Handover::of(&case.exchange, Seq(0)).encode()).unwrap();
-    let register: Register = left.into_next_day().1;
-    let next = StoredGenesis::continuing(&repairing(), Default::default(), register, None).unwrap();
-    [watched.check_close(symbol, close), Oversight::of_day(&next).follows(&watched)]
+    let left = Closing::decode(&Closing::of(&case.exchange, Seq(0)).encode()).unwrap();
+    let (symbol, close) = left.symbols[0];
+    let next = Genesis { register: left.into_next_day().register, ..repairing() };
+    [watched.check_close(symbol, close), Oversight::new(&next).follows(&watched)]
 }
 
 #[test]
 fn finds_that_core_version_5_ends_a_hold_at_night() {
-    assert_eq!(over_night(&of_version_5(&breaking())), [Ok(()), Err(Breach::HoldLost)]);
-    assert_eq!(over_night(&breaking()), [Ok(()), Ok(())]);
+    assert_eq!(over_night(&of_version_5(&repairing())), [Ok(()), Err(Breach::HoldLost)]);
+    assert_eq!(over_night(&repairing()), [Ok(()), Ok(())]);
 }
 
 /// The first breach that these steps cause in the venue of `genesis`.
@@ -222,9 +214,8 @@ fn a_refused_replace_is_not_taken_for_a_holding_that_cannot_be_sold() {
     let mut genesis = meeting_rules();
     genesis.accounts[0].positions[0].1 = 10_005;
     genesis.accounts[2].positions = vec![(Locate(1), 3)];
-    let day = StoredGenesis::new(&genesis).unwrap();
     let steps = "S5@10.00 B10@9.90 S3@9.90/other replace=1:3@10.00";
-    let (case, watched) = watch(&day, &day, steps);
+    let (case, watched) = watch(&genesis, &genesis, steps);
     let mut events = case.history.iter().flat_map(|(_, events)| events);
     assert!(events.any(|event| matches!(event.body, EventBody::Rejected(m) if m.urn.0 == 4)));
     assert_eq!(watched.err(), None);
@@ -278,7 +269,7 @@ fn finds_each_planted_bug() {
     }
     assert!(missed.is_empty(), "{missed:#?}");
     rialto_base::planted::plant(Some(CloseIgnoresOperator));
-    assert_eq!(over_night(&breaking()), [Err(Breach::OtherClose), Ok(())]);
+    assert_eq!(over_night(&repairing()), [Err(Breach::OtherClose), Ok(())]);
     rialto_base::planted::plant(Some(HoldEndsAtNight));
-    assert_eq!(over_night(&breaking()), [Ok(()), Err(Breach::HoldLost)]);
+    assert_eq!(over_night(&repairing()), [Ok(()), Err(Breach::HoldLost)]);
 }

@@ -3,13 +3,12 @@
 use super::acts::{genesis, name};
 use super::*;
 use crate::Census;
-use crate::day::genesis::{Reference, SessionSpec, StoredGenesis};
+use crate::day::genesis::{Reference, SessionSpec};
 use crate::oversight::{Breach, Oversight};
 use crate::places::{Fill, SharedTable};
 
 fn open(genesis: &Genesis, has_fair_use: bool) -> Case {
-    let stored = StoredGenesis::new(genesis).unwrap().with_fair_use(has_fair_use);
-    Case { is_unchecked: true, ..Case::open_with(genesis, stored.bytes()) }
+    Case { is_unchecked: true, ..Case::open(&Genesis { has_fair_use, ..genesis.clone() }) }
 }
 
 impl Case {
@@ -31,8 +30,8 @@ impl Case {
         Census::new(&self.exchange).take(&self.exchange)[table as usize]
     }
 
-    fn first_breach(&self, stored: &StoredGenesis) -> Option<Breach> {
-        let mut oversight = Oversight::of_day(stored);
+    fn first_breach(&self, promised: &Genesis) -> Option<Breach> {
+        let mut oversight = Oversight::new(promised);
         let command = |(time, events): &(Nanos, Vec<Event>)| {
             events.iter().try_for_each(|event| oversight.on_event(event, *time))?;
             oversight.end_command()
@@ -59,7 +58,7 @@ fn a_firm_that_never_cancels_is_refused_in_all_its_sessions_and_the_others_trade
     let fill = Fill { used: 76, places: 100, firm, held: 51, symbol, percent: 100 };
     assert_eq!(case.fill(SharedTable::Orders), fill);
     assert_eq!(case.verdict("0 U 1 99 2 10100"), None, "a replace has its place");
-    assert_eq!(case.first_breach(case.exchange.stored_genesis()), None);
+    assert_eq!(case.first_breach(case.exchange.genesis()), None);
 }
 
 #[test]
@@ -67,7 +66,7 @@ fn oversight_finds_the_firm_that_fills_a_table_without_the_rule() {
     let mut case = open(&small(), false);
     assert_eq!(case.take_all(0, |_| "B 1 AAPL 10000".into()), (100, FULL));
     assert_eq!(case.refusal(2, "S 1 AAPL 10000"), Some(FULL), "although it would trade");
-    let promised = case.exchange.stored_genesis().clone().with_fair_use(true);
+    let promised = Genesis { has_fair_use: true, ..small() };
     assert_eq!(case.first_breach(&promised), Some(Breach::UnfairUse));
 }
 
@@ -77,7 +76,7 @@ fn oversight_finds_each_planted_bug_of_fair_use() {
     rialto_base::planted::plant(Some(rialto_base::planted::Bug::FirmTakesAll));
     let mut case = open(&small(), true);
     case.take_all(0, |_| "B 1 AAPL 10000".into());
-    assert_eq!(case.first_breach(case.exchange.stored_genesis()), Some(Breach::UnfairUse));
+    assert_eq!(case.first_breach(case.exchange.genesis()), Some(Breach::UnfairUse));
 }
 
 #[test]
@@ -95,7 +94,7 @@ fn an_order_without_a_place_trades_and_only_its_rest_is_canceled() {
     let EventBody::Canceled(rest) = events[3].body else { panic!("{events:?}") };
     assert_eq!((rest.decrement.0, rest.reason, rest.refused), (5, b'Z', RejectCode::ORDERS_FULL.0));
     case.exchange.check();
-    assert_eq!(case.first_breach(case.exchange.stored_genesis()), None);
+    assert_eq!(case.first_breach(case.exchange.genesis()), None);
 }
 
 #[test]

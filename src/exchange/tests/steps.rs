@@ -4,7 +4,7 @@ use super::super::act::{Deed, Outcome::*, Prevention, Refusal};
 use super::acts::name;
 use super::cases::{range_of, repairing, step};
 use super::*;
-use crate::day::genesis::{AccountSpec, StoredGenesis};
+use crate::day::genesis::AccountSpec;
 
 /// A case, and the events of its steps so far.
 struct Run {
@@ -239,9 +239,7 @@ fn a_range_longer_than_orders_max_goes_back_piece_by_piece() {
 
 #[test]
 fn a_binding_prevention_cannot_be_turned_off_by_its_firm() {
-    let stored = StoredGenesis::new(&repairing()).unwrap().with_binding_prevention(&[name("ALFA")]);
-    // A program that makes its exchange of the values alone learns it from the log.
-    let mut case = Case::open_with(&repairing(), stored.bytes());
+    let mut case = Case::open(&Genesis { binding_prevention: vec![0], ..repairing() });
     let set = |prevention| Deed::SetPrevention { firm: name("ALFA"), prevention };
     case.act("ALFA-RISK", set(Prevention::Oldest), Done);
     case.act("ALFA-RISK", set(Prevention::None), Refused(Refusal::NotAllowed));

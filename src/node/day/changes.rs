@@ -9,25 +9,23 @@ use rialto_base::types::*;
 use rialto_control::config::{Config, DayEnd};
 use rialto_exchange::act::Target;
 use rialto_exchange::closing::Setting;
-use rialto_exchange::genesis::{
-    Breakers, Genesis, Limits, StoredGenesis, SymbolSpec, Timetables, Trading,
-};
+use rialto_exchange::genesis::{Breakers, Genesis, Limits, SymbolSpec, Timetables, Trading};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Names in one list at most.
 const NAMED_MAX: usize = 5;
 
 /// What has changed since the day began, a sentence each; empty = nothing that matters. Copies the configured accounts.
-pub(crate) fn of_day(stored: &StoredGenesis, config: &Config) -> Vec<String> {
-    let rules = rules::after(stored, config);
+pub(crate) fn of_day(day: &Genesis, config: &Config) -> Vec<String> {
+    let rules = rules::after(day, config);
     let rules = rules.iter().map(|change| format!("from the next day on, {change}"));
-    beside_rules(stored, config).into_iter().chain(rules).collect()
+    beside_rules(day, config).into_iter().chain(rules).collect()
 }
 
 /// [`of_day`] without the values of the market's rules.
-pub(crate) fn beside_rules(stored: &StoredGenesis, config: &Config) -> Vec<String> {
-    let mut told = since(stored.genesis(), config);
-    if !config.is_partial() && has_other_timetables(stored, config) {
+pub(crate) fn beside_rules(day: &Genesis, config: &Config) -> Vec<String> {
+    let mut told = since(day, config);
+    if !config.is_partial() && has_other_timetables(day, config) {
         told.push(
             "a symbol's timetable has changed since this day began. That applies from the next day on"
                 .into(),
@@ -37,8 +35,8 @@ pub(crate) fn beside_rules(stored: &StoredGenesis, config: &Config) -> Vec<Strin
 }
 
 /// Of trial days only the distances between the times are compared, as Genesis does not say when such a day began.
-fn has_other_timetables(stored: &StoredGenesis, config: &Config) -> bool {
-    let (today, is_trial) = (stored.timetables(), matches!(config.day.end, DayEnd::After(_)));
+fn has_other_timetables(day: &Genesis, config: &Config) -> bool {
+    let (today, is_trial) = (&day.timetables, matches!(config.day.end, DayEnd::After(_)));
     let date = today.all().next().map_or(0, |(_, times)| config.date_at(times[0]));
     let by_symbol = |timetables: &Timetables, symbols: &[SymbolSpec]| {
         BTreeMap::from_iter(timetables.all().map(|(locate, times)| {
@@ -47,11 +45,10 @@ fn has_other_timetables(stored: &StoredGenesis, config: &Config) -> bool {
             (symbols[usize::from(locate.0) - 1].symbol, times)
         }))
     };
-    by_symbol(today, &stored.genesis().symbols)
-        != by_symbol(&config.timetables(date, Nanos(0)), &config.symbols)
+    by_symbol(today, &day.symbols) != by_symbol(&config.timetables(date, Nanos(0)), &config.symbols)
 }
 
-/// [`beside_rules`], as far as the values of Genesis show it.
+/// [`beside_rules`], without the timetables.
 pub(crate) fn since(day: &Genesis, config: &Config) -> Vec<String> {
     if config.is_partial() {
         return Vec::new();
@@ -263,5 +260,6 @@ fn genesis_beside(day: &Genesis, config: &Config) -> Genesis {
         .map(|r| (day.symbols[r.locate.0 as usize - 1].symbol, r.price))
         .collect();
     config.set_bands(&mut fresh, |symbol, _| references.get(&symbol).copied());
+    config.set_firm_rules(&mut fresh);
     fresh
 }

@@ -7,7 +7,7 @@
 use crate::StartError;
 use rialto_base::types::*;
 use rialto_exchange::Exchange;
-use rialto_exchange::closing::{Close, Handover};
+use rialto_exchange::closing::{Close, Closing};
 use rialto_exchange::event::{Event, EventSink};
 use rialto_replay::applier::{Applier, NoExchange, Step, read_genesis};
 use rialto_replay::replay::ReplayError;
@@ -21,7 +21,7 @@ use std::sync::Arc;
 pub(crate) fn write(
     storage: &dyn Storage,
     dir: &Path,
-    closing: &Handover,
+    closing: &Closing,
 ) -> Result<(), StoreError> {
     let path = dir.join(data_dir::CLOSING);
     storage
@@ -35,14 +35,14 @@ pub(crate) fn is_written(storage: &dyn Storage, dir: &Path) -> bool {
 }
 
 /// What the file says; `None` without one, or when it is damaged: the log says the same.
-pub(crate) fn read(storage: &dyn Storage, dir: &Path) -> Result<Option<Handover>, StoreError> {
+pub(crate) fn read(storage: &dyn Storage, dir: &Path) -> Result<Option<Closing>, StoreError> {
     let path = dir.join(data_dir::CLOSING);
     let bytes = match storage.read(&path) {
         Ok(bytes) => bytes,
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
         Err(error) => return Err(StoreError::io("read", &path, error)),
     };
-    match Handover::decode(&bytes) {
+    match Closing::decode(&bytes) {
         Ok(closing) => Ok(Some(closing)),
         Err(error) => {
             tracing::warn!("{}: {error}. The day's commands are replayed instead", path.display());
@@ -57,12 +57,12 @@ pub(crate) fn of_day(
     storage: &Arc<dyn Storage>,
     day: &FoundDay,
     keep: bool,
-) -> Result<Handover, StartError> {
+) -> Result<Closing, StartError> {
     if let Some(closing) = read(&**storage, &day.dir)? {
         return Ok(closing);
     }
     let (applier, last) = applied(storage, day)?;
-    let closing = Handover::of(applier.exchange(), last);
+    let closing = Closing::of(applier.exchange(), last);
     if keep && closing.close == Close::Over {
         write(&**storage, &day.dir, &closing)?;
     }

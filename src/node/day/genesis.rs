@@ -13,10 +13,10 @@ use super::{changes, closing, identities, key_changes};
 use crate::day::{Next, keys};
 use crate::{CarryError, StartError};
 use rialto_base::types::*;
-use rialto_control::config::{Config, PreventionConfig};
+use rialto_control::config::Config;
 use rialto_exchange::act::{Deed, Limit, Record, Target};
-use rialto_exchange::closing::{Close, Closing, Handover, Lasting};
-use rialto_exchange::genesis::{Genesis, Link, Register, SealFormat, StoredGenesis, Timetables};
+use rialto_exchange::closing::{Close, Closing, Lasting};
+use rialto_exchange::genesis::{Genesis, Link, SealFormat, StoredGenesis};
 use rialto_exchange::identity::DayCode;
 use rialto_replay::applier::{NoExchange, read_genesis};
 use rialto_replay::chain::{Seal, SealState};
@@ -41,25 +41,26 @@ impl OpenDay {
             self.recovered.genesis = Some((stored.clone(), Seq(0)));
             return Ok((stored, false));
         };
-        key_changes::note(&*self.storage, self.recovered.day.dir(), stored.genesis(), config, now)?;
-        Ok((stored.clone(), !changes::of_day(stored, &as_of_day(config, stored)).is_empty()))
+        let day = stored.genesis();
+        key_changes::note(&*self.storage, self.recovered.day.dir(), day, config, now)?;
+        Ok((stored.clone(), !changes::of_day(day, &as_of_day(config, day)).is_empty()))
     }
 }
 
-/// `config` under the names of the day `stored`.
-pub(crate) fn as_of_day<'a>(config: &'a Config, stored: &StoredGenesis) -> Cow<'a, Config> {
-    let names = BTreeSet::from_iter(stored.genesis().accounts.iter().map(|account| account.name));
-    config.named_as(stored.register(), |name| names.contains(&name))
+/// `config` under the names of `day`.
+pub(crate) fn as_of_day<'a>(config: &'a Config, day: &Genesis) -> Cow<'a, Config> {
+    let names = BTreeSet::from_iter(day.accounts.iter().map(|account| account.name));
+    config.named_as(&day.register, |name| names.contains(&name))
 }
 
-/// `config` under the names of the next day, and the balances and the register that `left` gives to that day.
+/// `config` under the names of the next day, and what `left` gives to that day.
 pub(super) fn as_of_next_day(
     config: &Config,
-    left: Handover,
-) -> (Cow<'_, Config>, Closing, Register) {
-    let (closing, register) = left.into_next_day();
+    left: Closing,
+) -> (Cow<'_, Config>, Closing) {
+    let closing = left.into_next_day();
     let names = BTreeSet::from_iter(closing.accounts.iter().map(|account| account.name));
-    (config.named_as(&register, |name| names.contains(&name)), closing, register)
+    (config.named_as(&closing.register, |name| names.contains(&name)), closing)
 }
 
 /// What a cluster knows of the last closed day, beside its files.
@@ -83,7 +84,7 @@ pub(crate) fn make(
         return Err(StartError::Partial);
     }
     let of = |config: &Config| config.genesis_of(plan.days, now, plan.incarnation, hash_seed);
-    let Continued { genesis: fresh, register, market } = if let Some(closed) = &plan.from {
+    let mut genesis = if let Some(closed) = &plan.from {
         let (mut left, mut notes) = (closing::of_day(storage, closed, true)?, ActNotes::default());
         if plan.repeats() {
             names::put_off_actions(&mut left);
@@ -91,7 +92,7 @@ pub(crate) fn make(
         if before == DayBefore::WasQuiet {
             assert!(closed.ended.is_none(), "a day whose end has begun is never quiet");
             let (applier, _) = closing::applied(storage, closed)?;
-            left.closing.keep_orders(applier.exchange());
+            left.keep_orders(applier.exchange());
             tracing::warn!(
                 "the voters have lost their memory while day {} took no orders. No order, trade or act is lost: day {} continues it",
                 closed.date,
@@ -106,7 +107,7 @@ pub(crate) fn make(
         } else if plan.incarnation > b'A'
             && let Some(loss) = Loss::after(config, &**storage, closed)?
         {
-            loss.apply(storage, closed, &mut left.closing, now)?;
+            loss.apply(storage, closed, &mut left, now)?;
         }
         let next = continued(config, storage, (closed, left), (&plan.name(), of), &mut notes)?;
         notes.ended.iter().for_each(|note| tracing::warn!("this act does not apply today: {note}"));
@@ -114,36 +115,27 @@ pub(crate) fn make(
         notes.warnings.iter().for_each(|warning| tracing::warn!("{warning}"));
         next
     } else {
-        let first = of(config);
-        let register = names::first_register(config, &first, DayCode::of_name(&plan.name()));
-        Continued { genesis: first, register, market: Market::of(config) }
+        names::first_day(config, DayCode::of_name(&plan.name()), of)
     };
-    if let Some(created) = names::created_text(&fresh, &register) {
+    if let Some(created) = names::created_text(&genesis) {
         tracing::info!("for day {} the configuration creates {}", plan.name(), created.amounts);
     }
-    untested(&fresh).iter().for_each(|warning| tracing::warn!("{warning}"));
-    let link = config.audit.seals.then(|| link_to(&**storage, plan.from.as_ref()));
-    let closed = plan.from.as_ref().filter(|_| !fresh.trading.lasting.carried.is_empty());
-    let identities = closed.map(|closed| identities::of_day(storage, closed)).unwrap_or_default();
-    let stored =
-        StoredGenesis::sealed_as(&fresh, identities, register, link.transpose()?, SealFormat::Two)?;
-    let timetables = match market.timetables {
-        Some(kept) => kept,
-        None if config.auction_times.is_empty() => Timetables::default(),
-        None => as_of_day(config, &stored).timetables(plan.days, now),
-    };
-    let stored = stored.with_binding_prevention(&market.binding).with_fair_use(config.fair_use);
-    let stored = stored.with_prevention_by_account(|firm| market.prevention.is_by_account(firm));
-    Ok(stored.with_timetables(from_midnight(&timetables, fresh.midnight))?)
-}
-
-/// A trial day that begins again after midnight counts its times from that midnight. Earlier auctions are over in any case.
-fn from_midnight(timetables: &Timetables, midnight: Nanos) -> Timetables {
-    let mut moved = Timetables::default();
-    for (locate, times) in timetables.all() {
-        moved.set(locate, times.iter().map(|time| midnight.max(*time)));
+    untested(&genesis).iter().for_each(|warning| tracing::warn!("{warning}"));
+    if config.audit.seals {
+        genesis.link = Some(link_to(&**storage, plan.from.as_ref())?);
+        genesis.seal_format = SealFormat::Two;
     }
-    moved
+    if let Some(closed) = &plan.from
+        && !genesis.trading.lasting.carried.is_empty()
+    {
+        genesis.identities = identities::of_day(storage, closed);
+    }
+    // A day that begins again has its own timetables already.
+    if !plan.repeats() && !config.auction_times.is_empty() {
+        let timetables = as_of_day(config, &genesis).timetables(plan.days, now);
+        genesis.timetables = timetables.not_before(genesis.midnight);
+    }
+    Ok(StoredGenesis::new(genesis)?)
 }
 
 /// A sentence if the day has a price test, and symbols in which no match can start it.
@@ -179,38 +171,15 @@ fn link_to(storage: &dyn Storage, closed: Option<&FoundDay>) -> Result<Link, Sto
     Ok(Link { day, ..Link::NONE })
 }
 
-/// What a new day begins with.
-struct Continued {
-    genesis: Genesis,
-    register: Register,
-    market: Market,
-}
-
-/// What the tables of a configuration say, and [`Genesis`] has no field for.
-struct Market {
-    /// The firms whose self-match prevention is binding.
-    binding: Vec<Alpha<4>>,
-    prevention: PreventionConfig,
-    /// Those that a day keeps when it begins again; `None` = the configuration's.
-    timetables: Option<Timetables>,
-}
-
-impl Market {
-    fn of(config: &Config) -> Market {
-        let (binding, prevention) = (config.binding_prevention.clone(), config.prevention.clone());
-        Market { binding, prevention, timetables: None }
-    }
-}
-
-/// The beginning of the day `name`, with `left`, which `closed` has left. `fresh` makes its Genesis of a
+/// The Genesis of the day `name`, with `left`, which `closed` has left. `fresh` makes one of a
 /// configuration.
 fn continued(
     config: &Config,
     storage: &Arc<dyn Storage>,
-    (closed, left): (&FoundDay, Handover),
+    (closed, left): (&FoundDay, Closing),
     (name, fresh): (&str, impl Fn(&Config) -> Genesis),
     notes: &mut ActNotes,
-) -> Result<Continued, StartError> {
+) -> Result<Genesis, StartError> {
     let day = closed.dir.clone();
     match closed.ended {
         Some(_) if left.close != Close::Over => {
@@ -224,35 +193,28 @@ fn continued(
     }
     let days = DayChange { closed: DayCode::of_name(&closed.date), next: DayCode::of_name(name) };
     let left = with_later_acts(&**storage, closed, left)?;
-    let (next, market) = if is_repeated(closed, name) {
+    let next = if is_repeated(closed, name) {
         let own = DayView::open_in(storage.clone(), &day)
             .map_err(Into::into)
             .and_then(|view| stored_genesis(&view));
         let own = own.map_err(|cause| StartError::EndedDay { day: day.clone(), cause })?;
-        let market = as_of_day(config, &own).with_market_of(&own);
-        let has_auctions = market.trading.rules.auctions.is_some();
-        let timetables =
-            Some(if has_auctions { (**own.timetables()).clone() } else { Timetables::default() });
-        (
-            names::same_day(&market, (&own, left), days, fresh, notes),
-            Market { timetables, ..Market::of(&market) },
-        )
+        let market = as_of_day(config, own.genesis()).with_market_of(own.genesis());
+        names::same_day(&market, (own.genesis(), left), days, fresh, notes)
     } else {
-        (names::next_day(config, left, days, fresh, notes), Market::of(config))
+        names::next_day(config, left, days, fresh, notes)
     };
-    let (genesis, register) = next.map_err(|cause| StartError::Carry { day, cause })?;
-    Ok(Continued { genesis, register, market })
+    next.map_err(|cause| StartError::Carry { day, cause })
 }
 
 /// `left` with what the other files of `day` add to its acts.
 fn with_later_acts(
     storage: &dyn Storage,
     day: &FoundDay,
-    mut left: Handover,
-) -> Result<Handover, StoreError> {
-    key_changes::correct(storage, &day.dir, &mut left.closing)?;
+    mut left: Closing,
+) -> Result<Closing, StoreError> {
+    key_changes::correct(storage, &day.dir, &mut left)?;
     let blocks = rialto_control::admin::night::blocks(storage, &day.dir)?;
-    left.closing.acts.extend(blocks.into_iter().map(|record| Lasting { record, configured: 0 }));
+    left.acts.extend(blocks.into_iter().map(|record| Lasting { record, configured: 0 }));
     Ok(left)
 }
 
@@ -270,9 +232,7 @@ pub(crate) fn accept(
     let of = |config: &Config| config.genesis_of(plan.days, now, plan.incarnation, 0);
     let Some(closed) = &plan.from else { return Ok(of(config).check()?) };
     let Some(left) = closing::read(&**storage, &closed.dir)? else { return Ok(()) };
-    Ok(continued(config, storage, (closed, left), (&plan.name(), of), &mut ActNotes::default())?
-        .genesis
-        .check()?)
+    Ok(continued(config, storage, (closed, left), (&plan.name(), of), &mut ActNotes::default())?.check()?)
 }
 
 /// What carrying from the last closed day into a day that begins `now` would say: for whoever wants to
@@ -327,14 +287,13 @@ pub fn preview(config: &Config, storage: &Arc<dyn Storage>) -> Result<Preview, S
         newest => newest,
     };
     let Some(day) = day else {
-        let first = of(config);
-        let register = names::first_register(config, &first, next);
-        preview.created = names::created_text(&first, &register).map(CreatedText::whole);
+        let first = names::first_day(config, next, of);
+        preview.created = names::created_text(&first).map(CreatedText::whole);
         preview.acts.warnings.extend(untested(&first));
         return Ok(preview);
     };
     match stored_genesis(&DayView::open_in(storage.clone(), &day.dir)?) {
-        Ok(stored) => preview.rules = changes::rules::after(&stored, &as_of_day(config, &stored)),
+        Ok(stored) => { let today = stored.genesis(); preview.rules = changes::rules::after(today, &as_of_day(config, today)); }
         Err(error) => preview
             .acts
             .warnings
@@ -343,12 +302,12 @@ pub fn preview(config: &Config, storage: &Arc<dyn Storage>) -> Result<Preview, S
     let left = with_later_acts(&**storage, &day, closing::of_day(storage, &day, false)?)?;
     let days = DayChange { closed: DayCode::of_name(&day.date), next };
     match names::next_day(config, left, days, of, &mut preview.acts) {
-        Ok((genesis, register)) => {
+        Ok(genesis) => {
             let standing = &genesis.admin.standing;
             preview.acts.warnings.extend(keys::locked_out(config, &**storage, standing));
             preview.standing.clone_from(standing);
             preview.acts.warnings.extend(untested(&genesis));
-            preview.created = names::created_text(&genesis, &register).map(CreatedText::whole);
+            preview.created = names::created_text(&genesis).map(CreatedText::whole);
         }
         Err(CarryError::NoPlace(faults)) => preview.faults = faults,
         Err(cause) => return Err(StartError::Carry { day: day.dir, cause }),

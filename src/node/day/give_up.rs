@@ -10,7 +10,7 @@ use crate::StartError;
 use crate::day::keys;
 use crate::day::start::{Node, StartTimes};
 use rialto_base::clock::Clock;
-use rialto_exchange::closing::{Close, Handover};
+use rialto_exchange::closing::{Close, Closing};
 use rialto_path::gateway::Entropy;
 use rialto_replay::chain::{SealState, Sealer};
 use rialto_store::{CommitPolicy, Day, DaySpec, LogIndex, Storage};
@@ -28,7 +28,7 @@ pub(crate) fn note(storage: &dyn Storage, mut recovered: RecoveredDay) -> Result
     let left = closing::replayed(log, log.reader_unbounded()?, recovered.snapshot.take());
     let failed = |cause| StartError::EndedDay { day: day.dir().to_path_buf(), cause };
     let (applier, last) = left.map_err(failed)?;
-    Ok(closing::write(storage, day.dir(), &Handover::of(applier.exchange(), last))?)
+    Ok(closing::write(storage, day.dir(), &Closing::of(applier.exchange(), last))?)
 }
 
 /// Completes the event log of the day, of which [`note`] was written, seals it with `state`, and gives its hot tier back.
@@ -53,8 +53,10 @@ pub(crate) fn complete(
     recovered.take_back_events_of_crash()?;
     // After a power cut, a hot tier on the disk can have events whose commands it has lost.
     recovered.take_back_events_from(recovered.commands.next_seq)?;
-    let sealing =
-        recovered.genesis.as_ref().map(|(genesis, _)| (genesis.link(), genesis.seal_format()));
+    let sealing = recovered
+        .genesis
+        .as_ref()
+        .map(|(stored, _)| (stored.genesis().link, stored.genesis().seal_format));
     let voids = recovered.guard.voids().clone();
     let (node, _) = Node::start(recovered, None, &mut StartTimes::new(clock))?;
     let Node { day, inbound, engine, mut archiver, preparer, .. } = node;

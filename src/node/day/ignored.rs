@@ -13,7 +13,7 @@ use crate::StartError;
 use crate::day::rehearse;
 use rialto_base::types::*;
 use rialto_control::config::{Config, DayEnd};
-use rialto_exchange::genesis::{NameHistory, StoredGenesis};
+use rialto_exchange::genesis::{Genesis, NameHistory};
 use rialto_replay::applier::{NoExchange, read_genesis};
 use rialto_store::{DayView, LogIndex, Storage};
 use std::collections::BTreeSet;
@@ -23,9 +23,9 @@ use std::sync::Arc;
 const NAMED_MAX: usize = 10;
 
 /// What a running day ignores.
-pub(crate) fn of_day(config: &Config, day: &StoredGenesis) -> Vec<String> {
-    let listed = day.genesis().symbols.iter().map(|spec| spec.symbol).collect();
-    told(config, &openings(day.genesis()), &listed, &day.register().history)
+pub(crate) fn of_day(config: &Config, day: &Genesis) -> Vec<String> {
+    let listed = day.symbols.iter().map(|spec| spec.symbol).collect();
+    told(config, &openings(day), &listed, &day.register.history)
 }
 
 /// What a start at `now` would ignore, a sentence each: changes that wait for the next day, where this one has begun, and
@@ -42,9 +42,10 @@ pub fn ignored_values(
         let view = DayView::open_in(storage.clone(), &dir)?;
         match read_genesis(&mut view.log(LogIndex::Command).reader()?) {
             Ok((stored, _)) => {
-                let config = &*as_of_day(config, &stored);
-                let mut notes = changes::beside_rules(&stored, config);
-                notes.extend(of_day(config, &stored));
+                let day = stored.genesis();
+                let config = &*as_of_day(config, day);
+                let mut notes = changes::beside_rules(day, config);
+                notes.extend(of_day(config, day));
                 notes.extend(end_passed(config, &plan, now));
                 return Ok(notes);
             }
@@ -56,11 +57,11 @@ pub fn ignored_values(
     let Some(closed) = &plan.from else { return Ok(Vec::new()) };
     let Some(left) = closing::read(&**storage, &closed.dir)? else { return Ok(Vec::new()) };
     let delists = left.next_names.values().any(|name| name.is_blank());
-    let (config, mut left, register) = as_of_next_day(config, left);
+    let (config, mut left) = as_of_next_day(config, left);
     if delists {
-        left.openings = after_delisting(&config, &left.openings, &register.history);
+        left.openings = after_delisting(&config, &left.openings, &left.register.history);
     }
-    Ok(told(&config, &left.openings, &left.symbols(), &register.history))
+    Ok(told(&config, &left.openings, &left.symbols(), &left.register.history))
 }
 
 /// That the open day has a configured end which has passed: a start is refused if commands came after it. Does not look

@@ -2,7 +2,7 @@
 //!
 //! The rule: a row's cash counts only for a new account, and its shares only if the account or the company is new. The
 //! [`NameHistory`] remembers all others, so an older table that comes back creates nothing. Consumes the configuration and what
-//! the day before left; produces the next day's Genesis and register. Must not know where a day lies.
+//! the day before left; produces the next day's Genesis. Must not know where a day lies.
 
 use super::acts::ActNotes;
 use super::carry::carry;
@@ -11,9 +11,9 @@ use crate::CarryError;
 use rialto_base::types::*;
 use rialto_control::config::Config;
 use rialto_exchange::act::{Deed, FirmName};
-use rialto_exchange::closing::{Closing, Handover};
+use rialto_exchange::closing::Closing;
 use rialto_exchange::genesis::{
-    CompanyId, Genesis, ListingRow, NameHistory, Register, RenamedFirm, StoredGenesis,
+    CompanyId, Genesis, ListingRow, NameHistory, Register, RenamedFirm,
 };
 use rialto_exchange::identity::DayCode;
 use std::collections::{BTreeMap, BTreeSet};
@@ -28,25 +28,31 @@ pub(crate) struct DayChange {
     pub next: DayCode,
 }
 
-/// The register of a venue's first day.
-pub(crate) fn first_register(config: &Config, genesis: &Genesis, day: DayCode) -> Register {
-    let mut known = Register::default();
+/// The Genesis of a venue's first day. `fresh` makes a configuration's Genesis.
+pub(crate) fn first_day(
+    config: &Config,
+    day: DayCode,
+    fresh: impl Fn(&Config) -> Genesis,
+) -> Genesis {
+    let (genesis, mut known) = (fresh(config), Register::default());
     known.history.day = day;
-    next_register(known, &config.listing_rows(), config.register(), genesis)
+    let register = next_register(known, &config.listing_rows(), config.register(), &genesis);
+    completed(genesis, register, config)
 }
 
-/// Genesis and register of the day after the one that has `left` this. `fresh` makes a configuration's Genesis. Err: all that
+/// The Genesis of the day after the one that has `left` this. `fresh` makes a configuration's Genesis. Err: all that
 /// keeps the day from beginning. `notes` are complete then too. O(holdings + accounts log accounts).
 pub(crate) fn next_day(
     config: &Config,
-    mut left: Handover,
+    mut left: Closing,
     days: DayChange,
     fresh: impl Fn(&Config) -> Genesis,
     notes: &mut ActNotes,
-) -> Result<(Genesis, Register), CarryError> {
+) -> Result<Genesis, CarryError> {
     continue_history(&mut left, days);
     let delists = left.next_names.values().any(|name| name.is_blank());
-    let (closing, known) = left.into_next_day();
+    let mut closing = left.into_next_day();
+    let known = std::mem::take(&mut closing.register);
     let open = BTreeSet::from_iter(closing.accounts.iter().map(|account| account.name));
     let (named, rows) =
         (config.named_as(&known, |name| open.contains(&name)), config.listing_rows());
@@ -77,36 +83,48 @@ pub(crate) fn next_day(
     notes.warnings.extend(changed_accounts(&register));
     notes.warnings.extend(renamed_today(&register.history).filter(|_| genesis.core_version > 5));
     notes.warnings.extend(holds_that_end(&register, &genesis));
-    Ok((genesis, register))
+    Ok(completed(genesis, register, config))
 }
 
 /// As [`next_day`], for the given-up `day` that begins again on its own date. `market` is the configuration with that day's market.
 /// Splits, dividends, renames and delistings wait for its new end.
 pub(crate) fn same_day(
     market: &Config,
-    (day, mut left): (&StoredGenesis, Handover),
+    (day, mut left): (&Genesis, Closing),
     days: DayChange,
     fresh: impl Fn(&Config) -> Genesis,
     notes: &mut ActNotes,
-) -> Result<(Genesis, Register), CarryError> {
+) -> Result<Genesis, CarryError> {
     assert!(
         days.closed.date == days.next.date && days.closed <= days.next,
         "it is an incarnation of the same date"
     );
     put_off_actions(&mut left);
     continue_history(&mut left, days);
-    let Handover { closing, register: known, .. } = left;
-    let genesis = carry(market, &closing, fresh(market), notes)?;
+    let known = std::mem::take(&mut left.register);
+    let mut genesis = carry(market, &left, fresh(market), notes)?;
     let mut named = known.clone();
-    named.companies.clone_from(&day.register().companies);
+    named.companies.clone_from(&day.register.companies);
     let register = next_register(known, &[], &named, &genesis);
     assert!(register.history.created(&genesis).next().is_none(), "it gives nobody cash or shares");
-    Ok((genesis, register))
+    if genesis.trading.auctions.is_some() {
+        genesis.timetables = day.timetables.not_before(genesis.midnight);
+    }
+    Ok(completed(genesis, register, market))
+}
+
+/// `genesis`, which has all its firms and accounts, with their names and with the firms' rules of `config`.
+fn completed(mut genesis: Genesis, mut register: Register, config: &Config) -> Genesis {
+    if genesis.trading.auctions.is_none() {
+        register.held.clear();
+    }
+    config.set_firm_rules(&mut genesis);
+    Genesis { register, ..genesis }
 }
 
 /// Lets all that `left` has for the next date wait for the end of another incarnation. Splits and dividends are among its acts, and
 /// renames and delistings get into its register. A second call changes nothing.
-pub(super) fn put_off_actions(left: &mut Handover) {
+pub(super) fn put_off_actions(left: &mut Closing) {
     for (symbol, next_name) in std::mem::take(&mut left.next_names) {
         // A delisting pays its own price and the day's dividend as one action.
         let paid = left
@@ -121,11 +139,11 @@ pub(super) fn put_off_actions(left: &mut Handover) {
         let payout = Price(paid.saturating_sub(dividend.unwrap_or(0)));
         left.register.waiting.insert(symbol, (next_name, payout));
     }
-    (left.closing.actions, left.closing.adjustments) = (Vec::new(), Vec::new());
+    (left.actions, left.adjustments) = (Vec::new(), Vec::new());
 }
 
 /// Makes the history in `left` that of the next day.
-fn continue_history(left: &mut Handover, days: DayChange) {
+fn continue_history(left: &mut Closing, days: DayChange) {
     if left.register.history.since().is_none() {
         left.register.history = begin_history(left, days.closed);
     }
@@ -133,7 +151,7 @@ fn continue_history(left: &mut Handover, days: DayChange) {
 }
 
 /// The history of a day before core version 5. Its closing file does not have the accounts' firms.
-fn begin_history(left: &Handover, day: DayCode) -> NameHistory {
+fn begin_history(left: &Closing, day: DayCode) -> NameHistory {
     let mut history = NameHistory::default();
     history.day = day;
     history.list_new(left.symbols.iter().map(|(symbol, _)| *symbol));
@@ -392,7 +410,8 @@ impl CreatedText {
 }
 
 /// What the configuration has created in `genesis`; `None` if nothing. O(holdings).
-pub(crate) fn created_text(genesis: &Genesis, register: &Register) -> Option<CreatedText> {
+pub(crate) fn created_text(genesis: &Genesis) -> Option<CreatedText> {
+    let register = &genesis.register;
     let (mut cash, mut shares, mut accounts) = (0, BTreeMap::<Symbol, u64>::new(), BTreeSet::new());
     for created in register.history.created(genesis) {
         *created.symbol.map_or(&mut cash, |symbol| shares.entry(symbol).or_default()) +=

@@ -112,7 +112,7 @@ impl RecoveredDay {
         if let Some((found, _)) = &self.genesis {
             return Ok(found.clone());
         }
-        let stored = StoredGenesis::new(fresh)?;
+        let stored = StoredGenesis::new(fresh.clone())?;
         self.genesis = Some((stored.clone(), Seq(0)));
         Ok(stored)
     }

@@ -309,7 +309,7 @@ mod tests {
             name: AccountName::new(&format!("{number:04}")).unwrap(),
             ..one.clone()
         }));
-        let genesis = StoredGenesis::new(&genesis).unwrap();
+        let genesis = StoredGenesis::new(genesis).unwrap();
         let storage = Arc::new(MemoryStorage::new(1, Path::new("/memory")));
         let spec = DaySpec {
             storage: storage.clone(),

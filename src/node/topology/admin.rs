@@ -69,7 +69,7 @@ impl Parts {
             exchange.trading_states(),
             status.applied(),
         )
-        .with_timetables(exchange.stored_genesis().timetables());
+        .with_timetables(&exchange.genesis().timetables);
         // What is signed for a copy of the day must not hold for the original.
         let copy =
             original::branch_id(day.storage(), day.dir()).map_or(0, |id| (id ^ id >> 32) << 32);

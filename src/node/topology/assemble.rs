@@ -295,12 +295,12 @@ pub(super) fn assemble_late<C: Clock + Clone + Send + 'static>(
     let seed = keys::draw(&mut entropy)?;
     let (stored, configuration_differs) = opened.begin(config, clock.now(), seed)?;
     let (changes, ignored) = {
-        let config = crate::day::genesis::as_of_day(config, &stored);
-        let changes = configuration_differs.then(|| changes::of_day(&stored, &config));
-        (changes.unwrap_or_default(), ignored::of_day(&config, &stored))
+        let config = crate::day::genesis::as_of_day(config, stored.genesis());
+        let changes = configuration_differs.then(|| changes::of_day(stored.genesis(), &config));
+        (changes.unwrap_or_default(), ignored::of_day(&config, stored.genesis()))
     };
     opened.plan.keep_date(config, stored.genesis(), trusted.now());
-    let sealing = (stored.link(), stored.seal_format());
+    let sealing = (stored.genesis().link, stored.genesis().seal_format);
     drop(stored); // of a large venue, hundreds of MB
     let OpenDay { recovered, found, cut, plan, storage } = opened;
     // The node's start makes the day depend on its memory. A day that does not yet must survive a card that does not

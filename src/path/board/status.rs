@@ -2,7 +2,7 @@
 
 use super::Fills;
 use rialto_base::types::*;
-use rialto_exchange::closing::Handover;
+use rialto_exchange::closing::Closing;
 use rialto_exchange::command::{Mode, Phase};
 use std::sync::atomic::{AtomicBool, AtomicU8, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
@@ -28,7 +28,7 @@ pub struct EngineStatus {
     day_ended: AtomicU64,
     live: AtomicBool,
     halted_before: AtomicU64,
-    closing: OnceLock<Handover>,
+    closing: OnceLock<Closing>,
     ticks: TickHashes,
     fills: Fills,
 }
@@ -180,7 +180,7 @@ impl EngineStatus {
     }
 
     /// What the day leaves to the next one, once it is over and the engine knows all of it.
-    pub fn closing(&self) -> Option<&Handover> {
+    pub fn closing(&self) -> Option<&Closing> {
         self.closing.get()
     }
 
@@ -258,7 +258,7 @@ impl EngineStatus {
     }
 
     /// The day is over and leaves this; once. Engine only, before [`EngineStatus::set_day_ended`].
-    pub fn set_closing(&self, closing: Handover) {
+    pub fn set_closing(&self, closing: Closing) {
         let _ = self.closing.set(closing); // a second one would say the same
     }
 

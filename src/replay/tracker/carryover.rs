@@ -28,7 +28,7 @@ impl Carryover {
         let day = DayCode::new(day, stored.genesis().incarnation);
         let notes_former_ids = stored.genesis().core_version > 5;
         Carryover {
-            steps: Steps::new(day, stored.identities().clone()),
+            steps: Steps::new(day, stored.genesis().identities.clone()),
             notes_former_ids,
             open: BTreeMap::new(),
         }

@@ -53,7 +53,7 @@ impl Tracker {
     /// Before the first event of the day of this name.
     pub fn new(day: &str, stored: &StoredGenesis) -> Tracker {
         let genesis = stored.genesis();
-        let steps = Steps::new(DayCode::new(day, genesis.incarnation), stored.identities().clone());
+        let steps = Steps::new(DayCode::new(day, genesis.incarnation), genesis.identities.clone());
         Tracker { steps, orders: Slots::new(genesis.capacities.orders_max), ended: None }
     }
 

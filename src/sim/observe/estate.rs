@@ -151,7 +151,7 @@ pub fn closing((naive, has_ended): (&Naive, bool), next: &Genesis) -> Estate {
 /// What a day begins with.
 pub fn opening(stored: &StoredGenesis) -> Option<Estate> {
     let genesis = stored.genesis();
-    let mut lines = closing((&Naive::of_day(stored).ok()?, false), genesis);
+    let mut lines = closing((&Naive::new(genesis).ok()?, false), genesis);
     lines.extend(genesis.trading.lasting.carried.iter().map(order_line));
     Some(lines)
 }

@@ -49,7 +49,7 @@ impl GivenUp {
         let reader = view.log(LogIndex::Command).reader();
         let mut reader = reader.map_err(|error| error.to_string())?;
         let genesis = stored_genesis(&view).map_err(|error| error.to_string())?;
-        let mut naive = Naive::of_day(&genesis).map_err(|error| error.to_string())?;
+        let mut naive = Naive::new(genesis.genesis()).map_err(|error| error.to_string())?;
         let mut has_ended = false;
         while let Some(record) = reader.next().map_err(|error| error.to_string())? {
             if self.before.is_some_and(|before| record.seq >= before) {

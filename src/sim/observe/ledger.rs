@@ -360,7 +360,7 @@ impl Ledger {
     fn begin(&mut self, view: &DayView, faults: &mut Faults) {
         let made = stored_genesis(view).and_then(|stored| {
             let models =
-                Models { naive: Naive::of_day(&stored)?, fast: Exchange::of_day(&stored)? };
+                Models { naive: Naive::new(stored.genesis())?, fast: Exchange::of_day(&stored)? };
             Ok((stored.genesis().clone(), models))
         });
         match made {

@@ -87,7 +87,7 @@ impl Public {
     pub fn on_event(&mut self, event: &Event, time: Nanos, stored: &StoredGenesis) -> Checked {
         let genesis = stored.genesis();
         if self.command == 0 && genesis.core_version >= 4 {
-            self.oversight = Some(Oversight::of_day(stored));
+            self.oversight = Some(Oversight::new(stored.genesis()));
         }
         if self.command != event.head.command.0 {
             self.end_command()?;

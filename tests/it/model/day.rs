@@ -174,10 +174,7 @@ pub fn draw(kind: Kind, versions: &[u16], source: &mut impl Source) -> Genesis {
         accounts,
         sessions,
         tick_ranges,
-        references: Vec::new(),
-        openings: Vec::new(),
-        admin: Default::default(),
-        trading: Default::default(),
+        ..Genesis::empty()
     };
     if genesis.rules().is_ok_and(|rules| rules.acts()) {
         administer(&mut genesis, source);

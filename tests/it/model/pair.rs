@@ -8,7 +8,7 @@ use rialto::exchange::act::{Act, Deed, MatchRange, Party, Standing};
 use rialto::exchange::closing::Closing;
 use rialto::exchange::command::{COMMAND_BYTES_MAX, Command, MessageBody, Phase};
 use rialto::exchange::event::{Barred, CanceledBy, Event, EventBody, Executed};
-use rialto::exchange::genesis::{Genesis, Register, StoredGenesis, Timetables};
+use rialto::exchange::genesis::{Genesis, Register, Timetables};
 use rialto::exchange::{Exchange, Naive};
 use rialto::types::*;
 use rialto_sim::oversight::Oversight;
@@ -65,34 +65,35 @@ impl Pair {
 
     /// The same with or without fair use, which needs core version 6.
     pub fn with_rules(genesis: &Genesis, has_fair_use: bool, note: String) -> Pair {
+        let mut day =
+            Genesis { has_fair_use: has_fair_use && genesis.core_version >= 6, ..genesis.clone() };
         // On a third of the days the first firm's prevention is binding.
-        let binding = &genesis.firms[..usize::from(genesis.hash_seed % 3 == 1)];
-        let (register, timetables) =
-            if note.is_empty() { Default::default() } else { calls(genesis) };
-        let stored = StoredGenesis::continuing(genesis, Default::default(), register, None)
-            .expect("a consistent genesis")
-            .with_binding_prevention(binding)
-            .with_prevention_by_account(|_| !note.is_empty() && genesis.hash_seed % 5 < 2)
-            .with_fair_use(has_fair_use)
-            .with_timetables(timetables)
-            .expect("timetables that fit");
+        if day.core_version >= 5 && day.hash_seed % 3 == 1 {
+            day.binding_prevention = vec![0];
+        }
+        if !note.is_empty() {
+            (day.register, day.timetables) = calls(genesis);
+            if day.core_version >= 6 && day.hash_seed % 5 < 2 {
+                day.prevention_by_account = (0..day.firms_max() as u16).collect();
+            }
+        }
         let mut pair = Pair {
-            fast: Exchange::of_day(&stored).expect("a consistent genesis"),
-            naive: Naive::of_day(&stored).expect("a consistent genesis"),
+            fast: Exchange::new(&day).expect("a consistent genesis"),
+            naive: Naive::new(&day).expect("a consistent genesis"),
             seq: 0,
             checks_every: 1,
             time: genesis.midnight.0,
             timed: 0,
             matches: Vec::new(),
             letters: BTreeMap::new(),
-            oversight: Oversight::of_day(&stored),
+            oversight: Oversight::new(&day),
             note,
             seen: BTreeMap::new(),
             fast_events: Vec::new(),
             naive_events: Vec::new(),
             restarted: None,
         };
-        pair.apply(&Command::Genesis(stored.bytes()));
+        pair.apply(&Command::Genesis(&day.encode()));
         pair.compare_views();
         pair
     }

@@ -170,11 +170,7 @@ pub fn genesis(sessions: usize) -> Genesis {
                 default_account: AccountSlot(i as u16),
             })
             .collect(),
-        tick_ranges: Vec::new(),
-        references: Vec::new(),
-        openings: Vec::new(),
-        admin: Default::default(),
-        trading: Default::default(),
+        ..Genesis::empty()
     }
 }
 

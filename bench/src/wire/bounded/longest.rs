@@ -78,11 +78,10 @@ fn genesis(orders_max: u32, matches_max: u32) -> Genesis {
         firms: names.map(name).into(),
         accounts: [0, 1].map(account).into(),
         sessions: [0, 1].map(session).into(),
-        tick_ranges: Vec::new(),
         references: vec![Reference { locate, price, configured: price }],
-        openings: Vec::new(),
         admin,
         trading: every_kind(),
+        ..Genesis::empty()
     }
 }
 

@@ -64,7 +64,7 @@ fn of_files(own: &Path, day: &str) -> Option<(Closes, Vec<CorporateAction>)> {
 }
 
 fn of_closing(dir: &Path) -> Option<(Closes, Vec<CorporateAction>)> {
-    let closing = actions::closing(dir)?.closing;
+    let closing = actions::closing(dir)?;
     Some((closes::of(&closing), closing.actions))
 }
 

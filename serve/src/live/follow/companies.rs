@@ -13,7 +13,7 @@ use std::path::Path;
 pub(super) fn of_day(data: &Path, own: &Path, day: &str, stored: &StoredGenesis) -> Companies {
     let symbols = stored.genesis().symbols.iter().map(|spec| spec.symbol);
     let today = (Day::of(day).unwrap_or(Day::FIRST), symbols);
-    Companies::new(&stored.register().history, today, |since| {
+    Companies::new(&stored.genesis().register.history, today, |since| {
         let days = days_before(data, own, since).into_iter().rev();
         // The services' files stay when the exchange's day is removed.
         days.filter_map(|day| of_files(own, day).or_else(|| of_closing(data, day)))

@@ -85,12 +85,7 @@ impl Following {
             let closes = symbols
                 .filter_map(|symbol| Some((symbol.spec.symbol, symbol.statistics.previous_close?)));
             let new = Records::new(records.day(), (**records.genesis()).clone(), &closes.collect());
-            (
-                records.day().to_string(),
-                new.continuing(records.accounts.identities())
-                    .named(records.register().clone())
-                    .linked(records.companies().clone()),
-            )
+            (records.day().to_string(), new.linked(records.companies().clone()))
         })?;
         let records = records.watching(&watch);
         Some((watch, events::follower(&self.data, UpTo::Committed, Start::Day(day)), records))

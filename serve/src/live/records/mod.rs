@@ -27,7 +27,6 @@ use rialto_base::types::*;
 use rialto_exchange::act::{Deed, Journal};
 use rialto_exchange::event::{Event, EventBody};
 use rialto_exchange::genesis::{Genesis, NameHistory, Register};
-use rialto_exchange::identity::Identities;
 use rialto_exchange::roster::Roster;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -56,8 +55,6 @@ pub struct Records {
     day: Arc<str>,
     #[serde(skip)]
     genesis: Arc<Genesis>,
-    #[serde(skip)]
-    register: Arc<Register>,
     #[serde(skip)]
     companies: Arc<Companies>,
     seq: Seq,
@@ -98,7 +95,6 @@ impl Records {
             load: Load::default(),
             ratios: Ratios::new(&genesis),
             genesis,
-            register: Arc::default(),
             seq: Seq(0),
             time: Nanos(0),
             open: false,
@@ -108,21 +104,9 @@ impl Records {
         }
     }
 
-    /// The same with the identities of the day's carried orders. Before the first event.
-    pub fn continuing(mut self, identities: &Identities) -> Records {
-        self.accounts.steps.identities = identities.clone();
-        self
-    }
-
-    /// The same with the day's account numbers and companies. Before the first event.
-    pub fn named(mut self, register: Arc<Register>) -> Records {
-        self.accounts.follow_register(&register);
-        Records { register, ..self }
-    }
-
     /// The day's companies. [`Records::roster`] has the account numbers of now.
-    pub fn register(&self) -> &Arc<Register> {
-        &self.register
+    pub fn register(&self) -> &Register {
+        &self.genesis.register
     }
 
     /// The same with the companies' ids and earlier tickers. Before the first event.
@@ -160,10 +144,8 @@ impl Records {
 
     /// The same with records of accounts. Before the first event.
     pub fn watching(mut self, watch: &Watch) -> Records {
-        let before =
-            std::mem::replace(&mut self.accounts, Accounts::new(&self.genesis, &self.day, watch));
-        self.accounts.follow_register(&self.register);
-        self.continuing(before.identities())
+        self.accounts = Accounts::new(&self.genesis, &self.day, watch);
+        self
     }
 
     /// What events have changed, as bytes. Not between two events of an act. O(size of the records).

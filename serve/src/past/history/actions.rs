@@ -4,7 +4,7 @@
 //! second day of the same date has them again, in its own file.
 
 use rialto_base::types::{Price, Symbol};
-use rialto_exchange::closing::{CorporateAction, Handover};
+use rialto_exchange::closing::{Closing, CorporateAction};
 use rialto_store::data_dir;
 use serde::{Deserialize, Serialize};
 use std::io::Write;
@@ -23,8 +23,8 @@ struct Written {
 }
 
 /// What the exchange has noted in a day's directory; `None` where it has not, or the file is damaged.
-pub fn closing(dir: &Path) -> Option<Handover> {
-    Handover::decode(&std::fs::read(dir.join(data_dir::CLOSING)).ok()?).ok()
+pub fn closing(dir: &Path) -> Option<Closing> {
+    Closing::decode(&std::fs::read(dir.join(data_dir::CLOSING)).ok()?).ok()
 }
 
 /// Writes the file into `dir` if any of `actions` takes effect, and returns when the disk has it.

@@ -64,7 +64,7 @@ impl CostsOfDay {
         let prices = genesis.references.iter().map(|known| (known.locate, known.price)).collect();
         CostsOfDay {
             genesis: genesis.clone(),
-            roster: Roster::of_day(stored),
+            roster: Roster::of(stored.genesis()),
             prices,
             last: BTreeMap::new(),
             traded: BTreeMap::new(),

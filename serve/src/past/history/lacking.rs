@@ -34,8 +34,8 @@ pub struct Start {
 impl Start {
     /// Of the day `stored`, whose first event has this `time`.
     pub fn of(stored: &StoredGenesis, time: Nanos) -> Start {
-        let after = stored.link().and_then(|link| Day::of(&link.day.text()));
-        let oldest = stored.register().history.since().and_then(|day| Day::of(&day.name()));
+        let after = stored.genesis().link.and_then(|link| Day::of(&link.day.text()));
+        let oldest = stored.genesis().register.history.since().and_then(|day| Day::of(&day.name()));
         Start { time: time.0, after, oldest }
     }
 

@@ -135,7 +135,7 @@ impl Acts {
     /// Before the day's first event.
     pub fn new(stored: &StoredGenesis) -> Acts {
         Acts {
-            roster: Roster::of_day(stored),
+            roster: Roster::of(stored.genesis()),
             canceling: Vec::new(),
             recorder: Recorder::default(),
         }

@@ -80,7 +80,7 @@ impl Reading {
 
     /// The names that the day began with, and their history.
     pub fn register(&self) -> &Register {
-        self.first.register()
+        &self.genesis().register
     }
 
     /// The day's names after the last batch.

@@ -240,12 +240,12 @@ impl Days {
         let figures = tape.finish()?;
         mbo.finish()?;
         orders.finish()?;
-        ids::write([&public.path, &private.path], day, stored.register(), &costs.roster)?;
+        ids::write([&public.path, &private.path], day, &stored.genesis().register, &costs.roster)?;
         costs.write(&private.path)?;
         lacking::Start::of(&stored, times.0).write(&private.path)?;
         if let Some(closing) = actions::closing(&self.exchange.join(day)) {
             actions::write(&private.path, &closing.actions)?;
-            closes::write(&private.path, &closes::of(&closing.closing))?;
+            closes::write(&private.path, &closes::of(&closing))?;
         }
         summary::write(&public.path, &figures)?;
         index::write(&public.path)?;

@@ -50,13 +50,13 @@ impl Venue {
     /// The day of this name after `changes`; `None` if these are damaged.
     pub fn new(day: &str, stored: &StoredGenesis, changes: Changes) -> Option<Venue> {
         let genesis = stored.genesis().clone();
-        let steps = Steps::new(DayCode::new(day, genesis.incarnation), stored.identities().clone());
-        let mut roster = Roster::of_day(stored);
+        let steps = Steps::new(DayCode::new(day, genesis.incarnation), genesis.identities.clone());
+        let mut roster = Roster::of(&genesis);
         for deed in changes.deeds.as_chunks().0 {
             roster.apply(&Packed(*deed).open()?);
         }
         let is_over = changes.phase == b'C';
-        let renamed = stored.register().history.renamed_today().into_iter();
+        let renamed = genesis.register.history.renamed_today().into_iter();
         let renamed = renamed.map(|(_, [old, new])| (old, new)).collect();
         Some(Venue {
             day: day.replace('-', ""),

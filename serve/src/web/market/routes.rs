@@ -155,7 +155,7 @@ pub async fn symbols(
     State(data): State<MarketData>,
     _: Strict<NoParams>,
 ) -> Result<Fresh<Symbols>, Problem> {
-    let (genesis, register, states, changed, (day, seq)) = data.read(|records| {
+    let (genesis, states, changed, (day, seq)) = data.read(|records| {
         let all = records.market.symbols();
         let states: Vec<_> = (all.iter().zip(&records.roster().symbols))
             .map(|(of, listing)| {
@@ -169,7 +169,7 @@ pub async fn symbols(
             .collect();
         let changed =
             all.iter().map(|symbol| symbol.stated).fold(records.tally.announced, Seq::max);
-        (records.genesis().clone(), records.register().clone(), states, changed, stand(records))
+        (records.genesis().clone(), states, changed, stand(records))
     })?;
     let mut rest = genesis.tick_ranges.as_slice();
     let symbols = states.into_iter().zip(1u16..).map(|((spec, id, state, next_day), locate)| {
@@ -180,7 +180,7 @@ pub async fn symbols(
             from: range.from.into(),
             tick: crate::common::values::Money(range.tick.into()),
         };
-        let company = register.companies.get(&spec.symbol).cloned();
+        let company = genesis.register.companies.get(&spec.symbol).cloned();
         let width = genesis.trading.pauses.width_of(Locate(locate));
         let protection_percent = (spec.protection == SymbolSpec::DEFAULT_PROTECTION)
             .then(|| (f64::from(width.percent) / 10_000.0).to_string());

@@ -14,7 +14,7 @@ use rialto_control::status::Status;
 use rialto_exchange::act::{Limit, Outcome, Record};
 use rialto_exchange::closing::CorporateAction;
 use rialto_exchange::event::Barred;
-use rialto_exchange::genesis::{Genesis, Register};
+use rialto_exchange::genesis::Genesis;
 use rialto_exchange::roster::{Place, Roster};
 use rialto_store::data_dir;
 use serde::Deserialize;
@@ -117,7 +117,6 @@ struct Day {
     market: MarketState,
     unserved_ns: Option<u64>,
     roster: Arc<Roster>,
-    register: Arc<Register>,
     /// By locate - 1.
     symbols: Vec<Trading>,
     /// The level of the breaker that halts the market, unless an operator has halted it too.
@@ -160,7 +159,6 @@ impl Day {
             market: records.state(),
             unserved_ns: tally.knows_outages().then(|| tally.unserved_ns(now)),
             roster: records.roster().clone(),
-            register: records.register().clone(),
             symbols: symbols
                 .iter()
                 .map(|s| Trading {
@@ -296,7 +294,7 @@ impl Day {
                 let price = last.or(Some(listing.reference)).filter(|price| price.0 > 0);
                 json!({
                     "name": listing.spec.symbol.text(),
-                    "company": self.register.companies.get(&listing.spec.symbol),
+                    "company": self.genesis.register.companies.get(&listing.spec.symbol),
                     "state": match state {
                         b'H' => "halted",
                         b'P' => "cancels only",

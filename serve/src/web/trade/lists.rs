@@ -330,7 +330,6 @@ impl Trading {
             Owner {
                 account: account.name,
                 shown: records.roster().numbers.shown(account.name),
-                register: records.register().clone(),
                 firm,
                 services,
                 genesis,

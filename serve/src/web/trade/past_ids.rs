@@ -206,8 +206,8 @@ struct Scan {
 impl Scan {
     fn new(day: Day, stored: &StoredGenesis, services: Vec<User>) -> Scan {
         let code = DayCode::new(&day.to_string(), stored.genesis().incarnation);
-        let steps = Steps::new(code, stored.identities().clone());
-        Scan { roster: Roster::of_day(stored), steps, services }
+        let steps = Steps::new(code, stored.genesis().identities.clone());
+        Scan { roster: Roster::of(stored.genesis()), steps, services }
     }
 
     fn take(&mut self, at: (Seq, Nanos), event: &Event, found: &mut BTreeSet<ClOrdId>) {

@@ -67,7 +67,7 @@ fn export(a: &Arguments, data: &Path) -> anyhow::Result<ExitCode> {
         let view = DayView::open(&day.dir).with_context(what)?;
         let (genesis, _) =
             read_genesis(&mut view.log(LogIndex::Command).reader()?).with_context(what)?;
-        missing.extend(gap(&range, before, day, genesis.link()));
+        missing.extend(gap(&range, before, day, genesis.genesis().link));
         let date = date_of(&day.name);
         let Some(times) = range.times(date, genesis.genesis().midnight) else { break };
         let is_named = (range.dates.0..=range.dates.1).contains(&date);

@@ -75,7 +75,7 @@ impl<W: Write> Rows<W> {
         genesis: &StoredGenesis,
         (from, to): (Nanos, Nanos),
     ) -> anyhow::Result<()> {
-        let mut firm = Firm { name: self.firm, roster: Roster::of_day(genesis) };
+        let mut firm = Firm { name: self.firm, roster: Roster::of(genesis.genesis()) };
         let mut tracker = Tracker::new(name, genesis);
         let mut events = view.log(LogIndex::Event).reader()?;
         let mut cause =

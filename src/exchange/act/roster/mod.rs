@@ -9,7 +9,7 @@ mod judge;
 
 use super::*;
 use crate::book::ticks::Ladder;
-use crate::day::genesis::{BandWidth, Genesis, SessionSpec, StoredGenesis, SymbolSpec, ladders};
+use crate::day::genesis::{BandWidth, Genesis, SessionSpec, SymbolSpec, ladders};
 use crate::day::rules::Rules;
 use crate::state::names::Names;
 use rialto_base::types::*;
@@ -262,21 +262,10 @@ impl Roster {
         }
         genesis.sessions.iter().for_each(|&spec| roster.add_session(spec));
         admin.standing.iter().for_each(|record| roster.apply(&record.deed));
-        roster.numbered(&AccountNumbers::default())
-    }
-
-    /// The same with the numbers of the day's register, and the renames, delistings and holds that wait in it.
-    pub fn of_day(stored: &StoredGenesis) -> Roster {
-        let mut roster = Roster::of(stored.genesis()).numbered(&stored.register().numbers);
-        stored.register().inherited_deeds().for_each(|deed| roster.apply(&deed));
+        roster.numbers = genesis.register.numbers.clone();
+        roster.numbers.reserve(roster.room[ACCOUNTS] - roster.accounts.len());
+        genesis.register.inherited_deeds().for_each(|deed| roster.apply(&deed));
         roster
-    }
-
-    /// With these account numbers, and room for those that acts add. Allocates.
-    pub fn numbered(mut self, numbers: &AccountNumbers) -> Roster {
-        self.numbers = numbers.clone();
-        self.numbers.reserve(self.room[ACCOUNTS] - self.accounts.len());
-        self
     }
 
     /// What people call the account in this slot: its number, or else its name. O(log accounts).

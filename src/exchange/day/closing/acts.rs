@@ -3,7 +3,7 @@
 //! Consumes the standing deeds and the journal of a day; produces the lines `act` of its closing file. So the file grows
 //! with the number of changed values, not with the number of days. Must not know the next configuration.
 
-use super::{hex, read_hex};
+use super::codec::{hex, read_hex};
 use crate::Exchange;
 use crate::act::roster::{Place, Roster};
 use crate::act::*;

@@ -3,7 +3,8 @@
 //! Consumes balances and prices at the close; produces an [`Adjustment`] for each holder. Whatever is rounded is rounded
 //! in the holder's favour. Must not know the next day.
 
-use super::{Closing, read_money};
+use super::Closing;
+use super::codec::read_money;
 use crate::act::Limit;
 use crate::act::roster::{Listing, Roster};
 use crate::day::genesis::TOTAL_MAX;

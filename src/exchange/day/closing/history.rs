@@ -1,6 +1,5 @@
 //! The history of names as lines of the closing file. Layout: `exchange.md`, Closing balances.
 
-use super::ClosingError;
 use crate::day::genesis::{
     CompanyId, FormerName, KnownAccount, ListingRow, NameHistory, RenamedFirm, Ticker,
 };
@@ -31,20 +30,14 @@ pub(super) fn lines(history: &NameHistory) -> String {
     lines
 }
 
-/// Reads those lines from the `text` of a whole file.
-pub(super) fn read(text: &str) -> Result<NameHistory, ClosingError> {
-    let mut history = NameHistory::default();
-    for (number, line) in (1..).zip(text.lines()) {
-        take(&mut history, line).ok_or(ClosingError::Line(number))?;
-    }
-    Ok(history)
-}
-
-/// `None` for one of these lines that cannot be read.
-fn take(history: &mut NameHistory, line: &str) -> Option<()> {
-    let mut fields = line.split('\t');
+/// Takes the `fields` of a line, and passes over a `kind` that is not one of these. `None` if they cannot be read.
+pub(super) fn take<'a>(
+    history: &mut NameHistory,
+    kind: &str,
+    mut fields: impl Iterator<Item = &'a str>,
+) -> Option<()> {
     let mut next = || fields.next();
-    match next()? {
+    match kind {
         "day" => history.day = DayCode::of_name(next()?),
         "ticker" => history.tickers.push(Ticker {
             company: CompanyId(next()?.parse().ok()?),

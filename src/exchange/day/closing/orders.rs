@@ -3,7 +3,8 @@
 //! Consumes the exchange at its close; produces the lines `order` of the closing file. Sessions stand there by name, because
 //! the next day may number them otherwise. Must not know the next configuration.
 
-use super::{CorporateAction, hex, read_hex};
+use super::CorporateAction;
+use super::codec::{hex, read_hex};
 use crate::Exchange;
 use crate::act::{Deed, Limit, Target};
 use crate::command::{Conditions, Enter};
@@ -35,7 +36,7 @@ pub(super) fn repriced(exchange: &Exchange) -> BTreeSet<Symbol> {
         }
         _ => None,
     });
-    repriced.chain(exchange.stored_genesis().register().repriced.iter().copied()).collect()
+    repriced.chain(exchange.genesis().register.repriced.iter().copied()).collect()
 }
 
 /// True when [`repriced`] goes into the register, because the day may begin again on its own date.

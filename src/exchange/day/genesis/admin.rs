@@ -2,7 +2,7 @@
 //!
 //! It stands behind the lists of Genesis, unless it and all that follows is empty. Layout: `acts.md`.
 
-use super::stored::Reader;
+use super::codec::Reader;
 use super::*;
 use crate::act::record::Record;
 use bytes::BufMut;

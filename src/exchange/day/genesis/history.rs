@@ -3,7 +3,7 @@
 //! A company and an account each have a lasting id. An account's id is its letters. Tickers and account numbers are names for a
 //! time. `apply` does not read this part. Must not know a configuration: `rialto_node::day` continues it from day to day.
 
-use super::stored::Reader;
+use super::codec::Reader;
 use super::{Genesis, GenesisError};
 use crate::act::deeds::FirmName;
 use crate::orders::identity::DayCode;
@@ -12,7 +12,7 @@ use rialto_base::types::*;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The first byte of the history. The link to the day before, which follows it, begins with a digit or a blank.
-pub(super) const MARK: u8 = 0xFE;
+const MARK: u8 = 0xFE;
 /// The first byte of [`NameHistory::renamed_firms`], which follows the rest of the history unless it is empty.
 const FIRMS_MARK: u8 = 0xF6;
 
@@ -206,10 +206,14 @@ impl NameHistory {
         })
     }
 
+    /// An empty one is left out.
     pub(super) fn encode(&self, w: &mut Vec<u8>) {
         fn put_day(w: &mut Vec<u8>, day: DayCode) {
             w.put_u32_le(day.date);
             w.put_u8(day.incarnation);
+        }
+        if *self == NameHistory::default() {
+            return;
         }
         w.put_u8(MARK);
         put_day(w, self.day);
@@ -249,7 +253,9 @@ impl NameHistory {
         fn day(r: &mut Reader<'_>) -> Result<DayCode, GenesisError> {
             Ok(DayCode { date: r.u32()?, incarnation: r.field()? })
         }
-        r.take::<1>()?;
+        if !r.take_mark(MARK) {
+            return Ok(NameHistory::default());
+        }
         let mut history = NameHistory { day: day(r)?, ..NameHistory::default() };
         for _ in 0..r.u32()? {
             let company = CompanyId(r.u32()?);

@@ -1,6 +1,6 @@
 //! The part of Genesis with the names that people use. Layout: `acts.md`, The register.
 
-use super::stored::Reader;
+use super::codec::Reader;
 use super::{GenesisError, NameHistory};
 use crate::act::deeds::Deed;
 use bytes::BufMut;
@@ -11,12 +11,12 @@ use std::collections::{BTreeMap, BTreeSet};
 pub const COMPANY_BYTES_MAX: usize = 120;
 
 /// The first byte of a register. The link to the day before, which follows it, begins with a digit or a blank.
-pub(super) const MARK: u8 = 0xFF;
+const MARK: u8 = 0xFF;
 
 /// The first byte of the list [`Register::waiting`]. It follows the history.
-pub(super) const WAITING_MARK: u8 = 0xFB;
+const WAITING_MARK: u8 = 0xFB;
 /// The first bytes of [`Register::held`] and of [`Register::repriced`], which follow that list.
-pub(super) const SET_MARKS: [u8; 2] = [0xFA, 0xF9];
+const SET_MARKS: [u8; 2] = [0xFA, 0xF9];
 
 /// Account numbers, companies, and what acts have made of the configuration's symbols. Empty before core version 4.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -41,7 +41,11 @@ pub struct Register {
 }
 
 impl Register {
+    /// An empty one is left out.
     pub(super) fn encode(&self, w: &mut Vec<u8>) {
+        if *self == Register::default() {
+            return;
+        }
         w.put_u8(MARK);
         w.put_u32_le(self.numbers.all().len() as u32);
         self.numbers
@@ -56,9 +60,7 @@ impl Register {
         }
         w.put_u16_le(self.renamed.len() as u16);
         self.renamed.iter().for_each(|(old, new)| w.extend(old.0.iter().chain(&new.0)));
-        if self.history != NameHistory::default() {
-            self.history.encode(w);
-        }
+        self.history.encode(w);
         if !self.waiting.is_empty() {
             w.put_u8(WAITING_MARK);
             w.put_u16_le(self.waiting.len() as u16);
@@ -76,23 +78,53 @@ impl Register {
         }
     }
 
-    /// Reads the sets that begin with [`SET_MARKS`], as far as they are there.
-    pub(super) fn decode_sets(&mut self, r: &mut Reader<'_>) -> Result<(), GenesisError> {
-        for (mark, symbols) in SET_MARKS.into_iter().zip([&mut self.held, &mut self.repriced]) {
-            if r.take_mark(mark) {
-                *symbols = (0..r.u16()?).map(|_| r.field()).collect::<Result<_, _>>()?;
+    /// Reads the parts that are there, and that `core_version` has.
+    pub(super) fn decode(r: &mut Reader<'_>, core_version: u16) -> Result<Register, GenesisError> {
+        type Read<T> = Result<T, GenesisError>;
+        let mut register = Register::default();
+        if r.take_mark(MARK) {
+            register.numbers =
+                (0..r.u32()?).map(|_| Ok((r.field()?, r.field()?))).collect::<Read<_>>()?;
+            for _ in 0..r.u16()? {
+                let (symbol, [length]) = (r.field()?, r.take()?);
+                let text = (0..length).map(|_| r.field()).collect::<Read<Vec<u8>>>()?;
+                register.companies.insert(symbol, String::from_utf8_lossy(&text).into_owned());
+            }
+            register.renamed =
+                (0..r.u16()?).map(|_| Ok((r.field()?, r.field()?))).collect::<Read<_>>()?;
+        }
+        if core_version > 4 {
+            register.history = NameHistory::decode(r)?;
+        }
+        if core_version > 5 {
+            if r.take_mark(WAITING_MARK) {
+                for _ in 0..r.u16()? {
+                    register.waiting.insert(r.field()?, (r.field()?, Price(r.u32()?)));
+                }
+            }
+            for (mark, symbols) in
+                SET_MARKS.into_iter().zip([&mut register.held, &mut register.repriced])
+            {
+                if r.take_mark(mark) {
+                    *symbols = (0..r.u16()?).map(|_| r.field()).collect::<Read<_>>()?;
+                }
             }
         }
-        Ok(())
+        Ok(register)
     }
 
-    /// Reads the list that begins with [`WAITING_MARK`].
-    pub(super) fn decode_waiting(&mut self, r: &mut Reader<'_>) -> Result<(), GenesisError> {
-        r.take::<1>()?;
-        for _ in 0..r.u16()? {
-            self.waiting.insert(r.field()?, (r.field()?, Price(r.u32()?)));
+    /// The oldest core version that can store it.
+    pub(crate) fn core_version_min(&self) -> u16 {
+        let Register { history, waiting, held, repriced, .. } = self;
+        if waiting.len() + held.len() + repriced.len() + history.renamed_firms.len() > 0 {
+            6
+        } else if *history != NameHistory::default() {
+            5
+        } else if *self != Register::default() {
+            4
+        } else {
+            1
         }
-        Ok(())
     }
 
     /// [`Register::waiting`] as the deeds that have asked for it.
@@ -106,19 +138,5 @@ impl Register {
     /// [`Register::waiting_deeds`], and a hold for each of [`Register::held`].
     pub fn inherited_deeds(&self) -> impl Iterator<Item = Deed> {
         self.waiting_deeds().chain(self.held.iter().map(|&symbol| Deed::Hold { symbol }))
-    }
-
-    pub(super) fn decode(r: &mut Reader<'_>) -> Result<Register, GenesisError> {
-        type Read<T> = Result<T, GenesisError>;
-        r.take::<1>()?;
-        let numbers = (0..r.u32()?).map(|_| Ok((r.field()?, r.field()?))).collect::<Read<_>>()?;
-        let mut companies = BTreeMap::new();
-        for _ in 0..r.u16()? {
-            let (symbol, [length]) = (r.field()?, r.take()?);
-            let text = (0..length).map(|_| r.field()).collect::<Read<Vec<u8>>>()?;
-            companies.insert(symbol, String::from_utf8_lossy(&text).into_owned());
-        }
-        let renamed = (0..r.u16()?).map(|_| Ok((r.field()?, r.field()?))).collect::<Read<_>>()?;
-        Ok(Register { numbers, companies, renamed, ..Register::default() })
     }
 }

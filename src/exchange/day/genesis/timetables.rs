@@ -1,13 +1,13 @@
 //! The symbols that trade only in auctions, and the times of those auctions on one day.
 
 use super::GenesisError;
-use super::stored::Reader;
+use super::codec::Reader;
 use bytes::BufMut;
 use rialto_base::types::*;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The first byte of this part of Genesis.
-pub(super) const MARK: u8 = 0xF7;
+const MARK: u8 = 0xF7;
 
 /// The timetable of each symbol that has one. The default has none. From core version 6 on.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -41,8 +41,18 @@ impl Timetables {
         self.0.is_empty()
     }
 
+    /// With `midnight` in the place of each earlier time. A trial day that begins again after midnight counts its times from
+    /// that midnight, and earlier auctions are over in any case.
+    pub fn not_before(&self, midnight: Nanos) -> Timetables {
+        let mut moved = Timetables::default();
+        for (locate, times) in self.all() {
+            moved.set(locate, times.iter().map(|time| midnight.max(*time)));
+        }
+        moved
+    }
+
     /// Whether they fit a day with these values.
-    pub(super) fn check(&self, genesis: &super::Genesis) -> Result<(), GenesisError> {
+    pub(crate) fn check(&self, genesis: &super::Genesis) -> Result<(), GenesisError> {
         let day = genesis.midnight..Nanos(1 << 62);
         for (locate, times) in self.all() {
             let fault = match () {
@@ -60,7 +70,11 @@ impl Timetables {
         Ok(())
     }
 
+    /// Without any, the part is left out.
     pub(super) fn encode(&self, w: &mut Vec<u8>) {
+        if self.is_empty() {
+            return;
+        }
         w.put_u8(MARK);
         w.put_u16_le(self.0.len() as u16);
         for (locate, times) in self.all() {
@@ -70,11 +84,10 @@ impl Timetables {
         }
     }
 
-    /// Reads the part that begins with [`MARK`].
     pub(super) fn decode(r: &mut Reader<'_>) -> Result<Timetables, GenesisError> {
-        r.take::<1>()?;
         let mut timetables = Timetables::default();
-        for _ in 0..r.u16()? {
+        let symbols = if r.take_mark(MARK) { r.u16()? } else { 0 };
+        for _ in 0..symbols {
             let locate = r.field()?;
             timetables
                 .set(locate, (0..r.u16()?).map(|_| r.field()).collect::<Result<Vec<_>, _>>()?);

@@ -1,8 +1,6 @@
 //! The part of Genesis that says which rules of `trading.md` a day has.
-//!
-//! It stands at the very end of Genesis, and only if it is not empty.
 
-use super::stored::Reader;
+use super::codec::Reader;
 use super::*;
 use crate::act::deeds::WHOLE;
 use crate::layout::put;

@@ -96,7 +96,7 @@ fn another_day_is_refused() {
     let exchange = exchange();
     let mut other = exchange.genesis().clone();
     other.day_of_year += 1;
-    let other = StoredGenesis::new(&other).unwrap();
+    let other = StoredGenesis::new(other).unwrap();
     let result = Exchange::restore(&other, &saved(&exchange));
     assert_eq!(result.err(), Some(RestoreError::OtherDay));
 }

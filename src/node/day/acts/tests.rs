@@ -6,13 +6,13 @@ mod names;
 mod references;
 
 use super::super::genesis::as_of_day;
-use super::super::names::{DayChange, first_register, next_day};
+use super::super::names::{DayChange, first_day, next_day};
 use super::*;
 use crate::day::{carry::carry, changes};
 use rialto_base::testing::MustReplace;
 use rialto_exchange::Exchange;
 use rialto_exchange::act::{Act, Allow, Bounds, Outcome, SERVICES_KEY_NUMBER, Why};
-use rialto_exchange::closing::Handover;
+use rialto_exchange::closing::Closing;
 use rialto_exchange::command::Command;
 use rialto_exchange::event::Event;
 use rialto_exchange::identity::DayCode;
@@ -85,17 +85,18 @@ struct Day {
     notes: ActNotes,
 }
 
+fn fresh(config: &Config) -> Genesis {
+    config.genesis(Nanos(0), b'A', 1)
+}
+
 impl Day {
     fn first(text: &str) -> Day {
-        let config = config(text);
-        let genesis = config.genesis(Nanos(0), b'A', 1);
-        let register = first_register(&config, &genesis, DayCode::of_name("2026-12-01"));
-        Day::of(&genesis, register, ActNotes::default())
+        let genesis = first_day(&config(text), DayCode::of_name("2026-12-01"), fresh);
+        Day::of(genesis, ActNotes::default())
     }
 
-    fn of(genesis: &Genesis, register: Register, notes: ActNotes) -> Day {
-        let stored =
-            StoredGenesis::continuing(genesis, Default::default(), register, None).unwrap();
+    fn of(genesis: Genesis, notes: ActNotes) -> Day {
+        let stored = StoredGenesis::new(genesis).unwrap();
         let mut exchange = Exchange::of_day(&stored).unwrap();
         exchange.apply(
             Seq(1),
@@ -131,9 +132,9 @@ impl Day {
     }
 
     /// As the next day reads it.
-    fn closing(&self) -> Handover {
-        let closing = Handover::of(&self.exchange, Seq(self.seq));
-        assert_eq!(Handover::decode(&closing.encode()).as_ref(), Ok(&closing));
+    fn closing(&self) -> Closing {
+        let closing = Closing::of(&self.exchange, Seq(self.seq));
+        assert_eq!(Closing::decode(&closing.encode()).as_ref(), Ok(&closing));
         closing
     }
 
@@ -145,12 +146,10 @@ impl Day {
         let (config, mut notes, left) = (config(text), ActNotes::default(), self.closing());
         let closed = left.register.history.day.max(DayCode::of_name("2026-12-01"));
         let days = DayChange { closed, next: DayCode { date: closed.date + 1, ..closed } };
-        let fresh = |config: &Config| config.genesis(Nanos(0), b'A', 1);
-        let (genesis, register) = next_day(&config, left, days, fresh, &mut notes)?;
-        let day = Day::of(&genesis, register, notes);
-        let named = as_of_day(&config, day.exchange.stored_genesis());
+        let genesis = next_day(&config, left, days, fresh, &mut notes)?;
+        let named = as_of_day(&config, &genesis);
         assert_eq!(changes::since(&genesis, &named), [""; 0], "acts are no changes");
-        Ok(day)
+        Ok(Day::of(genesis, notes))
     }
 
     fn roster(&self) -> &Roster {
@@ -306,7 +305,7 @@ fn an_edit_of_one_value_ends_the_act_about_that_value() {
         assert_eq!(values("rate = 700", "rate = 800"), ([11, 12, 0, 20_0000, 1], 1));
         assert_eq!(values("percent = 10", "percent = 5"), ([11, 12, 13, 5_0000, 1], 1));
         assert_eq!(values("key = \"01", "key = \"02"), ([11, 12, 13, 20_0000, 0], 1));
-        let verified = day.next(&TEXT.must_replace("verified = false", "")).closing().closing.acts;
+        let verified = day.next(&TEXT.must_replace("verified = false", "")).closing().acts;
         let is_verify = |act: &&Lasting| matches!(act.record.deed, Deed::Verify { .. });
         assert_eq!(verified.iter().find(is_verify).unwrap().record.acted.by, name("ANNA"));
     }
@@ -508,8 +507,8 @@ fn the_holdings_of_a_delisted_symbol_may_leave_the_tables_without_a_warning() {
     let delisted =
         Day::first(&before).act(&[Deed::Delist { symbol: name("ALPH"), per_share: Price(1) }]);
     let ignored = |day: &Day, text: &str| {
-        let (config, stored) = (config(text), day.exchange.stored_genesis());
-        crate::day::ignored::of_day(&as_of_day(&config, stored), stored).len()
+        let (config, genesis) = (config(text), day.exchange.genesis());
+        crate::day::ignored::of_day(&as_of_day(&config, genesis), genesis).len()
     };
     for day in [delisted.next(&after), delisted.next(&before), delisted.next(&before).next(&after)]
     {

@@ -7,8 +7,8 @@ use super::{genesis_beside, list};
 use rialto_base::types::*;
 use rialto_control::config::Config;
 use rialto_exchange::act::{Deed, Limit, Prevention, Target};
-use rialto_exchange::genesis::{Auctions, Genesis, StoredGenesis, SymbolSpec};
-use std::collections::{BTreeMap, BTreeSet};
+use rialto_exchange::genesis::{Auctions, Genesis, SymbolSpec};
+use std::collections::BTreeMap;
 
 /// Whom a rule is for.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -21,37 +21,13 @@ enum Subject {
 /// The value of each rule as a configuration would have it, by key and subject.
 type Rules = BTreeMap<(&'static str, Subject), String>;
 
-/// The rules that a Genesis holds outside its fields.
-struct FirmRules<'a> {
-    has_fair_use: bool,
-    binding: BTreeSet<Alpha<4>>,
-    is_by_account: &'a dyn Fn(u16) -> bool,
-}
-
 /// A line for each rule that changes, such as `protection of ALPH, BETA: 5.00 -> 1.00`. Firms and symbols that only one side has are
 /// left out. Copies the configured accounts.
-pub(crate) fn after(stored: &StoredGenesis, config: &Config) -> Vec<String> {
+pub(crate) fn after(day: &Genesis, config: &Config) -> Vec<String> {
     if config.is_partial() {
         return Vec::new();
     }
-    let (day, next) = (stored.genesis(), &genesis_beside(stored.genesis(), config));
-    let firm = |of: &Genesis, at: u16| of.firms[usize::from(at)];
-    let before = rules(
-        day,
-        FirmRules {
-            has_fair_use: stored.has_fair_use(),
-            binding: stored.binding_prevention().iter().map(|&at| firm(day, at)).collect(),
-            is_by_account: &|at| stored.prevention_by_account().binary_search(&at).is_ok(),
-        },
-    );
-    let after = rules(
-        next,
-        FirmRules {
-            has_fair_use: config.fair_use,
-            binding: config.binding_prevention.iter().copied().collect(),
-            is_by_account: &|at| config.prevention.is_by_account(Some(firm(next, at))),
-        },
-    );
+    let (before, after) = (rules(day), rules(&genesis_beside(day, config)));
     let mut changes = BTreeMap::<_, Vec<Subject>>::new();
     for (rule @ &(key, subject), old) in &before {
         if let Some(new) = after.get(rule).filter(|new| *new != old) {
@@ -70,7 +46,7 @@ pub(crate) fn after(stored: &StoredGenesis, config: &Config) -> Vec<String> {
     changes.into_iter().map(line).collect()
 }
 
-fn rules(genesis: &Genesis, of_firms: FirmRules<'_>) -> Rules {
+fn rules(genesis: &Genesis) -> Rules {
     let mut rules = Rules::new();
     let mut set = |key, subject, value: String| _ = rules.insert((key, subject), value);
     let (mut matches_max, mut short_test, mut modes) = (0, 0, BTreeMap::new());
@@ -90,16 +66,20 @@ fn rules(genesis: &Genesis, of_firms: FirmRules<'_>) -> Rules {
     let auctions = trading.auctions.unwrap_or(Auctions::DEFAULT);
     set("venue.matches_max", Subject::Market, matches_max.to_string());
     set("venue.short_test_percent", Subject::Market, percent(short_test));
-    set("capacity.fair_use", Subject::Market, of_firms.has_fair_use.to_string());
+    set("capacity.fair_use", Subject::Market, genesis.has_fair_use.to_string());
     set("auctions.reopening_seconds", Subject::Market, auctions.reopening_seconds.to_string());
 
     for (at, &name) in (0..).zip(&genesis.firms) {
         let firm = Subject::Firm(name);
         let mode = modes.get(&name).unwrap_or(&Prevention::None);
-        let scope = if (of_firms.is_by_account)(at) { "account" } else { "firm" };
+        let scope = if genesis.prevention_by_account.binary_search(&at).is_ok() {
+            "account"
+        } else {
+            "firm"
+        };
         set("self_match", firm, format!("{:?}", mode.text()));
         set("self_match_scope", firm, format!("{scope:?}"));
-        set("self_match_binding", firm, of_firms.binding.contains(&name).to_string());
+        set("self_match_binding", firm, genesis.binding_prevention.contains(&at).to_string());
     }
     for (locate, spec) in (1..).map(Locate).zip(&genesis.symbols) {
         let symbol = Subject::Symbol(spec.symbol);
@@ -150,10 +130,10 @@ mod tests {
         Config::parse("x.toml".as_ref(), text).unwrap()
     }
 
-    fn day(config: &Config) -> StoredGenesis {
-        let stored = StoredGenesis::new(&config.genesis(Nanos(0), b'A', 1)).unwrap();
-        let stored = stored.with_fair_use(config.fair_use);
-        stored.with_prevention_by_account(|firm| config.prevention.is_by_account(firm))
+    fn day(config: &Config) -> Genesis {
+        let mut genesis = config.genesis(Nanos(0), b'A', 1);
+        config.set_firm_rules(&mut genesis);
+        genesis
     }
 
     #[test]

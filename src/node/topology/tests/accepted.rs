@@ -87,7 +87,7 @@ fn text(pages: &str, symbols: &[String], accounts: &[String]) -> String {
 
 /// The exchange of a day, as it is built from the log and again from a snapshot.
 fn begin(genesis: &Genesis) -> Exchange {
-    let stored = StoredGenesis::new(genesis).expect("a sound day");
+    let stored = StoredGenesis::new(genesis.clone()).expect("a sound day");
     let mut reader = GenesisReader::default();
     let read = stored.payloads(1 << 20).filter_map(|payload| reader.push(payload).unwrap()).last();
     assert_eq!(read.as_ref(), Some(&stored));

@@ -206,7 +206,7 @@ fn the_closing_balances_name_the_command_that_ended_the_day() {
     let commands = world.venue().day.log(LogIndex::Command);
     let replayed = crate::day::closing::replayed(commands, commands.reader().unwrap(), None);
     let (applier, last) = replayed.unwrap();
-    assert_eq!(rialto_exchange::closing::Handover::of(applier.exchange(), last), closing);
+    assert_eq!(rialto_exchange::closing::Closing::of(applier.exchange(), last), closing);
 }
 
 #[test]

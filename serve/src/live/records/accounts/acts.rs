@@ -5,7 +5,6 @@ use super::{Account, Accounts, Ledger};
 use rialto_base::types::*;
 use rialto_exchange::act::{Deed, ShortTest, Target};
 use rialto_exchange::event::EntrySwitched;
-use rialto_exchange::genesis::Register;
 use std::sync::Arc;
 
 impl Accounts {
@@ -61,13 +60,6 @@ impl Accounts {
         {
             self.follow_roster(&Deed::ShortTest { symbol, test, locate });
         }
-    }
-
-    /// Before the first event.
-    pub(in crate::live::records) fn follow_register(&mut self, register: &Register) {
-        let roster = Arc::make_mut(&mut self.roster);
-        roster.numbers = register.numbers.clone();
-        register.inherited_deeds().for_each(|deed| roster.apply(&deed));
     }
 
     /// Applies a deed to the roster, and begins to watch what it adds.

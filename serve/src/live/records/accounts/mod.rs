@@ -23,7 +23,6 @@ use rialto_base::types::*;
 use rialto_exchange::act::Record;
 use rialto_exchange::event::*;
 use rialto_exchange::genesis::{Genesis, SymbolSpec};
-use rialto_exchange::identity::Identities;
 use rialto_exchange::roster::Roster;
 use rialto_replay::tracker::{Preface, Step, Steps};
 use serde::{Deserialize, Serialize};
@@ -127,7 +126,7 @@ impl Accounts {
             by_client: BTreeMap::new(),
             carried: BTreeMap::new(),
             carried_texts: BTreeMap::new(),
-            steps: Steps::new(DayCode::new(day, genesis.incarnation), Identities::default()),
+            steps: Steps::new(DayCode::new(day, genesis.incarnation), genesis.identities.clone()),
         };
         for (slot, spec) in (0..).map(AccountSlot).zip(&genesis.accounts) {
             accounts.watch_account(slot, || Ledger::new(spec.cash, &spec.positions));
@@ -176,11 +175,6 @@ impl Accounts {
     /// The part that all order ids of the day share.
     pub fn day(&self) -> DayCode {
         self.steps.day
-    }
-
-    /// Those of the day's carried orders, also of accounts that are not watched.
-    pub fn identities(&self) -> &Identities {
-        &self.steps.identities
     }
 
     /// The order with which the account `name` has continued an earlier day's chain today. `id`: the chain's first id, or

@@ -41,11 +41,7 @@ fn genesis() -> Genesis {
         firms: vec![alpha("ALFA"), alpha("BRVO")],
         accounts: vec![account("A1", 0), account("B1", 1)],
         sessions: vec![session("ALFA01", 0), session("ALFA02", 0), session("BRVO01", 1)],
-        tick_ranges: Vec::new(),
-        references: Vec::new(),
-        openings: Vec::new(),
-        admin: Default::default(),
-        trading: Default::default(),
+        ..Genesis::empty()
     }
 }
 

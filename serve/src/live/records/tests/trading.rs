@@ -313,8 +313,7 @@ fn an_order_keeps_its_identity_over_replaces_and_nights() {
         let mut day = Day::of_all_kinds(seed, carried);
         day.end();
         let stored =
-            StoredGenesis::continuing(day.exchange.genesis(), identities, Default::default(), None)
-                .unwrap();
+            StoredGenesis::new(Genesis { identities, ..day.exchange.genesis().clone() }).unwrap();
         let (mut tracker, mut carryover) =
             (Tracker::new(name, &stored), Carryover::new(name, &stored));
         // First id and executed shares by reference, from the events alone.

@@ -6,7 +6,7 @@ use crate::past::history::{History, actions};
 use crate::web::http::Problem;
 use rialto_base::types::*;
 use rialto_exchange::act::FirmName;
-use rialto_exchange::genesis::{Genesis, Register};
+use rialto_exchange::genesis::Genesis;
 use rialto_exchange::identity::DayCode;
 use std::path::Path;
 use std::sync::Arc;
@@ -30,16 +30,14 @@ pub struct Owner {
     pub firm: String,
     /// Users of the services' sessions.
     pub services: Vec<User>,
-    /// Of today. An order's id has the slot of its session, which files of release 0.2.0 lack.
+    /// Of today. It has the account's former numbers, and an order's id has the slot of its session, which files of release 0.2.0 lack.
     pub genesis: Arc<Genesis>,
-    /// Of today. It has the account's former numbers.
-    pub register: Arc<Register>,
 }
 
 impl Owner {
     /// [`History::lacking`], unless the account is newer than the days that are lacking. Blocks.
     pub fn lacking(&self, history: &History, today: Day) -> Result<Option<Lacking>, Problem> {
-        let names = &self.register.history;
+        let names = &self.genesis.register.history;
         let opened = match names.accounts.get(&self.account) {
             // An account of the history's first day may be older.
             Some(known) => {
@@ -53,14 +51,14 @@ impl Owner {
     /// `None` = the account or its firm did not exist on `day`. `exchange`: the exchange's data directory.
     pub(super) fn called_on(&self, day: Day, exchange: &Path) -> Option<Called> {
         let (firm, code) = (FirmName::new(&self.firm)?, DayCode::of_name(&day.to_string()));
-        let firm = self.register.history.firm_on(firm, code)?;
+        let firm = self.genesis.register.history.firm_on(firm, code)?;
         Some(Called { account: self.name_on(day, exchange)?, firm })
     }
 
     /// What the column `account` has for it on `day`; `None` = it did not exist. For a day that is older than the history of
     /// names it reads that day's closing file in `exchange`. Without that file, it takes the oldest number that is known.
     fn name_on(&self, day: Day, exchange: &Path) -> Option<AccountNumber> {
-        let (history, name) = (&self.register.history, day.to_string());
+        let (history, name) = (&self.genesis.register.history, day.to_string());
         let day = DayCode::of_name(&name);
         let mut former = history.former_names.iter().filter(|of| of.account == self.account);
         let shown = former.find(|of| day < of.until).map_or(self.shown, |of| of.number);

@@ -37,7 +37,7 @@ fn stored() -> (Pair, tempfile::TempDir) {
 }
 
 fn write(dir: &Path, day: &str, genesis: &Genesis, log: &[(Seq, Nanos, Event)]) {
-    let stored = StoredGenesis::new(genesis).unwrap();
+    let stored = StoredGenesis::new(genesis.clone()).unwrap();
     let mut orders = Orders::create(dir, day, &stored).unwrap();
     let mut costs = CostsOfDay::new(&stored);
     for (seq, time, event) in log {
@@ -93,7 +93,7 @@ fn of_genesis(
     genesis: std::sync::Arc<rialto_exchange::genesis::Genesis>,
 ) -> Owner {
     let shown = AccountNumbers::default().shown(account);
-    Owner { account, shown, firm, services: Vec::new(), genesis, register: Default::default() }
+    Owner { account, shown, firm, services: Vec::new(), genesis }
 }
 
 fn day() -> Day {

@@ -8,17 +8,23 @@ impl Day {
         self.again_after(self.closing(), text)
     }
 
-    fn again_after(&self, left: Handover, text: &str) -> Day {
-        let (stored, mut notes) = (self.exchange.stored_genesis(), ActNotes::default());
+    fn again_after(&self, left: Closing, text: &str) -> Day {
+        let (own, mut notes) = (self.exchange.genesis(), ActNotes::default());
         let config = config(text);
         let closed = left.register.history.day;
         let next = DayCode { incarnation: closed.incarnation + 1, ..closed };
-        let fresh = |config: &Config| config.genesis(Nanos(0), b'A', 1);
-        let day = (stored, left);
-        let config = as_of_day(&config, stored).with_market_of(stored);
-        let (genesis, register) =
+        let day = (own, left);
+        let config = as_of_day(&config, own).with_market_of(own);
+        let genesis =
             same_day(&config, day, DayChange { closed, next }, fresh, &mut notes).unwrap();
-        Day::of(&genesis, register, notes)
+        Day::of(genesis, notes)
+    }
+
+    /// Its Genesis without the history of names, which has dates and incarnations.
+    fn undated(&self) -> Genesis {
+        let mut genesis = self.exchange.genesis().clone();
+        genesis.register.history = Default::default();
+        genesis
     }
 }
 
@@ -39,7 +45,7 @@ fn day_with_acts() -> Day {
 #[test]
 fn with_unchanged_tables_it_has_the_genesis_that_they_give() {
     let day = day_with_acts();
-    assert_eq!(day.again(TEXT).exchange.genesis(), day.next(TEXT).exchange.genesis());
+    assert_eq!(day.again(TEXT).undated(), day.next(TEXT).undated());
 }
 
 #[test]
@@ -65,8 +71,6 @@ fn no_edit_of_the_tables_changes_it() {
         assert!(TEXT.contains(old), "{old}");
         let edited = day.again(&TEXT.replace(old, new));
         assert_eq!(edited.exchange.genesis(), unedited.exchange.genesis(), "{new}");
-        let registers = [&edited, &unedited].map(|day| day.exchange.stored_genesis().register());
-        assert_eq!(registers[0], registers[1], "{new}");
     }
 }
 
@@ -76,7 +80,7 @@ fn the_edits_apply_on_the_next_day() {
     let day = day_with_acts();
     let [direct, later] = [day.next(&text), day.again(&text).next(&text)];
     assert!(later.roster().locate(name("NEWW")).is_some());
-    assert_eq!(later.exchange.genesis(), direct.exchange.genesis());
+    assert_eq!(later.undated(), direct.undated());
 }
 
 /// The row keeps the old ticker, and must go on meaning the renamed company.
@@ -102,15 +106,15 @@ fn a_rename_and_a_delisting_wait_for_its_new_end() {
     assert_eq!(again.holdings("A1"), day.holdings("A1"));
     let [direct, later] = [day.next(TEXT), again.next(TEXT)];
     assert!(later.roster().locate(name("ALFX")).is_some() && later.roster().locate(beta).is_none());
-    assert_eq!(later.exchange.genesis(), direct.exchange.genesis());
-    assert!(later.exchange.stored_genesis().register().waiting.is_empty());
+    assert_eq!(later.undated(), direct.undated());
+    assert!(later.exchange.genesis().register.waiting.is_empty());
 }
 
 #[test]
 fn a_split_that_waits_pays_its_fractions_at_the_last_price_of_the_earlier_incarnation() {
     let day = Day::first(TEXT).act(&[Deed::Split { symbol: name("BETA"), new: 3, old: 2 }]);
     let mut left = day.closing();
-    left.closing.symbols[1] = (name("BETA"), Some(Price(30_0000)));
+    left.symbols[1] = (name("BETA"), Some(Price(30_0000)));
     let (cash, shares) = day.again_after(left, TEXT).again(TEXT).next(TEXT).holdings("A1");
     assert_eq!((cash, shares[1]), (day.holdings("A1").0 + 10_0000, (2, 1_501)));
 }

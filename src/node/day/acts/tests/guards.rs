@@ -32,7 +32,7 @@ fn what_had_the_defaults_of_version_6_gets_the_present_ones() {
     };
     let lowered = set(Target::Symbol(name("BETA")), Limit::PriceMax, 50_0000);
     let acts = [add("GAMA", fixed, 5_0000), add("DLTA", Price(90_0000), 1_0000), lowered];
-    let second = Day::of(&genesis, Register::default(), ActNotes::default()).act(&acts).next(TEXT);
+    let second = Day::of(genesis, ActNotes::default()).act(&acts).next(TEXT);
     for day in [&second, &second.next(TEXT)] {
         let specs =
             day.roster().symbols[1..].iter().map(|it| (it.spec.price_max, it.spec.protection));

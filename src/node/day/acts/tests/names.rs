@@ -18,8 +18,7 @@ fn delist(symbol: &str) -> Deed {
 
 impl Day {
     fn created(&self) -> Option<String> {
-        created_text(self.exchange.genesis(), self.exchange.stored_genesis().register())
-            .map(|text| text.whole())
+        created_text(self.exchange.genesis()).map(|text| text.whole())
     }
 
     fn company(&self, ticker: &str) -> Option<u32> {
@@ -180,8 +179,8 @@ fn holdings_under_their_new_ticker_are_no_changed_holdings() {
     let new = old.must_replace("GAMA", "AAAA");
     let day = Day::first(&old).act(&[rename("GAMA", "AAAA")]).next(&new);
     let told = |text: &str| {
-        let stored = day.exchange.stored_genesis();
-        crate::day::ignored::of_day(&as_of_day(&config(text), stored), stored)
+        let genesis = day.exchange.genesis();
+        crate::day::ignored::of_day(&as_of_day(&config(text), genesis), genesis)
     };
     assert_eq!(told(&new), [""; 0]);
     assert_eq!(told(&new.must_replace("AAAA = 7", "AAAA = 8")).len(), 1);
@@ -261,12 +260,13 @@ fn the_first_day_of_version_5_knows_what_the_day_before_had() {
     let genesis = Genesis {
         core_version: 4,
         trading: Trading::default(),
+        register: config.register().clone(),
         ..config.genesis(Nanos(0), b'A', 1)
     };
-    let last = Day::of(&genesis, config.register().clone(), ActNotes::default());
+    let last = Day::of(genesis, ActNotes::default());
     let first = last.emptied("10002").act(&[rename("BETA", "BETX")]).next(TEXT);
     assert_eq!((first.company("BETX"), first.created()), (Some(2), None));
-    let history = &first.exchange.stored_genesis().register().history;
+    let history = &first.exchange.genesis().register.history;
     assert_eq!(history.renamed_today(), [(CompanyId(2), [name("BETA"), name("BETX")])]);
     assert_eq!(first.next(&old).created(), None);
 }
