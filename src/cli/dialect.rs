@@ -2,7 +2,7 @@
 
 use clap::Args;
 use rialto_control::config::rows::{DecimalSign, Dialect};
-use rialto_control::csv_table::{Encoding, UTF_8};
+use rialto_control::encoding::{Encoding, UTF_8};
 
 #[derive(Args, Debug, Default)]
 pub struct DialectOptions {

@@ -7,9 +7,8 @@ use std::fs::File;
 use std::io::{self, BufRead, BufReader, Cursor, ErrorKind, Read};
 use std::path::Path;
 
+use crate::encoding::{Encoding, UTF_8, decoded};
 use ::csv::{Reader, ReaderBuilder, StringRecord, Trim};
-pub use encoding_rs::{Encoding, UTF_8};
-use encoding_rs_io::DecodeReaderBytesBuilder;
 use flate2::bufread::MultiGzDecoder;
 
 /// Longest row, bytes: one of order flow takes about 60. Bounds what a file without line ends, or an open quote, costs.
@@ -82,11 +81,6 @@ pub fn open(path: &Path) -> Result<Source, FlowFileError> {
     } else {
         Box::new(plain)
     })
-}
-
-/// `source` as UTF-8. A byte-order mark takes precedence over `encoding`. Bytes that are no character become U+FFFD.
-pub fn decoded(source: Source, encoding: &'static Encoding) -> impl Read + Send {
-    DecodeReaderBytesBuilder::new().encoding(Some(encoding)).bom_override(true).build(source)
 }
 
 /// The name by which a column is found: in small letters, with `_` for a `-` or blanks.

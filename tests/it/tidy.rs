@@ -78,9 +78,10 @@ const LAYERS: &[(&str, Rows)] = &[
     (
         "control",
         &[
-            ("csv_table", &[]),
+            ("encoding", &[]),
+            ("csv_table", &["encoding"]),
             ("status", &[]),
-            ("config", &["csv_table", "status"]),
+            ("config", &["csv_table", "encoding", "status"]),
             ("practice", &["config"]),
             ("admin", &["config", "status"]),
         ],

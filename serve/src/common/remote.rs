@@ -2,6 +2,7 @@
 
 use crate::web::http::tls::read_chain;
 use anyhow::{bail, ensure};
+use rialto_control::config::read_key_text;
 use std::net::IpAddr;
 use std::path::Path;
 use std::sync::Arc;
@@ -30,9 +31,9 @@ pub fn is_this_host(name: &str) -> bool {
 
 /// The file's only line, without a byte-order mark and line ends. Blanks belong to the password.
 pub fn password(path: &Path) -> anyhow::Result<String> {
-    let text = std::fs::read_to_string(path)?;
-    let password = text.trim_start_matches('\u{feff}').trim_end_matches(['\r', '\n']);
-    if password.is_empty() || password.contains(['\n', '\0']) {
+    let text = read_key_text(path)?;
+    let password = text.trim_end_matches(['\r', '\n']);
+    if password.is_empty() || password.contains(['\n', '\0', char::REPLACEMENT_CHARACTER]) {
         bail!("must have one line in UTF-8, with the password and nothing else");
     }
     Ok(password.into())

@@ -7,6 +7,7 @@ use rialto_control::config::lists::{self, ALLOW, LISTS, List};
 use rialto_control::config::rows::{BYTES_MAX, DecimalSign, Dialect, RowFaults, Rows};
 use rialto_control::config::{Config, Currency, Fault, Table, Value, serve};
 use rialto_control::csv_table;
+use rialto_control::encoding::{Encoding, decoded};
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::Read;
 use std::path::{Path, PathBuf};
@@ -113,11 +114,10 @@ impl Given {
     }
 }
 
-fn in_utf8(file: &Path, encoding: &'static csv_table::Encoding) -> anyhow::Result<Vec<u8>> {
+fn in_utf8(file: &Path, encoding: &'static Encoding) -> anyhow::Result<Vec<u8>> {
     let mut text = Vec::new();
-    let read = csv_table::decoded(csv_table::open(file)?, encoding)
-        .take(BYTES_MAX as u64 + 1)
-        .read_to_end(&mut text);
+    let read =
+        decoded(csv_table::open(file)?, encoding).take(BYTES_MAX as u64 + 1).read_to_end(&mut text);
     let bytes = read.with_context(|| file.display().to_string())?;
     ensure!(
         bytes <= BYTES_MAX,

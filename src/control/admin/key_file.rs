@@ -24,7 +24,7 @@ impl From<[u8; 32]> for KeyFile {
 impl KeyFile {
     /// Err: what is wrong, without any of the text.
     pub fn parse(text: &str) -> Result<KeyFile, &'static str> {
-        let mut words = text.trim_start_matches('\u{feff}').split_whitespace();
+        let mut words = text.split_whitespace();
         let secret = words.next().and_then(parse_hex).ok_or("must begin with 64 hex digits")?;
         let second = "must have `venue` and 64 hex digits in its second line, and nothing else";
         let venue = match Vec::from_iter(words)[..] {
@@ -60,8 +60,7 @@ mod tests {
     fn a_file_is_read_as_editors_save_it() {
         for venue in [None, Some([2; 32])] {
             let file = KeyFile { secret: [1; 32], venue };
-            for text in [file.text(), format!("\u{feff}{}\r\n", file.text().replace('\n', " \r\n"))]
-            {
+            for text in [file.text(), format!("{}\r\n", file.text().replace('\n', " \r\n"))] {
                 assert!(KeyFile::parse(&text) == Ok(file));
             }
         }

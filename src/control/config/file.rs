@@ -7,10 +7,8 @@ use super::read::{Purpose, read_partly};
 use super::table::directory;
 use super::value::{self, Table, Value};
 use super::{Config, ConfigError, Fault};
-use crate::csv_table::decoded;
-use encoding_rs::UTF_8;
+use crate::encoding::{UTF_8, decoded};
 use std::fs::File;
-use std::io::BufReader;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
@@ -35,9 +33,9 @@ pub fn read_text(path: &Path) -> Result<String, ConfigError> {
     bytes.and_then(text_of).map_err(|why| ConfigError::of_file(path, why))
 }
 
-/// The text of a file with keys or certificates, in UTF-8 or as its byte-order mark says.
+/// The text of a file with keys, certificates or a password, in UTF-8 or as its byte-order mark says.
 pub fn read_key_text(path: &Path) -> std::io::Result<String> {
-    std::io::read_to_string(decoded(Box::new(BufReader::new(File::open(path)?)), UTF_8))
+    std::io::read_to_string(decoded(File::open(path)?, UTF_8))
 }
 
 /// The values of a text, with those of the files in its `include`. `path` is named in faults, and anchors these files.

@@ -11,7 +11,8 @@ pub use currencies::Mark;
 pub use numbers::{DecimalSign, NO_MONEY, Unit};
 
 use super::table::Fault;
-use crate::csv_table::{self, Encoding, FlowFileError, Table, UTF_8, column_name};
+use crate::csv_table::{self, FlowFileError, Table, column_name};
+use crate::encoding::{Encoding, UTF_8};
 use currencies::{is_currency_column, split_heading};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
