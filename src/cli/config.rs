@@ -9,7 +9,7 @@ use rialto_base::clock::{Clock, SystemClock};
 use rialto_control::config::spoken as hours;
 use rialto_control::config::{ClusterConfig, Config, Durability, LevelConfig, VOTERS_MAX};
 use rialto_control::practice;
-use rialto_exchange::act::FirmName;
+use rialto_exchange::act::{FirmName, Record};
 use rialto_exchange::genesis::Trading;
 use rialto_host::doctor::size;
 use rialto_node::StartError;
@@ -116,14 +116,8 @@ fn check(path: PathBuf) -> anyhow::Result<ExitCode> {
         config.sessions.len()
     );
     say!("  orders on {}, feed {} and {}", config.gateway.listen, config.feed.a, config.feed.b);
-    let next_day = preview(&config, &files());
-    let standing = next_day.as_ref().map_or(&[][..], |next| &next.standing);
-    say!("  {}", access::subscribers(&config, standing));
     if let Some(cluster) = &config.cluster {
         say!("  cluster: {}", cluster_text(cluster));
-    }
-    if let Some(admin) = &config.admin {
-        access::staff(admin, standing).iter().for_each(|line| say!("  {line}"));
     }
     if config.trading.rules.any() {
         say!("  offers: {}", offers(&config.trading.rules));
@@ -179,6 +173,9 @@ fn check(path: PathBuf) -> anyhow::Result<ExitCode> {
     if has_services(&path) {
         say!("  not checked: [serve]. `rialto serve --check --config {}` does it", path.display());
     }
+    // The lines above need only the file. This may replay an open day.
+    let next_day = preview(&config, &files());
+    print_access(&config, next_day.as_ref().map_or(&[], |preview| &preview.in_force));
     let refusal = start_refusal(&config);
     if let Some(error @ StartError::NoDays { .. }) = &refusal {
         say!("  error: {error}");
@@ -218,6 +215,16 @@ fn offers(rules: &Trading) -> String {
     ];
     let offered: Vec<&str> = all.into_iter().filter(|one| one.1).map(|one| one.0).collect();
     offered.join(", ")
+}
+
+/// Prints who gets the feed and who may act, with the acts that are `in_force`.
+fn print_access(config: &Config, in_force: &[Record]) {
+    say!("  {}", access::subscribers(config, in_force));
+    if let Some(admin) = &config.admin {
+        say!("  acts on {}, two_people {}", admin.listen, admin.two_people);
+        access::staff(admin, in_force).iter().for_each(|line| say!("    {line}"));
+        access::staff_warnings(admin, in_force).iter().for_each(|note| say!("  warning: {note}"));
+    }
 }
 
 /// Prints what the file creates, and how it differs from what acts have set. Returns why the next day could not begin.

@@ -1,12 +1,12 @@
-//! What `config check` says about who gets the feed, and who may act. `standing` are the acts in force.
+//! What `config check` says about who gets the feed, and who may act, today. `in_force` are the acts that apply now.
 
 use rialto_control::config::serve::is_published;
 use rialto_control::config::{AdminConfig, Config, Roles, subscribers_file};
-use rialto_exchange::act::{Deed, Record};
+use rialto_exchange::act::{Deed, Operator, Record};
 
 /// Who gets repair, snapshots and the whole book.
-pub fn subscribers(config: &Config, standing: &[Record]) -> String {
-    let added = standing.iter().filter_map(|act| match &act.deed {
+pub fn subscribers(config: &Config, in_force: &[Record]) -> String {
+    let added = in_force.iter().filter_map(|act| match &act.deed {
         Deed::AddSession { allow, .. } => Some(allow.networks()),
         _ => None,
     });
@@ -16,31 +16,44 @@ pub fn subscribers(config: &Config, standing: &[Record]) -> String {
     format!("the feed is for {}{subnet}", Vec::from_iter(networks.lines()).join(", "))
 }
 
-/// The admin port, a line for each person, and warnings.
-pub fn staff(admin: &AdminConfig, standing: &[Record]) -> Vec<String> {
-    let mut lines = vec![format!("acts on {}, two_people {}", admin.listen, admin.two_people)];
-    let (mut warnings, mut can_approve) = (Vec::new(), false);
+/// A line for each person.
+pub fn staff(admin: &AdminConfig, in_force: &[Record]) -> Vec<String> {
+    let mut lines = Vec::new();
     for person in &admin.operators {
         let name = person.name;
-        if standing.iter().any(|act| act.revoked() == Some(name)) {
-            lines.push(format!("  {name}: revoked"));
+        if is_revoked(name, in_force) {
+            lines.push(format!("{name}: revoked"));
             continue;
         }
         let firm = person.firm.map_or(String::new(), |firm| format!(", risk officer of {firm}"));
         let roles = if person.may == Roles::NONE { vec!["no role"] } else { person.may.names() };
-        lines.push(format!("  {name}{firm}: {}", roles.join(", ")));
-        can_approve |= person.firm.is_none() && person.may.has(Roles::APPROVE);
-        if !person.is_public && !is_published(&person.key) {
-            warnings.push(format!(
-                "warning: operator {name} has a `key`, which is a secret: whoever knows that value can act as {name}. \
-                 Write the `public_key` that `rialto admin keygen` prints"
-            ));
-        }
+        lines.push(format!("{name}{firm}: {}", roles.join(", ")));
     }
+    lines
+}
+
+/// A sentence for each secret key in the configuration, and one if nobody can be the second person.
+pub fn staff_warnings(admin: &AdminConfig, in_force: &[Record]) -> Vec<String> {
+    let active = || admin.operators.iter().filter(|person| !is_revoked(person.name, in_force));
+    let with_secret = active().filter(|person| !person.is_public && !is_published(&person.key));
+    let mut warnings = Vec::from_iter(with_secret.map(|person| {
+        let name = person.name;
+        format!(
+            "operator {name} has a `key`, which is a secret: whoever knows that value can act as {name}. \
+             Write the `public_key` that `rialto admin keygen` prints"
+        )
+    }));
+    let can_approve =
+        active().any(|person| person.firm.is_none() && person.may.has(Roles::APPROVE));
     if admin.two_people && !can_approve {
         warnings.push(
-            "warning: no operator has the role `approve`, so no act that needs two people can be done".into(),
+            "no operator has the role `approve`, so no act that needs two people can be done"
+                .into(),
         );
     }
-    [lines, warnings].concat()
+    warnings
+}
+
+fn is_revoked(name: Operator, in_force: &[Record]) -> bool {
+    in_force.iter().any(|act| act.revoked() == Some(name))
 }

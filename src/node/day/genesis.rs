@@ -54,10 +54,7 @@ pub(crate) fn as_of_day<'a>(config: &'a Config, day: &Genesis) -> Cow<'a, Config
 }
 
 /// `config` under the names of the next day, and what `left` gives to that day.
-pub(super) fn as_of_next_day(
-    config: &Config,
-    left: Closing,
-) -> (Cow<'_, Config>, Closing) {
+pub(super) fn as_of_next_day(config: &Config, left: Closing) -> (Cow<'_, Config>, Closing) {
     let closing = left.into_next_day();
     let names = BTreeSet::from_iter(closing.accounts.iter().map(|account| account.name));
     (config.named_as(&closing.register, |name| names.contains(&name)), closing)
@@ -232,7 +229,8 @@ pub(crate) fn accept(
     let of = |config: &Config| config.genesis_of(plan.days, now, plan.incarnation, 0);
     let Some(closed) = &plan.from else { return Ok(of(config).check()?) };
     let Some(left) = closing::read(&**storage, &closed.dir)? else { return Ok(()) };
-    Ok(continued(config, storage, (closed, left), (&plan.name(), of), &mut ActNotes::default())?.check()?)
+    Ok(continued(config, storage, (closed, left), (&plan.name(), of), &mut ActNotes::default())?
+        .check()?)
 }
 
 /// What carrying from the last closed day into a day that begins `now` would say: for whoever wants to
@@ -265,8 +263,8 @@ pub fn rehearse_after(
 pub struct Preview {
     /// How the acts that are in force differ from the configuration, and which of them the next day keeps.
     pub acts: ActNotes,
-    /// The acts that the day would begin with.
-    pub standing: Vec<Record>,
+    /// The acts that are in force now, whether or not the next day keeps them.
+    pub in_force: Vec<Record>,
     /// The rules of the market that would differ from those of the newest day, each with both values.
     pub rules: Vec<String>,
     /// The cash and shares that the configuration would create, in words; `None` = none, or the day could not begin.
@@ -293,19 +291,22 @@ pub fn preview(config: &Config, storage: &Arc<dyn Storage>) -> Result<Preview, S
         return Ok(preview);
     };
     match stored_genesis(&DayView::open_in(storage.clone(), &day.dir)?) {
-        Ok(stored) => { let today = stored.genesis(); preview.rules = changes::rules::after(today, &as_of_day(config, today)); }
+        Ok(stored) => {
+            let today = stored.genesis();
+            preview.rules = changes::rules::after(today, &as_of_day(config, today));
+        }
         Err(error) => preview
             .acts
             .warnings
             .push(format!("the rules of day {} are not compared: {error}", day.date)),
     }
     let left = with_later_acts(&**storage, &day, closing::of_day(storage, &day, false)?)?;
+    preview.in_force = left.acts.iter().map(|act| act.record).collect();
     let days = DayChange { closed: DayCode::of_name(&day.date), next };
     match names::next_day(config, left, days, of, &mut preview.acts) {
         Ok(genesis) => {
             let standing = &genesis.admin.standing;
             preview.acts.warnings.extend(keys::locked_out(config, &**storage, standing));
-            preview.standing.clone_from(standing);
             preview.acts.warnings.extend(untested(&genesis));
             preview.created = names::created_text(&genesis).map(CreatedText::whole);
         }

@@ -3,6 +3,7 @@
 use super::*;
 use rialto_control::admin::VenueKey;
 use rialto_control::config::Roles;
+use rialto_exchange::act::Record;
 
 const CARL: (&str, u8) = ("CARL", 0x0c);
 
@@ -87,6 +88,18 @@ fn a_request_ends_with_its_role() {
         Vec::from_iter(history.iter().map(|it| it.acted.outcome())),
         [Outcome::Requested, Outcome::Declined]
     );
+}
+
+#[test]
+fn a_preview_has_the_revocations_of_today_also_if_the_next_day_cannot_begin() {
+    let b = Bench::started();
+    b.act(ANNA, 1, revoke("CARL"));
+    let world = b.world();
+    let mut config = world.config.clone();
+    config.accounts[0].name = name("NEW1");
+    let preview = crate::day::preview(&config, &world.files()).unwrap();
+    assert!(preview.faults[0].contains("is not in the configuration"), "{:?}", preview.faults);
+    assert_eq!(Vec::from_iter(preview.in_force.iter().filter_map(Record::revoked)), [name("CARL")]);
 }
 
 #[test]
