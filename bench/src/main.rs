@@ -43,6 +43,7 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 
 use clap::{Args, Parser, Subcommand};
+// Its manifest gives all programs the same features of the crates that they share.
 use rialto_features as _;
 
 use stream::generate::{Recipe, generate};

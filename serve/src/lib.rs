@@ -17,4 +17,5 @@ pub mod protocols;
 pub mod web;
 pub mod services;
 
+// Its manifest gives all programs the same features of the crates that they share.
 use rialto_features as _;
