@@ -271,7 +271,7 @@ fn what_an_operator_adds_works_by_hand() {
     let key = act(Deed::AddSession { user, firm, account, rate: 100, burst: 100, allow, key: 0 })
         .key
         .unwrap();
-    std::fs::write(dir.join("new.key"), key.map(|byte| format!("{byte:02x}")).concat()).unwrap();
+    std::fs::write(dir.join("new.key"), hex(&key)).unwrap();
 
     let added = |words: &str| order(dir, &format!("{words} --user ALFA09 --key-file new.key"));
     assert_eq!(added("buy NEWC 7 10.00").0, 0);

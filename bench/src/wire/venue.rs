@@ -1,7 +1,6 @@
 //! Rows d, e and f: the venue, a child process that runs `rialto run` as an operator would, with
 //! logs, funds and limits on.
 
-use rialto_base::types::hex;
 use std::fmt::Write;
 use std::io::{BufRead, BufReader};
 use std::net::{Ipv4Addr, SocketAddrV4};
@@ -11,7 +10,7 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError, channel};
 use std::time::Duration;
 
 use rialto_base::clock::{Clock, SystemClock};
-use rialto_base::types::Nanos;
+use rialto_base::types::{Nanos, hex};
 use rialto_control::status::Status;
 use rialto_host::wire::{Side, place};
 use rialto_net::xdp::PathWish;

@@ -37,7 +37,7 @@ pub fn act(host: &Host, deed: impl Into<Deed>) -> String {
     host.until("the act", |records| {
         records.journal().records().last().filter(|last| last.acted.number == number).map(drop)
     });
-    answer.key.iter().flatten().map(|byte| format!("{byte:02x}")).collect()
+    answer.key.map(|key| hex(&key)).unwrap_or_default()
 }
 
 fn key_of(id: &str, account: &str, firm: &str) -> String {

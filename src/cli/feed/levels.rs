@@ -156,8 +156,8 @@ pub(super) fn line(level: FeedLevel, sequence: u64, payload: &[u8]) -> String {
             );
         }
         Ok(Message::Other) | Err(_) => {
-            let hex: String = payload.iter().take(40).map(|b| format!("{b:02x}")).collect();
-            return format!("{sequence:>9} of a type that this release does not know: {hex}");
+            let bytes = hex(&payload[..payload.len().min(40)]);
+            return format!("{sequence:>9} of a type that this release does not know: {bytes}");
         }
     };
     format!("{sequence:>9} {} {:>5} {text}", time_of_day(prefix.timestamp), prefix.tracking)

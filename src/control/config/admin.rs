@@ -299,6 +299,7 @@ pub(super) fn read_admin(
 mod tests {
     use super::*;
     use rialto_base::testing::MustReplace;
+    use rialto_base::types::hex;
 
     const EXAMPLE: &str = include_str!("../../../rialto.toml");
     const LISTEN: &str = "listen = \"127.0.0.1:0\"";
@@ -344,7 +345,7 @@ mod tests {
 
     fn public_line(secret: [u8; 32]) -> String {
         let key = PublicKey::of_written(&secret, false).unwrap().bytes();
-        format!("public_key = \"{}\"", key.map(|byte| format!("{byte:02x}")).concat())
+        format!("public_key = \"{}\"", hex(&key))
     }
 
     #[test]

@@ -146,6 +146,7 @@ fn extract([key, second_key]: &[[u8; 32]; 2]) -> (Prk, Option<Prk>) {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use rialto_base::types::hex;
     use std::collections::BTreeSet;
 
     const TEXT: &[u8] = b"a hidden order";
@@ -168,9 +169,8 @@ mod tests {
         let mut sender = Cipher::new(&[OLD; 2], 7);
         sender.next.count = (1 << EPOCH_BITS) - 1;
         let datagrams = [seal(&mut sender), seal(&mut sender)];
-        let hex = |bytes: &Vec<u8>| String::from_iter(bytes.iter().map(|b| format!("{b:02x}")));
         assert_eq!(
-            datagrams.each_ref().map(hex),
+            datagrams.each_ref().map(|bytes| hex(bytes)),
             [
                 "0207000000000000000000000000000000ffff3f0000000000e3c39027ae47a07af09e87d7b6c0ccf0ffd517371974d1d786fcaac98672",
                 "02070000000000000000000000000000000000400000000000c23eb0f2cbb9c86fb7a3c3c6891c804d575559c4d6c328364acaf84a30ae"

@@ -1,8 +1,7 @@
 //! The Ed25519 key that signs seals, and the list of public keys that a venue has used.
 
 use ed25519_dalek::{Signature, Signer, SigningKey, VerifyingKey};
-use rialto_base::types::hex;
-use rialto_base::types::parse_hex;
+use rialto_base::types::{hex, parse_hex};
 use rialto_store::{Storage, StoreError, data_dir};
 use sha2::{Digest, Sha256};
 use std::io::ErrorKind;

@@ -78,7 +78,7 @@ fn same(number: u64, whose: &str, expected: &[u8], got: &[u8]) -> Result<(), Con
 
 /// Bytes for a message.
 pub fn hex(bytes: &[u8]) -> String {
-    let shown: String = bytes.iter().take(80).map(|b| format!("{b:02x}")).collect();
+    let shown = rialto_base::types::hex(&bytes[..bytes.len().min(80)]);
     if bytes.len() > 80 { format!("{shown}... ({} bytes)", bytes.len()) } else { shown }
 }
 

@@ -8,7 +8,6 @@
 use crate::web::http::Problem;
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use rialto_base::types::hex;
 use rialto_base::types::*;
 use sha2::{Digest, Sha256};
 use std::collections::BTreeMap;

@@ -3,7 +3,7 @@
 //! Consumes the standing deeds and the journal of a day; produces the lines `act` of its closing file. So the file grows
 //! with the number of changed values, not with the number of days. Must not know the next configuration.
 
-use super::codec::{hex, read_hex};
+use super::codec::{read_short_hex, short_hex};
 use crate::Exchange;
 use crate::act::roster::{Place, Roster};
 use crate::act::*;
@@ -270,7 +270,7 @@ impl Lasting {
         let Record { acted, deed, why } = self.record;
         let Acted { number, time, by, asked_by, member, .. } = acted;
         let (time, number, configured, hex) =
-            (time.0, number.0, self.configured, hex(&deed.pack().0));
+            (time.0, number.0, self.configured, short_hex(&deed.pack().0));
         format!("{deed}\t{why}\t{by}\t{asked_by}\t{member}\t{time}\t{number}\t{configured}\t{hex}")
     }
 
@@ -280,7 +280,7 @@ impl Lasting {
         let member = Alpha::new(fields.next()?)?;
         let mut next = || fields.next()?.parse::<u64>().ok();
         let (time, number, configured) = (Nanos(next()?), Seq(next()?), next()?);
-        let bytes = read_hex(fields.next()?)?;
+        let bytes = read_short_hex(fields.next()?)?;
         let acted = Acted { number, time, by, asked_by, member, ..Acted::NONE };
         let record = Record { acted, deed: Packed(bytes).open()?, why };
         record.can_last().then_some(Lasting { record, configured })

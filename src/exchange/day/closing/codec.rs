@@ -182,13 +182,12 @@ pub(super) fn read_money(text: &str) -> Option<u64> {
 }
 
 /// Without the zeros at the end.
-pub(super) fn hex(bytes: &[u8]) -> String {
+pub(super) fn short_hex(bytes: &[u8]) -> String {
     let used = bytes.iter().rposition(|&byte| byte != 0).map_or(0, |last| last + 1);
-    let digits: Vec<String> = bytes[..used].iter().map(|byte| format!("{byte:02x}")).collect();
-    digits.concat()
+    hex(&bytes[..used])
 }
 
-pub(super) fn read_hex<const N: usize>(text: &str) -> Option<[u8; N]> {
+pub(super) fn read_short_hex<const N: usize>(text: &str) -> Option<[u8; N]> {
     let mut bytes = [0; N];
     for at in (0..text.len()).step_by(2) {
         *bytes.get_mut(at / 2)? = u8::from_str_radix(text.get(at..at + 2)?, 16).ok()?;

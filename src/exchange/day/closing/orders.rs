@@ -4,7 +4,7 @@
 //! the next day may number them otherwise. Must not know the next configuration.
 
 use super::CorporateAction;
-use super::codec::{hex, read_hex};
+use super::codec::{read_short_hex, short_hex};
 use crate::Exchange;
 use crate::act::{Deed, Limit, Target};
 use crate::command::{Conditions, Enter};
@@ -76,12 +76,18 @@ impl OpenOrder {
         self.order.put(&mut bytes);
         self.conditions.put(&mut bytes[Enter::SIZE..]);
         let state = if self.void { "void" } else { "open" };
-        format!("{}\t{}\t{}\t{state}\t{}", self.user, self.text(), self.reference.0, hex(&bytes))
+        format!(
+            "{}\t{}\t{}\t{state}\t{}",
+            self.user,
+            self.text(),
+            self.reference.0,
+            short_hex(&bytes)
+        )
     }
 
     pub(super) fn read(fields: &[&str]) -> Option<OpenOrder> {
         let [user, _, reference, state, bytes, ..] = *fields else { return None };
-        let bytes: [u8; Enter::SIZE + Conditions::SIZE] = read_hex(bytes)?;
+        let bytes: [u8; Enter::SIZE + Conditions::SIZE] = read_short_hex(bytes)?;
         Some(OpenOrder {
             user: User::new(user)?,
             order: Enter::get(&bytes)?,

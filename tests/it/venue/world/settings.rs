@@ -3,6 +3,7 @@
 //! It writes TOML, which the product's parser reads. So a misspelled key fails the test, and the same settings serve a
 //! venue in memory and a process. Keys without a method have a path: `venue.open`, or `account[A00].cash` in a list.
 
+use rialto_base::types::hex;
 use rialto_control::config::{AgentName, Config};
 use std::collections::BTreeMap;
 use std::fmt;
@@ -292,6 +293,6 @@ written_as!("\"{}\"": Ipv4Addr, SocketAddrV4);
 /// A secret key.
 impl Value for [u8; 32] {
     fn toml(&self) -> String {
-        self.map(|byte| format!("{byte:02x}")).concat().toml()
+        hex(self).toml()
     }
 }

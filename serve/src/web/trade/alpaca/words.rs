@@ -2,11 +2,10 @@
 
 use crate::live::records::Records;
 use crate::live::records::companies::{Companies, Company};
-use rialto_base::types::{Locate, Symbol, parse_decimal};
+use rialto_base::types::{Locate, Symbol, hex, parse_decimal};
 use rialto_client::broker::Decimal;
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de, ser};
 use serde_json::value::RawValue;
-use std::fmt::Write;
 use std::sync::Arc;
 
 /// What a UUID names.
@@ -20,12 +19,8 @@ pub enum Named {
 
 /// The UUID (version 8) of a name of up to 12 characters, which stand in it: no table is needed.
 pub fn uuid(what: Named, name: &str) -> String {
-    let mut hex = String::with_capacity(24);
-    for byte in name.bytes().chain([0; 12]).take(12) {
-        // Writing to a text cannot fail.
-        let _ = write!(hex, "{byte:02x}");
-    }
-    let (head, tail) = hex.split_at(12);
+    let digits = hex(&Vec::from_iter(name.bytes().chain([0; 12]).take(12)));
+    let (head, tail) = digits.split_at(12);
     format!("{}-{}-8{:03x}-8000-{tail}", &head[..8], &head[8..], what as u16)
 }
 
