@@ -12,6 +12,7 @@ import subprocess
 import time
 import urllib.request
 from datetime import datetime
+from typing import Any
 
 import pytest
 from harness import (
@@ -155,7 +156,7 @@ def test_the_practice_venue_needs_no_set_up():
 def add_operators(node):
     """The admin port with two people, a symbol for orders by hand, and the firms ALFA and BRVO."""
     settings, host = node.config, node.host.address
-    settings["admin"] = {"listen": f"{host}:9002", "two_people": True, "two_people_keys": False}
+    settings["admin"] = {"listen": f"{host}:9002", "two_people": True}
     settings["gateway"]["key"] = KEYS["gateway"]
     settings["operator"] = [{"name": name, "key": KEYS[name]} for name in ("ANNA", "BERT", "RISK")]
     settings["operator"][2]["firm"] = "ALFA"
@@ -199,6 +200,13 @@ class Desk:
     def agreed(self, line):
         return self.act(f"approve {self.act(line, 'requested')['number']}", by="BERT")
 
+    def approve_new_key(self, request: dict[str, Any]) -> str:
+        """The key of the last `new-key`. That is two acts: one ends the old key at once, and the answer is the `request`."""
+        *_, ended, asked = self.look("history")["acts"]
+        assert (ended["outcome"], asked["number"]) == ("done", request["number"]) and "key" not in request
+        self.answers.insert(-1, ended)
+        return str(self.act(f"approve {request['number']}", by="BERT")["key"])
+
     def order(self, line, expected, user="ALFA01", key=None):
         """`rialto order`, whose output must match `expected`."""
         words = ["order", *line.split(), "--user", user, "--timeout-ms", 60_000]
@@ -211,7 +219,7 @@ class Desk:
     def session(self, user):
         return next(row for row in self.look("who")["sessions"] if row["user"] == user)
 
-    def throw_out(self, line, user, by="ANNA"):
+    def throw_out(self, line, user, by="ANNA", outcome="done"):
         """Logs the user in, performs the act, and prints when the user's program has heard of it."""
         client = self.venue.nodes[0].spawn("client", "order", "buy", "ALPH", 1, "9.00", "--follow", "--user", user)
         client.expect("accepted")
@@ -224,7 +232,7 @@ class Desk:
             time.sleep(0.001)
         out = time.time()
         operator.wait()
-        answer = self.keep(operator.output(), "done")
+        answer = self.keep(operator.output(), outcome)
         print(f"{line}: {user} was out after {(out - time_of(answer)) * 1e3:.0f} ms")
         client.kill()
         return answer
@@ -315,7 +323,9 @@ def stops(desk):
     assert desk.throw_out("block ALFA", "ALFA02", by="RISK")["canceled"] == 3
     desk.order("buy ALPH 1 9.00", "refused")
     desk.act("unblock ALFA", by="RISK")
-    key = desk.throw_out("new-key ALFA02", "ALFA02")["key"]
+    request = desk.throw_out("new-key ALFA02", "ALFA02", outcome="requested")
+    desk.order("buy ALPH 1 9.00", "refused", "ALFA02")
+    key = desk.approve_new_key(request)
     desk.throw_out("block BRVO --cancel", "BRVO01")
     return key
 
@@ -499,7 +509,7 @@ def test_a_start_from_a_snapshot_keeps_sessions_and_requests():
         node.start()
         desk = Desk(venue)
         key = desk.agreed(f"add session ALFA03 --firm ALFA --account A001 --allow {LOOPBACK.address}")["key"]
-        keys = {"ALFA03": key, "ALFA02": desk.act("new-key ALFA02")["key"]}
+        keys = {"ALFA03": key, "ALFA02": desk.approve_new_key(desk.act("new-key ALFA02", "requested"))}
         desk.act("block BRVO")
         request = desk.act("deposit A001 --cash 5.00", "requested")
         until("a snapshot with the request", lambda: (node.status()["snapshot"]["command"] or 0) >= request["number"])
