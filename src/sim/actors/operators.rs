@@ -233,7 +233,8 @@ impl Operators {
             Deed::Block { firm, own: true, .. } => {
                 (operator, *firm) = (OFFICER, self.admin.operators[OFFICER].firm.unwrap_or(*firm));
             }
-            // Looks are too rare to fill even the lowest limit by chance.
+            // The admin port keeps each operator's newest answers to `Show`, and must drop the oldest when that list is full. An
+            // operator rarely draws two in a day, so where the port keeps only one, the same operator asks a second time.
             Deed::Show { .. } if self.answers_kept == 1 => {
                 self.plan(0, operator, deed);
             }
