@@ -3,9 +3,12 @@
 //! Consumes the messages of a [`FeedHandler`]; produces [`FeedEvent`]s and the books, day after day. Has no thread and no
 //! clock. Must not know a rule of the protocol.
 
+mod own;
+
 use crate::owner::Owner;
 use crate::subscriber::*;
-use crate::{Error, FeedMessage};
+use crate::{Error, Event, FeedMessage};
+use own::OwnRefs;
 use rialto_base::types::*;
 use rialto_net::{Port, UdpPort};
 
@@ -56,6 +59,7 @@ pub struct FeedUpdate {
 pub struct Feed<P: Port> {
     handler: FeedHandler<P>,
     books: BookMirror,
+    own: OwnRefs,
     is_damaged: bool,
     owner: Owner,
     /// The last `Current` or `Stale` that was told.
@@ -85,6 +89,7 @@ impl<P: Port> Feed<P> {
         Feed {
             handler,
             books: BookMirror::new(ORDERS),
+            own: OwnRefs::default(),
             is_damaged: false,
             owner: Owner::default(),
             told: None,
@@ -98,8 +103,9 @@ impl<P: Port> Feed<P> {
         if !self.owner.claim() {
             return 0;
         }
-        let Feed { handler, books, is_damaged, .. } = self;
-        let work = handler.poll(now, &mut Listener { books, is_damaged, on_event: &mut on_event });
+        let Feed { handler, books, own, is_damaged, .. } = self;
+        let work =
+            handler.poll(now, &mut Listener { books, own, is_damaged, on_event: &mut on_event });
         if let Some(event) = self.judge(now)
             && self.told.replace(event) != Some(event)
         {
@@ -156,7 +162,7 @@ impl<P: Port> Feed<P> {
         }))
     }
 
-    /// The price levels of one side of a symbol, best first. O(symbols) for the first one.
+    /// The price levels of one side of a symbol, best first. O(log symbols) for the first one.
     ///
     /// # Errors
     /// As [`Feed::books`]; [`Error::Invalid`] if the day has no such symbol.
@@ -171,6 +177,45 @@ impl<P: Port> Feed<P> {
         Ok(books.levels(locate, side))
     }
 
+    /// Takes an event of the session whose orders [`Feed::levels_of_others`] leaves out. Give it all events of one session,
+    /// in their order. A [`Client`](crate::Client) does that itself.
+    pub fn on_session_event(&mut self, event: &Event) {
+        self.own.on_session_event(event, &mut self.books);
+    }
+
+    /// [`Feed::levels`] without the session's orders. A price that has no others is left out. It costs the same, however many
+    /// orders the session has, and does not allocate.
+    ///
+    /// Reports may be ahead of the feed or behind it. Only an order that the feed has added before its Accepted or Replaced
+    /// has come counts as another's, until that comes.
+    ///
+    /// # Errors
+    /// As [`Feed::levels`]; [`Error::NotReady`] also unless [`Feed::on_session_event`] knows that the session is logged in.
+    pub fn levels_of_others(
+        &self,
+        now: Nanos,
+        symbol: Symbol,
+        side: Side,
+    ) -> Result<impl Iterator<Item = Top> + '_, Error> {
+        let books = self.books(now)?;
+        let locate = books.locate(symbol).ok_or_else(|| unknown(symbol))?;
+        if !self.own.is_complete() {
+            return Err(Error::NotReady(
+                "the own orders are not known: the session is not logged in, or the feed does not get its events",
+            ));
+        }
+        Ok(books.levels_of_others(locate, side))
+    }
+
+    /// The first of [`Feed::levels_of_others`] on each side.
+    ///
+    /// # Errors
+    /// As [`Feed::levels_of_others`].
+    pub fn best_of_others(&self, now: Nanos, symbol: Symbol) -> Result<Bbo, Error> {
+        let best = |side| self.levels_of_others(now, symbol, side).map(|mut levels| levels.next());
+        Ok(Bbo { bid: best(Side::Buy)?, ask: best(Side::Sell)? })
+    }
+
     /// The day's symbols, each with its lot and its trading state. A subscriber that joins in a halt gets that too.
     ///
     /// # Errors
@@ -179,12 +224,12 @@ impl<P: Port> Feed<P> {
         Ok(self.books(now)?.symbols().map(|(_, symbol)| symbol))
     }
 
-    /// One of [`Feed::symbols`]. O(symbols).
+    /// One of [`Feed::symbols`]. O(log symbols).
     ///
     /// # Errors
     /// As [`Feed::levels`].
     pub fn symbol(&self, now: Nanos, symbol: Symbol) -> Result<MirrorSymbol, Error> {
-        self.symbols(now)?.find(|it| it.symbol == symbol).ok_or_else(|| unknown(symbol))
+        self.books(now)?.find_symbol(symbol).ok_or_else(|| unknown(symbol))
     }
 
     /// A number that changes while a join can still make the books current.
@@ -210,6 +255,7 @@ fn unknown(symbol: Symbol) -> Error {
 
 struct Listener<'a, F> {
     books: &'a mut BookMirror,
+    own: &'a mut OwnRefs,
     is_damaged: &'a mut bool,
     on_event: F,
 }
@@ -219,6 +265,29 @@ impl<F: FnMut(FeedEvent)> Listener<'_, F> {
         if !std::mem::replace(self.is_damaged, true) {
             (self.on_event)(FeedEvent::Damaged);
         }
+    }
+
+    /// Decodes a message, and gives it to the books by `apply`. `None` if it cannot be read.
+    #[inline]
+    fn take(
+        &mut self,
+        payload: &[u8],
+        apply: impl FnOnce(&mut BookMirror, &FeedMessage) -> Result<(), MirrorError>,
+    ) -> Option<FeedMessage> {
+        let decoded = FeedMessage::decode(payload);
+        let applied = match &decoded {
+            Ok(message) => {
+                let added = self.own.on_message(message, self.books);
+                apply(self.books, message).map(|()| added)
+            }
+            Err(error) => self.books.skip(*error, false, &mut ()).map(|()| None),
+        };
+        match applied {
+            Ok(Some(own)) => self.books.mark_own(own),
+            Ok(None) => {}
+            Err(_) => self.damage(),
+        }
+        decoded.ok()
     }
 }
 
@@ -230,19 +299,11 @@ impl MirrorListener for Option<Trade> {
 
 impl<F: FnMut(FeedEvent)> FeedListener for Listener<'_, F> {
     fn on_message(&mut self, number: u64, payload: &[u8], end_of_packet: bool) {
-        let message = match FeedMessage::decode(payload) {
-            Ok(message) => message,
-            Err(error) => {
-                if self.books.skip(error, end_of_packet, &mut ()).is_err() {
-                    self.damage();
-                }
-                return;
-            }
-        };
         let mut trade = None;
-        if self.books.apply_message(&message, end_of_packet, &mut trade).is_err() {
-            self.damage();
-        }
+        let taken = self.take(payload, |books, message| {
+            books.apply_message(message, end_of_packet, &mut trade)
+        });
+        let Some(message) = taken else { return };
         let symbol = self.books.symbol(message.prefix().locate).unwrap_or_default();
         (self.on_event)(FeedEvent::Message(FeedUpdate { number, message, symbol, trade }));
     }
@@ -262,8 +323,6 @@ impl<F: FnMut(FeedEvent)> FeedListener for Listener<'_, F> {
     }
 
     fn on_snapshot(&mut self, message: &[u8]) {
-        if self.books.load(message).is_err() {
-            self.damage();
-        }
+        self.take(message, BookMirror::load_message);
     }
 }

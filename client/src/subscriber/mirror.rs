@@ -96,6 +96,9 @@ impl MirrorListener for () {}
 struct Level {
     quantity: u64,
     orders: u32,
+    /// The part of both that is marked as own.
+    own_quantity: u64,
+    own_orders: u32,
     head: u32,
     tail: u32,
 }
@@ -140,6 +143,7 @@ impl Book {
 /// The books of all symbols of one feed session.
 pub struct BookMirror {
     books: Vec<Option<Box<Book>>>,
+    locates: BTreeMap<Symbol, Locate>,
     orders: Orders,
     touched: Vec<Locate>,
     /// Tracking number and time of the command that is being told.
@@ -163,6 +167,7 @@ impl BookMirror {
     pub fn new(orders: usize) -> BookMirror {
         BookMirror {
             books: Vec::new(),
+            locates: BTreeMap::new(),
             orders: Orders::with_capacity(orders),
             touched: Vec::new(),
             command: (0, 0),
@@ -175,6 +180,7 @@ impl BookMirror {
     /// Forgets everything: another session begins.
     pub fn clear(&mut self) {
         self.books.clear();
+        self.locates.clear();
         self.orders.clear();
         self.touched.clear();
         self.command = (0, 0);
@@ -234,16 +240,20 @@ impl BookMirror {
     /// prices are told with the next [`end_of_command`](BookMirror::end_of_command), once for each symbol. O(log
     /// levels).
     pub fn load(&mut self, payload: &[u8]) -> Result<(), MirrorError> {
-        let message = match FeedMessage::decode(payload) {
-            Ok(message) => message,
-            Err(error) => return self.skip(error, false, &mut ()),
-        };
+        match FeedMessage::decode(payload) {
+            Ok(message) => self.load_message(&message),
+            Err(error) => self.skip(error, false, &mut ()),
+        }
+    }
+
+    /// As [`BookMirror::load`], for a caller that has decoded the message.
+    pub fn load_message(&mut self, message: &FeedMessage) -> Result<(), MirrorError> {
         let prefix = message.prefix();
         // The newest time in the snapshot is that of the books.
         if prefix.timestamp >= self.command.1 {
             self.command = (prefix.tracking, prefix.timestamp);
         }
-        self.update(&message, &mut ())
+        self.update(message, &mut ())
     }
 
     /// Ends the command before, if the message is the first of another one.
@@ -384,6 +394,7 @@ impl BookMirror {
                 Err(MirrorError::BadDirectory(locate))
             };
         }
+        self.locates.entry(m.symbol).or_insert(locate);
         self.books[index] = Some(Box::new(Book {
             symbol: MirrorSymbol { symbol: m.symbol, round_lot: m.round_lot, state: 0 },
             sides: [BTreeMap::new(), BTreeMap::new()],
@@ -442,6 +453,8 @@ impl BookMirror {
         let level = book.sides[side.index()].entry(price).or_insert(Level {
             quantity: 0,
             orders: 0,
+            own_quantity: 0,
+            own_orders: 0,
             head: NONE,
             tail: NONE,
         });
@@ -451,6 +464,7 @@ impl BookMirror {
             quantity,
             locate,
             side,
+            is_own: false,
             before: level.tail,
             after: NONE,
         });
@@ -474,6 +488,10 @@ impl BookMirror {
         let levels = &mut book.sides[order.side.index()];
         let Some(level) = levels.get_mut(&order.price) else { return };
         level.quantity -= u64::from(quantity.0);
+        if order.is_own {
+            level.own_quantity -= u64::from(quantity.0);
+            level.own_orders -= u32::from(quantity == order.quantity);
+        }
         if quantity < order.quantity {
             orders.get_mut(slot).quantity = Quantity(order.quantity.0 - quantity.0);
             return;
@@ -520,16 +538,57 @@ impl BookMirror {
 
     /// Prices of a side, best first. Empty for an unknown locate.
     pub fn levels(&self, locate: Locate, side: Side) -> impl Iterator<Item = Top> + '_ {
+        self.best_first(locate, side).map(|(&price, level)| Top {
+            price,
+            quantity: level.quantity,
+            orders: level.orders,
+        })
+    }
+
+    /// [`BookMirror::levels`] without the orders that are marked as own. A price that has no others is left out.
+    pub fn levels_of_others(&self, locate: Locate, side: Side) -> impl Iterator<Item = Top> + '_ {
+        let levels = self.best_first(locate, side).map(|(&price, level)| Top {
+            price,
+            quantity: level.quantity - level.own_quantity,
+            orders: level.orders - level.own_orders,
+        });
+        levels.filter(|level| level.orders > 0)
+    }
+
+    fn best_first(&self, locate: Locate, side: Side) -> impl Iterator<Item = (&Price, &Level)> {
         let levels = self.book(locate).map(|b| &b.sides[side.index()]);
         let (up, down) = match side {
             Side::Buy => (None, levels.map(|l| l.iter().rev())),
             Side::Sell => (levels.map(|l| l.iter()), None),
         };
-        up.into_iter().flatten().chain(down.into_iter().flatten()).map(|(&price, level)| Top {
-            price,
-            quantity: level.quantity,
-            orders: level.orders,
-        })
+        up.into_iter().flatten().chain(down.into_iter().flatten())
+    }
+
+    /// Marks an order as own for as long as it has this reference. Does nothing if it is not on the book. O(log levels).
+    pub fn mark_own(&mut self, order_ref: OrderRef) {
+        let Some(slot) = self.orders.find(order_ref) else { return };
+        let order = self.orders.get_mut(slot);
+        if std::mem::replace(&mut order.is_own, true) {
+            return;
+        }
+        let book = self.books[usize::from(order.locate.0)].as_mut().expect("an order has a book");
+        let level = book.sides[order.side.index()].get_mut(&order.price).expect("and a level");
+        level.own_quantity += u64::from(order.quantity.0);
+        level.own_orders += 1;
+    }
+
+    /// Removes all marks of own orders. Walks all levels.
+    pub fn forget_own(&mut self) {
+        let sides = self.books.iter_mut().flatten().flat_map(|book| &mut book.sides);
+        for level in sides.flat_map(BTreeMap::values_mut).filter(|level| level.own_orders > 0) {
+            (level.own_quantity, level.own_orders) = (0, 0);
+            let mut at = level.head;
+            while at != NONE {
+                let order = self.orders.get_mut(at);
+                order.is_own = false;
+                at = order.after;
+            }
+        }
     }
 
     /// Orders of one price, first in the queue first.
@@ -589,9 +648,14 @@ impl BookMirror {
         self.book(locate).map(|book| book.symbol.symbol)
     }
 
-    /// Locate of a symbol. Cost: walks the symbols.
+    /// Locate of a symbol. O(log symbols).
     pub fn locate(&self, symbol: Symbol) -> Option<Locate> {
-        self.symbols().find(|(_, s)| s.symbol == symbol).map(|(locate, _)| locate)
+        self.locates.get(&symbol).copied()
+    }
+
+    /// A symbol with its lot and its trading state. O(log symbols).
+    pub fn find_symbol(&self, symbol: Symbol) -> Option<MirrorSymbol> {
+        self.book(self.locate(symbol)?).map(|book| book.symbol)
     }
 
     /// Digest of all books: equal for two mirrors, or a mirror and an exchange that tells its

@@ -21,8 +21,16 @@ pub struct MirrorOrder {
     pub locate: Locate,
     /// Side.
     pub side: Side,
+    pub(super) is_own: bool,
     pub(super) before: u32,
     pub(super) after: u32,
+}
+
+impl MirrorOrder {
+    /// True after [`BookMirror::mark_own`](super::BookMirror::mark_own).
+    pub fn is_own(&self) -> bool {
+        self.is_own
+    }
 }
 
 /// All orders of the feed. Open addressing with linear probing; removal shifts back, so there are
@@ -171,6 +179,7 @@ mod tests {
             quantity: Quantity(1),
             locate: Locate(1),
             side: Side::Buy,
+            is_own: false,
             before: NONE,
             after: NONE,
         }
