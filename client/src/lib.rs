@@ -4,6 +4,7 @@
 //! |---|---|---|
 //! | send an [`Order`], get each [`Report`] once, know your orders and positions | [`Session`] | [`blocking::Broker`] |
 //! | get each [`FeedMessage`] once, and have the books | [`Feed`] | [`blocking::Market`] |
+//! | get each execution and bust of your firm once | [`drop_copy::DropCopy`] | |
 //!
 //! ```no_run
 //! use rialto_client::clock::{Clock, SystemClock};
@@ -37,6 +38,7 @@
 
 pub mod blocking;
 mod client;
+pub mod drop_copy;
 mod error;
 mod feed;
 mod holding;

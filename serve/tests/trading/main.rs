@@ -10,6 +10,7 @@ mod isolation;
 mod kinds;
 mod late;
 mod levels;
+mod library;
 mod restart;
 
 use host::{Host, order, signed};

@@ -8,6 +8,7 @@
 //! | [`levels`] | feeds of price levels, best prices and candles | one for each feed |
 //! | [`soup`] | SoupBinTCP 3.00: packets over TCP, login, heartbeats | `soup.md` |
 //! | [`glimpse`] | GLIMPSE 5.0: the end of a snapshot of the books | `glimpse.md` |
+//! | [`drop_copy`] | own: executions and busts of a firm, over SoupBinTCP | `docs/gateways.md` |
 //! | [`session`] | own: login, tokens, packet MAC over UDP | `session.md` |
 //! | [`layout`] | none: how each of these defines a message | |
 //!
@@ -24,6 +25,7 @@ pub mod layout;
 
 #[cfg(test)]
 mod dissector;
+pub mod drop_copy;
 pub mod glimpse;
 pub mod itch;
 pub mod levels;

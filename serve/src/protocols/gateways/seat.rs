@@ -16,6 +16,7 @@ use crate::live::notes;
 use mio::unix::SourceFd;
 use mio::{Interest, Registry, Token};
 use rialto_base::types::*;
+use rialto_base::wire::drop_copy::CAUGHT_UP;
 use rialto_base::wire::session::{FLAG_CANCEL_ON_DISCONNECT, services_key};
 use rialto_base::wire::soup::Packet;
 use rialto_exchange::event::{EndedBy, Event, EventBody};
@@ -44,6 +45,8 @@ pub struct Context<'a> {
     pub registry: &'a Registry,
     /// The log was read to its end since the day was opened.
     pub is_caught_up: bool,
+    /// It was also read to its end since the thread's last turn.
+    pub has_read_all: bool,
     /// Why no client may stay.
     pub dismissal: Option<&'a str>,
     /// Takes the connections that are done with.
@@ -59,6 +62,8 @@ struct Client {
     pass: Connected,
     connection: Connection,
     session: Session,
+    /// A drop copy over SoupBinTCP that has not been told yet that it has caught up.
+    awaits_mark: bool,
 }
 
 /// The uplink of a client that has gone.
@@ -221,7 +226,9 @@ impl Seat {
     }
 
     fn serve(&mut self, c: &mut Context<'_>) -> Result<bool, End> {
-        let Some(Client { pass, connection, session }) = &mut self.client else { return Ok(false) };
+        let Some(Client { pass, connection, session, awaits_mark }) = &mut self.client else {
+            return Ok(false);
+        };
         // After its last report the exchange answers nothing. A FIX client sends such a request again, and is refused.
         let ended = self.uplink.take_if(|_| c.venue.is_over);
         if ended.is_some_and(|uplink| !uplink.window.is_idle())
@@ -253,13 +260,18 @@ impl Seat {
         connection.input.drain(..connection.input.len() - left);
         self.uplink.iter_mut().for_each(Uplink::send);
         let was_full = connection.output.len() >= Io::OUTPUT_BYTES;
+        // The log was read after the login, and a session that has room and nothing to do has written all its reports.
+        if *awaits_mark && c.has_read_all && matches!(has_more, Ok(false)) && !was_full {
+            *awaits_mark = false;
+            soup::write(Packet::Debug(CAUGHT_UP), &mut connection.output);
+        }
         connection.send(c.now);
         Ok(has_more? || connection.may_receive() || was_full && connection.output.is_empty())
     }
 
     /// Always false: nothing more is to be done at once.
     fn dismiss(&mut self, end: End, c: &mut Context<'_>) -> bool {
-        let Some(Client { pass, mut connection, session }) = self.client.take() else {
+        let Some(Client { pass, mut connection, session, .. }) = self.client.take() else {
             return false;
         };
         tracing::info!("{} from {}: disconnected: {}", self.login.name(), connection.peer, end.why);
@@ -470,7 +482,8 @@ impl Seat {
                 Session::Fix(fix::Session::new(logon, &pass.login, host, c.now).into())
             }
         };
-        self.client = Some(Client { pass: Connected::new(pass), connection, session });
+        let awaits_mark = matches!(self.reports, Reports::Copies(_));
+        self.client = Some(Client { pass: Connected::new(pass), connection, session, awaits_mark });
         true
     }
 }

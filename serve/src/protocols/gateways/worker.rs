@@ -176,6 +176,8 @@ struct Worker {
     flushed_at: Nanos,
     cannot_write: bool,
     is_caught_up: bool,
+    /// The log was read to its end since the last turn.
+    has_read_all: bool,
     /// A report is missing.
     fault: Option<io::Error>,
 }
@@ -196,6 +198,7 @@ impl Worker {
             flushed_at: Nanos(0),
             cannot_write: false,
             is_caught_up: false,
+            has_read_all: false,
             fault: None,
         }
     }
@@ -233,6 +236,7 @@ impl Worker {
         if now.since(std::mem::replace(&mut self.turned_at, now)) > SECOND / 2 {
             self.awake_since = now;
         }
+        let has_read_all = std::mem::take(&mut self.has_read_all);
         let yesterday = self.past.as_ref().map(|(day, _)| day.due.clone()).unwrap_or_default();
         let date = |day: &Day| day.venue.number() / 32;
         let next_day =
@@ -250,6 +254,7 @@ impl Worker {
                 shared: &self.shared,
                 registry: poll.registry(),
                 is_caught_up: self.is_caught_up,
+                has_read_all,
                 dismissal,
                 closing: &mut self.closing,
             };
@@ -371,6 +376,7 @@ impl Service for Worker {
 
     fn caught_up(&mut self, _is_whole: bool) {
         self.is_caught_up = true;
+        self.has_read_all = true;
     }
 
     fn end_day(&mut self) {
