@@ -133,6 +133,9 @@ impl<P: Port> Client<P> {
         // With AF_XDP the session's port receives for the feed too, so it comes first.
         let mut work = session.as_mut().map_or(0, |session| {
             session.poll(now, |event| {
+                if let Some(feed) = feed {
+                    feed.on_session_event(&event);
+                }
                 match event {
                     // Its reports say that it has worked.
                     Event::Settled(it)
