@@ -84,12 +84,20 @@ impl<'a> ClientSettings<'a> {
         if !is_wanted {
             return Ok(None);
         }
-        let feed = settings::feed(
+        let mut feed = settings::feed(
             self.required("feed_a", self.feed_a)?,
             self.required("feed_b", self.feed_b)?,
             self.required("repair", self.repair)?,
             self.interface,
         )?;
+        feed.line_interfaces = [
+            settings::own_address("interface_a", self.interface_a)?,
+            settings::own_address("interface_b", self.interface_b)?,
+        ];
+        feed.sources = match (self.sources, self.sheet) {
+            (None, Some(sheet)) => sheet.sources()?,
+            (list, _) => settings::sources(list.unwrap_or(""))?,
+        };
         Ok(Some(feed))
     }
 }
@@ -111,17 +119,11 @@ impl Client<AnyPort> {
         };
         let path = given.path.unwrap_or("udp").parse();
         let path = path.map_err(|why| Error::Invalid(format!("path: {why}")))?;
-        let apart = [
-            settings::own_address("interface_a", given.interface_a)?,
-            settings::own_address("interface_b", given.interface_b)?,
-        ];
-        let named = match (given.sources, given.sheet) {
-            (None, Some(sheet)) => sheet.sources()?,
-            (list, _) => settings::sources(list.unwrap_or(""))?,
-        };
         let lines = || {
-            let groups = addresses.iter().flat_map(|feed| [feed.group_a, feed.group_b]);
-            groups.zip(addresses.iter().flat_map(|feed| feed.sources(apart, &named))).zip(apart)
+            addresses.iter().flat_map(|feed| {
+                let groups = [feed.group_a, feed.group_b].into_iter();
+                groups.zip(feed.line_sources()).zip(feed.line_interfaces)
+            })
         };
         let groups: Vec<_> = lines().filter(|line| line.1.is_none()).map(|line| line.0).collect();
         let count = usize::from(config.is_some()) + usize::from(addresses.is_some());

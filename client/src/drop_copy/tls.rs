@@ -15,7 +15,10 @@ pub(super) struct Tls {
 
 impl Tls {
     /// With the fields of [`Encryption::Tls`](super::Encryption::Tls).
-    #[allow(deprecated, reason = "`ring` has no post-quantum key exchange, but the gateways use it too")]
+    #[allow(
+        deprecated,
+        reason = "`ring` has no post-quantum key exchange, but the gateways use it too"
+    )]
     pub(super) fn new(pem: &str, server_name: Option<&str>) -> Result<Tls, Error> {
         let mut roots = RootCertStore::empty();
         for certificate in CertificateDer::pem_slice_iter(pem.as_bytes()) {

@@ -55,13 +55,4 @@ impl FeedAddresses {
             hosts.filter(|ip| !ip.is_unspecified()).collect()
         })
     }
-
-    /// [`FeedAddresses::line_sources`] with these interfaces and sources, for a caller that opens the ports itself.
-    pub fn sources(
-        &self,
-        line_interfaces: [Option<Ipv4Addr>; 2],
-        named: &[Ipv4Addr],
-    ) -> [Vec<Ipv4Addr>; 2] {
-        FeedAddresses { line_interfaces, sources: named.to_vec(), ..self.clone() }.line_sources()
-    }
 }
