@@ -55,10 +55,9 @@ const KEY_VARIABLE: &str = "RIALTO_SESSION_KEY";
 While a symbol is in a call, a market order is entered as one for the auction of that call. Reports
 have no field for fees: an execution shows its fee only on the exchange's host, from the day's logs.
 
-A user can have one login only. If a program is logged in as the same user, this command ends its
-login, and the exchange no longer cancels that program's orders on disconnect. `list` does not end
-it: on the exchange's host it reads the day's logs; elsewhere it logs in only if no program is
-logged in, or with --take-over.
+A user can have one login only. If a program is logged in as the same user, this command is refused,
+and sends nothing. --take-over ends that program's login, and the exchange then no longer cancels its
+orders on disconnect. On the exchange's host `list` needs no login: it reads the day's logs.
 
 Exit code 0: accepted by the exchange. 1: no answer, or the answer could not be printed.
 2: wrong arguments or configuration. 3: order or login refused, or the order is not open.")]
@@ -284,7 +283,7 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
                 "On the exchange's host `list` needs no login: name the venue's configuration with --config"
             }
             _ => {
-                "Nothing was sent. Use another user of the firm, or wait until that program has ended"
+                "Nothing was sent. Use another user of the firm. A program that was killed keeps its login for 5 s"
             }
         };
         match why {

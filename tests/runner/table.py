@@ -137,7 +137,7 @@ GROUPS = {
               "pytest tests/suites/test_released.py", seconds=65, programs=SERVICES, debian="faketime xz-utils"),
         Suite("upgrade", "a cluster of the last release is upgraded under load, and changes from `memory` to `disk`; its examples compile and trade",
               "pytest tests/suites/test_upgrade*.py", ALONE, 600, programs=SERVICES,
-              build="tests/last_release.sh && tests/suites/kit/prepare.sh", debian="git g++", pypi="quickfix-tls", long=True),
+              build="tests/last_release.sh && tests/suites/kit/prepare.sh", debian="git g++ default-jdk-headless libjna-java", pypi="quickfix-tls", long=True),
         Suite("backup", "backup and restore of one machine and of a cluster; data that are put back; two leaders; a day that is taken back; 12 seeds of damaged files (--long: 200)",
               "pytest tests/suites/test_backup*.py", seconds=200, debian="faketime nftables rsync", root=True),
         Suite("audit", "changed, missing and swapped days are found, also by a regulator's script; the export of a firm",

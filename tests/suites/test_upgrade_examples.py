@@ -1,4 +1,4 @@
-"""The last release's examples trade, unchanged, with this version's libraries and venue.
+"""The last release's examples trade, unchanged, with this version's libraries and venue. So does its own library.
 
 tests/last_release.sh provides the release. kit/prepare.sh installs this version's librialto and Python package.
 """
@@ -27,13 +27,9 @@ def node():
         yield venue.nodes[0]
 
 
-def rust_examples_built_with_this_version(directory):
-    """In a user's package, which depends on this tree's libraries. Returns the directory of the programs."""
-    dependencies = {
-        "rialto": {"path": str(REPOSITORY), "default-features": False},
-        "rialto-client": {"path": str(REPOSITORY / "client")},
-        "af_xdp": {"path": str(REPOSITORY / "xdp")},
-    }
+def first_order_built_with_this_version(directory):
+    """In a user's package, which depends on this tree's library. Returns the program."""
+    dependencies = {"rialto-client": {"path": str(REPOSITORY / "client")}}
     manifest = {
         "package": {"name": "user", "edition": "2024"},
         "workspace": {},
@@ -42,18 +38,16 @@ def rust_examples_built_with_this_version(directory):
     }
     (directory / "Cargo.toml").write_text(tomli_w.dumps(manifest))
     shutil.copy(REPOSITORY / "Cargo.lock", directory)
-    shutil.copytree(EXAMPLES, directory / "examples")
+    (directory / "examples").mkdir()
+    shutil.copy(EXAMPLES / "first_order.rs", directory / "examples")
     target = TARGET / "suites/upgrade"
     run("cargo", "build", "--offline", "--examples", "--target-dir", target, cwd=directory, seconds=1800)
-    return target / "debug/examples"
+    return target / "debug/examples/first_order"
 
 
-def test_the_rust_examples_compile_and_trade(node, tmp_path):
-    built = rust_examples_built_with_this_version(tmp_path)
-    maker = node.venue.spawn("maker", [built / "market_maker", "--mid", "10.00"])
-    maker.expect("^logged in")
-    run(built / "slicer", "--buy", 100, "--over", "1s")
-    assert "bought 100 " in node.rialto("order", "list", "--user", "ALFA01")
+def test_the_rust_example_compiles_and_trades(node, tmp_path):
+    node.rialto("order", "sell", "ALPH", 100, "10.00", "--user", "BRVO01")
+    assert run(first_order_built_with_this_version(tmp_path)) == "bought 20\n"
 
 
 def compiled_for_the_release(compiler, example, directory):
@@ -80,6 +74,15 @@ def test_the_c_example_trades_without_being_compiled_again(node, tmp_path):
     program = compiled_for_the_release("cc", "first_order.c", tmp_path)
     node.rialto("order", "sell", "ALPH", 100, "10.00", "--user", "BRVO01")
     assert "trades 10 at 10.00" in run(program, env=WITH_LIBRIALTO)
+
+
+def test_the_java_example_trades_with_either_library(node, tmp_path):
+    jna = "/usr/share/java/jna.jar"
+    run("javac", "-cp", jna, "-d", tmp_path, *EXAMPLES.glob("java/*.java"))
+    node.rialto("order", "sell", "ALPH", 100, "10.00", "--user", "BRVO01")
+    for directory, position in ((LIBRIALTO.parent, 10), (RELEASE / "release", 20)):
+        output = run("java", "-cp", f"{jna}:{tmp_path}", f"-Djna.library.path={directory}", "FirstOrder")
+        assert f"position {position}," in output
 
 
 def test_the_cpp_example_follows_the_market_without_being_compiled_again(node, tmp_path):

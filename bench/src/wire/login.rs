@@ -1,6 +1,6 @@
 //! Sessions of the venue, logged in by hand over the client's port.
 //!
-//! The library's `Broker` repeats what is not answered and keeps what it sent; here both would hide
+//! The library's `Session` repeats what is not answered and keeps what it sent; here both would hide
 //! what is to be seen. Consumes a port, produces [`Seat`]s. Source: session.md, Login.
 
 use rialto_base::clock::Clock;
