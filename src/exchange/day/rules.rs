@@ -273,6 +273,12 @@ impl Rules {
         self.at_least(7)
     }
 
+    /// Accepted has a field for the order's group. Before, an iceberg or a stop with an end did not repeat its group.
+    #[inline(always)]
+    pub fn echoes_every_group(self) -> bool {
+        self.at_least(7)
+    }
+
     /// False when a day that has issued so many references has no further one. From version 4 on every reference fits
     /// the 63 bits that databases have for it.
     #[inline(always)]

@@ -187,11 +187,11 @@ impl Event {
         Conditions { until: first.until | second, ..first }
     }
 
-    /// The group of an accepted order; `None` for any other event. An iceberg or a stop with an `until` has no room for
-    /// it. [`Conditioned::group`] has that of every order.
+    /// The group of an accepted order; `None` for any other event. On a day of core version 6 an iceberg or a stop with an
+    /// `until` lacks it. [`Conditioned::group`] has that of every order.
     #[inline(always)]
     pub fn echoed_group(&self) -> Option<SelfMatchGroup> {
         let EventBody::Accepted(m) = &self.body else { return None };
-        (m.marks & Accepted::ECHOES_GROUP != 0).then_some(Alpha(self.head.echo))
+        group_in(if m.marks & Accepted::ECHOES_GROUP != 0 { self.head.echo } else { m.group })
     }
 }

@@ -200,7 +200,7 @@ layout! {
 
 layout! {
     /// A new order was accepted.
-    pub struct Accepted: 72, first 64 {
+    pub struct Accepted: 76, first 64 {
         /// Reference.
         0 order_ref: OrderRef,
         /// Client's reference.
@@ -244,7 +244,16 @@ layout! {
         60 min_quantity: Quantity,
         /// When the gateway received the order.
         64 received: Nanos,
+        /// Self-match group, zeros for none; from core version 7 on. [`Event::echoed_group`] reads it on all days.
+        72 group: [u8; 2],
+        /// Zero.
+        74 zero: [u8; 2],
     }
+}
+
+impl Accepted {
+    /// Bytes in days of core versions 2 to 6.
+    const SIZE_WITHOUT_GROUP: usize = 72;
 }
 
 layout! {
@@ -550,6 +559,10 @@ macro_rules! events {
             #[inline(always)]
             pub fn size_in(&self, rules: Rules) -> usize {
                 const SIZES: &[[u8; 2]] = &[$( [$name::FIRST as u8, $name::SIZE as u8], )*];
+                let is_accepted = matches!(self, EventBody::Accepted(_));
+                if is_accepted && rules.long_records() && !rules.echoes_every_group() {
+                    return Accepted::SIZE_WITHOUT_GROUP;
+                }
                 SIZES[self.kind() as usize - 1][rules.long_records() as usize] as usize
             }
 
@@ -560,8 +573,15 @@ macro_rules! events {
 
             /// Calls `with` on the bytes of the record, `long` as in [`Rules::long_records`], padded with zeros to whole
             /// words. Each kind has its own call, so that an inlined `with` knows their number.
+            ///
+            /// An Accepted without a group ends before that field, so days from before the field keep their state hash.
             #[inline(always)]
             pub(super) fn with_words<R>(&self, long: bool, with: impl Fn(&[[u8; 8]]) -> R) -> R {
+                if let EventBody::Accepted(m) = self && long && [m.group, m.zero] == [[0; 2]; 2] {
+                    let mut words = [[0; 8]; Accepted::SIZE.div_ceil(8)];
+                    m.put(words.as_flattened_mut());
+                    return with(&words[..Accepted::SIZE_WITHOUT_GROUP / 8]);
+                }
                 match self { $( EventBody::$name(b) => {
                     let mut words = [[0; 8]; $name::SIZE.div_ceil(8)];
                     b.put(words.as_flattened_mut());

@@ -71,6 +71,7 @@ impl Naive {
     ) {
         let (echo, min_quantity) = with.echo().unwrap_or((0, m.min_quantity));
         let (second_echo, echo_marks) = with.second_echo(order.group, self.rules);
+        let group = order.group.filter(|_| self.rules.echoes_every_group());
         self.report(
             order.session,
             Accepted {
@@ -95,6 +96,8 @@ impl Naive {
                 account_name: m.account,
                 min_quantity,
                 received: self.received,
+                group: group.map_or([0; 2], |group| group.0),
+                zero: [0; 2],
             },
         );
         self.out.last_mut().expect("the report").head.echo = second_echo;

@@ -299,6 +299,8 @@ fn accept<S: EventSink>(
         account_name: m.account,
         min_quantity,
         received: out.received,
+        group: group_bytes(shape.group.filter(|_| out.rules.echoes_every_group())),
+        zero: [0; 2],
     };
     out.report_with(session, on_book, second_echo, accepted);
     Incoming {

@@ -4,6 +4,7 @@ use super::acts::name;
 use super::cases::{grouping, meeting_rules, repairing, step, with_timetable};
 use super::*;
 use crate::act::{Deed, Limit, Outcome, Refusal, Target};
+use crate::command::Conditions;
 use crate::day::closing::Closing;
 use crate::day::genesis::Reference;
 
@@ -160,6 +161,39 @@ fn a_group_survives_a_replace_a_trigger_and_the_night() {
         "{events:?}"
     );
     assert_eq!(steps.case.exchange.lasting()[0].order.group(), Some(name("AB")));
+}
+
+#[test]
+fn accepted_repeats_the_end_and_the_group_of_an_iceberg_and_a_stop() {
+    let kinds = [("peak=10", Quantity(10), Price(0)), ("stop=101000", Quantity(0), Price(101_000))];
+    for (core_version, group) in [(6, None), (7, Some(name("AB")))] {
+        for (kind, peak, stop) in kinds {
+            let mut case = Case::open(&Genesis { core_version, ..meeting_rules() });
+            let line = format!("0 O 1 B 100 AAPL 101000 tif=6 until=86399 group=AB {kind}");
+            let command = text::parse(&line, &mut case.clients);
+            let accepted = case.apply(&command)[1];
+            let mut record = vec![0; accepted.size_in(case.exchange.rules())];
+            accepted.encode(&mut record);
+            let read = Event::decode(accepted.body.kind(), &record).unwrap();
+            assert_eq!(read, accepted);
+            assert_eq!(read.echoed(), Conditions { peak, stop, until: 86_399 });
+            assert_eq!(read.echoed_group(), group, "version {core_version}, {kind}");
+        }
+    }
+}
+
+#[test]
+fn a_carried_iceberg_is_accepted_with_its_date_and_its_group() {
+    let mut today = Case::open(&meeting_rules());
+    today.run("0 O 1 B 100 AAPL 100000 tif=1 peak=10 group=AB");
+    let mut genesis = meeting_rules();
+    genesis.trading.lasting.carried = today.exchange.lasting();
+    let sent = genesis.trading.lasting.carried[0].conditions;
+    let tomorrow = Case::start(&genesis);
+    let mut events = tomorrow.history.iter().flat_map(|(_, events)| events);
+    let accepted = events.find(|event| matches!(event.body, EventBody::Accepted(_))).unwrap();
+    assert!(sent.peak == Quantity(10) && sent.until != 0);
+    assert_eq!((accepted.echoed(), accepted.echoed_group()), (sent, Some(name("AB"))));
 }
 
 #[test]

@@ -27,7 +27,9 @@ fn a_hidden_order_has_the_answer_of_its_days_version() {
 #[test]
 fn records_of_the_first_version_keep_their_length() {
     let first = [48 + 64, 48 + 40, 48 + 28];
-    for (version, lengths) in [(1, first), (4, [120, 96, 88]), (CORE_VERSION, [120, 96, 88])] {
+    let second = [120, 96, 88];
+    for (version, lengths) in [(1, first), (2, second), (6, second), (CORE_VERSION, [124, 96, 88])]
+    {
         let mut case = Case::open(&genesis(version));
         let rules = case.exchange.rules();
         case.run("0 O 1 B 100 AAPL 20000");

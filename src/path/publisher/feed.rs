@@ -341,6 +341,8 @@ mod tests {
             on_book,
             flags: 0,
             marks: 0,
+            group: [0; 2],
+            zero: [0; 2],
             account_name: AccountName::BLANK,
             min_quantity: Quantity(0),
             received: Nanos(0),

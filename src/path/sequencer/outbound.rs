@@ -248,7 +248,7 @@ impl Outbound {
         self.append(time, event, event.size_in(self.rules))
     }
 
-    /// [`EventSink::emit`] in all cases: at a start, in a day with short records, and when the log has no room.
+    /// [`EventSink::emit`] in all cases: at a start, in a day of an older core version, and when the log has no room.
     #[inline(never)]
     fn emit_any(&mut self, time: Nanos, event: &Event) {
         if self.existing.is_some() && self.compare(time, &mut self.linked(event)) {
@@ -282,7 +282,7 @@ impl EventSink for Outbound {
     #[cfg_attr(not(debug_assertions), inline(always))]
     fn emit(&mut self, time: Nanos, event: &Event) {
         let is_plain =
-            self.existing.is_none() && self.spill.is_empty() && self.rules.long_records();
+            self.existing.is_none() && self.spill.is_empty() && self.rules == Rules::NEWEST;
         if !(is_plain && self.append(time, event, event.size())) {
             // A copy: a reference to the original would keep that in memory on the short way too.
             self.emit_any(time, &Event { head: event.head, body: event.body });

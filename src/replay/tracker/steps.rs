@@ -226,5 +226,7 @@ fn as_accepted(m: &Replaced) -> Accepted {
         account_name: AccountName::BLANK,
         min_quantity: Quantity(0),
         received: m.received,
+        group: [0; 2],
+        zero: [0; 2],
     }
 }

@@ -104,8 +104,9 @@ pub fn report(event: &Event, since: u64) -> Option<Vec<u8>> {
             }
             // The head has the group, or else a second condition.
             let has_group = m.marks & 64 != 0;
-            if has_group {
-                tags = tags.u8(3).u8(30).text(Alpha(event.head.echo));
+            let group = if has_group { event.head.echo } else { m.group };
+            if group != [0; 2] {
+                tags = tags.u8(3).u8(30).text(Alpha(group));
             }
             tags = match echo {
                 1 => tags.u8(5).u8(5).u32(value),
