@@ -167,6 +167,7 @@
    <field name='MaxMessageSize' required='N'/>
    <field name='TestMessageIndicator' required='N'/>
    <field name='NextExpectedMsgSeqNum' required='N'/>
+   <field name='CancelOnDisconnect' required='N'/>
   </message>
   <message name='ExecutionReport' msgtype='8' msgcat='app'>
    <field name='OrderID' required='Y'/>
@@ -191,6 +192,7 @@
    <field name='ExpireTime' required='N'/>
    <field name='ExpireDate' required='N'/>
    <field name='MaxFloor' required='N'/>
+   <field name='SelfMatchPreventionID' required='N'/>
    <field name='LastShares' required='N'/>
    <field name='LastPx' required='N'/>
    <field name='Commission' required='N'/>
@@ -480,5 +482,6 @@
    <value enum='3' description='CANCEL_BOTH'/>
    <value enum='4' description='DECREMENT'/>
   </field>
+  <field number='9001' name='CancelOnDisconnect' type='BOOLEAN'/>
  </fields>
 </fix>

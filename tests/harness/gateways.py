@@ -234,6 +234,8 @@ class Fix(Client):
     def __init__(self, user: str = "ALFAFX", version: str = "FIX.4.4") -> None:
         super().__init__(user, FIX)
         self.version, self.heartbeat_seconds = version, 30
+        self.logon_tags: Fields = {}
+        """Further tags of its Logons."""
         self.numbered_by: Address | None = FIX
         """Whose numbers it has. With any other value, the next Logon asks for a reset."""
         self.reports: dict[str, Fields] = {}
@@ -286,6 +288,7 @@ class Fix(Client):
     def _log_in(self) -> None:
         logon = {35: "A", 98: 0, 108: self.heartbeat_seconds} | ({554: self.password} if "4.4" in self.version else {})
         logon |= {} if 554 in logon else {95: len(self.password), 96: self.password}
+        logon |= self.logon_tags
         self._early, self._asked_up_to = {}, 0
         if self.socket:
             self.send(logon | ({} if self.numbered_by == self.address else {34: 1, 141: "Y"}))

@@ -192,6 +192,55 @@ def test_cancel_on_disconnect_acts_when_the_client_of_a_dead_gateway_stays_away(
     assert [fix.ask("H", tif, {})[39] for tif in "01"] == ["4", "0"] and "C" not in soup.kinds()
 
 
+def test_a_logon_asks_for_cancel_on_disconnect(node):
+    node.config["serve"]["login"][0]["return_seconds"] = 1
+    fix, _ = start(node)
+
+    def log_on(tags):
+        fix.close()
+        fix.logon_tags = tags
+        fix.log_in().settle()
+        return [message for message in fix.received.values() if message[35] == "A"][-1].get(9001)
+
+    def canceled():
+        return kinds(node, 1).count("Canceled")
+
+    fix.ask("D", "first", order("B", 1, 100))
+    assert log_on({9001: "N"}) == "N" and log_on({9001: "Y"}) == "Y" and canceled() == 0
+    assert log_on({}) is None and canceled() == 1
+
+    # The choice of an earlier connection does not last.
+    fix.ask("D", "second", order("B", 1, 100))
+    assert log_on({9001: "Y"}) == "Y" and canceled() == 1
+
+    # The next gateway knows it from the log.
+    node.services.process.kill()
+    node.services.start(*ONLY)
+    until("the cancel for a client that stays away", lambda: canceled() == 2)
+
+
+def test_a_logon_cannot_turn_cancel_on_disconnect_off(node):
+    node.config["serve"]["login"][0]["cancel_on_disconnect"] = True
+    node.start()
+    node.services.start(*ONLY)
+    for value, why in [("N", "the operator has set it for this login"), ("S", "9001")]:
+        fix = Fix()
+        fix.logon_tags = {9001: value}
+        assert not fix.try_login() and why in fix.last_words()
+
+
+def test_reports_repeat_all_terms_of_an_order(node):
+    fix, _ = start(node)
+    terms = {59: "1", 111: "10", 2362: "AB"}
+    accepted = fix.ask("D", "iceberg", order("B", 100, 100) | terms)
+    node.services.process.stop()
+    node.services.start(*ONLY)
+    fix.is_closed()
+    canceled = fix.log_in().ask("F", "cancel", {41: "iceberg"})
+    assert (accepted[150], canceled[150]) == ("0", "4")
+    assert terms.items() <= accepted.items() and terms.items() <= canceled.items()
+
+
 def test_a_reset_without_the_replay_and_the_age_of_orders(node):
     node.config["serve"]["login"][0] |= {"replay_on_reset": False}
     node.start()

@@ -60,7 +60,7 @@ pub struct Login {
     pub password: String,
     /// Where it may come from; never empty.
     pub allow: Vec<Network>,
-    /// Its orders are canceled when its client goes.
+    /// Its orders are canceled when its client goes, whatever a FIX Logon asks for.
     pub cancel_on_disconnect: bool,
     /// Its SenderCompID.
     pub comp_id: String,
@@ -72,7 +72,7 @@ pub struct Login {
     pub replay_on_reset: bool,
     /// A FIX order or replace that was first sent longer ago is refused; s.
     pub order_age_seconds: Option<u64>,
-    /// How long its orders stay after a gateway has lost its client, with `cancel_on_disconnect`; s.
+    /// How long its orders stay after a gateway has lost its client, with cancel on disconnect; s.
     pub return_seconds: u64,
     /// The session that it uses in the exchange: its user, or one that keeps a drop copy's FIX numbers.
     pub session: Option<User>,
@@ -257,9 +257,11 @@ fn read_login(s: &mut Section, exchange: &ExchangeConfig) -> Option<Login> {
         let firm = exchange.firms.get(usize::from(found.spec.firm))?;
         named.is_none_or(|(_, own)| own == *firm).then_some(found.spec.user)
     });
+    // A FIX Logon can ask for it.
+    let may_cancel = cancel_on_disconnect || !(is_ouch || is_drop_copy);
     for (key, is_wrong, why) in [
         ("cancel_on_disconnect", cancel_on_disconnect && is_drop_copy, "a drop copy has no orders"),
-        ("return_seconds", has_return && !cancel_on_disconnect, "needs cancel_on_disconnect"),
+        ("return_seconds", has_return && !may_cancel, "needs cancel_on_disconnect"),
         ("reset_on_logon", reset_on_logon && is_ouch, "is only for FIX"),
         ("comp_id", comp_id.is_some() && is_ouch, "is only for FIX"),
         ("schedule", is_weekly.is_some() && is_ouch, "is only for FIX"),

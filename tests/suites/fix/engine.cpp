@@ -64,8 +64,12 @@ struct Pipes : FIX::NullApplication {
     void fromAdmin(const Message &message, const SessionID &session) throw() override { fromApp(message, session); }
 
     void fromApp(const Message &message, const SessionID &) throw() override {
-        // FIX 4.2 has no OrderMassCancelReport.
-        if (type(message) != "r" || standard.getVersion() != "FIX.4.2") check(message, standard, "the standard's");
+        // SelfMatchPreventionID is of a later version, and FIX 4.2 has no OrderMassCancelReport.
+        Message plain = message;
+        plain.removeField(2362);
+        if (type(message) != "r" || standard.getVersion() != "FIX.4.2") {
+            check(Message(plain.toString(), false), standard, "the standard's");
+        }
         print("received " + message.toString());
     }
 };

@@ -326,7 +326,7 @@ def test_a_replace_that_trades(venue, alfa, change):
 def test_a_replace_keeps_the_kind_of_an_order(alfa, kind):
     kind = kind.format(time=timestamp(3600), date=timestamp(5 * 86_400)[:8])
     accepted = alfa.enter(f"11=0 38=100 44=10.00 {kind}")
-    terms = show({tag: accepted.get(tag, "-") for tag in (37, 40, 59, 99, 111, 126, 432)})
+    terms = show({tag: accepted.get(tag, "-") for tag in (37, 40, 59, 99, 111, 126, 432, 2362)})
     for number, change in enumerate(["38=100 44=10", "38=80 44=10", "38=90 44=10", "38=90 44=9"], 1):
         alfa.send(f"G 11={number} 41={number - 1} {change} {kind}")
         alfa.expect(f"8 11={number} 41={number - 1} {REPLACED} {change} 151={fields(change)[38]} {terms}")
@@ -563,12 +563,12 @@ def test_self_match_prevention(alfa, instruction, reports):
 def test_prevention_holds_within_a_group(alfa):
     alfa.enter("11=OLD 38=100 44=10.00 1=A002 2362=A")
     alfa.enter("11=SAME 54=2 38=30 44=10.00 2964=1 2362=A")
-    alfa.expect(f"8 11=SAME {CANCELED}")
+    alfa.expect(f"8 11=SAME {CANCELED} 2362=A")
     alfa.send(f"D 11=LONG 55={alfa.symbol} 54=2 40=2 38=30 44=10.00 2362=ABC")
     assert "1 or 2 characters" in alfa.expect("8 11=LONG 39=8")[58]
     alfa.enter("11=OTHER 54=2 38=30 44=10.00 2964=1 2362=B")
-    alfa.expect(f"8 11=OLD {PARTLY}")
-    alfa.expect(f"8 11=OTHER {FILLED}")
+    alfa.expect(f"8 11=OLD {PARTLY} 2362=A")
+    alfa.expect(f"8 11=OTHER {FILLED} 2362=B")
 
 
 def test_mass_cancel(venue, alfa):

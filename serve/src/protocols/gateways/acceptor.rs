@@ -189,7 +189,9 @@ impl Caller {
         };
         let (why, told) = match (self.authenticate(&hello), &hello) {
             (Err(why), _) => (why, WRONG.into()),
-            (Ok(_), Hello::Fix(fix::Logon { fault: Some(why), .. })) => (why.clone(), why.clone()),
+            (Ok(pass), Hello::Fix(logon)) if let Some(why) = logon.fault_for(&pass.login) => {
+                (why.into(), why.into())
+            }
             (Ok(_), Hello::Fix(logon)) if logon.venue != self.shared.comp_id => {
                 let why = format!("TargetCompID must be {}", self.shared.comp_id);
                 (format!("{}: {why} (serve.fix_comp_id)", logon.client), why)

@@ -90,6 +90,7 @@ pub struct Saved {
     reports: orders::Saved,
     noted: Option<fix::Noted>,
     binding: Binding,
+    asks_for_cancel: bool,
 }
 
 /// See the module's head.
@@ -97,6 +98,8 @@ pub struct Seat {
     pub login: Login,
     pub reports: Reports,
     binding: Binding,
+    /// The log says that the last FIX Logon, on whichever host, has asked for cancel on disconnect.
+    asks_for_cancel: bool,
     /// Since when the client of an abandoned session could have returned to this host.
     awaited_since: Option<Nanos>,
     /// Its sockets have this token and the next.
@@ -115,7 +118,7 @@ impl Seat {
         index: usize,
         login: Login,
         (files, night): (Files, fix::Before),
-        Saved { reports: saved, noted, binding }: Saved,
+        Saved { reports: saved, noted, binding, asks_for_cancel }: Saved,
         venue: &Venue,
     ) -> Option<Seat> {
         let reports = if login.protocol == Protocol::Fix {
@@ -131,6 +134,7 @@ impl Seat {
         Some(Seat {
             reports,
             binding,
+            asks_for_cancel,
             awaited_since: None,
             login,
             token: 2 * index,
@@ -144,7 +148,12 @@ impl Seat {
     /// What [`Seat::open`] needs, after a flush of the reports.
     pub fn saved(&self) -> Saved {
         let noted = if let Reports::Fix(history) = &self.reports { history.noted } else { None };
-        Saved { reports: self.reports.saved(), noted, binding: self.binding }
+        Saved {
+            reports: self.reports.saved(),
+            noted,
+            binding: self.binding,
+            asks_for_cancel: self.asks_for_cancel,
+        }
     }
 
     /// True while it has a socket.
@@ -190,10 +199,11 @@ impl Seat {
                 (EventBody::LoggedIn(_) | EventBody::SessionEnded(_), _) => Binding::Settled,
                 (_, binding) => binding,
             };
-            if let (Some((_, words)), Reports::Fix(history)) =
-                (notes::read(event), &mut self.reports)
+            if let Reports::Fix(history) = &mut self.reports
+                && let Some(note) = notes::read(event).and_then(|(_, words)| fix::Note::of(words))
             {
-                history.take_note(entry.time, words);
+                history.take_note(entry.time, note);
+                self.asks_for_cancel = note.asks_for_cancel;
             }
         }
         self.reports.take(entry, event, venue)
@@ -275,6 +285,7 @@ impl Seat {
             return false;
         };
         tracing::info!("{} from {}: disconnected: {}", self.login.name(), connection.peer, end.why);
+        let is_asked = matches!(&session, Session::Fix(session) if session.asks_for_cancel());
         match (session, &mut self.reports) {
             _ if end.is_silent => {}
             (Session::Fix(mut session), Reports::Fix(history)) => {
@@ -282,7 +293,7 @@ impl Seat {
             }
             _ => soup::write(Packet::Debug(end.why.as_bytes()), &mut connection.output),
         }
-        let cancels = pass.0.login.cancel_on_disconnect && end.blame == Blame::Client;
+        let cancels = (pass.0.login.cancel_on_disconnect || is_asked) && end.blame == Blame::Client;
         self.leaving = self.uplink.is_some().then_some(Leaving { since: c.now, cancels });
         c.closing.push(connection);
         false
@@ -301,7 +312,8 @@ impl Seat {
         }
         let pass =
             c.shared.find(self.login.protocol, |pass| pass.login.session == self.login.session);
-        if !pass.as_ref().map_or(&self.login, |pass| &pass.login).cancel_on_disconnect {
+        let login = pass.as_ref().map_or(&self.login, |pass| &pass.login);
+        if !login.cancel_on_disconnect && !self.asks_for_cancel {
             return false;
         }
         // The orders of a login that was removed stay.

@@ -114,6 +114,7 @@ const FIELDS: &[(u32, &str, &str, &str)] = &[
     (912, "LastRptRequested", "BOOLEAN", ""),
     (2362, "SelfMatchPreventionID", "STRING", ""),
     (2964, "SelfMatchPreventionInstruction", "INT", "0=NONE 1=CANCEL_INCOMING 2=CANCEL_RESTING 3=CANCEL_BOTH 4=DECREMENT"),
+    (9001, "CancelOnDisconnect", "BOOLEAN", ""),
 ];
 
 /// The longest value of a client, except for Text. Answers repeat values.
@@ -154,7 +155,7 @@ const REQUESTS: &[(&str, &str, Tags)] = &[
     ("3", "Reject", Tags(&[45], &[371, 372, 373, 58])),
     ("4", "SequenceReset", Tags(&[36], &[123])),
     ("5", "Logout", Tags(&[], &[58])),
-    ("A", "Logon", Tags(&[98, 108], &[141, 95, 96, 553, 554, 383, 464, 789])),
+    ("A", "Logon", Tags(&[98, 108], &[141, 95, 96, 553, 554, 383, 464, 789, 9001])),
 ];
 
 /// SessionRejectReason.

@@ -3,7 +3,7 @@
 //! A report has a *position*: today's count from 1, the last one before today has 0, and earlier ones are below. The same logs
 //! give the same positions on every host, however many days it keeps.
 
-use super::numbers::{Numbers, SequenceState};
+use super::numbers::{Note, Numbers, SequenceState};
 use crate::disk::saved::{decode, encode};
 use crate::protocols::gateways::orders::{Files, Orders, Saved};
 use crate::protocols::gateways::report::{Ended, Order, Report};
@@ -153,8 +153,8 @@ impl History {
     }
 
     /// Takes the words of a note of its session.
-    pub fn take_note(&mut self, time: Nanos, words: &str) {
-        self.noted = SequenceState::of(words).map(|state| Noted { time, state }).or(self.noted);
+    pub fn take_note(&mut self, time: Nanos, note: Note) {
+        self.noted = Some(Noted { time, state: note.state });
     }
 
     /// Continues the numbers of the last earlier day that has any, unless today has its own.

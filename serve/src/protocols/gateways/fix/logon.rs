@@ -4,6 +4,7 @@ use super::Version;
 use super::dictionary::check;
 use super::message::{Body, Frame, Header, Message, Time, frame};
 use super::start::NUMBER_MAX;
+use crate::config::Login;
 use crate::protocols::gateways::SECOND;
 use rialto_base::types::Nanos;
 
@@ -17,7 +18,7 @@ pub fn is_timely(message: &Message<'_>, wall: Nanos) -> bool {
     message.time(52).is_some_and(|sent| sent.0.abs_diff(wall.0) <= LATENCY_NS_MAX)
 }
 
-/// See the module's head.
+/// The first message of a client, or a later one that resets the numbers.
 pub struct Logon {
     pub version: Version,
     /// Its SenderCompID and TargetCompID.
@@ -34,6 +35,8 @@ pub struct Logon {
     pub next_expected: Option<u64>,
     /// TestMessageIndicator.
     pub is_test: bool,
+    /// CancelOnDisconnect, if it has that tag.
+    pub cancel_on_disconnect: Option<bool>,
     /// What is wrong with it. That is told only to a client whose password is right.
     pub fault: Option<String>,
 }
@@ -92,8 +95,25 @@ impl Logon {
             resets: message.flag(141),
             next_expected: message.number(789),
             is_test: message.flag(464),
+            cancel_on_disconnect: message.get(9001).map(|_| message.flag(9001)),
             fault: check(message, version).err().map(|fault| fault.text()).or(own),
         })
+    }
+
+    /// Why it is refused for this login, if it is.
+    pub fn fault_for(&self, login: &Login) -> Option<&str> {
+        let conflict = match self.cancel_on_disconnect {
+            // The firm has arranged that protection with the operator, so one engine's settings must not remove it. If the
+            // tag were ignored, the engine would count on orders that are gone.
+            Some(false) if login.cancel_on_disconnect => {
+                Some("CancelOnDisconnect must be Y: the operator has set it for this login")
+            }
+            Some(true) if login.is_drop_copy => {
+                Some("CancelOnDisconnect must be N: a drop copy has no orders")
+            }
+            _ => None,
+        };
+        self.fault.as_deref().or(conflict)
     }
 
     /// For answers to it.

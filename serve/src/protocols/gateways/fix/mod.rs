@@ -21,6 +21,7 @@ mod tests;
 pub use history::{Before, DAYS_KEPT, History, Noted};
 pub use logon::Logon;
 pub use message::Date;
+pub use numbers::Note;
 pub use session::Session;
 
 use rialto_base::types::Nanos;

@@ -49,20 +49,29 @@ pub struct SequenceState {
     pub confirmed: Mark,
 }
 
-impl SequenceState {
-    /// Its note. It has at most 64 bytes while the numbers have at most nine digits.
+/// What a host writes into the event log about its client, for the host that serves the client next.
+#[derive(Clone, Copy)]
+pub struct Note {
+    pub state: SequenceState,
+    /// The client's Logon has asked for cancel on disconnect.
+    pub asks_for_cancel: bool,
+}
+
+impl Note {
+    /// At most 64 bytes while the numbers have at most nine digits. A reader passes over further words at the end.
     pub fn words(&self) -> String {
-        let SequenceState { run, day, last_sent, reported, confirmed } = self;
+        let SequenceState { run, day, last_sent, reported, confirmed } = self.state;
+        let cancel = if self.asks_for_cancel { " C" } else { "" };
         format!(
-            "fix {run} {day} {last_sent} {reported} {} {}",
+            "fix {run} {day} {last_sent} {reported} {} {}{cancel}",
             confirmed.reported, confirmed.received
         )
     }
 
     /// `None` for other words.
-    pub fn of(words: &str) -> Option<SequenceState> {
+    pub fn of(words: &str) -> Option<Note> {
         let mut words = words.strip_prefix("fix ")?.split(' ');
-        Some(SequenceState {
+        let state = SequenceState {
             run: words.next()?.parse().ok()?,
             day: words.next()?.parse().ok()?,
             last_sent: words.next()?.parse().ok()?,
@@ -71,9 +80,12 @@ impl SequenceState {
                 reported: words.next()?.parse().ok()?,
                 received: words.next()?.parse().ok()?,
             },
-        })
+        };
+        Some(Note { state, asks_for_cancel: words.next() == Some("C") })
     }
+}
 
+impl SequenceState {
     /// With the positions of the next day, after a day of so many `reports`. A loss may have taken some that were sent.
     pub fn overnight(mut self, reports: u64) -> SequenceState {
         for position in [&mut self.reported, &mut self.confirmed.reported] {
@@ -221,7 +233,7 @@ mod tests {
             panic!("it cannot be read")
         };
         let expected = Counts {
-            state: SequenceState::of("fix 2 3 4 5 6 7").unwrap(),
+            state: Note::of("fix 2 3 4 5 6 7").unwrap().state,
             received: 8,
             answered: 9,
             doubtful: 10,

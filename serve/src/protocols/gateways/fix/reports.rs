@@ -142,6 +142,7 @@ fn with_terms(body: Body, order: &Order, version: Version) -> Body {
         .with_some(126, (terms.expires.0 != 0).then_some(Time(terms.expires)))
         .with_some(432, (terms.last_date != 0).then_some(Date(terms.last_date.into())))
         .with_some(111, (terms.is_hidden || terms.peak != 0).then_some(terms.peak))
+        .with_some(2362, terms.group)
 }
 
 /// What an execution report says has happened.

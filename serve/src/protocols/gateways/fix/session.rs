@@ -51,6 +51,8 @@ pub struct Session {
     is_tested: bool,
     /// The log has a line about a Reject of the client.
     has_rejected: bool,
+    /// A Logon of this connection has asked for cancel on disconnect.
+    asks_for_cancel: bool,
     confirmations: Confirmations,
     pace: Bucket,
     desk: Desk,
@@ -82,6 +84,7 @@ impl Session {
             said: now,
             is_tested: false,
             has_rejected: false,
+            asks_for_cancel: false,
             confirmations: Confirmations::default(),
             pace: own_pace(),
         }
@@ -98,6 +101,11 @@ impl Session {
     /// True once the Logon is answered.
     pub fn has_begun(&self) -> bool {
         self.logon.is_none()
+    }
+
+    /// True if the client has asked for cancel on disconnect.
+    pub fn asks_for_cancel(&self) -> bool {
+        self.asks_for_cancel
     }
 
     /// Adds a Logout to `output`, if its number can be kept.
@@ -182,6 +190,7 @@ impl Turn<'_, '_> {
                     "{why}. If you have lost your numbers, log on with 141=Y"
                 )));
             }
+            self.s.asks_for_cancel = logon.cancel_on_disconnect.unwrap_or(self.s.asks_for_cancel);
             noted = Some(self.note());
         }
         if noted.is_none_or(|sequence| self.io.window.applied < sequence) {
@@ -206,7 +215,8 @@ impl Turn<'_, '_> {
             body = body.with(789, self.s.expected);
             self.s.gap = (logon.number - 1, self.io.now);
         }
-        self.say(body);
+        let cancels = logon.cancel_on_disconnect.map(|cancels| if cancels { 'Y' } else { 'N' });
+        self.say(body.with_some(9001, cancels));
         self.note_early(logon.number, &[]);
         Ok(true)
     }

@@ -4,7 +4,7 @@
 mod engine;
 mod repeats;
 
-use super::{Before, History, Host, Logon, Session};
+use super::{Before, History, Host, Logon, Note, Session};
 use crate::config::Login;
 use crate::live::events::Entry;
 use crate::live::notes;
@@ -147,7 +147,7 @@ impl Gateway {
             let event = entry.event.as_ref().unwrap();
             self.venue.take(entry.time, event);
             match notes::read(event) {
-                Some((OWN, words)) => self.history.take_note(entry.time, words),
+                Some((OWN, words)) => self.history.take_note(entry.time, Note::of(words).unwrap()),
                 _ if event.head.session == OWN => {
                     self.history.today.take(entry, event, &self.venue).unwrap()
                 }

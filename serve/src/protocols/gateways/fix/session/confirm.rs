@@ -6,7 +6,7 @@
 use super::Turn;
 use crate::live::notes;
 use crate::protocols::gateways::fix::message::Body;
-use crate::protocols::gateways::fix::numbers::Mark;
+use crate::protocols::gateways::fix::numbers::{Mark, Note};
 use crate::protocols::gateways::fix::start::SPARE;
 use rialto_base::types::Nanos;
 
@@ -90,7 +90,8 @@ impl Turn<'_, '_> {
     pub(super) fn note(&mut self) -> u64 {
         let counts = *self.counts();
         self.s.confirmations.noted = (counts.state.confirmed, counts.own);
-        let message = notes::message(&counts.state.words()).filter(|_| self.io.window.is_linked());
+        let note = Note { state: counts.state, asks_for_cancel: self.s.asks_for_cancel };
+        let message = notes::message(&note.words()).filter(|_| self.io.window.is_linked());
         message.map_or(0, |message| self.io.window.push(&message, 0))
     }
 }

@@ -183,7 +183,7 @@ impl Turn<'_, '_> {
             }
             "A" if message.flag(141) => {
                 let logon = Logon::of(message, self.io.wall).map_err(End::client)?;
-                logon.fault.as_ref().map_or(Ok(()), |why| Err(End::client(why)))?;
+                logon.fault_for(&self.s.desk.login).map_or(Ok(()), |why| Err(End::client(why)))?;
                 self.s.logon = Some((logon, None));
             }
             "A" => return Err(End::client("the client is logged on already")),

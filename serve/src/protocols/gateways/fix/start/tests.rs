@@ -37,6 +37,7 @@ impl Case {
             resets: false,
             next_expected: None,
             is_test: false,
+            cancel_on_disconnect: None,
             fault: None,
         };
         Case {
