@@ -99,6 +99,12 @@ fn number(record: &str, field: &str, n: i128) -> String {
         ("price" | "stop" | "limit" | "reference" | "upper" | "lower", Ok(price), _) => {
             money(price)
         }
+        (
+            "cash" | "cash_held" | "tick" | "tick_from" | "tick_to" | "price_min" | "price_max"
+            | "trade_min" | "trade_max",
+            Ok(amount),
+            _,
+        ) => money(amount),
         ("barred", Ok(byte), _) => match Barred::from_byte(byte as u8) {
             Some(barred) => format!("{:?}", barred.text()),
             None => n.to_string(),

@@ -97,6 +97,10 @@ pub mod body {
     pub const MASS_CANCEL: u8 = b'C';
     /// [`super::SwitchEntry`] follows. From core version 3 on.
     pub const SWITCH_ENTRY: u8 = b'D';
+    /// [`super::BalanceQuery`] follows. From core version 7 on.
+    pub const BALANCE_QUERY: u8 = b'F';
+    /// [`super::SymbolQuery`] follows. From core version 7 on.
+    pub const SYMBOL_QUERY: u8 = b'Y';
     /// [`super::Unparsed`] follows.
     pub const UNPARSED: u8 = b'?';
     /// Added to a letter: an [`Origin`](rialto_base::types::Origin) follows the body, 128 bytes. From core version 3 on.
@@ -282,6 +286,26 @@ layout! {
         8 enable: u8,
         /// Zero.
         9 zero: [u8; 3],
+    }
+}
+
+layout! {
+    /// Asks for an account's cash, and for its shares of one symbol.
+    pub struct BalanceQuery: 12 {
+        /// Blank = the session's default account.
+        0 account: AccountName,
+        /// Blank = only cash.
+        4 symbol: Symbol,
+    }
+}
+
+layout! {
+    /// Asks for a symbol's lot, its tick at one price, and its bands.
+    pub struct SymbolQuery: 16 {
+        /// Symbol.
+        0 symbol: Symbol,
+        /// As on the wire, unchecked; 0 = the symbol's present price.
+        8 price: u64,
     }
 }
 
@@ -497,6 +521,10 @@ pub enum MessageBody {
     MassCancel(MassCancel),
     /// Disable or enable order entry.
     SwitchEntry(SwitchEntry),
+    /// Query for cash and shares.
+    BalanceQuery(BalanceQuery),
+    /// Query for lot, tick and bands.
+    SymbolQuery(SymbolQuery),
     /// Not a message.
     Unparsed(Unparsed),
 }
@@ -660,6 +688,14 @@ fn write_with_origin(head: &MessageHead, body: &MessageBody, origin: &Origin, ou
 }
 
 impl MessageBody {
+    /// True for a message that only asks. It has no URN, and above the session's rate it gets NotApplied.
+    pub fn is_query(&self) -> bool {
+        matches!(
+            self,
+            MessageBody::Query | MessageBody::BalanceQuery(_) | MessageBody::SymbolQuery(_)
+        )
+    }
+
     /// Reads the body that `letter`, one of [`body`], names.
     #[inline(always)]
     fn get(letter: u8, bytes: &[u8]) -> Option<MessageBody> {
@@ -673,6 +709,8 @@ impl MessageBody {
             body::QUERY => MessageBody::Query,
             body::MASS_CANCEL => MessageBody::MassCancel(MassCancel::get(bytes)?),
             body::SWITCH_ENTRY => MessageBody::SwitchEntry(SwitchEntry::get(bytes)?),
+            body::BALANCE_QUERY => MessageBody::BalanceQuery(BalanceQuery::get(bytes)?),
+            body::SYMBOL_QUERY => MessageBody::SymbolQuery(SymbolQuery::get(bytes)?),
             body::UNPARSED => MessageBody::Unparsed(Unparsed::get(bytes)?),
             _ => return None,
         })
@@ -689,6 +727,8 @@ impl MessageBody {
             MessageBody::Query => 0,
             MessageBody::MassCancel(_) => MassCancel::SIZE,
             MessageBody::SwitchEntry(_) => SwitchEntry::SIZE,
+            MessageBody::BalanceQuery(_) => BalanceQuery::SIZE,
+            MessageBody::SymbolQuery(_) => SymbolQuery::SIZE,
             MessageBody::Unparsed(_) => Unparsed::SIZE,
         }
     }
@@ -722,6 +762,14 @@ impl MessageBody {
             MessageBody::SwitchEntry(m) => {
                 m.put(out);
                 body::SWITCH_ENTRY
+            }
+            MessageBody::BalanceQuery(m) => {
+                m.put(out);
+                body::BALANCE_QUERY
+            }
+            MessageBody::SymbolQuery(m) => {
+                m.put(out);
+                body::SYMBOL_QUERY
             }
             MessageBody::Unparsed(m) => {
                 m.put(out);

@@ -21,7 +21,7 @@ use crate::money::wallet::Wallet;
 use crate::orders::order_index::OrderIndex;
 use crate::orders::session::{CANCEL_ON_DISCONNECT, Sessions};
 use crate::orders::sweep_queue::Sweeps;
-use crate::orders::{agenda, mass, order_manager, steps, sweep};
+use crate::orders::{agenda, mass, order_manager, queries, steps, sweep};
 use crate::places::Sharing;
 use crate::state::due::Due;
 use crate::state::market::{Day, LAPSED, Market, Stage};
@@ -501,7 +501,10 @@ fn note_origin<S: EventSink>(
         MessageBody::Cancel(m) => (b'X', none, m.urn, m.quantity),
         MessageBody::MassCancel(m) => (b'C', m.urn, none, zero),
         MessageBody::Unparsed(m) => (m.letter, m.urn, none, zero),
-        MessageBody::Query | MessageBody::SwitchEntry(_) => return,
+        MessageBody::Query
+        | MessageBody::BalanceQuery(_)
+        | MessageBody::SymbolQuery(_)
+        | MessageBody::SwitchEntry(_) => return,
     };
     let session = head.session;
     let row = out.sessions.bound(session, head.generation);
@@ -586,12 +589,37 @@ fn well_formed<S: EventSink>(
             let next_urn = out.sessions.row(slot).next_urn();
             out.report(slot, false, QueryResponse { next_urn });
         }
+        MessageBody::BalanceQuery(_) | MessageBody::SymbolQuery(_) => {
+            query(state, &mut out.lend(), slot, seq, body);
+        }
         MessageBody::EnterWith(..)
         | MessageBody::MassCancel(_)
         | MessageBody::SwitchEntry(_)
         | MessageBody::Unparsed(_) => {
             request(state, &mut out.lend(), slot, seq, body, None);
         }
+    }
+}
+
+/// A query for a balance or about a symbol.
+#[cold]
+#[inline(never)]
+fn query<S: EventSink>(
+    state: &State,
+    out: &mut Output<'_, S>,
+    slot: SessionSlot,
+    seq: u64,
+    body: &MessageBody,
+) {
+    match body {
+        MessageBody::BalanceQuery(m) if out.rules.answers_queries() => {
+            let balance = queries::balance(state, out.sessions.row(slot), m);
+            out.report(slot, false, balance);
+        }
+        MessageBody::SymbolQuery(m) if out.rules.answers_queries() => {
+            out.report(slot, false, queries::symbol_info(state, m));
+        }
+        _ => malformed(out, slot, seq, body),
     }
 }
 
@@ -662,7 +690,10 @@ fn refused<S: EventSink>(
         MessageBody::EnterWith(..) | MessageBody::MassCancel(_) | MessageBody::SwitchEntry(_) => {
             request(state, out, slot, seq, body, Some(reason));
         }
-        MessageBody::Query | MessageBody::Unparsed(_) => {
+        MessageBody::Query
+        | MessageBody::BalanceQuery(_)
+        | MessageBody::SymbolQuery(_)
+        | MessageBody::Unparsed(_) => {
             out.report(slot, false, NotApplied { from: seq, count: 1 });
         }
     }

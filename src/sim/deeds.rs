@@ -7,7 +7,9 @@ use super::Dice;
 use rialto_base::types::*;
 use rialto_exchange::Naive;
 use rialto_exchange::act::*;
-use rialto_exchange::command::{FLAG_POST_ONLY, MassCancel, MessageBody, SwitchEntry};
+use rialto_exchange::command::{
+    BalanceQuery, FLAG_POST_ONLY, MassCancel, MessageBody, SwitchEntry, SymbolQuery,
+};
 use rialto_exchange::genesis::{Genesis, SymbolSpec, TOTAL_MAX};
 use std::collections::VecDeque;
 
@@ -241,6 +243,19 @@ impl Names {
             band: mostly(dice, band, &[WHOLE + 1]),
             reference: Price(mostly(dice, reference, &[1, Price::MAX.0, u32::MAX])),
         }
+    }
+
+    /// A query for a balance or about a symbol.
+    pub fn query(&self, dice: &mut Dice) -> MessageBody {
+        let (account, symbol) = (self.account(dice), self.symbol(dice));
+        if dice.percent(50) {
+            let account = dice.pick(&[Alpha::BLANK, account]);
+            let symbol = dice.pick(&[Symbol::BLANK, symbol, symbol]);
+            return MessageBody::BalanceQuery(BalanceQuery { account, symbol });
+        }
+        let near = dice.below(300_000);
+        let price = dice.pick(&[0, 0, near, near, near / 100 * 100, u64::MAX]);
+        MessageBody::SymbolQuery(SymbolQuery { symbol, price })
     }
 
     /// A mass cancel or a switch of order entry, which mostly enables.

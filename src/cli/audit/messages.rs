@@ -68,8 +68,7 @@ pub(super) fn applied(
         return;
     };
     message.applied = message.applied.saturating_add(1);
-    message.is_throttled_query =
-        head.verdict == Verdict::Throttled as u8 && matches!(body, MessageBody::Query);
+    message.is_throttled_query = head.verdict == Verdict::Throttled as u8 && body.is_query();
     if message.applied > 1 {
         told.doubled += 1;
         faults.add(|| format!("the log applied message {sequence} of {name} twice"));

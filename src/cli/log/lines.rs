@@ -81,6 +81,8 @@ pub fn message(head: &MessageHead, body: &MessageBody) -> String {
         MessageBody::Query => "Query".into(),
         MessageBody::MassCancel(m) => plain(m.fields()),
         MessageBody::SwitchEntry(m) => plain(m.fields()),
+        MessageBody::BalanceQuery(m) => plain(m.fields()),
+        MessageBody::SymbolQuery(m) => plain(m.fields()),
         MessageBody::Unparsed(m) => plain(m.fields()),
     };
     let MessageHead { session, generation, client_seq, verdict, .. } = head;

@@ -5,6 +5,7 @@
 //! ranges O(log ranges). Must not know orders.
 
 use rialto_base::types::{Locate, Price};
+use std::ops::RangeInclusive;
 
 /// Levels of a price band at most: the map of a book's pages has no more.
 pub const LEVELS_MAX: u32 = 1 << 25;
@@ -101,6 +102,17 @@ impl Ladder {
     fn price_in_range(&self, level: u32) -> Price {
         let step = self.step(|step| step.level <= level);
         Price(step.from + (level - step.level) * step.tick)
+    }
+
+    /// The tick at `price`, and the range of prices that has it.
+    pub fn tick_at(&self, price: Price) -> (Price, RangeInclusive<Price>) {
+        if self.steps.is_empty() {
+            return (Price(self.tick), Price(0)..=Price::MAX);
+        }
+        let next = self.steps.partition_point(|step| step.from <= price.0);
+        let Step { from, tick, .. } = self.steps[next - 1];
+        let to = self.steps.get(next).map_or(Price::MAX, |above| Price(above.from - 1));
+        (Price(tick), Price(from)..=to)
     }
 
     /// The highest admitted price that a book can have.

@@ -279,6 +279,11 @@ impl Rules {
         self.at_least(7)
     }
 
+    /// A session can ask for an account's balance, and for a symbol's ticks and bands. Before, these messages were malformed.
+    pub fn answers_queries(self) -> bool {
+        self.at_least(7)
+    }
+
     /// False when a day that has issued so many references has no further one. From version 4 on every reference fits
     /// the 63 bits that databases have for it.
     #[inline(always)]

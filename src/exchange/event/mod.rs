@@ -20,6 +20,7 @@
 //! | Rejected | J | - |
 //! | NotApplied | N | - |
 //! | QueryResponse | Q | - |
+//! | Balance, SymbolInfo | F, Y | - |
 //! | CancelRefused | I | - |
 //! | MassCanceled | X | - |
 //! | EntrySwitched | G, K | - |
@@ -43,11 +44,13 @@
 mod auctions;
 mod busts;
 mod kinds;
+mod queries;
 
 pub use crate::act::events::*;
 pub use auctions::*;
 pub use busts::*;
 pub use kinds::*;
+pub use queries::*;
 
 use crate::day::rules::Rules;
 use rialto_base::types::*;
@@ -645,6 +648,7 @@ events! {
     20 ActReason, 21 Proposed, 22 Enacted, 23 Acted, 24 Shown, 25 Looked, 26 Swept,
     27 MassCanceled, 28 EntrySwitched, 29 Conditioned, 30 Restated, 31 Withdrawn, 32 Traded, 33 Crossed,
     34 Imbalance, 35 Collars, 36 BreakerLevels, 37 BreakerReached, 38 Broken, 39 Lacking,
+    40 Balance, 41 SymbolInfo,
 }
 
 /// Longest event payload.

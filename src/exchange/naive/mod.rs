@@ -22,6 +22,7 @@ mod kinds;
 mod money;
 mod order;
 mod places;
+mod queries;
 mod range;
 mod repair;
 mod session;
@@ -595,6 +596,8 @@ impl Naive {
             | E::Rejected(_)
             | E::NotApplied(_)
             | E::QueryResponse(_)
+            | E::Balance(_)
+            | E::SymbolInfo(_)
             | E::CancelRefused(_)
             | E::MassCanceled(_)
             | E::EntrySwitched(_)

@@ -50,7 +50,10 @@ impl Naive {
             | MessageBody::MassCancel(MassCancel { urn, .. })
             | MessageBody::Unparsed(Unparsed { urn, .. }) => urn,
             MessageBody::Cancel(_) => Urn(0),
-            MessageBody::Query | MessageBody::SwitchEntry(_) => return,
+            MessageBody::Query
+            | MessageBody::BalanceQuery(_)
+            | MessageBody::SymbolQuery(_)
+            | MessageBody::SwitchEntry(_) => return,
         };
         if !origin.client_id.is_empty() {
             let (text, old_urn, quantity) = (origin.client_id, Urn(0), Quantity(0));
@@ -105,6 +108,12 @@ impl Naive {
             MessageBody::Query if ok => {
                 let next_urn = self.next_urn(slot);
                 self.report(slot, event::QueryResponse { next_urn });
+            }
+            MessageBody::BalanceQuery(m) if ok && self.rules.answers_queries() => {
+                self.report(slot, self.balance_for(slot, m));
+            }
+            MessageBody::SymbolQuery(m) if ok && self.rules.answers_queries() => {
+                self.report(slot, self.symbol_info(m));
             }
             MessageBody::Enter(m) | MessageBody::EnterWith(m, _) if throttled => {
                 if self.consume(slot, m.urn) {

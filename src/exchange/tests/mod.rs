@@ -11,6 +11,7 @@ mod orders;
 mod origins;
 mod oversight;
 mod places;
+mod queries;
 mod refusals;
 mod steps;
 mod sessions;

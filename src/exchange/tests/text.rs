@@ -1,7 +1,7 @@
 //! Commands and events as short text, so that a case is a table of lines.
 //!
 //! Commands: `S O urn side quantity symbol price`, `S U old new quantity price`, `S X urn quantity`,
-//! `S Q`, `S C urn`, `S D urn`, `S E urn`, `S ? letter urn` (`-` = none), all with `key=value` behind; `login S`, `logoff S next`,
+//! `S Q`, `S F`, `S Y symbol price`, `S C urn`, `S D urn`, `S E urn`, `S ? letter urn` (`-` = none), all with `key=value` behind; `login S`, `logoff S next`,
 //! `down S`, `phase NAME`, `mode NAME`, `state SYMBOL LETTER`, `tick`, `continue`, `end`. S is the session. Prices
 //! are in 1/10,000; `market` is 0x7FFFFFFF.
 //!
@@ -178,6 +178,14 @@ fn parse_body(words: &Words<'_>) -> MessageBody {
             zero: [0; 3],
         }),
         "Q" => MessageBody::Query,
+        "F" => MessageBody::BalanceQuery(BalanceQuery {
+            account: words.name("account"),
+            symbol: words.name("symbol"),
+        }),
+        "Y" => MessageBody::SymbolQuery(SymbolQuery {
+            symbol: Symbol::new(words.at(2)).expect("a symbol"),
+            price: words.number(3),
+        }),
         _ => MessageBody::Unparsed(Unparsed {
             letter: words.at(2).as_bytes()[0],
             has_urn: (words.at(3) != "-") as u8,
@@ -279,6 +287,24 @@ pub(super) fn show_body(body: &EventBody) -> String {
         }
         EventBody::NotApplied(b) => format!("NotApplied {} {}", b.from, b.count),
         EventBody::QueryResponse(b) => format!("Query {}", b.next_urn),
+        EventBody::Balance(b) => format!(
+            "Balance {} {:04x} cash {} held {} {:?} {} held {}",
+            b.account, b.refused, b.cash.0, b.cash_held.0, b.symbol, b.shares, b.shares_held
+        ),
+        EventBody::SymbolInfo(b) => format!(
+            "SymbolInfo {} {:04x} lot {} @{} tick {} {}..{} limits {}..{} trades {}..{}",
+            b.symbol,
+            b.refused,
+            b.lot,
+            b.price.0,
+            b.tick.0,
+            b.tick_from.0,
+            b.tick_to.0,
+            b.price_min.0,
+            b.price_max.0,
+            b.trade_min.0,
+            b.trade_max.0
+        ),
         EventBody::CancelRefused(b) => format!("CancelRefused {}", b.urn.0),
         EventBody::ClientId(b) => format!("ClientId {}/{} {:?}", b.session.0, b.urn.0, b.text),
         EventBody::KeyName(b) => format!("KeyName {}/{} {:?}", b.session.0, b.urn.0, b.text),

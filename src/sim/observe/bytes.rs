@@ -175,6 +175,28 @@ pub fn report(event: &Event, since: u64) -> Option<Vec<u8>> {
             .u16(0),
         EventBody::Rejected(m) => start(b'J').u32(m.urn.0).u16(m.reason).text(m.cl_ord_id),
         EventBody::QueryResponse(m) => start(b'Q').u32(m.next_urn),
+        EventBody::Balance(m) => start(b'F')
+            .u16(m.refused)
+            .text(m.account)
+            .text(m.symbol)
+            .u64(m.cash.0)
+            .u64(m.cash_held.0)
+            .u64(m.shares)
+            .u64(m.shares_held),
+        EventBody::SymbolInfo(m) => {
+            let prices = [
+                m.price,
+                m.tick,
+                m.tick_from,
+                m.tick_to,
+                m.price_min,
+                m.price_max,
+                m.trade_min,
+                m.trade_max,
+            ];
+            let out = start(b'Y').u16(m.refused).text(m.symbol).u32(m.lot);
+            prices.into_iter().fold(out, |out, price| out.u64(price.0.into()))
+        }
         EventBody::CancelRefused(m) => start(b'I').u32(m.urn.0),
         EventBody::NotApplied(m) => start(b'N').u64(m.from).u32(m.count),
         EventBody::MassCanceled(m) => {

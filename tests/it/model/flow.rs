@@ -53,7 +53,7 @@ const WHAT: [(What, u64); 17] = [
     (What::Enter, 480),
     (What::Replace, 160),
     (What::Cancel, 140),
-    (What::Query, 10),
+    (What::Query, 30),
     (What::Unparsed, 20),
     (What::Login, 30),
     (What::Logoff, 6),
@@ -233,7 +233,8 @@ impl Flow {
                 let body = match message {
                     What::Replace => replace(pair, source, session, &view),
                     What::Cancel => cancel(pair, source, session),
-                    What::Query => MessageBody::Query,
+                    What::Query if source.once_in(3) => MessageBody::Query,
+                    What::Query => Names::of(pair.naive.today()).query(&mut dice(pair, source)),
                     What::Request => {
                         let urn = new_urn(source, &view);
                         Names::of(pair.naive.today()).request(&mut dice(pair, source), urn)

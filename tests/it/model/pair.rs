@@ -368,6 +368,8 @@ fn says(body: &EventBody, command: &Command<'_>) -> impl Iterator<Item = String>
         EventBody::Canceled(e) => {
             format!("Canceled {} {}", e.reason as char, ["new", "resting"][e.was_resting as usize])
         }
+        EventBody::Balance(e) => format!("Balance {:04x}", e.refused),
+        EventBody::SymbolInfo(e) => format!("SymbolInfo {:04x}", e.refused),
         EventBody::SessionEnded(e) => format!("SessionEnded {}", e.by),
         EventBody::System(e) => format!("System {}", e.code as char),
         other => variant(other),
