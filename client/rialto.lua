@@ -21,6 +21,8 @@ local INBOUND = {
     C = { "MassCancel", "urn 1 4 Number, firm 5 4 Text, symbol 9 8 Text" },
     D = { "Disable", "urn 1 4 Number, firm 5 4 Text" },
     E = { "Enable", "urn 1 4 Number, firm 5 4 Text" },
+    F = { "BalanceQuery", "account 1 4 Text, symbol 5 8 Text" },
+    Y = { "SymbolQuery", "symbol 1 8 Text, price 9 8 Price" },
 }
 local OUTBOUND = {
     S = { "SystemEvent", "timestamp 1 8 Number, code 9 1 Text" },
@@ -34,6 +36,8 @@ local OUTBOUND = {
     N = { "NotApplied", "timestamp 1 8 Number, from 9 8 Number, count 17 4 Number" },
     R = { "Restated", "timestamp 1 8 Number, urn 9 4 Number, reason 13 1 Text" },
     B = { "Broken", "timestamp 1 8 Number, urn 9 4 Number, match_number 13 8 Number, reason 21 1 Text, cl_ord_id 22 14 Filler" },
+    F = { "Balance", "timestamp 1 8 Number, refused 9 2 Number, account 11 4 Text, symbol 15 8 Text, cash 23 8 Price, cash_held 31 8 Price, shares 39 8 Number, shares_held 47 8 Number" },
+    Y = { "SymbolInfo", "timestamp 1 8 Number, refused 9 2 Number, symbol 11 8 Text, lot 19 4 Number, price 23 8 Price, tick 31 8 Price, tick_from 39 8 Price, tick_to 47 8 Price, price_min 55 8 Price, price_max 63 8 Price, trade_min 71 8 Price, trade_max 79 8 Price" },
     X = { "MassCancel", "timestamp 1 8 Number, urn 9 4 Number, firm 13 4 Text, symbol 17 8 Text" },
     G = { "Disable", "timestamp 1 8 Number, urn 9 4 Number, firm 13 4 Text" },
     K = { "Enable", "timestamp 1 8 Number, urn 9 4 Number, firm 13 4 Text" },

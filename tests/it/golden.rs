@@ -11,6 +11,7 @@ mod levels;
 mod orders;
 mod own_blocks;
 mod packets;
+mod queries;
 mod requests;
 mod soup;
 

@@ -1,6 +1,7 @@
 //! Mass cancel, the switch of order entry, post-only and self-match prevention: from datagram to report.
 
 pub mod kinds;
+mod queries;
 
 use crate::sessions::{act, with_room};
 use crate::venue::client::{RawClient, buy, sell};

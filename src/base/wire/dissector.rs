@@ -39,6 +39,7 @@ fn requests() -> String {
         rows_like(Replace::LAYOUT, &[(b'u', "LateReplace")]),
         rows(&[MassCancel::LAYOUT]),
         rows_like(SwitchEntry::LAYOUT, &[(b'D', "Disable"), (b'E', "Enable")]),
+        rows(&[BalanceQuery::LAYOUT, SymbolQuery::LAYOUT]),
     ]
     .concat()
 }
@@ -56,6 +57,8 @@ fn reports() -> String {
         NotApplied::LAYOUT,
         Restated::LAYOUT,
         Broken::LAYOUT,
+        Balance::LAYOUT,
+        SymbolInfo::LAYOUT,
     ];
     let mass_cancel = format!("{}, symbol {} 8 Text", words(Done::LAYOUT.fields, 0), Done::SIZE);
     rows(&layouts)

@@ -92,6 +92,12 @@ fn same(sent: &Request, logged: &MessageBody) -> bool {
         }
         (Request::Cancel(s), MessageBody::Cancel(l)) => (s.urn, s.quantity) == (l.urn, l.quantity),
         (Request::Query, MessageBody::Query) => true,
+        (Request::BalanceQuery(s), MessageBody::BalanceQuery(l)) => {
+            (s.account, s.symbol) == (l.account, l.symbol)
+        }
+        (Request::SymbolQuery(s), MessageBody::SymbolQuery(l)) => {
+            (s.symbol, s.price) == (l.symbol, l.price)
+        }
         _ => false,
     }
 }

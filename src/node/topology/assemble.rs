@@ -613,6 +613,7 @@ fn gateway_config(
     out.acts = genesis.rules().is_ok_and(|rules| rules.acts());
     out.conditions = genesis.trading.any();
     out.groups = genesis.rules().is_ok_and(|rules| rules.has_groups());
+    out.queries = genesis.rules().is_ok_and(|rules| rules.answers_queries());
     out.wait_max_ns = config.wait_max_ms.map(|ms| ms * 1_000_000);
     if !genesis.rules().is_ok_and(|rules| rules.refuses_late_orders())
         && out.wait_max_ns.take().is_some()

@@ -74,6 +74,9 @@ pub struct GatewayConfig {
     pub conditions: bool,
     /// The day has groups for self-match prevention: from core version 6 on. Else a tag with a group makes an order malformed.
     pub groups: bool,
+    /// The day answers queries for balances and about symbols: from core version 7 on. Else they are malformed, so the log gets
+    /// no command that the release before cannot read.
+    pub queries: bool,
     /// A new order is refused if it would wait longer, ns (session.md 18). `None` = never; it must be that before core version 5.
     pub wait_max_ns: Option<u64>,
     /// The weights by which firms share an overloaded venue, by name. A firm that is not here has 1.
@@ -113,6 +116,7 @@ impl GatewayConfig {
             acts: true,
             conditions: true,
             groups: true,
+            queries: true,
             wait_max_ns: None,
             weights: Vec::new(),
             added_need_mac: false,
@@ -151,6 +155,7 @@ impl GatewayConfig {
             controls: self.acts,
             conditions: self.conditions,
             groups: self.groups,
+            queries: self.queries,
         }
     }
 }

@@ -51,6 +51,13 @@ pub(super) fn body_of(request: &Request) -> MessageBody {
             zero: [0; 3],
         }),
         Request::Query => MessageBody::Query,
+        Request::BalanceQuery(m) => MessageBody::BalanceQuery(command::BalanceQuery {
+            account: m.account,
+            symbol: m.symbol,
+        }),
+        Request::SymbolQuery(m) => {
+            MessageBody::SymbolQuery(command::SymbolQuery { symbol: m.symbol, price: m.price })
+        }
     }
 }
 
@@ -182,6 +189,8 @@ pub(super) fn with_report<R>(
         EventBody::QueryResponse(m) => {
             then(&Report::Query(ouch::QueryResponse { timestamp, next_urn: m.next_urn }))
         }
+        EventBody::Balance(m) => then(&Report::Balance(balance(m, timestamp))),
+        EventBody::SymbolInfo(m) => then(&Report::SymbolInfo(symbol_info(m, timestamp))),
         EventBody::Restated(m) => then(&Report::Restated(ouch::Restated {
             timestamp,
             urn: m.urn,
@@ -302,6 +311,30 @@ fn replaced(m: &event::Replaced, timestamp: u64) -> ouch::Replaced {
         state: m.state,
         cl_ord_id: m.cl_ord_id,
         short: m.short_mark(),
+    }
+}
+
+#[inline(always)]
+fn balance(m: &event::Balance, timestamp: u64) -> ouch::Balance {
+    let event::Balance { refused, account, symbol, cash, cash_held, shares, shares_held, .. } = *m;
+    ouch::Balance { timestamp, refused, account, symbol, cash, cash_held, shares, shares_held }
+}
+
+#[inline(always)]
+fn symbol_info(m: &event::SymbolInfo, timestamp: u64) -> ouch::SymbolInfo {
+    ouch::SymbolInfo {
+        timestamp,
+        refused: m.refused,
+        symbol: m.symbol,
+        lot: m.lot,
+        price: m.price,
+        tick: m.tick,
+        tick_from: m.tick_from,
+        tick_to: m.tick_to,
+        price_min: m.price_min,
+        price_max: m.price_max,
+        trade_min: m.trade_min,
+        trade_max: m.trade_max,
     }
 }
 

@@ -450,7 +450,8 @@ fn read(block: &[u8], has_trading: bool) -> (bool, MessageBody) {
         Some(b'O') => 45,
         Some(b'U') => 38,
         Some(b'X' | b'D' | b'E') => 9,
-        Some(b'C') => 17,
+        Some(b'C' | b'Y') => 17,
+        Some(b'F') => 13,
         Some(b'Q') => 1,
         _ => return (false, unparsed(block)),
     };
@@ -515,6 +516,13 @@ fn read(block: &[u8], has_trading: bool) -> (bool, MessageBody) {
             enable: u8::from(letter == b'E'),
             zero: [0; 3],
         }),
+        b'F' => MessageBody::BalanceQuery(command::BalanceQuery {
+            account: f.text(1),
+            symbol: f.text(5),
+        }),
+        b'Y' => {
+            MessageBody::SymbolQuery(command::SymbolQuery { symbol: f.text(1), price: f.u64(9) })
+        }
         _ => MessageBody::Query,
     };
     (true, body)

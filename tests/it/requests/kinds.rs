@@ -58,6 +58,28 @@ fn accepted_repeats_all_conditions() {
     assert_eq!(words(&exchange(&mut venue, &mut client, &wrong)), "J7:f J8:f J9:f J10:1d J11:24");
 }
 
+/// It is the longest report.
+#[test]
+fn a_stop_with_a_date_and_a_group_is_repeated_whole_also_after_a_restart() {
+    let (mut venue, mut client) = logged_in(with_kinds);
+    let tags: [&[u8]; 5] = [b"\x05\x02A00 ", b"\x02\x1DO", b"\x03\x1EAB", STOP, DATE];
+    let live = exchange(&mut venue, &mut client, &[order(1, b'1', &tags)]);
+    assert_eq!((live[0][0], &live[0][64..]), (b'A', &tags.concat()[..]));
+    assert_eq!(live[0].len(), ouch::REPORT_BYTES_MAX);
+    for from_the_log in [0, 1] {
+        venue = venue.restart(MS);
+        client.request(2, 1);
+        venue.run(MS);
+        assert_eq!(blocks(&mut client), live);
+        assert_eq!(venue.resender.counters().reports.get(), from_the_log);
+        // These reports push it out of the gateway's memory.
+        for _ in 0..2 {
+            venue.clock.advance(100 * MS);
+            exchange(&mut venue, &mut client, &vec![b"Q".to_vec(); 300]);
+        }
+    }
+}
+
 /// The side is wrong too: a tag that is not offered is refused before any check of the exchange.
 #[test]
 fn days_without_the_kinds_refuse_their_tags_as_before() {

@@ -97,6 +97,7 @@ impl Options {
         let mut config = GatewayConfig::new(GATEWAY, GATEWAY_KEY, MIDNIGHT);
         config.long_ids = genesis.rules().unwrap().long_ids();
         config.acts = genesis.rules().unwrap().acts();
+        config.queries = genesis.rules().unwrap().answers_queries();
         config.conditions = genesis.trading.any();
         config.tokens_in_log = genesis.core_version == 1;
         config.services_key = self.services_key;

@@ -100,7 +100,7 @@ pub fn is_answered(message: &[u8]) -> bool {
 
 /// True for what is passed to the exchange: also a request of OUCH 5.0 that it will refuse, such as a Modify.
 fn is_ouch(message: &[u8]) -> bool {
-    let is_request = message.first().is_some_and(|letter| b"XMCDEQ".contains(letter));
+    let is_request = message.first().is_some_and(|letter| b"XMCDEQFY".contains(letter));
     message.len() <= FORWARD_BYTES_MAX && (is_request || is_answered(message))
 }
 

@@ -9,6 +9,7 @@ mod appendage;
 mod instructions;
 mod lifetime;
 mod malformed;
+mod queries;
 mod report;
 mod request;
 mod tags;
@@ -20,6 +21,7 @@ pub use appendage::{Appendage, Expiry};
 pub use instructions::{Cross, GoodTill, Instructions, SelfMatch};
 pub use lifetime::Lifetime;
 pub use malformed::{Malformed, RequestError};
+pub use queries::{Balance, BalanceQuery, SymbolInfo, SymbolQuery};
 pub use report::{
     Accepted, Broken, CancelRefused, Canceled, Control, Done, Executed, NotApplied, QueryResponse,
     REPORT_BYTES_MAX, Rejected, Replaced, Report, Restated, SystemEvent,

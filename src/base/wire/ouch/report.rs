@@ -1,12 +1,13 @@
 //! [`Report`]: what the exchange sends.
 
 use super::tags::*;
-use super::{Appendage, RequestError};
+use super::{Appendage, Balance, RequestError, SymbolInfo};
 use crate::types::*;
 use crate::wire::layout::Wire;
 
-/// Longest report that the exchange sends: an Accepted with tags 2, 12, 29, 202 and 203.
-pub const REPORT_BYTES_MAX: usize = Accepted::SIZE + 2 + 6 + 3 + 3 + 10 + 6;
+/// Longest report that the exchange sends: an Accepted with tags 2, 29, 30, 202 and 203. A stop is never post-only.
+pub const REPORT_BYTES_MAX: usize = Accepted::SIZE + 2 + 6 + 3 + 4 + 10 + 6;
+const _: () = assert!(SymbolInfo::SIZE <= REPORT_BYTES_MAX);
 
 message! {
     /// First (`S`) or last (`E`) report of the day.
@@ -272,6 +273,10 @@ pub enum Report {
     Done(Done),
     /// The answer to a query for the next reference.
     Query(QueryResponse),
+    /// The answer to a query for cash and shares.
+    Balance(Balance),
+    /// The answer to a query for a symbol's lot, tick and bands.
+    SymbolInfo(SymbolInfo),
     /// Messages were lost, and will never be applied.
     NotApplied(NotApplied),
     /// A report that this release cannot read, by its first byte; 0 if it is empty.
@@ -305,6 +310,8 @@ impl Report {
             b'B' => fixed(block, Report::Broken),
             b'X' | b'G' | b'K' => fixed(block, Report::Done),
             b'Q' => fixed(block, Report::Query),
+            b'F' => fixed(block, Report::Balance),
+            b'Y' => fixed(block, Report::SymbolInfo),
             b'N' => fixed(block, Report::NotApplied),
             _ => None,
         }?;
@@ -390,6 +397,8 @@ impl Report {
             Report::Broken(m) => m.put(out),
             Report::Done(m) => m.encode(out),
             Report::Query(m) => m.put(out),
+            Report::Balance(m) => m.put(out),
+            Report::SymbolInfo(m) => m.put(out),
             Report::NotApplied(m) => m.put(out),
             Report::Unknown(letter) => {
                 out[0] = *letter;
@@ -420,6 +429,8 @@ impl Report {
             Report::Broken(m) => (b'B', m.timestamp, m.urn),
             Report::Done(m) => (m.letter(), m.timestamp, m.urn),
             Report::Query(m) => (b'Q', m.timestamp, Urn(0)),
+            Report::Balance(m) => (b'F', m.timestamp, Urn(0)),
+            Report::SymbolInfo(m) => (b'Y', m.timestamp, Urn(0)),
             Report::NotApplied(m) => (b'N', m.timestamp, Urn(0)),
             Report::Unknown(letter) => (*letter, 0, Urn(0)),
         }

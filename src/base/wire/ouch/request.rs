@@ -1,7 +1,7 @@
 //! [`Request`]: what a client sends.
 
 use super::tags::*;
-use super::{Appendage, RequestError};
+use super::{Appendage, BalanceQuery, RequestError, SymbolQuery};
 use crate::types::{AccountName, ClOrdId, Origin, Price, Quantity, Symbol, Urn};
 use crate::wire::layout::Wire;
 
@@ -135,6 +135,10 @@ pub enum Request {
     SwitchEntry(SwitchEntry),
     /// Q: asks for the next reference.
     Query,
+    /// F.
+    BalanceQuery(BalanceQuery),
+    /// Y.
+    SymbolQuery(SymbolQuery),
 }
 
 impl Replace {
@@ -186,12 +190,19 @@ pub struct Offered {
     pub conditions: bool,
     /// Groups for self-match prevention: from core version 6 on.
     pub groups: bool,
+    /// F and Y: from core version 7 on.
+    pub queries: bool,
 }
 
 impl Offered {
     /// All that this release knows.
-    pub const ALL: Offered =
-        Offered { default_tags: true, controls: true, conditions: true, groups: true };
+    pub const ALL: Offered = Offered {
+        default_tags: true,
+        controls: true,
+        conditions: true,
+        groups: true,
+        queries: true,
+    };
 
     /// Judges a tag that is no field of an O, U, X or Q.
     #[inline]
@@ -254,6 +265,8 @@ impl Request {
             Request::MassCancel(m) => m.put(out),
             Request::SwitchEntry(m) => m.put(out),
             Request::Query => 1,
+            Request::BalanceQuery(m) => m.put(out),
+            Request::SymbolQuery(m) => m.put(out),
         };
         out[0] = self.letter();
         let mut tags = TagWriter::behind(out, fixed);
@@ -272,7 +285,10 @@ impl Request {
                 tags.put_origin(m.origin.as_ref());
             }
             Request::SwitchEntry(_) => {}
-            Request::Cancel(_) | Request::Query => {
+            Request::Cancel(_)
+            | Request::Query
+            | Request::BalanceQuery(_)
+            | Request::SymbolQuery(_) => {
                 tags.put_origin(self.origin());
                 return tags.finish_if_any();
             }
@@ -300,6 +316,8 @@ impl Request {
             Request::SwitchEntry(SwitchEntry { enable: false, .. }) => b'D',
             Request::SwitchEntry(_) => b'E',
             Request::Query => b'Q',
+            Request::BalanceQuery(_) => b'F',
+            Request::SymbolQuery(_) => b'Y',
         }
     }
 
@@ -311,7 +329,10 @@ impl Request {
             Request::Replace(m) => Some(m.urn),
             Request::MassCancel(m) => Some(m.urn),
             Request::SwitchEntry(m) => Some(m.urn),
-            Request::Cancel(_) | Request::Query => None,
+            Request::Cancel(_)
+            | Request::Query
+            | Request::BalanceQuery(_)
+            | Request::SymbolQuery(_) => None,
         }
     }
 
@@ -335,7 +356,10 @@ impl Request {
             Request::Replace(m) => m.origin.as_ref(),
             Request::Cancel(m) => m.origin.as_ref(),
             Request::MassCancel(m) => m.origin.as_ref(),
-            Request::SwitchEntry(_) | Request::Query => None,
+            Request::SwitchEntry(_)
+            | Request::Query
+            | Request::BalanceQuery(_)
+            | Request::SymbolQuery(_) => None,
         }
     }
 
@@ -353,7 +377,10 @@ impl Request {
             Request::Replace(m) => Some(&mut m.origin),
             Request::Cancel(m) => Some(&mut m.origin),
             Request::MassCancel(m) => Some(&mut m.origin),
-            Request::SwitchEntry(_) | Request::Query => None,
+            Request::SwitchEntry(_)
+            | Request::Query
+            | Request::BalanceQuery(_)
+            | Request::SymbolQuery(_) => None,
         }
     }
 
@@ -386,6 +413,12 @@ impl Request {
                 (Request::SwitchEntry(SwitchEntry { enable: letter == b'E', ..m }), rest)
             }),
             b'Q' => Ok((Request::Query, rest)),
+            b'F' if offered.queries => {
+                BalanceQuery::get(block).map(|(m, rest)| (Request::BalanceQuery(m), rest))
+            }
+            b'Y' if offered.queries => {
+                SymbolQuery::get(block).map(|(m, rest)| (Request::SymbolQuery(m), rest))
+            }
             _ => return Err(RequestError::UnknownType(letter)),
         };
         read.or(Err(RequestError::Length))
@@ -407,7 +440,13 @@ impl Request {
                 _ => return Err(RequestError::TagValue(number)),
             },
             (Request::MassCancel(m), SIDE) => m.side = Some(sized::<1>(number, value)?[0]),
-            (Request::MassCancel(_) | Request::SwitchEntry(_), _) => {
+            (
+                Request::MassCancel(_)
+                | Request::SwitchEntry(_)
+                | Request::BalanceQuery(_)
+                | Request::SymbolQuery(_),
+                _,
+            ) => {
                 return Err(RequestError::not_taken(number));
             }
             _ => offered.pass_over(number, value)?,
@@ -445,8 +484,13 @@ mod tests {
     #[test]
     fn a_day_takes_only_the_tags_that_it_offers() {
         let all = Offered::ALL;
-        let first =
-            Offered { default_tags: false, controls: false, conditions: false, groups: false };
+        let first = Offered {
+            default_tags: false,
+            controls: false,
+            conditions: false,
+            groups: false,
+            queries: false,
+        };
         let cases: [(&[u8], Offered, bool); 11] = [
             (b"\x02\x0cN", Offered { default_tags: true, ..first }, true),
             (b"\x02\x0cN", first, false),

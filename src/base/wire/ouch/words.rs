@@ -8,7 +8,7 @@ pub use kinds::{KindWords, cancel_cause};
 
 use std::fmt;
 
-use super::{Canceled, Control, Done, Report, Restated};
+use super::{Balance, Canceled, Control, Done, Report, Restated, SymbolInfo};
 use crate::types::*;
 
 /// Shows every cause that a reject reason can have: [`reject_text`], and the controls that use the same number.
@@ -108,6 +108,8 @@ impl fmt::Display for Report {
                 write!(f, "cancel refused: order {} stays open, as {why}", m.urn.0)
             }
             Report::Query(m) => write!(f, "next reference: {}", m.next_urn),
+            Report::Balance(m) => balance(m, f),
+            Report::SymbolInfo(m) => symbol_info(m, f),
             Report::NotApplied(m) if m.count == 1 => {
                 write!(f, "not applied: message {} was lost or not understood", m.from)
             }
@@ -151,6 +153,28 @@ fn restated(m: &Restated, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         b'T' => write!(f, "has reached its stop price, and enters with {shares} shares"),
         _ => f.write_str("has changed for a reason this program does not know"),
     }
+}
+
+fn balance(m: &Balance, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+    if m.refused != 0 {
+        return write!(f, "no balance of account {}: {}", m.account, reject_text(m.refused));
+    }
+    let (cash, held) = (Decimal(m.cash.0), Decimal(m.cash_held.0));
+    write!(f, "balance of account {}: cash {cash} ({held} held)", m.account)?;
+    match m.symbol.is_blank() {
+        true => Ok(()),
+        false => write!(f, ", {} {} ({} held)", m.shares, m.symbol, m.shares_held),
+    }
+}
+
+fn symbol_info(m: &SymbolInfo, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+    if m.refused != 0 {
+        return write!(f, "symbol {}: {}", m.symbol, reject_text(m.refused));
+    }
+    let shown = |price: Price| Decimal(price.0.into());
+    write!(f, "symbol {}: lot {}, tick {} at {}", m.symbol, m.lot, shown(m.tick), shown(m.price))?;
+    write!(f, ", limits {} to {}", shown(m.price_min), shown(m.price_max))?;
+    write!(f, ", trades {} to {}", shown(m.trade_min), shown(m.trade_max))
 }
 
 fn done(m: &Done, f: &mut fmt::Formatter<'_>) -> fmt::Result {

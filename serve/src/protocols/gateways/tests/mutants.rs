@@ -194,7 +194,7 @@ fn soup_passes_on_only_requests_of_ouch() {
             matches!(Packet::read(&output), Ok(Some((Packet::LoginAccepted { .. }, size))) if size == output.len())
         );
         for message in sent {
-            assert!(b"OUXMCDEQ".contains(&message[0]) && message.len() <= FORWARD_BYTES_MAX);
+            assert!(b"OUXMCDEQFY".contains(&message[0]) && message.len() <= FORWARD_BYTES_MAX);
             seen.insert(char::from(message[0]).to_string());
         }
         seen.extend(done.err().map(|end| end.why));
