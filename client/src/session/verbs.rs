@@ -1,10 +1,10 @@
-//! What a program sends: orders, their changes, and the controls of its session.
+//! What a program sends: orders, their changes, the controls of its session, and queries.
 
 use super::Session;
 use crate::broker::{OrderFilter, OwnOrder, Sent};
 use crate::{Error, Order};
 use rialto_base::types::*;
-use rialto_base::wire::ouch::{Cancel, Replace, Request, SwitchEntry};
+use rialto_base::wire::ouch::{BalanceQuery, Cancel, Replace, Request, SwitchEntry, SymbolQuery};
 use rialto_net::Port;
 
 impl<P: Port> Session<P> {
@@ -122,6 +122,30 @@ impl<P: Port> Session<P> {
     /// Those of [`Session::send`].
     pub fn enable_entry(&mut self, account: Option<AccountName>) -> Result<Sent, Error> {
         self.switch_entry(account, true)
+    }
+
+    /// Asks for the cash of `account`, or with `None` of the session's default one, and for its shares of `symbol`.
+    /// [`Report::Balance`](crate::Report::Balance) follows, and counts all reports before it. A day that began before release
+    /// 0.7 answers with NotApplied.
+    ///
+    /// # Errors
+    /// Those of [`Session::send`].
+    pub fn query_balance(
+        &mut self,
+        account: Option<AccountName>,
+        symbol: Option<Symbol>,
+    ) -> Result<Sent, Error> {
+        let (account, symbol) = (account.unwrap_or_default(), symbol.unwrap_or_default());
+        self.send(Request::BalanceQuery(BalanceQuery { account, symbol }))
+    }
+
+    /// Asks for the lot and the bands of `symbol`, and for its tick at `price`. `Price(0)` means its present price.
+    /// [`Report::SymbolInfo`](crate::Report::SymbolInfo) follows. A day that began before release 0.7 answers with NotApplied.
+    ///
+    /// # Errors
+    /// Those of [`Session::send`].
+    pub fn query_symbol(&mut self, symbol: Symbol, price: Price) -> Result<Sent, Error> {
+        self.send(Request::SymbolQuery(SymbolQuery { symbol, price: price.0.into() }))
     }
 
     fn switch_entry(&mut self, account: Option<AccountName>, enable: bool) -> Result<Sent, Error> {

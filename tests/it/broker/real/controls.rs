@@ -59,6 +59,19 @@ fn open(firm: &Firm) -> Vec<(u32, u32)> {
 }
 
 #[test]
+fn a_session_asks_for_its_balance_and_about_a_symbol() {
+    let (mut venue, [mut firm]) = begin();
+    let symbol = Symbol::new("AAPL").unwrap();
+    firm.broker.query_balance(None, Some(symbol)).unwrap();
+    firm.broker.query_symbol(symbol, Price(10_000)).unwrap();
+    let expected = [
+        "balance of account A00: cash 112589990684.2624 (0.00 held), 1099511627776 AAPL (0 held)",
+        "symbol AAPL: lot 1, tick 0.01 at 1.00, limits 0.01 to 2000.00, trades 0.01 to 2000.00",
+    ];
+    assert_eq!(heard(&mut venue, &mut firm), expected);
+}
+
+#[test]
 fn an_order_that_meets_one_of_its_firm_does_what_it_asked_for() {
     let (mut venue, mut firms) = begin();
     // Open shares of the resting sell of 100 and of the buy of 30; the reason of the cancels.
