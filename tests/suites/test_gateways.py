@@ -230,6 +230,7 @@ def test_a_logon_cannot_turn_cancel_on_disconnect_off(node):
 
 
 def test_reports_repeat_all_terms_of_an_order(node):
+    node.config["orders"]["icebergs"] = True
     fix, _ = start(node)
     terms = {59: "1", 111: "10", 2362: "AB"}
     accepted = fix.ask("D", "iceberg", order("B", 100, 100) | terms)

@@ -207,8 +207,8 @@ impl Replace {
 }
 
 impl Accepted {
-    /// The instructions that it repeats. On a day of core version 3 an iceberg or a stop lacks its seconds or date. On later days one that
-    /// has them lacks its group.
+    /// The instructions that it repeats. On a day of core version 3 an iceberg or a stop lacks its seconds or date. On a day of version 6 one
+    /// that has them lacks its group.
     pub fn instructions(&self) -> Instructions {
         Instructions::of(&self.appendage, [self.tif, self.display, self.cross], self.short)
     }
