@@ -88,7 +88,7 @@ struct Progress {
 enum End {
     /// The new day has to be requested from its first record.
     NewDay,
-    EndOfDay,
+    DayIsOver,
     Fault(Disconnect),
 }
 
@@ -180,7 +180,7 @@ impl DropCopy {
         }
         let why = match (end, last_words) {
             (End::NewDay, _) => return,
-            (End::EndOfDay, _) => {
+            (End::DayIsOver, _) => {
                 self.connect_at = now.plus(NIGHT_RETRY_NS);
                 return;
             }
@@ -196,6 +196,14 @@ impl DropCopy {
         }
         self.gateway = (self.gateway + 1) % self.config.gateways.len();
         self.connect_at = now.plus(RETRY_NS / self.config.gateways.len() as u64);
+    }
+
+    /// `Ok` unless this process is a forked child of the one that polls the reader.
+    ///
+    /// # Errors
+    /// [`Error::NotReady`].
+    pub fn owned(&self) -> Result<(), Error> {
+        self.owner.check()
     }
 
     /// True from [`DropCopyEvent::CaughtUp`] until the connection is lost, and from [`DropCopyEvent::EndOfDay`] until the
@@ -250,7 +258,7 @@ impl Progress {
                 if !std::mem::replace(&mut bookmark.has_ended, true) {
                     on_event(DropCopyEvent::EndOfDay);
                 }
-                return Err(End::EndOfDay);
+                return Err(End::DayIsOver);
             }
             (Packet::Debug(text), ..) => self.last_words = Some(text.escape_ascii().to_string()),
             (Packet::ServerHeartbeat, ..) => {}

@@ -92,6 +92,7 @@ public final class Rialto implements AutoCloseable {
     private static native int rialto_get_allowance(Pointer client, Pointer allowance);
     private static native int rialto_set_opening(Pointer client, String symbol, long shares);
     private static native long rialto_get_book(Pointer client, String symbol, byte side, Pointer levels, long itemSize, long depth);
+    private static native long rialto_get_book_of_others(Pointer client, String symbol, byte side, Pointer levels, long itemSize, long depth);
 
     /** The event that {@link #poll} has stored. */
     public final Event event = new Event();
@@ -187,11 +188,17 @@ public final class Rialto implements AutoCloseable {
     }
 
     /** The best levels of side B or S. Fails with NOT_READY while the books are not current. */
-    public List<Level> book(String symbol, char side, int depth) {
+    public List<Level> book(String symbol, char side, int depth) { return levels(symbol, side, depth, true); }
+
+    /** As {@link #book}, without the session's own orders. */
+    public List<Level> bookOfOthers(String symbol, char side, int depth) { return levels(symbol, side, depth, false); }
+
+    private List<Level> levels(String symbol, char side, int depth, boolean withOwn) {
         long size = 16;
         var all = new ArrayList<Level>();
         try (var it = new Memory(size * depth + 1)) {
-            long count = check(rialto_get_book(client, symbol, (byte) side, it, size, depth));
+            long count = check(withOwn ? rialto_get_book(client, symbol, (byte) side, it, size, depth)
+                : rialto_get_book_of_others(client, symbol, (byte) side, it, size, depth));
             for (long at = 0; at < size * count; at += size) all.add(new Level(it.getInt(at + 8), it.getLong(at), it.getInt(at + 12)));
         }
         return all;

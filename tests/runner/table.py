@@ -164,7 +164,7 @@ GROUPS = {
         Suite("kit", "clients in Rust, C, Python and Java through loss, a bust, a failover, a restart and a night; the dissector",
               "pytest tests/suites/kit", seconds=120, programs=f"{SERVICES} examples/kit examples/first_order",
               build="tests/suites/kit/prepare.sh", root=True, pypi="mypy",
-              debian="g++ pkgconf default-jdk-headless libjna-java tshark nftables"),
+              debian="g++ pkgconf default-jdk-headless libjna-java tshark nftables openssl"),
         Suite("certify", "the market makers in Rust, C++ and Python pass the certification; ten engines with a fault each fail at its step",
               "pytest tests/suites/test_certify.py", seconds=200, programs="rialto examples/market_maker",
               build='client/c/install.sh "$TMPDIR/librialto" && python3 -m pip install --quiet --target "$TMPDIR/librialto/python" ./client/python',

@@ -2,7 +2,7 @@
 
 use crate::*;
 use ::rialto_client::broker::{Gone, OwnOrder, SettledBy};
-use ::rialto_client::subscriber::MirrorSymbol;
+use ::rialto_client::subscriber::{MirrorSymbol, Top};
 use ::rialto_client::wire::ouch::Instructions;
 use ::rialto_client::{ClientEvent, Event, FeedEvent, FeedMessage, FeedUpdate, Lifetime, Update};
 
@@ -77,6 +77,10 @@ pub(crate) fn open_order(order: &OwnOrder, asked: Instructions) -> rialto_open_o
 
 pub(crate) fn symbol(it: MirrorSymbol) -> rialto_symbol {
     rialto_symbol { lot: it.round_lot, state: it.state as c_char, symbol: c_text(it.symbol) }
+}
+
+pub(crate) fn level(top: Top) -> rialto_level {
+    rialto_level { shares: top.quantity, price: top.price.0, orders: top.orders }
 }
 
 fn report(update: &Update) -> rialto_event {

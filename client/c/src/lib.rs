@@ -317,16 +317,29 @@ pub unsafe extern "C" fn rialto_get_book(
     // SAFETY: see `rialto_open`.
     unsafe {
         with(client, |client| {
-            let side =
-                Side::from_letter(side as u8).ok_or_else(|| invalid("side: must be 'B' or 'S'"))?;
-            let found =
-                client.inner.feed()?.levels(client.inner.now(), name(symbol, "symbol")?, side)?;
-            let found = found.map(|top| rialto_level {
-                shares: top.quantity,
-                price: top.price.0,
-                orders: top.orders,
-            });
-            write_all(levels, item_size, depth, found)
+            let (feed, now) = (client.inner.feed()?, client.inner.now());
+            let found = feed.levels(now, name(symbol, "symbol")?, side_of_book(side)?)?;
+            write_all(levels, item_size, depth, found.map(events::level))
+        })
+    }
+}
+
+/// As `rialto_get_book`, without the session's own orders. It also fails with `RIALTO_NOT_READY` without a login.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn rialto_get_book_of_others(
+    client: *mut rialto_client,
+    symbol: *const c_char,
+    side: c_char,
+    levels: *mut rialto_level,
+    item_size: usize,
+    depth: usize,
+) -> i64 {
+    // SAFETY: see `rialto_open`.
+    unsafe {
+        with(client, |client| {
+            let (feed, now) = (client.inner.feed()?, client.inner.now());
+            let found = feed.levels_of_others(now, name(symbol, "symbol")?, side_of_book(side)?)?;
+            write_all(levels, item_size, depth, found.map(events::level))
         })
     }
 }
@@ -365,6 +378,10 @@ pub unsafe extern "C" fn rialto_get_fds(
                 .map(|_| client.inner.fds().len() as i64)
         }) as c_int
     }
+}
+
+fn side_of_book(letter: c_char) -> Result<Side, Error> {
+    Side::from_letter(letter as u8).ok_or_else(|| invalid("side: must be 'B' or 'S'"))
 }
 
 fn invalid(why: impl Into<String>) -> Error {

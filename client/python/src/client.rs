@@ -3,82 +3,46 @@
 use crate::broker::{Allowance, Position};
 use crate::events::{Event, Report};
 use crate::feed::{Book, Message, listings};
+use crate::polled::{Polled, async_events};
 use crate::values::{self, limit, name, side_word};
-use crate::{NotReady, duration, exception};
+use crate::{duration, exception};
 use pyo3::IntoPyObjectExt;
-use pyo3::exceptions::PyRuntimeError;
 use pyo3::prelude::*;
-use pyo3::sync::PyOnceLock;
 use pyo3::types::{PyDict, PyTuple};
 use rialto_client::broker::OwnOrder;
 use rialto_client::net::AnyPort;
 use rialto_client::types::{AccountNumbers, Side, Symbol, Urn};
 use rialto_client::wire::ouch::Instructions;
 use rialto_client::{ClientEvent, ClientSettings, Error, FeedEvent, Lifetime, Sheet};
-use std::ffi::CString;
 use std::path::PathBuf;
-use std::sync::{Mutex, MutexGuard, TryLockError};
 use std::time::Duration;
 
 type Value<'py> = Bound<'py, PyAny>;
 type Inner = rialto_client::Client<AnyPort>;
 
-/// Longest sleep before Python's signal handlers run.
-const SIGNALS: Duration = Duration::from_millis(20);
+/// Repeats and heartbeats need a poll this often.
+const PERIOD: Duration = Duration::from_millis(1);
 
 /// A session, the feed, or both, in one loop. It has no thread: a program that stops polling loses its session.
 #[pyclass(frozen, module = "rialto")]
 pub struct Client {
-    /// `None` when it is closed.
-    inner: Mutex<Option<Inner>>,
+    inner: Polled<Inner>,
     /// Those of the sheet.
     accounts: AccountNumbers,
 }
 
 impl Client {
-    /// Does not wait for the lock: its holder may need the interpreter, or may not exist after a fork.
-    fn lock(&self) -> PyResult<MutexGuard<'_, Option<Inner>>> {
-        self.inner.try_lock().map_err(|error| {
-            PyRuntimeError::new_err(match error {
-                TryLockError::WouldBlock => "another thread is using this client",
-                TryLockError::Poisoned(_) => "an earlier call has met a bug in the library",
-            })
-        })
-    }
-
     fn with<T>(
         &self,
         py: Python<'_>,
         work: impl FnOnce(&mut Inner) -> Result<T, Error>,
     ) -> PyResult<T> {
-        let mut inner = self.lock()?;
-        let inner = inner.as_mut().ok_or_else(|| NotReady::new_err("the client is closed"))?;
-        inner.owned().and_then(|()| work(inner)).map_err(|error| exception(py, error))
-    }
-
-    /// `None` after `timeout`, or if a signal handler has closed the client.
-    fn next(&self, py: Python<'_>, timeout: Duration) -> PyResult<Option<Py<PyAny>>> {
-        // Giving the interpreter away can cost its switch interval, 5 ms. So only a sleep does.
-        let mut event = self.with(py, |it| Ok(it.poll(Duration::ZERO)))?;
-        let mut left = timeout;
-        while event.is_none() && !left.is_zero() {
-            let sleep = left.min(SIGNALS);
-            left -= sleep;
-            event = self.with(py, |it| Ok(py.detach(|| it.poll(sleep))))?;
-            // With an event the interpreter runs the handlers. An exception here would lose it.
-            if event.is_none() {
-                py.check_signals()?;
-                if self.closed()? {
-                    break;
-                }
-            }
-        }
-        event.map(|event| object(py, event)).transpose()
+        self.inner.with(py, |it| it.owned().and_then(|()| work(it)))
     }
 
     /// Fails only with a logoff that has no answer.
     fn log_off(&self, py: Python<'_>) -> PyResult<Result<(), Error>> {
-        let inner = self.lock()?.take();
+        let inner = self.inner.take()?;
         Ok(py.detach(|| inner.map_or(Ok(()), Inner::close)))
     }
 }
@@ -144,13 +108,14 @@ impl Client {
         settings.tuning = values::tuning(tuning)?;
         let inner = crate::waiting(py, || Inner::open(&settings))?;
         let accounts = sheet.map(|sheet| sheet.accounts).unwrap_or_default();
-        Ok(Client { inner: Mutex::new(Some(inner)), accounts })
+        Ok(Client { inner: Polled::new(inner), accounts })
     }
 
     /// Receives, sends what is due, and returns the next event; `None` if none comes within `timeout` seconds.
     #[pyo3(signature = (timeout=0.0))]
     fn poll(&self, py: Python<'_>, timeout: Option<f64>) -> PyResult<Option<Py<PyAny>>> {
-        self.next(py, duration(timeout)?)
+        let poll = |it: &mut Inner, sleep| it.owned().map(|()| it.poll(sleep));
+        self.inner.next(py, duration(timeout)?, poll)?.map(|event| object(py, event)).transpose()
     }
 
     fn __iter__(this: Py<Self>) -> Py<Self> {
@@ -158,19 +123,11 @@ impl Client {
     }
 
     fn __next__(&self, py: Python<'_>) -> PyResult<Option<Py<PyAny>>> {
-        if self.closed()? { Ok(None) } else { self.next(py, Duration::MAX) }
+        if self.closed()? { Ok(None) } else { self.poll(py, None) }
     }
 
-    fn __aiter__<'py>(this: Bound<'py, Self>) -> PyResult<Value<'py>> {
-        static CLASS: PyOnceLock<Py<PyAny>> = PyOnceLock::new();
-        let py = this.py();
-        let class = CLASS.get_or_try_init(py, || {
-            let code = CString::new(include_str!("async_events.py"))?;
-            let module =
-                PyModule::from_code(py, &code, c"async_events.py", c"rialto.async_events")?;
-            module.getattr("AsyncEvents").map(Bound::unbind)
-        })?;
-        class.bind(py).call1((this,))
+    fn __aiter__<'py>(this: &Bound<'py, Self>) -> PyResult<Value<'py>> {
+        async_events(this, this.get().fds(this.py())?, PERIOD)
     }
 
     /// Takes a new order, and returns its reference. Without a price it is a market order. The options are those of
@@ -269,13 +226,25 @@ impl Client {
         self.with(py, |it| Ok(Allowance::of(it.session_mut()?)))
     }
 
-    /// The price levels of a symbol, best first: all, or the best `depth` of each side. It raises unless the books are current.
-    #[pyo3(signature = (symbol, depth=None))]
-    fn book(&self, py: Python<'_>, symbol: &str, depth: Option<usize>) -> PyResult<Book> {
+    /// The price levels of a symbol, best first: all, or the best `depth` of each side. With `own=False` they are without this
+    /// session's orders. It raises unless the books are current.
+    #[pyo3(signature = (symbol, depth=None, *, own=true))]
+    fn book(
+        &self,
+        py: Python<'_>,
+        symbol: &str,
+        depth: Option<usize>,
+        own: bool,
+    ) -> PyResult<Book> {
         let (symbol, depth) = (name("symbol", symbol)?, depth.unwrap_or(usize::MAX));
         self.with(py, |it| {
             let (feed, now) = (it.feed()?, it.now());
-            let side = |side| feed.levels(now, symbol, side).map(|all| all.take(depth).collect());
+            let side = |side| match own {
+                true => feed.levels(now, symbol, side).map(|all| all.take(depth).collect()),
+                false => {
+                    feed.levels_of_others(now, symbol, side).map(|all| all.take(depth).collect())
+                }
+            };
             Ok(Book::from([side(Side::Buy)?, side(Side::Sell)?]))
         })
     }
@@ -298,7 +267,7 @@ impl Client {
     /// True after `close`.
     #[getter]
     fn closed(&self) -> PyResult<bool> {
-        Ok(self.lock()?.is_none())
+        self.inner.is_closed()
     }
 
     /// Logs off, for a second at most. The exchange cancels the open orders, unless `cancel_on_disconnect` is off.

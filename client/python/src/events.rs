@@ -4,6 +4,7 @@ use crate::values::{limit, side_word};
 use pyo3::prelude::*;
 use pyo3::types::{PyString, PyTuple};
 use rialto_client::broker::{Gone, Settled, SettledBy};
+use rialto_client::drop_copy::DropCopyEvent;
 use rialto_client::types::*;
 use rialto_client::wire::session::RefusedCode;
 use rialto_client::{Event as SessionEvent, FeedEvent, Report as Kind, Summary, Update};
@@ -96,7 +97,7 @@ attributes! {
     }
 }
 
-fn kind_word(report: &Kind) -> &'static str {
+pub fn kind_word(report: &Kind) -> &'static str {
     match report {
         Kind::System(_) => "system",
         Kind::Accepted(..) => "accepted",
@@ -113,7 +114,7 @@ fn kind_word(report: &Kind) -> &'static str {
     }
 }
 
-/// What has happened to a session or a feed. `str` gives it in words.
+/// What has happened to a session, a feed or a drop copy. `str` gives it in words.
 #[pyclass(frozen, module = "rialto")]
 pub struct Event {
     kind: String,
@@ -167,6 +168,20 @@ impl From<FeedEvent> for Event {
             _ => ("other", "an event of a later release"),
         };
         Event { kind: kind.into(), text: text.into(), urn: 0, number: 0 }
+    }
+}
+
+impl From<DropCopyEvent> for Event {
+    fn from(event: DropCopyEvent) -> Event {
+        let kind = match event {
+            DropCopyEvent::NewSession { is_complete: true, .. } => "new_day",
+            DropCopyEvent::NewSession { .. } => "new_day_after_gap",
+            DropCopyEvent::CaughtUp => "caught_up",
+            DropCopyEvent::EndOfDay => "end_of_day",
+            DropCopyEvent::Disconnected { .. } => "disconnected",
+            _ => "other",
+        };
+        Event { kind: kind.into(), text: event.to_string(), urn: 0, number: 0 }
     }
 }
 

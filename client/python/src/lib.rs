@@ -6,8 +6,10 @@
 mod values;
 mod broker;
 mod client;
+mod drop_copy;
 mod events;
 mod feed;
+mod polled;
 
 use pyo3::exceptions::{PyException, PyTimeoutError, PyValueError};
 use pyo3::prelude::*;
@@ -110,6 +112,7 @@ mod rialto {
         Error, LoginRefused, NotApplied, NotOpen, NotReady, Overrun, Rejected, WindowFull,
         broker::{Allowance, Broker, Order, Position},
         client::{Client, OpenOrder},
+        drop_copy::{DropCopy, Execution},
         events::{Event, Report},
         feed::{Book, Feed, Level, Listing, Message},
     };

@@ -73,6 +73,12 @@ pub fn side_word(side: Side) -> &'static str {
     SIDES[side.index()].0
 }
 
+/// The option `short` of an order whose side has this letter.
+pub fn short_word(letter: u8) -> Option<&'static str> {
+    let mark = ShortMark::from_letter(letter)?;
+    SHORTS.iter().find(|known| known.1 == mark).map(|known| known.0)
+}
+
 pub fn word<T: Copy>(what: &str, text: &str, words: &[(&str, T)]) -> PyResult<T> {
     let all = || words.iter().map(|(word, _)| format!("'{word}'")).collect::<Vec<_>>().join(", ");
     let found = words.iter().find(|(word, _)| *word == text);

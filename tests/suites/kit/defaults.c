@@ -59,6 +59,10 @@ int main(void) {
     assert(rialto_get_position(client, "BETA", &position) == 0 && !position.is_opening_set);
     assert(rialto_set_opening(client, "BETA", 7) == 0 && rialto_get_position(client, "BETA", &position) == 0);
     assert(position.shares == 7 && position.opening == 7 && position.is_opening_set);
+    rialto_level level;
+    assert(rialto_enter(client, &buy) > 0);
+    while (!rialto_is_settled(client) || rialto_get_book(client, "ALPH", 'B', &level, sizeof level, 1) != 1) rialto_poll(client, &event, 1000);
+    assert(rialto_get_book_of_others(client, "ALPH", 'B', &level, sizeof level, 1) == 0);
     assert(rialto_close(client) == 0);
 
     int64_t urn;

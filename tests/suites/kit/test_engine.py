@@ -71,6 +71,16 @@ def test_one_loop_has_reports_and_feed_and_no_call_waits(node):
         client.poll()
 
 
+def test_the_book_of_others_lacks_the_own_orders(client, node):
+    node.rialto("order", "buy", "ALPH", 30, "9.00", "--user", "BRVO01")
+    for price in ("9.00", "9.10"):
+        client.enter("buy", "ALPH", 100, price)
+    settle(client)
+    until("the feed has them", lambda: client.poll(0.01) is None and len(client.book("ALPH").bids) == 2)
+    assert [(it.shares, it.orders) for it in client.book("ALPH").bids] == [(100, 1), (130, 2)]
+    assert [(it.price, it.shares, it.orders) for it in client.book("ALPH", own=False).bids] == [(9, 30, 1)]
+
+
 def test_a_position_says_what_it_counts_from_and_needs_a_listed_symbol(client, node):
     client.enter("buy", "ALPH", 30, "10.00")
     expect(client, "accepted")
