@@ -219,7 +219,7 @@ typedef struct rialto_event {
   uint32_t price;
   // The shares that your order has open afterwards.
   uint32_t open;
-  // The reject reason of a rejected order, or of a refused replace.
+  // The reject reason of a rejected order, or of a refused replace or query.
   uint32_t reason;
   // The type of the report or the message.
   char letter;
@@ -273,6 +273,48 @@ typedef struct rialto_order {
   // Its group for self-match prevention, 1 or 2 characters. NULL: none.
   const char *self_match_group;
 } rialto_order;
+
+// What an account has, from all sessions of its firm: the report `F`.
+typedef struct rialto_balance {
+  // `sizeof(rialto_balance)`.
+  size_t size;
+  // All cash, with the part that is held.
+  uint64_t cash;
+  // Cash that open buy orders hold.
+  uint64_t cash_held;
+  // All shares of the event's symbol, with those that are held.
+  uint64_t shares;
+  // Shares that open sell orders hold.
+  uint64_t shares_held;
+  // The letters of the account. Ends with NUL.
+  char account[8];
+} rialto_balance;
+
+// What an order in the event's symbol must keep to: the report `Y`.
+typedef struct rialto_symbol_info {
+  // `sizeof(rialto_symbol_info)`.
+  size_t size;
+  // Orders have a multiple of so many shares.
+  uint32_t lot;
+  // The price that `tick` is for: that of the query, or else the last price, or else the reference price, or else 0.
+  uint32_t price;
+  // The price step at `price`.
+  uint32_t tick;
+  // The lowest price that has this step.
+  uint32_t tick_from;
+  // The highest price that has this step.
+  uint32_t tick_to;
+  // The lowest limit of an order.
+  uint32_t price_min;
+  // The highest limit of an order.
+  uint32_t price_max;
+  // The lowest price at which the symbol trades without a pause.
+  uint32_t trade_min;
+  // The highest price at which it trades without a pause.
+  uint32_t trade_max;
+  // 0.
+  uint32_t reserved;
+} rialto_symbol_info;
 
 // An open order of the session.
 typedef struct rialto_open_order {
@@ -405,6 +447,20 @@ int64_t rialto_cancel(struct rialto_client *client, uint32_t urn, uint32_t keep)
 // `X` follows the last cancel. It works before `RIALTO_READY` too, from the first report on.
 int64_t rialto_cancel_all(struct rialto_client *client, const char *symbol);
 
+// Asks for the cash of `account`, or with NULL of the session's own, and for its shares of `symbol`, which may be NULL.
+// Returns the message's number. The report `F` follows: see `rialto_event_balance`.
+int64_t rialto_query_balance(struct rialto_client *client, const char *account, const char *symbol);
+
+// Stores the last event, which must be the report `F`. Returns 0. If the event has a `reason`, all amounts are 0.
+int rialto_event_balance(struct rialto_client *client, struct rialto_balance *balance);
+
+// Asks for the lot and the bands of `symbol`, and for its tick at `price`, or with 0 at its present price. Returns the
+// message's number. The report `Y` follows: see `rialto_event_symbol_info`.
+int64_t rialto_query_symbol(struct rialto_client *client, const char *symbol, uint32_t price);
+
+// Stores the last event, which must be the report `Y`. Returns 0. If the event has a `reason`, all numbers are 0.
+int rialto_event_symbol_info(struct rialto_client *client, struct rialto_symbol_info *info);
+
 // Logs in again after `RIALTO_DISPLACED`. That ends the other program's login. `RIALTO_READY` follows. Returns 0.
 int rialto_login(struct rialto_client *client);
 
@@ -440,6 +496,14 @@ int64_t rialto_get_book(struct rialto_client *client,
                         struct rialto_level *levels,
                         size_t item_size,
                         size_t depth);
+
+// As `rialto_get_book`, without the session's own orders. It also fails with `RIALTO_NOT_READY` without a login.
+int64_t rialto_get_book_of_others(struct rialto_client *client,
+                                  const char *symbol,
+                                  char side,
+                                  struct rialto_level *levels,
+                                  size_t item_size,
+                                  size_t depth);
 
 // Stores up to `capacity` symbols of the day, each with its trading state. `item_size` is `sizeof(rialto_symbol)`. Returns how
 // many there are, which can be more. Fails with `RIALTO_NOT_READY` while the books are not current.

@@ -85,6 +85,8 @@ class Client:
     def cancel_all(
         self, symbol: str | None = None, *, side: _Side | None = None, account: str | None = None
     ) -> int: ...
+    def query_balance(self, symbol: str | None = None, *, account: str | None = None) -> int: ...
+    def query_symbol(self, symbol: str, price: _Price | None = None) -> int: ...
     def flush(self) -> None: ...
     def is_settled(self) -> bool: ...
     def orders(self, symbol: str | None = None) -> list[OpenOrder]: ...
@@ -196,6 +198,28 @@ class Position:
     def __new__(cls, state: _Pickled, /) -> Self: ...
 
 @final
+class Balance:
+    account: str
+    cash: Decimal
+    cash_held: Decimal
+    symbol: str
+    shares: int
+    shares_held: int
+
+@final
+class SymbolInfo:
+    symbol: str
+    lot: int
+    price: Decimal
+    tick: Decimal
+    tick_from: Decimal
+    tick_to: Decimal
+    price_min: Decimal
+    price_max: Decimal
+    trade_min: Decimal
+    trade_max: Decimal
+
+@final
 class Report:
     kind: str
     number: int
@@ -212,6 +236,8 @@ class Report:
     match_number: int
     code: str | None
     reason: int
+    balance: Balance | None
+    symbol_info: SymbolInfo | None
     def __new__(cls, state: _Pickled, /) -> Self: ...
 
 @final

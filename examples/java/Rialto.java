@@ -59,6 +59,11 @@ public final class Rialto implements AutoCloseable {
     /** What this user has traded, on top of `opening`. Unless `isOpeningSet`, it counts from 0 on this process's first day. */
     public record Position(long shares, long bought, long sold, long cash, long opening, boolean isOpeningSet) {}
 
+    /** What an account has. `cash` and `shares` include what open orders hold. */
+    public record Balance(String account, long cash, long cashHeld, long shares, long sharesHeld) {}
+
+    public record SymbolInfo(int lot, int price, int tick, int tickFrom, int tickTo, int priceMin, int priceMax, int tradeMin, int tradeMax) {}
+
     public record Listing(String symbol, int lot, char state) {}
 
     /** A call that failed, with its code. */
@@ -82,6 +87,10 @@ public final class Rialto implements AutoCloseable {
     private static native long rialto_replace(Pointer client, int urn, int open, int price);
     private static native long rialto_reprice(Pointer client, int urn, int price);
     private static native int rialto_login(Pointer client);
+    private static native long rialto_query_balance(Pointer client, String account, String symbol);
+    private static native long rialto_query_symbol(Pointer client, String symbol, int price);
+    private static native int rialto_event_balance(Pointer client, Pointer balance);
+    private static native int rialto_event_symbol_info(Pointer client, Pointer info);
     private static native int rialto_is_settled(Pointer client);
     private static native long rialto_get_symbols(Pointer client, Pointer symbols, long itemSize, long capacity);
     private static native long rialto_cancel(Pointer client, int urn, int keep);
@@ -141,6 +150,29 @@ public final class Rialto implements AutoCloseable {
 
     /** Of one symbol, or with null of all. */
     public void cancelAll(String symbol) { check(rialto_cancel_all(client, symbol)); }
+
+    /** Either may be null. The report F follows: see {@link #eventBalance}. */
+    public void queryBalance(String account, String symbol) { check(rialto_query_balance(client, account, symbol)); }
+
+    public Balance eventBalance() {
+        try (var it = new Memory(48)) {
+            it.setLong(0, it.size());
+            check(rialto_event_balance(client, it));
+            return new Balance(it.getString(40), it.getLong(8), it.getLong(16), it.getLong(24), it.getLong(32));
+        }
+    }
+
+    /** With price 0, for its present price. The report Y follows: see {@link #eventSymbolInfo}. */
+    public void querySymbol(String symbol, int price) { check(rialto_query_symbol(client, symbol, price)); }
+
+    public SymbolInfo eventSymbolInfo() {
+        try (var memory = new Memory(48)) {
+            memory.setLong(0, memory.size());
+            check(rialto_event_symbol_info(client, memory));
+            int[] it = memory.getIntArray(8, 9);
+            return new SymbolInfo(it[0], it[1], it[2], it[3], it[4], it[5], it[6], it[7], it[8]);
+        }
+    }
 
     public void setOpening(String symbol, long shares) { check(rialto_set_opening(client, symbol, shares)); }
 

@@ -85,6 +85,15 @@ pub(crate) unsafe fn name<const N: usize>(
     found.ok_or_else(|| invalid(format!("{what}: must have 1 to {N} printable ASCII characters")))
 }
 
+/// The account with these letters, or with this number in the member's sheet.
+pub(crate) unsafe fn account(
+    given: *const c_char,
+    accounts: &AccountNumbers,
+) -> Result<AccountName, Error> {
+    // SAFETY: the caller's.
+    unsafe { accounts.find(text(given, "account")?).map_or_else(|| name(given, "account"), Ok) }
+}
+
 /// The caller's structure has at least `size_min` bytes, or is that of a later release.
 fn check_size(size: usize, size_min: usize, what: &str) -> Result<usize, Error> {
     if (size_min..=SIZE_MAX).contains(&size) {

@@ -5,7 +5,7 @@ use ::rialto_client::broker::Sent;
 use ::rialto_client::net::AnyPort;
 use ::rialto_client::settings::Tuning;
 use ::rialto_client::wire::ouch::SelfMatch;
-use ::rialto_client::{Client, ClientEvent, ClientSettings, Lifetime, Order, Sheet};
+use ::rialto_client::{Client, ClientEvent, ClientSettings, Event, Lifetime, Order, Report, Sheet};
 
 const FLAGS: u64 = RIALTO_CANCEL_ON_DISCONNECT
     | RIALTO_PACKET_MAC
@@ -61,6 +61,14 @@ impl rialto_client {
         })
     }
 
+    /// The last event, if it is a report.
+    pub(crate) fn last_report(&self) -> Option<&Report> {
+        match &self.last {
+            Some(ClientEvent::Session(Event::Report(update))) => Some(&update.report),
+            _ => None,
+        }
+    }
+
     /// Sends the message of `verb` at once.
     pub(crate) fn send(
         &mut self,
@@ -107,8 +115,7 @@ impl rialto_order {
             let order = if self.account.is_null() {
                 order
             } else {
-                let found = accounts.find(text(self.account, "account")?);
-                order.account(found.map_or_else(|| name(self.account, "account"), Ok)?)
+                order.account(account(self.account, accounts)?)
             };
             let order = if self.self_match_group.is_null() {
                 order

@@ -3,7 +3,7 @@
 use crate::*;
 use ::rialto_client::broker::{Gone, OwnOrder, SettledBy};
 use ::rialto_client::subscriber::{MirrorSymbol, Top};
-use ::rialto_client::wire::ouch::Instructions;
+use ::rialto_client::wire::ouch::{Balance, Instructions, SymbolInfo};
 use ::rialto_client::{ClientEvent, Event, FeedEvent, FeedMessage, FeedUpdate, Lifetime, Update};
 
 pub(crate) fn event(event: &ClientEvent) -> rialto_event {
@@ -81,6 +81,33 @@ pub(crate) fn symbol(it: MirrorSymbol) -> rialto_symbol {
 
 pub(crate) fn level(top: Top) -> rialto_level {
     rialto_level { shares: top.quantity, price: top.price.0, orders: top.orders }
+}
+
+pub(crate) fn balance(size: usize, m: &Balance) -> rialto_balance {
+    rialto_balance {
+        size,
+        cash: m.cash.0,
+        cash_held: m.cash_held.0,
+        shares: m.shares,
+        shares_held: m.shares_held,
+        account: c_text(m.account),
+    }
+}
+
+pub(crate) fn symbol_info(size: usize, m: &SymbolInfo) -> rialto_symbol_info {
+    rialto_symbol_info {
+        size,
+        lot: m.lot,
+        price: m.price.0,
+        tick: m.tick.0,
+        tick_from: m.tick_from.0,
+        tick_to: m.tick_to.0,
+        price_min: m.price_min.0,
+        price_max: m.price_max.0,
+        trade_min: m.trade_min.0,
+        trade_max: m.trade_max.0,
+        reserved: 0,
+    }
 }
 
 fn report(update: &Update) -> rialto_event {

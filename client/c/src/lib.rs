@@ -13,9 +13,9 @@ mod types;
 pub use client::rialto_client;
 pub use types::*;
 
-use ::rialto_client::Error;
 use ::rialto_client::broker::OrderFilter;
 use ::rialto_client::types::*;
+use ::rialto_client::{Error, Report};
 use boundary::*;
 use std::ffi::{c_char, c_int};
 use std::mem::offset_of;
@@ -171,6 +171,82 @@ pub unsafe extern "C" fn rialto_cancel_all(
             let filter = OrderFilter { symbol, ..OrderFilter::default() };
             Ok(client.send(|it| it.cancel_all(&filter))?.urn.0.into())
         })
+    }
+}
+
+/// Asks for the cash of `account`, or with NULL of the session's own, and for its shares of `symbol`, which may be NULL.
+/// Returns the message's number. The report `F` follows: see `rialto_event_balance`.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn rialto_query_balance(
+    client: *mut rialto_client,
+    account: *const c_char,
+    symbol: *const c_char,
+) -> i64 {
+    // SAFETY: see `rialto_open`.
+    unsafe {
+        with(client, |client| {
+            let account = (!account.is_null())
+                .then(|| boundary::account(account, &client.accounts))
+                .transpose()?;
+            let symbol = (!symbol.is_null()).then(|| name(symbol, "symbol")).transpose()?;
+            Ok(client.send(|it| it.session_mut()?.query_balance(account, symbol))?.sequence as i64)
+        })
+    }
+}
+
+/// Stores the last event, which must be the report `F`. Returns 0. If the event has a `reason`, all amounts are 0.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn rialto_event_balance(
+    client: *mut rialto_client,
+    balance: *mut rialto_balance,
+) -> c_int {
+    // SAFETY: see `rialto_open`.
+    unsafe {
+        with(client, |client| {
+            let size = size_field(balance, "balance")?;
+            let Some(Report::Balance(answer)) = client.last_report() else {
+                return Err(invalid("the last event is no report F"));
+            };
+            write(balance, size, events::balance(size, answer));
+            Ok(0)
+        }) as c_int
+    }
+}
+
+/// Asks for the lot and the bands of `symbol`, and for its tick at `price`, or with 0 at its present price. Returns the
+/// message's number. The report `Y` follows: see `rialto_event_symbol_info`.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn rialto_query_symbol(
+    client: *mut rialto_client,
+    symbol: *const c_char,
+    price: u32,
+) -> i64 {
+    // SAFETY: see `rialto_open`.
+    unsafe {
+        with(client, |client| {
+            let symbol = name(symbol, "symbol")?;
+            Ok(client.send(|it| it.session_mut()?.query_symbol(symbol, Price(price)))?.sequence
+                as i64)
+        })
+    }
+}
+
+/// Stores the last event, which must be the report `Y`. Returns 0. If the event has a `reason`, all numbers are 0.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn rialto_event_symbol_info(
+    client: *mut rialto_client,
+    info: *mut rialto_symbol_info,
+) -> c_int {
+    // SAFETY: see `rialto_open`.
+    unsafe {
+        with(client, |client| {
+            let size = size_field(info, "info")?;
+            let Some(Report::SymbolInfo(answer)) = client.last_report() else {
+                return Err(invalid("the last event is no report Y"));
+            };
+            write(info, size, events::symbol_info(size, answer));
+            Ok(0)
+        }) as c_int
     }
 }
 

@@ -209,7 +209,7 @@ pub struct rialto_event {
     pub price: u32,
     /// The shares that your order has open afterwards.
     pub open: u32,
-    /// The reject reason of a rejected order, or of a refused replace.
+    /// The reject reason of a rejected order, or of a refused replace or query.
     pub reason: u32,
     /// The type of the report or the message.
     pub letter: c_char,
@@ -302,6 +302,52 @@ pub struct rialto_position {
     /// 1 if `opening` goes back to `rialto_set_opening`. 0: the position counts from 0, at the beginning of the day on which
     /// this process first logged in.
     pub is_opening_set: u64,
+}
+
+/// What an account has, from all sessions of its firm: the report `F`.
+#[repr(C)]
+#[derive(Clone, Copy)]
+pub struct rialto_balance {
+    /// `sizeof(rialto_balance)`.
+    pub size: usize,
+    /// All cash, with the part that is held.
+    pub cash: u64,
+    /// Cash that open buy orders hold.
+    pub cash_held: u64,
+    /// All shares of the event's symbol, with those that are held.
+    pub shares: u64,
+    /// Shares that open sell orders hold.
+    pub shares_held: u64,
+    /// The letters of the account. Ends with NUL.
+    pub account: [c_char; 8],
+}
+
+/// What an order in the event's symbol must keep to: the report `Y`.
+#[repr(C)]
+#[derive(Clone, Copy)]
+pub struct rialto_symbol_info {
+    /// `sizeof(rialto_symbol_info)`.
+    pub size: usize,
+    /// Orders have a multiple of so many shares.
+    pub lot: u32,
+    /// The price that `tick` is for: that of the query, or else the last price, or else the reference price, or else 0.
+    pub price: u32,
+    /// The price step at `price`.
+    pub tick: u32,
+    /// The lowest price that has this step.
+    pub tick_from: u32,
+    /// The highest price that has this step.
+    pub tick_to: u32,
+    /// The lowest limit of an order.
+    pub price_min: u32,
+    /// The highest limit of an order.
+    pub price_max: u32,
+    /// The lowest price at which the symbol trades without a pause.
+    pub trade_min: u32,
+    /// The highest price at which it trades without a pause.
+    pub trade_max: u32,
+    /// 0.
+    pub reserved: u32,
 }
 
 /// How much the session may send.

@@ -179,6 +179,32 @@ impl Client {
         Ok(self.with(py, |it| it.cancel_all(&filter))?.urn.0)
     }
 
+    /// Asks for the cash of an account, and for its shares of a symbol. The report `balance` follows.
+    #[pyo3(signature = (symbol=None, *, account=None))]
+    fn query_balance(
+        &self,
+        py: Python<'_>,
+        symbol: Option<&str>,
+        account: Option<&str>,
+    ) -> PyResult<u64> {
+        let symbol = symbol.map(|text| name("symbol", text)).transpose()?;
+        let account = account.map(|text| values::account(text, &self.accounts)).transpose()?;
+        Ok(self.with(py, |it| it.session_mut()?.query_balance(account, symbol))?.sequence)
+    }
+
+    /// Asks for the lot and the bands of a symbol, and for its tick at a price. The report `symbol_info` follows.
+    #[pyo3(signature = (symbol, price=None))]
+    fn query_symbol(
+        &self,
+        py: Python<'_>,
+        symbol: &str,
+        price: Option<&Value<'_>>,
+    ) -> PyResult<u64> {
+        let (symbol, price) =
+            (name("symbol", symbol)?, price.map(values::price).transpose()?.unwrap_or_default());
+        Ok(self.with(py, |it| it.session_mut()?.query_symbol(symbol, price))?.sequence)
+    }
+
     /// Sends the messages that were taken since the last `poll` or `flush`.
     fn flush(&self, py: Python<'_>) -> PyResult<()> {
         self.with(py, |it| {

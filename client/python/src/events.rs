@@ -1,11 +1,13 @@
 //! `Report` and `Event`: what the exchange says, and what happens to a session or a feed.
 
+use crate::queries::{Balance, SymbolInfo};
 use crate::values::{limit, side_word};
 use pyo3::prelude::*;
-use pyo3::types::{PyString, PyTuple};
+use pyo3::types::PyTuple;
 use rialto_client::broker::{Gone, Settled, SettledBy};
 use rialto_client::drop_copy::DropCopyEvent;
 use rialto_client::types::*;
+use rialto_client::wire::ouch::REPORT_BYTES_MAX;
 use rialto_client::wire::session::RefusedCode;
 use rialto_client::{Event as SessionEvent, FeedEvent, Report as Kind, Summary, Update};
 
@@ -15,38 +17,19 @@ pub struct Report {
     number: u64,
     fields: Summary,
     open: u32,
-    words: Words,
-}
-
-/// An engine reads few reports in words, so those are made only when they are asked for.
-enum Words {
-    Of(Kind),
-    Pickled { kind: String, text: String },
+    report: Kind,
 }
 
 impl From<Update> for Report {
     fn from(update: Update) -> Report {
-        Report {
-            number: update.number,
-            fields: update.summary(),
-            open: update.order.map_or(0, |order| order.open.0),
-            words: Words::Of(update.report),
-        }
-    }
-}
-
-impl Words {
-    fn kind(&self) -> &str {
-        match self {
-            Words::Of(report) => kind_word(report),
-            Words::Pickled { kind, .. } => kind,
-        }
+        let open = update.order.map_or(0, |order| order.open.0);
+        Report { number: update.number, fields: update.summary(), open, report: update.report }
     }
 }
 
 attributes! {
     Report |it, py| {
-        kind: Py<PyString> = PyString::new(py, it.words.kind()).unbind(),
+        kind: &'static str = kind_word(&it.report),
         number: u64 = it.number,
         timestamp: u64 = it.fields.timestamp,
         urn: u32 = it.fields.urn.0,
@@ -63,18 +46,27 @@ attributes! {
         reason: u16 = it.fields.reject_reason,
     }
 
+    /// The answer to `query_balance`; `None` in any other report, and if the query was refused.
+    #[getter]
+    fn balance(&self) -> Option<Balance> {
+        if let Kind::Balance(m) = self.report && m.refused == 0 { Some(Balance(m)) } else { None }
+    }
+
+    /// The answer to `query_symbol`; `None` in any other report, and if the query was refused.
+    #[getter]
+    fn symbol_info(&self) -> Option<SymbolInfo> {
+        if let Kind::SymbolInfo(m) = self.report && m.refused == 0 { Some(SymbolInfo(m)) } else { None }
+    }
+
     fn __str__(&self) -> String {
-        match &self.words {
-            Words::Of(report) => report.to_string(),
-            Words::Pickled { text, .. } => text.clone(),
-        }
+        self.report.to_string()
     }
 
     /// For `pickle`.
     #[new]
     #[pyo3(signature = (state, /))]
     fn new(state: &Bound<'_, PyAny>) -> PyResult<Report> {
-        let (kind, number, text, open, row): (_, _, _, _, Bound<'_, PyAny>) = state.extract()?;
+        let (bytes, number, open, row): (Vec<u8>, _, _, Bound<'_, PyAny>) = state.extract()?;
         let mut it = Summary::default();
         let (side, symbol, id): (u8, String, String);
         (
@@ -84,7 +76,7 @@ attributes! {
         it.side = Side::from_letter(side);
         it.symbol = Symbol::new(&symbol).unwrap_or_default();
         it.id = ClOrdId::new(&id).unwrap_or_default();
-        Ok(Report { number, fields: it, open, words: Words::Pickled { kind, text } })
+        Ok(Report { number, fields: it, open, report: Kind::decode(&bytes) })
     }
 
     fn __getnewargs__<'py>(&self, py: Python<'py>) -> PyResult<Bound<'py, PyTuple>> {
@@ -93,7 +85,9 @@ attributes! {
             it.timestamp, it.urn.0, it.old_urn.0, it.side.map_or(0, Side::letter), it.symbol.text(), it.quantity.0,
             it.price.0, it.id.text(), it.order_ref.0, it.match_number.0, it.code, it.reject_reason,
         );
-        ((self.words.kind(), self.number, self.__str__(), self.open, row),).into_pyobject(py)
+        let mut bytes = [0; REPORT_BYTES_MAX];
+        let length = self.report.encode(&mut bytes);
+        ((&bytes[..length], self.number, self.open, row),).into_pyobject(py)
     }
 }
 
@@ -109,6 +103,8 @@ pub fn kind_word(report: &Kind) -> &'static str {
         Kind::Restated(_) => "restated",
         Kind::Broken(_) => "broken",
         Kind::Done(_) => "done",
+        Kind::Balance(_) => "balance",
+        Kind::SymbolInfo(_) => "symbol_info",
         Kind::NotApplied(_) => "not_applied",
         _ => "other",
     }

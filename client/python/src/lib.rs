@@ -10,6 +10,7 @@ mod drop_copy;
 mod events;
 mod feed;
 mod polled;
+mod queries;
 
 use pyo3::exceptions::{PyException, PyTimeoutError, PyValueError};
 use pyo3::prelude::*;
@@ -115,6 +116,7 @@ mod rialto {
         drop_copy::{DropCopy, Execution},
         events::{Event, Report},
         feed::{Book, Feed, Level, Listing, Message},
+        queries::{Balance, SymbolInfo},
     };
 
     #[pymodule_export]

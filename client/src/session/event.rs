@@ -86,7 +86,7 @@ pub struct Summary {
     pub match_number: MatchNumber,
     /// The cancel reason, liquidity, reason of a restatement, or system event, by its letter.
     pub code: u8,
-    /// Of a Rejected, or of the Canceled after a refused replace.
+    /// Of a Rejected, of the Canceled after a refused replace, or of the answer to a refused query.
     pub reject_reason: u16,
 }
 
@@ -126,6 +126,8 @@ impl Update {
                 (it.quantity, it.order_ref, it.code) = (m.quantity, m.shown_ref, m.reason)
             }
             Report::Broken(m) => (it.match_number, it.code) = (m.match_number, m.reason),
+            Report::Balance(m) => (it.symbol, it.reject_reason) = (m.symbol, m.refused),
+            Report::SymbolInfo(m) => (it.symbol, it.reject_reason) = (m.symbol, m.refused),
             _ => {}
         }
         it

@@ -45,6 +45,16 @@ public class Driver {
                 var it = rialto.allowance();
                 System.out.printf("%d %d %d %d %d", it.orders(), it.rate(), it.burst(), it.waitMaxMs(), it.isLimited() ? 1 : 0);
             }
+            case "query" -> {
+                rialto.queryBalance(null, words[1]);
+                rialto.querySymbol(words[1], 0);
+                await(0, "F");
+                var has = rialto.eventBalance();
+                await(0, "Y");
+                var info = rialto.eventSymbolInfo();
+                System.out.printf("%s %d %d %d %d ", has.account(), has.cash(), has.cashHeld(), has.shares(), has.sharesHeld());
+                System.out.printf("%d %d %d %d %d %d", info.lot(), info.price(), info.tick(), info.tickFrom(), info.priceMin(), info.priceMax());
+            }
             case "opening" -> {
                 rialto.setOpening(words[1], at.applyAsInt(2));
                 var it = rialto.position(words[1]);

@@ -116,6 +116,15 @@ int main(int count, char **argument) {
             rialto_allowance it = {.size = sizeof it};
             check(rialto_get_allowance(client, &it));
             printf("%u %u %u %u %u", it.orders, it.rate, it.burst, it.wait_max_ms, it.is_limited);
+        } else if (sscanf(line, "query %8s", symbol) == 1) {
+            rialto_balance has = {.size = sizeof has};
+            rialto_symbol_info info = {.size = sizeof info};
+            check(rialto_query_balance(client, NULL, symbol)), check(rialto_query_symbol(client, symbol, 0));
+            await(0, "F", 1000), check(rialto_event_balance(client, &has));
+            assert(rialto_event_symbol_info(client, &info) == RIALTO_INVALID && !strcmp(event.symbol, symbol));
+            await(0, "Y", 1000), check(rialto_event_symbol_info(client, &info));
+            printf("%s %" PRIu64 " %" PRIu64 " %" PRIu64 " %" PRIu64, has.account, has.cash, has.cash_held, has.shares, has.shares_held);
+            printf(" %u %u %u %u %u %u", info.lot, info.price, info.tick, info.tick_from, info.price_min, info.price_max);
         } else if (sscanf(line, "churn %8s %u", symbol, &a) == 2) {
             o.lifetime = RIALTO_DAY;
             churn(&o, a);

@@ -51,6 +51,12 @@ def symbols(symbol):
         yield from terms.listing(client.symbols()[symbol])
 
 
+def query(symbol):
+    client.query_balance(symbol)
+    client.query_symbol(symbol)
+    return terms.answers(answer(0, "balance").balance, answer(0, "symbol_info").symbol_info)
+
+
 def bench(symbol, count, gap_ns):
     due = time.perf_counter_ns()
     for _ in range(int(count)):
@@ -96,5 +102,5 @@ while True:
         case ["allowance", _]:
             said = terms.allowance(client.allowance())
         case [verb, *words]:
-            said = {it.__name__: it for it in (order, state, bench, flood, chase, symbols)}[verb](*words)
+            said = {it.__name__: it for it in (order, state, bench, flood, chase, symbols, query)}[verb](*words)
     print(*said, flush=True)

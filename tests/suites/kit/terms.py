@@ -41,5 +41,17 @@ def listing(it):
     return it.lot, it.state[0].upper()
 
 
+def answers(balance, info):
+    yield from (
+        balance.account,
+        int(balance.cash * 10_000),
+        int(balance.cash_held * 10_000),
+        balance.shares,
+        balance.shares_held,
+    )
+    yield info.lot
+    yield from (int(it * 10_000) for it in (info.price, info.tick, info.tick_from, info.price_min, info.price_max))
+
+
 def allowance(it):
     return it.orders, it.rate or 0, it.burst or 0, it.wait_max_ms or 0, int(it.is_limited)

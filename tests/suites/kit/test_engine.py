@@ -71,6 +71,13 @@ def test_one_loop_has_reports_and_feed_and_no_call_waits(node):
         client.poll()
 
 
+def test_a_refused_query_has_a_reason_and_no_figures(client):
+    client.query_balance(account="B001")
+    client.query_symbol("NOPE")
+    balance, info = expect(client, "balance", "symbol_info")
+    assert balance.reason and info.reason and (balance.balance, info.symbol_info, info.symbol) == (None, None, "NOPE")
+
+
 def test_the_book_of_others_lacks_the_own_orders(client, node):
     node.rialto("order", "buy", "ALPH", 30, "9.00", "--user", "BRVO01")
     for price in ("9.00", "9.10"):

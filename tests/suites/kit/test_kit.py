@@ -8,6 +8,7 @@
 | symbols SYMBOL | its lot and its trading state |
 | state SYMBOL | the position, the open orders, and the levels of the book |
 | allowance SYMBOL | the orders that it may send now, rate, burst, wait_max_ms, and 1 if it is limited |
+| query SYMBOL | not Rust: the venue's answers: account, cash, cash held, shares, shares held; lot, price, tick, its lowest price, the band |
 | churn SYMBOL COUNT | only C: enters so many orders and then cancels each; how many are accepted, canceled and rejected |
 | flood SYMBOL COUNT | only C and ENGINE: sends so many immediate orders without waiting; the ns until all have ended |
 | bench SYMBOL COUNT GAP_NS | for each order the ns from its due time to its Accepted |
@@ -281,6 +282,20 @@ def test_a_client_that_joins_in_a_halt_knows_of_it(programs):
             node.rialto("admin", "halt", user, "--why", "news")
             it = Driver([node], node.host, user, commands[0], env={"KIT_SNAPSHOTS": "127.0.0.1:9104"})
             until(f"{user} has the halt", lambda it=it: it.ask("symbols", it.user) == ["10", "H"])
+
+
+@pytest.mark.parametrize("user", ["C", "ENGINE", "JAVA"])
+def test_each_translation_gets_the_balance_the_tick_and_the_band_from_the_venue(programs, user):
+    made = settings([user])
+    ticks = [{"from": "0.01", "tick": "0.01"}, {"from": "5.00", "tick": "0.05"}]
+    made["symbol"][0] |= {"lot": 10, "ticks": ticks, "reference": "10.00", "band_percent": 20}
+    with Venue(made) as venue:
+        (node,) = venue.nodes
+        node.start()
+        it = Driver([node], node.host, user, programs[user][0])
+        assert it.order("B", 100, 900) and it.order("S", 30, 1100)
+        balance, info = f"{user[:4]} 10000000000 9000000 10000 30", "10 100000 500 50000 80000 120000"
+        assert it.ask("query", user) == f"{balance} {info}".split()
 
 
 def test_each_client_knows_its_allowance_and_a_loop_in_c_that_keeps_to_it_loses_nothing(programs):
