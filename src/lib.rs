@@ -54,5 +54,6 @@ pub use rialto_client::{agent, broker, clock, net, random, subscriber, types, wi
 #[doc(inline)]
 pub use {rialto_control::config, rialto_exchange as exchange, rialto_store as store};
 
+// Its manifest gives all programs the same features of the crates that they share.
 #[cfg(feature = "features-of-serve")]
 use rialto_features as _;

@@ -442,9 +442,9 @@ fn given_key(a: &Arguments) -> anyhow::Result<Option<[u8; 32]>> {
 }
 
 pub(super) fn read_key(file: &Path) -> anyhow::Result<[u8; 32]> {
-    let text = std::fs::read_to_string(file)
+    let text = rialto_control::config::read_key_text(file)
         .with_context(|| format!("--key-file {} cannot be read", file.display()))?;
-    parse_hex(text.trim_start_matches('\u{feff}').trim())
+    parse_hex(text.trim())
         .with_context(|| format!("--key-file {}: must hold 64 hex digits", file.display()))
 }
 

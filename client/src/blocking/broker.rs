@@ -309,8 +309,8 @@ impl Broker {
         )
     }
 
-    /// As [`Broker::connect`], but `config` says whether the orders stay: by default they do not. At night it tries until the timeout has passed. `keep_unsettled` is always off: after a
-    /// lost login nobody waits for an old message any more.
+    /// As [`Broker::connect`], but `config` says whether the orders stay: by default they do not. At night it tries until the
+    /// timeout has passed. `keep_unsettled` is always off: after a lost login nobody waits for an old message any more.
     pub fn connect_with(config: BrokerConfig, options: Options) -> Result<Broker, Error> {
         let session = Session::open(BrokerConfig { keep_unsettled: false, ..config })?;
         let broker = Broker::start(session, options)?;

@@ -17,7 +17,6 @@ use crate::status;
 use rialto_base::agent::Agent;
 use rialto_base::limits;
 use rialto_base::ring::Producer;
-use rialto_base::types::hex;
 use rialto_base::types::*;
 use rialto_exchange::act::OldKeys;
 use rialto_exchange::act::{Act, Deed, Operator, Outcome, Record, Refusal, Why};
