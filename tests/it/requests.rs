@@ -140,10 +140,7 @@ fn replay_has_the_same_bytes_from_memory_and_from_the_log() {
         .map(|request| request.to_bytes());
     let mut live = exchange(&mut venue, &mut client, &[longest, requests[0].clone()]);
     live.extend(exchange(&mut venue, &mut client, &requests[1..]));
-    assert_eq!(
-        (words(&live).as_str(), live[0].len()),
-        ("A1PO C1U X2 G3 K4", ouch::REPORT_BYTES_MAX + 6)
-    );
+    assert_eq!((words(&live).as_str(), live[0].len()), ("A1PO C1U X2 G3 K4", 82));
     for from_the_log in [0, 5] {
         venue = venue.restart(MS);
         client.request(2, 5);

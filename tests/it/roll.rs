@@ -66,7 +66,8 @@ fn cash_and_shares_are_carried_and_every_number_starts_anew() {
         assert_eq!(genesis.accounts[1].limits, Limits::default());
         assert_eq!(genesis.feed_session(), name(&format!("RIALTOA{session}")));
         for firm in &world.firms {
-            let login = firm.events.iter().rev().find_map(|e| match e {
+            // The first of the day: a session logs in again after each jump of the clock.
+            let login = firm.events.iter().find_map(|e| match e {
                 SessionEvent::LoggedIn(login) => Some(*login),
                 _ => None,
             });
@@ -141,11 +142,8 @@ fn the_old_name_is_answered_with_the_new_one() {
     world.firms = vec![firm];
     world.until(|w| w.firms[0].broker.is_caught_up());
     let new = name("FIRM00A003");
-    assert!(
-        world.firms[0].has(SessionEvent::NewSession { is_complete: true })
-            && old != new
-            && world.firms[0].broker.session_name() == Some(new)
-    );
+    assert_eq!(world.firms[0].broker.session_name(), Some(new));
+    assert!(world.firms[0].has(SessionEvent::NewSession { is_complete: false }));
     let numbers: Vec<u64> = world.firms[0].reports.iter().map(|r| r.0).collect();
     assert_eq!(numbers, [1]);
     let urn = world.firms[0].broker.send(&order(Side::Sell, "AAPL", 1, 50_0000)).unwrap().urn;

@@ -331,7 +331,7 @@ impl<P: Port> Fake<P> {
         self.next = sequence + 1;
         self.done.push(Done { sequence, bytes: block.to_vec() });
         // As on a day of core version 2, and as a venue before 0.6 answers the mark of a late order.
-        if ouch::Request::decode(block).is_ok() || block[0].is_ascii_lowercase() {
+        if b"CDE".contains(&block[0]) || block[0].is_ascii_lowercase() {
             let refusal = ouch::NotApplied { timestamp: self.stamp(), from: sequence, count: 1 };
             self.report(Report::NotApplied(refusal));
             return;

@@ -345,13 +345,20 @@ fn ouch_options_that_state_what_holds_anyway_are_passed_over() {
 fn ouch_no_self_match_prevention_and_no_minimum_are_passed_over() {
     let decode = |fixed: &str, rest: &str| ouch::Request::decode(&[hex(fixed), hex(rest)].concat());
     for fixed in [O_FIXED, U_FIXED, X_FIXED] {
-        // AiqStrategy N, the port's default, and SharesLocated Y.
-        for rest in ["0003 02 1d 4e", "0003 02 1d 2a", "0003 02 19 59"] {
+        // The port's default for AiqStrategy, and SharesLocated Y.
+        for rest in ["0003 02 1d 2a", "0003 02 19 59"] {
             assert_eq!(decode(fixed, rest), decode(fixed, "0000"), "{rest}");
         }
     }
-    let no_minimum = "0006 05 03 00000000";
+    let (no_minimum, no_prevention) = ("0006 05 03 00000000", "0003 02 1d 4e");
+    let Ok(ouch::Request::Enter(enter)) = decode(O_FIXED, no_prevention) else { panic!("refused") };
+    assert_eq!(
+        enter.appendage.self_match,
+        Some(ouch::SelfMatch::None),
+        "it overrides the firm's default"
+    );
     for fixed in [U_FIXED, X_FIXED] {
+        assert_eq!(decode(fixed, no_prevention), decode(fixed, "0000"));
         assert_eq!(decode(fixed, no_minimum), decode(fixed, "0000"));
         assert!(decode(fixed, no_minimum).is_ok());
     }
