@@ -135,83 +135,69 @@ fn self_match(prevention: Prevention) -> SelfMatch {
 
 /// The report that an event is to its session; `timestamp` in ns since midnight. `None` for an event that is no report (the
 /// table in `event.rs`).
-pub fn report_of(event: &Event, timestamp: u64) -> Option<Report> {
-    with_report(event, timestamp, |report| *report)
-}
-
-/// Calls `then` with [`report_of`] the event. Each kind has its own call, so an inlined `then` needs no further `match`.
 #[inline(always)]
-pub(super) fn with_report<R>(
-    event: &Event,
-    timestamp: u64,
-    then: impl FnOnce(&Report) -> R,
-) -> Option<R> {
+pub fn report_of(event: &Event, timestamp: u64) -> Option<Report> {
     Some(match &event.body {
-        EventBody::SessionMark(m) => {
-            then(&Report::System(ouch::SystemEvent { timestamp, code: m.code }))
-        }
-        EventBody::Accepted(m) if m.flags & INSTRUCTIONS | m.marks == 0 => {
-            then(&Report::Accepted(accepted(m, timestamp)))
-        }
+        EventBody::SessionMark(m) => Report::System(ouch::SystemEvent { timestamp, code: m.code }),
+        EventBody::Accepted(m) if !has_instructions(m) => Report::Accepted(accepted(m, timestamp)),
         EventBody::Accepted(m) => {
-            std::hint::cold_path();
-            then(&Report::Accepted(with_instructions(accepted(m, timestamp), m, event)))
+            Report::Accepted(with_instructions(accepted(m, timestamp), m, event))
         }
-        EventBody::Executed(m) => then(&Report::Executed(ouch::Executed {
+        EventBody::Executed(m) => Report::Executed(ouch::Executed {
             timestamp,
             urn: m.urn,
             quantity: m.quantity,
             price: m.price,
             liquidity: m.liquidity,
             match_number: m.match_number,
-        })),
-        EventBody::Canceled(m) => then(&Report::Canceled(ouch::Canceled {
+        }),
+        EventBody::Canceled(m) => Report::Canceled(ouch::Canceled {
             timestamp,
             urn: m.urn,
             decrement: m.decrement,
             reason: m.reason,
             // A trade correction's cancel has a reason too, but clients would take it for that of a replace.
             refused: (m.refused != 0 && m.by != CanceledBy::Operator as u8).then_some(m.refused),
-        })),
-        EventBody::Replaced(m) => then(&Report::Replaced(replaced(m, timestamp))),
-        EventBody::Rejected(m) => then(&Report::Rejected(ouch::Rejected {
+        }),
+        EventBody::Replaced(m) => Report::Replaced(replaced(m, timestamp)),
+        EventBody::Rejected(m) => Report::Rejected(ouch::Rejected {
             timestamp,
             urn: m.urn,
             reason: m.reason,
             cl_ord_id: m.cl_ord_id,
-        })),
+        }),
         EventBody::NotApplied(m) => {
-            then(&Report::NotApplied(ouch::NotApplied { timestamp, from: m.from, count: m.count }))
+            Report::NotApplied(ouch::NotApplied { timestamp, from: m.from, count: m.count })
         }
         EventBody::CancelRefused(m) => {
-            then(&Report::CancelRefused(ouch::CancelRefused { timestamp, urn: m.urn }))
+            Report::CancelRefused(ouch::CancelRefused { timestamp, urn: m.urn })
         }
         EventBody::QueryResponse(m) => {
-            then(&Report::Query(ouch::QueryResponse { timestamp, next_urn: m.next_urn }))
+            Report::Query(ouch::QueryResponse { timestamp, next_urn: m.next_urn })
         }
-        EventBody::Balance(m) => then(&Report::Balance(balance(m, timestamp))),
-        EventBody::SymbolInfo(m) => then(&Report::SymbolInfo(symbol_info(m, timestamp))),
-        EventBody::Restated(m) => then(&Report::Restated(ouch::Restated {
+        EventBody::Balance(m) => Report::Balance(balance(m, timestamp)),
+        EventBody::SymbolInfo(m) => Report::SymbolInfo(symbol_info(m, timestamp)),
+        EventBody::Restated(m) => Report::Restated(ouch::Restated {
             timestamp,
             urn: m.urn,
             reason: m.reason,
             shown_ref: m.shown_ref,
             quantity: m.quantity,
-        })),
-        EventBody::Broken(m) => then(&Report::Broken(ouch::Broken {
+        }),
+        EventBody::Broken(m) => Report::Broken(ouch::Broken {
             timestamp,
             urn: m.urn,
             match_number: m.match_number,
             reason: b'S',
-        })),
+        }),
         EventBody::MassCanceled(m) => {
             let side = (m.side != 0).then_some(m.side);
             let control = Control::MassCancel { symbol: m.symbol, side };
-            then(&Report::Done(ouch::Done { timestamp, urn: m.urn, firm: m.firm, control }))
+            Report::Done(ouch::Done { timestamp, urn: m.urn, firm: m.firm, control })
         }
         EventBody::EntrySwitched(m) => {
             let control = if m.enable != 0 { Control::EnableEntry } else { Control::DisableEntry };
-            then(&Report::Done(ouch::Done { timestamp, urn: m.urn, firm: m.firm, control }))
+            Report::Done(ouch::Done { timestamp, urn: m.urn, firm: m.firm, control })
         }
         EventBody::System(_)
         | EventBody::Directory(_)
@@ -245,6 +231,12 @@ pub(super) fn with_report<R>(
 /// Writes [`report_of`] the event, and returns its length: at most `REPORT_BYTES_MAX`, which `out` must have.
 pub fn write_report(event: &Event, timestamp: u64, out: &mut [u8]) -> Option<usize> {
     report_of(event, timestamp).map(|report| report.encode(out))
+}
+
+/// True if its report has a mark, or more tags than account and minimum quantity.
+#[inline(always)]
+pub(super) fn has_instructions(m: &event::Accepted) -> bool {
+    m.flags & INSTRUCTIONS | m.marks != 0
 }
 
 /// With account and minimum quantity as its only tags.

@@ -235,11 +235,19 @@ impl Request {
     /// # Errors
     /// The first fault, in the order type, length, tags.
     pub fn decode(block: &[u8]) -> Result<Request, RequestError> {
-        Request::decode_with(block, Offered::ALL, |request| request.copied())
+        Request::decode_for(block, Offered::ALL)
     }
 
-    /// Reads one block of a client, and calls `then` with it. Each kind of request has its own call, so an inlined `then` needs
-    /// no further `match`. In the calls for orders, replaces and cancels without tags, it needs no test of a tag either.
+    /// As [`Request::decode`], for a day that offers less.
+    ///
+    /// # Errors
+    /// Those of [`Request::decode`].
+    pub fn decode_for(block: &[u8], offered: Offered) -> Result<Request, RequestError> {
+        decode_any(block, offered, |request| request.copied())
+    }
+
+    /// Calls `then` with [`Request::decode_for`] the block. An order, a replace and a cancel without tags each have their own
+    /// call, in which an inlined `then` tests neither the kind nor a tag.
     #[inline(always)]
     pub fn decode_with<R>(
         block: &[u8],
@@ -506,7 +514,7 @@ mod tests {
         ];
         for (tag, offered, is_taken) in cases {
             let block = [&[b'O'; Enter::SIZE][..], &[0, tag.len() as u8], tag].concat();
-            let found = Request::decode_with(&block, offered, |request| request.is_ok());
+            let found = Request::decode_for(&block, offered).is_ok();
             assert_eq!(found, is_taken, "{tag:?} {offered:?}");
         }
     }

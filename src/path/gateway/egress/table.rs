@@ -10,7 +10,7 @@ use crate::gateway::allowance::Times;
 use crate::gateway::client::{Client, address_of};
 use crate::gateway::credentials::Credentials;
 use crate::gateway::reports::ReportMemory;
-use crate::gateway::translate::with_report;
+use crate::gateway::translate::{has_instructions, report_of};
 use rialto_base::limits::Limit;
 use rialto_base::planted::{self, Bug};
 use rialto_base::types::*;
@@ -98,6 +98,9 @@ impl Table {
                     Enacted(_) | MassCanceled(_) | EntrySwitched(_) => None,
                     Restated(_) | Broken(_) => None,
                     EventBody::Rejected(m) if m.reason == RejectCode::OVERLOADED.0 => None,
+                    EventBody::Accepted(m) if has_instructions(&m) => {
+                        Some(self.keep_any(*event, record.time))
+                    }
                     _ => Some(self.keep_report(event, record.time)),
                 }
             },
@@ -117,7 +120,7 @@ impl Table {
         {
             self.enact(&deed);
         }
-        let is_kept = self.keep_any(event, time);
+        let is_kept = self.keep_any(*event, time);
         self.advance(&event.head, is_kept, live, |table| table.note_session(event, live));
     }
 
@@ -132,7 +135,7 @@ impl Table {
         };
         let Some(times) = self.times.filter(|_| is_refusal) else { return false };
         if !self.clients.get(usize::from(slot.0)).is_some_and(may_wait)
-            || !self.keep_any(event, time)
+            || !self.keep_any(*event, time)
         {
             return false;
         }
@@ -152,27 +155,20 @@ impl Table {
         if number == 0 || usize::from(session.0) >= self.clients.len() {
             return false;
         }
-        let memory = &mut self.memory;
-        let kept = with_report(
-            event,
-            time.since(self.midnight),
-            #[cfg_attr(not(debug_assertions), inline(always))]
-            |report| {
-                memory.put(
-                    session,
-                    number,
-                    #[inline(always)]
-                    |out| report.encode(out),
-                )
-            },
+        let Some(report) = report_of(event, time.since(self.midnight)) else { return false };
+        self.memory.put(
+            session,
+            number,
+            #[inline(always)]
+            |out| report.encode(out),
         );
-        kept.is_some()
+        true
     }
 
-    /// One copy of [`Table::keep_report`] for the events that are not ordinary.
+    /// One copy of [`Table::keep_report`] for the rarer reports. It takes a value: a reference would make the caller store every event.
     #[inline(never)]
-    fn keep_any(&mut self, event: &Event, time: Nanos) -> bool {
-        self.keep_report(event, time)
+    fn keep_any(&mut self, event: Event, time: Nanos) -> bool {
+        self.keep_report(&event, time)
     }
 
     /// Moves the numbers of the event's session, calls `between`, and moves the session's deadlines. `is_kept`: the event

@@ -13,7 +13,7 @@ use rialto_base::limits::Limit;
 use rialto_base::planted::{self, Bug};
 use rialto_base::types::*;
 use rialto_base::wire::mold::{self, Blocks, Header};
-use rialto_base::wire::ouch::{Malformed, Request};
+use rialto_base::wire::ouch::{Malformed, Request, RequestError};
 use rialto_exchange::command::{Command, Logoff, MessageBody, MessageHead, Verdict};
 
 /// Most blocks that one datagram can hold (all empty).
@@ -138,7 +138,7 @@ impl<C: Commands> IngressState<C> {
             }
             let client_seq = header.sequence.saturating_add(u64::from(at));
             let put = match self.begin_message(slot, client_seq, received, now) {
-                (head, Timing::InTime) => self.put_block(head, block, Timing::InTime, now),
+                (head, Timing::InTime) => self.put_block(head, block, now),
                 (head, timing) => self.put_any_block(head, block, timing, now),
             };
             debug_assert!(put, "there was room");
@@ -234,24 +234,18 @@ impl<C: Commands> IngressState<C> {
         })
     }
 
-    /// Sequences a block with its verdict. False = no room.
+    /// Sequences a block that is in time. Each common kind of request gets code of its own. False = no room.
     #[inline(always)]
-    fn put_block(&mut self, head: MessageHead, block: &[u8], timing: Timing, now: Nanos) -> bool {
+    fn put_block(&mut self, head: MessageHead, block: &[u8], now: Nanos) -> bool {
         Request::decode_with(
             block,
             self.offered,
             #[cfg_attr(not(debug_assertions), inline(always))]
-            move |request| match request {
-                Ok(request) => {
-                    let head = MessageHead { verdict: self.verdict_of(request, timing), ..head };
-                    self.put_message(head, body_of(request), request.origin(), now)
-                }
-                Err(_) => self.put_malformed(head, block, timing, now),
-            },
+            move |request| self.put_request(head, block, request, Timing::InTime, now),
         )
     }
 
-    /// One copy of [`Self::put_block`] for all callers that do not know the timing when they are compiled.
+    /// Sequences any block. False = no room.
     #[inline(never)]
     fn put_any_block(
         &mut self,
@@ -260,7 +254,23 @@ impl<C: Commands> IngressState<C> {
         timing: Timing,
         now: Nanos,
     ) -> bool {
-        self.put_block(head, block, timing, now)
+        let request = Request::decode_for(block, self.offered);
+        self.put_request(head, block, request.as_ref().map_err(|fault| *fault), timing, now)
+    }
+
+    /// `request` is what `block` says.
+    #[inline(always)]
+    fn put_request(
+        &mut self,
+        head: MessageHead,
+        block: &[u8],
+        request: Result<&Request, RequestError>,
+        timing: Timing,
+        now: Nanos,
+    ) -> bool {
+        let Ok(request) = request else { return self.put_malformed(head, block, timing, now) };
+        let head = MessageHead { verdict: self.verdict_of(request, timing), ..head };
+        self.put_message(head, body_of(request), request.origin(), now)
     }
 
     /// The verdict of a well-formed request. Counts it if it is a refusal.
