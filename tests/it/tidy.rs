@@ -18,7 +18,7 @@ const LAYERS: &[(&str, Rows)] = &[
             ("types", &[]),
             ("wire", &["types"]),
             ("clock", &["types"]),
-            ("bucket", &["types"]),
+            ("bucket", &["types", "random"]),
             ("counters", &["types"]),
             ("agent", &["types", "clock", "counters"]),
             ("sync", &[]),
@@ -309,6 +309,7 @@ fn assert_no_circle(mut names: BTreeMap<String, BTreeSet<String>>) {
 /// What the program beside the exchange may name of its crates: the logs, the clients, and plain values.
 const SERVICES: &[&str] = &[
     "base::types",
+    "base::bucket",
     "base::clock",
     "base::wire",
     "net",
@@ -326,6 +327,7 @@ const SERVICES: &[&str] = &[
     "path::publisher::Heartbeat",
     "path::publisher::feed",
     "path::retransmitter",
+    "base::limits::Limits",
     "host::aside",
     // The clock's error, as `doctor` reads it.
     "host::kernel_clock",

@@ -1,8 +1,11 @@
 //! [`Broker`]: a [`Session`] whose methods wait for the exchange's answer.
 
+mod queries;
+
 use super::{Kept, Options, Polled, Unread, lock};
 use crate::broker::*;
 use crate::{Error, Event, Lifetime, Order, Report, Session, Update};
+use queries::Queries;
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::*;
 use rialto_base::wire::ouch::{GoodTill, Instructions};
@@ -149,6 +152,7 @@ struct Records {
     /// The last request that is done.
     done: Urn,
     refusal: Option<RefusedCode>,
+    queries: Queries,
 }
 
 impl Polled for Desk {
@@ -178,6 +182,10 @@ impl Polled for Desk {
 
 impl Records {
     fn take(&mut self, event: Event) {
+        if matches!(&event, Event::Report(update) if self.queries.take(&update.report)) {
+            self.events += 1;
+            return;
+        }
         // A blocked firm's login is refused again and again.
         let is_repeat = matches!(event, Event::LoginRefused(why) if self.refusal == Some(why));
         if !is_repeat && !matches!(event, Event::Settled(_) | Event::LoggedIn(_)) {
@@ -214,6 +222,7 @@ impl Records {
                             if is_lasting { OrderState::Replaced } else { OrderState::Canceled };
                     }
                 }
+                self.queries.on_new_session();
                 self.done = Urn(0);
                 self.day += 1;
             }
@@ -335,6 +344,7 @@ impl Broker {
             last: None,
             done: Urn(0),
             refusal: None,
+            queries: Queries::default(),
         };
         Kept::new(Desk { session, clock: SystemClock::new(), records }, fds, options).map(Broker)
     }
@@ -634,7 +644,8 @@ impl Broker {
     /// waits for them.
     ///
     /// # Errors
-    /// [`Error::NotReady`] or [`Error::Timeout`], with the reason of [`Session::check_position`].
+    /// [`Error::NotReady`] or [`Error::Timeout`], with the reason of [`Session::check_position`]. [`Error::Invalid`] for a
+    /// symbol that the venue does not know.
     pub fn position(&self, symbol: Symbol) -> Result<(i64, Position), Error> {
         self.with(Desk::poll)?;
         let mut why = String::new();
@@ -651,7 +662,8 @@ impl Broker {
                 }
             }
         })?;
-        found.ok_or(Error::Timeout(why))
+        let found = found.ok_or(Error::Timeout(why))?;
+        self.check_symbol(symbol).map(|()| found)
     }
 
     /// Calls `work` with the session, after one poll: for the rarer verbs. `work` must not wait.

@@ -2,12 +2,13 @@
 //!
 //! Consumes bytes, reports and the time; produces bytes and messages for the exchange. Must not know sockets.
 
-use super::report::{Kind, Report};
+use super::report::{Fill, Kind, Report, Terms};
 use super::reports::Reports;
 use super::venue::Venue;
 use super::{End, Io, MESSAGES_PER_TURN, SECOND, own_pace};
 use rialto_base::bucket::Bucket;
 use rialto_base::types::*;
+use rialto_base::wire::drop_copy;
 use rialto_base::wire::ouch::{self, Malformed, REPORT_BYTES_MAX, Request};
 use rialto_base::wire::session::letter_before_late;
 use rialto_base::wire::soup::Packet;
@@ -64,31 +65,34 @@ fn copy_of(Report { kind, order, time, user, .. }: &Report, venue: &Venue) -> Ve
         unreachable!("a drop copy's spool has only executions and busts");
     };
     let (timestamp, urn, match_number) = (venue.timestamp(*time), fill.urn, fill.number);
-    let mut report = [0; REPORT_BYTES_MAX];
-    let length = match (kind, fill.quantity, fill.price, fill.liquidity) {
-        (Kind::Executed(_), quantity, price, liquidity) => {
-            let executed =
-                ouch::Executed { timestamp, urn, quantity, price, liquidity, match_number };
-            ouch::Report::Executed(executed).encode(&mut report)
-        }
-        _ => ouch::Report::Broken(ouch::Broken { timestamp, urn, match_number, reason: b'S' })
-            .encode(&mut report),
+    let Fill { quantity, price, liquidity, fee, .. } = *fill;
+    let report = match kind {
+        Kind::Executed(_) => ouch::Report::Executed(ouch::Executed {
+            timestamp,
+            urn,
+            quantity,
+            price,
+            liquidity,
+            match_number,
+        }),
+        _ => ouch::Report::Broken(ouch::Broken { timestamp, urn, match_number, reason: b'S' }),
     };
-    let mut client_id = [b' '; LongText::BYTES_MAX];
-    client_id[..order.client_id.len()].copy_from_slice(order.client_id.as_bytes());
-    let fields: [&[u8]; 10] = [
-        &report[..length],
-        &user.0,
-        &order.terms.account.0,
-        &order.terms.symbol.0,
-        &[order.terms.side],
-        &fill.quantity.0.to_be_bytes(),
-        &u64::from(fill.price.0).to_be_bytes(),
-        &fill.fee.to_be_bytes(),
-        &order.leaves.to_be_bytes(),
-        &client_id,
-    ];
-    fields.concat()
+    let mut client_order_id = Alpha::BLANK;
+    client_order_id.0[..order.client_id.len()].copy_from_slice(order.client_id.as_bytes());
+    let Terms { account, symbol, side, .. } = order.terms;
+    let leaves = Quantity(order.leaves);
+    let details = drop_copy::Details {
+        user: *user,
+        account,
+        symbol,
+        side,
+        quantity,
+        price,
+        fee,
+        leaves,
+        client_order_id,
+    };
+    drop_copy::encode(&report.to_bytes(), &details).into()
 }
 
 /// True for a message that the exchange answers with an OUCH report, or rightly with none. Any other gets N.
