@@ -1,6 +1,7 @@
 //! `Broker`, its orders and its positions.
 
 use crate::events::{Event, Report};
+use crate::queries::{Balance, SymbolInfo};
 use crate::values::{self, decimal, limit, name, side_word};
 use crate::{duration, exception, waiting};
 use pyo3::IntoPyObjectExt;
@@ -138,6 +139,31 @@ impl Broker {
             self.0.position(symbol)?;
             Ok(Position(self.0.session(|it| Holding::of(it, symbol))))
         })
+    }
+
+    /// Asks the venue for the cash of an account, and for its shares of a symbol.
+    #[pyo3(signature = (symbol=None, *, account=None))]
+    fn balance(
+        &self,
+        py: Python<'_>,
+        symbol: Option<&str>,
+        account: Option<&str>,
+    ) -> PyResult<Balance> {
+        let symbol = symbol.map(|text| name("symbol", text)).transpose()?;
+        let account = account.map(|text| values::account(text, &self.1)).transpose()?;
+        waiting(py, || self.0.balance(account, symbol)).map(Balance)
+    }
+
+    /// Asks the venue for the lot and the bands of a symbol, and for its tick at a price.
+    #[pyo3(signature = (symbol, price=None))]
+    fn symbol(
+        &self,
+        py: Python<'_>,
+        symbol: &str,
+        price: Option<&Value<'_>>,
+    ) -> PyResult<SymbolInfo> {
+        let (symbol, price) = (name("symbol", symbol)?, price.map(values::price).transpose()?);
+        waiting(py, || self.0.symbol(symbol, price)).map(SymbolInfo)
     }
 
     /// How much the session may send now. It does not wait.

@@ -59,6 +59,8 @@ for line in sys.stdin:
             find(urn).cancel()
         case ["opening", symbol, shares]:
             broker.set_opening(symbol, int(shares))
+        case ["query", symbol]:
+            said = terms.answers(broker.balance(symbol), broker.symbol(symbol))
         case ["allowance", _]:
             said = terms.allowance(broker.allowance())
         case [verb, *words]:

@@ -284,7 +284,7 @@ def test_a_client_that_joins_in_a_halt_knows_of_it(programs):
             until(f"{user} has the halt", lambda it=it: it.ask("symbols", it.user) == ["10", "H"])
 
 
-@pytest.mark.parametrize("user", ["C", "ENGINE", "JAVA"])
+@pytest.mark.parametrize("user", ["C", "PYTHON", "ENGINE", "JAVA"])
 def test_each_translation_gets_the_balance_the_tick_and_the_band_from_the_venue(programs, user):
     made = settings([user])
     ticks = [{"from": "0.01", "tick": "0.01"}, {"from": "5.00", "tick": "0.05"}]
