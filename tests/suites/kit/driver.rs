@@ -150,7 +150,7 @@ fn main() -> Result<(), Error> {
         .then(|| Feed::join(&settings::feed(&it[4], &it[5], &it[6], None)?, None))
         .transpose()?;
     let mut driver = Driver {
-        session: Session::open(rialto::broker::BrokerConfig {
+        session: Session::open(rialto_client::broker::BrokerConfig {
             cancel_on_disconnect: false,
             keep_unsettled: true,
             ..settings::session(&it[1], &it[2], &it[3])?

@@ -123,6 +123,7 @@ def test_a_blocking_broker_that_cancels_on_disconnect_does_not_hide_a_hung_progr
             order.wait(3)
         assert "disconnected" not in (it.kind for it in broker.events(0)), "a program that waits in a call is alive"
         until("the exchange has canceled the quote", lambda: open_at_the_venue(node) == 0)
+        time.sleep(1)  # the venue counts from the last heartbeat, and the broker from its last poll
         assert broker.buy("ALPH", 1, "9.00").state == "open"
         assert order.wait(60).state == "canceled"
         assert "disconnected" in (it.kind for it in broker.events(0))
