@@ -199,7 +199,7 @@ def test_after_an_outage_a_session_ends_its_own_old_login_and_keeps_its_orders(n
 
 def test_a_position_that_may_be_wrong_is_an_error(alfa, node):
     node.rialto("order", "sell", "ALPH", 100, "10.00", "--user", "BRVO01")
-    node.rialto("order", "buy", "ALPH", 100, "10.00", "--user", "ALFA01")
+    node.rialto("order", "buy", "ALPH", 100, "10.00", "--user", "ALFA01", "--take-over")
     assert "displaced" in (it.kind for it in alfa.events(60))
     with pytest.raises(rialto.NotReady, match="another program"):
         alfa.position("ALPH")
