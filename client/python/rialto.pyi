@@ -15,6 +15,10 @@ from typing_extensions import Self, Unpack  # noqa: UP035 (Python 3.10)
 _Price: TypeAlias = Decimal | str | int | float
 _Pickled: TypeAlias = tuple[object, ...]
 _Side: TypeAlias = Literal["buy", "sell"]
+_Tif: TypeAlias = Literal["day", "ioc", "fok", "gtc", "open", "close"]
+_SelfMatch: TypeAlias = Literal["none", "newest", "oldest", "both", "decrement"]
+_Short: TypeAlias = Literal["short", "exempt"]
+_Capacity: TypeAlias = Literal["agency", "principal", "riskless"]
 
 __version__: str
 
@@ -30,18 +34,18 @@ class Rejected(Error):
     reason: int
 
 class _Options(TypedDict, total=False):
-    tif: Literal["day", "ioc", "fok", "gtc", "open", "close"] | None
+    tif: _Tif | None
     good_till: int | date | None
     peak: int | None
     stop: _Price | None
     hidden: bool
     post_only: bool
-    self_match: Literal["none", "newest", "oldest", "both", "decrement"] | None
+    self_match: _SelfMatch | None
     self_match_group: str | None
-    short: Literal["short", "exempt"] | None
+    short: _Short | None
     account: str | None
     id: str | None
-    capacity: Literal["agency", "principal", "riskless"] | None
+    capacity: _Capacity | None
 
 class _Tuning(TypedDict, total=False):
     resend_after_ns: int | None
@@ -77,7 +81,24 @@ class Client:
     def __next__(self) -> Report | Message | Event: ...
     def __aiter__(self) -> AsyncIterator[Report | Message | Event]: ...
     def enter(
-        self, side: _Side, symbol: str, quantity: int, price: _Price | None = None, **options: Unpack[_Options]
+        self,
+        side: _Side,
+        symbol: str,
+        quantity: int,
+        price: _Price | None = None,
+        *,
+        tif: _Tif | None = None,
+        good_till: int | date | None = None,
+        peak: int | None = None,
+        stop: _Price | None = None,
+        hidden: bool | None = None,
+        post_only: bool | None = None,
+        self_match: _SelfMatch | None = None,
+        self_match_group: str | None = None,
+        short: _Short | None = None,
+        account: str | None = None,
+        id: str | None = None,
+        capacity: _Capacity | None = None,
     ) -> int: ...
     def replace(self, urn: int, quantity: int, price: _Price) -> int: ...
     def reprice(self, urn: int, price: _Price) -> int: ...
@@ -315,7 +336,7 @@ class Execution:
     urn: int
     id: str
     side: _Side
-    short: Literal["short", "exempt"] | None
+    short: _Short | None
     symbol: str
     quantity: int
     price: Decimal

@@ -32,6 +32,7 @@ impl Broker {
         price: Option<&Value<'_>>,
         options: Option<&Bound<'_, PyDict>>,
     ) -> PyResult<Order> {
+        let options = options.into_iter().flatten().map(|(key, value)| (key.to_string(), value));
         let order = values::order(side, symbol, shares, price, options, &self.1)?;
         Ok(Order(waiting(shares.py(), || self.0.enter(&order))?, self.0.clone()))
     }

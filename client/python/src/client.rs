@@ -132,15 +132,46 @@ impl Client {
 
     /// Takes a new order, and returns its reference. Without a price it is a market order. The options are those of
     /// `Broker.buy`. Like every message, it leaves with the next `poll` or `flush`.
-    #[pyo3(signature = (side, symbol, quantity, price=None, **options))]
-    fn enter(
+    // The options are named, because the dictionary of `**options` costs a third of the call.
+    #[pyo3(signature = (
+        side, symbol, quantity, price=None, *, tif=None, good_till=None, peak=None, stop=None, hidden=None, post_only=None,
+        self_match=None, self_match_group=None, short=None, account=None, id=None, capacity=None
+    ))]
+    #[expect(clippy::too_many_arguments, reason = "keywords of Python")]
+    fn enter<'py>(
         &self,
         side: &str,
         symbol: &str,
-        quantity: &Value<'_>,
-        price: Option<&Value<'_>>,
-        options: Option<&Bound<'_, PyDict>>,
+        quantity: &Value<'py>,
+        price: Option<&Value<'py>>,
+        tif: Option<Value<'py>>,
+        good_till: Option<Value<'py>>,
+        peak: Option<Value<'py>>,
+        stop: Option<Value<'py>>,
+        hidden: Option<Value<'py>>,
+        post_only: Option<Value<'py>>,
+        self_match: Option<Value<'py>>,
+        self_match_group: Option<Value<'py>>,
+        short: Option<Value<'py>>,
+        account: Option<Value<'py>>,
+        id: Option<Value<'py>>,
+        capacity: Option<Value<'py>>,
     ) -> PyResult<u32> {
+        let options = [
+            ("tif", tif),
+            ("good_till", good_till),
+            ("peak", peak),
+            ("stop", stop),
+            ("hidden", hidden),
+            ("post_only", post_only),
+            ("self_match", self_match),
+            ("self_match_group", self_match_group),
+            ("short", short),
+            ("account", account),
+            ("id", id),
+            ("capacity", capacity),
+        ];
+        let options = options.into_iter().filter_map(|(key, value)| Some((key, value?)));
         let side = values::word("side", side, &values::SIDES)?;
         let order = values::order(side, symbol, quantity, price, options, &self.accounts)?;
         Ok(self.with(quantity.py(), |it| it.enter(&order))?.urn.0)

@@ -193,27 +193,19 @@ pub fn filter(
 }
 
 /// The arguments of `enter`, `buy` and `sell`.
-pub fn order(
+pub fn order<'py>(
     side: Side,
     symbol: &str,
     quantity: &Bound<'_, PyAny>,
     limit: Option<&Bound<'_, PyAny>>,
-    options: Option<&Bound<'_, PyDict>>,
+    options: impl Iterator<Item = (impl AsRef<str>, Bound<'py, PyAny>)>,
     accounts: &AccountNumbers,
 ) -> PyResult<Order> {
     let order = Order::new(side, name("symbol", symbol)?, shares(quantity)?);
-    let order = limit.map(price).transpose()?.map_or(order, |price| order.limit(price));
-    options.map_or(Ok(order), |options| with_options(order, options, accounts))
-}
-
-fn with_options(
-    mut order: Order,
-    options: &Bound<'_, PyDict>,
-    accounts: &AccountNumbers,
-) -> PyResult<Order> {
+    let mut order = limit.map(price).transpose()?.map_or(order, |price| order.limit(price));
     let (mut tif, mut end) = (None, None);
     for (key, value) in options {
-        let key = key.extract::<&str>()?;
+        let key = key.as_ref();
         let wrong = |kind| PyTypeError::new_err(format!("{key}: must be {kind}"));
         let text = || value.extract::<&str>().map_err(|_| wrong("a str"));
         let flag = || value.extract::<bool>().map_err(|_| wrong("True or False"));

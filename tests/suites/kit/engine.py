@@ -76,8 +76,9 @@ def flood(symbol, count):
             sent += 1
         event = client.poll(0.001)
         while event is not None:
-            assert event.kind in ("accepted", "canceled"), event
-            canceled += event.kind == "canceled"
+            if (kind := event.kind) != "accepted":
+                assert kind == "canceled", event
+                canceled += 1
             event = client.poll()
     yield time.perf_counter_ns() - began
 
