@@ -543,6 +543,11 @@ macro_rules! events {
         }
 
         $(
+            impl $name {
+                /// Record kind in the event log.
+                pub const KIND: u16 = $number;
+            }
+
             impl From<$name> for EventBody {
                 #[inline(always)]
                 fn from(body: $name) -> EventBody {
@@ -555,7 +560,7 @@ macro_rules! events {
             /// Record kind in the event log.
             #[inline(always)]
             pub fn kind(&self) -> u16 {
-                match self { $( EventBody::$name(_) => $number, )* }
+                match self { $( EventBody::$name(_) => $name::KIND, )* }
             }
 
             /// Bytes of the body in a payload of a day with these rules.

@@ -241,7 +241,7 @@ pub(super) fn has_instructions(m: &event::Accepted) -> bool {
 
 /// With account and minimum quantity as its only tags.
 #[inline(always)]
-fn accepted(m: &event::Accepted, timestamp: u64) -> ouch::Accepted {
+pub(super) fn accepted(m: &event::Accepted, timestamp: u64) -> ouch::Accepted {
     let has_min_quantity =
         m.flags & (command::FLAG_MIN_QUANTITY | FLAGS_ECHO) == command::FLAG_MIN_QUANTITY;
     ouch::Accepted {

@@ -362,14 +362,7 @@ impl Report {
     pub fn encode(&self, out: &mut [u8]) -> usize {
         match self {
             Report::System(m) => m.put(out),
-            Report::Accepted(m) => {
-                let fixed = m.put(out);
-                mark_short(&mut out[ACCEPTED_SIDE], m.short);
-                let mut tags = TagWriter::behind(out, fixed);
-                m.appendage.put_terms(&mut tags);
-                m.appendage.put_instructions(&mut tags);
-                tags.finish()
-            }
+            Report::Accepted(m) => m.encode(out),
             Report::Replaced(m) => {
                 let fixed = m.put(out);
                 mark_short(&mut out[REPLACED_SIDE], m.short);
@@ -443,6 +436,19 @@ impl Report {
             Report::Accepted(_) | Report::Replaced(_) | Report::Rejected(_) | Report::Done(_)
         );
         is_answer.then(|| self.head().2)
+    }
+}
+
+impl Accepted {
+    /// As [`Report::encode`].
+    #[inline(always)]
+    pub fn encode(&self, out: &mut [u8]) -> usize {
+        let fixed = self.put(out);
+        mark_short(&mut out[ACCEPTED_SIDE], self.short);
+        let mut tags = TagWriter::behind(out, fixed);
+        self.appendage.put_terms(&mut tags);
+        self.appendage.put_instructions(&mut tags);
+        tags.finish()
     }
 }
 

@@ -2,7 +2,7 @@
 
 use super::tags::*;
 use super::{Appendage, BalanceQuery, RequestError, SymbolQuery};
-use crate::types::{AccountName, ClOrdId, Origin, Price, Quantity, Symbol, Urn};
+use crate::types::{AccountName, Alpha, ClOrdId, Origin, Price, Quantity, Symbol, Urn};
 use crate::wire::layout::Wire;
 
 /// Longest message that [`Request::encode`] writes: a new order with all tags.
@@ -247,7 +247,7 @@ impl Request {
     }
 
     /// Calls `then` with [`Request::decode_for`] the block. An order, a replace and a cancel without tags each have their own
-    /// call, in which an inlined `then` tests neither the kind nor a tag.
+    /// call, in which an inlined `then` tests neither the kind nor a tag. So has an order that names only its account.
     #[inline(always)]
     pub fn decode_with<R>(
         block: &[u8],
@@ -256,6 +256,7 @@ impl Request {
     ) -> R {
         match block.first() {
             Some(b'O') if let Some(m) = without_tags(block) => then(Ok(&Request::Enter(m))),
+            Some(b'O') if let Some(m) = with_account(block) => then(Ok(&Request::Enter(m))),
             Some(b'X') if let Some(m) = without_tags(block) => then(Ok(&Request::Cancel(m))),
             Some(b'U') if let Some(m) = without_tags(block) => then(Ok(&Request::Replace(m))),
             _ => decode_any(block, offered, then),
@@ -470,6 +471,15 @@ fn without_tags<M: Wire>(block: &[u8]) -> Option<M> {
     matches!(rest, [0, 0] | []).then_some(message)
 }
 
+/// The order that `block` is, if its only tag names an account.
+#[inline(always)]
+fn with_account(block: &[u8]) -> Option<Enter> {
+    let (order, tags) = Enter::get(block).ok()?;
+    let [0, 6, 5, FIRM, name @ ..] = <[u8; 8]>::try_from(tags).ok()? else { return None };
+    let appendage = Appendage { account: Some(Alpha(name)), ..Appendage::default() };
+    (!states_default(FIRM, &name)).then_some(Enter { appendage, ..order })
+}
+
 #[inline(never)]
 fn decode_any<R>(
     block: &[u8],
@@ -516,6 +526,30 @@ mod tests {
             let block = [&[b'O'; Enter::SIZE][..], &[0, tag.len() as u8], tag].concat();
             let found = Request::decode_for(&block, offered).is_ok();
             assert_eq!(found, is_taken, "{tag:?} {offered:?}");
+        }
+    }
+
+    #[test]
+    fn the_common_requests_read_the_same_in_their_own_calls() {
+        let tails: [&[u8]; 8] = [
+            b"",
+            b"\0\0",
+            b"\0\x06\x05\x02ACC1",
+            b"\0\x06\x05\x02    ",
+            b"\0\x06\x05\x03ACC1",
+            b"\0\x06\x05\x02ACC",
+            b"\0\x06\x05\x02ACC1\0",
+            b"\0\x09\x05\x02ACC1\x02\x0cP",
+        ];
+        let kinds = [(b'O', Enter::SIZE), (b'U', Replace::SIZE), (b'X', Cancel::SIZE)];
+        for offered in [Offered::ALL, Offered { default_tags: false, ..Offered::ALL }] {
+            for (letter, size) in kinds {
+                for tail in tails {
+                    let block = [&vec![letter; size], tail].concat();
+                    let read = Request::decode_with(&block, offered, |request| request.copied());
+                    assert_eq!(read, Request::decode_for(&block, offered), "{block:?}");
+                }
+            }
         }
     }
 }

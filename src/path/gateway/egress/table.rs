@@ -10,11 +10,11 @@ use crate::gateway::allowance::Times;
 use crate::gateway::client::{Client, address_of};
 use crate::gateway::credentials::Credentials;
 use crate::gateway::reports::ReportMemory;
-use crate::gateway::translate::{has_instructions, report_of};
+use crate::gateway::translate::{accepted, has_instructions, report_of};
 use rialto_base::limits::Limit;
 use rialto_base::planted::{self, Bug};
 use rialto_base::types::*;
-use rialto_exchange::event::{Event, EventBody, EventHead, LoggedIn};
+use rialto_exchange::event::{Accepted, Event, EventBody, EventHead, LoggedIn};
 use rialto_exchange::roster::Roster;
 use rialto_store::Record;
 use std::collections::VecDeque;
@@ -86,29 +86,13 @@ impl Table {
     /// session itself. False: nothing was done, and it is for [`Table::note`]. `live` as there.
     #[inline(always)]
     pub(super) fn note_ordinary(&mut self, record: &Record<'_>, live: Option<Nanos>) -> bool {
-        let kept = Event::decode_with(
-            record.kind,
-            record.payload,
-            #[cfg_attr(not(debug_assertions), inline(always))]
-            |event| {
-                use EventBody::{Applied, Enacted, EntrySwitched, LoggedIn, MassCanceled};
-                use EventBody::{Broken, Restated, SessionEnded, SessionMark};
-                match event.body {
-                    LoggedIn(_) | SessionEnded(_) | SessionMark(_) | Applied(_) => None,
-                    Enacted(_) | MassCanceled(_) | EntrySwitched(_) => None,
-                    Restated(_) | Broken(_) => None,
-                    EventBody::Rejected(m) if m.reason == RejectCode::OVERLOADED.0 => None,
-                    EventBody::Accepted(m) if has_instructions(&m) => {
-                        Some(self.keep_any(*event, record.time))
-                    }
-                    _ => Some(self.keep_report(event, record.time)),
-                }
-            },
-        );
-        let (Some(Some(is_kept)), Some(head)) = (kept, EventHead::get(record.payload)) else {
-            return false;
+        let Some(head) = EventHead::get(record.payload) else { return false };
+        let kept = match record.kind {
+            Accepted::KIND => self.keep_accepted(&head, record),
+            _ => self.keep_ordinary(record),
         };
-        self.advance(&head, is_kept, live, |_| {});
+        let Some(is_kept) = kept else { return false };
+        self.advance(&head, is_kept, live, None);
         true
     }
 
@@ -120,8 +104,8 @@ impl Table {
         {
             self.enact(&deed);
         }
-        let is_kept = self.keep_any(*event, time);
-        self.advance(&event.head, is_kept, live, |table| table.note_session(event, live));
+        let is_kept = self.keep_any(event, time);
+        self.advance(&event.head, is_kept, live, Some(event));
     }
 
     /// Takes `event` into the tables if it is the report of an overloaded venue's refusal, and may wait. It then leaves with the
@@ -135,7 +119,7 @@ impl Table {
         };
         let Some(times) = self.times.filter(|_| is_refusal) else { return false };
         if !self.clients.get(usize::from(slot.0)).is_some_and(may_wait)
-            || !self.keep_any(*event, time)
+            || !self.keep_any(event, time)
         {
             return false;
         }
@@ -151,39 +135,80 @@ impl Table {
     /// Puts the report that `event` is into memory; false if it is none.
     #[inline(always)]
     fn keep_report(&mut self, event: &Event, time: Nanos) -> bool {
-        let EventHead { session, report: number, .. } = event.head;
-        if number == 0 || usize::from(session.0) >= self.clients.len() {
-            return false;
-        }
         let Some(report) = report_of(event, time.since(self.midnight)) else { return false };
-        self.memory.put(
-            session,
-            number,
+        self.keep(
+            &event.head,
             #[inline(always)]
             |out| report.encode(out),
-        );
-        true
+        )
     }
 
-    /// One copy of [`Table::keep_report`] for the rarer reports. It takes a value: a reference would make the caller store every event.
+    /// [`Table::keep_report`] for the event of `record`; `None` if it is no ordinary one.
+    #[inline(always)]
+    fn keep_ordinary(&mut self, record: &Record<'_>) -> Option<bool> {
+        Event::decode_with(
+            record.kind,
+            record.payload,
+            #[cfg_attr(not(debug_assertions), inline(always))]
+            |event| {
+                use EventBody::{Applied, Enacted, EntrySwitched, LoggedIn, MassCanceled};
+                use EventBody::{Broken, Restated, SessionEnded, SessionMark};
+                match event.body {
+                    LoggedIn(_) | SessionEnded(_) | SessionMark(_) | Applied(_) => None,
+                    Enacted(_) | MassCanceled(_) | EntrySwitched(_) => None,
+                    Restated(_) | Broken(_) => None,
+                    EventBody::Rejected(m) if m.reason == RejectCode::OVERLOADED.0 => None,
+                    _ => Some(self.keep_report(event, record.time)),
+                }
+            },
+        )?
+    }
+
+    /// The same for the record of an Accepted. Without instructions it passes through neither `Event` nor `Report`: the
+    /// compiler cuts an enum at the fields of all its variants, and would move the order's id byte by byte.
+    #[inline(always)]
+    fn keep_accepted(&mut self, head: &EventHead, record: &Record<'_>) -> Option<bool> {
+        let order = Accepted::get(record.payload.get(EventHead::SIZE..)?)?;
+        if has_instructions(&order) {
+            return Some(self.keep_any(&Event::decode(record.kind, record.payload)?, record.time));
+        }
+        let report = accepted(&order, record.time.since(self.midnight));
+        Some(self.keep(
+            head,
+            #[inline(always)]
+            |out| report.encode(out),
+        ))
+    }
+
+    /// Lets `write` put the report into memory, if `head` gives it a session and a number.
+    #[inline(always)]
+    fn keep(&mut self, head: &EventHead, write: impl FnOnce(&mut [u8]) -> usize) -> bool {
+        let is_report = head.report != 0 && usize::from(head.session.0) < self.clients.len();
+        if is_report {
+            self.memory.put(head.session, head.report, write);
+        }
+        is_report
+    }
+
+    /// One copy of [`Table::keep_report`] for the rarer reports.
     #[inline(never)]
-    fn keep_any(&mut self, event: Event, time: Nanos) -> bool {
-        self.keep_report(&event, time)
+    fn keep_any(&mut self, event: &Event, time: Nanos) -> bool {
+        self.keep_report(event, time)
     }
 
-    /// Moves the numbers of the event's session, calls `between`, and moves the session's deadlines. `is_kept`: the event
-    /// is a report in memory.
+    /// Moves the numbers of the event's session, and then its deadlines. `is_kept`: the event is a report in memory.
+    /// `rare`: the event, if it may be about the session itself.
     #[inline(always)]
     fn advance(
         &mut self,
         head: &EventHead,
         is_kept: bool,
         live: Option<Nanos>,
-        between: impl FnOnce(&mut Table),
+        rare: Option<&Event>,
     ) {
         let slot = head.session;
         // `NO_SESSION` is beyond every table.
-        let Some(client) = self.clients.get_mut(slot.0 as usize) else { return };
+        let Some(mut client) = self.clients.get_mut(slot.0 as usize) else { return };
         let moved = head.applied > client.applied;
         client.applied = client.applied.max(head.applied);
         if is_kept {
@@ -195,9 +220,11 @@ impl Table {
         }
         // Numbers before bindings: whoever sees a binding sees at least its numbers.
         self.board.advance(slot, client.applied, client.next_report);
-        between(self);
+        if let Some(event) = rare {
+            self.note_session(event, live);
+            client = &mut self.clients[slot.0 as usize];
+        }
         let Some(now) = live else { return };
-        let client = &mut self.clients[slot.0 as usize];
         if moved {
             client.applied_moved(now);
         }
