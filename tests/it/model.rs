@@ -327,13 +327,17 @@ fn days_of_the_old_rules_see_everything() {
     let new =
         ["Acted", "Looked", "MassCanceled", "EntrySwitched", "Canceled G new", "Canceled Q new"];
     assert_eq!(new.map(|what| seen.get(what)), [None; 6]);
+    assert_eq!(["Balance 0000", "SymbolInfo 0000"].map(|what| seen.get(what)), [None; 2]);
 }
 
 #[test]
 fn days_of_the_new_rules_see_everything() {
     let seen = run_many(&[CORE_VERSION]);
     assert_all_of_orders(&seen);
-    let said = "Halt; Resume; Close; AddFirm; AddAccount; AddSession; AddSymbol; Verify; Deposit; Withdraw; \
+    for answer in ["Balance 0000", "SymbolInfo 0000"] {
+        assert!(seen.contains_key(answer), "no {answer}");
+    }
+    let said = "Balance 000c; Halt; Resume; Close; AddFirm; AddAccount; AddSession; AddSymbol; Verify; Deposit; Withdraw; \
         Block; Unblock; Cancel; NewKey; Disconnect; Restrict; SetPrevention; Split; Dividend; Shown; \
         Done; Requested; Repeated; second person: Done; second person: Declined; second person: Refused; \
         Looked 0; Looked 1; Looked 2; Looked 11; SessionEnded 4; SessionEnded 5; SessionEnded 6; \
@@ -619,9 +623,6 @@ fn assert_all_of_orders(seen: &BTreeMap<String, u64>) {
         ("LoggedIn", 500),
         ("NotApplied", 1000),
         ("QueryResponse", 100),
-        ("Balance 0000", 30),
-        ("Balance 000c", 10),
-        ("SymbolInfo 0000", 50),
         ("Replaced", 1000),
         ("Rested", 200),
         ("SessionEnded 1", 40),

@@ -19,7 +19,7 @@ const SAMPLES: [u64; CORE_VERSION as usize] = [
     0x3268_6d6e_dbe6_32f8,
     0x3268_6d6e_dbe6_32f8,
     0x3268_6d6e_dbe6_32f8,
-    0x3268_6d6e_dbe6_32f8,
+    0xf976_1b45_4ae5_2bb1,
 ];
 
 /// The first kind of event that only days with acts have.
@@ -42,10 +42,12 @@ fn events(rules: Rules) -> impl Iterator<Item = Event> {
     let bytes =
         |first| -> Vec<u8> { (0..EVENT_BYTES_MAX).map(|at| (at * 37 + first) as u8).collect() };
     let decode = move |kind, first| {
-        let event = Event::decode(kind, &bytes(first));
+        let size = Event::decode(kind, &bytes(first))?.size_in(rules);
+        let event = Event::decode(kind, &bytes(first)[..size]);
         event.filter(|event| match event.body {
             EventBody::Clock(_) => rules.clock_events(),
             EventBody::ClientId(_) | EventBody::KeyName(_) => rules.long_ids(),
+            EventBody::Balance(_) | EventBody::SymbolInfo(_) => rules.answers_queries(),
             ref body => body.kind() < FIRST_OF_ACTS || rules.acts(),
         })
     };
@@ -86,6 +88,7 @@ mod tests {
         assert_eq!(kinds(1), (1..=16).collect::<Vec<u16>>());
         assert_eq!(kinds(2), (1..=17).collect::<Vec<u16>>());
         assert_eq!(kinds(3), (1..=39).collect::<Vec<u16>>());
+        assert_eq!(kinds(7), (1..=41).collect::<Vec<u16>>());
     }
 
     #[test]
