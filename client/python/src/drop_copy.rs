@@ -80,9 +80,16 @@ impl DropCopy {
         certificate: Option<String>,
         server_name: Option<String>,
         clear_text: bool,
-        resume: Option<Place>,
+        resume: Option<[Bound<'_, PyAny>; 3]>,
     ) -> PyResult<DropCopy> {
         let list = values::addresses(gateways)?;
+        // Any sequence: JSON gives a stored bookmark back as a list.
+        let resume: Option<Place> = match resume {
+            Some([day, next, has_ended]) => {
+                Some((day.extract()?, next.extract()?, has_ended.extract()?))
+            }
+            None => None,
+        };
         waiting(gateways.py(), || {
             let gateways = list.split(',').map(address).collect::<Result<_, _>>()?;
             let mut config = DropCopyConfig::new(gateways, user, password)?;

@@ -2,6 +2,7 @@
 
 import asyncio
 import itertools
+import json
 from decimal import Decimal
 
 import pytest
@@ -39,7 +40,7 @@ def test_a_second_reader_continues_behind_the_last_event_that_the_first_has_give
             if isinstance(it, rialto.Execution):
                 return it
 
-    with rialto.DropCopy(*LOGIN, resume=bookmark) as copy:
+    with rialto.DropCopy(*LOGIN, resume=json.loads(json.dumps(bookmark))) as copy:
         assert [it.quantity for it in up_to("caught_up", copy)] == [20, 30]
         node.rialto("admin", "bust", 2, "--why", "test")
         bust = asyncio.run(asyncio.wait_for(next_execution(copy), 60))
