@@ -75,6 +75,14 @@ struct Engine {
         check(rialto_event_text(client, line, sizeof line));
         std::cout << line << std::endl;
         if (event.kind == RIALTO_DISPLACED) throw std::runtime_error(line);
+        if (event.kind == RIALTO_READY)
+            for (const auto &[symbol, market] : markets) worked(rialto_query_symbol(client, symbol.c_str(), 0));
+        if (event.kind == RIALTO_REPORT && event.letter == 'Y' && event.reason == 0 && found != markets.end()) {
+            rialto_symbol_info info{};
+            info.size = sizeof info;
+            check(rialto_event_symbol_info(client, &info));
+            if (info.price != 0) found->second.mid = info.price;
+        }
         if (event.kind == RIALTO_REPORTS_MISSING) worked(rialto_cancel_all(client, nullptr));
         if (event.kind == RIALTO_FEED_CURRENT || event.kind == RIALTO_FEED_STALE) has_feed = event.kind == RIALTO_FEED_CURRENT;
         const bool is_refusal = event.kind == RIALTO_REPORT && (event.reason != 0 || event.letter == 'I');

@@ -65,6 +65,8 @@ class Engine:
                 elif event.kind == "TradingAction":
                     market.is_halted, market.has_changed = event.state in ("H", "P"), True
             case rialto.Report():
+                if (info := event.symbol_info) and info.price:
+                    self.markets[info.symbol].mid = info.price
                 # A rejected order has no symbol.
                 for market in [self.markets[event.symbol]] if event.symbol in self.markets else self.markets.values():
                     market.has_changed = True
@@ -76,6 +78,10 @@ class Engine:
                 with contextlib.suppress(rialto.NotReady):  # without a login, the exchange cancels by itself
                     self.client.cancel_all()
             case rialto.Event():
+                if event.kind == "ready":
+                    for symbol in self.markets:
+                        with contextlib.suppress(rialto.WindowFull, rialto.NotReady):
+                            self.client.query_symbol(symbol)
                 if event.kind in ("feed_current", "feed_stale"):
                     self.has_feed = event.kind == "feed_current"
                 for market in self.markets.values():
