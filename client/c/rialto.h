@@ -430,6 +430,7 @@ int64_t rialto_enter(struct rialto_client *client, const struct rialto_order *or
 // Replaces an open order by one of the same kind with `open` shares, at the back of the queue, and returns the new
 // reference. A replace that is not valid gets the report `C` with the old reference and a `reason`. In a halt it gets `J`
 // with the new reference, and the old order stays. If the old order is filled first, no report answers the replace.
+// It fails with `RIALTO_NOT_READY` while the order or an earlier replace of it has no answer.
 //
 // Executions that `rialto_poll` has not delivered yet count against `open`. They do not if you have seen them in
 // `rialto_get_orders` since the last poll, unless `open` is what the order's last event said.
@@ -439,8 +440,8 @@ int64_t rialto_replace(struct rialto_client *client, uint32_t urn, uint32_t open
 // Fails with `RIALTO_NOT_READY` while a `rialto_cancel` that keeps shares has no answer.
 int64_t rialto_reprice(struct rialto_client *client, uint32_t urn, uint32_t price);
 
-// Cancels an order down to `keep` open shares, usually 0. Returns the message's number. After `rialto_replace`, cancel the
-// new reference: the old one no longer names the order. `keep` counts as `open` does there.
+// Cancels an order down to `keep` open shares, usually 0. Returns the message's number. With 0 it also cancels an order
+// that has no answer yet, or whose replace has none. `keep` counts as `open` does in `rialto_replace`.
 int64_t rialto_cancel(struct rialto_client *client, uint32_t urn, uint32_t keep);
 
 // Cancels the session's open orders in `symbol`, or with NULL in all symbols. Returns the request's reference. The report
@@ -498,6 +499,7 @@ int64_t rialto_get_book(struct rialto_client *client,
                         size_t depth);
 
 // As `rialto_get_book`, without the session's own orders. It also fails with `RIALTO_NOT_READY` without a login.
+// An order that has no answer yet can count as another's, so the book is exact while `rialto_is_settled` is 1.
 int64_t rialto_get_book_of_others(struct rialto_client *client,
                                   const char *symbol,
                                   char side,

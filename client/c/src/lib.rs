@@ -117,6 +117,7 @@ pub unsafe extern "C" fn rialto_enter(
 /// Replaces an open order by one of the same kind with `open` shares, at the back of the queue, and returns the new
 /// reference. A replace that is not valid gets the report `C` with the old reference and a `reason`. In a halt it gets `J`
 /// with the new reference, and the old order stays. If the old order is filled first, no report answers the replace.
+/// It fails with `RIALTO_NOT_READY` while the order or an earlier replace of it has no answer.
 ///
 /// Executions that `rialto_poll` has not delivered yet count against `open`. They do not if you have seen them in
 /// `rialto_get_orders` since the last poll, unless `open` is what the order's last event said.
@@ -147,8 +148,8 @@ pub unsafe extern "C" fn rialto_reprice(client: *mut rialto_client, urn: u32, pr
     }
 }
 
-/// Cancels an order down to `keep` open shares, usually 0. Returns the message's number. After `rialto_replace`, cancel the
-/// new reference: the old one no longer names the order. `keep` counts as `open` does there.
+/// Cancels an order down to `keep` open shares, usually 0. Returns the message's number. With 0 it also cancels an order
+/// that has no answer yet, or whose replace has none. `keep` counts as `open` does in `rialto_replace`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn rialto_cancel(client: *mut rialto_client, urn: u32, keep: u32) -> i64 {
     // SAFETY: see `rialto_open`.
@@ -401,6 +402,7 @@ pub unsafe extern "C" fn rialto_get_book(
 }
 
 /// As `rialto_get_book`, without the session's own orders. It also fails with `RIALTO_NOT_READY` without a login.
+/// An order that has no answer yet can count as another's, so the book is exact while `rialto_is_settled` is 1.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn rialto_get_book_of_others(
     client: *mut rialto_client,

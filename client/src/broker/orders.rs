@@ -118,6 +118,8 @@ struct Entry {
     instructions: Instructions,
     /// Ns since midnight.
     accepted: u64,
+    /// The new reference of the last replace that was sent for it.
+    replacement: Option<Urn>,
 }
 
 /// Ended orders that stay in the list at least, so that a short list is not compacted at every order.
@@ -157,6 +159,18 @@ impl OwnOrders {
         self.executions.clear();
     }
 
+    /// Notes that a replace with the reference `new` was sent for the live order `old`.
+    pub(crate) fn note_replace(&mut self, old: Urn, new: Urn) {
+        if let Some(entry) = self.entry_mut(old) {
+            entry.replacement = Some(new);
+        }
+    }
+
+    /// The new reference of the last replace that was sent for a live order, answered or not.
+    pub(crate) fn replacement(&self, urn: Urn) -> Option<Urn> {
+        self.orders[self.find(urn)?].replacement
+    }
+
     /// Applies the next report. A session does that itself: this is for reports from a log. Every execution of the day is kept
     /// for a bust, in 40 bytes. Amortised O(log orders).
     pub fn apply(&mut self, report: &Report) -> Effect {
@@ -192,7 +206,8 @@ impl OwnOrders {
             cl_ord_id: m.cl_ord_id,
             state: OrderState::Live,
         };
-        self.insert(Entry { order, instructions: m.instructions(), accepted: m.timestamp });
+        let instructions = m.instructions();
+        self.insert(Entry { order, instructions, accepted: m.timestamp, replacement: None });
         order
     }
 
@@ -206,7 +221,7 @@ impl OwnOrders {
             cl_ord_id: m.cl_ord_id,
             ..old.order
         };
-        let new = Entry { order, ..*old };
+        let new = Entry { order, replacement: None, ..*old };
         (old.order.open, old.order.state) = (Quantity(0), OrderState::Replaced);
         self.live -= 1;
         self.insert(new);

@@ -26,7 +26,8 @@ impl<P: Port> Session<P> {
     /// the old order stays.
     ///
     /// # Errors
-    /// [`Error::NotOpen`], also before the order's Accepted; otherwise as [`Session::enter`].
+    /// [`Error::NotOpen`]; [`Error::NotReady`] while the order or a replace of it has no answer; otherwise as
+    /// [`Session::enter`].
     pub fn replace(&mut self, urn: Urn, open: u32, price: Price) -> Result<Sent, Error> {
         self.replace_from(urn, self.open_order(urn)?.executed, open, price)
     }
@@ -46,7 +47,9 @@ impl<P: Port> Session<P> {
         let cl_ord_id = self.open_order(urn)?.cl_ord_id;
         let total = Quantity(executed.0.saturating_add(open));
         let replace = Replace { cl_ord_id, ..Replace::new(urn, total, price) };
-        self.protocol.take(replace.with(&self.orders().instructions(urn)).into())
+        let sent = self.protocol.take(replace.with(&self.orders().instructions(urn)).into())?;
+        self.positions.own.note_replace(urn, sent.urn);
+        Ok(sent)
     }
 
     /// Moves what is left of an open order to another price, at the back of the queue. However many shares execute
@@ -64,8 +67,8 @@ impl<P: Port> Session<P> {
         self.replace(urn, self.open_order(urn)?.open.0, price)
     }
 
-    /// Cancels an order down to `keep` open shares; those keep their place. With 0, the order need not be accepted yet.
-    /// If a replace of it is under way, cancel the new reference: the old one no longer names it.
+    /// Cancels an order down to `keep` open shares; those keep their place. With 0, the order need not be accepted yet,
+    /// and if a replace of it has no answer yet, the order is canceled under whichever reference it then has.
     ///
     /// The session sends it again until the exchange has applied it, also after a lost login.
     ///
@@ -82,9 +85,11 @@ impl<P: Port> Session<P> {
     /// As [`Session::replace`].
     pub fn cancel_from(&mut self, urn: Urn, executed: Quantity, keep: u32) -> Result<Sent, Error> {
         self.ready()?;
-        let is_open = self.orders().get(urn).is_some();
-        if !is_open && (keep > 0 || !self.protocol.is_under_way(urn)) {
-            return Err(Error::NotOpen(urn));
+        if keep > 0 || self.orders().get(urn).is_none() && !self.protocol.is_under_way(urn) {
+            self.open_order(urn)?;
+        }
+        if let Some(new) = self.unanswered_replacement(urn) {
+            self.protocol.take_cancel(Cancel::new(new, Quantity(0)).into())?;
         }
         let total = if keep == 0 { 0 } else { executed.0.saturating_add(keep) };
         let sent = self.protocol.take_cancel(Cancel::new(urn, Quantity(total)).into())?;
@@ -156,6 +161,17 @@ impl<P: Port> Session<P> {
     /// An order that can be changed now.
     fn open_order(&self, urn: Urn) -> Result<&OwnOrder, Error> {
         self.ready()?;
-        self.orders().get(urn).ok_or(Error::NotOpen(urn))
+        match self.orders().get(urn) {
+            Some(order) if self.unanswered_replacement(urn).is_none() => Ok(order),
+            None if !self.protocol.is_under_way(urn) => Err(Error::NotOpen(urn)),
+            _ => Err(Error::NotReady(
+                "the order or a replace of it has no answer yet: poll, and try again",
+            )),
+        }
+    }
+
+    /// The new reference of a replace of this open order that has no answer yet.
+    fn unanswered_replacement(&self, urn: Urn) -> Option<Urn> {
+        self.orders().replacement(urn).filter(|&new| self.protocol.is_under_way(new))
     }
 }

@@ -60,6 +60,36 @@ fn a_session_allocates_nothing_for_orders_executions_and_cancels() {
 }
 
 #[test]
+fn a_cancel_follows_a_replace_that_has_no_answer() {
+    let (mut venue, mut session) = begin();
+    let old = session.enter(&Order::buy(AAPL, 10).limit(Price(1_000_000))).unwrap().urn;
+    settle(&mut venue, &mut session);
+    session.replace(old, 5, Price(990_000)).unwrap();
+    session.cancel(old, 0).unwrap();
+    settle(&mut venue, &mut session);
+    assert_eq!(session.orders().live().len(), 0);
+}
+
+#[test]
+fn an_order_is_not_changed_while_it_or_its_replace_has_no_answer() {
+    let (mut venue, mut session) = begin();
+    let is_refused = |session: &mut Session<MemoryPort>, urn| {
+        let price = Price(980_000);
+        [session.replace(urn, 5, price), session.reprice(urn, price), session.cancel(urn, 1)]
+            .iter()
+            .all(|result| matches!(result, Err(Error::NotReady(_))))
+    };
+    let old = session.enter(&Order::buy(AAPL, 10).limit(Price(1_000_000))).unwrap().urn;
+    assert!(is_refused(&mut session, old));
+    settle(&mut venue, &mut session);
+    let new = session.replace(old, 8, Price(990_000)).unwrap().urn;
+    assert!(is_refused(&mut session, old) && is_refused(&mut session, new));
+    settle(&mut venue, &mut session);
+    assert!(matches!(session.reprice(old, Price(980_000)), Err(Error::NotOpen(_))));
+    session.reprice(new, Price(980_000)).unwrap();
+}
+
+#[test]
 fn the_check_of_an_order_refuses_what_the_exchange_rejects() {
     use Lifetime::*;
     let (mut venue, mut session) = begin();
