@@ -33,6 +33,7 @@ while True:
     for _, report in session.poll():
         if report[:1] in b"AJ" and int.from_bytes(report[9:13]) == session.next_urn:
             print("accepted" if report[:1] == b"A" else "refused " + report[13:15].hex())
+            session.logoff()
             sys.exit()
 """
 
