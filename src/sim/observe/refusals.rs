@@ -9,7 +9,7 @@ use super::bytes::packet;
 use super::grants::{Grant, Grants};
 use super::session::SessionWatch;
 use super::stream::hex;
-use super::upstream::{is_valid_nonce, nonce_for};
+use super::upstream::{GIVE_WAY, is_valid_nonce, nonce_for};
 use super::{Faults, Sent};
 use crate::{GATEWAY, user};
 use rialto_base::types::*;
@@ -67,7 +67,7 @@ impl Received {
             let (ip, port) = (GATEWAY.ip().octets(), GATEWAY.port());
             session::login_hmac(&key, &self.block, ip, port) == self.block[72..]
         });
-        signed && self.block[1] == 1 && self.block[2] <= 3 && from.ip().octets()[..2] == ALLOWED
+        signed && self.block[1] == 1 && self.block[2] <= 7 && from.ip().octets()[..2] == ALLOWED
     }
 }
 
@@ -244,7 +244,18 @@ impl Refusals {
             }
             [b'J', b'B', 0, 0, 0, 0, 0, 1, ..] if block.len() == 24 => {
                 let told = sessions.iter_mut().any(|s| s.was_displaced(to, &block[8..24], sent.at));
-                (!told).then_some("nobody displaced it")
+                // The gateway learns of a login's end after the log has it, so any earlier login can be the cause.
+                let gives_way = |l: &Received| {
+                    let session = grants.slot_of(l.user()).and_then(|slot| sessions.get(slot));
+                    l.client_nonce() == &block[8..24]
+                        && l.block[2] & GIVE_WAY != 0
+                        && session.is_some_and(SessionWatch::has_logged_in)
+                };
+                match told {
+                    true => None,
+                    false if peer.logins.iter().any(gives_way) => peer.answer(),
+                    false => Some("nobody displaced it, and it gives way to nobody"),
+                }
             }
             [b'J', code, 0, 0, 0, 0, 0, 1, nonce @ ..] if block.len() == 24 => {
                 let mut login = peer.logins.iter().filter(|l| l.client_nonce() == nonce);

@@ -626,7 +626,7 @@ fn unparsed(block: &[u8]) -> MessageBody {
 }
 
 /// Flag of a login that takes nobody's place: it decides whether there is a session, and is no part of it.
-const GIVE_WAY: u8 = 4;
+pub(super) const GIVE_WAY: u8 = 4;
 
 /// Whether a login's time is the one that the client signed. The log has it by the venue's own clock, which goes on
 /// where an earlier one stood ahead.

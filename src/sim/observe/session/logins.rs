@@ -104,6 +104,11 @@ impl SessionWatch {
         true
     }
 
+    /// Whether any login of the day has taken effect.
+    pub fn has_logged_in(&self) -> bool {
+        !self.logins.is_empty()
+    }
+
     /// Whether a login from `address` with this nonce is over.
     pub fn was_bound(&self, address: SocketAddrV4, nonce: &[u8]) -> bool {
         let over = |l: &&Login| l.until < Nanos(u64::MAX);
