@@ -209,7 +209,7 @@ class Desk:
 
     def order(self, line, expected, user="ALFA01", key=None):
         """`rialto order`, whose output must match `expected`."""
-        words = ["order", *line.split(), "--user", user, "--timeout-ms", 60_000]
+        words = ["order", *line.split(), "--user", user, "--take-over", "--timeout-ms", 60_000]
         if key:
             words += ["--key-file", key_file(self.venue.directory, user, key)]
             words += [word for node in self.venue.nodes for word in ("--gateway", node.config["gateway"]["listen"])]
@@ -221,7 +221,8 @@ class Desk:
 
     def throw_out(self, line, user, by="ANNA", outcome="done"):
         """Logs the user in, performs the act, and prints when the user's program has heard of it."""
-        client = self.venue.nodes[0].spawn("client", "order", "buy", "ALPH", 1, "9.00", "--follow", "--user", user)
+        words = "order", "buy", "ALPH", 1, "9.00", "--follow", "--user", user, "--take-over"
+        client = self.venue.nodes[0].spawn("client", *words)
         client.expect("accepted")
         row, heard = self.session(user), client.output()
         assert row["logged_in"] and row["since"] and row["address"].startswith(LOOPBACK.address), row

@@ -91,7 +91,7 @@ def test_no_order_is_lost_when_shared_memory_is_removed(node):
 
     node.start()
     assert node.rialto("order", "list").count("ALPH") >= broker.accepted >= 100
-    node.rialto("order", "buy", "ALPH", 1, "1.00")
+    node.rialto("order", "buy", "ALPH", 1, "1.00", "--take-over")
 
 
 def wait_for_the_disk(node, orders):
