@@ -499,7 +499,7 @@ int64_t rialto_get_book(struct rialto_client *client,
                         size_t depth);
 
 // As `rialto_get_book`, without the session's own orders. It also fails with `RIALTO_NOT_READY` without a login.
-// An order that has no answer yet can count as another's, so the book is exact while `rialto_is_settled` is 1.
+// While an own order has no answer, the orders that the feed adds at its price are left out too.
 int64_t rialto_get_book_of_others(struct rialto_client *client,
                                   const char *symbol,
                                   char side,

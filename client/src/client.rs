@@ -151,6 +151,7 @@ impl<P: Port> Client<P> {
             })
         });
         if let Some(feed) = feed.as_mut().filter(|_| events.len() < FEED_BACKLOG) {
+            session.iter().for_each(|session| feed.expect_orders_of(session));
             work += feed.poll(now, |event| events.push_back(ClientEvent::Feed(event)));
         }
         // Not before an event, unless events have kept it waiting for long.

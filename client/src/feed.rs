@@ -7,7 +7,7 @@ mod own;
 
 use crate::owner::Owner;
 use crate::subscriber::*;
-use crate::{Error, Event, FeedMessage};
+use crate::{Error, Event, FeedMessage, Session};
 use own::OwnRefs;
 use rialto_base::types::*;
 use rialto_net::{Port, UdpPort};
@@ -172,9 +172,13 @@ impl<P: Port> Feed<P> {
         symbol: Symbol,
         side: Side,
     ) -> Result<impl Iterator<Item = Top> + '_, Error> {
-        let books = self.books(now)?;
-        let locate = books.locate(symbol).ok_or_else(|| unknown(symbol))?;
+        let (books, locate) = self.book_of(now, symbol)?;
         Ok(books.levels(locate, side))
+    }
+
+    fn book_of(&self, now: Nanos, symbol: Symbol) -> Result<(&BookMirror, Locate), Error> {
+        let books = self.books(now)?;
+        Ok((books, books.locate(symbol).ok_or_else(|| unknown(symbol))?))
     }
 
     /// Takes an event of the session whose orders [`Feed::levels_of_others`] leaves out. Give it all events of one session,
@@ -183,11 +187,17 @@ impl<P: Port> Feed<P> {
         self.own.on_session_event(event, &mut self.books);
     }
 
+    /// Learns which orders of that session have no answer yet. Call it before each [`Feed::poll`]. A [`Client`](crate::Client)
+    /// does that itself.
+    pub fn expect_orders_of<S: Port>(&mut self, session: &Session<S>) {
+        self.own.expect(session.unanswered_after(self.own.youngest_unanswered()));
+    }
+
     /// [`Feed::levels`] without the session's orders. A price that has no others is left out. It costs the same, however many
     /// orders the session has, and does not allocate.
     ///
-    /// Reports may be ahead of the feed or behind it. Only an order that the feed has added before its Accepted or Replaced
-    /// has come counts as another's, until that comes.
+    /// Reports may be ahead of the feed or behind it. An order that the feed adds at the price of an unanswered
+    /// order of the session is left out until that answer says whose it is.
     ///
     /// # Errors
     /// As [`Feed::levels`]; [`Error::NotReady`] also unless [`Feed::on_session_event`] knows that the session is logged in.
@@ -197,8 +207,7 @@ impl<P: Port> Feed<P> {
         symbol: Symbol,
         side: Side,
     ) -> Result<impl Iterator<Item = Top> + '_, Error> {
-        let books = self.books(now)?;
-        let locate = books.locate(symbol).ok_or_else(|| unknown(symbol))?;
+        let (books, locate) = self.book_of(now, symbol)?;
         if !self.own.is_complete() {
             return Err(Error::NotReady(
                 "the own orders are not known: the session is not logged in, or the feed does not get its events",
@@ -283,7 +292,7 @@ impl<F: FnMut(FeedEvent)> Listener<'_, F> {
             Err(error) => self.books.skip(*error, false, &mut ()).map(|()| None),
         };
         match applied {
-            Ok(Some(own)) => self.books.mark_own(own),
+            Ok(Some(own)) => self.books.set_own(own, true),
             Ok(None) => {}
             Err(_) => self.damage(),
         }

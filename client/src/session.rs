@@ -6,6 +6,7 @@
 mod event;
 mod positions;
 mod relay;
+mod unanswered;
 mod verbs;
 
 use crate::Error;
@@ -18,6 +19,7 @@ use rialto_base::wire::session::RefusedCode;
 use rialto_net::{Port, UdpPort};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::os::fd::RawFd;
+pub(crate) use unanswered::Unanswered;
 
 /// One user's orders at the exchange, through losses, failovers and nights.
 ///

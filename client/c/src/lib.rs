@@ -402,7 +402,7 @@ pub unsafe extern "C" fn rialto_get_book(
 }
 
 /// As `rialto_get_book`, without the session's own orders. It also fails with `RIALTO_NOT_READY` without a login.
-/// An order that has no answer yet can count as another's, so the book is exact while `rialto_is_settled` is 1.
+/// While an own order has no answer, the orders that the feed adds at its price are left out too.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn rialto_get_book_of_others(
     client: *mut rialto_client,

@@ -7,6 +7,7 @@ use super::config::BrokerConfig;
 use super::event::ProtocolEvent;
 use super::renewal::Renewal;
 use super::state::{BrokerCounters, Logoff, Phase, Protocol, State};
+use super::window::Slot;
 use rialto_base::types::*;
 use rialto_net::Port;
 
@@ -113,6 +114,11 @@ impl Protocol {
     /// True while the order or replace with this reference has no answer. O(unsettled messages).
     pub(crate) fn is_under_way(&self, urn: Urn) -> bool {
         self.window.find_urn(urn).is_some()
+    }
+
+    /// The messages without an answer whose reference is above `urn`, oldest first.
+    pub(crate) fn under_way_after(&self, urn: Urn) -> impl Iterator<Item = &[u8]> {
+        self.window.after_urn(urn).map(Slot::message)
     }
 
     /// True while it has a login, also during a logoff.

@@ -180,6 +180,14 @@ impl Window {
         (self.base..self.next).contains(&sequence).then(|| &self.slots[self.index(sequence)])
     }
 
+    /// The slots whose reference is above `urn`, oldest first. References rise, so the search begins at the youngest.
+    pub fn after_urn(&self, urn: Urn) -> impl Iterator<Item = &Slot> {
+        let slot = |sequence| &self.slots[self.index(sequence)];
+        let is_older = |&sequence: &u64| (1..=urn.0).contains(&slot(sequence).urn.0);
+        let first = (self.base..self.next).rfind(is_older).map_or(self.base, |older| older + 1);
+        (first..self.next).map(slot).filter(|slot| slot.urn != Urn(0))
+    }
+
     /// Takes a message; `None` when the ring is full. `fill` writes it and returns its length.
     pub fn push(
         &mut self,

@@ -5,20 +5,26 @@
 //!
 //! | order | if the report is first | if the feed is first |
 //! |---|---|---|
-//! | new | its reference is claimed, and marked when the feed adds it | it is marked at Accepted |
+//! | new | its reference is claimed, and marked when the feed adds it | it is a suspect, and stays marked at Accepted |
 //! | replaced | the old reference stays claimed beside the new one | U passes the mark on. After D and A it is a new order |
 //! | an iceberg's next peak | as for a replace, at Restated | the A that follows the old peak's last E takes the mark |
 //! | ended | its claim stays until the feed has passed the report's time | the feed has removed it |
 //! | hidden, or a waiting stop | the feed never adds its reference | |
+//!
+//! The venue sends the feed first, and the feed names no owner. So each order that it adds at the price of an unanswered order of
+//! the session is a suspect. A suspect is marked until that answer comes.
 
+use crate::session::Unanswered;
 use crate::subscriber::BookMirror;
 use crate::{Event, FeedMessage, Report};
 use rialto_base::types::{OrderRef, Price, Side, Urn};
-use rialto_base::wire::itch::Prefix;
+use rialto_base::wire::itch::{Add, Prefix};
 use std::collections::VecDeque;
 
 /// Open orders for which memory is reserved, as in a session.
 const OPEN: usize = 10_000;
+/// Unanswered orders, and suspects, for which memory is reserved.
+const UNANSWERED: usize = 4_096;
 /// Ended references that are kept at most for a feed that lags or is silent. The oldest are dropped.
 const ENDED_MAX: usize = 16_384;
 
@@ -31,9 +37,21 @@ pub(super) struct OwnRefs {
     open: VecDeque<(Urn, OrderRef)>,
     /// Oldest first.
     ended: VecDeque<Ended>,
-    /// Where the feed's last message has used up an own order.
-    used_up: Option<(Prefix, Side, Price)>,
+    /// Oldest first.
+    unanswered: VecDeque<Unanswered>,
+    suspects: Vec<Suspect>,
+    /// The marked order that the feed's last message has used up.
+    used_up: Option<(OrderRef, (Prefix, Side, Price))>,
     is_complete: bool,
+}
+
+/// An order of the feed that may be an unanswered one of the session.
+struct Suspect {
+    /// The youngest order that it may be. Answers come in the order of the references.
+    urn: Urn,
+    /// The reference with which the feed has added it, and the one that it has now.
+    added: OrderRef,
+    shown: OrderRef,
 }
 
 struct Ended {
@@ -48,6 +66,16 @@ impl OwnRefs {
         self.is_complete
     }
 
+    /// The reference of the youngest order that is known to have no answer.
+    pub(super) fn youngest_unanswered(&self) -> Urn {
+        self.unanswered.back().map_or(Urn(0), |order| order.urn)
+    }
+
+    /// Takes the orders that the session has sent after [`OwnRefs::youngest_unanswered`], oldest first.
+    pub(super) fn expect(&mut self, orders: impl Iterator<Item = Unanswered>) {
+        self.unanswered.extend(orders);
+    }
+
     /// Takes the session's next event.
     pub(super) fn on_session_event(&mut self, event: &Event, books: &mut BookMirror) {
         match event {
@@ -56,7 +84,10 @@ impl OwnRefs {
                 self.claimed.reserve((OPEN + ENDED_MAX).saturating_sub(self.claimed.len()));
                 self.open.reserve(OPEN.saturating_sub(self.open.len()));
                 self.ended.reserve(ENDED_MAX - self.ended.len());
+                self.unanswered.reserve(UNANSWERED.saturating_sub(self.unanswered.len()));
+                self.suspects.reserve(UNANSWERED.saturating_sub(self.suspects.len()));
             }
+            Event::Settled(settled) => self.settle(settled.urn, books),
             Event::Disconnected(_) | Event::EndOfDay | Event::LoggedOff => self.is_complete = false,
             // The feed may be in the new day already, where others have the old references.
             Event::NewSession { .. } => {
@@ -74,6 +105,15 @@ impl OwnRefs {
                 self.rename(order.first_urn, shown, update.summary().timestamp, books);
             }
             _ => {}
+        }
+    }
+
+    /// The message with this reference has had its answer, or gets none. What is still suspected of being it is another's.
+    fn settle(&mut self, urn: Urn, books: &mut BookMirror) {
+        let Ok(at) = self.unanswered.binary_search_by_key(&urn, |order| order.urn) else { return };
+        self.unanswered.remove(at);
+        for cleared in self.suspects.extract_if(.., |suspect| suspect.urn == urn) {
+            books.set_own(cleared.shown, false);
         }
     }
 
@@ -104,7 +144,8 @@ impl OwnRefs {
         if let Err(at) = self.claimed.binary_search(&shown) {
             self.claimed.insert(at, shown);
         }
-        books.mark_own(shown);
+        self.suspects.retain(|suspect| suspect.added != shown && suspect.shown != shown);
+        books.set_own(shown, true);
     }
 
     fn release_oldest(&mut self) {
@@ -115,7 +156,7 @@ impl OwnRefs {
         }
     }
 
-    /// Takes the feed's next message, before `books` do. Returns the reference of the own order that it adds.
+    /// Takes the feed's next message, before `books` do. Returns the reference of the order that it adds, if that is to be marked.
     #[inline]
     pub(super) fn on_message(
         &mut self,
@@ -123,25 +164,48 @@ impl OwnRefs {
         books: &BookMirror,
     ) -> Option<OrderRef> {
         let used_up = self.used_up.take();
-        if self.claimed.is_empty() {
+        if self.claimed.is_empty() && self.unanswered.is_empty() {
             return None;
         }
         while self.ended.front().is_some_and(|it| it.timestamp < message.prefix().timestamp) {
             self.release_oldest();
         }
-        let own = |order_ref| books.order(order_ref).filter(|order| order.is_own());
-        let (order_ref, follows_own) = match message {
+        let marked = |order_ref| books.order(order_ref).filter(|order| order.is_own());
+        let (order_ref, successor_of) = match message {
             // The incoming order is of the other side, so in this command only a new peak can be added here.
-            FeedMessage::Add(m) => (m.order_ref, used_up == Some((m.prefix, m.side, m.price))),
-            FeedMessage::Replaced(m) => (m.order_ref, own(m.old_ref).is_some()),
+            FeedMessage::Add(m) => {
+                let peak = used_up.filter(|(_, place)| *place == (m.prefix, m.side, m.price));
+                (m.order_ref, peak.map(|(old_ref, _)| old_ref))
+            }
+            FeedMessage::Replaced(m) => (m.order_ref, marked(m.old_ref).map(|_| m.old_ref)),
             FeedMessage::Executed(m) => {
-                let order = own(m.order_ref).filter(|order| order.quantity == m.quantity);
-                self.used_up = order.map(|order| (m.prefix, order.side, order.price));
+                let order = marked(m.order_ref).filter(|order| order.quantity == m.quantity);
+                self.used_up = order.map(|it| (m.order_ref, (m.prefix, it.side, it.price)));
                 return None;
             }
             _ => return None,
         };
-        (follows_own || self.claimed.binary_search(&order_ref).is_ok()).then_some(order_ref)
+        let is_claimed = self.claimed.binary_search(&order_ref).is_ok();
+        let is_marked = match (successor_of, message) {
+            _ if is_claimed => true,
+            (Some(old_ref), _) => {
+                let suspect = self.suspects.iter_mut().find(|suspect| suspect.shown == old_ref);
+                suspect.into_iter().for_each(|suspect| suspect.shown = order_ref);
+                true
+            }
+            (None, FeedMessage::Add(m)) => self.suspect(m),
+            (None, _) => false,
+        };
+        is_marked.then_some(order_ref)
+    }
+
+    /// Makes an order a suspect if an unanswered order has its symbol, side and price. O(unanswered orders).
+    fn suspect(&mut self, add: &Add) -> bool {
+        let is_alike =
+            |it: &&Unanswered| (it.price, it.side, it.symbol) == (add.price, add.side, add.symbol);
+        let Some(alike) = self.unanswered.iter().rfind(is_alike) else { return false };
+        self.suspects.push(Suspect { urn: alike.urn, added: add.order_ref, shown: add.order_ref });
+        true
     }
 }
 
@@ -149,7 +213,7 @@ impl OwnRefs {
 mod tests {
     use super::*;
     use rialto_base::types::{Locate, MatchNumber, Quantity, Symbol};
-    use rialto_base::wire::itch::{Add, Deleted, Directory, Executed, Replaced};
+    use rialto_base::wire::itch::{Deleted, Directory, Executed, Replaced};
 
     const LOCATE: Locate = Locate(1);
     const PRICE: Price = Price(500);
@@ -194,12 +258,23 @@ mod tests {
         fn feed(&mut self, message: FeedMessage) -> Option<(u64, u32)> {
             let added = self.own.on_message(&message, &self.books);
             self.books.apply_message(&message, true, &mut ()).unwrap();
-            added.into_iter().for_each(|order_ref| self.books.mark_own(order_ref));
+            added.into_iter().for_each(|order_ref| self.books.set_own(order_ref, true));
             self.others()
         }
 
         fn report(&mut self, timestamp: u64, shown: Option<u64>) {
             self.own.rename(Urn(1), shown.map(OrderRef), timestamp, &mut self.books);
+        }
+
+        fn send(&mut self, urn: u32, price: Price) {
+            let order = Unanswered { urn: Urn(urn), symbol: Symbol::BLANK, side: Side::Buy, price };
+            self.own.expect([order].into_iter());
+        }
+
+        /// Returns the shares and orders of others afterwards.
+        fn settle(&mut self, urn: u32) -> Option<(u64, u32)> {
+            self.own.settle(Urn(urn), &mut self.books);
+            self.others()
         }
 
         fn others(&self) -> Option<(u64, u32)> {
@@ -226,33 +301,59 @@ mod tests {
             add(5, 4, 20),
             FeedMessage::Deleted(Deleted { prefix: at(6), order_ref: OrderRef(4) }),
         ];
-        let reports = [(3, Some(3)), (5, Some(4)), (6, None)];
+        let reports = [(2, Some(2)), (3, Some(3)), (5, Some(4)), (6, None)];
         // Each bit says which stream is next.
-        for turns in (0u32..1 << 9).filter(|turns| turns.count_ones() == 3) {
+        for turns in (0u32..1 << 10).filter(|turns| turns.count_ones() == 4) {
             let (mut rig, mut messages, mut reports) =
                 (Rig::new(), messages.iter(), reports.iter());
             rig.feed(add(1, 1, 7));
-            rig.report(2, Some(2));
-            for turn in 0..9 {
+            rig.send(1, PRICE);
+            for turn in 0..10 {
                 if turns >> turn & 1 == 1 {
                     let &(timestamp, shown) = reports.next().unwrap();
                     rig.report(timestamp, shown);
+                    rig.settle(1);
                 } else {
                     rig.feed(*messages.next().unwrap());
                 }
-                assert_eq!(rig.others(), Some((7, 1)), "{turns:09b}, turn {turn}");
+                assert_eq!(rig.others(), Some((7, 1)), "{turns:010b}, turn {turn}");
             }
             assert_eq!(rig.feed(add(7, 5, 1)), Some((8, 2)));
             assert!(rig.own.claimed.is_empty() && rig.own.open.is_empty());
+            assert!(rig.own.unanswered.is_empty() && rig.own.suspects.is_empty());
         }
+    }
+
+    #[test]
+    fn an_order_of_another_at_the_same_price_is_left_out_only_until_the_answer() {
+        let mut rig = Rig::new();
+        rig.send(1, PRICE);
+        assert_eq!((rig.feed(add(1, 1, 7)), rig.feed(add(2, 2, 10))), (None, None));
+        // The other order shows its next peak.
+        rig.feed(executed(3, 1, 7));
+        assert_eq!(rig.feed(add(3, 3, 6)), None);
+        rig.report(2, Some(2));
+        assert_eq!(rig.settle(1), Some((6, 1)));
+    }
+
+    #[test]
+    fn a_suspect_waits_for_each_order_that_it_can_be_and_for_no_other() {
+        let mut rig = Rig::new();
+        rig.send(1, Price(499));
+        assert_eq!(rig.feed(add(1, 1, 7)), Some((7, 1)));
+        rig.send(2, PRICE);
+        rig.send(3, PRICE);
+        rig.send(4, Price(499));
+        rig.feed(add(2, 2, 10));
+        assert_eq!((rig.settle(1), rig.settle(2)), (Some((7, 1)), Some((7, 1))));
+        assert_eq!(rig.settle(3), Some((17, 2)), "both were rejected");
     }
 
     #[test]
     fn only_the_command_that_uses_up_an_own_order_can_add_its_peak() {
         let mut rig = Rig::new();
-        assert_eq!(rig.feed(add(1, 1, 10)), Some((10, 1)), "no report has come");
         rig.report(1, Some(1));
-        assert_eq!(rig.others(), None);
+        assert_eq!(rig.feed(add(1, 1, 10)), None);
         rig.feed(executed(2, 1, 10));
         assert_eq!(rig.feed(add(3, 2, 10)), Some((10, 1)));
     }

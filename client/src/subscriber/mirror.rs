@@ -564,17 +564,22 @@ impl BookMirror {
         up.into_iter().flatten().chain(down.into_iter().flatten())
     }
 
-    /// Marks an order as own for as long as it has this reference. Does nothing if it is not on the book. O(log levels).
-    pub fn mark_own(&mut self, order_ref: OrderRef) {
+    /// Sets or removes the mark of an own order. Does nothing if the order is not on the book. O(log levels).
+    pub fn set_own(&mut self, order_ref: OrderRef, is_own: bool) {
         let Some(slot) = self.orders.find(order_ref) else { return };
         let order = self.orders.get_mut(slot);
-        if std::mem::replace(&mut order.is_own, true) {
+        if std::mem::replace(&mut order.is_own, is_own) == is_own {
             return;
         }
         let book = self.books[usize::from(order.locate.0)].as_mut().expect("an order has a book");
         let level = book.sides[order.side.index()].get_mut(&order.price).expect("and a level");
-        level.own_quantity += u64::from(order.quantity.0);
-        level.own_orders += 1;
+        if is_own {
+            level.own_quantity += u64::from(order.quantity.0);
+            level.own_orders += 1;
+        } else {
+            level.own_quantity -= u64::from(order.quantity.0);
+            level.own_orders -= 1;
+        }
     }
 
     /// Removes all marks of own orders. Walks all levels.

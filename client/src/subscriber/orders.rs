@@ -27,7 +27,7 @@ pub struct MirrorOrder {
 }
 
 impl MirrorOrder {
-    /// True after [`BookMirror::mark_own`](super::BookMirror::mark_own).
+    /// The mark of [`BookMirror::set_own`](super::BookMirror::set_own).
     pub fn is_own(&self) -> bool {
         self.is_own
     }

@@ -8,6 +8,7 @@ use rialto_client::drop_copy::*;
 use rialto_client::subscriber::FeedAddresses;
 use rialto_client::{Event, Feed, Order, Report, Session, settings};
 use rialto_exchange::act::{Deed, Party, Standing};
+use rialto_net::UdpPort;
 use rialto_serve::config::TlsConfig;
 use std::path::Path;
 use std::process::Command;
@@ -180,20 +181,56 @@ fn a_drop_copy_over_tls_trusts_only_its_certificate() {
     }
 }
 
-#[test]
-fn the_book_of_others_has_no_own_order_of_any_kind() {
+/// A venue with icebergs and hidden orders, a session of ALFA that has not logged in yet, and the feed's addresses.
+fn venue_of_a_maker() -> (Host, Session<UdpPort>, FeedAddresses) {
     let key = "09".repeat(32);
     let host = host_with(&format!(
         "[orders]\nicebergs = true\nhidden = true\n[[session]]\nuser = \"ALFA02\"\nfirm = \"ALFA\"\naccount = \"A001\"\n\
          allow = [\"127.0.0.1\"]\nkey = {key:?}\n"
     ));
-    let (venue, symbol) = (&host.config.exchange, name("ALPH"));
+    let venue = &host.config.exchange;
     let lines = [venue.feed.a, venue.feed.b];
     let addresses =
         FeedAddresses::new(lines, venue.feed.interface, vec![venue.feed.repair_address()]);
     let config = settings::session(&venue.gateways()[0].to_string(), "ALFA02", &key).unwrap();
-    let mut session = Session::open(config).unwrap();
-    let mut events = Vec::new();
+    (host, Session::open(config).unwrap(), addresses)
+}
+
+#[test]
+fn the_book_of_others_has_no_own_order_whose_answer_is_still_to_come() {
+    let (host, mut session, addresses) = venue_of_a_maker();
+    let (mut feed, symbol) = (Feed::join(&addresses, None).unwrap(), name("ALPH"));
+    place(&host, "b", "bid", "buy", 7, "9.98");
+    let mut urn = Urn(0);
+    // The new order, and then its replace.
+    for (price, levels) in [(99_800, vec![19]), (99_900, vec![12, 7])] {
+        wait("the session", |now| {
+            session.poll(now, |event| feed.on_session_event(&event));
+            feed.poll(now, |_| {});
+            let has_bid = feed.levels(now, symbol, Side::Buy).is_ok_and(|bids| bids.count() > 0);
+            has_bid && session.ready().is_ok() && session.unsettled() == 0
+        });
+        let sent = match urn {
+            Urn(0) => session.enter(&Order::buy(symbol, 12).limit(Price(price))),
+            old => session.replace(old, 12, Price(price)),
+        };
+        urn = sent.unwrap().urn;
+        wait("the order on the feed", |now| {
+            session.flush(now);
+            feed.expect_orders_of(&session);
+            feed.poll(now, |_| {});
+            let Ok(all) = feed.levels(now, symbol, Side::Buy) else { return false };
+            let others = feed.levels_of_others(now, symbol, Side::Buy).unwrap();
+            assert_eq!(Vec::from_iter(others.map(|level| level.quantity)), [7], "at {price}");
+            Vec::from_iter(all.map(|level| level.quantity)) == levels
+        });
+    }
+}
+
+#[test]
+fn the_book_of_others_has_no_own_order_of_any_kind() {
+    let (host, mut session, addresses) = venue_of_a_maker();
+    let (symbol, mut events) = (name("ALPH"), Vec::new());
     // Polls the session until it has so many reports about orders.
     let mut reports = |session: &mut Session<_>, count: usize| {
         let is_of_order =
