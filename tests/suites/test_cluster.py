@@ -243,10 +243,13 @@ def trade_in_each_day(cluster, count):
     return days
 
 
-def digests(day):
-    """Of a day's closing balances, seal and segments. The last 8192 bytes of a segment say when its node has synced it."""
+def digests(node, name):
+    """Of a day's closing balances, seal and segments. The last 8192 bytes of a segment say when its node has synced it.
+    Each node packs a day in its own time, and a copy has plain segments."""
+    node.rialto("days", "copy", name, "--to", "plain")
+    day = node.directory / "plain" / name
     files = {file.name: file.read_bytes()[:-8192] for file in day.glob("*.seg")}
-    assert len(files) >= 2
+    assert len(files) >= 2 and all(files.values())
     files |= {name: (day / name).read_bytes() for name in ("closing", "audit.seal")}
     return {name: hashlib.sha256(content).hexdigest() for name, content in files.items()}
 
@@ -261,7 +264,8 @@ def same_days(cluster, days):
         for other in others:
             assert rialto("replay", other, "--verify") == rialto("replay", first, "--verify")
             assert rialto("log", other) == rialto("log", first)
-            assert digests(other) == digests(first)
+        expected, *found = [digests(node, day) for node in cluster.nodes]
+        assert all(digest == expected for digest in found), (day, expected, found)
         for node in cluster.nodes:
             assert re.search(rf"^{day} .* ended ", node.rialto("days"), re.MULTILINE)
     for node in cluster.nodes:
