@@ -351,6 +351,8 @@ def refusals_say_the_reason_and_the_way_out(browser: Browser) -> None:
     with venue("--still") as server, page(browser, server.address) as shown:
         server.does(used=8900)
         log_in(shown)
+        # The limits come with the balances, after the login.
+        expect(shown.locator(".holdings .strong td").first).to_contain_text(re.compile(r"\d"))
         order(shown, "b", 1500, "48.03")
         expect(shown.locator(".message")).to_have_text(
             re.compile(
