@@ -22,6 +22,8 @@ const SECOND: u64 = 1_000_000_000;
 const CLOCK_NS: u64 = 5 * SECOND;
 /// First octets of the hosts that may log in.
 const ALLOWED: [u8; 2] = [10, 1];
+/// Cancel on disconnect, signed packets, and giving way.
+const LOGIN_FLAGS: u8 = 1 | 2 | GIVE_WAY;
 /// An answer comes within so long.
 const SLACK_NS: u64 = 60_000_000;
 /// So many J 'A' within a second silence a host.
@@ -67,7 +69,8 @@ impl Received {
             let (ip, port) = (GATEWAY.ip().octets(), GATEWAY.port());
             session::login_hmac(&key, &self.block, ip, port) == self.block[72..]
         });
-        signed && self.block[1] == 1 && self.block[2] <= 7 && from.ip().octets()[..2] == ALLOWED
+        let is_known = self.block[1] == 1 && self.block[2] & !LOGIN_FLAGS == 0;
+        signed && is_known && from.ip().octets()[..2] == ALLOWED
     }
 }
 
@@ -244,12 +247,16 @@ impl Refusals {
             }
             [b'J', b'B', 0, 0, 0, 0, 0, 1, ..] if block.len() == 24 => {
                 let told = sessions.iter_mut().any(|s| s.was_displaced(to, &block[8..24], sent.at));
-                // The gateway learns of a login's end after the log has it, so any earlier login can be the cause.
+                // The gateway learns of a login's end when that is committed.
+                let seems_bound = |end: Nanos| {
+                    sent.at <= end || sent.at.since(end) <= KNOWN_NS || faults.excused(end, sent.at)
+                };
                 let gives_way = |l: &Received| {
                     let session = grants.slot_of(l.user()).and_then(|slot| sessions.get(slot));
+                    let end = session.and_then(|session| session.last_login_end(sent.at));
                     l.client_nonce() == &block[8..24]
                         && l.block[2] & GIVE_WAY != 0
-                        && session.is_some_and(SessionWatch::has_logged_in)
+                        && (!clocks_agree || end.is_some_and(seems_bound))
                 };
                 match told {
                     true => None,

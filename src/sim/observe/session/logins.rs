@@ -104,9 +104,9 @@ impl SessionWatch {
         true
     }
 
-    /// Whether any login of the day has taken effect.
-    pub fn has_logged_in(&self) -> bool {
-        !self.logins.is_empty()
+    /// When the last login up to `at` has ended, or will end.
+    pub fn last_login_end(&self, at: Nanos) -> Option<Nanos> {
+        self.logins.iter().rev().find(|l| l.from <= at).map(|l| l.until)
     }
 
     /// Whether a login from `address` with this nonce is over.
