@@ -256,10 +256,9 @@ impl Request {
     ) -> R {
         match block.first() {
             Some(b'O') if let Some(m) = without_tags(block) => then(Ok(&Request::Enter(m))),
-            Some(b'O') if let Some(m) = with_account(block) => then(Ok(&Request::Enter(m))),
             Some(b'X') if let Some(m) = without_tags(block) => then(Ok(&Request::Cancel(m))),
             Some(b'U') if let Some(m) = without_tags(block) => then(Ok(&Request::Replace(m))),
-            _ => decode_any(block, offered, then),
+            _ => decode_tagged(block, offered, then),
         }
     }
 
@@ -478,6 +477,19 @@ fn with_account(block: &[u8]) -> Option<Enter> {
     let [0, 6, 5, FIRM, name @ ..] = <[u8; 8]>::try_from(tags).ok()? else { return None };
     let appendage = Appendage { account: Some(Alpha(name)), ..Appendage::default() };
     (!states_default(FIRM, &name)).then_some(Enter { appendage, ..order })
+}
+
+/// Out of line, so that the requests without tags keep their values in registers.
+#[inline(never)]
+fn decode_tagged<R>(
+    block: &[u8],
+    offered: Offered,
+    then: impl FnOnce(Result<&Request, RequestError>) -> R,
+) -> R {
+    match block.first() {
+        Some(b'O') if let Some(m) = with_account(block) => then(Ok(&Request::Enter(m))),
+        _ => decode_any(block, offered, then),
+    }
 }
 
 #[inline(never)]
