@@ -41,7 +41,7 @@ const LAYERS: &[(&str, Rows)] = &[
             ("sheet", &["broker", "subscriber", "settings"]),
             ("owner", &[]),
             ("session", &["broker", "owner"]),
-            ("feed", &["subscriber", "owner"]),
+            ("feed", &["subscriber", "owner", "session"]),
             ("drop_copy", &["owner"]),
             ("holding", &["broker"]),
             ("client", &["broker", "subscriber", "settings"]),
