@@ -25,7 +25,9 @@ FAULTS = {
     "moves its quotes by a timer": (
         "change",
         {
-            QUOTE: "quote(symbol, market), market.paused_until = Clock::now() + PAUSE;",
+            QUOTE: "quote(symbol, market);",
+            "std::string stated;": "std::string stated; Clock::time_point due{};",
+            "const int64_t centre": "if (Clock::now() < market.due) return true; market.due = Clock::now() + PAUSE; const int64_t centre",
             " || (kept && kept->price == price && kept->open == SIZE)": "",
         },
     ),
