@@ -32,9 +32,10 @@ def sandboxed(path="af_xdp"):
 
 
 def trade(venue, times):
+    """A witness that has ended keeps its login for some seconds."""
     for _ in range(times):
-        venue.order("ALFA01", "buy", "ALPH", 100, "10.00")
-        venue.order("BRVO01", "sell", "ALPH", 100, "10.00")
+        venue.order("ALFA01", "--take-over", "buy", "ALPH", 100, "10.00")
+        venue.order("BRVO01", "--take-over", "sell", "ALPH", 100, "10.00")
 
 
 def capture(node, command):
