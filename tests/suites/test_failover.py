@@ -445,8 +445,9 @@ def acknowledgements(clients):
     """Order reference, timestamp and time of arrival of each Accepted: those of incarnation A, and those of B."""
     days = [], []
     for user in USERS:
-        ((changed, names),) = clients.records(user, b"C")
-        assert (names[6:7], names[16:17]) == (b"A", b"B"), names
+        ((changed, _),) = clients.records(user, b"C")
+        incarnations = {(at >= changed, login[30:31]) for at, login in clients.records(user, b"L")}
+        assert incarnations == {(False, b"A"), (True, b"B")}, incarnations
         for at, body in clients.records(user, b"R"):
             if body[8:9] == b"A":
                 days[at >= changed].append((int.from_bytes(body[44:52]), int.from_bytes(body[9:17]), at))
