@@ -192,7 +192,7 @@ pub struct Roster {
     pub matches_max: u32,
     /// A match so far below the reference price starts the price test, in 1/10,000 %. 0 = none does.
     pub short_test_percent: u32,
-    /// The accounts' numbers. Those of earlier days are there only after [`Roster::numbered`].
+    /// The accounts' numbers: those of Genesis, and those that acts have added.
     pub numbers: AccountNumbers,
     /// [`Rules::has_default_guards`].
     has_default_guards: bool,
