@@ -136,6 +136,8 @@ bugs! {
         HoldEndsAtNight: "rules: the next day forgets a hold",
         AuctionEndsTimetable: "rules: a symbol with a timetable trades continuously after its first auction",
         FirmTakesAll: "rules: with fair use, one firm still fills a table",
+        SweptOrderTrades: "rules: an order trades until its mass cancel reaches it",
+        AuctionBeforeSweep: "rules: an auction does not wait for the mass cancels that began before it was due",
         TrustsKeys: "keys: a replaced key works again when the configuration brings it back",
     }
 }

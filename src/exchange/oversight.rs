@@ -1,13 +1,14 @@
 //! Oversight of the market: what a supervisor demands of a day's matches.
 //!
-//! Consumes Genesis and the day's events with their times; produces the first rule that they break. Must not know how the
+//! Consumes Genesis, the day's commands, and its events with their times; produces the first rule that they break. Must not know how the
 //! exchange works: the naive model follows the same rules as the core, and so cannot find a rule that is wrong.
 //!
 //! This file has the checks that days keep from core version 4 on. Those of version 5 are in its modules: `orders` for single orders
 //! and commands, `prices` for all that follows from a price, and `ranges` for ranges of busts. `places` is for days with fair use.
-//! Version 6 adds checks to the first two, and the modules `breakers`, `groups`, `limits` and `timetables`.
+//! Version 6 adds checks to the first two, and the modules `breakers`, `groups`, `limits` and `timetables`. Version 7 adds `cancels`.
 
 mod breakers;
+mod cancels;
 mod groups;
 mod limits;
 mod orders;
@@ -18,6 +19,7 @@ mod timetables;
 
 use crate::act::Deed;
 use crate::act::roster::{Place, Roster};
+use crate::command::Command;
 use crate::day::genesis::Genesis;
 use crate::event::{Conditioned, Event, EventBody, Executed, Rejected};
 use rialto_base::types::*;
@@ -80,6 +82,9 @@ pub enum Breach {
     HoldLost,
     /// A symbol with a timetable trades continuously, or has an auction at another time.
     OffTimetable,
+    /// An order trades, is replaced or enters as a stop after the command of a mass cancel that selects it. Only an auction
+    /// that was due before may still match it.
+    AfterCancel,
 }
 
 impl Breach {
@@ -110,6 +115,7 @@ impl Breach {
             Breach::WrongGroup => "self-match prevention does not follow the groups",
             Breach::HoldLost => "a hold ends without an uncross",
             Breach::OffTimetable => "a symbol trades outside its timetable",
+            Breach::AfterCancel => "an order trades behind its mass cancel",
         }
     }
 }
@@ -209,6 +215,7 @@ pub struct Oversight {
     roster: Roster,
     newer: Option<Newer>,
     places: Option<places::Places>,
+    cancels: Option<cancels::Cancels>,
     symbols: BTreeMap<Locate, Watched>,
     orders: BTreeMap<OrderRef, Order>,
     conditioned: Option<Conditioned>,
@@ -248,6 +255,7 @@ impl Oversight {
                 timetables: timetables::Times::new(genesis),
             }),
             places: genesis.has_fair_use.then(|| places::Places::new(genesis)),
+            cancels: (genesis.core_version >= 7).then(cancels::Cancels::default),
             symbols: BTreeMap::new(),
             orders: BTreeMap::new(),
             conditioned: None,
@@ -285,10 +293,16 @@ impl Oversight {
         ensure(close == price.filter(|price| price.0 > 0), Breach::OtherClose)
     }
 
+    /// The next command, before its events.
+    pub fn on_command(&mut self, command: &Command<'_>) {
+        self.cancels.iter_mut().for_each(|cancels| cancels.on_command(command));
+    }
+
     /// The next event, of a command with this time.
     pub fn on_event(&mut self, event: &Event, time: Nanos) -> Result<(), Breach> {
         self.watch(event, time)?;
         self.places.as_mut().map_or(Ok(()), |places| places.on_event(event, &self.roster))?;
+        self.cancels.as_mut().map_or(Ok(()), |cancels| cancels.on_event(event, &self.roster))?;
         self.newer.as_mut().map_or(Ok(()), |newer| newer.on_event(event, time, &self.roster))
     }
 
@@ -351,6 +365,7 @@ impl Oversight {
             |(&locate, it): (&Locate, &Watched)| self.busted.contains(&(locate, it.source.0));
         ensure(self.busted.is_empty() || !self.symbols.iter().any(is_busted), Breach::BustedPrice)?;
         self.places.as_mut().map_or(Ok(()), places::Places::end_command)?;
+        self.cancels.iter_mut().for_each(|cancels| cancels.end_command(&self.roster));
         let Some(Newer { orders, prices, index, limits, .. }) = &mut self.newer else {
             return Ok(());
         };

@@ -9,6 +9,7 @@ mod day;
 mod fair_use;
 mod flow;
 mod pair;
+mod pending_cancel;
 mod rules;
 mod source;
 mod trading;

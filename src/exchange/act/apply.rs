@@ -347,7 +347,8 @@ fn perform<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, record: &Re
                 state.call_mut(locate).cross = timetable::cross_at(state, locate, out.time());
             }
             let call = state.call_mut(locate);
-            (call.stage, call.ends, call.passed) = (Stage::Due, NO_END, Price(0));
+            (call.ends, call.passed) = (NO_END, Price(0));
+            mass::make_due(state, out.sessions, locate);
             steps::of_symbol(state, out, locate);
         }
         Deed::ShortTest { symbol, test, .. } => {

@@ -11,7 +11,8 @@ use crate::book::aside::Queue;
 use crate::command::{Mode, Phase};
 use crate::day::genesis::FAILOVER_NS;
 use crate::event::*;
-use crate::orders::agenda;
+use crate::orders::session::Sessions;
+use crate::orders::{agenda, mass};
 use crate::state::State;
 use crate::state::market::{Call, HELD, LAPSED, NO_END, Stage};
 use crate::state::output::Output;
@@ -356,7 +357,7 @@ fn say_collars<S: EventSink>(state: &State, out: &mut Output<'_, S>, locate: Loc
 }
 
 /// At a Tick: finds the auctions that are due, and in a new second asks the other calls for their imbalance.
-pub(crate) fn tick(state: &mut State, now: Nanos, is_new_second: bool) {
+pub(crate) fn tick(state: &mut State, sessions: &mut Sessions, now: Nanos, is_new_second: bool) {
     let (mode, phase) = (state.market.mode, state.market.phase);
     let mut after = Locate(0);
     while let Some(locate) = state.agenda.due.next(after, Nanos(0)) {
@@ -375,7 +376,7 @@ pub(crate) fn tick(state: &mut State, now: Nanos, is_new_second: bool) {
         let is_asked = is_new_second && !state.has_closed(locate);
         let call = state.call_mut(locate);
         if is_its_phase && mode == Mode::Normal && call.ends != NO_END && call.ends <= now {
-            call.stage = Stage::Due;
+            mass::make_due(state, sessions, locate);
         } else {
             call.asked |= is_asked;
         }

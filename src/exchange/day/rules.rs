@@ -284,6 +284,12 @@ impl Rules {
         self.at_least(7)
     }
 
+    /// The orders of a mass cancel trade no more from its command on. Before, each traded until a step reached it.
+    #[inline(always)]
+    pub(crate) fn cancels_at_once(self) -> bool {
+        self.at_least(7) && !planted::is(Bug::SweptOrderTrades)
+    }
+
     /// False when a day that has issued so many references has no further one. From version 4 on every reference fits
     /// the 63 bits that databases have for it.
     #[inline(always)]

@@ -1,7 +1,8 @@
 //! The books: who rests where, what crosses, and what a match does to both sides.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 
+use super::pending_cancel::CONTACTS_MAX;
 use super::{Cause, Naive, Order};
 use crate::act::{Limit, Prevention, ShortTest, Target};
 use crate::event::*;
@@ -11,6 +12,7 @@ use rialto_base::types::*;
 const LOOKED_AT_MAX: u64 = 10_000;
 
 const PREVENTED: Cause = Cause { reason: b'Q', by: CanceledBy::Prevention, refused: 0 };
+pub(super) const ENOUGH: Cause = Cause { reason: b'Z', by: CanceledBy::MatchLimit, refused: 0 };
 
 impl Naive {
     pub(super) fn levels_of(&self, locate: Locate, side: Side) -> &super::Levels {
@@ -93,7 +95,12 @@ impl Naive {
             Side::Sell => may_start && is_short,
         };
         let is_prevented = self.prevention(taker, taker) != Prevention::None;
-        if most != u64::MAX || is_prevented || any_expired() || test_interferes {
+        if most != u64::MAX
+            || is_prevented
+            || any_expired()
+            || test_interferes
+            || self.is_sweeping()
+        {
             most = most.min(LOOKED_AT_MAX);
         }
         let mut levels = Vec::from_iter(self.levels_of(taker.locate, taker.side.opposite()));
@@ -102,16 +109,18 @@ impl Naive {
         }
         let (moving, day) = (self.moving_band(taker.locate), self.day_band(taker.locate));
         let (low, high) = (moving.0.max(day.0), moving.1.min(day.1));
-        let (mut found, mut looked_at) = (0, 0);
+        let (mut found, mut looked_at) = (0, taker.contacts);
         for (&price, queue) in levels {
             if !Self::is_within(taker.side, taker.price.0, price) || price < low || price > high {
                 break;
             }
             // Each part: its order, its shares, and if it counts as met.
             let makers = || queue.iter().map(|order_ref| &self.orders[order_ref]);
+            let pending = queue.iter().filter(|&&order_ref| self.is_pending_cancel(order_ref));
+            let pending = BTreeSet::from_iter(pending.map(|order_ref| self.orders[order_ref].rank));
+            let is_void = |o: &Order| self.has_expired(o) || pending.contains(&o.rank);
             let shown = makers().filter(|o| !o.hidden).map(|o| (o, o.shown, 1));
-            let is_gone =
-                |o: &Order| self.has_expired(o) || self.prevention(taker, o) != Prevention::None;
+            let is_gone = |o: &Order| is_void(o) || self.prevention(taker, o) != Prevention::None;
             let icebergs = makers().filter(|o| !o.hidden && o.open > o.shown && !is_gone(o));
             let mut icebergs = VecDeque::from_iter(icebergs.map(|o| (o, o.open - o.shown)));
             let reserves = std::iter::from_fn(|| {
@@ -124,7 +133,7 @@ impl Naive {
                 looked_at += is_new;
                 match self.prevention(taker, maker) {
                     _ if looked_at > most => return false,
-                    _ if self.has_expired(maker) || (is_tested && maker.is_unshown_short()) => {}
+                    _ if is_void(maker) || (is_tested && maker.is_unshown_short()) => {}
                     Prevention::None => {
                         found += shares;
                         let starts_test = self.would_start_test(taker.locate, price)
@@ -278,10 +287,18 @@ impl Naive {
         fill_or_kill: bool,
     ) -> Option<Cause> {
         let (locate, resting) = (taker.locate, taker.side.opposite());
-        let mut met = 0;
+        let (mut met, most) = (taker.contacts, self.controls.limit(Target::Market, Limit::Matches));
         while taker.open > 0 && self.would_trade(taker) {
             let price = self.best_price(locate, resting).expect("it crosses");
             let maker_ref = self.levels_of(locate, resting)[&price][0];
+            if self.is_pending_cancel(maker_ref) {
+                if (!fill_or_kill && met == most) || taker.contacts == CONTACTS_MAX {
+                    return Some(ENOUGH);
+                }
+                (met, taker.contacts) = (met + 1, taker.contacts + 1);
+                self.cancel_if_pending(maker_ref);
+                continue;
+            }
             let maker = self.orders[&maker_ref];
             let ((lowest, highest), (low, high)) =
                 (self.day_band(locate), self.moving_band(locate));
@@ -309,8 +326,8 @@ impl Naive {
                 self.pause(locate, price.clamp(low, high));
                 break;
             }
-            if !fill_or_kill && met == self.controls.limit(Target::Market, Limit::Matches) {
-                return Some(Cause { reason: b'Z', by: CanceledBy::MatchLimit, refused: 0 });
+            if !fill_or_kill && met == most {
+                return Some(ENOUGH);
             }
             met += 1;
             if let Some(reason) = void {

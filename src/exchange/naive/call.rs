@@ -82,7 +82,8 @@ impl Naive {
         self.mode == Mode::Halt || self.is_uncrossing(locate)
     }
 
-    pub(super) fn mass_cancels_wait(&self) -> bool {
+    /// True while some symbol takes no cancel.
+    pub(super) fn is_frozen(&self) -> bool {
         self.mode == Mode::Halt || self.is_any_uncrossing()
     }
 
@@ -283,7 +284,8 @@ impl Naive {
             self.call_mut(locate).cross = if self.is_time_to_close(locate) { b'C' } else { b'H' };
         }
         let call = self.call_mut(locate);
-        (call.stage, call.end, call.collars) = (Stage::Due, None, None);
+        (call.end, call.collars) = (None, None);
+        self.make_due(locate);
         self.step_one(locate);
     }
 
@@ -307,7 +309,7 @@ impl Naive {
             let is_asked = is_first && !self.has_closed(locate);
             let call = self.call_mut(locate);
             if may_end && call.end.is_some_and(|end| end <= now) {
-                call.stage = Stage::Due;
+                self.make_due(locate);
             } else {
                 call.asked |= is_asked;
             }
@@ -368,7 +370,7 @@ impl Naive {
             _ if stop.is_some() && has_no_price && self.rules.stops_protect() => stop,
             _ if call.asked => Some(Work::Imbalance),
             Stage::Collecting => None,
-            Stage::Due => Some(Work::Price),
+            Stage::Due => (!self.auctions_wait_for_cancels()).then_some(Work::Price),
             Stage::Matching { price, volume } => Some(Work::Match { price, volume }),
             Stage::Clearing { price } => Some(Work::Clear { price }),
         }

@@ -164,6 +164,9 @@ impl Naive {
 
     /// A triggered stop enters.
     pub(super) fn enter_stop(&mut self, order_ref: OrderRef) {
+        if self.cancel_if_pending(order_ref) {
+            return;
+        }
         let stop @ Order { locate, mut price, open, mut market, .. } = self.orders[&order_ref];
         if market && self.rules.stops_protect() {
             let pricing = self.with_collar(&stop, self.price_of(locate), Pricing::Market(price.0));

@@ -21,6 +21,7 @@ mod judge;
 mod kinds;
 mod money;
 mod order;
+mod pending_cancel;
 mod places;
 mod queries;
 mod range;
@@ -109,6 +110,8 @@ struct Order {
     forbidden: bool,
     /// The reason of the table that has no place for it, so that it only trades; or 0.
     lacks: u16,
+    /// Orders that it has canceled on its way in, because they were pending cancel.
+    contacts: u64,
 }
 
 impl Order {
@@ -253,6 +256,8 @@ pub struct Naive {
     feed: u64,
     /// Sessions whose mass cancel is not done yet, first come first.
     closing: VecDeque<SessionSlot>,
+    /// Those of them that an auction waits for.
+    closing_first: Vec<SessionSlot>,
     /// Events of the command being applied.
     out: Vec<Event>,
     seq: Seq,
@@ -323,6 +328,7 @@ impl Naive {
             matches: 0,
             feed: 0,
             closing: VecDeque::new(),
+            closing_first: Vec::new(),
             out: Vec::new(),
             seq: Seq(0),
             chain: state_hash::CHAIN_START,

@@ -171,7 +171,7 @@ impl Naive {
             let orders = self.refs_where(|order| self.is_of(order, firm)).len();
             walked += orders;
             let is_large = orders > BUST_ORDERS_MAX || walked > 5 * BUST_ORDERS_MAX;
-            refuse_if(is_large || self.mass_cancels_wait(), Refusal::OrdersHold)?;
+            refuse_if(is_large || self.is_frozen(), Refusal::OrdersHold)?;
         }
         Ok(())
     }

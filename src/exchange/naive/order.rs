@@ -1,5 +1,6 @@
 //! Orders: new, replace and cancel, with every check in the order in which it is answered.
 
+use super::book::ENOUGH;
 use super::kinds::{NO_CAPACITY, TIF_DAY, TIF_IOC, Way};
 use super::{Cause, Naive, Order, SECOND};
 use crate::act::Limit;
@@ -50,10 +51,15 @@ impl Naive {
             return;
         }
         let checked = self.check_open(slot, m.symbol);
+        let asked = checked.and_then(|()| self.order_of(slot, m, with));
+        let contacts = match asked {
+            Ok(order) if order.is_in_book() => self.make_way(order.locate, order.side, m.price),
+            _ => 0,
+        };
         match checked.and_then(|()| self.check_enter(slot, m, with, Way::New)) {
             Err(No { reason, barred }) => self.reject_enter(slot, m, reason, barred),
             Ok(mut order) => {
-                order.rank = self.take_ref();
+                (order.rank, order.contacts) = (self.take_ref(), contacts);
                 let on_book = order.is_plain() && self.rests_at_once(&order);
                 self.say_conditions(&order, OrderRef(0));
                 self.report_accepted(&order, m, with, on_book);
@@ -189,6 +195,7 @@ impl Naive {
             passed: false,
             forbidden: false,
             lacks: 0,
+            contacts: 0,
         })
     }
 
@@ -431,7 +438,9 @@ impl Naive {
         } else if self.would_trade(&order) && self.has_expired(&order) {
             Some(Cause::by_terms(b'T'))
         } else if self.would_trade(&order) && order.flags & FLAG_POST_ONLY != 0 {
-            Some(Cause::by_terms(b'G'))
+            let best = self.best_price(order.locate, order.side.opposite()).expect("it crosses");
+            let first = self.levels_of(order.locate, order.side.opposite())[&best][0];
+            Some(if self.is_pending_cancel(first) { ENOUGH } else { Cause::by_terms(b'G') })
         } else if fill_or_kill && !self.would_fill(&order) {
             Some(Cause::by_terms(b'I'))
         } else {
@@ -511,8 +520,16 @@ impl Naive {
                 No { barred: Some(Barred::Disabled), ..RejectReason::FirmNotAuthorised.into() };
             return self.reject_replace(slot, m, &old, no);
         }
+        if self.cancel_if_pending(old_ref) {
+            if self.keeps_old(m) {
+                self.reject_late_replace(slot, m);
+            }
+            return;
+        }
+        let contacts =
+            if old.is_in_book() { self.make_way(old.locate, old.side, m.price) } else { 0 };
         let mut order = match self.check_replace(old_ref, m) {
-            Ok(order) => order,
+            Ok(order) => Order { contacts, ..order },
             Err(no) if self.keeps_old(m) => return self.reject_replace(slot, m, &old, no),
             Err(no) => return self.cancel_resting(old_ref, by_client(no.reason)),
         };

@@ -357,6 +357,7 @@ impl Naive {
                 return;
             }
             self.closing.retain(|&s| s != slot);
+            self.closing_first.retain(|&s| s != slot);
             self.start_over(slot);
         }
     }
@@ -428,6 +429,7 @@ impl Naive {
 
     pub(super) fn on_end_of_day(&mut self) {
         self.day = Day::Ending;
+        self.drop_waiting_auctions();
         // What a disconnected session still had open expires with all the rest.
         self.closing.clear();
         self.slots().for_each(|slot| self.start_over(slot));

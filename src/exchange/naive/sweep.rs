@@ -43,6 +43,24 @@ pub(super) struct Sweep {
     /// How many orders of the first of these sessions are behind it.
     behind: usize,
     count: u32,
+    pub(super) precedes_auction: bool,
+}
+
+impl Sweep {
+    /// An auction of `symbol` is due.
+    pub(super) fn precede_auction(&mut self, symbol: Symbol) {
+        let is_other = |target: &Target| matches!(target, Target::Symbol(own) if *own != symbol);
+        self.precedes_auction |= !self.targets.iter().any(is_other);
+    }
+
+    fn cause(&self) -> Cause {
+        let (reason, by) = match self.asker {
+            Asker::Operator => (b'S', CanceledBy::Operator),
+            Asker::Officer(_) => (b'S', CanceledBy::Officer),
+            Asker::Session(_) => (b'U', CanceledBy::Client),
+        };
+        Cause { reason, by, refused: 0 }
+    }
 }
 
 impl Naive {
@@ -133,7 +151,17 @@ impl Naive {
             sessions.push((slot, if looks { self.orders_of(slot) } else { Vec::new() }));
         }
         let number = self.seq;
-        let sweep = Sweep { asker, number, request, targets, side, sessions, behind: 0, count: 0 };
+        let sweep = Sweep {
+            asker,
+            number,
+            request,
+            targets,
+            side,
+            sessions,
+            behind: 0,
+            count: 0,
+            precedes_auction: false,
+        };
         let left = if self.mass_cancels_wait() { Some(sweep) } else { self.step(sweep, STEP) };
         let Some(sweep) = left else { return };
         self.sweeps.push(sweep);
@@ -176,13 +204,15 @@ impl Naive {
             && self.selects(sweep, order_ref)
     }
 
+    /// Counts an order for the first sweep that has still to cancel it, and returns why it is canceled.
+    pub(super) fn count_for_sweep(&mut self, order_ref: OrderRef) -> Option<Cause> {
+        let at = self.sweeps.iter().position(|sweep| self.would_sweep(sweep, order_ref))?;
+        self.sweeps[at].count += 1;
+        Some(self.sweeps[at].cause())
+    }
+
     /// Returns the sweep unless it is finished.
     fn step(&mut self, mut sweep: Sweep, most: u32) -> Option<Sweep> {
-        let (reason, by) = match sweep.asker {
-            Asker::Operator => (b'S', CanceledBy::Operator),
-            Asker::Officer(_) => (b'S', CanceledBy::Officer),
-            Asker::Session(_) => (b'U', CanceledBy::Client),
-        };
         let mut counted = 0;
         while let Some((_, orders)) = sweep.sessions.first() {
             if counted >= most {
@@ -198,7 +228,7 @@ impl Naive {
                 continue;
             }
             if self.selects(&sweep, order_ref) {
-                self.cancel_resting(order_ref, Cause { reason, by, refused: 0 });
+                self.cancel_resting(order_ref, sweep.cause());
                 (sweep.count, counted) = (sweep.count + 1, counted + 4);
             } else {
                 counted += 1;

@@ -1,6 +1,6 @@
 //! The agenda: what each symbol has to do that may be too much for one command.
 //!
-//! That follows from the symbol's state alone, so a snapshot needs no list of it. [`refresh`] notes it for `continue_wanted`.
+//! That follows from the state alone, so a snapshot needs no list of it. [`refresh`] notes it for `continue_wanted`.
 
 use crate::act::deeds::ShortTest;
 use crate::book::aside::Doomed;
@@ -53,7 +53,7 @@ pub(crate) fn next_work(state: &State, locate: Locate) -> Option<Work> {
         Stage::Collecting | Stage::Due if stops_join => Some(Work::EnterStop),
         _ if call.asked => Some(Work::SayImbalance),
         Stage::Collecting => None,
-        Stage::Due => Some(Work::FindPrice),
+        Stage::Due => (!state.agenda.awaits_cancels).then_some(Work::FindPrice),
         Stage::Matching => Some(Work::Match),
         Stage::Clearing => Some(Work::CancelLeft),
     }
@@ -75,6 +75,7 @@ pub(crate) fn refresh(state: &mut State, locate: Locate) {
         |count: &mut u32, was: bool, is: bool| *count = *count + u32::from(is) - u32::from(was);
     follow(&mut agenda.calls, row.stage != Stage::None, stage != Stage::None);
     follow(&mut agenda.running, row.stage >= Stage::Due, stage >= Stage::Due);
+    follow(&mut agenda.priced, row.stage > Stage::Due, stage > Stage::Due);
     let was_busy = std::mem::replace(&mut agenda.busy[usize::from(locate.0) - 1], busy);
     follow(&mut agenda.busy_count, was_busy, busy);
     (row.stage, row.is_busy) = (stage, refuses);

@@ -1,4 +1,4 @@
-//! Mass actions in bounded steps: cancel on disconnect, and the end of the day.
+//! Mass actions in bounded steps: cancel on disconnect, the end of the day, and their turns with sweeps and auctions.
 //!
 //! One command cancels at most [`STEP_ORDERS`] orders; what remains goes on with each Continue, which
 //! the sequencer issues while `continue_wanted`. Meanwhile the owner's entry is closed, so the work
@@ -7,17 +7,18 @@
 pub use super::agenda::STEP_ORDERS;
 
 use super::order_manager::{Cause, cancel_all, outlives_day};
-use super::{agenda, steps, sweep};
+use super::session::Sessions;
+use super::{agenda, pending_cancel, steps, sweep};
 use crate::book::arena::{NONE, kind};
 use crate::command::{Mode, Phase};
 use crate::event::*;
 use crate::state::State;
-use crate::state::market::Day;
+use crate::state::market::{Day, Stage};
 use crate::state::output::Output;
 use rialto_base::planted::{self, Bug};
 use rialto_base::types::*;
 
-const DISCONNECTED: Cause = Cause::new(CancelReason::System, CanceledBy::Disconnect);
+pub(super) const DISCONNECTED: Cause = Cause::new(CancelReason::System, CanceledBy::Disconnect);
 const EXPIRED: Cause = Cause::new(CancelReason::Closed, CanceledBy::EndOfDay);
 
 /// Starts the mass cancel of a session.
@@ -29,7 +30,7 @@ pub(crate) fn cancel_session<S: EventSink>(
     if out.sessions.row(session).entry_closed {
         return; // one goes on already
     }
-    if state.is_frozen() {
+    if state.mass_cancels_wait() {
         if out.sessions.row(session).open_orders > 0 {
             out.sessions.wait(session); // for the end of the halt or the auctions
         }
@@ -43,12 +44,41 @@ pub(crate) fn cancel_session<S: EventSink>(
     }
 }
 
+/// Makes a symbol's auction due. It gets its price after the mass cancels that wait now, if they can have an order of it.
+/// O(waiting mass cancels).
+pub(crate) fn make_due(state: &mut State, sessions: &mut Sessions, locate: Locate) {
+    state.call_mut(locate).stage = Stage::Due;
+    if pending_cancel::may_exist(state, sessions) && !planted::is(Bug::AuctionBeforeSweep) {
+        sessions.precede_auction();
+        for sweep in &mut state.sweeps.0 {
+            sweep.precedes_auction |= sweep.locate.is_none_or(|own| own == locate);
+        }
+        follow_precedence(state, sessions);
+        agenda::refresh(state, locate);
+    }
+}
+
+/// Notes whether auctions wait for a mass cancel. O(waiting mass cancels), and O(symbols) if that changes.
+pub(crate) fn follow_precedence(state: &mut State, sessions: &Sessions) {
+    let waits = state.sweeps.0.iter().any(|sweep| sweep.precedes_auction)
+        || sessions.all_waiting().any(|slot| sessions.row(slot).precedes_auction);
+    if std::mem::replace(&mut state.agenda.awaits_cancels, waits) != waits {
+        agenda::refresh_all(state);
+    }
+}
+
 /// EndOfDay: from now on only Continue does anything.
 pub(crate) fn end_day<S: EventSink>(state: &mut State, out: &mut Output<'_, S>) {
     while out.sessions.waiting().is_some() {
         out.sessions.waited();
     }
     state.sweeps.start_over();
+    // No mass cancel goes on, so an auction that waits for one does not take place.
+    if std::mem::take(&mut state.agenda.awaits_cancels) {
+        state.sweeps.0.iter_mut().for_each(|sweep| sweep.precedes_auction = false);
+        let due = state.calls.iter_mut().filter(|call| call.stage == Stage::Due);
+        due.for_each(|call| call.stage = Stage::Collecting);
+    }
     state.market.phase = Phase::Closed;
     state.market.day = Day::Ending(0);
     agenda::refresh_all(state);
@@ -71,9 +101,17 @@ pub(crate) fn go_on<S: EventSink>(state: &mut State, out: &mut Output<'_, S>) {
     if state.market.mode != Mode::Halt {
         steps::of_all(state, out);
     }
-    if state.is_frozen() {
+    if state.mass_cancels_wait() {
         return;
     }
+    step(state, out);
+    if state.agenda.awaits_cancels {
+        follow_precedence(state, out.sessions);
+    }
+}
+
+/// One step of the mass cancels whose turn it is.
+fn step<S: EventSink>(state: &mut State, out: &mut Output<'_, S>) {
     let Some(first) = out.sessions.waiting() else {
         return sweep::go_on(state, out, STEP_ORDERS);
     };
@@ -119,8 +157,8 @@ fn cancel_some<S: EventSink>(
         *budget -= 1;
         // The day's end makes no more steps of a sweep, so it cancels what they would have.
         let stays = || {
-            outlives_day(state, slot)
-                && !state.sweeps.would_cancel(order, out.sessions.row(session).firm)
+            let firm = out.sessions.row(session).firm;
+            outlives_day(state, slot) && state.sweeps.first_to_cancel(order, firm).is_none()
         };
         if order.is(kind::LASTING) && (cause.by == CanceledBy::Disconnect || stays()) {
             out.sessions.row_mut(session).passed = slot;

@@ -19,6 +19,7 @@ pub(crate) use carried::{carried, enter_carried, is_lasting, outlives_day};
 pub(crate) use fill::pair;
 pub(crate) use resting::enter_stop;
 
+use super::pending_cancel;
 use super::risk::{self, Arrival, Limit, Shape, Terms, barred};
 use crate::book::arena::{OPTION_GROUPED, OPTIONS_MARK, Order, kind, order_ref};
 use crate::book::aside::Extra;
@@ -53,6 +54,8 @@ struct Incoming {
     options: u8,
     /// Executed in the chain before it.
     executed: Quantity,
+    /// Orders that it has canceled because they were pending cancel.
+    contacts: u16,
     terms: Terms,
 }
 
@@ -156,13 +159,13 @@ pub(crate) fn enter<S: EventSink>(
     session: SessionSlot,
     m: &Enter,
 ) -> Moved {
-    match risk::is_ordinary(m) {
+    match risk::is_ordinary(m) && !pending_cancel::may_exist(state, out.sessions) {
         true => enter_order(state, out, session, m, None),
         false => enter_any(state, &mut out.lend(), session, m, &Conditions::NONE),
     }
 }
 
-/// As [`enter`], for an order of any kind.
+/// As [`enter`], for an order of any kind, and for one that may meet orders that are pending cancel.
 #[inline(never)]
 #[cold]
 #[must_use]
@@ -184,15 +187,23 @@ fn enter_order<S: EventSink>(
     m: &Enter,
     conditions: Option<&Conditions>,
 ) -> Moved {
-    let (row, arrival) = (out.sessions.row(session), Arrival::New(out.time()));
-    let checked = match risk::check_entry(state, row, m) {
-        Ok(locate) => risk::check_order(state, row, locate, m, conditions, arrival, out.rules),
+    let mut contacts = 0;
+    let checked = match risk::check_entry(state, out.sessions.row(session), m) {
+        Ok(locate) => {
+            if conditions.is_some_and(|conditions| conditions.stop.0 == 0)
+                && pending_cancel::may_exist(state, out.sessions)
+            {
+                contacts = pending_cancel::make_way(state, out, locate, m);
+            }
+            let (row, arrival) = (out.sessions.row(session), Arrival::New(out.time()));
+            risk::check_order(state, row, locate, m, conditions, arrival, out.rules)
+        }
         Err(reason) => Err(reason),
     };
     match checked {
         Ok((terms, shape)) => {
             let incoming = accept(state, out, session, m, (terms, &shape), conditions, OrderRef(0));
-            work(state, out, &incoming, &shape, true)
+            work(state, out, &Incoming { contacts, ..incoming }, &shape, true)
         }
         Err(reason) => {
             reject_enter(state, &mut out.lend(), session, m, reason);
@@ -312,6 +323,7 @@ fn accept<S: EventSink>(
         cross: m.cross,
         options,
         executed: Quantity(0),
+        contacts: 0,
         terms,
     }
 }
@@ -396,8 +408,9 @@ pub(crate) fn replace<S: EventSink>(
     match old.kind == 0
         && old.options & (OPTIONS_MARK | OPTION_GROUPED) == 0
         && risk::is_ordinary(&new)
+        && !pending_cancel::may_exist(state, out.sessions)
     {
-        true => replace_order(state, out, (old_slot, &old.ordinary()), m, &new, None),
+        true => replace_order(state, out, (old_slot, &old.ordinary()), m, &new, None, 0),
         false => replace_any(state, out, old_slot, m),
     }
 }
@@ -436,8 +449,20 @@ fn replace_any<S: EventSink>(
     let old = *state.books.arena.order(slot);
     let Extra { peak, stop, .. } = state.aside.extra(slot, &old);
     let new = as_new(state, &old, m).with_group(state.group(slot, old.options));
+    let mut contacts = 0;
+    if pending_cancel::may_exist(state, out.sessions) {
+        // The new order would escape the mass cancel.
+        if pending_cancel::cancel(state, out, slot) {
+            keep_old(state, out, old.session, m, RejectReason::ReplaceNotAllowed.into());
+            return None;
+        } else if !old.is(kind::STOP) {
+            contacts = pending_cancel::make_way(state, out, old.locate, &new);
+        }
+    }
+    // Those may have been its neighbours in its session's list.
+    let old = *state.books.arena.order(slot);
     let conditions = Conditions { peak, stop, until: 0 };
-    replace_order(state, out, (slot, &old), m, &new, Some(&conditions))
+    replace_order(state, out, (slot, &old), m, &new, Some(&conditions), contacts)
 }
 
 /// Outcomes 2 and 4 of a replace, which asks for `new`.
@@ -449,6 +474,7 @@ fn replace_order<S: EventSink>(
     m: &Replace,
     new: &Enter,
     conditions: Option<&Conditions>,
+    contacts: u16,
 ) -> Moved {
     let (extra, row) = (state.aside.extra(slot, old), out.sessions.row(old.session));
     let arrival = Arrival::Replace(old, &extra);
@@ -463,7 +489,7 @@ fn replace_order<S: EventSink>(
             let shown = resting::release(state, out.sessions, slot, old, old.shares());
             resting::withdraw(out, slot, old, shown);
             let incoming = accept_replace(state, out, (slot, old), m, terms, &shape);
-            work(state, out, &incoming, &shape, old.is_plain())
+            work(state, out, &Incoming { contacts, ..incoming }, &shape, old.is_plain())
         }
         Err(reason) => {
             if !keep_old(state, out, old.session, m, reason) {
@@ -566,6 +592,7 @@ fn accept_replace<S: EventSink>(
         cross: old.cross,
         options,
         executed: old.executed,
+        contacts: 0,
         terms,
     }
 }

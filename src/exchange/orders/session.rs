@@ -45,6 +45,8 @@ pub(crate) struct Session {
     pub(crate) cancel_on_disconnect: bool,
     /// A mass cancel goes on: Enter and Replace are refused.
     pub(crate) entry_closed: bool,
+    /// An auction has become due since that mass cancel began.
+    pub(crate) precedes_auction: bool,
     /// It has disabled its order entry.
     pub(crate) disabled: bool,
     /// Its firm has a control, so its orders need the checks of `risk::members`.
@@ -110,6 +112,7 @@ impl Sessions {
             bound: false,
             cancel_on_disconnect: false,
             entry_closed: false,
+            precedes_auction: false,
             disabled: false,
             guarded: false,
         });
@@ -189,7 +192,13 @@ impl Sessions {
         self.waiting.push_back(slot);
     }
 
+    /// All mass cancels that wait now come before the next auction's price. O(waiting sessions).
+    pub(crate) fn precede_auction(&mut self) {
+        self.waiting.iter().for_each(|slot| self.rows[slot.0 as usize].precedes_auction = true);
+    }
+
     /// The session whose mass cancel is next.
+    #[inline(always)]
     pub(crate) fn waiting(&self) -> Option<SessionSlot> {
         self.waiting.front().copied()
     }
@@ -198,7 +207,8 @@ impl Sessions {
     pub(crate) fn waited(&mut self) {
         if let Some(slot) = self.waiting.pop_front() {
             let session = self.row_mut(slot);
-            (session.entry_closed, session.passed) = (false, NONE);
+            (session.entry_closed, session.precedes_auction) = (false, false);
+            session.passed = NONE;
         }
     }
 

@@ -31,7 +31,8 @@ pub(crate) fn tick<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, is_
     bands::tick(state, before, out.time());
     breakers::tick(state, out);
     if state.agenda.calls > 0 {
-        calls::tick(state, out.time(), is_new_second);
+        let now = out.time();
+        calls::tick(state, out.sessions, now, is_new_second);
     }
     let mut after = Locate(0);
     while let Some(locate) = state.agenda.due.next(after, out.time()) {

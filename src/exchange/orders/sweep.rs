@@ -38,17 +38,15 @@ pub(crate) fn of_act<S: EventSink>(
     owner: Owner,
     place: Place,
 ) {
-    let (session, end) = match place {
-        Place::Session(slot) => (slot.0, slot.0 + 1),
-        _ => (0, out.sessions.count()),
+    let sessions = match place {
+        Place::Session(slot) => slot.0..slot.0 + 1,
+        _ => 0..out.sessions.count(),
     };
     let account = if let Place::Account(slot) = place { Some(slot) } else { None };
     let locate = if let Place::Symbol(locate) = place { Some(locate) } else { None };
-    let (firm, references) = (state.market.roster.firm_of(place), state.books.references());
-    let (side, count, has_place) = (None, 0, false);
-    let sweep =
-        Sweep { owner, firm, account, locate, side, session, end, references, count, has_place };
-    begin(state, out, sweep);
+    let firm = state.market.roster.firm_of(place);
+    let all = Sweep::new(owner, sessions, state.books.references());
+    begin(state, out, Sweep { firm, account, locate, ..all });
 }
 
 /// Checks a session's mass cancel, and begins it.
@@ -68,16 +66,13 @@ pub(crate) fn of_session<S: EventSink>(
     if !state.sweeps.has_room((&owner, Some(member)), out.sessions, state.sharing) {
         return Err(state.sharing.reason(SharedTable::MassCancels));
     }
-    let (session, end, references) = (slot.0, slot.0 + 1, state.books.references());
-    let (firm, count, has_place) = (None, 0, false);
-    let sweep =
-        Sweep { owner, firm, account, locate, side, session, end, references, count, has_place };
-    begin(state, out, sweep);
+    let all = Sweep::new(owner, slot.0..slot.0 + 1, state.books.references());
+    begin(state, out, Sweep { account, locate, side, ..all });
     Ok(())
 }
 
 fn begin<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, mut sweep: Sweep) {
-    if !state.is_frozen() && step(state, out, &mut sweep, STEP_ORDERS).is_none() {
+    if !state.mass_cancels_wait() && step(state, out, &mut sweep, STEP_ORDERS).is_none() {
         return;
     }
     let sweeps = &mut state.sweeps;
@@ -87,6 +82,19 @@ fn begin<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, mut sweep: Sw
         sweeps.start_over();
     }
     sweeps.0.insert(at, sweep);
+}
+
+/// Cancels the order in `slot` for the waiting sweep with this index, before a step comes to it.
+pub(crate) fn cancel_early<S: EventSink>(
+    state: &mut State,
+    out: &mut Output<'_, S>,
+    index: usize,
+    slot: u32,
+) {
+    let sweep = &mut state.sweeps.0[index];
+    sweep.count += 1;
+    let cause = cause(&sweep.owner);
+    cancel_all(state, out, slot, cause);
 }
 
 /// The next step of the first waiting sweep, with the work of so many `cancels`.

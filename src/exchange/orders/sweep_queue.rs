@@ -8,6 +8,7 @@ use crate::command::MassCancel;
 use crate::places::Sharing;
 use rialto_base::types::*;
 use std::collections::VecDeque;
+use std::ops::Range;
 
 /// Waiting sweeps at most: of the venue's operators; of all members; of one session or one firm's risk officers.
 const OF_OPERATORS_MAX: usize = 256;
@@ -56,9 +57,28 @@ pub(crate) struct Sweep {
     pub(crate) count: u32,
     /// It has a place in the session that it is at: [`Session::swept`]. Else its next step begins with the oldest order there.
     pub(crate) has_place: bool,
+    /// An auction that may have one of its orders has become due since it began.
+    pub(crate) precedes_auction: bool,
 }
 
 impl Sweep {
+    /// For all orders of these sessions that have one of the first `references`.
+    pub(crate) fn new(owner: Owner, sessions: Range<u16>, references: u32) -> Sweep {
+        Sweep {
+            owner,
+            firm: None,
+            account: None,
+            locate: None,
+            side: None,
+            session: sessions.start,
+            end: sessions.end,
+            references,
+            count: 0,
+            has_place: false,
+            precedes_auction: false,
+        }
+    }
+
     pub(crate) fn selects(&self, order: &Order) -> bool {
         self.account.is_none_or(|account| account == order.account)
             && self.locate.is_none_or(|locate| locate == order.locate)
@@ -109,9 +129,9 @@ impl Sweeps {
         self.0.partition_point(|sweep| sweep.owner.is_operator())
     }
 
-    /// True when a sweep that waits has still to cancel this order of `firm`. O(sweeps).
-    pub(crate) fn would_cancel(&self, order: &Order, firm: u16) -> bool {
-        self.0.iter().any(|sweep| {
+    /// The index of the first sweep that has still to cancel this order of `firm`. O(sweeps).
+    pub(crate) fn first_to_cancel(&self, order: &Order, firm: u16) -> Option<usize> {
+        self.0.iter().position(|sweep| {
             (sweep.session..sweep.end).contains(&order.session.0)
                 && order.reference <= sweep.references
                 && sweep.firm.is_none_or(|own| own == firm)

@@ -36,6 +36,8 @@ struct Command {
     renews: bool,
     /// Prevention has just taken shares off a resting order.
     has_prevented: bool,
+    /// It is an order or a replace that was refused. That may have canceled orders before its checks.
+    is_refused: bool,
     /// Matches and cancels.
     work: u32,
     /// It opens the day or busts a match. Neither is done in steps.
@@ -120,7 +122,9 @@ impl Orders {
                 let Some(&stop) = self.open.get(&m.order_ref) else { return Ok(None) };
                 self.take_in_hand(m.order_ref, Order { is_in_book: true, ..stop });
             }
+            EventBody::Rejected(_) => self.command.is_refused = true,
             EventBody::Canceled(m) => {
+                self.command.is_refused |= m.refused != 0 && m.by == CanceledBy::Client as u8;
                 self.command.work += 1;
                 if m.by == CanceledBy::Prevention as u8 {
                     self.on_prevented(&m, roster)?;
@@ -242,10 +246,11 @@ impl Orders {
     }
 
     pub(super) fn end_command(&mut self, roster: &Roster) -> Result<(), Breach> {
-        let Command { in_hand, work, is_unbounded, .. } = std::mem::take(&mut self.command);
+        let Command { in_hand, is_refused, work, is_unbounded, .. } =
+            std::mem::take(&mut self.command);
         // A decrement makes two cancels of one order that is met.
         let of_order = match roster.matches_max {
-            0 if in_hand.is_some() => return Ok(()),
+            0 if in_hand.is_some() || is_refused => return Ok(()),
             most => 2 * u64::from(most),
         };
         ensure(

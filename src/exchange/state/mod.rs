@@ -53,6 +53,10 @@ pub(crate) struct Agenda {
     pub(crate) calls: u32,
     /// Symbols whose auction runs.
     pub(crate) running: u32,
+    /// Those of them that have their price.
+    pub(crate) priced: u32,
+    /// No auction gets its price, because a mass cancel precedes it.
+    pub(crate) awaits_cancels: bool,
     /// Time of the last Tick.
     pub(crate) ticked: Nanos,
     /// Time of the last Tick in mode Normal.
@@ -172,9 +176,15 @@ impl State {
         self.call(locate).ends == LAPSED && self.has_timetable(locate)
     }
 
-    /// True while mass cancels wait.
+    /// True while some symbol takes no cancel.
     pub(crate) fn is_frozen(&self) -> bool {
         self.market.mode == Mode::Halt || self.agenda.running > 0
+    }
+
+    /// True while mass cancels make no steps. They go on between auctions that wait for them.
+    pub(crate) fn mass_cancels_wait(&self) -> bool {
+        let Agenda { running, priced, awaits_cancels, .. } = self.agenda;
+        self.market.mode == Mode::Halt || priced > 0 || (running > 0 && !awaits_cancels)
     }
 
     // Of a symbol of ours.

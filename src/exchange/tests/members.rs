@@ -138,7 +138,7 @@ fn a_long_sweep_survives_the_loss_of_its_next_order_and_spares_new_ones() {
         256
     );
     // Order 257 is the next one.
-    case.run("2 O 1 S 1 AAPL 20000");
+    case.run("0 X 257 0");
     case.run("0 O 601 B 1 AAPL 20000");
     assert_eq!(case.bodies("continue").len(), 256);
     case.restart();

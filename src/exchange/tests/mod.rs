@@ -10,6 +10,7 @@ mod market;
 mod orders;
 mod origins;
 mod oversight;
+mod pending_cancel;
 mod places;
 mod queries;
 mod refusals;
@@ -37,6 +38,8 @@ pub(super) struct Case {
     clients: Vec<(u64, u32)>,
     /// Time and events of each command.
     history: Vec<(Nanos, Vec<Event>)>,
+    /// Kind and bytes of each command.
+    commands: Vec<(u16, Vec<u8>)>,
     /// The state is not checked after a command: for long repetitions.
     is_unchecked: bool,
 }
@@ -46,8 +49,9 @@ impl Case {
     pub(super) fn start(genesis: &Genesis) -> Case {
         let exchange = Exchange::new(genesis).unwrap();
         let clients = vec![(1, 0); genesis.sessions.len()];
-        let (history, is_unchecked) = (Vec::new(), false);
-        let mut case = Case { exchange, seq: 0, passed: 0, clients, history, is_unchecked };
+        let (history, commands, is_unchecked) = (Vec::new(), Vec::new(), false);
+        let mut case =
+            Case { exchange, seq: 0, passed: 0, clients, history, commands, is_unchecked };
         case.apply(&Command::Genesis(&genesis.encode()));
         case
     }
@@ -69,6 +73,10 @@ impl Case {
         let time = Nanos(1_000 + self.seq + self.passed);
         self.exchange.apply(Seq(self.seq), time, command, &mut events);
         self.history.push((time, events.clone()));
+        let (kind, len) = command.size();
+        let mut bytes = vec![0; len];
+        command.write(&mut bytes);
+        self.commands.push((kind, bytes));
         if !self.is_unchecked {
             self.exchange.check();
         }

@@ -179,14 +179,6 @@ fn cancel_on_disconnect_goes_on_in_bounded_steps() {
             ("0 U 601 603 5 20100", &["s0 r860 a603 Rejected 603 0002 \"\""]),
             ("0 U 1 604 5 20100", &["s0 a604 Applied 861"]),
             ("0 X 600 0", &["s0 r861 f866 a605 Canceled 600.599 urn 600 -1 leaves 0 U book"]),
-            (
-                "2 O 2 B 1 AAPL 20100",
-                &[
-                    "s2 r3 a2 Accepted 603.599 urn 2 B 1 AAPL @20100 account 2 -",
-                    "s0 r862 f867 a605 Executed 259.258 urn 259 S 1 @20100 leaves 0 match 1 A",
-                    "s2 r4 a2 Executed 603.599 urn 2 B 1 @20100 leaves 0 match 1 R",
-                ],
-            ),
             // Down again while it goes on: nothing starts anew.
             ("down 0", &["s0 a605 Ended 2 by 2"]),
         ],
@@ -199,11 +191,11 @@ fn cancel_on_disconnect_goes_on_in_bounded_steps() {
     let first = case.run("continue");
     assert_eq!(first.len(), STEP_ORDERS as usize);
     assert!(first.iter().all(|event| event.starts_with("s0 ")));
-    // What is left of the first (600 - 2 gone above - 512), then the second's 44, in one command.
+    // What is left of the first (600 - 1 gone above - 512), then the second's 44, in one command.
     let second = case.run("continue");
     let of = |slot: &str| second.iter().filter(|event| event.starts_with(slot)).count();
-    assert_eq!((of("s0 "), of("s1 ")), (600 - 2 - 512, 44));
-    assert!(second[600 - 2 - 512 - 1].contains(" urn 601 "), "the replaced order went last");
+    assert_eq!((of("s0 "), of("s1 ")), (600 - 1 - 512, 44));
+    assert!(second[600 - 1 - 512 - 1].contains(" urn 601 "), "the replaced order went last");
     assert!(!case.exchange.continue_wanted());
     assert_eq!(case.run("continue"), [""; 0]);
     assert_eq!(case.exchange.open_orders(), 1);

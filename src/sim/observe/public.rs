@@ -78,6 +78,7 @@ impl Public {
     /// Command `seq`, before its events.
     pub fn on_command(&mut self, seq: u64, command: &Command<'_>) {
         self.traded.count_command(command);
+        self.oversight.iter_mut().for_each(|oversight| oversight.on_command(command));
         if matches!(command, Command::Phase(phase) if *phase != Phase::Closed) {
             self.openings.push_back(seq);
         }

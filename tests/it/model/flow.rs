@@ -349,6 +349,20 @@ impl Flow {
             .map_or(MessageBody::Enter(order), |habits| habits.shape(pair, source, order))
     }
 
+    /// Draws an order or a replace of any session, or the login that it lacks.
+    pub fn trade(&mut self, pair: &mut Pair, source: &mut impl Source) {
+        let session = SessionSlot(source.below(pair.naive.today().sessions.len() as u64) as u16);
+        let view = pair.naive.session(session).expect("a session of today");
+        if !view.bound {
+            return self.login(pair, source, session, &view);
+        }
+        let body = match source.below(5) {
+            0 => replace(pair, source, session, &view),
+            _ => self.enter(pair, source, &view),
+        };
+        send(pair, source, session, &view, body);
+    }
+
     /// Ends the day, if that has not happened, and compares what is left.
     pub fn finish(&mut self, pair: &mut Pair) {
         pair.compare_views();
@@ -418,7 +432,7 @@ fn maybe_unknown(source: &mut impl Source, session: SessionSlot) -> SessionSlot 
 }
 
 /// Sends a block, mostly as the next one, under the right generation and with the right verdict.
-fn send(
+pub fn send(
     pair: &mut Pair,
     source: &mut impl Source,
     session: SessionSlot,

@@ -15,6 +15,11 @@ use rialto_sim::oversight::Oversight;
 
 use super::source::{Source, Xorshift};
 
+/// Among what was seen: a message has canceled an order for a mass cancel that waited.
+pub const CONTACT: &str = "a contact";
+/// The same: a mass cancel has made a step although an auction was due.
+pub const AUCTION_AFTER_CANCELS: &str = "an auction waits for a mass cancel";
+
 /// The fast exchange and its model.
 pub struct Pair {
     fast: Exchange,
@@ -209,6 +214,17 @@ impl Pair {
         if wanted[1] {
             *self.seen.entry("a mass action goes on".to_string()).or_default() += 1;
         }
+        let is_mass_cancel = |event: &Event| {
+            let by = [CanceledBy::Operator, CanceledBy::Officer, CanceledBy::Disconnect];
+            matches!(event.body, EventBody::Canceled(m) if by.iter().any(|&by| by as u8 == m.by))
+        };
+        let met = match command {
+            Command::Continue if self.naive.is_any_uncrossing() => Some(AUCTION_AFTER_CANCELS),
+            _ => command.message().map(|_| CONTACT),
+        };
+        if let Some(met) = met.filter(|_| self.naive_events.iter().any(is_mass_cancel)) {
+            *self.seen.entry(met.to_string()).or_default() += 1;
+        }
         for event in &self.naive_events {
             for what in says(&event.body, &command) {
                 *self.seen.entry(what).or_default() += 1;
@@ -221,6 +237,7 @@ impl Pair {
             self.oversight.reopen();
         }
         if self.naive.genesis().core_version >= 4 {
+            self.oversight.on_command(&command);
             let watch = |event| self.oversight.on_event(event, time);
             let found = self.fast_events.iter().try_for_each(watch);
             assert_eq!(found.and(self.oversight.end_command()), Ok(()), "{}", place());

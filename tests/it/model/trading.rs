@@ -133,7 +133,7 @@ fn mostly<T: Copy>(source: &mut impl Source, usual: T, odd: &[T]) -> T {
 }
 
 /// A Tick after some time. Many come exactly when something ends, or a nanosecond before.
-fn tick(pair: &mut Pair, source: &mut impl Source) {
+pub fn tick(pair: &mut Pair, source: &mut impl Source) {
     let exact = pair.timed + (1 + source.below(3)) * SECOND - 1_000 - source.below(2);
     let later = pair.time + source.pick(&[100, 100, 0, 400, 1_000, 2_500]) * 1_000_000;
     pair.time = if exact > pair.time && source.once_in(3) { exact } else { later };

@@ -120,7 +120,9 @@ impl<W: Write> Rows<W> {
             if let (Some((head, body)), "message" | "not_applied") = (sent, row.kind) {
                 row.details = message(head, body);
             }
-            let Row { client_order_id, details, .. } = std::mem::take(&mut ahead);
+            let is_contact = sent.is_some_and(|message| is_contact(message, &event));
+            let Row { client_order_id, details, .. } =
+                if is_contact { Row::default() } else { std::mem::take(&mut ahead) };
             row.details += &details;
             if !client_order_id.is_empty() {
                 row.client_order_id = client_order_id;
@@ -153,6 +155,17 @@ impl<W: Write> Rows<W> {
         self.out.flush()?;
         Ok(Some(self.count))
     }
+}
+
+/// True if `event` cancels another order than the one that this order or replace is about. That can come before its own report.
+fn is_contact((head, body): &(MessageHead, MessageBody), event: &Event) -> bool {
+    let EventBody::Canceled(canceled) = event.body else { return false };
+    let own = match body {
+        MessageBody::Enter(m) | MessageBody::EnterWith(m, _) => m.urn,
+        MessageBody::Replace(m) => m.old_urn,
+        _ => return false,
+    };
+    (event.head.session, canceled.urn) != (head.session, own)
 }
 
 /// The command log, read up to the command of the present event. Events of core version 1 have no time of receipt.

@@ -1,33 +1,38 @@
 //! Fill or kill: whether all of an incoming order would be executed.
 //!
-//! The book's sums answer that in O(log orders), unless something can come between two matches: prevention, expiry, `matches_max`
-//! or the price test. Then it walks through the resting orders as `trade` would meet them. Changes nothing.
+//! The book's sums answer that in O(log orders), unless something can come between two matches: a mass cancel, prevention, expiry,
+//! `matches_max` or the price test. Then it walks through the resting orders as `trade` would meet them. Changes nothing.
 
 use super::super::risk::{accepts, first_resting};
 use super::*;
 use crate::act::deeds::Prevention;
 use crate::book::aside::{Doomed, Queue};
 use crate::orders::groups::{Owner, are_one_group};
+use crate::orders::session::Sessions;
 
 /// Resting orders and peaks that the walk counts at most, unless `matches_max` is lower. An order that is killed takes nothing
 /// from the book, so without this a client could make the exchange walk through a deep book again and again.
 const COUNTED_MAX: u64 = 10_000;
+const _: () =
+    assert!(COUNTED_MAX == pending_cancel::CONTACTS_MAX as u64, "what is counted is canceled");
 
 /// How an incoming order meets the resting ones.
 #[derive(Clone, Copy)]
-pub(super) struct Meeting {
+pub(super) struct Meeting<'a> {
     pub(super) prevention: Prevention,
     /// A match within its group is prevented, or a self-match.
     pub(super) knows_own: bool,
     pub(super) owner: Owner,
     /// `matches_max`; `u64::MAX` without one.
     pub(super) most: u64,
+    /// While orders can be pending cancel: the sessions, and how many such orders it has canceled.
+    pub(super) sweeping: Option<(&'a Sessions, u16)>,
     pub(super) now: Nanos,
 }
 
 /// True when all of an order with the limit `level` would be executed.
 #[inline(never)]
-pub(super) fn fills(state: &State, terms: &Terms, level: u32, meeting: &Meeting) -> bool {
+pub(super) fn fills(state: &State, terms: &Terms, level: u32, meeting: &Meeting<'_>) -> bool {
     let (Terms { locate, side, .. }, other) = (*terms, terms.side.opposite());
     let (arena, book, window) = (&state.books.arena, state.book(locate), state.window(locate));
     let best = first_resting(state, locate, other).map(|slot| arena.order(slot).price);
@@ -55,8 +60,10 @@ pub(super) fn fills(state: &State, terms: &Terms, level: u32, meeting: &Meeting)
     };
     let all_trade = meeting.prevention == Prevention::None
         && state.aside.expired(Some(locate), meeting.now).is_none()
-        && !test_interferes;
-    let (left, may_meet) = (terms.quantity.0.into(), meeting.most.min(COUNTED_MAX));
+        && !test_interferes
+        && meeting.sweeping.is_none();
+    let contacts = meeting.sweeping.map_or(0, |(_, contacts)| contacts.into());
+    let (left, may_meet) = (terms.quantity.0.into(), meeting.most.min(COUNTED_MAX) - contacts);
     (all_trade && meeting.most == u64::MAX)
         || Walk { state, terms, meeting, left, may_meet, is_tested, test_price }.fills(level)
 }
@@ -65,7 +72,7 @@ pub(super) fn fills(state: &State, terms: &Terms, level: u32, meeting: &Meeting)
 struct Walk<'a> {
     state: &'a State,
     terms: &'a Terms,
-    meeting: &'a Meeting,
+    meeting: &'a Meeting<'a>,
     /// Shares that it has not found yet.
     left: u64,
     /// Further orders and peaks that it may meet.
@@ -127,9 +134,11 @@ impl Walk<'_> {
     }
 
     fn meet(&self, slot: u32, resting: &Order) -> Met {
-        let (state, Meeting { prevention, knows_own, owner, now, .. }) =
+        let (state, Meeting { prevention, knows_own, owner, sweeping, now, .. }) =
             (self.state, *self.meeting);
-        if state.aside.has_expired(slot, resting, now)
+        if sweeping
+            .is_some_and(|(sessions, _)| pending_cancel::is_pending(state, sessions, resting))
+            || state.aside.has_expired(slot, resting, now)
             || (self.is_tested && resting.is_unshown_short())
         {
             return Met::CancelsIt;

@@ -212,6 +212,9 @@ pub(super) fn take_off<S: EventSink>(
 /// A triggered stop enters like a new order, or joins its symbol's call. It keeps its reference and its place in its session's list, so that a mass
 /// cancel that is under way still finds it.
 pub(crate) fn enter_stop<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, slot: u32) {
+    if pending_cancel::may_exist(state, out.sessions) && pending_cancel::cancel(state, out, slot) {
+        return;
+    }
     let order = *state.books.arena.order(slot);
     let Order { locate, account, side, open: quantity, mut level, .. } = order;
     let (book, is_market) = (state.book(locate), order.is(kind::MARKET));
@@ -272,8 +275,18 @@ pub(crate) fn enter_stop<S: EventSink>(state: &mut State, out: &mut Output<'_, S
         say_conditions(out, (session, urn, order.order_ref(slot)), (price, &shape, OrderRef(0)));
     }
     restate(out, slot, &Order { rank, ..order }, b'T');
-    let mut incoming =
-        Incoming { slot, reference, session, urn, capacity, cross, options, executed, terms };
+    let mut incoming = Incoming {
+        slot,
+        reference,
+        session,
+        urn,
+        capacity,
+        cross,
+        options,
+        executed,
+        contacts: 0,
+        terms,
+    };
     // The step that enters it also does what its matches leave to do.
     let _ = trade::trade(state, out, &mut incoming, &shape, Some(rank));
     if state.books.arena.get(slot).is_none() {

@@ -1,7 +1,7 @@
 //! The loop of matching: an incoming order meets one resting order after the other.
 //!
-//! Consumes an accepted order; emits the rest of its events. Before each match it looks at expiry, the price test, the bands,
-//! `matches_max` and self-match prevention. The rules stand in `acts.md` and `trading.md`. O(1) for each ordinary order that is met, else
+//! Consumes an accepted order; emits the rest of its events. Before each match it looks at mass cancels, expiry, the price test,
+//! the bands, `matches_max` and self-match prevention. The rules stand in `acts.md` and `trading.md`. O(1) for each ordinary order that is met, else
 //! O(log orders).
 
 use super::super::risk::{accepts, first_resting};
@@ -10,6 +10,7 @@ use super::*;
 use crate::act::deeds::Prevention;
 use crate::auction::calls;
 use crate::orders::groups::{Owner, are_one_group};
+use crate::orders::session::Sessions;
 
 const PREVENTED: Cause =
     Cause { reason: CancelCode::SELF_MATCH, by: CanceledBy::Prevention, refused: None };
@@ -80,8 +81,9 @@ fn meet<S: EventSink>(
     let Terms { locate, account, side, quantity: mut left, fill_or_kill, .. } = incoming.terms;
     let options = if out.rules.acts() { incoming.options } else { 0 };
     if options & FLAG_POST_ONLY != 0 {
-        return (left, End::Canceled(WOULD_TRADE));
+        return (left, End::Canceled(why_not_posted(state, out.sessions, &incoming.terms)));
     }
+    let is_sweeping = pending_cancel::may_exist(state, out.sessions);
     let firm = state.wallet.firm_row(account);
     let prevention = firm.prevention_of(options);
     // An order can decline its firm's prevention. It then trades with that firm, but sets no price.
@@ -93,17 +95,29 @@ fn meet<S: EventSink>(
     };
     if fill_or_kill {
         let owner = owner_of(state, incoming);
-        let meeting = Meeting { prevention, knows_own, owner, most, now: out.time() };
+        let sweeping = is_sweeping.then_some((&*out.sessions, incoming.contacts));
+        let meeting = Meeting { prevention, knows_own, owner, most, sweeping, now: out.time() };
         if !fill_or_kill::fills(state, &incoming.terms, level, &meeting) {
             return (left, End::Canceled(IMMEDIATE));
         }
         most = u64::MAX;
+    }
+    if is_sweeping {
+        most -= u64::from(incoming.contacts);
     }
     while left.0 > 0
         && let Some(slot) = first_resting(state, locate, side.opposite())
         && let resting = state.books.arena.order(slot)
         && accepts(side, level, resting)
     {
+        if is_sweeping && pending_cancel::is_pending(state, out.sessions, resting) {
+            if most == 0 || incoming.contacts == pending_cancel::CONTACTS_MAX {
+                return (left, End::Canceled(ENOUGH));
+            }
+            (most, incoming.contacts) = (most - 1, incoming.contacts + 1);
+            pending_cancel::cancel(state, out, slot);
+            continue;
+        }
         let is_own = knows_own
             && state.wallet.firm(resting.account) == state.wallet.firm(account)
             && meets_own_group(state, incoming, slot);
@@ -144,6 +158,17 @@ fn meet<S: EventSink>(
         }
     }
     (left, End::Limit)
+}
+
+/// Why a post-only order that crosses is canceled. The first order on the other side is pending cancel only if this one has
+/// canceled as many as it may.
+#[cold]
+#[inline(never)]
+fn why_not_posted(state: &State, sessions: &Sessions, terms: &Terms) -> Cause {
+    let is_pending =
+        |slot| pending_cancel::is_pending(state, sessions, state.books.arena.order(slot));
+    let first = first_resting(state, terms.locate, terms.side.opposite());
+    if first.is_some_and(is_pending) { ENOUGH } else { WOULD_TRADE }
 }
 
 /// Why an incoming order does not trade with a resting one.

@@ -122,6 +122,7 @@ pub(super) fn read(bytes: &mut &[u8], exchange: &mut Exchange) -> Result<u32, Re
             references: bytes.try_get_u32_le()?,
             count: bytes.try_get_u32_le()?,
             has_place: false,
+            precedes_auction: false,
         };
         let is_firm =
             sweep.firm.is_none_or(|firm| usize::from(firm) < state.market.roster.firms.len());

@@ -1,18 +1,20 @@
 //! Where the waiting mass cancels stand, in a snapshot. A place is the slot of an order, or 0xFFFFFFFF.
 //!
 //! `acts` has the place of the first sweep, and `calls` that of the first cancel on disconnect or of the day's end. With fair use
-//! the others keep their places too, and this part follows `repairs`:
+//! the others keep their places too. This part follows `repairs`:
 //!
 //! | bytes | what |
 //! |---|---|
-//! | 5 each | the sweeps behind the first: whether it has a place, and that place |
-//! | 4 each | the waiting sessions behind the first: the last order that its cancel has passed over |
+//! | 1 each | from core version 7 on, each sweep and then each waiting session: whether it precedes an auction |
+//! | 5 each | with fair use, the sweeps behind the first: whether it has a place, and that place |
+//! | 4 each | with fair use, the waiting sessions behind the first: the last order that its cancel has passed over |
 
 use super::RestoreError::{self, Inconsistent};
 use super::calls::get;
 use crate::Exchange;
 use crate::book::arena::{NONE, kind};
 use crate::layout::put;
+use crate::orders::mass;
 use crate::state::market::Day;
 use rialto_base::types::*;
 
@@ -22,6 +24,8 @@ pub(super) struct Places {
     swept: Vec<Option<u32>>,
     /// Of each waiting session, or of the day's end.
     passed: Vec<u32>,
+    /// Of each sweep, and then of each waiting session. Empty in older days.
+    precede_auction: Vec<bool>,
 }
 
 /// The sessions whose orders are being canceled, the next first.
@@ -46,6 +50,10 @@ pub(super) fn first_passed(exchange: &Exchange) -> u32 {
 
 /// Appends this part.
 pub(super) fn write(Exchange { state, sessions, .. }: &Exchange, out: &mut Vec<u8>) {
+    if state.rules.at_least(7) {
+        state.sweeps.0.iter().for_each(|sweep| put(out, sweep.precedes_auction));
+        sessions.all_waiting().for_each(|slot| put(out, sessions.row(slot).precedes_auction));
+    }
     if !state.sharing.is_fair() {
         return;
     }
@@ -64,7 +72,10 @@ pub(super) fn read(
     waiting: usize,
     [first_swept, first_passed]: [u32; 2],
 ) -> Result<Places, RestoreError> {
-    let mut places = Places { swept: vec![Some(first_swept)], passed: vec![first_passed] };
+    let flags = if state.rules.at_least(7) { state.sweeps.0.len() + waiting } else { 0 };
+    let precede_auction = (0..flags).map(|_| get(bytes)).collect::<Result<_, _>>()?;
+    let mut places =
+        Places { swept: vec![Some(first_swept)], passed: vec![first_passed], precede_auction };
     if state.sharing.is_fair() {
         for _ in 1..state.sweeps.0.len() {
             let (has_place, slot): (bool, u32) = (get(bytes)?, get(bytes)?);
@@ -81,7 +92,16 @@ pub(super) fn read(
 pub(super) fn finish(exchange: &mut Exchange, places: &Places) -> Result<(), RestoreError> {
     let emptied = Vec::from_iter(emptied(exchange));
     let Exchange { state, sessions, .. } = exchange;
+    let mut flags = places.precede_auction.iter().copied();
+    for (sweep, precedes) in state.sweeps.0.iter_mut().zip(&mut flags) {
+        sweep.precedes_auction = precedes;
+    }
+    for (&slot, precedes) in emptied.iter().zip(flags) {
+        sessions.row_mut(slot).precedes_auction = precedes;
+    }
+    mass::follow_precedence(state, sessions);
     let (arena, mut fits) = (&state.books.arena, true);
+    fits &= !state.agenda.awaits_cancels || state.market.day == Day::Running;
     for (at, &slot) in places.swept.iter().enumerate() {
         let (Some(slot), sweep) = (slot, state.sweeps.0.get_mut(at)) else { continue };
         let pair = arena.get(slot).zip(sweep.as_deref());
