@@ -9,6 +9,7 @@
 //! | the gateway has | then |
 //! |---|---|
 //! | the reader's day | records continue. A host that lags begins earlier, and its repeats are dropped |
+//! | the reader's day, with fewer records than the reader | the next host is tried: this one lags, or the bookmark is wrong |
 //! | the day that the reader has left | the host lags, and the next one is tried |
 //! | another day | that day begins at record 1, after a second login if the first asked for a later one |
 
@@ -248,6 +249,12 @@ impl Progress {
                     let report = Report::decode(block);
                     on_event(DropCopyEvent::Record(DropCopyRecord { number, report, details }));
                 }
+            }
+            (Packet::Debug(CAUGHT_UP) | Packet::EndOfSession, Some(incoming), Some(bookmark))
+                if *incoming < bookmark.next =>
+            {
+                let (has, expected) = (*incoming - 1, bookmark.next - 1);
+                return Err(Disconnect::Behind { has, expected }.into());
             }
             (Packet::Debug(CAUGHT_UP), Some(_), Some(bookmark)) => {
                 if !std::mem::replace(&mut self.is_caught_up, true) && !bookmark.has_ended {

@@ -65,6 +65,16 @@ pub enum Disconnect {
     /// Login Rejected `S`, or a gateway that still has an earlier day.
     #[error("login rejected: the user is connected already, or the gateway is not ready")]
     NotAvailable,
+    /// The gateway has sent all that it has, and that is less than the reader has had.
+    #[error(
+        "the gateway has {has} records of this day, and the bookmark says {expected}: its host lags, or the bookmark is another login's"
+    )]
+    Behind {
+        /// Records that the gateway has.
+        has: u64,
+        /// Records before the bookmark.
+        expected: u64,
+    },
     /// The gateway has closed the connection with this text.
     #[error("the gateway says: {0}")]
     Dismissed(String),

@@ -104,6 +104,16 @@ fn a_host_that_lags_repeats_no_record_and_no_day() {
 }
 
 #[test]
+fn a_bookmark_beyond_the_last_record_is_not_caught_up() {
+    let mut rig =
+        Rig::new(Some(Bookmark { session: "A".parse().unwrap(), next: 9, has_ended: false }));
+    let behind = "Behind { has: 2, expected: 8 }";
+    assert_eq!(rig.serve(0, 9, &[accepted("A", 3), MARK]), behind);
+    assert_eq!(rig.serve(1, 9, &[accepted("A", 2), RECORD, Packet::EndOfSession]), behind);
+    assert!(!rig.copy.is_caught_up());
+}
+
+#[test]
 fn the_next_day_begins_with_its_first_record() {
     let mut rig =
         Rig::new(Some(Bookmark { session: "A".parse().unwrap(), next: 3, has_ended: false }));
