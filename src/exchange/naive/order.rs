@@ -53,7 +53,9 @@ impl Naive {
         let checked = self.check_open(slot, m.symbol);
         let asked = checked.and_then(|()| self.order_of(slot, m, with));
         let contacts = match asked {
-            Ok(order) if order.is_in_book() => self.make_way(order.locate, order.side, m.price),
+            Ok(order) if order.is_in_book() => {
+                self.before_answer(slot, |it| it.make_way(order.locate, order.side, m.price))
+            }
             _ => 0,
         };
         match checked.and_then(|()| self.check_enter(slot, m, with, Way::New)) {
@@ -520,14 +522,16 @@ impl Naive {
                 No { barred: Some(Barred::Disabled), ..RejectReason::FirmNotAuthorised.into() };
             return self.reject_replace(slot, m, &old, no);
         }
-        if self.cancel_if_pending(old_ref) {
-            if self.keeps_old(m) {
-                self.reject_late_replace(slot, m);
-            }
+        if self.keeps_old(m) && self.before_answer(slot, |it| it.cancel_if_pending(old_ref)) {
+            return self.reject_late_replace(slot, m);
+        } else if self.cancel_if_pending(old_ref) {
             return;
         }
-        let contacts =
-            if old.is_in_book() { self.make_way(old.locate, old.side, m.price) } else { 0 };
+        let contacts = if old.is_in_book() {
+            self.before_answer(slot, |it| it.make_way(old.locate, old.side, m.price))
+        } else {
+            0
+        };
         let mut order = match self.check_replace(old_ref, m) {
             Ok(order) => Order { contacts, ..order },
             Err(no) if self.keeps_old(m) => return self.reject_replace(slot, m, &old, no),

@@ -35,6 +35,18 @@ impl Naive {
         true
     }
 
+    /// What `work` says to this session does not have its present message as applied.
+    pub(super) fn before_answer<R>(
+        &mut self,
+        slot: SessionSlot,
+        work: impl FnOnce(&mut Naive) -> R,
+    ) -> R {
+        self.session_mut(slot).next -= 1;
+        let result = work(self);
+        self.session_mut(slot).next += 1;
+        result
+    }
+
     /// Cancels those that an order with this side and price would meet first. Returns their number.
     pub(super) fn make_way(&mut self, locate: Locate, side: Side, price: u64) -> u64 {
         let most = self.controls.limit(Target::Market, Limit::Matches).min(CONTACTS_MAX);

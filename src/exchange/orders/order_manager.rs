@@ -193,7 +193,7 @@ fn enter_order<S: EventSink>(
             if conditions.is_some_and(|conditions| conditions.stop.0 == 0)
                 && pending_cancel::may_exist(state, out.sessions)
             {
-                contacts = pending_cancel::make_way(state, out, locate, m);
+                contacts = pending_cancel::make_way(state, out, (session, locate), m);
             }
             let (row, arrival) = (out.sessions.row(session), Arrival::New(out.time()));
             risk::check_order(state, row, locate, m, conditions, arrival, out.rules)
@@ -452,11 +452,16 @@ fn replace_any<S: EventSink>(
     let mut contacts = 0;
     if pending_cancel::may_exist(state, out.sessions) {
         // The new order would escape the mass cancel.
-        if pending_cancel::cancel(state, out, slot) {
+        let mut cancel = |out: &mut Output<'_, S>| pending_cancel::cancel(state, out, slot);
+        let is_canceled = match m.keep_old {
+            KEEP_OLD => pending_cancel::before_answer(out, old.session, cancel),
+            _ => cancel(out),
+        };
+        if is_canceled {
             keep_old(state, out, old.session, m, RejectReason::ReplaceNotAllowed.into());
             return None;
         } else if !old.is(kind::STOP) {
-            contacts = pending_cancel::make_way(state, out, old.locate, &new);
+            contacts = pending_cancel::make_way(state, out, (old.session, old.locate), &new);
         }
     }
     // Those may have been its neighbours in its session's list.

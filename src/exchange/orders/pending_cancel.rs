@@ -51,6 +51,19 @@ pub(crate) fn cancel<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, s
     true
 }
 
+/// Runs `work` while the present message of `session` does not count as applied. Its answer is still to come, and the gateway can
+/// tell the client what is applied after any event.
+pub(crate) fn before_answer<'a, S: EventSink, R>(
+    out: &mut Output<'a, S>,
+    session: SessionSlot,
+    work: impl FnOnce(&mut Output<'a, S>) -> R,
+) -> R {
+    out.sessions.row_mut(session).next_client_seq -= 1;
+    let result = work(out);
+    out.sessions.row_mut(session).next_client_seq += 1;
+    result
+}
+
 /// Cancels those that stand first on the other side within the limit of `m`, so that its checks see a price that can trade. `m`
 /// is unchecked, and no stop. Returns their number.
 #[cold]
@@ -58,7 +71,7 @@ pub(crate) fn cancel<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, s
 pub(crate) fn make_way<S: EventSink>(
     state: &mut State,
     out: &mut Output<'_, S>,
-    locate: Locate,
+    (session, locate): (SessionSlot, Locate),
     m: &Enter,
 ) -> u16 {
     let can_cross = m.cross == b'N' && state.call(locate).stage == Stage::None;
@@ -76,7 +89,7 @@ pub(crate) fn make_way<S: EventSink>(
     while contacts < most
         && let Some(slot) = first_resting(state, locate, side.opposite())
         && accepts(state.books.arena.order(slot).price)
-        && cancel(state, out, slot)
+        && before_answer(out, session, |out| cancel(state, out, slot))
     {
         contacts += 1;
     }

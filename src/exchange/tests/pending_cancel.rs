@@ -191,6 +191,23 @@ fn a_replace_does_not_escape() {
     });
 }
 
+/// A client that heard of the message as applied would conclude that no answer follows.
+#[test]
+fn a_message_is_not_applied_before_its_answer() {
+    for (line, expected) in [
+        ("0 O 1002 S 10 AAPL 20000", &[602, 603][..]),
+        ("0 U 1000 1002 10 20100 keep=1", &[602, 603]),
+        ("0 U 1000 1002 10 20100", &[603]),
+    ] {
+        let mut case = Case::with_filler(7);
+        case.run("0 O 1000 B 10 AAPL 20000");
+        case.run("0 C 1001");
+        let command = text::parse(line, &mut case.clients);
+        let applied = Vec::from_iter(case.apply(&command).iter().map(|event| event.head.applied));
+        assert_eq!(applied, expected, "{line}");
+    }
+}
+
 #[test]
 fn a_triggered_stop_is_canceled_instead_of_entering() {
     check(&["2:1 @20000", "1:1 @20000", "0:1000 U"], |case| {
