@@ -14,7 +14,7 @@ use crate::orders::order_manager::short_test;
 use crate::orders::session::Sessions;
 use crate::orders::sweep;
 use crate::orders::sweep_queue::Owner;
-use crate::orders::{mass, steps};
+use crate::orders::{mass, precedence, steps};
 use crate::state::State;
 use crate::state::market::{Call, HELD, LAPSED, NO_END, Stage};
 use crate::state::output::Output;
@@ -348,7 +348,7 @@ fn perform<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, record: &Re
             }
             let call = state.call_mut(locate);
             (call.ends, call.passed) = (NO_END, Price(0));
-            mass::make_due(state, out.sessions, locate);
+            precedence::make_due(state, out.sessions, locate);
             steps::of_symbol(state, out, locate);
         }
         Deed::ShortTest { symbol, test, .. } => {

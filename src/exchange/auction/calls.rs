@@ -12,7 +12,7 @@ use crate::command::{Mode, Phase};
 use crate::day::genesis::FAILOVER_NS;
 use crate::event::*;
 use crate::orders::session::Sessions;
-use crate::orders::{agenda, mass};
+use crate::orders::{agenda, precedence};
 use crate::state::State;
 use crate::state::market::{Call, HELD, LAPSED, NO_END, Stage};
 use crate::state::output::Output;
@@ -376,7 +376,7 @@ pub(crate) fn tick(state: &mut State, sessions: &mut Sessions, now: Nanos, is_ne
         let is_asked = is_new_second && !state.has_closed(locate);
         let call = state.call_mut(locate);
         if is_its_phase && mode == Mode::Normal && call.ends != NO_END && call.ends <= now {
-            mass::make_due(state, sessions, locate);
+            precedence::make_due(state, sessions, locate);
         } else {
             call.asked |= is_asked;
         }

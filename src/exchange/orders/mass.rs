@@ -1,4 +1,4 @@
-//! Mass actions in bounded steps: cancel on disconnect, the end of the day, and their turns with sweeps and auctions.
+//! Mass actions in bounded steps: cancel on disconnect, and the end of the day.
 //!
 //! One command cancels at most [`STEP_ORDERS`] orders; what remains goes on with each Continue, which
 //! the sequencer issues while `continue_wanted`. Meanwhile the owner's entry is closed, so the work
@@ -6,19 +6,17 @@
 
 pub use super::agenda::STEP_ORDERS;
 
-use super::order_manager::{Cause, cancel_all, outlives_day};
-use super::session::Sessions;
-use super::{agenda, pending_cancel, steps, sweep};
+use super::order_manager::{Cause, DISCONNECTED, cancel_all, outlives_day};
+use super::{agenda, precedence, steps, sweep};
 use crate::book::arena::{NONE, kind};
 use crate::command::{Mode, Phase};
 use crate::event::*;
 use crate::state::State;
-use crate::state::market::{Day, Stage};
+use crate::state::market::Day;
 use crate::state::output::Output;
 use rialto_base::planted::{self, Bug};
 use rialto_base::types::*;
 
-pub(super) const DISCONNECTED: Cause = Cause::new(CancelReason::System, CanceledBy::Disconnect);
 const EXPIRED: Cause = Cause::new(CancelReason::Closed, CanceledBy::EndOfDay);
 
 /// Starts the mass cancel of a session.
@@ -44,41 +42,13 @@ pub(crate) fn cancel_session<S: EventSink>(
     }
 }
 
-/// Makes a symbol's auction due. It gets its price after the mass cancels that wait now, if they can have an order of it.
-/// O(waiting mass cancels).
-pub(crate) fn make_due(state: &mut State, sessions: &mut Sessions, locate: Locate) {
-    state.call_mut(locate).stage = Stage::Due;
-    if pending_cancel::may_exist(state, sessions) && !planted::is(Bug::AuctionBeforeSweep) {
-        sessions.precede_auction();
-        for sweep in &mut state.sweeps.0 {
-            sweep.precedes_auction |= sweep.locate.is_none_or(|own| own == locate);
-        }
-        follow_precedence(state, sessions);
-        agenda::refresh(state, locate);
-    }
-}
-
-/// Notes whether auctions wait for a mass cancel. O(waiting mass cancels), and O(symbols) if that changes.
-pub(crate) fn follow_precedence(state: &mut State, sessions: &Sessions) {
-    let waits = state.sweeps.0.iter().any(|sweep| sweep.precedes_auction)
-        || sessions.all_waiting().any(|slot| sessions.row(slot).precedes_auction);
-    if std::mem::replace(&mut state.agenda.awaits_cancels, waits) != waits {
-        agenda::refresh_all(state);
-    }
-}
-
 /// EndOfDay: from now on only Continue does anything.
 pub(crate) fn end_day<S: EventSink>(state: &mut State, out: &mut Output<'_, S>) {
     while out.sessions.waiting().is_some() {
         out.sessions.waited();
     }
     state.sweeps.start_over();
-    // No mass cancel goes on, so an auction that waits for one does not take place.
-    if std::mem::take(&mut state.agenda.awaits_cancels) {
-        state.sweeps.0.iter_mut().for_each(|sweep| sweep.precedes_auction = false);
-        let due = state.calls.iter_mut().filter(|call| call.stage == Stage::Due);
-        due.for_each(|call| call.stage = Stage::Collecting);
-    }
+    precedence::end_day(state);
     state.market.phase = Phase::Closed;
     state.market.day = Day::Ending(0);
     agenda::refresh_all(state);
@@ -106,7 +76,7 @@ pub(crate) fn go_on<S: EventSink>(state: &mut State, out: &mut Output<'_, S>) {
     }
     step(state, out);
     if state.agenda.awaits_cancels {
-        follow_precedence(state, out.sessions);
+        precedence::follow(state, out.sessions);
     }
 }
 

@@ -5,8 +5,8 @@
 //! `queries` tells a session its balances, and the ticks and bands of a symbol.
 //!
 //! Long work is done in bounded steps, so that other orders come between them: [`mass`] and `sweep` cancel many orders, and `steps`
-//! works through each symbol's `agenda`. With fair use, the mass cancels of firms take `turns`. An order that a mass cancel has
-//! still to reach is `pending_cancel`, and trades no more.
+//! works through each symbol's `agenda`. With fair use, the mass cancels of firms take `turns`. Those that began before an auction
+//! was due have `precedence` over it.
 
 pub(crate) mod agenda;
 pub mod ahead;
@@ -15,7 +15,7 @@ pub mod identity;
 pub mod mass;
 pub(crate) mod order_index;
 pub(crate) mod order_manager;
-pub(crate) mod pending_cancel;
+pub(crate) mod precedence;
 pub(crate) mod queries;
 pub(crate) mod risk;
 pub(crate) mod room;

@@ -10,6 +10,7 @@
 mod carried;
 mod fill;
 mod fill_or_kill;
+mod pending_cancel;
 pub(crate) mod relimit;
 mod resting;
 pub(crate) mod short_test;
@@ -19,8 +20,8 @@ pub(crate) use carried::{carried, enter_carried, is_lasting, outlives_day};
 pub(crate) use fill::pair;
 pub(crate) use resting::enter_stop;
 
-use super::pending_cancel;
 use super::risk::{self, Arrival, Limit, Shape, Terms, barred};
+use super::sweep_queue::Owner;
 use crate::book::arena::{OPTION_GROUPED, OPTIONS_MARK, Order, kind, order_ref};
 use crate::book::aside::Extra;
 use crate::command::{
@@ -118,6 +119,16 @@ impl Cause {
     pub(crate) const fn new(reason: CancelReason, by: CanceledBy) -> Cause {
         Cause { reason: CancelCode(reason as u8), by, refused: None }
     }
+
+    /// Of the orders that a sweep of `owner` cancels.
+    pub(crate) fn of_sweep(owner: &Owner) -> Cause {
+        let supervisory = |by| Cause { reason: CancelCode::SUPERVISORY, by, refused: None };
+        match owner {
+            Owner::Session(..) => BY_CLIENT,
+            _ if owner.is_operator() => supervisory(CanceledBy::Operator),
+            Owner::Act { .. } => supervisory(CanceledBy::Officer),
+        }
+    }
 }
 
 /// The client asked for it.
@@ -125,6 +136,8 @@ const BY_CLIENT: Cause = Cause::new(CancelReason::User, CanceledBy::Client);
 /// The session's rate does not allow a replace.
 const BY_THROTTLE: Cause = Cause::new(CancelReason::System, CanceledBy::Throttle);
 
+/// Its session has ended, and had asked for that.
+pub(crate) const DISCONNECTED: Cause = Cause::new(CancelReason::System, CanceledBy::Disconnect);
 /// A post-only order would trade, or its symbol is in a call.
 pub(crate) const WOULD_TRADE: Cause =
     Cause { reason: CancelCode::POST_ONLY, by: CanceledBy::Terms, refused: None };
@@ -159,7 +172,7 @@ pub(crate) fn enter<S: EventSink>(
     session: SessionSlot,
     m: &Enter,
 ) -> Moved {
-    match risk::is_ordinary(m) && !pending_cancel::may_exist(state, out.sessions) {
+    match risk::is_ordinary(m) && !state.has_pending_cancels(out.sessions) {
         true => enter_order(state, out, session, m, None),
         false => enter_any(state, &mut out.lend(), session, m, &Conditions::NONE),
     }
@@ -191,7 +204,7 @@ fn enter_order<S: EventSink>(
     let checked = match risk::check_entry(state, out.sessions.row(session), m) {
         Ok(locate) => {
             if conditions.is_some_and(|conditions| conditions.stop.0 == 0)
-                && pending_cancel::may_exist(state, out.sessions)
+                && state.has_pending_cancels(out.sessions)
             {
                 contacts = pending_cancel::make_way(state, out, (session, locate), m);
             }
@@ -408,7 +421,7 @@ pub(crate) fn replace<S: EventSink>(
     match old.kind == 0
         && old.options & (OPTIONS_MARK | OPTION_GROUPED) == 0
         && risk::is_ordinary(&new)
-        && !pending_cancel::may_exist(state, out.sessions)
+        && !state.has_pending_cancels(out.sessions)
     {
         true => replace_order(state, out, (old_slot, &old.ordinary()), m, &new, None, 0),
         false => replace_any(state, out, old_slot, m),
@@ -450,7 +463,7 @@ fn replace_any<S: EventSink>(
     let Extra { peak, stop, .. } = state.aside.extra(slot, &old);
     let new = as_new(state, &old, m).with_group(state.group(slot, old.options));
     let mut contacts = 0;
-    if pending_cancel::may_exist(state, out.sessions) {
+    if state.has_pending_cancels(out.sessions) {
         // The new order would escape the mass cancel.
         let mut cancel = |out: &mut Output<'_, S>| pending_cancel::cancel(state, out, slot);
         let is_canceled = match m.keep_old {

@@ -21,16 +21,6 @@ use rialto_base::types::*;
 /// Work of cancelling an order. Passing over an order or leaving a session costs 1.
 const CANCEL_COST: u32 = 4;
 
-/// Why and by whom the orders of a sweep are canceled.
-fn cause(owner: &Owner) -> Cause {
-    let supervisory = |by| Cause { reason: CancelCode::SUPERVISORY, by, refused: None };
-    match owner {
-        Owner::Session(..) => Cause::new(CancelReason::User, CanceledBy::Client),
-        _ if owner.is_operator() => supervisory(CanceledBy::Operator),
-        Owner::Act { .. } => supervisory(CanceledBy::Officer),
-    }
-}
-
 /// Begins the sweep of an act. The caller has asked [`Sweeps::has_room`].
 pub(crate) fn of_act<S: EventSink>(
     state: &mut State,
@@ -84,19 +74,6 @@ fn begin<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, mut sweep: Sw
     sweeps.0.insert(at, sweep);
 }
 
-/// Cancels the order in `slot` for the waiting sweep with this index, before a step comes to it.
-pub(crate) fn cancel_early<S: EventSink>(
-    state: &mut State,
-    out: &mut Output<'_, S>,
-    index: usize,
-    slot: u32,
-) {
-    let sweep = &mut state.sweeps.0[index];
-    sweep.count += 1;
-    let cause = cause(&sweep.owner);
-    cancel_all(state, out, slot, cause);
-}
-
 /// The next step of the first waiting sweep, with the work of so many `cancels`.
 pub(crate) fn go_on<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, cancels: u32) {
     let Some(mut sweep) = state.sweeps.0.pop_front() else { return };
@@ -118,7 +95,7 @@ fn step<S: EventSink>(
     sweep: &mut Sweep,
     cancels: u32,
 ) -> Option<u32> {
-    let (mut cost, cause) = (0, cause(&sweep.owner));
+    let (mut cost, cause) = (0, Cause::of_sweep(&sweep.owner));
     let mut at = sweep.place(out.sessions, &state.books.arena);
     while sweep.session < sweep.end {
         if cost >= cancels * CANCEL_COST {

@@ -28,6 +28,7 @@ use crate::day::genesis::{Timetables, Trading};
 use crate::day::rules::Rules;
 use crate::money::wallet::Wallet;
 use crate::orders::order_index::OrderIndex;
+use crate::orders::session::Sessions;
 use crate::orders::sweep_queue::Sweeps;
 use crate::places::Sharing;
 use crate::state::due::{Due, NEVER};
@@ -185,6 +186,12 @@ impl State {
     pub(crate) fn mass_cancels_wait(&self) -> bool {
         let Agenda { running, priced, awaits_cancels, .. } = self.agenda;
         self.market.mode == Mode::Halt || priced > 0 || (running > 0 && !awaits_cancels)
+    }
+
+    /// True while a mass cancel waits whose orders trade no more.
+    #[inline(always)]
+    pub(crate) fn has_pending_cancels(&self, sessions: &Sessions) -> bool {
+        (sessions.waiting().is_some() | !self.sweeps.0.is_empty()) && self.rules.cancels_at_once()
     }
 
     // Of a symbol of ours.

@@ -85,7 +85,8 @@ fn block(case: &mut Case) {
 
 #[test]
 fn an_order_that_is_met_is_canceled_as_its_mass_cancel_would_have() {
-    let ways: [(fn(&mut Case), &str, &[&str]); 4] = [
+    type Cancel = fn(&mut Case);
+    let ways: [(Cancel, &str, &[&str]); 4] = [
         // The cancel on disconnect of the blocked session takes the rest.
         (block, "0:1000 S", &["swept 257"]),
         (

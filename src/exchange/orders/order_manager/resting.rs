@@ -212,7 +212,7 @@ pub(super) fn take_off<S: EventSink>(
 /// A triggered stop enters like a new order, or joins its symbol's call. It keeps its reference and its place in its session's list, so that a mass
 /// cancel that is under way still finds it.
 pub(crate) fn enter_stop<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, slot: u32) {
-    if pending_cancel::may_exist(state, out.sessions) && pending_cancel::cancel(state, out, slot) {
+    if state.has_pending_cancels(out.sessions) && pending_cancel::cancel(state, out, slot) {
         return;
     }
     let order = *state.books.arena.order(slot);

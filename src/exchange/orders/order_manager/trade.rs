@@ -83,7 +83,7 @@ fn meet<S: EventSink>(
     if options & FLAG_POST_ONLY != 0 {
         return (left, End::Canceled(why_not_posted(state, out.sessions, &incoming.terms)));
     }
-    let is_sweeping = pending_cancel::may_exist(state, out.sessions);
+    let is_sweeping = state.has_pending_cancels(out.sessions);
     let firm = state.wallet.firm_row(account);
     let prevention = firm.prevention_of(options);
     // An order can decline its firm's prevention. It then trades with that firm, but sets no price.

@@ -14,7 +14,7 @@ use super::calls::get;
 use crate::Exchange;
 use crate::book::arena::{NONE, kind};
 use crate::layout::put;
-use crate::orders::mass;
+use crate::orders::precedence;
 use crate::state::market::Day;
 use rialto_base::types::*;
 
@@ -99,7 +99,7 @@ pub(super) fn finish(exchange: &mut Exchange, places: &Places) -> Result<(), Res
     for (&slot, precedes) in emptied.iter().zip(flags) {
         sessions.row_mut(slot).precedes_auction = precedes;
     }
-    mass::follow_precedence(state, sessions);
+    precedence::follow(state, sessions);
     let (arena, mut fits) = (&state.books.arena, true);
     fits &= !state.agenda.awaits_cancels || state.market.day == Day::Running;
     for (at, &slot) in places.swept.iter().enumerate() {

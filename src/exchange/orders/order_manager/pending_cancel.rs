@@ -4,34 +4,19 @@
 //! cancel must begin in O(1). So each question costs O(waiting sweeps), and none is asked while nothing waits. The rules stand in
 //! `acts.md`.
 
-use super::mass::DISCONNECTED;
-use super::order_manager::cancel_all;
-use super::risk::{first_resting, side_of};
-use super::session::Sessions;
-use super::sweep;
-use crate::book::arena::{Order, kind};
-use crate::command::Enter;
-use crate::event::EventSink;
-use crate::state::State;
-use crate::state::market::Stage;
-use crate::state::output::Output;
-use rialto_base::types::*;
+use super::super::risk::{first_resting, side_of};
+use super::super::session::Sessions;
+use super::*;
 
 /// Such orders that one incoming order cancels at most, unless `matches_max` is lower.
-pub(crate) const CONTACTS_MAX: u16 = 10_000;
-
-/// False if no order is pending cancel.
-#[inline(always)]
-pub(crate) fn may_exist(state: &State, sessions: &Sessions) -> bool {
-    (sessions.waiting().is_some() | !state.sweeps.0.is_empty()) && state.rules.cancels_at_once()
-}
+pub(super) const CONTACTS_MAX: u16 = 10_000;
 
 /// True when a mass cancel that waits has still to cancel this order.
 #[cold]
 #[inline(never)]
-pub(crate) fn is_pending(state: &State, sessions: &Sessions, order: &Order) -> bool {
+pub(super) fn is_pending(state: &State, sessions: &Sessions, order: &Order) -> bool {
     let session = sessions.row(order.session);
-    may_exist(state, sessions)
+    state.has_pending_cancels(sessions)
         && ((session.entry_closed && !order.is(kind::LASTING))
             || state.sweeps.first_to_cancel(order, session.firm).is_some())
 }
@@ -39,21 +24,24 @@ pub(crate) fn is_pending(state: &State, sessions: &Sessions, order: &Order) -> b
 /// Cancels the order in `slot` if it is pending cancel, and counts it for the first sweep that selects it.
 #[cold]
 #[inline(never)]
-pub(crate) fn cancel<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, slot: u32) -> bool {
+pub(super) fn cancel<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, slot: u32) -> bool {
     let order = state.books.arena.order(slot);
     if !is_pending(state, out.sessions, order) {
         return false;
     }
-    match state.sweeps.first_to_cancel(order, out.sessions.row(order.session).firm) {
-        Some(at) => sweep::cancel_early(state, out, at, slot),
-        None => cancel_all(state, out, slot, DISCONNECTED),
-    }
+    let first = state.sweeps.first_to_cancel(order, out.sessions.row(order.session).firm);
+    let cause = first.map_or(DISCONNECTED, |at| {
+        let sweep = &mut state.sweeps.0[at];
+        sweep.count += 1;
+        Cause::of_sweep(&sweep.owner)
+    });
+    cancel_all(state, out, slot, cause);
     true
 }
 
 /// Runs `work` while the present message of `session` does not count as applied. Its answer is still to come, and the gateway can
 /// tell the client what is applied after any event.
-pub(crate) fn before_answer<'a, S: EventSink, R>(
+pub(super) fn before_answer<'a, S: EventSink, R>(
     out: &mut Output<'a, S>,
     session: SessionSlot,
     work: impl FnOnce(&mut Output<'a, S>) -> R,
@@ -68,7 +56,7 @@ pub(crate) fn before_answer<'a, S: EventSink, R>(
 /// is unchecked, and no stop. Returns their number.
 #[cold]
 #[inline(never)]
-pub(crate) fn make_way<S: EventSink>(
+pub(super) fn make_way<S: EventSink>(
     state: &mut State,
     out: &mut Output<'_, S>,
     (session, locate): (SessionSlot, Locate),
