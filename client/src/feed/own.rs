@@ -9,6 +9,7 @@
 //! | replaced | the old reference stays claimed beside the new one | U passes the mark on. After D and A it is a new order |
 //! | an iceberg's next peak | as for a replace, at Restated | the A that follows the old peak's last E takes the mark |
 //! | ended | its claim stays until the feed has passed the report's time | the feed has removed it |
+//! | a stop that enters | as for a new order, at Restated | it is a suspect: its new reference has the lower half of its old one |
 //! | hidden, or a waiting stop | the feed never adds its reference | |
 //!
 //! The venue sends the feed first, and the feed names no owner. So each order that it adds at the price of an unanswered order of
@@ -39,15 +40,17 @@ pub(super) struct OwnRefs {
     ended: VecDeque<Ended>,
     /// Oldest first.
     unanswered: VecDeque<Unanswered>,
+    /// The stops that wait, by the lower half of their references, each with its first reference.
+    stops: Vec<(OrderRef, Urn)>,
     suspects: Vec<Suspect>,
     /// The marked order that the feed's last message has used up.
     used_up: Option<(OrderRef, (Prefix, Side, Price))>,
     is_complete: bool,
 }
 
-/// An order of the feed that may be an unanswered one of the session.
+/// An order of the feed that may be an unanswered one of the session, or one of its stops.
 struct Suspect {
-    /// The youngest order that it may be. Answers come in the order of the references.
+    /// The stop, or the youngest unanswered order, that it may be. Answers come in the order of the references.
     urn: Urn,
     /// The reference with which the feed has added it, and the one that it has now.
     added: OrderRef,
@@ -58,6 +61,11 @@ struct Ended {
     order_ref: OrderRef,
     /// Of the report, in ns since midnight. The feed's message of that event has the same.
     timestamp: u64,
+}
+
+/// The part of a reference that an order keeps while it is open, and that no other open order has.
+fn lower_half(order_ref: OrderRef) -> u32 {
+    order_ref.0 as u32
 }
 
 impl OwnRefs {
@@ -85,6 +93,7 @@ impl OwnRefs {
                 self.open.reserve(OPEN.saturating_sub(self.open.len()));
                 self.ended.reserve(ENDED_MAX - self.ended.len());
                 self.unanswered.reserve(UNANSWERED.saturating_sub(self.unanswered.len()));
+                self.stops.reserve(OPEN.saturating_sub(self.stops.len()));
                 self.suspects.reserve(UNANSWERED.saturating_sub(self.suspects.len()));
             }
             Event::Settled(settled) => self.settle(settled.urn, books),
@@ -103,6 +112,15 @@ impl OwnRefs {
                     _ => return,
                 };
                 self.rename(order.first_urn, shown, update.summary().timestamp, books);
+                let was_stop = self.forget_stop(order.first_urn, books);
+                let is_stop = match update.report {
+                    Report::Accepted(m) => m.instructions().stop.is_some(),
+                    Report::Replaced(..) => was_stop,
+                    _ => false,
+                };
+                if is_stop {
+                    self.note_stop(order.first_urn, order.order_ref);
+                }
             }
             _ => {}
         }
@@ -112,6 +130,23 @@ impl OwnRefs {
     fn settle(&mut self, urn: Urn, books: &mut BookMirror) {
         let Ok(at) = self.unanswered.binary_search_by_key(&urn, |order| order.urn) else { return };
         self.unanswered.remove(at);
+        self.clear_suspects(urn, books);
+    }
+
+    fn note_stop(&mut self, first_urn: Urn, order_ref: OrderRef) {
+        let at = self.stops.partition_point(|stop| lower_half(stop.0) < lower_half(order_ref));
+        self.stops.insert(at, (order_ref, first_urn));
+    }
+
+    /// An order has ended, or has a new reference. Returns whether it was a waiting stop. O(stops).
+    fn forget_stop(&mut self, first_urn: Urn, books: &mut BookMirror) -> bool {
+        let Some(at) = self.stops.iter().position(|stop| stop.1 == first_urn) else { return false };
+        self.stops.remove(at);
+        self.clear_suspects(first_urn, books);
+        true
+    }
+
+    fn clear_suspects(&mut self, urn: Urn, books: &mut BookMirror) {
         for cleared in self.suspects.extract_if(.., |suspect| suspect.urn == urn) {
             books.set_own(cleared.shown, false);
         }
@@ -199,12 +234,17 @@ impl OwnRefs {
         is_marked.then_some(order_ref)
     }
 
-    /// Makes an order a suspect if an unanswered order has its symbol, side and price. O(unanswered orders).
+    /// Makes an order a suspect if it can be a stop, or an unanswered order has its symbol, side and price. O(unanswered orders).
     fn suspect(&mut self, add: &Add) -> bool {
         let is_alike =
             |it: &&Unanswered| (it.price, it.side, it.symbol) == (add.price, add.side, add.symbol);
-        let Some(alike) = self.unanswered.iter().rfind(is_alike) else { return false };
-        self.suspects.push(Suspect { urn: alike.urn, added: add.order_ref, shown: add.order_ref });
+        let stop =
+            self.stops.binary_search_by_key(&lower_half(add.order_ref), |it| lower_half(it.0));
+        // A feed that lags can add an earlier order with that half.
+        let stop = stop.ok().map(|at| self.stops[at]).filter(|stop| stop.0 < add.order_ref);
+        let unanswered = self.unanswered.iter().rfind(is_alike).map(|alike| alike.urn);
+        let Some(urn) = unanswered.or(stop.map(|stop| stop.1)) else { return false };
+        self.suspects.push(Suspect { urn, added: add.order_ref, shown: add.order_ref });
         true
     }
 }
@@ -347,6 +387,22 @@ mod tests {
         rig.feed(add(2, 2, 10));
         assert_eq!((rig.settle(1), rig.settle(2)), (Some((7, 1)), Some((7, 1))));
         assert_eq!(rig.settle(3), Some((17, 2)), "both were rejected");
+    }
+
+    #[test]
+    fn a_stop_that_enters_is_known_before_its_report() {
+        let (waiting, entered) = (2 << 32 | 7, 3 << 32 | 7);
+        // In the second case it was canceled, and another firm's order has got the lower half of its reference.
+        for (shown, others) in [(Some(entered), (5, 1)), (None, (15, 2))] {
+            let mut rig = Rig::new();
+            rig.report(1, Some(waiting));
+            rig.own.note_stop(Urn(1), OrderRef(waiting));
+            assert_eq!(rig.feed(add(2, 1 << 32 | 7, 5)), Some((5, 1)));
+            assert_eq!(rig.feed(add(3, entered, 10)), Some((5, 1)));
+            rig.report(3, shown);
+            assert!(rig.own.forget_stop(Urn(1), &mut rig.books));
+            assert_eq!(rig.others(), Some(others));
+        }
     }
 
     #[test]
