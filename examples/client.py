@@ -55,7 +55,7 @@ REJECTED = {
     0x0012: "the order is post-only, and would trade at the new price",
     0x0013: "quantity must be 1 to 999,999 and a multiple of the lot",
     0x0014: "orders for a cross are not offered",
-    0x0015: "cannot be replaced now: the market is closed or the symbol is halted",
+    0x0015: "cannot be replaced now: the order has ended, the market is closed or the symbol is halted",
     0x0017: "unknown symbol",
     0x001D: "price is zero, off the tick, or market without immediate",
     0x001E: "more shares than the account may order at once",

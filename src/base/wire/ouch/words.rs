@@ -265,7 +265,7 @@ const REASONS: [(RejectReason, &str); 19] = [
     (RejectReason::Quantity, "quantity must be 1 to 999,999 and a multiple of the lot"),
     (
         RejectReason::ReplaceNotAllowed,
-        "cannot be replaced now: the market is closed or the symbol is halted",
+        "cannot be replaced now: the order has ended, the market is closed or the symbol is halted",
     ),
     (RejectReason::Symbol, "unknown symbol"),
     (RejectReason::Price, "price is zero, off the tick, or market without immediate"),
