@@ -68,7 +68,7 @@ pub enum GoodTill {
     Seconds(u32),
     /// Time in force `6` in a report that does not repeat the seconds. A new order with it is rejected.
     Time,
-    /// Time in force `1`, tag 203: to the end of this date, days since 1970 ([`gregorian::days_of`]).
+    /// Time in force `1`, tag 203: to the end of this date, days since 1970 ([`days_of`](crate::types::gregorian::days_of)).
     Date(u32),
     /// Time in force `1`: for as many days as the venue allows. Also in a report that does not repeat the date.
     Canceled,
