@@ -41,7 +41,8 @@ pub fn bind(
         bound.transpose()
     };
     let public = bind(Service::Public, Some(config.public))?;
-    let trade = bind(Service::Trade, Some(config.trade))?.map(|trade| trade.with_tls(tls.clone()));
+    let trade = bind(Service::Trade, Some(config.trade))?;
+    let trade = trade.map(|trade| trade.with_tls(tls.clone()).with_query_thread());
     let operate = match bind(Service::Operate, config.operate) {
         // Nobody named that port, and another program may have it.
         Err(_) if config.is_practice => {

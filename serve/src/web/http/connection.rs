@@ -24,6 +24,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
+use tokio::runtime::Handle;
 use tokio::sync::{Notify, watch};
 
 /// A connection with TLS has to be agreed within this time.
@@ -91,6 +92,8 @@ pub struct Shared {
     pub name: &'static str,
     pub access: Access,
     pub router: TowerToHyperService<Router>,
+    /// Where requests that only read are answered; `None` = on the listener's own thread.
+    pub queries: Option<Handle>,
     pub budget: Arc<Budget>,
     pub traffic: Arc<Traffic>,
     /// The first part of each request's id: different for each listener and each start.
@@ -104,7 +107,12 @@ pub struct Shared {
 }
 
 impl Shared {
-    pub fn new(listener: &Listener, router: Router, stop: watch::Receiver<bool>) -> Shared {
+    pub fn new(
+        listener: &Listener,
+        router: Router,
+        queries: Option<Handle>,
+        stop: watch::Receiver<bool>,
+    ) -> Shared {
         let clock = SystemClock::new();
         let limits =
             Limits { connections_max: listener.capacity.connections, ..listener.access.limits };
@@ -112,6 +120,7 @@ impl Shared {
             name: listener.name,
             access: listener.access.clone(),
             router: TowerToHyperService::new(router.layer(DefaultBodyLimit::max(BODY_BYTES_MAX))),
+            queries,
             budget: Budget::new(listener.capacity),
             traffic: listener.traffic.clone(),
             started: clock.wall().0 / 1_000,

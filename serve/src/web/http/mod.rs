@@ -1,7 +1,7 @@
 //! Listeners: connections in, requests to a router, answers out.
 //!
 //! Each listener has a thread and a runtime of its own, so that public market data and trading share no queue
-//! and no limit. Everything that a client can make large, many or slow is bounded here; what it is told then
+//! and no limit. One that takes orders has a second thread, for all requests that only read. Everything that a client can make large, many or slow is bounded here; what it is told then
 //! is a [`Problem`]. Must not know what the routes answer.
 
 mod addresses;
@@ -13,6 +13,7 @@ mod origin;
 mod params;
 mod problem;
 mod proxy;
+mod queries;
 mod refusals;
 mod request;
 mod stalled;
@@ -33,19 +34,21 @@ pub use traffic::Traffic;
 use crate::config::{Limits, Network};
 use axum::Router;
 use connection::Shared;
+use queries::QueryThread;
 use std::io;
 use std::net::{IpAddr, SocketAddr, TcpListener};
 use std::os::fd::AsRawFd;
 use std::sync::Arc;
 use std::thread::JoinHandle;
 use std::time::Duration;
+use tokio::runtime::{Handle, Runtime};
 use tokio::sync::watch;
 
 /// Bytes of a request's body at most.
 pub const BODY_BYTES_MAX: usize = 64 << 10;
 /// Connections that wait to be accepted: thousands may come at once after a restart.
 const QUEUE: libc::c_int = 4_096;
-/// Threads of a listener that read files. Each has a stack of 2 MiB, and tokio's default is 512 threads.
+/// Threads of a runtime that read files. Each has a stack of 2 MiB, and tokio's default is 512 threads.
 const READERS_MAX: usize = 8;
 /// Open connections get so long to end when the program does.
 const GRACE: Duration = Duration::from_secs(1);
@@ -82,6 +85,7 @@ pub struct Listener {
     capacity: Capacity,
     tls: Option<watch::Receiver<Tls>>,
     traffic: Arc<Traffic>,
+    has_query_thread: bool,
 }
 
 impl Listener {
@@ -93,7 +97,13 @@ impl Listener {
         unsafe { libc::listen(socket.as_raw_fd(), QUEUE) };
         socket.set_nonblocking(true)?;
         let capacity = Capacity::new(access.limits.connections_max, false);
-        Ok(Listener { name, socket, access, capacity, tls: None, traffic: Arc::default() })
+        let traffic = Arc::default();
+        Ok(Listener { name, socket, access, capacity, tls: None, traffic, has_query_thread: false })
+    }
+
+    /// Answers all requests that only read on a second thread, so that they delay no order.
+    pub fn with_query_thread(self) -> Listener {
+        Listener { has_query_thread: true, ..self }
     }
 
     /// Takes connections with TLS only. Each new connection gets the certificate that `tls` has then.
@@ -128,25 +138,29 @@ impl Listener {
         self.socket.local_addr()
     }
 
-    /// Starts its thread. `routes` is called there, inside the runtime, so that it can start tasks. It ends
+    /// Starts its thread. `routes` is called inside the runtime that answers queries, so that it can start tasks. It ends
     /// when `stop` becomes true, connections a moment later.
     pub fn start(
         self,
         stop: watch::Receiver<bool>,
         routes: impl FnOnce() -> Router + Send + 'static,
     ) -> io::Result<JoinHandle<()>> {
-        let runtime = tokio::runtime::Builder::new_current_thread()
-            .max_blocking_threads(READERS_MAX)
-            .enable_all()
-            .build()?;
+        let start = || QueryThread::start(format!("{}-queries", self.name), runtime()?);
+        let queries = self.has_query_thread.then(start).transpose()?;
+        let runtime = runtime()?;
         std::thread::Builder::new().name(self.name.into()).spawn(move || {
-            runtime.block_on(self.serve(stop, routes));
+            let queries = queries.as_ref().map(QueryThread::runtime);
+            let router = {
+                let _inside = queries.unwrap_or(runtime.handle()).enter();
+                routes()
+            };
+            runtime.block_on(self.serve(stop, router, queries.cloned()));
             runtime.shutdown_timeout(Duration::ZERO);
         })
     }
 
-    async fn serve(self, mut stop: watch::Receiver<bool>, routes: impl FnOnce() -> Router) {
-        let shared = Arc::new(Shared::new(&self, routes(), stop.clone()));
+    async fn serve(self, mut stop: watch::Receiver<bool>, router: Router, queries: Option<Handle>) {
+        let shared = Arc::new(Shared::new(&self, router, queries, stop.clone()));
         let listener = match tokio::net::TcpListener::from_std(self.socket) {
             Ok(listener) => listener,
             Err(error) => return tracing::error!("listener {}: {error}", self.name),
@@ -168,4 +182,11 @@ impl Listener {
         drop(listener);
         let _ = tokio::time::timeout(GRACE, shared.all_ended()).await;
     }
+}
+
+fn runtime() -> io::Result<Runtime> {
+    tokio::runtime::Builder::new_current_thread()
+        .max_blocking_threads(READERS_MAX)
+        .enable_all()
+        .build()
 }

@@ -3,7 +3,7 @@
 use super::addresses::Allowance;
 use super::connection::{Peer, Shared};
 use super::refusals::Line;
-use super::{Problem, origin, proxy, upload};
+use super::{Problem, origin, proxy, queries, upload};
 use axum::body::Body;
 use axum::http::{HeaderName, HeaderValue, Method, Request, StatusCode, Uri, header};
 use axum::response::{IntoResponse, Redirect, Response};
@@ -66,19 +66,29 @@ async fn route(shared: &Shared, client: Peer, request: Request<Body>) -> Result<
     }
     let _charge = shared.budget.charge(address, upload::size(&body)?)?;
     let body = upload::read(body).await?;
-    let only_reads = head.method == Method::GET;
+    let (is_query, is_get) = (head.method.is_safe(), head.method == Method::GET);
     head.extensions.insert(client.clone());
     let call = shared.router.call(Request::from_parts(head, Body::from(body)));
-    let Ok(Ok(response)) = tokio::time::timeout(ANSWER_TIME, call).await else {
-        let detail = "the server has not found the answer within 30 s";
-        return Err(Problem::new(StatusCode::GATEWAY_TIMEOUT, "too_slow", detail));
+    let budget = shared.budget.clone();
+    let answer = async move {
+        let Ok(response) = call.await;
+        // What was done must be told, whatever the size of the answer.
+        if !is_get {
+            return Ok(response);
+        }
+        let (head, body) = response.into_parts();
+        Ok(Response::from_parts(head, budget.hold(address, body)?))
     };
-    // What was done must be told, whatever the size of the answer.
-    if !only_reads {
-        return Ok(response);
-    }
-    let (head, body) = response.into_parts();
-    Ok(Response::from_parts(head, shared.budget.hold(address, body)?))
+    let answered = async {
+        match shared.queries.as_ref().filter(|_| is_query) {
+            Some(runtime) => queries::run_on(runtime, answer).await,
+            None => Some(answer.await),
+        }
+    };
+    tokio::time::timeout(ANSWER_TIME, answered).await.ok().flatten().unwrap_or_else(|| {
+        let detail = "the server has not found the answer within 30 s";
+        Err(Problem::new(StatusCode::GATEWAY_TIMEOUT, "too_slow", detail))
+    })
 }
 
 fn too_many(allowance: &Allowance, wait: u64) -> Response {

@@ -3,6 +3,7 @@
 use super::Trading;
 use super::desk::{Ask, Desk};
 use super::keys::Caller;
+use super::long_answer::long_answer;
 use super::place::PATIENCE;
 use super::refusals::{ORDER_DONE, OUTCOME_UNKNOWN, Refusal};
 use crate::config::Role;
@@ -10,8 +11,10 @@ use crate::live::records::Records;
 use crate::live::records::accounts::*;
 use crate::web::http::Problem;
 use axum::http::StatusCode;
+use axum::response::Response;
 use rialto_base::types::*;
 use rialto_client::broker::OrderFilter;
+use serde::Serialize;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use tokio::sync::oneshot;
@@ -19,13 +22,35 @@ use tokio::time::{Instant, timeout_at};
 
 /// Cancels of one request at most, when each time a change of the order comes first.
 const TRIES_MAX: usize = 8;
+/// Orders of a mass cancel that are looked up before other requests get a turn.
+const ORDERS_PER_TURN: usize = 256;
 
 /// What became of a cancel of all orders.
 pub struct Canceled {
-    /// Ids of the orders that it ended.
+    day: DayCode,
+    ended: BTreeSet<OrderKey>,
+    of_others: Vec<OrderKey>,
+}
+
+/// The same as ids.
+pub struct CanceledIds {
+    /// The orders that it ended.
     pub ended: Vec<String>,
-    /// Ids of the open orders that other programs entered.
+    /// The open orders that other programs entered.
     pub of_others: Vec<String>,
+}
+
+impl Canceled {
+    /// The answer, in the `form` of an API.
+    pub async fn answer<T: Serialize + 'static>(self, form: fn(CanceledIds) -> T) -> Response {
+        let Canceled { day, ended, of_others } = self;
+        let id = move |key| OrderId { day, key }.to_string();
+        long_answer(move || {
+            let ended = ended.into_iter().map(id).collect();
+            form(CanceledIds { ended, of_others: of_others.into_iter().map(id).collect() })
+        })
+        .await
+    }
 }
 
 impl Trading {
@@ -126,29 +151,38 @@ impl Trading {
             let problem = Problem::new(StatusCode::SERVICE_UNAVAILABLE, OUTCOME_UNKNOWN, detail);
             return Err(problem.into());
         };
-        let (tried, of_others, names) = self.read(|records| {
+        let (day, session, of_others) = self.read(|records| {
             let accounts = &records.accounts;
             let slot = accounts.session_slot(desk.user).unwrap_or_default();
-            let order =
-                |urn: &Urn| accounts.order(caller.account, OrderKey { session: slot, urn: *urn });
             let open = accounts.account(caller.account).into_iter().flat_map(Account::open_orders);
             let of_others = open.filter(|order| {
                 order.key.session != slot && filter.admits(order.terms.symbol, order.terms.side)
             });
-            let of_others: Vec<OrderKey> = of_others.map(|order| order.key).collect();
-            (
-                tried.iter().filter_map(order).copied().collect::<Vec<Order>>(),
-                of_others,
-                self.names(records),
-            )
+            (accounts.day(), slot, of_others.map(|order| order.key).collect())
         })?;
         let (mut ended, mut open) = (BTreeSet::new(), 0);
-        for mut order in tried {
-            if order.status == Status::Replaced {
-                order = self.cancel_order(caller, order).await?;
+        for urns in tried.chunks(ORDERS_PER_TURN) {
+            let orders = self.read(|records| {
+                let accounts = &records.accounts;
+                let order = |&urn| accounts.order(caller.account, OrderKey { session, urn });
+                let orders = urns.iter().filter_map(order).copied();
+                (accounts.day() == day).then(|| orders.collect::<Vec<Order>>())
+            })?;
+            let Some(orders) = orders else {
+                let detail = "outcome unknown: another trading day has begun. Ask for your open orders, or send the same \
+                              request again";
+                let problem =
+                    Problem::new(StatusCode::SERVICE_UNAVAILABLE, OUTCOME_UNKNOWN, detail);
+                return Err(problem.into());
+            };
+            for mut order in orders {
+                if order.status == Status::Replaced {
+                    order = self.cancel_order(caller, order).await?;
+                }
+                open += usize::from(order.is_open());
+                ended.extend((order.status == Status::Canceled).then_some(order.key));
             }
-            open += usize::from(order.is_open());
-            ended.extend((order.status == Status::Canceled).then_some(order.key));
+            tokio::task::yield_now().await;
         }
         if open > 0 {
             let detail = format!(
@@ -157,10 +191,6 @@ impl Trading {
             );
             return Err(self.not_canceled(&detail));
         }
-        let id = |key| names.id(key);
-        Ok(Canceled {
-            ended: ended.into_iter().map(id).collect(),
-            of_others: of_others.into_iter().map(id).collect(),
-        })
+        Ok(Canceled { day, ended, of_others })
     }
 }

@@ -25,6 +25,7 @@ mod keys;
 mod kinds;
 mod lasting;
 mod lists;
+mod long_answer;
 mod order_lists;
 mod orders;
 mod past_ids;

@@ -9,6 +9,7 @@ use super::requests::{ChangeRequest, NewOrderRequest, side, symbol};
 use crate::web::http::{Params, Problem};
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
+use axum::response::Response;
 use axum::{Extension, Json};
 use rialto_client::broker::OrderFilter;
 use serde::{Deserialize, Serialize};
@@ -129,7 +130,7 @@ async fn cancel_all(
     Extension(caller): Extension<Caller>,
     Params(params): Params<CancelParams>,
     _: OptionalBody<Nothing>,
-) -> Result<Json<CanceledOrders>, Refusal> {
+) -> Result<Response, Refusal> {
     if let Some(name) = &params.symbol
         && trading.read(|records| records.market.locate(name))?.is_none()
     {
@@ -142,5 +143,7 @@ async fn cancel_all(
     let side = params.side.as_deref().map(side).transpose()?;
     let canceled =
         trading.cancel_orders(&caller, OrderFilter { account: None, symbol, side }).await?;
-    Ok(Json(CanceledOrders { canceled: canceled.ended, still_open: canceled.of_others }))
+    Ok(canceled
+        .answer(|ids| CanceledOrders { canceled: ids.ended, still_open: ids.of_others })
+        .await)
 }

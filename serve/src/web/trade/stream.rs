@@ -5,7 +5,7 @@
 
 use super::Trading;
 use super::access::too_many;
-use super::answers::{ExecutionAnswer, OrderAnswer};
+use super::answers::{ExecutionAnswer, Names, OrderAnswer};
 use super::keys::{Caller, Credentials, revoked, timestamp_text};
 use crate::config::Role;
 use crate::live::records::Records;
@@ -25,6 +25,8 @@ use tokio::task::AbortHandle;
 const FIRST_EXECUTIONS: usize = 50;
 /// Entries of a message at most.
 const ENTRIES_MAX: usize = 1_000;
+/// Entries that are written before other clients get a turn.
+const ENTRIES_PER_TURN: usize = 100;
 const CHANNELS: [&str; 2] = ["orders", "executions"];
 
 /// Private streams of a listener.
@@ -121,10 +123,7 @@ impl Client {
             account: caller.account,
             known,
         };
-        let task = match channel {
-            0 => tokio::spawn(teller.run(Teller::orders)),
-            _ => tokio::spawn(teller.run(Teller::executions)),
-        };
+        let task = tokio::spawn(teller.run(channel));
         let old = self.tasks[channel].replace(task.abort_handle());
         old.inspect(AbortHandle::abort);
         Ok(())
@@ -144,11 +143,14 @@ struct Teller {
 type News<T> = (Option<bool>, Vec<T>);
 
 impl Teller {
-    async fn run(mut self, tell: fn(&mut Teller)) {
+    async fn run(mut self, channel: usize) {
         let mut news = self.trading.live.news();
         loop {
             news.borrow_and_update();
-            tell(&mut self);
+            match channel {
+                0 => self.orders().await,
+                _ => self.executions().await,
+            }
             if news.changed().await.is_err() {
                 return;
             }
@@ -176,17 +178,17 @@ impl Teller {
         Some((day, seq, news))
     }
 
-    fn orders(&mut self) {
+    async fn orders(&mut self) {
         let news = self.read(|account, known| {
             match known.and_then(|seq| account.changed_after(seq).ok()) {
                 Some(changed) => (None, changed),
                 None => (Some(false), account.open_orders().copied().collect::<Vec<Order>>()),
             }
         });
-        self.send("orders", news, OrderAnswer::new);
+        self.send("orders", news, OrderAnswer::new).await;
     }
 
-    fn executions(&mut self) {
+    async fn executions(&mut self) {
         let newest = Filter {
             locate: None,
             start: Nanos(0),
@@ -213,14 +215,14 @@ impl Teller {
                 }
             }
         });
-        self.send("executions", news, ExecutionAnswer::new);
+        self.send("executions", news, ExecutionAnswer::new).await;
     }
 
-    fn send<T, A: Serialize>(
+    async fn send<T, A: Serialize>(
         &self,
         channel: &str,
         news: Option<(Arc<str>, Seq, News<T>)>,
-        answer: fn(&super::answers::Names<'_>, &T) -> A,
+        answer: fn(&Names<'_>, &T) -> A,
     ) {
         let Some((day, Seq(seq), (first, entries))) = news else { return };
         if entries.is_empty() && first.is_none() {
@@ -233,17 +235,23 @@ impl Teller {
         let mut rest = entries.as_slice();
         loop {
             let (now, later) = rest.split_at(rest.len().min(ENTRIES_MAX));
-            let answers: Vec<A> = now.iter().map(|entry| answer(&names, entry)).collect();
             let kind = if first.is_some() { "snapshot" } else { channel };
             // Who has only a part and comes back with its number must hear everything again.
             let seq = if later.is_empty() { seq } else { 0 };
-            let mut message = json!({
-                "type": kind, "channel": channel, "day": &*day, "seq": seq, channel: answers,
-            });
-            if first == Some(true) {
-                message["more"] = true.into();
+            let more = if first == Some(true) { r#""more":true,"# } else { "" };
+            let mut message = format!(
+                r#"{{"type":"{kind}","channel":"{channel}","day":"{day}","seq":{seq},{more}"{channel}":["#
+            );
+            for (index, entry) in now.iter().enumerate() {
+                if index > 0 {
+                    message.push(',');
+                }
+                message += &serde_json::to_string(&answer(&names, entry)).expect("plain data");
+                if (index + 1) % ENTRIES_PER_TURN == 0 {
+                    tokio::task::yield_now().await;
+                }
             }
-            self.outbox.keep(message.to_string().into());
+            self.outbox.keep((message + "]}").into());
             (first, rest) = (None, later);
             if rest.is_empty() {
                 return;

@@ -13,8 +13,10 @@ use super::words::is_asset;
 use crate::config::Role;
 use crate::live::records::companies::Company;
 use crate::web::http::{Params, Problem};
+use crate::web::trade::long_answer::long_answer;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
+use axum::response::Response;
 use axum::{Extension, Json};
 use futures_util::future::join_all;
 use rialto_base::types::parse_decimal;
@@ -128,7 +130,7 @@ pub async fn close_all(
     Extension(caller): Extension<Caller>,
     Params(CloseAll { cancel_orders }): Params<CloseAll>,
     _: OptionalBody<Nothing>,
-) -> Result<(StatusCode, Json<Value>), Refusal> {
+) -> Result<(StatusCode, Response), Refusal> {
     caller.needs(Role::Trade)?;
     match cancel_orders.as_deref() {
         None | Some("false" | "False") => {}
@@ -138,7 +140,12 @@ pub async fn close_all(
         Some(_) => return Err(Problem::bad_request("cancel_orders must be true or false").into()),
     }
     let all = trading.held(&caller, |_| true)?;
+    let turn = tokio::sync::Mutex::new(());
     let rows = all.iter().map(async |held| {
+        // One sale begins in each turn of the thread, so other requests come in between.
+        let turn = turn.lock().await;
+        tokio::task::yield_now().await;
+        drop(turn);
         let Held { symbol, shares, free } = held;
         match trading.sell(&caller, symbol, *shares).await {
             Ok(order) => {
@@ -162,7 +169,8 @@ pub async fn close_all(
             }
         }
     });
-    Ok((StatusCode::MULTI_STATUS, Json(join_all(rows).await.into())))
+    let rows = join_all(rows).await;
+    Ok((StatusCode::MULTI_STATUS, long_answer(|| rows).await))
 }
 
 #[cfg(test)]

@@ -13,6 +13,7 @@ use crate::live::records::accounts::Status;
 use crate::web::http::{Params, Problem};
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
+use axum::response::Response;
 use axum::{Extension, Json};
 use rialto_client::broker::OrderFilter;
 use serde::Deserialize;
@@ -184,7 +185,7 @@ pub async fn cancel_all(
     Extension(caller): Extension<Caller>,
     Params(params): Params<OfOrders>,
     _: OptionalBody<Nothing>,
-) -> Result<(StatusCode, Json<Value>), Refusal> {
+) -> Result<(StatusCode, Response), Refusal> {
     let symbol = |name: &str| {
         let found = trading
             .read(|records| Some(records.market.symbol(locate(records, name)?)?.spec.symbol))?;
@@ -195,8 +196,11 @@ pub async fn cancel_all(
     let side = params.side.as_deref().map(side).transpose()?;
     let canceled =
         trading.cancel_orders(&caller, OrderFilter { account: None, symbol, side }).await?;
-    let ended = canceled.ended.iter().map(|id| json!({ "id": id, "status": 200 }));
-    let body = json!({ "message": "another program entered this order: cancel it there" });
-    let open = canceled.of_others.iter().map(|id| json!({ "id": id, "status": 409, "body": body }));
-    Ok((StatusCode::MULTI_STATUS, Json(ended.chain(open).collect())))
+    let answer = canceled.answer(|ids| {
+        let ended = ids.ended.iter().map(|id| json!({ "id": id, "status": 200 }));
+        let body = json!({ "message": "another program entered this order: cancel it there" });
+        let open = ids.of_others.iter().map(|id| json!({ "id": id, "status": 409, "body": body }));
+        ended.chain(open).collect::<Value>()
+    });
+    Ok((StatusCode::MULTI_STATUS, answer.await))
 }

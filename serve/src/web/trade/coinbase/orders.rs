@@ -13,6 +13,7 @@ use super::words::STP;
 use crate::live::records::accounts::{Status, Terms};
 use crate::web::http::{Params, Problem};
 use axum::extract::{Path, State};
+use axum::response::Response;
 use axum::{Extension, Json};
 use rialto_base::types::*;
 use rialto_client::broker::OrderFilter;
@@ -245,7 +246,7 @@ pub async fn cancel_all(
     Extension(caller): Extension<Caller>,
     Params(params): Params<OfOrders>,
     OptionalBody(body): OptionalBody<OfOrders>,
-) -> Answer {
+) -> Result<Response, Refusal> {
     if params.side.as_ref().zip(body.side.as_ref()).is_some_and(|(one, two)| one != two) {
         return Err(Problem::bad_request("side behind the ? is not that of the body").into());
     }
@@ -253,5 +254,5 @@ pub async fn cancel_all(
     let [one, two] =
         [params.product_id, body.product_id].map(|product_id| OfProduct { product_id });
     let filter = OrderFilter { account: None, symbol: one.symbol(&two, &trading)?, side };
-    Ok(Json(trading.cancel_orders(&caller, filter).await?.ended.into()))
+    Ok(trading.cancel_orders(&caller, filter).await?.answer(|ids| ids.ended).await)
 }

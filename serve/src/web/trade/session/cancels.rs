@@ -61,6 +61,8 @@ impl<P: Port> Session<P> {
             _ => None,
         };
         let mut urns: Vec<Urn> = state.under_way.values().filter_map(sent).collect();
+        // Handlers wait for this lock. Only this thread takes orders out of the table.
+        drop(state);
         let in_records = |records: &Records| {
             let accounts = &records.accounts;
             let slot = accounts.session_slot(self.desk.user);
