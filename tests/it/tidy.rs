@@ -367,6 +367,7 @@ const SERVE: &[(&str, &[&str])] = &[
     ("gate", &[]),
     ("guesses", &["pace"]),
     ("notes", &[]),
+    ("upstream", &[]),
     ("config", &["records::ratios", "remote::SYSTEM_AUTHORITIES", "remote::is_this_host"]),
     ("host", &[]),
     ("home", &[]),
@@ -407,6 +408,7 @@ const SERVE: &[(&str, &[&str])] = &[
             "notes",
             "pace",
             "saved",
+            "upstream",
         ],
     ),
     (
@@ -460,6 +462,7 @@ const SERVE: &[(&str, &[&str])] = &[
             "notes",
             "pace",
             "records",
+            "upstream",
             "values",
             // Private channels use the WebSocket of the public ones, and answers name a side with the same words.
             "market::stream",

@@ -126,6 +126,20 @@ def test_a_mass_status_lists_what_a_mass_cancel_ends(node):
     assert fix.ask("q", "all", {530: "7", 54: "2"})[533] == "3"
 
 
+def test_a_long_mass_status_is_whole_and_comes_before_the_answer_to_the_next_request(node):
+    node.config["gateway"]["wait_max_ms"] = 60_000  # no order is late on a busy host
+    fix, _ = start(node)
+    for n in range(250):
+        fix.request("D", f"{n}", order("B", 1, 900))
+    fix.send({35: "AF", 584: "list", 585: 7})
+    fix.request("F", "cancel", {41: "249"})
+    fix.settle()
+    assert {fix.answers[f"{n}"].get(58) for n in range(250)} == {None}
+    *listed, canceled = [it for it in fix.received.values() if it.get(584) or it.get(11) == "cancel"]
+    assert sorted(int(it[11]) for it in listed) == list(range(250)) and canceled[150] == "4"
+    assert [(it[911], it[912]) for it in listed] == 249 * [("250", "N")] + [("250", "Y")]
+
+
 def test_cancel_on_disconnect_acts_when_the_client_goes_and_not_when_the_gateway_does(node):
     for table in node.config["serve"]["login"][:2]:
         table["cancel_on_disconnect"] = True
@@ -350,7 +364,7 @@ def test_tls_passwords_addresses_and_the_rate(node):
     node.config["serve"] |= {"tls_certificate": "tls.crt", "tls_key": "tls.key"}
     for session in node.config["session"]:
         session |= {"rate": 50, "burst": 10}
-    node.config["gateway"]["wait_max_ms"] = 0  # so there is no allowance, to which the gateways would keep
+    node.config["gateway"]["wait_max_ms"] = 0  # the gateways keep to the rate also without an allowance
     node.start()
     node.services.start(*ONLY)
     fix, soup = Fix(version="FIX.4.2"), Soup()
@@ -367,7 +381,6 @@ def test_tls_passwords_addresses_and_the_rate(node):
     node.services.process.expect("127.0.0.9")
     assert gateways.PASSWORD not in node.services.process.output()
 
-    # Above twice the rate the exchange drops datagrams. The gateway must send those again, in order.
     for n in range(150):
         fix.request("D", f"{n}", order("B", 1, 100))
         soup.enter("B", 1, 100)

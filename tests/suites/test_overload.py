@@ -9,10 +9,11 @@ import signal
 import struct
 import time
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
 
 import pytest
 from harness import REPOSITORY, Api, Venue, Witnesses, config, gateways, until
-from harness.gateways import Fix, Soup, order
+from harness.gateways import TIMEOUT_SECONDS, Fix, Soup, order
 from harness.process import is_stopped
 
 OVERLOADED = (0x0028).to_bytes(2)
@@ -145,22 +146,95 @@ def test_the_gateways_pace_a_burst_far_above_the_sessions_rate_and_lose_no_cance
         assert counted(node, "floods") == 0, "no datagram was dropped and repeated"
 
 
-@pytest.mark.parametrize("cancel", ["one", "all", "none"])
-def test_orders_that_wait_for_the_rate_over_http_let_cancels_pass_and_end_when_they_are_old(cancel):
+@contextmanager
+def slow_sessions(wait_max_ms):
+    """A node whose gateways' sessions may send 10 messages a second, and cancel on disconnect."""
     settings = gateways.settings()
-    settings["gateway"]["wait_max_ms"] = 1_000 if cancel == "none" else 20_000
+    settings["gateway"]["wait_max_ms"] = wait_max_ms
+    for session in settings["session"]:
+        session |= {"rate": 10, "burst": 10}
+    for login in settings["serve"]["login"][:2]:
+        login["cancel_on_disconnect"] = True
+    with Venue(settings) as venue:
+        (node,) = venue.nodes
+        node.start()
+        node.services.start()
+        yield node
+
+
+# At twice the rate the exchange would need 400 s to refuse them, and over FIX they are more than the gateway reads ahead.
+RUNAWAY_ORDERS = 8_000
+
+
+@pytest.mark.parametrize(
+    ("way_out", "wait_max_ms"), [("cancel", 0), ("cancel", 1_000), ("mass cancel", 60_000), ("logout", 60_000)]
+)
+def test_no_way_out_of_fix_waits_behind_orders_that_are_refused(way_out, wait_max_ms):
+    with slow_sessions(wait_max_ms) as node, ThreadPoolExecutor(1) as pool:
+        fix = Fix().log_in()
+        assert fix.ask("D", "quote", order("B", 1, 900))[150] == "0"
+        last = {"cancel": {35: "F", 11: "out", 41: "quote"}, "mass cancel": {35: "q", 11: "out", 530: 7}}
+        messages = [{35: "D", 11: n, **order("B", 1, 800, tif="3")} for n in range(RUNAWAY_ORDERS)]
+        messages.append(last.get(way_out, {35: "5"}))
+        with fix.socket.dup() as writer:
+            writer.settimeout(TIMEOUT_SECONDS)
+            written = pool.submit(writer.sendall, b"".join(map(fix.encode, messages)))
+            fix.wait("every answer", lambda: str(RUNAWAY_ORDERS - 1) in fix.answers)
+            written.result()
+        until("the quote is canceled", lambda: node.status()["open_orders"] == 0)
+        answers = [fix.answers[str(n)] for n in range(RUNAWAY_ORDERS)]
+        refused = [answer[58] for answer in answers if answer[150] == "8"]
+        assert set(refused) == {"too many messages per second; slow down"}
+        accepted = [report for report in gateways.logged(node.days()[-1])[1] if report["kind"] == "Accepted"]
+        assert len(accepted) == 1 + RUNAWAY_ORDERS - len(refused)
+
+
+@pytest.mark.parametrize(
+    ("way_out", "wait_max_ms"), [("cancel", 0), ("cancel", 60_000), ("close", 60_000), ("none", 4_000)]
+)
+def test_a_soup_client_whose_orders_cannot_be_refused_in_time_is_disconnected_after_its_cancels(way_out, wait_max_ms):
+    with slow_sessions(wait_max_ms) as node:
+        soup = Soup().log_in()
+        quote = soup.enter("B", 1, 900)
+        soup.settle()
+        until("the quote is counted", lambda: node.status()["open_orders"] == 1)
+        packets = []
+        soup.write = packets.append  # in one write, so that no pause of this test comes before the cancels
+        urns = [soup.enter("B", 1, 800, tif="3") for _ in range(RUNAWAY_ORDERS)]
+        if way_out == "cancel":
+            for urn in *urns[100:], quote:
+                soup.cancel(urn)
+        del soup.write
+        soup.write(b"".join(packets))
+        if way_out == "close":
+            soup.close()
+        else:
+            assert "too many messages per second" in soup.is_closed()
+            assert {report[13:15] for report in soup.reports if report[:1] == b"J"} == {b"\0\x29"}
+            entered = [report for report in gateways.logged(node.days()[-1])[2] if report["kind"] == "Accepted"]
+            assert len(entered) == soup.kinds().count("A"), "an order without an answer was not entered"
+        if way_out == "cancel":
+            assert soup.reports[-1][:1] + soup.reports[-1][9:13] == b"C" + quote.to_bytes(4)
+        until("the quote is canceled", lambda: node.status()["open_orders"] == 0)
+
+
+@pytest.mark.parametrize("cancel", ["one", "all", "of another account", "none"])
+def test_orders_that_wait_for_the_rate_over_http_end_at_a_cancel_of_their_account_or_when_they_are_late(cancel):
+    settings = gateways.settings()
+    settings["gateway"]["wait_max_ms"] = 1_000 if cancel == "none" else 60_000
     for session in settings["session"]:
         session |= {"rate": 10, "burst": 5}
+    settings["account"].append(settings["account"][0] | {"name": "B002"})
     logins = settings["serve"]
-    config.trading(settings, {"k": "B001"})
+    config.trading(settings, {"k": "B001", "other": "B002"})
     settings["serve"] |= logins | {"firm": [{"user": "BRVO01"}]}
     with Venue(settings) as venue, ThreadPoolExecutor(40) as pool:
         (node,) = venue.nodes
         node.start()
         node.services.start()
 
-        def client():
-            return Api(node.services.url("trading"), "k")
+        def client(key="k"):
+            return Api(node.services.url("trading"), key)
 
         def enter(name):
             """Its last answer. A request whose outcome is not known yet is repeated."""
@@ -170,19 +244,22 @@ def test_orders_that_wait_for_the_rate_over_http_let_cancels_pass_and_end_when_t
             return answer
 
         body = {"symbol": "ALPH", "side": "buy", "shares": 1, "price": "1.00", "client_order_id": "resting"}
-        status, resting = client().insist("POST", "/v1/orders", body)
+        owner = "other" if cancel == "of another account" else "k"
+        status, resting = client(owner).insist("POST", "/v1/orders", body)
         assert status == 201
         waiting = [pool.submit(enter, f"waits{number}") for number in range(40)]
         until("the burst is spent", lambda: sum(answer.done() for answer in waiting) >= 8)
-        if cancel == "one":
-            assert client().insist("DELETE", f"/v1/orders/{resting['id']}")[0] == 200
+        if cancel != "none":
+            path = "/v1/orders" if cancel == "all" else f"/v1/orders/{resting['id']}"
+            assert client(owner).insist("DELETE", path)[0] == 200
+        if owner == "other":
             assert sum(not answer.done() for answer in waiting) >= 10, "it has not waited for them"
-        elif cancel == "all":
-            assert client().insist("DELETE", "/v1/orders")[0] == 200
 
         answers = [answer.result() for answer in waiting]
-        unplaced = sum("not_placed" in json.dumps(answer) for answer in answers)
-        assert unplaced == 0 if cancel == "one" else unplaced >= 10
+        refused = [json.dumps(answer) for answer in answers if "not_placed" in json.dumps(answer)]
+        unplaced = len(refused)
+        assert unplaced == 0 if owner == "other" else unplaced >= 10
+        assert all("too many messages per second" in answer for answer in refused)
         placed = sum(status in (200, 201) for status, _ in answers)
         known = [client().insist("GET", f"/v1/orders/client:waits{number}") for number in range(40)]
         assert sum(status == 404 for status, _ in known) == unplaced

@@ -3,6 +3,7 @@
 //! Consumes W and the time; decides whether an order is taken, when a message may leave, and whether an order is too old. A token is
 //! taken when a message first leaves. So messages that had to wait do not leave faster than the venue allows. Must not know ports.
 
+use super::gateways::is_higher;
 use rialto_base::bucket::Bucket;
 use rialto_base::types::Nanos;
 use rialto_base::wire::session::{self, late_letter};
@@ -45,11 +46,32 @@ pub fn is_cancel(letter: u8) -> bool {
     matches!(letter, b'X' | b'C' | b'D')
 }
 
-/// The last W, and the tokens that are left of it.
-#[derive(Debug)]
-pub(super) struct Pacer {
+/// A limit of a session.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Limit {
+    /// Its configured rate.
+    Rate,
+    /// The lower one that an overloaded venue has told.
+    Allowance,
+}
+
+/// Why a message cannot leave now.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct Excess {
+    /// What it exceeds.
+    pub limit: Limit,
+    /// It would have to wait at least so long, ns.
+    pub wait_ns: u64,
+}
+
+/// The last W, and the tokens that are left of it. A gateway plans with a [copy](crate::Session::pacer).
+#[derive(Clone, Copy, Debug)]
+pub struct Pacer {
+    /// `wait_max_ms` is 0 if the rate is only [assumed](crate::Session::assume_rate).
     told: session::Allowance,
     told_at: Nanos,
+    age_max_ns: u64,
     /// Of the allowance: an order or a replace needs one.
     orders: Bucket,
     /// Of the session's rate: a cancel takes one if there is one, and any other message needs one.
@@ -62,50 +84,73 @@ impl Pacer {
     /// With all tokens.
     pub fn new(told: session::Allowance, now: Nanos) -> Pacer {
         let full = Bucket::new(0, u64::MAX);
-        let mut pacer = Pacer { told, told_at: now, orders: full, session: full, messages: full };
-        pacer.tell(told, now);
+        let mut pacer = Pacer {
+            told,
+            told_at: now,
+            age_max_ns: 0,
+            orders: full,
+            session: full,
+            messages: full,
+        };
+        pacer.pass(now);
+        pacer.set(told);
         pacer
     }
 
-    /// Takes a new W. The tokens stay, as far as they fit.
-    pub fn tell(&mut self, told: session::Allowance, now: Nanos) {
-        self.pass(now);
-        self.told_at = now;
-        self.set(told);
+    /// What stands for W on a venue that sends none.
+    pub(super) fn assumed((rate, burst): (u32, u32)) -> session::Allowance {
+        let (session_rate, session_burst) = (rate, burst);
+        session::Allowance { epoch: 0, rate, burst, session_rate, session_burst, wait_max_ms: 0 }
+    }
+
+    /// Takes a new W, unless it is from an earlier leader. The tokens stay, as far as they fit.
+    pub(super) fn tell(&mut self, told: session::Allowance, now: Nanos) {
+        if !self.is_told() || !is_higher(self.told.epoch, told.epoch) {
+            self.pass(now);
+            self.told_at = now;
+            self.set(told);
+        }
+    }
+
+    /// Takes a new assumed rate, unless a W holds.
+    pub(super) fn assume(&mut self, rate: (u32, u32)) {
+        if !self.is_told() {
+            self.set(Pacer::assumed(rate));
+        }
+    }
+
+    fn is_told(&self) -> bool {
+        self.told.wait_max_ms > 0
     }
 
     fn set(&mut self, told: session::Allowance) {
         let at_least_1 = |value: u32| u64::from(value.max(1));
         self.told = told;
+        self.age_max_ns = self.allowance().map_or(u64::MAX, |told| told.age_max_ns());
         self.orders.set_rate(at_least_1(told.rate), at_least_1(told.burst));
         self.session.set_rate(at_least_1(told.session_rate), at_least_1(told.session_burst));
         self.messages
             .set_rate(2 * at_least_1(told.session_rate), 2 * at_least_1(told.session_burst));
     }
 
-    /// The epoch of the last W.
-    pub fn epoch(&self) -> u32 {
-        self.told.epoch
-    }
-
-    /// From now on the session has its configured rate, until the leader of `epoch` says more.
-    pub fn lift(&mut self, epoch: u32) {
-        let session::Allowance { session_rate: rate, session_burst: burst, .. } = self.told;
-        self.set(session::Allowance { epoch, rate, burst, ..self.told });
+    /// A login was accepted in `epoch`. That of another day may be lower than the last one.
+    pub(super) fn note_login(&mut self, epoch: u32) {
+        self.told.epoch = epoch;
     }
 
     /// True if the last W is too old to hold.
-    pub fn has_lapsed(&self, now: Nanos) -> bool {
-        now.since(self.told_at) > LAPSE_NS
+    pub(super) fn has_lapsed(&self, now: Nanos) -> bool {
+        self.is_told() && now.since(self.told_at) > LAPSE_NS
     }
 
-    /// Lets tokens come back until `now`.
+    /// Lets tokens come back until `now`. A limit that no W has replaced or repeated ends here.
     pub fn pass(&mut self, now: Nanos) {
         self.orders.pass(now);
         self.session.pass(now);
         self.messages.pass(now);
         if self.is_limited() && self.has_lapsed(now) {
-            self.lift(self.told.epoch);
+            let session::Allowance { session_rate: rate, session_burst: burst, .. } = self.told;
+            self.set(session::Allowance { rate, burst, ..self.told });
         }
     }
 
@@ -113,38 +158,43 @@ impl Pacer {
         self.told.rate < self.told.session_rate
     }
 
-    pub fn allowance(&self) -> Allowance {
+    /// What the venue has told; `None` for a rate that is only assumed.
+    pub fn allowance(&self) -> Option<Allowance> {
         let session::Allowance { rate, burst, wait_max_ms, .. } = self.told;
-        Allowance { rate, burst, is_limited: self.is_limited(), wait_max_ms }
+        self.is_told().then(|| Allowance {
+            rate,
+            burst,
+            is_limited: self.is_limited(),
+            wait_max_ms,
+        })
     }
 
     /// Orders that may be taken behind `unsent` messages.
-    pub fn free(&self, unsent: u64) -> u64 {
+    pub(super) fn free(&self, unsent: u64) -> u64 {
         self.orders.level().min(self.session.level()).saturating_sub(unsent)
     }
 
-    /// Orders that may leave at once, for a sender that does not ask [`Pacer::lets_go`]. It keeps a margin too.
-    pub fn orders_at_once(&self) -> u64 {
-        self.session.level().saturating_sub(self.margin())
-    }
-
-    /// The same for messages of any kind.
-    pub fn messages_at_once(&self) -> u64 {
-        self.messages.level().saturating_sub(2 * self.margin())
-    }
-
-    /// [`MARGIN_NS`] in tokens of the session's rate.
-    fn margin(&self) -> u64 {
-        let margin = (u64::from(self.told.session_rate) * MARGIN_NS).div_ceil(1_000 * MS);
-        margin.min(u64::from(self.told.session_burst) / 2)
+    /// `None` if a message with this OUCH letter is within all limits, and would leave at once.
+    pub fn excess(&self, letter: u8) -> Option<Excess> {
+        if late_letter(letter).is_some() && !self.orders.has(1) {
+            let limit = if self.is_limited() { Limit::Allowance } else { Limit::Rate };
+            return Some(Excess { limit, wait_ns: self.orders.wait_ns(1) });
+        }
+        let bucket = if is_cancel(letter) { &self.messages } else { &self.session };
+        (!self.lets_go(letter)).then(|| Excess { limit: Limit::Rate, wait_ns: bucket.wait_ns(1) })
     }
 
     /// True if a message with this letter may leave now for the first time. An order that was taken under a higher allowance does
     /// not wait for the lower one: cancels behind it would wait too.
-    pub fn lets_go(&self, letter: u8) -> bool {
+    pub(super) fn lets_go(&self, letter: u8) -> bool {
         let needs_token = !is_cancel(letter);
         self.messages.has_one_and(MARGIN_NS)
             && (!needs_token || self.session.has_one_and(MARGIN_NS))
+    }
+
+    /// The same for one that the venue is to refuse: it needs no more than a cancel does.
+    pub(super) fn lets_excess_go(&self) -> bool {
+        self.lets_go(b'X')
     }
 
     /// A message with this letter leaves for the first time.
@@ -155,7 +205,7 @@ impl Pacer {
     }
 
     /// [`Allowance::age_max_ns`] of the last W.
-    pub fn age_max_ns(&self) -> u64 {
-        self.allowance().age_max_ns()
+    pub(super) fn age_max_ns(&self) -> u64 {
+        self.age_max_ns
     }
 }

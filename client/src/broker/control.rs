@@ -92,15 +92,23 @@ impl Protocol {
         self.gives_way = true;
     }
 
-    pub(crate) fn ignore_allowance(&mut self) {
-        self.ignores_allowance = true;
+    pub(crate) fn assume_rate(&mut self, rate: (u32, u32)) {
+        self.assumed_rate = Some(rate);
+        self.pacer = self.pacer.or(self.assumed_pacer());
+        self.pacer.iter_mut().for_each(|pacer| pacer.assume(rate));
+    }
+
+    /// With all tokens.
+    pub(super) fn assumed_pacer(&self) -> Option<Pacer> {
+        self.assumed_rate.map(|rate| Pacer::new(Pacer::assumed(rate), Nanos(0)))
     }
 
     /// Forgets the binding and all messages. Keeps the session's name, the counters, and what the next login's time must exceed.
     pub(crate) fn reset(&mut self) {
         let wanted = self.name.unwrap_or(self.config.wanted);
         *self = Protocol {
-            ignores_allowance: self.ignores_allowance,
+            assumed_rate: self.assumed_rate,
+            pacer: self.assumed_pacer(),
             last_login_time: self.last_login_time,
             counters: self.counters,
             ..Protocol::new(BrokerConfig { wanted, ..self.config.clone() })
@@ -147,13 +155,19 @@ impl Protocol {
         self.window.free()
     }
 
-    pub(crate) fn free_at_once(&self) -> Option<usize> {
-        let free = self.pacer.as_ref()?.messages_at_once();
-        Some(usize::try_from(free).unwrap_or(usize::MAX))
+    pub(crate) fn pacer(&self) -> Option<Pacer> {
+        let mut pacer = self.pacer?;
+        let unsent = self.window.cursor()..self.window.next();
+        unsent.filter_map(|it| self.window.slot(it)).for_each(|slot| pacer.spend(slot.kind));
+        Some(pacer)
+    }
+
+    pub(crate) fn unsent(&self) -> usize {
+        (self.window.next() - self.window.cursor()) as usize
     }
 
     pub(crate) fn allowance(&self) -> Option<Allowance> {
-        self.pacer.as_ref().map(Pacer::allowance)
+        self.pacer.as_ref().and_then(Pacer::allowance)
     }
 
     pub(crate) fn unsettled(&self) -> usize {

@@ -20,10 +20,7 @@ impl Protocol {
     pub fn free_for_orders(&self) -> usize {
         let Some(pacer) = &self.pacer else { return self.window.free() };
         let unsent = self.window.next() - self.window.cursor();
-        let mut allowed = pacer.free(unsent);
-        if self.ignores_allowance {
-            allowed = allowed.min(pacer.orders_at_once().saturating_sub(unsent));
-        }
+        let allowed = pacer.free(unsent);
         self.window.free_for_orders().min(usize::try_from(allowed).unwrap_or(usize::MAX))
     }
 
@@ -66,7 +63,10 @@ impl Protocol {
         urn: Urn,
         write: impl FnOnce(&mut [u8]) -> usize,
     ) -> Result<Sent, Error> {
-        if late_letter(kind).is_some() && !self.ignores_allowance && self.free_for_orders() == 0 {
+        if late_letter(kind).is_some()
+            && self.free_for_orders() == 0
+            && self.window.next() >= self.excess_until
+        {
             return Err(Error::WindowFull);
         }
         let sequence = self.window.push(kind, urn, write).ok_or(Error::WindowFull)?;
@@ -88,6 +88,12 @@ impl Protocol {
         };
         self.next_urn = self.next_urn.max(u64::from(urn.unwrap_or(0)) + 1);
         Ok(sent)
+    }
+
+    /// [`Protocol::forward`] for a message beyond the rate or the allowance.
+    pub fn forward_excess(&mut self, message: &[u8]) -> Result<Sent, Error> {
+        let before = std::mem::replace(&mut self.excess_until, self.window.next() + 1);
+        self.forward(message).inspect_err(|_| self.excess_until = before)
     }
 
     /// K, or a report by name, settled everything through `through`: how long did the oldest take?

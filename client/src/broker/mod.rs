@@ -24,7 +24,7 @@ mod state;
 mod timers;
 mod window;
 
-pub use allowance::{Allowance, is_cancel};
+pub use allowance::{Allowance, Excess, Limit, Pacer, is_cancel};
 pub use config::{
     BrokerConfig, ConfigError, ConfigErrors, DEAD_TIME_MS_DEFAULT, RESEND_AFTER_NS, StartAt,
     WINDOW, WINDOW_MAX,

@@ -9,7 +9,6 @@ use std::net::SocketAddrV4;
 use super::allowance::Pacer;
 use super::config::StartAt;
 use super::event::{Gone, LoggedIn, ProtocolEvent};
-use super::gateways::is_higher;
 use super::renewal::Renewal;
 use super::reports::{EARLY_BYTES, Place};
 use super::state::{Binding, Logoff, Phase, Protocol};
@@ -111,7 +110,6 @@ impl Protocol {
             return;
         }
         match &mut self.pacer {
-            Some(pacer) if is_higher(pacer.epoch(), told.epoch) => {}
             Some(pacer) => pacer.tell(told, now),
             None => {
                 // What has left between A and W has used tokens of the venue too.
@@ -182,7 +180,8 @@ impl Protocol {
         };
         self.renewal = Some(Renewal::new(binding.dead_ns));
         self.phase = Phase::Bound(binding);
-        self.pacer.iter_mut().for_each(|pacer| pacer.lift(accepted.epoch));
+        self.pacer.iter_mut().for_each(|pacer| pacer.note_login(accepted.epoch));
+        self.excess_until = 0;
         self.failures = 0;
         self.repeats = 0;
         self.counters.logins += 1;
@@ -371,11 +370,8 @@ impl Protocol {
         }
         binding.heard(now);
         // The venue is there and has stopped telling allowances: it has another release or configuration now.
-        self.pacer.take_if(|pacer| pacer.has_lapsed(now));
-        if let Some(pacer) =
-            self.pacer.as_mut().filter(|pacer| is_higher(applied.epoch, pacer.epoch()))
-        {
-            pacer.lift(applied.epoch);
+        if self.pacer.as_ref().is_some_and(|pacer| pacer.has_lapsed(now)) {
+            self.pacer = self.assumed_rate.map(|rate| Pacer::new(Pacer::assumed(rate), now));
         }
         binding.applied_told = binding.applied_told.max(applied.next_report);
         self.reports.learn(applied.next_report, binding.keys.is_some());

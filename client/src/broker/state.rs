@@ -139,10 +139,12 @@ pub(crate) struct Protocol {
     pub(super) renewal: Option<Renewal>,
     /// The venue has refused the user or the key since the last binding. That may last for hours, so no order waits for its end.
     pub(super) locked_out: bool,
-    /// `None`: the venue tells no allowance.
+    /// `None`: the venue tells no allowance, and no rate is assumed.
     pub(super) pacer: Option<Pacer>,
-    /// No message is refused or delayed for the allowance.
-    pub(super) ignores_allowance: bool,
+    /// Rate and burst while the venue tells none.
+    pub(super) assumed_rate: Option<(u32, u32)>,
+    /// Messages below this number wait only as cancels do: the last of them is for the venue to refuse.
+    pub(super) excess_until: u64,
     pub(super) window: Window,
     pub(super) reports: Reports,
     /// Next reference; above `u32::MAX` = used up.
@@ -184,7 +186,8 @@ impl Protocol {
             renewal: None,
             locked_out: false,
             pacer: None,
-            ignores_allowance: false,
+            assumed_rate: None,
+            excess_until: 0,
             window: Window::new(config.window),
             reports: Reports::new(),
             next_urn: 1,

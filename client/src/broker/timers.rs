@@ -80,11 +80,10 @@ impl Protocol {
 
     /// True if the allowance lets the message `sequence` leave now. One that has left before needs no token.
     fn lets_go(&self, sequence: u64) -> bool {
-        let Some(pacer) = self.pacer.as_ref().filter(|_| !self.ignores_allowance) else {
-            return true;
-        };
+        let Some(pacer) = &self.pacer else { return true };
         sequence < self.window.cursor()
             || self.window.slot(sequence).is_some_and(|slot| pacer.lets_go(slot.kind))
+            || sequence < self.excess_until && pacer.lets_excess_go()
     }
 
     fn drive_login(&mut self, now: Nanos, port: &mut impl Port) {
@@ -358,8 +357,7 @@ impl Protocol {
         let Range { start: first, end: most } = numbers;
         let gateway = self.address();
         let Phase::Bound(binding) = &mut self.phase else { return first };
-        let (window, pacer, is_paced) =
-            (&mut self.window, &mut self.pacer, !self.ignores_allowance);
+        let (window, pacer, excess_until) = (&mut self.window, &mut self.pacer, &self.excess_until);
         let mut end = first;
         port.send(gateway, |out| {
             let mut packet = PacketBuilder::new(&mut *out, binding.token, first);
@@ -369,8 +367,9 @@ impl Protocol {
                 }
                 let Some(slot) = window.slot(end) else { break };
                 let pacer = pacer.as_mut().filter(|_| end >= window.cursor());
-                let waits =
-                    is_paced && pacer.as_ref().is_some_and(|pacer| !pacer.lets_go(slot.kind));
+                let waits = pacer.as_ref().is_some_and(|pacer| {
+                    !(pacer.lets_go(slot.kind) || end < *excess_until && pacer.lets_excess_go())
+                });
                 if waits || !packet.push_bytes(slot.message()) {
                     break;
                 }

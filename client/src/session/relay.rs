@@ -3,7 +3,7 @@
 
 use super::{Intent, Session, Unavailable};
 use crate::Error;
-use crate::broker::Sent;
+use crate::broker::{Pacer, Sent};
 use rialto_base::types::*;
 use rialto_base::wire::ouch::Request;
 use rialto_net::Port;
@@ -44,16 +44,33 @@ impl<P: Port> Session<P> {
         self.protocol.settle(sequence, now);
     }
 
-    /// From now on no message is refused or delayed for the allowance: for a gateway that asks [`Session::free`] itself. The venue
-    /// rejects orders beyond it, and those that are too old.
-    pub fn ignore_allowance(&mut self) {
-        self.protocol.ignore_allowance();
+    /// As [`Session::forward`], for a message beyond the rate or the allowance whose client needs the venue's own refusal. It leaves at
+    /// up to twice the session's rate, as a cancel does, and so do the messages before it. The venue accepts it if it has room after all.
+    ///
+    /// # Errors
+    /// [`Error::NotReady`] without a login, [`Error::WindowFull`] only for a full window.
+    ///
+    /// # Panics
+    /// As [`Session::forward`].
+    pub fn forward_excess(&mut self, message: &[u8]) -> Result<Sent, Error> {
+        self.owned()?;
+        self.protocol.forward_excess(message)
     }
 
-    /// Messages of any kind that may leave at once after [`Session::ignore_allowance`]. The venue would drop further ones. `None`
-    /// without an allowance.
-    pub fn free_at_once(&self) -> Option<usize> {
-        self.protocol.free_at_once()
+    /// Keeps to `rate` messages a second and `burst` at once while the venue tells no allowance.
+    pub fn assume_rate(&mut self, rate: u32, burst: u32) {
+        self.protocol.assume_rate((rate, burst));
+    }
+
+    /// A copy of the tokens that are left for further messages, as of the last poll, flush or [`Session::note_time`]. With it a gateway
+    /// decides about a message before that has a number. `None` while nothing is paced. O([`Session::unsent`]).
+    pub fn pacer(&self) -> Option<Pacer> {
+        self.protocol.pacer()
+    }
+
+    /// Messages that were taken and have not left yet.
+    pub fn unsent(&self) -> usize {
+        self.protocol.unsent()
     }
 
     /// Forgets the login, all messages and [`Session::give_way`], as a restart of the program does, and sends nothing. No event

@@ -3,6 +3,7 @@
 pub mod events;
 pub mod driver;
 pub(crate) mod notes;
+pub(crate) mod upstream;
 pub mod records;
 pub mod follow;
 pub mod hours;

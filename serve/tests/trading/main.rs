@@ -273,9 +273,11 @@ fn clients_who_send_much_do_no_harm_to_others() {
 fn a_mass_cancel_has_its_turn_while_others_send_all_they_may() {
     let mut host = Host::new();
     host.stop_services();
+    host.stop_exchange();
     for session in &mut host.config.exchange.sessions {
         session.rate = 50;
     }
+    host.start_exchange();
     host.start_services();
     let (status, other) = host.insist("a2", "POST /v1/orders", &order("other", "buy", 2, "9.00"));
     assert_eq!(status, 201, "{other}");

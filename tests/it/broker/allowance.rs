@@ -140,13 +140,14 @@ fn an_order_that_has_waited_too_long_is_marked_whether_it_is_repeated_or_has_nev
 }
 
 #[test]
-fn a_limit_lapses_at_a_new_epoch_and_after_two_seconds() {
+fn a_limit_holds_until_the_next_allowance_and_for_two_seconds_at_most() {
     let is_limited = |bench: &Bench| bench.broker.allowance().map(|allowance| allowance.is_limited);
     let mut bench = told(config(), LIMITED);
     bench.fake.epoch = 2;
     bench.fake.send_applied(bench.now);
     bench.step();
-    assert_eq!(is_limited(&bench), Some(false));
+    assert_eq!(is_limited(&bench), Some(true));
+    tell(&mut bench, session::Allowance { epoch: 2, ..FREE });
     tell(&mut bench, LIMITED);
     assert_eq!(is_limited(&bench), Some(false), "that was the old leader");
 
@@ -165,13 +166,33 @@ fn a_limit_lapses_at_a_new_epoch_and_after_two_seconds() {
 }
 
 #[test]
-fn a_gateway_can_ignore_the_allowance_and_still_ask_for_it() {
+fn what_the_copy_of_the_pacer_admits_leaves_at_once_and_an_excess_at_twice_the_rate() {
     let mut bench = told(config(), FREE);
-    bench.broker.ignore_allowance();
-    assert_eq!(bench.broker.free(), 96, "it keeps a margin, as nothing will wait");
-    for _ in 0..300 {
-        bench.enter();
+    let (mut pacer, message) =
+        (bench.broker.pacer().unwrap(), ouch::Request::from(&order()).to_bytes());
+    while pacer.excess(b'O').is_none() {
+        pacer.spend(b'O');
+        bench.broker.forward(&message).unwrap();
     }
+    assert!(bench.broker.pacer().unwrap().excess(b'O').is_some(), "unsent messages count");
+    bench.broker.flush(bench.now);
+    assert_eq!((bench.broker.unsettled(), bench.broker.unsent()), (96, 0));
+    (0..200).for_each(|_| _ = bench.broker.forward_excess(&message).unwrap());
+    bench.broker.flush(bench.now);
+    assert_eq!(bench.broker.unsent(), 104);
+    assert!(matches!(bench.broker.forward(&message), Err(rialto::client::Error::WindowFull)));
+}
+
+#[test]
+fn an_assumed_rate_holds_while_the_venue_tells_none() {
+    let mut bench = Bench::bound(config());
+    bench.broker.assume_rate(1_000, 7);
+    assert_eq!((bench.broker.allowance(), fill(&mut bench)), (None, 7));
+    tell(&mut bench, FREE);
+    bench.broker.assume_rate(1_000, 9);
+    bench.run(2_100);
+    assert_eq!(bench.broker.free(), 100);
+    bench.fake.send_applied(bench.now);
     bench.step();
-    assert_eq!((bench.fake.done.len(), bench.broker.free()), (300, 0));
+    assert_eq!((bench.broker.allowance(), bench.broker.free()), (None, 9));
 }

@@ -2,6 +2,7 @@
 
 use super::SECOND;
 use super::arrivals::Arrivals;
+use super::exits::{Exits, Framing};
 use rialto_base::types::Nanos;
 use std::io::{self, ErrorKind, Read, Write};
 use std::net::{Shutdown, SocketAddr, TcpStream};
@@ -10,6 +11,8 @@ use tokio_rustls::rustls::ServerConnection;
 
 /// No more is read while so much input waits. It is more than the longest message.
 const INPUT_BYTES: usize = 16 << 10;
+/// So much more is read while a message waits for a limit, to find a cancel behind it: some 6,000 orders of FIX.
+const AHEAD_BYTES: usize = 1 << 20;
 /// How long a client may read nothing while output waits.
 const STALLED_NS: u64 = 30 * SECOND;
 /// How long the last bytes may take.
@@ -29,6 +32,9 @@ pub struct Connection {
     pub output: Vec<u8>,
     /// The client sends no more, or the connection is broken.
     pub is_closed: bool,
+    /// A message has waited for a limit, and what has come behind it is not taken yet.
+    looks_ahead: bool,
+    exits: Exits,
     may_read: bool,
     has_hung_up: bool,
     /// Since when the socket has taken nothing.
@@ -52,6 +58,8 @@ impl Connection {
             arrivals: Arrivals::default(),
             output: Vec::new(),
             is_closed: false,
+            looks_ahead: false,
+            exits: Exits::default(),
             may_read: true,
             has_hung_up: false,
             full_since: None,
@@ -72,7 +80,27 @@ impl Connection {
 
     /// True if [`Connection::receive`] would look for more.
     pub fn may_receive(&self) -> bool {
-        self.may_read && !self.is_closed && self.input.len() < INPUT_BYTES
+        let most = INPUT_BYTES + if self.looks_ahead { AHEAD_BYTES } else { 0 };
+        self.may_read && !self.is_closed && self.input.len() < most
+    }
+
+    /// How many bytes of the input come after the client's last way out; `None` if none is known. There may be one behind an input
+    /// that is full.
+    pub fn bytes_after_exit(&mut self, framing: Framing) -> Option<usize> {
+        if self.is_closed || self.has_hung_up || self.input.len() >= AHEAD_BYTES {
+            return Some(0);
+        }
+        self.looks_ahead.then(|| self.exits.search(&self.input, framing))?
+    }
+
+    /// A turn has taken all but the last `left` bytes of the input. `is_limited`: the next message waits for a limit. True if the search
+    /// for a way out begins with that.
+    pub fn keep_input(&mut self, left: usize, is_limited: bool) -> bool {
+        let taken = self.input.len() - left;
+        self.input.drain(..taken);
+        self.exits.advance(taken);
+        let has_backlog = self.looks_ahead && (left >= INPUT_BYTES || self.exits.is_ahead());
+        !std::mem::replace(&mut self.looks_ahead, is_limited || has_backlog) && is_limited
     }
 
     /// Reads once, and notes the arrival of what it leaves in the socket.

@@ -13,6 +13,7 @@ mod acceptor;
 mod arrivals;
 mod connection;
 mod days;
+mod exits;
 mod fix;
 mod orders;
 mod report;
@@ -34,11 +35,13 @@ use crate::config::{Config, Login, Protocol};
 use crate::disk::database::private_directory;
 use crate::live::hours::Hours;
 use crate::live::node::Node;
+use crate::live::upstream::Rate;
 use crate::web::http::Tls;
 use anyhow::{Context, bail};
 use connection::Connection;
 use rialto_base::bucket::Bucket;
 use rialto_base::clock::{Clock, SystemClock};
+use rialto_base::types::User;
 use rialto_base::wire::soup::{LoginRequest, NOT_AUTHORIZED, Packet, SESSION_NOT_AVAILABLE};
 use rustix::fs::{FlockOperation, flock};
 use std::collections::BTreeMap;
@@ -163,6 +166,8 @@ struct Shared {
     own_data: PathBuf,
     gateways: Vec<SocketAddrV4>,
     services_key: Option<[u8; 32]>,
+    /// Of the sessions that the configuration lists.
+    rates: Mutex<BTreeMap<User, Rate>>,
     comp_id: String,
     currency: String,
     hours: Hours,
@@ -237,6 +242,7 @@ impl Gateways {
             own_data: config.data.clone(),
             gateways: gateways.collect::<anyhow::Result<_>>()?,
             services_key: config.exchange.services_key,
+            rates: Mutex::default(),
             comp_id: config.tcp.comp_id.clone(),
             currency: config.back_office.currency.clone(),
             hours: Hours::new(&config.exchange),
@@ -265,6 +271,9 @@ impl Gateways {
     pub fn configure(&self, config: &Config) -> std::io::Result<()> {
         let (logins, mut workers) = (&config.tcp.logins, locked(&self.workers));
         let is_first = workers.is_empty();
+        let sessions = config.exchange.sessions.iter();
+        *locked(&self.shared.rates) =
+            sessions.map(|it| (it.spec.user, (it.rate, it.burst))).collect();
         // By its name, so that a login finds its saved state whatever other logins there are.
         let thread_of = |login: &Login| match login.is_drop_copy {
             true => "drop-copies",

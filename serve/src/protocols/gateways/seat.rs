@@ -3,12 +3,15 @@
 //! Decides when a client is let in, and what follows when it goes. Must not know what a message says.
 
 use super::connection::Connection;
+use super::exits::Framing;
 use super::orders::{self, Files, Orders};
 use super::reports::Reports;
 use super::spool::Spool;
-use super::uplink::{Uplink, Window};
+use super::uplink::{LOST, Uplink, Window};
 use super::venue::Venue;
-use super::{Arrival, Blame, Connected, End, Hello, Io, MS, Refusal, SECOND, Shared, fix, soup};
+use super::{
+    Arrival, Blame, Connected, End, Hello, Io, MS, Refusal, SECOND, Shared, fix, locked, soup,
+};
 use crate::config::{Login, Protocol};
 use crate::live::events::Entry;
 use crate::live::hours::next_opening;
@@ -56,6 +59,15 @@ pub struct Context<'a> {
 enum Session {
     Soup(soup::Session),
     Fix(Box<fix::Session>),
+}
+
+impl Session {
+    fn framing(&self) -> Framing {
+        match self {
+            Session::Soup(_) => soup::framing,
+            Session::Fix(_) => fix::framing,
+        }
+    }
 }
 
 struct Client {
@@ -253,21 +265,28 @@ impl Seat {
             return Err(End::client("the client has read nothing for 30 s"));
         } else if let Some(end) = self.uplink.as_ref().and_then(|uplink| uplink.end.clone()) {
             return Err(end);
+        } else if self.uplink.as_ref().is_some_and(|uplink| uplink.window.has_lost)
+            && matches!(session, Session::Fix(_))
+        {
+            return Err(End::gateway(LOST));
         }
         connection.receive(c.now);
-        if !connection.input.is_empty() {
-            self.uplink.iter_mut().for_each(Uplink::look_at_allowance);
+        if let Some((uplink, user)) = self.uplink.as_mut().zip(self.login.session) {
+            let roster = &c.venue.roster;
+            uplink
+                .begin_turn(roster.session(user).map(|slot| &roster.sessions[usize::from(slot.0)]));
         }
+        let bytes_after_exit = connection.bytes_after_exit(session.framing());
         let mut none = Window::none();
         let window = self.uplink.as_mut().map_or(&mut none, |uplink| &mut uplink.window);
-        let mut io = Io::new(connection, window, c);
+        let mut io = Io { bytes_after_exit, ..Io::new(connection, window, c) };
         let has_more = match (session, &mut self.reports) {
             (Session::Soup(session), reports) => session.turn(reports, &mut io),
             (Session::Fix(session), Reports::Fix(history)) => session.turn(history, &mut io),
             (Session::Fix(_), _) => unreachable!("a login has one protocol"),
         };
-        let left = io.input.len();
-        connection.input.drain(..connection.input.len() - left);
+        let (left, is_limited) = (io.input.len(), io.is_limited);
+        let begins_search = connection.keep_input(left, is_limited);
         self.uplink.iter_mut().for_each(Uplink::send);
         let was_full = connection.output.len() >= Io::OUTPUT_BYTES;
         // The log was read after the login, and a session that has room and nothing to do has written all its reports.
@@ -276,7 +295,10 @@ impl Seat {
             soup::write(Packet::Debug(CAUGHT_UP), &mut connection.output);
         }
         connection.send(c.now);
-        Ok(has_more? || connection.may_receive() || was_full && connection.output.is_empty())
+        Ok(has_more?
+            || begins_search
+            || connection.may_receive()
+            || was_full && connection.output.is_empty())
     }
 
     /// Always false: nothing more is to be done at once.
@@ -346,8 +368,6 @@ impl Seat {
         } else if !is_done && (uplink.window.is_idle() || uplink.end.is_some()) {
             leaving.cancels = false;
             is_done = self.log_in(true, c).is_err();
-        } else {
-            uplink.send();
         }
         if is_done {
             let Some(uplink) = self.uplink.take() else { return };
@@ -366,7 +386,8 @@ impl Seat {
         let key = c.shared.services_key.map(|key| services_key(&key, &user));
         let key = key.ok_or_else(|| anyhow::anyhow!("gateway.services_key needs a restart"))?;
         let name = c.venue.genesis.downstream_name_of(user);
-        let uplink = Uplink::new((user, name), key, &c.shared.gateways, cancels)?;
+        let rate = locked(&c.shared.rates).get(&user).copied();
+        let uplink = Uplink::new((user, name), key, &c.shared.gateways, rate, cancels)?;
         if let Some(fd) = uplink.fd() {
             c.registry.register(&mut SourceFd(&fd), Token(self.token + 1), Interest::READABLE)?;
         }

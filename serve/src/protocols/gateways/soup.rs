@@ -2,10 +2,15 @@
 //!
 //! Consumes bytes, reports and the time; produces bytes and messages for the exchange. Must not know sockets.
 
+mod overrun;
+
 use super::report::{Fill, Kind, Report, Terms};
 use super::reports::Reports;
+use super::uplink::LOST;
 use super::venue::Venue;
-use super::{End, Io, MESSAGES_PER_TURN, SECOND, own_pace};
+use super::{End, Io, MESSAGES_PER_TURN, MS, SECOND, own_pace};
+use crate::live::upstream::Decision;
+use overrun::Overrun;
 use rialto_base::bucket::Bucket;
 use rialto_base::types::*;
 use rialto_base::wire::drop_copy;
@@ -19,6 +24,12 @@ use rialto_path::gateway::write_report;
 /// The longest packet of a client, with its length.
 pub const PACKET_BYTES_MAX: usize = 256;
 const SILENCE_NS: u64 = 15 * SECOND;
+/// How long the exchange may need to refuse a client's orders, before the gateway drops the rest: see [`overrun`].
+const REFUSING_NS: u64 = 250 * MS;
+/// How long the connection then stays for a client that does not stop sending.
+const OVERRUN_NS: u64 = 5 * SECOND;
+const TOO_FAST: &str =
+    "too many messages per second: the orders that have no answer were not entered";
 
 /// The first packet of `input` and its size; `None` while it is not whole. An error says what is wrong with it.
 pub fn read(input: &[u8]) -> Result<Option<(Packet<'_>, usize)>, String> {
@@ -108,15 +119,13 @@ fn is_ouch(message: &[u8]) -> bool {
     message.len() <= FORWARD_BYTES_MAX && (is_request || is_answered(message))
 }
 
-/// True if a whole packet of `input` stops trading: a cancel, a mass cancel, or the end of order entry.
-fn has_cancel(mut input: &[u8]) -> bool {
-    while let Ok(Some((packet, size))) = read(input) {
-        if matches!(packet, Packet::Unsequenced([letter, ..]) if is_cancel(*letter)) {
-            return true;
-        }
-        input = &input[size..];
+/// See [`super::exits::Framing`]. A faulty packet ends the connection.
+pub fn framing(input: &[u8]) -> Option<(usize, bool)> {
+    match read(input) {
+        Ok(Some((Packet::Unsequenced([letter, ..]), size))) => Some((size, is_cancel(*letter))),
+        Ok(found) => found.map(|(packet, size)| (size, matches!(packet, Packet::Logout))),
+        Err(_) => Some((input.len(), true)),
     }
-    false
 }
 
 /// See the module's head.
@@ -126,6 +135,9 @@ pub struct Session {
     heard: Nanos,
     said: Nanos,
     pace: Bucket,
+    /// Since when orders have come faster than the exchange can refuse them.
+    behind_since: Option<Nanos>,
+    overrun: Option<Overrun>,
 }
 
 impl Session {
@@ -133,7 +145,14 @@ impl Session {
     pub fn begin(name: SessionName, wanted: u64, last: u64, io: &mut Io<'_>) -> Session {
         let next = if (1..=last).contains(&wanted) { wanted } else { last + 1 };
         write(Packet::LoginAccepted { session: name, sequence: next }, io.output);
-        Session { next, heard: io.now, said: io.now, pace: own_pace() }
+        Session {
+            next,
+            heard: io.now,
+            said: io.now,
+            pace: own_pace(),
+            behind_since: None,
+            overrun: None,
+        }
     }
 
     /// Sends some reports and takes some packets. True if there is more to do at once.
@@ -156,7 +175,16 @@ impl Session {
             write(Packet::EndOfSession, io.output);
             return Err(End::silent("the day has ended"));
         }
+        if io.window.has_lost && self.overrun.is_none() {
+            self.overrun = Some(Overrun::new(io.now, End::gateway(LOST), io.window.next_urn));
+        }
         let has_packets = self.take_packets(matches!(reports, Reports::Ouch(_)), io)?;
+        if let Some(overrun) = &self.overrun {
+            let is_done = framing(io.input).is_none() && io.window.is_idle() && !has_reports;
+            if is_done || io.now.since(overrun.since) > OVERRUN_NS && !io.has_exit() {
+                return Err(overrun.end.clone());
+            }
+        }
         if io.silence_ns(self.heard) > SILENCE_NS {
             return Err(End::client("the client was silent for 15 s"));
         }
@@ -172,6 +200,7 @@ impl Session {
     fn take_packets(&mut self, trades: bool, io: &mut Io<'_>) -> Result<bool, End> {
         for _ in 0..MESSAGES_PER_TURN {
             let Some((packet, size)) = read(io.input).map_err(End::client)? else {
+                self.behind_since = None;
                 return io.at_end_of_input();
             };
             self.heard = io.now;
@@ -187,19 +216,59 @@ impl Session {
                     ));
                 }
                 Packet::Unsequenced(message) => {
-                    if io.forward(message, has_cancel).is_none() {
+                    if !self.take_message(message, io) {
                         return Ok(false);
                     }
                 }
-                Packet::ClientHeartbeat | Packet::Debug(_) if !self.pace.at(io.now).has(1) => {
-                    return Ok(false);
+                Packet::ClientHeartbeat | Packet::Debug(_) => {
+                    if !self.pace.pass(io.now).take(1) {
+                        return Ok(false);
+                    }
                 }
-                Packet::ClientHeartbeat | Packet::Debug(_) => self.pace.pass(io.now).spend(1),
                 Packet::Logout => return Err(End::client("the client has logged out")),
                 _ => return Err(End::client("a client may not send such a packet now")),
             }
             io.input = &io.input[size..];
         }
         Ok(true)
+    }
+
+    /// False if it has to be offered again.
+    fn take_message(&mut self, message: &[u8], io: &mut Io<'_>) -> bool {
+        if let Some(overrun) = &mut self.overrun {
+            let Some(rest) = overrun.rest_of(message) else { return true };
+            io.is_limited = !io.window.has_room();
+            if !io.is_limited {
+                io.forward(&rest, false);
+                overrun.note_sent(&rest);
+            }
+            return !io.is_limited;
+        }
+        let is_excess = match io.decide(message[0]) {
+            None => return false,
+            Some(Decision::Wait) => {
+                self.behind_since.take_if(|_| !is_cancel(message[0]));
+                return false;
+            }
+            Some(Decision::Send) => false,
+            Some(Decision::Refuse(_)) if io.window.has_room() => true,
+            Some(Decision::Refuse(_)) => {
+                io.is_limited = true;
+                let is_late = io.now.since(*self.behind_since.get_or_insert(io.now)) > REFUSING_NS;
+                // Without an age limit the orders may wait for any time, as long as nothing more urgent waits for them.
+                if is_late && (io.has_exit() || io.window.admission.has_age_limit()) {
+                    self.overrun =
+                        Some(Overrun::new(io.now, End::client(TOO_FAST), io.window.next_urn));
+                }
+                return false;
+            }
+        };
+        io.forward(message, is_excess);
+        if let Some(urn) = Malformed::of(message).urn
+            && (1..=urn.0).contains(&io.window.next_urn)
+        {
+            io.window.next_urn = urn.0.wrapping_add(1);
+        }
+        true
     }
 }

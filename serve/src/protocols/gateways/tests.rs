@@ -140,7 +140,7 @@ fn only_a_cancel_keeps_trying_to_log_in_after_its_client_has_gone() {
     let exchange = [silent.local_addr().unwrap().to_string().parse().unwrap()];
     for cancels in [false, true] {
         let names = (User::new("ALFAFX").unwrap(), SessionName::BLANK);
-        let mut uplink = Uplink::new(names, [1; 32], &exchange, cancels).unwrap();
+        let mut uplink = Uplink::new(names, [1; 32], &exchange, None, cancels).unwrap();
         uplink.poll();
         assert_eq!(uplink.log_off(), !cancels);
     }

@@ -5,6 +5,7 @@ use super::connection::Connection;
 use super::seat::Context;
 use super::uplink::Window;
 use super::venue::Venue;
+use crate::live::upstream::Decision;
 use rialto_base::bucket::Bucket;
 use rialto_base::types::Nanos;
 use std::io;
@@ -69,6 +70,10 @@ pub struct Io<'a> {
     pub input: &'a [u8],
     /// When the input has come.
     pub arrivals: &'a Arrivals,
+    /// See [`Connection::bytes_after_exit`].
+    pub bytes_after_exit: Option<usize>,
+    /// Set by the session: the next message waits for a limit.
+    pub is_limited: bool,
     /// No more input will come.
     pub is_closed: bool,
     /// To the client.
@@ -91,6 +96,8 @@ impl<'a> Io<'a> {
             venue: c.venue,
             input,
             arrivals,
+            bytes_after_exit: None,
+            is_limited: false,
             is_closed: *is_closed,
             output,
             window,
@@ -102,20 +109,30 @@ impl<'a> Io<'a> {
         self.now.since(heard.max(self.awake_since))
     }
 
-    /// Gives the window the OUCH `message` that the input begins with. It is answered when `applied` reaches the result.
-    ///
-    /// `None`: it must wait, for room, the rate or the allowance. An order does not wait for the allowance for long, nor while the input
-    /// `has_cancel`, because the cancel would wait behind it. The exchange then rejects it, unless it has room after all.
-    pub fn forward(
-        &mut self,
-        message: &[u8],
-        has_cancel: impl FnOnce(&[u8]) -> bool,
-    ) -> Option<u64> {
-        let waited_ns = self.arrivals.waited_ns(self.input.len(), self.now);
-        let waits = !self.window.has_room()
-            || self.window.is_at_rate()
-            || self.window.holds(message, waited_ns) && !has_cancel(self.input);
-        (!waits).then(|| self.window.push(message, waited_ns))
+    /// True if the input has a cancel, a logout or the end of the connection.
+    pub fn has_exit(&self) -> bool {
+        self.bytes_after_exit.is_some_and(|after| self.input.len() > after)
+    }
+
+    fn waited_ns(&self) -> u64 {
+        self.arrivals.waited_ns(self.input.len(), self.now)
+    }
+
+    /// What becomes of the message that the input begins with, if it has this OUCH letter. Nothing is decided while a datagram is under way.
+    pub fn decide(&mut self, letter: u8) -> Option<Decision> {
+        let (waited_ns, blocks_exit) = (self.waited_ns(), self.has_exit());
+        let decision = self
+            .window
+            .has_space()
+            .then(|| self.window.admission.decide(letter, waited_ns, blocks_exit));
+        self.is_limited = decision == Some(Decision::Wait);
+        decision
+    }
+
+    /// Gives the window the OUCH `message` that the input begins with. It is answered when `applied` reaches the result. `is_excess`:
+    /// it is for the exchange to refuse.
+    pub fn forward(&mut self, message: &[u8], is_excess: bool) -> u64 {
+        self.window.push(message, self.waited_ns(), is_excess)
     }
 
     /// True while more reports may be added to the output.

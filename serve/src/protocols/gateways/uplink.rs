@@ -1,21 +1,20 @@
-//! A client's session with the exchange, for the time of one connection.
+//! How one connection uses its [`Upstream`] session.
 //!
 //! It only sends. What became of a message is read in the event log, so a report that comes over UDP does no more than wake
 //! the thread. The exchange is never asked to cancel on disconnect while the client is there, because that would act when
 //! the gateway is killed. When the client goes, the uplink logs in again, asks for it, and logs off.
 
 use super::{End, MS, SECOND, soup};
-use rialto_base::clock::{Clock, SystemClock};
+use crate::live::upstream::{self, Admission, Rate, Upstream};
+use rialto_base::clock::Clock;
 use rialto_base::types::*;
 use rialto_base::wire::mold::{HEADER_BYTES, LENGTH_BYTES, PAYLOAD_BYTES_MAX};
 use rialto_base::wire::session::RefusedCode;
-use rialto_client::broker::{
-    self, BrokerConfig, FORWARD_BYTES_MAX, StartAt, State, WINDOW, is_cancel,
-};
-use rialto_client::{Event as SessionEvent, Session};
+use rialto_client::Event as SessionEvent;
+use rialto_client::broker::{self, BrokerConfig, FORWARD_BYTES_MAX, State, WINDOW};
 use rialto_exchange::event::{EndedBy, Event, EventBody, NotApplied};
-use rialto_net::UdpPort;
-use std::net::{Ipv4Addr, SocketAddrV4};
+use rialto_exchange::roster::Access;
+use std::net::SocketAddrV4;
 use std::os::fd::RawFd;
 
 /// How long the log may lack the answer to a datagram.
@@ -27,6 +26,8 @@ const WAKES_MAX: u32 = 32;
 const ALLOWANCE_NS: u64 = 200 * MS;
 /// How long it may lack the end of a session.
 const CAUSE_NS: u64 = 2 * SECOND;
+/// Why a connection ends after [`Window::has_lost`].
+pub const LOST: &str = "a message was lost on its way to the exchange";
 const NOT_AUTHORISED: &str = "the exchange refuses the gateway. Its operator has to check that the session has `services = true` \
                               and allows the services' host, and that both programs have the same gateway.services_key";
 
@@ -38,18 +39,18 @@ const NOT_AUTHORISED: &str = "the exchange refuses the gateway. Its operator has
 pub struct Window {
     /// The next datagram.
     pub queued: Vec<Vec<u8>>,
-    /// How long each of its messages had waited in the gateway, ns.
-    waited: Vec<u64>,
-    /// Messages that the allowance has room for, and how long an order may wait for more, ns. `None`: the venue tells none.
-    pub allowance: Option<(usize, u64)>,
-    /// Messages that the venue would not drop for the session's rate. `None`: it does not tell.
-    free_at_once: Option<usize>,
+    /// For each of its messages: how long it had waited in the gateway, ns, and whether the exchange is to refuse it.
+    terms: Vec<(u64, bool)>,
+    /// What may be added to it. It leaves in one piece only if all of it is within these limits.
+    pub admission: Admission,
+    /// The exchange has left out an order or a cancel, and the client gets no answer to it.
+    pub has_lost: bool,
     /// Client sequence of the last message that was sent, and of the last that the log has.
     sent: u64,
     pub applied: u64,
     /// The datagram that was sent last.
     last: Vec<Vec<u8>>,
-    /// For a client that does not choose its own; 0 = they are used up.
+    /// Above the references of all orders that were pushed; 0 = they are used up.
     pub next_urn: u32,
 }
 
@@ -66,7 +67,7 @@ impl Window {
 
     /// True if an N names an order, a replace or a well-formed cancel. The exchange gives these none unless their datagram was
     /// lost.
-    fn has_lost(&self, not_applied: &NotApplied) -> bool {
+    fn is_loss(&self, not_applied: &NotApplied) -> bool {
         let numbers = not_applied.from..not_applied.from + u64::from(not_applied.count);
         let mut sent = (0..=self.sent).rev().zip(self.last.iter().rev());
         sent.any(|(number, message)| {
@@ -74,39 +75,33 @@ impl Window {
         })
     }
 
-    /// True if one more message may be pushed now.
-    pub fn has_room(&self) -> bool {
+    /// True if the next datagram may be filled now, and has space for one more message.
+    pub fn has_space(&self) -> bool {
         let used: usize = self.queued.iter().map(|message| LENGTH_BYTES + message.len()).sum();
         let needed = HEADER_BYTES + used + LENGTH_BYTES + FORWARD_BYTES_MAX;
-        self.applied >= self.sent && needed <= PAYLOAD_BYTES_MAX
+        self.applied >= self.sent && self.admission.is_open() && needed <= PAYLOAD_BYTES_MAX
     }
 
-    /// True if any further message must wait for the rate. A repeat would bring it too, but the venue would then take its token later
-    /// than the library has, and refuse the next order.
-    pub fn is_at_rate(&self) -> bool {
-        self.free_at_once.is_some_and(|free| self.queued.len() >= free)
-    }
-
-    /// True if `message` is beyond the allowance, is no cancel, and may wait longer than it has.
-    pub fn holds(&self, message: &[u8], waited_ns: u64) -> bool {
-        let is_beyond = |(free, hold_max_ns)| self.queued.len() >= free && waited_ns < hold_max_ns;
-        !is_cancel(message[0]) && self.allowance.is_some_and(is_beyond)
+    /// True if a cancel, a note or a message for the exchange to refuse may be pushed now.
+    pub fn has_room(&self) -> bool {
+        self.has_space() && self.admission.has_room()
     }
 
     /// Takes an OUCH message of at most [`FORWARD_BYTES_MAX`], which has waited for `waited_ns`. It is answered when `applied`
     /// reaches the result.
-    pub fn push(&mut self, message: &[u8], waited_ns: u64) -> u64 {
+    pub fn push(&mut self, message: &[u8], waited_ns: u64, is_excess: bool) -> u64 {
+        self.admission.spend(message[0]);
         self.queued.push(message.into());
-        self.waited.push(waited_ns);
+        self.terms.push((waited_ns, is_excess));
         self.sent + self.queued.len() as u64
     }
 
-    /// The queued messages, as the next datagram, each with the time that it has waited.
-    pub fn send(&mut self) -> impl Iterator<Item = (&[u8], u64)> {
+    /// The queued messages, as the next datagram, each with what was pushed with it.
+    pub fn send(&mut self) -> impl Iterator<Item = (&[u8], (u64, bool))> {
         self.last.clear();
         std::mem::swap(&mut self.last, &mut self.queued);
         self.sent += self.last.len() as u64;
-        self.last.iter().map(Vec::as_slice).zip(self.waited.drain(..))
+        self.last.iter().map(Vec::as_slice).zip(self.terms.drain(..))
     }
 
     /// True when the log has the answers to all messages.
@@ -117,9 +112,9 @@ impl Window {
 
 /// See the module's head.
 pub struct Uplink {
-    broker: Session<UdpPort>,
-    /// Its own: a login needs the time of day as it is set now.
-    clock: SystemClock,
+    upstream: Upstream,
+    /// The session's rate in the configuration.
+    rate: Option<Rate>,
     /// Of our login, as the exchange has answered it, and of the last login in the log.
     generation: Option<u32>,
     logged: u32,
@@ -145,20 +140,14 @@ impl Uplink {
         (user, name): (User, SessionName),
         key: [u8; 32],
         gateways: &[SocketAddrV4],
+        rate: Option<Rate>,
         cancels: bool,
     ) -> anyhow::Result<Uplink> {
-        let config = BrokerConfig {
-            cancel_on_disconnect: cancels,
-            start_at: StartAt::Live,
-            ..BrokerConfig::relay(user, key, gateways.into())
-        };
-        let port = UdpPort::bind(SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, 0))?;
-        let mut broker = Session::new(config, port)?;
-        // The window keeps to it. The library would split a datagram.
-        broker.ignore_allowance();
+        let config =
+            BrokerConfig { cancel_on_disconnect: cancels, ..upstream::config(user, key, gateways) };
         Ok(Uplink {
-            broker,
-            clock: SystemClock::new(),
+            upstream: Upstream::open(config)?,
+            rate,
             generation: None,
             logged: 0,
             logged_in_at: Nanos(0),
@@ -175,12 +164,12 @@ impl Uplink {
 
     /// Its login is refused if the session is in use. Call it before the first poll.
     pub fn give_way(&mut self) {
-        self.broker.give_way();
+        self.upstream.give_way();
     }
 
     /// The socket to wait on.
     pub fn fd(&self) -> Option<RawFd> {
-        self.broker.poll_fd()
+        self.upstream.poll_fd()
     }
 
     /// True once the log has our login. It then has all that will ever become of earlier messages of this session.
@@ -200,7 +189,7 @@ impl Uplink {
 
     /// True while it should be polled every few ms.
     pub fn is_busy(&self) -> bool {
-        self.broker.state() != State::Bound || self.broker.unsettled() > 0
+        self.upstream.state() != State::Bound || self.upstream.unsettled() > 0
     }
 
     /// Takes the next event of its session.
@@ -208,7 +197,7 @@ impl Uplink {
         if event.head.applied > self.window.applied {
             self.window.applied = event.head.applied;
             // Else it could repeat these messages, and split the next ones over two datagrams.
-            self.broker.note_applied(event.head.applied, self.clock.now());
+            self.upstream.note_applied(event.head.applied);
         }
         let end = match event.body {
             EventBody::LoggedIn(m) => {
@@ -225,52 +214,50 @@ impl Uplink {
                     _ => End::gateway("the exchange has ended the session"),
                 })
             }
-            EventBody::NotApplied(m) if self.window.has_lost(&m) => {
-                Some(End::gateway("a message was lost on its way to the exchange"))
+            EventBody::NotApplied(m) => {
+                self.window.has_lost |= self.window.is_loss(&m);
+                None
             }
             _ => None,
         };
         self.end = self.end.take().or(end);
     }
 
-    /// Tells the window what the allowance has room for now.
-    pub fn look_at_allowance(&mut self) {
-        self.window.allowance = self.broker.allowance().map(|allowance| {
-            self.broker.note_time(self.clock.now());
-            (self.broker.free(), allowance.hold_max_ns())
-        });
-        self.window.free_at_once = self.broker.free_at_once();
+    /// Tells the window what may leave now. `access`: the session in the day's roster.
+    pub fn begin_turn(&mut self, access: Option<&Access>) {
+        access.inspect(|access| self.upstream.follow_rate(self.rate, access));
+        self.upstream.refresh(&mut self.window.admission);
     }
 
-    /// Sends the queued messages, in one datagram.
+    /// Sends the messages of this turn, in one datagram.
     pub fn send(&mut self) {
-        let count = self.window.queued.len();
-        if count == 0 || !self.broker.is_bound() || self.broker.free_for_cancels() < count {
+        if self.window.queued.is_empty() {
             return;
         }
-        self.sent_at = self.clock.now();
-        for (message, waited_ns) in self.window.send() {
-            self.broker.forward(message).expect("it is bound, and has room");
-            self.broker.note_waited(waited_ns);
+        let taken = self.window.send().try_for_each(|(message, (waited_ns, is_excess))| {
+            self.upstream.forward(message, waited_ns, is_excess).map(drop)
+        });
+        if let Err(error) = taken {
+            self.end.get_or_insert(End::gateway(format!("{LOST}: {error}")));
         }
-        self.broker.flush(self.sent_at);
+        self.sent_at = self.upstream.flush();
     }
 
     /// Receives, and sends what is due, unless that can wait. True if more may wait in the socket.
     pub fn poll(&mut self) -> bool {
-        let now = self.clock.now();
-        let is_overdue = self.broker.unsettled() > 0 && now.since(self.sent_at) >= 2 * MS;
-        let is_urgent = self.broker.state() != State::Bound
+        let now = self.upstream.clock().now();
+        let is_overdue = self.upstream.unsettled() > 0 && now.since(self.sent_at) >= 2 * MS;
+        let is_urgent = self.upstream.state() != State::Bound
             || is_overdue
-            || now.since(self.logged_in_at) < ALLOWANCE_NS && self.broker.allowance().is_none()
-            || self.broker.free_for_cancels() < WINDOW / 2;
+            || now.since(self.logged_in_at) < ALLOWANCE_NS && self.upstream.allowance().is_none()
+            || self.upstream.free_for_cancels() < WINDOW / 2;
         let (pause, wakes) = if is_urgent { (MS, 1) } else { (POLL_NS, WAKES_MAX) };
         if now.since(self.polled_at) < pause && self.wakes < wakes {
             return false;
         }
         (self.polled_at, self.wakes) = (now, 0);
         if let Some(lost_at) = self.lost_at {
-            // The broker is not polled, because it would log in again.
+            // The session is not polled, because it would log in again.
             if now.since(lost_at) > CAUSE_NS {
                 self.end.get_or_insert(End::gateway(
                     "the gateway has lost its session with the exchange",
@@ -279,7 +266,7 @@ impl Uplink {
             return false;
         }
         let mut why = None;
-        self.broker.poll(now, |event| match event {
+        self.upstream.poll(|event| match event {
             SessionEvent::LoggedIn(login)
                 if login.name == self.name && self.generation.is_none() =>
             {
@@ -309,7 +296,7 @@ impl Uplink {
             why = Some("the exchange does not answer".into());
         }
         self.end = self.end.take().or(why.map(End::gateway));
-        if !self.broker.port().is_drained() {
+        if !self.upstream.port().is_drained() {
             self.wakes = WAKES_MAX;
         }
         self.wakes > 0
@@ -321,10 +308,9 @@ impl Uplink {
         if self.generation.is_none() && !self.cancels {
             return true;
         }
-        self.send();
-        if self.generation.is_some() && self.window.queued.is_empty() {
-            self.broker.logoff();
+        if self.generation.is_some() {
+            self.upstream.logoff();
         }
-        self.end.is_some() || self.lost_at.is_some() || self.broker.state() == State::Stopped
+        self.end.is_some() || self.lost_at.is_some() || self.upstream.state() == State::Stopped
     }
 }

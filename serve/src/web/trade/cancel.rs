@@ -74,7 +74,7 @@ impl Trading {
     ) -> Result<Order, Refusal> {
         let desk = self.own_desk(caller, &order)?;
         let (done, concluded) = oneshot::channel();
-        desk.send(Ask::Cancel(order.key.urn, total, done))?;
+        desk.send(caller.account, Ask::Cancel(order.key.urn, total, done))?;
         if !matches!(timeout_at(Instant::now() + PATIENCE, concluded).await, Ok(Ok(()))) {
             let detail = "outcome unknown: the exchange has not answered within a second. The order may still be in the \
                           market, and the cancel may still come. Ask for the order, or send the same request again";
@@ -144,7 +144,7 @@ impl Trading {
         caller.needs(Role::Trade)?;
         let desk = self.desk(caller)?;
         let (done, concluded) = oneshot::channel();
-        desk.send(Ask::CancelAll(caller.account, filter, done))?;
+        desk.send(caller.account, Ask::CancelAll(filter, done))?;
         let Ok(Ok(tried)) = timeout_at(Instant::now() + 5 * PATIENCE, concluded).await else {
             let detail = "outcome unknown: not all cancels were answered within 5 s, and more may follow. Ask for your \
                           open orders, or send the same request again";

@@ -11,6 +11,7 @@ use super::refusals::{Refusal, conflict, conflict_with, never, unknown};
 use super::requests::{ChangeRequest, limit_price};
 use crate::config::Role;
 use crate::live::records::accounts::*;
+use crate::live::upstream::Cause;
 use crate::web::http::Problem;
 use axum::http::StatusCode;
 use rialto_base::types::*;
@@ -89,7 +90,10 @@ impl Trading {
             Some(order) => order,
             None => match desk.outcome(account, id, Instant::now() + PATIENCE).await {
                 Outcome::Known(order) => order,
-                Outcome::Never => return Err(self.not_replaced(account, old)?),
+                Outcome::Never => {
+                    let cause = desk.state().cause_of(id);
+                    return Err(self.not_replaced(account, old, cause)?);
+                }
                 Outcome::Unknown => {
                     return Err(unknown("the exchange has not answered within a second").into());
                 }
@@ -170,10 +174,15 @@ impl Trading {
     }
 
     /// A replace made no new order: why? A day that began before release 0.3 cancels the order of one that it refuses.
-    fn not_replaced(&self, account: AccountName, old: Order) -> Result<Refusal, Problem> {
+    fn not_replaced(
+        &self,
+        account: AccountName,
+        old: Order,
+        cause: Option<Cause>,
+    ) -> Result<Refusal, Problem> {
         let old = self.again(account, old)?;
         let Some(Reason::ReplaceRefused(reason)) = old.reason else {
-            return Ok(if old.is_open() { never() } else { self.done(&old).into() });
+            return Ok(if old.is_open() { never(cause) } else { self.done(&old).into() });
         };
         let detail = format!(
             "{}. The exchange also canceled the old order",

@@ -9,11 +9,12 @@ use crate::common::values::Day;
 use crate::live::follow::Live;
 use crate::live::records::Records;
 use crate::live::records::accounts::{Order, Terms};
+use crate::live::upstream::{Cause, Rate};
 use rialto_base::types::*;
 use rialto_client as client;
 use rialto_client::broker::OrderFilter;
 use rialto_exchange::roster::Access;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use tokio::sync::{oneshot, watch};
@@ -30,14 +31,30 @@ pub enum Ask {
     Replace(rialto_base::wire::ouch::Replace),
     /// Cancels an order down to a total.
     Cancel(Urn, Quantity, oneshot::Sender<()>),
-    /// Cancels all orders of an account that this session entered, of the filter's symbol and side; tells which it tried.
-    CancelAll(AccountName, OrderFilter, oneshot::Sender<Vec<Urn>>),
-    /// Enables (true) or disables order entry of an account. The records say whether it took effect.
-    Switch(AccountName, bool, oneshot::Sender<()>),
+    /// Cancels all orders of the account that this session entered, of the filter's symbol and side; tells which it tried.
+    CancelAll(OrderFilter, oneshot::Sender<Vec<Urn>>),
+    /// Enables (true) or disables order entry of the account. The records say whether it took effect.
+    Switch(bool, oneshot::Sender<()>),
+}
+
+impl Ask {
+    /// The OUCH letter of its first message.
+    pub fn letter(&self) -> u8 {
+        match self {
+            Ask::Enter(_) => b'O',
+            Ask::Replace(_) => b'U',
+            Ask::Cancel(..) => b'X',
+            Ask::CancelAll(..) => b'C',
+            Ask::Switch(true, _) => b'E',
+            Ask::Switch(false, _) => b'D',
+        }
+    }
 }
 
 /// An [`Ask`] on its way to the thread.
 pub struct Request {
+    /// Who asks.
+    pub account: AccountName,
     /// The client order id of an order or a replace.
     pub id: ClOrdId,
     /// What to send.
@@ -48,8 +65,8 @@ pub struct Request {
 
 impl Request {
     /// One that arrives now.
-    pub fn new(id: ClOrdId, ask: Ask) -> Request {
-        Request { id, ask, arrived: Instant::now() }
+    pub fn new(account: AccountName, id: ClOrdId, ask: Ask) -> Request {
+        Request { account, id, ask, arrived: Instant::now() }
     }
 }
 
@@ -57,8 +74,8 @@ impl Request {
 pub struct Setup {
     /// Its login key.
     pub key: [u8; 32],
-    /// Messages a second and at once, where no operator has set others.
-    pub rate: (u32, u32),
+    /// Its rate, unless an operator has added it.
+    pub rate: Option<Rate>,
     /// Accounts of the firm that are watched.
     pub accounts: Vec<AccountName>,
 }
@@ -107,6 +124,8 @@ pub struct DeskState {
     pub closing: BTreeSet<AccountName>,
     /// By client order id.
     pub under_way: BTreeMap<ClOrdId, UnderWay>,
+    /// The last [`ASKS_MAX`] orders that the exchange never got, and why, if they could not be sent in time.
+    unsent: VecDeque<(ClOrdId, Option<Cause>)>,
     /// The last login was refused as not authorised.
     pub is_unauthorised: bool,
     /// For the session's thread to take.
@@ -120,6 +139,20 @@ impl DeskState {
     /// repeats the request must not get a second order.
     pub fn begin_day(&mut self) {
         self.under_way.retain(|_, order| order.way != Way::Lost);
+    }
+
+    /// The exchange has not applied this order and never will.
+    pub fn give_up(&mut self, id: ClOrdId, cause: Option<Cause>) {
+        self.under_way.remove(&id);
+        if self.unsent.len() >= ASKS_MAX {
+            self.unsent.pop_front();
+        }
+        self.unsent.push_back((id, cause));
+    }
+
+    /// Why an order whose outcome is [`Outcome::Never`] was refused here. O([`ASKS_MAX`]).
+    pub fn cause_of(&self, id: ClOrdId) -> Option<Cause> {
+        self.unsent.iter().rfind(|(unsent, _)| *unsent == id)?.1
     }
 
     /// True when the records have everything that was sent before the login, and every order that left this table.
@@ -271,13 +304,13 @@ impl Desk {
         if state.closing.contains(&account) {
             return Err(NotSent::Closing);
         }
-        self.asks.try_send(Request::new(id, ask)).map_err(|_| NotSent::Busy)?;
+        self.asks.try_send(Request::new(account, id, ask)).map_err(|_| NotSent::Busy)?;
         state.under_way.insert(id, UnderWay { account, terms, way: Way::Queued });
         Ok(None)
     }
 
     /// Sends what makes no order: a cancel, or a switch of order entry.
-    pub fn send(&self, ask: Ask) -> Result<(), NotSent> {
+    pub fn send(&self, account: AccountName, ask: Ask) -> Result<(), NotSent> {
         let state = self.state();
         if let Some(why) = self.live.read(|records| state.lockout(records, self.user)).flatten() {
             return Err(why);
@@ -285,7 +318,7 @@ impl Desk {
         if !state.open {
             return Err(NotSent::NotReady);
         }
-        self.asks.try_send(Request::new(ClOrdId::BLANK, ask)).map_err(|_| NotSent::Busy)
+        self.asks.try_send(Request::new(account, ClOrdId::BLANK, ask)).map_err(|_| NotSent::Busy)
     }
 
     /// What is known of an order by now; `None` = no day has been read. Only who has read everything may say that there

@@ -71,7 +71,7 @@ impl Trading {
             return Err(not_today("the switch of order entry", "0.3").into());
         }
         let (done, concluded) = oneshot::channel();
-        desk.send(Ask::Switch(caller.account, enable, done))?;
+        desk.send(caller.account, Ask::Switch(enable, done))?;
         let (code, detail) = match timeout(PATIENCE, concluded).await {
             Ok(Ok(())) if self.read_account(caller, |_, account| account.disabled)? != enable => {
                 return Ok(());

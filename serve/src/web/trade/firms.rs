@@ -3,14 +3,14 @@
 
 use super::deadlines::Deadlines;
 use super::desk::{Desk, Setup};
-use super::session::{Session, broker_config, pace_of};
+use super::session::Session;
 use crate::config::{Config, FirmConfig};
 use crate::live::follow::Live;
+use crate::live::upstream::{self, Upstream};
 use anyhow::{Context, bail};
 use rialto_base::types::*;
-use rialto_net::UdpPort;
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4};
+use std::net::{SocketAddr, SocketAddrV4};
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread::JoinHandle;
@@ -98,18 +98,13 @@ impl Firms {
         live: &Arc<Live>,
         deadlines: &Arc<Deadlines>,
     ) -> anyhow::Result<Running> {
-        let port = UdpPort::bind(SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, 0))
+        let upstream = Upstream::open(upstream::config(user, setup.key, &self.gateways))
             .context("a port for orders")?;
-        let broker = rialto_client::Session::new(
-            broker_config(user, setup.key, self.gateways.clone()),
-            port,
-        )?;
         let (desk, asks) = Desk::new(user, live.clone());
-        let (desk, link, accounts) =
-            (Arc::new(desk), (broker, pace_of(setup.rate)), setup.accounts.clone());
+        let (desk, accounts) = (Arc::new(desk), setup.accounts.clone());
         desk.state().setup = Some(setup);
         let session =
-            Session::new((desk.clone(), asks), live.clone(), link, deadlines.clone(), accounts);
+            Session::new((desk.clone(), asks), live.clone(), upstream, deadlines.clone(), accounts);
         let (thread, stop) =
             (std::thread::Builder::new().name(format!("firm {user}")), self.stop.clone());
         let thread = thread.spawn(move || session.run(&stop)).context("start a thread")?;
@@ -140,6 +135,6 @@ fn setup_of(config: &Config, firm: &FirmConfig, watched: &[AccountName]) -> Setu
     let accounts: BTreeSet<AccountName> = own.map(|(account, _)| account).collect();
     let session = exchange.sessions.iter().find(|session| session.spec.user == firm.user);
     // The day's records have the rate of a session that an operator has added.
-    let rate = session.map_or((1, 1), |session| (session.rate, session.burst));
+    let rate = session.map(|session| (session.rate, session.burst));
     Setup { key: firm.key, rate, accounts: accounts.into_iter().collect() }
 }

@@ -126,7 +126,7 @@ impl Trading {
                 self.placed(account, order, known.is_none())
             }
             Outcome::Known(order) => Err(conflict_with(&order)),
-            Outcome::Never => return Err(never()),
+            Outcome::Never => return Err(never(desk.state().cause_of(id))),
             Outcome::Unknown => Err(unknown("the exchange has not answered within a second")),
         };
         placed.map_err(|problem| match problem.status {

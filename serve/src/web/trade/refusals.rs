@@ -4,6 +4,7 @@
 
 use super::desk::NotSent;
 use crate::live::records::Records;
+use crate::live::upstream::Cause;
 use crate::web::http::Problem;
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
@@ -172,8 +173,17 @@ pub fn do_not_repeat(id: &str) -> Problem {
     Problem::new(StatusCode::UNPROCESSABLE_ENTITY, OUTCOME_UNKNOWN, detail)
 }
 
-pub fn never() -> Refusal {
-    let detail = "the exchange did not get the order, and it is not in the market. Send the same request again if you still \
-                  want it";
+/// The order is not in the market. `cause`: why it could not be sent in time.
+pub fn never(cause: Option<Cause>) -> Refusal {
+    let why = match cause {
+        Some(Cause::Rate) => {
+            "your firm sends too many messages per second, so the order was not sent"
+        }
+        Some(Cause::Overloaded) => "the venue is overloaded, so the order was not sent",
+        None => "the exchange did not get the order",
+    };
+    let detail = format!(
+        "{why}, and it is not in the market. Send the same request again if you still want it"
+    );
     Refusal(Problem::new(StatusCode::SERVICE_UNAVAILABLE, "not_placed", detail), Some(1))
 }

@@ -2,7 +2,7 @@
 //!
 //! It logs in first, which makes everything invalid that an earlier process sent and the exchange has not got yet.
 //! Once the records are read up to that login, they say which orders exist, and the desk opens. A message is
-//! concluded when the records hold everything through its number, or when the broker says that the exchange will
+//! concluded when the records hold everything through its number, or when the library says that the exchange will
 //! never apply it.
 
 mod cancels;
@@ -12,54 +12,35 @@ mod standby;
 mod timers;
 
 use super::deadlines::Deadlines;
-use super::desk::{Ask, Desk, Login, Request, Way, is_blocked};
+use super::desk::{ASKS_MAX, Ask, Desk, Login, Request, Way, is_blocked};
 use crate::live::follow::Live;
 use crate::live::node::{self, Turn};
 use crate::live::records::Records;
+use crate::live::upstream::{Admission, Rate, Upstream};
 use cancels::{Done, Sweep};
-use rialto_base::bucket::Bucket;
-use rialto_base::clock::{Clock, SystemClock};
+use rialto_base::clock::Clock;
 use rialto_base::types::*;
 use rialto_base::wire::session::RefusedCode;
 use rialto_client::Event;
-use rialto_client::broker::{
-    BrokerConfig, Gone, Settled, SettledBy, StartAt, State, WINDOW, refusal_text,
-};
+use rialto_client::broker::{Gone, Settled, SettledBy, State, refusal_text};
 use rialto_net::Port;
 use std::collections::{BTreeMap, VecDeque};
-use std::net::SocketAddrV4;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{Receiver, RecvTimeoutError};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
-/// Pause between two looks at the network while an answer is due: the longest that the broker allows for its repeats.
+/// Pause between two looks at the network while an answer is due: the longest that the library allows for its repeats.
 const POLL: Duration = Duration::from_millis(1);
 /// The same while only heartbeats are due, one a second. A request ends the pause.
 const IDLE: Duration = Duration::from_millis(20);
-/// How long the records may need to show the end of the day that the broker has told.
+/// How long the records may need to show the end of the day that the library has told.
 const END_READ_NS: u64 = 5_000_000_000;
 /// Before a session that another program took over is tried again.
 const TAKEN_OVER_NS: u64 = 10_000_000_000;
 /// How long the host that was active before may still log in.
 const OVERLAP_NS: u64 = node::STALE_NS;
-
-/// How the services log in for a firm.
-pub fn broker_config(user: User, key: [u8; 32], gateways: Vec<SocketAddrV4>) -> BrokerConfig {
-    BrokerConfig {
-        // The event log has all reports.
-        start_at: StartAt::Live,
-        ..BrokerConfig::relay(user, key, gateways)
-    }
-}
-
-/// What a firm's clients may send together: a tenth less than the exchange allows the session, because both measure time.
-/// Above its rate the exchange refuses new orders and changes, whosever they are.
-pub fn pace_of((rate, burst): (u32, u32)) -> Bucket {
-    let less = |value: u32| (u64::from(value) * 9 / 10).max(1);
-    Bucket::new(less(rate), less(burst))
-}
 
 /// What a message was for.
 enum Message {
@@ -73,7 +54,7 @@ enum Message {
 /// A message that was sent.
 struct Sent {
     message: Message,
-    /// The broker knows that it was applied.
+    /// The library knows that it was applied.
     applied: bool,
 }
 
@@ -82,36 +63,33 @@ pub struct Session<P> {
     desk: Arc<Desk>,
     live: Arc<Live>,
     asks: Receiver<Request>,
-    broker: rialto_client::Session<P>,
+    upstream: Upstream<P>,
+    admission: Admission,
     /// Session name of the last login.
     name: Option<SessionName>,
     /// `None` while this host is not active.
     active: Option<Turn>,
     active_since: Nanos,
-    pace: Bucket,
-    clock: SystemClock,
     deadlines: Arc<Deadlines>,
     timers: timers::Timers,
     /// Accounts of the firm that are watched.
     accounts: Vec<AccountName>,
-    /// Orders and replaces that wait for the rate or the allowance, the oldest first.
+    /// Requests that wait for the rate or the allowance, the oldest first. None of them is a cancel.
     held: VecDeque<Request>,
-    /// A mass cancel or a switch that waits for the rate. No later request may pass it.
-    barrier: Option<Ask>,
+    /// A mass cancel or the end of order entry, which waits for twice the rate. No later request may pass it.
+    barrier: Option<Request>,
     /// By client sequence.
     sent: BTreeMap<u64, Sent>,
-    /// What the broker lost sight of: known once the desk is open again, or the day's records are complete.
+    /// What the library lost sight of: known once the desk is open again, or the day's records are complete.
     unknown: Vec<Message>,
     /// The day has changed and the next login is not there yet.
     new_day: bool,
-    /// When the broker told the end of the day of `name`.
+    /// When the library told the end of the day of `name`.
     ended: Option<Nanos>,
     sweeps: BTreeMap<u64, Sweep>,
     sweeps_begun: u64,
     /// Mass cancels of accounts that have one running.
-    later: Vec<Ask>,
-    /// When the last message of a mass cancel left.
-    mass_sent: Nanos,
+    later: Vec<Request>,
     looked: Nanos,
     /// Deadlines that the exchange refused wait until then.
     again: Nanos,
@@ -121,8 +99,8 @@ pub struct Session<P> {
     back: Option<(Nanos, bool)>,
     /// Why the last login was refused, as it was told.
     told: Option<&'static str>,
-    /// Key, rate and burst of the configuration; `None` until the desk has handed them over.
-    configured: Option<([u8; 32], (u32, u32))>,
+    /// Key and rate of the configuration; `None` until the desk has handed them over.
+    configured: Option<([u8; 32], Option<Rate>)>,
     /// When the roster was looked at.
     followed: Nanos,
     /// The firm was blocked then.
@@ -134,21 +112,19 @@ impl<P: Port> Session<P> {
     pub fn new(
         (desk, asks): (Arc<Desk>, Receiver<Request>),
         live: Arc<Live>,
-        (mut broker, pace): (rialto_client::Session<P>, Bucket),
+        upstream: Upstream<P>,
         deadlines: Arc<Deadlines>,
         accounts: Vec<AccountName>,
     ) -> Session<P> {
-        broker.ignore_allowance();
         Session {
             desk,
             live,
             asks,
-            broker,
+            upstream,
+            admission: Admission::default(),
             name: None,
             active: None,
             active_since: Nanos(0),
-            pace,
-            clock: SystemClock::new(),
             deadlines,
             timers: timers::Timers::default(),
             accounts,
@@ -161,7 +137,6 @@ impl<P: Port> Session<P> {
             sweeps: BTreeMap::new(),
             sweeps_begun: 0,
             later: Vec::new(),
-            mass_sent: Nanos(0),
             looked: Nanos(0),
             again: Nanos(0),
             writing: BTreeMap::new(),
@@ -183,9 +158,10 @@ impl<P: Port> Session<P> {
                     Err(RecvTimeoutError::Timeout) => {}
                     Err(RecvTimeoutError::Disconnected) => break,
                 }
-                while self.may_receive()
-                    && let Ok(request) = self.asks.try_recv()
-                {
+                for _ in 0..ASKS_MAX {
+                    let Some(Ok(request)) = self.may_receive().then(|| self.asks.try_recv()) else {
+                        break;
+                    };
                     self.offer(request);
                 }
             } else if idle {
@@ -203,13 +179,16 @@ impl<P: Port> Session<P> {
     /// How long to wait for a request when there was nothing to do.
     fn pause(&self) -> Duration {
         let is_opening = self.active.is_some()
-            && self.broker.state() != State::Stopped
+            && self.upstream.state() != State::Stopped
             && !self.desk.state().open
-            && !self.is_between_days(self.clock.now());
+            && !self.is_between_days(self.upstream.clock().now());
         if self.waits_for_unblock() || self.desk.state().is_unauthorised {
             return IDLE;
         }
-        let is_busy = !self.sent.is_empty() || !self.sweeps.is_empty() || !self.held.is_empty();
+        let is_busy = self.barrier.is_some()
+            || !self.sent.is_empty()
+            || !self.sweeps.is_empty()
+            || !self.held.is_empty();
         if is_opening || is_busy { POLL } else { IDLE }
     }
 
@@ -221,37 +200,22 @@ impl<P: Port> Session<P> {
             let name = || Some(records.genesis().downstream_name_of(self.desk.user));
             records.is_over() || has_just_ended && name() == self.name
         };
-        self.broker.state() != State::Bound && self.live.read(is_over) == Some(true)
-    }
-
-    /// Whether the next request has its turn. While not logged in each is refused at once: none may wait for the next
-    /// login, which can be another day's, where its references are those of other orders.
-    fn may_take(&self) -> bool {
-        let room = Self::room(&self.broker, &self.pace, self.clock.now());
-        let may_send = self.broker.free_for_cancels() > 0 && room > 0;
-        may_send || !self.broker.is_bound()
-    }
-
-    /// Messages that may leave now without being above the rate. Those under way cost from their answer on: the exchange
-    /// may get them late and all at once.
-    fn room(broker: &rialto_client::Session<P>, pace: &Bucket, now: Nanos) -> u64 {
-        let under_way = WINDOW - broker.free_for_cancels();
-        pace.at(now).level().saturating_sub(under_way as u64)
+        self.upstream.state() != State::Bound && self.live.read(is_over) == Some(true)
     }
 
     /// Everything but new requests; false when there was nothing to do.
     fn turn(&mut self) -> bool {
-        let now = self.clock.now();
+        let now = self.upstream.clock().now();
         self.follow_setup(now);
         if !self.follow_node(now) {
-            self.send_held();
+            self.send_due();
             self.conclude();
             return false;
         }
         let mut events = Vec::new();
         let work = match self.is_between_days(now) || self.waits_for_unblock() {
             true => 0,
-            false => self.broker.poll(now, |event| events.push(event)),
+            false => self.upstream.poll(|event| events.push(event)),
         };
         for event in events {
             self.on_event(event, now);
@@ -260,51 +224,39 @@ impl<P: Port> Session<P> {
         self.note_timers(now);
         self.look_at_deadlines(now);
         self.begin_later();
-        self.send_cancels();
-        self.send_held();
+        self.send_due();
         if let Some((_, gives_way)) = self.back.take_if(|(back, _)| *back <= now) {
             if gives_way {
-                self.broker.give_way();
+                self.upstream.give_way();
             }
-            self.broker.login();
+            self.upstream.login();
         }
         work > 0
     }
 
-    /// Gives the broker a request that has waited for `waited_ns`.
-    fn take(&mut self, id: ClOrdId, ask: Ask, waited_ns: u64) {
-        let sent = match ask {
-            Ask::Enter(order) => self.broker.send(&order),
-            Ask::Replace(replace) => self.broker.send(replace),
+    /// Gives the library a request.
+    fn take(&mut self, request: Request) {
+        let (account, id) = (request.account, request.id);
+        let (letter, waited_ns) = (request.ask.letter(), held::waited_ns(&request));
+        let sent = match request.ask {
+            Ask::Enter(order) => self.upstream.send(&order, waited_ns),
+            Ask::Replace(replace) => self.upstream.send(replace, waited_ns),
             Ask::Cancel(urn, total, done) => {
                 return self.begin_sweep(vec![(urn, total)], Done::One(done));
             }
             // Each looks at all open orders: who asks again and again must not keep the thread from others.
-            Ask::CancelAll(account, ..) if self.cancels_all(account) => {
-                return self.later.push(ask);
-            }
-            Ask::CancelAll(account, filter, done) => {
+            Ask::CancelAll(..) if self.cancels_all(account) => return self.later.push(request),
+            Ask::CancelAll(filter, done) => {
                 return self.cancel_all(account, filter, Done::All(account, done));
             }
-            Ask::Switch(account, enable, done) => return self.switch_entry(account, enable, done),
+            Ask::Switch(enable, done) => return self.switch_entry(account, enable, done),
         };
-        if sent.is_ok() {
-            self.broker.note_waited(waited_ns);
-        }
-        let mut state = self.desk.state();
-        match (sent, state.under_way.get_mut(&id)) {
-            (Ok(sent), Some(under_way)) => {
-                under_way.way = Way::Sent(sent.urn);
-                let sent_as = Sent { message: Message::Order(id), applied: false };
-                self.sent.insert(sent.sequence, sent_as);
-            }
-            // Not logged in any more, or the day's references are used up: it never left.
-            (Err(_), _) => {
-                state.under_way.remove(&id);
-                drop(state);
-                self.desk.tell();
-            }
-            (Ok(_), None) => {}
+        // Not logged in any more, or the day's references are used up: it never left.
+        let Ok(sent) = sent else { return self.never(Message::Order(id)) };
+        self.admission.spend(letter);
+        if let Some(under_way) = self.desk.state().under_way.get_mut(&id) {
+            under_way.way = Way::Sent(sent.urn);
+            self.sent.insert(sent.sequence, Sent { message: Message::Order(id), applied: false });
         }
     }
 
@@ -333,10 +285,7 @@ impl<P: Port> Session<P> {
                 let unknown = std::mem::take(&mut self.unknown);
                 unknown.into_iter().for_each(|message| self.lost(message));
             }
-            Event::Settled(settled) => {
-                self.pace.pass(now).spend(1);
-                self.settled(settled);
-            }
+            Event::Settled(settled) => self.settled(settled),
             Event::LoginRefused(why) => {
                 self.desk.state().is_unauthorised = why == RefusedCode::NotAuthorised;
                 if why == RefusedCode::NotAuthorised {
@@ -346,9 +295,6 @@ impl<P: Port> Session<P> {
                 if self.told.replace(why) != Some(why) {
                     tracing::warn!("session {}: login refused: {why}", self.desk.user);
                 }
-                // A login carries the time: somebody may have set the host's clock.
-                let ahead = u64::try_from(self.clock.wall_step_ns()).unwrap_or(0);
-                self.clock = self.clock.ahead_by(ahead);
             }
             Event::Disconnected(gone) => {
                 self.close();
@@ -359,7 +305,7 @@ impl<P: Port> Session<P> {
             Event::EndOfDay | Event::LoggedOff => {
                 self.ended = (event == Event::EndOfDay).then_some(now);
                 self.close();
-                self.broker.login();
+                self.upstream.login();
             }
             _ => {}
         }
@@ -424,7 +370,7 @@ impl<P: Port> Session<P> {
     fn never(&mut self, message: Message) {
         match message {
             Message::Order(id) => {
-                self.desk.state().under_way.remove(&id);
+                self.desk.state().give_up(id, None);
                 self.desk.tell();
             }
             Message::Cancel(sweep, cancel) => {
@@ -489,7 +435,7 @@ impl<P: Port> Session<P> {
             concluded.extend(self.conclude_unknown(over));
         }
         if whole && !state.open {
-            self.adopt_timers(self.clock.now(), true);
+            self.adopt_timers(self.upstream.clock().now(), true);
             // First of all: what passed while nobody was here.
             let passed = |account: &&AccountName| self.deadlines.passed(**account).is_some();
             state.closing.extend(self.accounts.iter().filter(passed));
@@ -517,9 +463,10 @@ impl<P: Port> Session<P> {
 mod tests {
     use super::*;
     use crate::live::records::tests::Day;
+    use crate::live::upstream;
     use rialto_exchange::command::Command;
     use rialto_net::MemoryNetwork;
-    use std::net::Ipv4Addr;
+    use std::net::{Ipv4Addr, SocketAddrV4};
     use std::path::Path;
     use tokio::sync::oneshot;
 
@@ -533,10 +480,8 @@ mod tests {
         let address = |port| SocketAddrV4::new(Ipv4Addr::LOCALHOST, port);
         let network = MemoryNetwork::new();
         let [gateway, port] = [1, 2].map(|port| network.bind(address(port)).unwrap());
-        let broker =
-            rialto_client::Session::new(broker_config(user, [1; 32], vec![address(1)]), port)
-                .unwrap();
-        let link = (broker, Bucket::new(100, 100));
+        let config = upstream::config(user, [1; 32], &[address(1)]);
+        let link = Upstream::new(rialto_client::Session::new(config, port).unwrap());
         let deadlines = Arc::new(Deadlines::open(dir).unwrap());
         (Session::new((Arc::new(desk), asks), live, link, deadlines, Vec::new()), gateway)
     }
@@ -554,7 +499,7 @@ mod tests {
         let (mut session, mut gateway) =
             session(live.clone(), genesis.sessions[0].user, dir.path());
 
-        // The broker knows of the end before the records do.
+        // The library knows of the end before the records do.
         live.set(records(&day));
         session.name = genesis.downstream_name(SessionSlot(0));
         session.on_event(Event::EndOfDay, Nanos(1));
@@ -595,7 +540,7 @@ mod tests {
             });
             // When the day is over, the records say all that there is to know.
             assert_eq!(session.conclude_unknown(over).len(), usize::from(over));
-            session.send_cancels();
+            session.send_due();
             assert!(concluded.try_recv().is_err(), "nobody is told that it had its answer");
         }
     }

@@ -66,6 +66,15 @@ pub fn frame(input: &[u8]) -> Frame<'_> {
     }
 }
 
+/// See [`crate::protocols::gateways::exits::Framing`]: an OrderCancelRequest, an OrderMassCancelRequest and a Logout are ways out.
+pub fn framing(input: &[u8]) -> Option<(usize, bool)> {
+    match frame(input) {
+        Frame::Partial => None,
+        Frame::Garbled(size) => Some((size, false)),
+        Frame::Whole(message, size) => Some((size, matches!(message.kind(), "F" | "q" | "5"))),
+    }
+}
+
 /// The first fields of a message that is too long. Its body begins at `body`.
 fn head_of<'a>(input: &'a [u8], begin_string: &'a [u8], body: usize) -> Frame<'a> {
     let Some(head) = input.get(body..HEAD_BYTES) else { return Frame::Partial };

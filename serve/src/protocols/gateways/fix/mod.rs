@@ -20,7 +20,7 @@ mod tests;
 
 pub use history::{Before, DAYS_KEPT, History, Noted};
 pub use logon::Logon;
-pub use message::Date;
+pub use message::{Date, framing};
 pub use numbers::Note;
 pub use session::Session;
 

@@ -13,6 +13,7 @@ use rialto_client::broker::{Decimal, RejectWords, cancel_text, reject_text};
 use rialto_exchange::event::Barred;
 use rialto_replay::tracker::NOT_CARRIED;
 use std::fmt::Display;
+use std::ops::Range;
 
 /// In place of an OrderID.
 const NONE: &str = "NONE";
@@ -32,7 +33,7 @@ pub enum Cause {
 
 impl Cause {
     /// Of a reason of OUCH.
-    fn of(reason: u16) -> Cause {
+    pub fn of(reason: u16) -> Cause {
         use RejectReason::*;
         let is = |reasons: &[RejectReason]| reasons.iter().any(|own| *own as u16 == reason);
         match reason {
@@ -363,14 +364,15 @@ pub fn status(message: &Message<'_>, order: Option<&Order>, io: &Io<'_>, version
     body.with_copies(message, version.pick(&[], &[790])).with(60, Time(io.wall))
 }
 
-/// The answers to an OrderMassStatusRequest: one for each of `orders`, or one that says that there is none.
+/// Answers to an OrderMassStatusRequest: one for each of `orders` in this `piece`, or one that says that there is none.
 pub fn mass_status(
     message: &Message<'_>,
-    orders: &[&Order],
+    orders: &[Order],
+    piece: Range<usize>,
     io: &Io<'_>,
     version: Version,
 ) -> Vec<Body> {
-    let mut bodies: Vec<Body> = orders
+    let mut bodies: Vec<Body> = orders[piece.clone()]
         .iter()
         .map(|order| {
             with_order(Body::new('8'), order, &io.venue.roster.numbers, 0, Event::Status, version)
@@ -386,7 +388,10 @@ pub fn mass_status(
             body.with_copies(message, &[584]).with(911, orders.len()).with(912, is_last)
         }
     };
-    (1..).zip(bodies).map(|numbered| counted(numbered).with(60, Time(io.wall))).collect()
+    (piece.start + 1..)
+        .zip(bodies)
+        .map(|numbered| counted(numbered).with(60, Time(io.wall)))
+        .collect()
 }
 
 /// `code`: its BusinessRejectReason.

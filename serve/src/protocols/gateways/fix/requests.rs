@@ -12,15 +12,19 @@ use super::status::Subscriptions;
 use super::terms::{self, Scope};
 use super::{Host, Version, descriptions};
 use crate::config::Login;
+use crate::live::upstream::Decision as Admitted;
 use crate::protocols::gateways::report::{ENDING_REPLACE, Order, Terms, alias};
 use crate::protocols::gateways::{Io, SECOND};
 use rialto_base::types::*;
 use rialto_base::wire::ouch::{self, REQUEST_BYTES_MAX, Request};
+use rialto_client::broker::RejectWords;
 use std::collections::{BTreeSet, VecDeque};
 use std::io;
 
 /// Ids of refused requests that a connection remembers.
 const REFUSED_MAX: usize = 10_000;
+/// Orders of a list that are written before other logins get a turn.
+const ORDERS_PER_TURN: usize = 100;
 
 /// The outcome of [`Desk::take`].
 pub enum Decision {
@@ -28,6 +32,10 @@ pub enum Decision {
     Forwarded,
     /// Perhaps none.
     Answers(Vec<Body>),
+    /// A piece of a list. The message has to be offered again for the next one.
+    Piece(Vec<Body>),
+    /// The refusal of a request that cannot be sent in time.
+    Throttled(Body),
     /// Nothing was done. The message has to be offered again.
     Waits,
 }
@@ -96,18 +104,25 @@ pub struct Desk {
     /// With the [`checksum`] of each.
     refused: BTreeSet<(ClOrdId, u32)>,
     pub status: Subscriptions,
+    /// The orders for an OrderMassStatusRequest, as they were when it came, and how many of them are sent.
+    list: Option<(Vec<Order>, usize)>,
 }
 
 impl Desk {
     pub fn new(version: Version, login: Login, host: Host) -> Desk {
         let (unanswered, refused, status) = Default::default();
-        Desk { version, login, host, unanswered, refused, status }
+        Desk { version, login, host, unanswered, refused, status, list: None }
     }
 
     /// `applied`: the client sequence that the log has reached.
     pub fn forget_answered(&mut self, applied: u64) {
         let answered = self.unanswered.partition_point(|request| request.sequence <= applied);
         self.unanswered.drain(..answered);
+    }
+
+    /// True while a list of orders is being sent. Later reports wait, or the list would undo them.
+    pub fn is_listing(&self) -> bool {
+        self.list.is_some()
     }
 
     /// Its MsgSeqNum.
@@ -148,12 +163,33 @@ impl Desk {
                     .filter(|order| terms::check_names(message, order, self.scope(io)).is_ok());
                 vec![reports::status(message, order.as_ref(), io, version)]
             }
-            "AF" => match open_orders(message, history, self.scope(io)) {
-                Ok(orders) => reports::mass_status(message, &orders, io, version),
-                Err(refusal) => vec![reject(0, &refusal.why)],
-            },
+            "AF" => {
+                let begin = |scope| open_orders(message, history, scope).map(|orders| (orders, 0));
+                let scope = self.scope(io);
+                match self.list.take().map_or_else(|| begin(scope), Ok) {
+                    Ok((orders, sent)) => return Ok(self.continue_list(orders, sent, message, io)),
+                    Err(refusal) => vec![reject(0, &refusal.why)],
+                }
+            }
             _ => vec![reject(3, "the venue does not take this type of message")],
         }))
+    }
+
+    /// The piece of a list of `orders` that follows those that are `sent`.
+    fn continue_list(
+        &mut self,
+        orders: Vec<Order>,
+        sent: usize,
+        message: &Message<'_>,
+        io: &Io<'_>,
+    ) -> Decision {
+        let end = orders.len().min(sent + ORDERS_PER_TURN);
+        let answers = reports::mass_status(message, &orders, sent..end, io, self.version);
+        if end == orders.len() {
+            return Decision::Answers(answers);
+        }
+        self.list = Some((orders, end));
+        Decision::Piece(answers)
     }
 
     fn take_change(
@@ -206,6 +242,7 @@ impl Desk {
         {
             return Ok(Decision::Answers(Vec::new()));
         }
+        let mut is_throttled = false;
         let refusal = match is_known || is_repeat {
             true => Refusal::of(
                 Cause::Repeated,
@@ -215,21 +252,30 @@ impl Desk {
                 .check(asked, io)
                 .and_then(|()| self.translate(message, order.as_ref(), io))
             {
-                Ok(ouch) => {
-                    let client_id = LongText::new(client_id).expect("it was checked");
-                    let key = LongText::new(ENDING_REPLACE).filter(|_| ouch.is_ending_replace);
-                    let origin = Origin { client_id, key: key.unwrap_or_default() };
-                    let mut bytes = [0; REQUEST_BYTES_MAX];
-                    let length = ouch.request.with_origin(origin).encode(&mut bytes);
-                    let Some(sequence) = io.forward(&bytes[..length], has_cancel) else {
-                        return Ok(Decision::Waits);
-                    };
-                    let entered = ouch.terms.map(|terms| (Urn(io.window.next_urn), terms));
-                    io.window.next_urn =
-                        io.window.next_urn.wrapping_add(ouch.request.urn().is_some().into());
-                    self.unanswered.push_back(Unanswered { sequence, number, id, chain, entered });
-                    return Ok(Decision::Forwarded);
-                }
+                Ok(ouch) => match io.decide(ouch.request.letter()) {
+                    None | Some(Admitted::Wait) => return Ok(Decision::Waits),
+                    Some(Admitted::Send) => {
+                        let sequence = forward(&ouch, client_id, io);
+                        let entered = ouch.terms.map(|terms| (Urn(io.window.next_urn), terms));
+                        io.window.next_urn =
+                            io.window.next_urn.wrapping_add(ouch.request.urn().is_some().into());
+                        self.unanswered.push_back(Unanswered {
+                            sequence,
+                            number,
+                            id,
+                            chain,
+                            entered,
+                        });
+                        return Ok(Decision::Forwarded);
+                    }
+                    Some(Admitted::Refuse(cause)) => {
+                        is_throttled = true;
+                        Refusal::of(
+                            Cause::of(cause.reason()),
+                            RejectWords(cause.reason()).to_string(),
+                        )
+                    }
+                },
                 Err(refusal) => refusal,
             },
         };
@@ -247,13 +293,8 @@ impl Desk {
             self.refused.clear();
         }
         self.refused.insert((id, checksum(message)));
-        Ok(Decision::Answers(vec![reports::refusal(
-            message,
-            order.as_ref(),
-            &refusal,
-            io,
-            self.version,
-        )]))
+        let answer = reports::refusal(message, order.as_ref(), &refusal, io, self.version);
+        Ok(if is_throttled { Decision::Throttled(answer) } else { Decision::Answers(vec![answer]) })
     }
 
     /// What every D, F, G and q must meet.
@@ -352,11 +393,11 @@ fn check_offered(message: &Message<'_>) -> Result<(), Refusal> {
 }
 
 /// What an OrderMassStatusRequest asks for.
-fn open_orders<'a>(
+fn open_orders(
     message: &Message<'_>,
-    history: &'a History,
+    history: &History,
     scope: Scope<'_>,
-) -> Result<Vec<&'a Order>, Refusal> {
+) -> Result<Vec<Order>, Refusal> {
     check_offered(message)?;
     terms::has_names(message, &Terms::default(), scope)?;
     if (message.get(585) == Some("1")) != message.get(55).is_some() {
@@ -372,7 +413,7 @@ fn open_orders<'a>(
         let has_names = |side| terms::has_names(message, &Terms { side, ..order.terms }, scope);
         [order.terms.side, unmarked].into_iter().any(|side| matches!(has_names(side), Ok(true)))
     };
-    Ok(history.today.open_orders().filter(is_named).collect())
+    Ok(history.today.open_orders().filter(is_named).cloned().collect())
 }
 
 /// `total`: the shares that it has executed today, and those that stay open.
@@ -405,7 +446,12 @@ fn replace(order: &Order, wanted: &Order, urn: Urn, cl_ord_id: ClOrdId) -> Ouch 
     Ouch::new(replace)
 }
 
-/// True if `input` has an OrderCancelRequest or an OrderMassCancelRequest.
-fn has_cancel(input: &[u8]) -> bool {
-    input.split(|byte| *byte == 1).any(|field| matches!(field, b"35=F" | b"35=q"))
+/// Gives the window a request with its ClOrdID. Returns its client sequence.
+fn forward(ouch: &Ouch, client_id: &str, io: &mut Io<'_>) -> u64 {
+    let client_id = LongText::new(client_id).expect("it was checked");
+    let key = LongText::new(ENDING_REPLACE).filter(|_| ouch.is_ending_replace);
+    let origin = Origin { client_id, key: key.unwrap_or_default() };
+    let mut bytes = [0; REQUEST_BYTES_MAX];
+    let length = ouch.request.with_origin(origin).encode(&mut bytes);
+    io.forward(&bytes[..length], false)
 }

@@ -164,7 +164,7 @@ impl Turn<'_, '_> {
     }
 
     fn has_new_reports(&self) -> bool {
-        !self.s.holds_reports && !self.history.is_sent()
+        !self.s.holds_reports && !self.s.desk.is_listing() && !self.history.is_sent()
     }
 
     /// True when an answer of the gateway's own may be sent.

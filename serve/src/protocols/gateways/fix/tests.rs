@@ -305,6 +305,8 @@ impl World {
             venue,
             input,
             arrivals: &Default::default(),
+            bytes_after_exit: None,
+            is_limited: false,
             is_closed: false,
             output,
             window,

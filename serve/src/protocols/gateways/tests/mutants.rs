@@ -50,6 +50,8 @@ fn turn(
         venue,
         input,
         arrivals: &Default::default(),
+        bytes_after_exit: None,
+        is_limited: false,
         is_closed: false,
         output: &mut output,
         window: &mut window,

@@ -16,7 +16,7 @@ use rialto_net::Port;
 use std::time::Duration;
 use tokio::sync::oneshot;
 
-/// Cancels of mass cancels under way at once: a quarter of what the broker holds, so that others find room.
+/// Cancels of mass cancels under way at once: a quarter of what the library holds, so that others find room.
 const CANCELS_MAX: usize = 256;
 /// Pause between two looks at deadlines, and before a deadline is tried again that the exchange refused.
 pub const LOOK_NS: u64 = 100_000_000;
@@ -43,11 +43,6 @@ impl Sweep {
     /// Not of a single order.
     fn is_mass(&self) -> bool {
         !matches!(self.done, Done::One(_))
-    }
-
-    /// The cancel of a single order, which waits for the rate.
-    pub(super) fn is_unsent_single(&self) -> bool {
-        !self.is_mass() && !self.left.is_empty()
     }
 }
 
@@ -86,34 +81,35 @@ impl<P: Port> Session<P> {
 
     /// Begins to cancel the orders of `account` that fit the symbol and side of `filter`.
     pub fn cancel_all(&mut self, account: AccountName, filter: OrderFilter, done: Done) {
-        self.refuse_held(account);
+        self.refresh();
         let open = self.open_orders(account, filter);
         // One that comes while the exchange refuses cancels would wait, and act long after its client was told so.
         let is_mass = open.len() > 1
-            && Self::room(&self.broker, &self.pace, self.clock.now()) > 0
+            && self.admission.has_room()
             && self.live.read(|records| has_controls(records) && records.takes_cancels())
                 == Some(true);
         self.begin_sweep(open, done);
         if is_mass {
-            let sent = self.broker.send(&OrderFilter { account: Some(account), ..filter });
-            self.requested(sent);
+            let sent = self.upstream.send(&OrderFilter { account: Some(account), ..filter }, 0);
+            self.requested(b'C', sent);
         }
     }
 
     /// Sends the switch, and tells `done` when it is concluded.
     pub fn switch_entry(&mut self, account: AccountName, enable: bool, done: oneshot::Sender<()>) {
-        self.refuse_held(account);
         self.begin_sweep(Vec::new(), Done::One(done));
-        let sent = match enable {
-            true => self.broker.enable_entry(Some(account)),
-            false => self.broker.disable_entry(Some(account)),
-        };
-        self.requested(sent);
+        let sent = self.upstream.switch_entry(account, enable);
+        self.requested(if enable { b'E' } else { b'D' }, sent);
     }
 
-    /// The newest sweep waits for this request, if it was taken.
-    fn requested(&mut self, sent: Result<rialto_client::broker::Sent, rialto_client::Error>) {
+    /// The newest sweep waits for the request with this letter, if it was taken.
+    fn requested(
+        &mut self,
+        letter: u8,
+        sent: Result<rialto_client::broker::Sent, rialto_client::Error>,
+    ) {
         if let (Ok(sent), Some(sweep)) = (sent, self.sweeps.get_mut(&self.sweeps_begun)) {
+            self.admission.spend(letter);
             (sweep.waits, sweep.under_way) = (true, 1);
             self.sent.insert(
                 sent.sequence,
@@ -155,46 +151,49 @@ impl<P: Port> Session<P> {
 
     /// Begins the mass cancels whose turn has come. Those whose clients gave up are dropped.
     pub fn begin_later(&mut self) {
-        for ask in std::mem::take(&mut self.later) {
-            if !matches!(&ask, Ask::CancelAll(_, _, done) if done.is_closed()) {
-                self.take(ClOrdId::BLANK, ask, 0);
+        for request in std::mem::take(&mut self.later) {
+            if !matches!(&request.ask, Ask::CancelAll(_, done) if done.is_closed()) {
+                self.take(request);
             }
         }
     }
 
-    /// Sends cancels as far as there is room, and tells who waits for those that are concluded.
-    pub fn send_cancels(&mut self) {
+    /// Sends the cancels of single orders, as far as there is room.
+    pub fn send_single_cancels(&mut self) {
+        self.send_cancels(false, usize::MAX);
+    }
+
+    /// The same for at most so many of the cancels that follow a mass cancel.
+    pub fn send_mass_cancels(&mut self, most: usize) {
         self.drop_ended();
-        let now = self.clock.now();
         let mass = self.sweeps.values().filter(|sweep| sweep.is_mass());
-        let mut mass_under_way: usize = mass.map(|sweep| sweep.under_way).sum();
-        // Mass cancels leave half of the burst to everything else. But clients who always send as much as they may leave
-        // no room at all: then every second message may be a mass cancel, or an automatic cancel would never be sent.
-        let half = self.pace.burst() / 2;
-        let has_waited = now.since(self.mass_sent) >= self.pace.interval_ns().saturating_mul(2);
-        let mut reserved = if has_waited { 0 } else { half };
-        let mut ended = Vec::new();
-        for (&number, sweep) in &mut self.sweeps {
-            let mass = sweep.is_mass();
-            while !sweep.waits
-                && (!mass || mass_under_way < CANCELS_MAX)
-                && Self::room(&self.broker, &self.pace, now) > if mass { reserved } else { 0 }
+        let under_way: usize = mass.map(|sweep| sweep.under_way).sum();
+        self.send_cancels(true, most.min(CANCELS_MAX.saturating_sub(under_way)));
+    }
+
+    fn send_cancels(&mut self, is_mass: bool, mut most: usize) {
+        let is_due = |sweep: &Sweep| sweep.is_mass() == is_mass && !sweep.waits;
+        for (&number, sweep) in self.sweeps.iter_mut().filter(|(_, sweep)| is_due(sweep)) {
+            while most > 0
+                && self.admission.has_room()
                 && let Some(&(urn, total)) = sweep.left.last()
-                && let Ok(sent) = self.broker.send(ouch::Cancel::new(urn, total))
+                && let Ok(sent) = self.upstream.send(ouch::Cancel::new(urn, total), 0)
             {
+                self.admission.spend(b'X');
                 sweep.left.pop();
                 sweep.under_way += 1;
-                if mass {
-                    mass_under_way += 1;
-                    (self.mass_sent, reserved) = (now, half);
-                }
+                most -= 1;
                 let message = Message::Cancel(number, (urn, total));
                 self.sent.insert(sent.sequence, Sent { message, applied: false });
             }
-            if sweep.left.is_empty() && sweep.under_way == 0 {
-                ended.push(number);
-            }
         }
+    }
+
+    /// Tells who waits for the sweeps that are concluded.
+    pub fn end_sweeps(&mut self) {
+        let has_ended = |sweep: &Sweep| sweep.left.is_empty() && sweep.under_way == 0;
+        let ended = self.sweeps.iter().filter(|(_, sweep)| has_ended(sweep));
+        let ended: Vec<u64> = ended.map(|(number, _)| *number).collect();
         for number in ended {
             match self.sweeps.remove(&number) {
                 // Whoever asked may have gone.
@@ -225,12 +224,13 @@ impl<P: Port> Session<P> {
                 self.desk.state().closing.remove(&account);
                 continue;
             };
-            let mut state = self.desk.state();
-            state.closing.insert(account);
+            self.desk.state().closing.insert(account);
+            self.release_held(account);
+            let state = self.desk.state();
             let queued = |way: &UnderWay| way.account == account && way.way == Way::Queued;
             let waits = state.under_way.values().any(queued);
             drop(state);
-            // What was asked for before is sent first, and then canceled with the others.
+            // What is still on its way to this thread is sent or refused first.
             if !waits {
                 self.cancel_all(account, OrderFilter::default(), Done::Deadline(account, at));
             }
@@ -240,7 +240,7 @@ impl<P: Port> Session<P> {
     /// All cancels of a deadline are concluded. While the exchange refuses them, they are tried again.
     fn canceled(&mut self, account: AccountName, at: Nanos) {
         if !self.open_orders(account, OrderFilter::default()).is_empty() {
-            self.again = self.clock.now().plus(AGAIN_NS);
+            self.again = self.upstream.clock().now().plus(AGAIN_NS);
             return;
         }
         let deadlines = self.deadlines.clone();

@@ -1,8 +1,8 @@
 //! What changes for a session while it runs: its key and accounts by a reload, its rate and the block of its firm by an
 //! operator.
 
+use super::Session;
 use super::cancels::LOOK_NS;
-use super::{Session, pace_of};
 use crate::web::trade::desk::{access, is_blocked};
 use rialto_base::types::*;
 use rialto_client::broker::State;
@@ -14,7 +14,7 @@ impl<P: Port> Session<P> {
         let setup = self.desk.state().setup.take();
         if let Some(setup) = setup {
             if self.configured.is_some_and(|(key, _)| key != setup.key) {
-                self.broker.set_key(setup.key);
+                self.upstream.set_key(setup.key);
                 self.desk.state().is_unauthorised = false;
             }
             (self.configured, self.accounts) = (Some((setup.key, setup.rate)), setup.accounts);
@@ -22,7 +22,7 @@ impl<P: Port> Session<P> {
             return;
         }
         self.followed = now;
-        let (Some((key, (rate, burst))), user) = (self.configured, self.desk.user) else { return };
+        let (Some((key, rate)), user) = (self.configured, self.desk.user) else { return };
         let timed = self.deadlines.accounts();
         let seen = self.live.read(|records| {
             let (access, roster) = (*access(records, user)?, records.roster());
@@ -31,11 +31,7 @@ impl<P: Port> Session<P> {
             Some((access, is_blocked(records, user), own.collect::<Vec<AccountName>>()))
         });
         let Some((access, blocked, mut timed)) = seen.flatten() else { return };
-        let or = |set: u32, configured| if set == 0 { configured } else { set };
-        // What was sent at the old rate takes as long to come back at the new one.
-        let used_ns = self.pace.at(now).full_in_ns();
-        self.pace = pace_of((or(access.rate, rate), or(access.burst, burst)));
-        self.pace.pass(now).spend_ns(used_ns);
+        self.upstream.follow_rate(rate, &access);
         // An account that an operator has added stands nowhere in the configuration once its key is removed.
         timed.retain(|account| !self.accounts.contains(account));
         self.accounts.extend(timed);
@@ -44,7 +40,7 @@ impl<P: Port> Session<P> {
                 "session {user}: its firm is blocked. No login until it is unblocked"
             ),
             // Ends the wait after a refusal.
-            (true, false) => self.broker.set_key(key),
+            (true, false) => self.upstream.set_key(key),
             _ => {}
         }
     }
@@ -52,6 +48,6 @@ impl<P: Port> Session<P> {
     /// True while the exchange would refuse a login because the firm is blocked. Refusals count against this host's
     /// address, which the sessions of other firms share.
     pub fn waits_for_unblock(&self) -> bool {
-        self.is_blocked && self.broker.state() != State::Bound
+        self.is_blocked && self.upstream.state() != State::Bound
     }
 }

@@ -13,7 +13,7 @@ impl<P: Port> Session<P> {
         let turn = self.live.node.turn();
         if std::mem::replace(&mut self.active, turn) != turn {
             self.close();
-            self.broker.reset();
+            self.upstream.reset();
             (self.back, self.active_since) = (None, now);
             // What was sent may still arrive, until the next login of any host.
             let sent = std::mem::take(&mut self.sent).into_values().map(|sent| sent.message);
@@ -62,9 +62,10 @@ mod tests {
     use super::super::*;
     use crate::config::Active;
     use crate::live::node::{Node, tests::FRESH, tests::view};
+    use crate::live::upstream;
     use rialto_control::status::State;
     use rialto_net::MemoryNetwork;
-    use std::net::Ipv4Addr;
+    use std::net::{Ipv4Addr, SocketAddrV4};
     use tokio::sync::oneshot;
 
     #[test]
@@ -77,13 +78,13 @@ mod tests {
         let (network, address) =
             (MemoryNetwork::new(), |port| SocketAddrV4::new(Ipv4Addr::LOCALHOST, port));
         let mut gateway = network.bind(address(1)).unwrap();
-        let config = broker_config(user, [1; 32], vec![address(1)]);
+        let config = upstream::config(user, [1; 32], &[address(1)]);
         let broker =
             rialto_client::Session::new(config, network.bind(address(2)).unwrap()).unwrap();
         let dir = tempfile::tempdir().unwrap();
         let deadlines = Arc::new(Deadlines::open(dir.path()).unwrap());
         deadlines.set(account, Some(0)).unwrap();
-        let (desk, link) = ((Arc::new(desk), asks), (broker, Bucket::new(100, 100)));
+        let (desk, link) = ((Arc::new(desk), asks), Upstream::new(broker));
         let mut session = Session::new(desk, live, link, deadlines.clone(), vec![account]);
 
         leads(None);

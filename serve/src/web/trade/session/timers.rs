@@ -44,8 +44,9 @@ impl<P: Port> Session<P> {
         }
         for (account, noted) in self.noted() {
             self.timers.sent.extend(noted.map(|at| (account, (at, Nanos(0)))));
-            let counts =
-                |at: &Option<Nanos>| is_opening || at.is_none_or(|at| at > self.clock.wall());
+            let counts = |at: &Option<Nanos>| {
+                is_opening || at.is_none_or(|at| at > self.upstream.clock().wall())
+            };
             if let Some(Err(error)) =
                 noted.filter(counts).map(|at| self.deadlines.adopt(account, at))
             {
@@ -74,7 +75,7 @@ impl<P: Port> Session<P> {
             if is_missing
                 && let Some(note) =
                     notes::message(&format!("{TIMER_NOTE}{} {account}", at.unwrap_or_default().0))
-                && self.broker.forward(&note).is_ok()
+                && self.upstream.forward(&note, 0, false).is_ok()
             {
                 self.timers.sent.insert(account, (at, now));
             }

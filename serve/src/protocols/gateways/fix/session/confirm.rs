@@ -92,6 +92,6 @@ impl Turn<'_, '_> {
         self.s.confirmations.noted = (counts.state.confirmed, counts.own);
         let note = Note { state: counts.state, asks_for_cancel: self.s.asks_for_cancel };
         let message = notes::message(&note.words()).filter(|_| self.io.window.is_linked());
-        message.map_or(0, |message| self.io.window.push(&message, 0))
+        message.map_or(0, |message| self.io.window.push(&message, 0, false))
     }
 }

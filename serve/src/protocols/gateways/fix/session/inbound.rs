@@ -20,8 +20,12 @@ const ROUTES: [(u32, u32); 6] =
 enum Step {
     /// It is on its way to the exchange, or the exchange has had it.
     Forwarded,
+    /// It cannot be sent in time, and is refused. That is not paced, or the later orders would be late too.
+    Throttled,
     /// The gateway has answered or dropped it.
     Done,
+    /// A piece of its answer is sent: it has to be offered again in the next turn.
+    Continues,
     /// Nothing yet: it has to be offered again.
     Waits,
 }
@@ -52,9 +56,13 @@ impl Turn<'_, '_> {
                 continue;
             }
             let bytes = early.as_deref().unwrap_or(input);
-            let is_held = !self.s.pace.pass(self.io.now).has(1)
-                || self.io.output.len() > 2 * Io::OUTPUT_BYTES;
-            let (step, size) = match frame(bytes) {
+            let found = frame(bytes);
+            // No request that the gateway refuses delays a cancel.
+            let is_urgent = self.io.has_exit()
+                && matches!(&found, Frame::Whole(message, _) if matches!(message.kind(), "D" | "F" | "G" | "q" | "5"));
+            let is_paced = !self.s.pace.pass(self.io.now).has(1) && !is_urgent;
+            let is_held = is_paced || self.io.output.len() > 2 * Io::OUTPUT_BYTES;
+            let (step, size) = match found {
                 Frame::Partial => return self.io.at_end_of_input(),
                 Frame::Garbled(size) => (if is_held { Step::Waits } else { Step::Done }, size),
                 Frame::Whole(message, size) => {
@@ -63,15 +71,16 @@ impl Turn<'_, '_> {
                 }
             };
             match (&step, early) {
-                (Step::Waits, early) => {
+                (Step::Waits | Step::Continues, early) => {
+                    self.io.is_limited |= is_paced;
                     self.s.early.extend(early.map(|bytes| (number, bytes)));
-                    return Ok(false);
+                    return Ok(step == Step::Continues);
                 }
                 (_, None) => self.io.input = &input[size..],
                 (_, Some(_)) => {}
             }
             if step == Step::Done {
-                self.s.pace.pass(self.io.now).spend(1);
+                self.s.pace.pass(self.io.now).take(1);
             }
         }
         Ok(true)
@@ -269,15 +278,23 @@ impl Turn<'_, '_> {
                 self.count(number);
                 Ok(Step::Forwarded)
             }
+            // The request counts only with the last piece. So after a crash the client is asked for it again.
+            Decision::Piece(answers) => {
+                self.s.pace.pass(self.io.now).spend(1);
+                answers.into_iter().for_each(|body| self.answer_to(number, body));
+                Ok(Step::Continues)
+            }
+            Decision::Throttled(answer) => {
+                self.count(number);
+                self.answer_to(number, answer);
+                Ok(Step::Throttled)
+            }
             Decision::Answers(answers) => {
                 self.count(number);
-                // One request may have an answer for each symbol. A list of orders must not hold up their cancels for long.
-                let step = if message.kind() == "AF" { 100 } else { 1 };
-                answers
-                    .iter()
-                    .step_by(step)
-                    .skip(1)
-                    .for_each(|_| self.s.pace.pass(self.io.now).spend(1));
+                // One request may have an answer for each symbol. A piece of a list of orders counts as one.
+                if message.kind() != "AF" {
+                    self.s.pace.pass(self.io.now).spend(answers.len().saturating_sub(1) as u64);
+                }
                 answers.into_iter().for_each(|body| self.answer_to(number, body));
                 Ok(Step::Done)
             }
