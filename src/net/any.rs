@@ -141,6 +141,9 @@ impl Port for AnyPort {
     fn unsent(&mut self) -> usize {
         each!(self, port => port.unsent())
     }
+    fn window_min(&self) -> usize {
+        each!(self, port => port.window_min())
+    }
     fn await_departures(&mut self) {
         each!(self, port => port.await_departures())
     }

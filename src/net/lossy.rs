@@ -122,6 +122,10 @@ impl<P: Port> Port for LossyPort<P> {
         self.inner.unsent()
     }
 
+    fn window_min(&self) -> usize {
+        self.inner.window_min()
+    }
+
     fn await_departures(&mut self) {
         self.inner.await_departures();
     }

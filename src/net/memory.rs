@@ -21,11 +21,15 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use super::lossy::Random;
-use super::port::{BURST, DATAGRAM_BYTES_MAX, Port};
+use super::port::{Arrival, BURST, DATAGRAM_BYTES_MAX, Port};
 use rialto_base::limits::{Bound, Limit, Limits};
 
 /// Datagrams that wait at one port at most; the rest is lost, as at a socket.
 pub const WAITING_MAX: usize = 65_536;
+
+/// What Linux charges a socket for a datagram, with a payload below [`SHORT_BYTES`] and with a longer one.
+const CHARGE_BYTES: [usize; 2] = [832, 2_304];
+const SHORT_BYTES: usize = 200;
 
 /// First port that is given out for port 0 (IANA: dynamic ports).
 const FIRST_FREE_PORT: u16 = 49_152;
@@ -34,13 +38,20 @@ struct Datagram {
     from: SocketAddrV4,
     to: SocketAddrV4,
     length: usize,
+    /// When it reached its port on a simulated network, ns.
+    arrived: u64,
     bytes: Box<[u8; DATAGRAM_BYTES_MAX]>,
 }
 
 impl Datagram {
     fn blank() -> Datagram {
         let nobody = SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, 0);
-        Datagram { from: nobody, to: nobody, length: 0, bytes: Box::new([0; DATAGRAM_BYTES_MAX]) }
+        let bytes = Box::new([0; DATAGRAM_BYTES_MAX]);
+        Datagram { from: nobody, to: nobody, length: 0, arrived: 0, bytes }
+    }
+
+    fn charge_bytes(&self) -> usize {
+        CHARGE_BYTES[usize::from(self.length >= SHORT_BYTES)]
     }
 
     fn copy(&self, pool: &mut Vec<Datagram>) -> Datagram {
@@ -56,12 +67,22 @@ struct Endpoint {
     /// Where it is: of a group's member the interface.
     host: Ipv4Addr,
     waiting: VecDeque<Datagram>,
+    /// What a socket would be charged for them, bytes.
+    charged: usize,
+    /// See [`MemoryPort::with_receive_buffer`].
+    charged_max: Option<usize>,
     /// Something waits: an empty port is looked at without the lock.
     ready: Arc<AtomicBool>,
 }
 
 impl Endpoint {
+    /// `waiting_max`: the bound of a port without a buffer of its own.
+    fn has_room(&self, waiting_max: usize) -> bool {
+        self.charged_max.map_or(self.waiting.len() < waiting_max, |max| self.charged < max)
+    }
+
     fn put(&mut self, datagram: Datagram) {
+        self.charged += datagram.charge_bytes();
         self.waiting.push_back(datagram);
         self.ready.store(true, Ordering::Release);
     }
@@ -224,7 +245,7 @@ impl MemoryNetwork {
         };
     }
 
-    /// Datagrams that wait at one port at most, from now on.
+    /// Datagrams that wait at one port at most, from now on, unless it has [a buffer](MemoryPort::with_receive_buffer).
     pub fn set_waiting_max(&self, datagrams: usize) {
         self.lock().waiting_max = datagrams;
     }
@@ -345,8 +366,14 @@ impl MemoryNetwork {
         let number = state.next_endpoint;
         state.next_endpoint += 1;
         let ready = Arc::new(AtomicBool::new(false));
-        let endpoint =
-            Endpoint { address, host, waiting: VecDeque::new(), ready: Arc::clone(&ready) };
+        let endpoint = Endpoint {
+            address,
+            host,
+            waiting: VecDeque::new(),
+            charged: 0,
+            charged_max: None,
+            ready: Arc::clone(&ready),
+        };
         state.endpoints.insert(number, endpoint);
         MemoryPort::new(Arc::new(Place { network: self.clone(), number, address, ready }))
     }
@@ -377,7 +404,7 @@ impl State {
             receivers += 1;
             // The dice are thrown also for what is lost anyway: a cut changes nothing elsewhere.
             let unlucky = random.chance(*drop_per_million);
-            if severed || unlucky || endpoint.waiting.len() >= *waiting_max {
+            if severed || unlucky || !endpoint.has_room(*waiting_max) {
                 *lost += 1;
                 continue;
             }
@@ -416,7 +443,7 @@ impl State {
                 None => endpoints.values_mut().find(|e| e.address == datagram.to),
             };
             match found {
-                Some(endpoint) if endpoint.waiting.len() < *waiting_max => {
+                Some(endpoint) if endpoint.has_room(*waiting_max) => {
                     flight.delivered(&datagram);
                     endpoint.put(datagram);
                 }
@@ -456,6 +483,8 @@ pub struct MemoryPort {
     /// When each of its datagrams that wait for the host's link will have left.
     leaving: VecDeque<u64>,
     leaving_max: Bound,
+    /// See [`MemoryPort::timed`].
+    is_timed: bool,
     dropped: u64,
 }
 
@@ -471,19 +500,43 @@ impl MemoryPort {
             incoming,
             leaving: VecDeque::new(),
             leaving_max,
+            is_timed: false,
             dropped: 0,
         }
+    }
+
+    /// On a simulated network, [`Port::receive_timed`] tells when each datagram reached the port, by the network's time.
+    #[doc(hidden)]
+    pub fn timed(self) -> MemoryPort {
+        MemoryPort { is_timed: true, ..self }
+    }
+
+    /// The port holds as much as a socket that was granted a receive buffer of so many `bytes`.
+    #[doc(hidden)]
+    pub fn with_receive_buffer(self, bytes: usize) -> MemoryPort {
+        if let Some(endpoint) = self.place.network.lock().endpoints.get_mut(&self.place.number) {
+            // The kernel doubles it: socket(7).
+            endpoint.charged_max = Some(2 * bytes);
+        }
+        self
     }
 
     /// A second handle on the same endpoint: either may receive what waits there. Always Ok; a
     /// `Result` for likeness with sockets.
     pub fn try_clone(&self) -> Result<MemoryPort> {
-        Ok(MemoryPort::new(self.place.clone()))
+        Ok(MemoryPort { is_timed: self.is_timed, ..MemoryPort::new(self.place.clone()) })
     }
 }
 
 impl Port for MemoryPort {
     fn receive(&mut self, mut on_datagram: impl FnMut(&[u8], SocketAddrV4)) -> usize {
+        self.receive_timed(|payload, from, _| on_datagram(payload, from))
+    }
+
+    fn receive_timed(
+        &mut self,
+        mut on_datagram: impl FnMut(&[u8], SocketAddrV4, Arrival),
+    ) -> usize {
         if !self.place.ready.load(Ordering::Acquire) {
             return 0;
         }
@@ -492,6 +545,7 @@ impl Port for MemoryPort {
             if let Some(endpoint) = state.endpoints.get_mut(&self.place.number) {
                 let count = endpoint.waiting.len().min(BURST);
                 self.incoming.extend(endpoint.waiting.drain(..count));
+                endpoint.charged -= self.incoming.iter().map(Datagram::charge_bytes).sum::<usize>();
                 self.place.ready.store(!endpoint.waiting.is_empty(), Ordering::Release);
                 if let Some(flight) = state.flight.as_deref_mut() {
                     self.incoming.iter().for_each(|d| flight.taken(endpoint.address, d));
@@ -500,7 +554,8 @@ impl Port for MemoryPort {
         }
         // The lock is free here: the callback may send.
         for datagram in &self.incoming {
-            on_datagram(&datagram.bytes[..datagram.length], datagram.from);
+            let arrival = if self.is_timed { Arrival(datagram.arrived) } else { Arrival::UNKNOWN };
+            on_datagram(&datagram.bytes[..datagram.length], datagram.from, arrival);
         }
         let count = self.incoming.len();
         if count > 0 {
@@ -611,6 +666,24 @@ mod tests {
         }
         assert_eq!(network.take_uplink_drops(*from.ip()), [(from, 1)]);
         assert_eq!(network.take_uplink_drops(*from.ip()), []);
+    }
+
+    #[test]
+    fn a_timed_port_with_a_buffer_holds_what_a_socket_does_and_tells_each_arrival() {
+        let network = MemoryNetwork::simulated(1);
+        network.set_waiting_max(1);
+        let mut sender = network.bind(address(1, 7)).unwrap();
+        let mut port = network.bind(address(2, 7)).unwrap().timed().with_receive_buffer(1_200);
+        for round in [10, 20] {
+            for now in round..round + 5 {
+                network.advance(now);
+                send(&mut sender, port.local(), "a");
+                network.advance(now);
+            }
+            let mut arrivals = Vec::new();
+            port.receive_timed(|_, _, arrival| arrivals.push(arrival.0 - round));
+            assert_eq!(arrivals, [0, 1, 2]);
+        }
     }
 
     fn received(port: &mut MemoryPort) -> Vec<(String, SocketAddrV4)> {

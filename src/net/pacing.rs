@@ -11,7 +11,7 @@ pub const FRAMING_BYTES: u64 = 8 + 20 + 14 + 4 + 8 + 12;
 
 /// A window holds what the link carries in this time. That outlasts a thread's sleep of 1 ms. It is less than the 5 ms from which
 /// fq_codel, the default queue of most hosts, drops packets without telling their sender.
-const WINDOW_NS: u64 = 2_000_000;
+pub(crate) const WINDOW_NS: u64 = 2_000_000;
 /// The smallest window: two packets on two lines.
 pub const WINDOW_MIN: usize = 4;
 
@@ -19,9 +19,11 @@ pub const WINDOW_MIN: usize = 4;
 ///
 /// A long queue in the host overflows, and delays all other senders of the link. So a sender keeps its work where it is, in a
 /// log or as a request, and gives the host only what the link carries in 2 ms. The window learns that amount whenever it is full.
+/// Behind other traffic that amount is too low: see [`Window::set_min`].
 #[derive(Clone, Copy, Debug)]
 pub struct Window {
     size: usize,
+    size_min: usize,
     size_max: usize,
     /// Since when it is full and nothing has left, and how many datagrams were in the host then.
     full: Option<(Nanos, usize)>,
@@ -31,7 +33,13 @@ impl Window {
     /// It begins with `size` datagrams, and grows to `size_max` on a fast link. Neither is below [`WINDOW_MIN`].
     pub const fn new(size: usize, size_max: usize) -> Window {
         assert!(WINDOW_MIN <= size && size <= size_max);
-        Window { size, size_max, full: None }
+        Window { size, size_min: WINDOW_MIN, size_max, full: None }
+    }
+
+    /// From now on it has at least so many datagrams, as far as its largest size allows: the port's
+    /// [`window_min`](crate::Port::window_min).
+    pub fn set_min(&mut self, size_min: usize) {
+        self.size_min = size_min.min(self.size_max);
     }
 
     /// Datagrams that may be sent `now`, given the port's [`unsent`](crate::Port::unsent) datagrams and its
@@ -42,7 +50,7 @@ impl Window {
             let (low, high) = ((self.size / 2).max(WINDOW_MIN), (self.size * 2).min(self.size_max));
             self.size = carried.clamp(low as u64, high as u64) as usize;
         }
-        let room = self.size.saturating_sub(unsent).min(port_room);
+        let room = self.size.max(self.size_min).saturating_sub(unsent).min(port_room);
         let since = self.full.map_or(now, |(since, _)| since);
         self.full = (room == 0).then_some((since, unsent));
         room

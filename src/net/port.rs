@@ -102,6 +102,13 @@ pub trait Port {
         0
     }
 
+    /// So many datagrams may be in the host even if they wait there for long. It rises while they wait behind other traffic, as
+    /// [`Port::unsent`] has found. No system call.
+    #[doc(hidden)]
+    fn window_min(&self) -> usize {
+        crate::pacing::WINDOW_MIN
+    }
+
     /// A burst begins. From now until [`Port::unsent`] finds none, datagrams count as taken in [`Port::backlog`] only when it has
     /// found that they have left the host. For a sender to groups, whose burst must not be overtaken in a queue or on another card.
     #[doc(hidden)]

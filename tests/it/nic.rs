@@ -35,7 +35,13 @@ fn host_on(wire: Wire) -> Host {
     host_with(wire, |nic, address| nic.bind(address).unwrap())
 }
 
-fn host_with(wire: Wire, second: fn(&mut Nic, SocketAddrV4) -> XdpPort) -> Host {
+type Bind = fn(&mut Nic, SocketAddrV4) -> XdpPort;
+
+fn host_with(wire: Wire, second: Bind) -> Host {
+    host_of(wire, |nic, address| nic.bind(address).unwrap(), second)
+}
+
+fn host_of(wire: Wire, first: Bind, second: Bind) -> Host {
     let at = |port| SocketAddrV4::new(wire.exchange.ip, port);
     let open = || {
         let mut nic = Nic::open(&NicConfig {
@@ -46,7 +52,7 @@ fn host_with(wire: Wire, second: fn(&mut Nic, SocketAddrV4) -> XdpPort) -> Host 
             busy_poll: false,
         })
         .unwrap();
-        (nic.bind(at(9_001)).unwrap(), second(&mut nic, at(9_103)), nic.start().unwrap())
+        (first(&mut nic, at(9_001)), second(&mut nic, at(9_103)), nic.start().unwrap())
     };
     let (first, second, duties) = wire.exchange.run(open).unwrap();
     Host { wire, first, second, duties }
@@ -266,6 +272,98 @@ fn flood_second_and_hear_first(mut host: Host) {
     }
     assert!(heard > 0, "the flood of one port has taken all frames of the other");
     assert!(counters.frames_crowded_out.get() > 0);
+}
+
+/// The first port overflows, on a wire whose client sends numbered datagrams.
+struct Overflowing {
+    host: Host,
+    client: UdpSocket,
+    sent: u32,
+    heard: Vec<u32>,
+}
+
+impl Overflowing {
+    fn new() -> Option<Overflowing> {
+        let first = |nic: &mut Nic, _| nic.bind_with_overflow(64 << 20).unwrap();
+        let second = |nic: &mut Nic, at| nic.adopt(UdpPort::bind(at).unwrap(), false).unwrap();
+        let host = host_of(wire()?, first, second);
+        let (client, _) = host.client();
+        // A veth pair delivers on the sender's CPU. On two CPUs a datagram could pass another one.
+        // SAFETY: zeroes are an empty set, which lives through the calls.
+        unsafe {
+            let mut cpus: libc::cpu_set_t = std::mem::zeroed();
+            libc::CPU_SET(libc::sched_getcpu() as usize, &mut cpus);
+            assert_eq!(libc::sched_setaffinity(0, size_of_val(&cpus), &raw const cpus), 0);
+        }
+        Some(Overflowing { host, client, sent: 0, heard: Vec::new() })
+    }
+
+    fn send(&mut self, count: u32) {
+        for _ in 0..count {
+            self.client.send_to(&self.sent.to_be_bytes(), self.host.first.local()).unwrap();
+            self.sent += 1;
+            if self.sent.is_multiple_of(64) {
+                std::thread::yield_now(); // the pair's own ring is short
+            }
+        }
+    }
+
+    fn read(&mut self) {
+        let number = |bytes: &[u8]| u32::from_be_bytes(bytes.try_into().unwrap());
+        self.host.first.receive(|bytes, _| self.heard.push(number(bytes)));
+    }
+
+    /// Reads until it has all, while so many `more` come. Nothing is lost, and nothing has passed anything.
+    fn catch_up(&mut self, more: u32) {
+        let (clock, total) = (SystemClock::new(), self.sent + more);
+        let until = clock.now().plus(PATIENCE.as_nanos() as u64);
+        while self.heard.len() < total as usize && clock.now() < until {
+            self.send((total - self.sent).min(8));
+            self.host.duties.receive.duty_cycle(Nanos(1));
+            self.read();
+        }
+        assert_eq!(self.heard.iter().zip(0..).position(|(heard, sent)| *heard != sent), None);
+        assert_eq!(self.heard.len(), total as usize);
+    }
+}
+
+#[test]
+fn what_finds_the_queue_full_waits_in_the_socket_and_keeps_its_order() {
+    let Some(mut it) = Overflowing::new() else { return };
+    let bypass = it.host.duties.errand.bypass_counters();
+    for round in 1..=2 {
+        // The thread stands still between the receiving duty and the port, and the errand runs first.
+        it.send(12_000);
+        it.host.duties.errand.duty_cycle(Nanos(round * 1_000_000_000));
+        it.read();
+        it.catch_up(4_000);
+        let before = it.host.duties.counters.frames_received.get();
+        it.catch_up(5_000);
+        assert!(
+            it.host.duties.counters.frames_received.get() > before + 4_900,
+            "back on the queue"
+        );
+    }
+    assert!(bypass.frames_overflowed.get() >= 18_000);
+    assert_eq!(bypass.received_by_kernel.get(), 0, "that one raises an alarm");
+}
+
+/// The gateway reads nothing while Raft has no room. No errand runs here.
+#[test]
+fn a_port_that_does_not_read_overflows_and_the_next_one_keeps_its_queue() {
+    let Some(mut it) = Overflowing::new() else { return };
+    for _ in 0..100 {
+        it.send(100);
+        it.host.duties.receive.duty_cycle(Nanos(1));
+    }
+    it.client.send_to(b"vote", it.host.second.local()).unwrap();
+    let is_heard = |_| {
+        std::thread::yield_now();
+        it.host.duties.receive.duty_cycle(Nanos(1));
+        received(&mut it.host.second) == 1
+    };
+    assert!((0..1_000_000).any(is_heard));
+    it.catch_up(1_000);
 }
 
 /// Networks in clouds take less than 1,500 bytes, and full packets of the feed are as long.

@@ -176,17 +176,27 @@ def test_the_first_part_of_a_split_frame_raises_an_alarm(node):
     node.process.expect("ERROR 1 frames were refused: .*card splits long frames.*refused_length")
 
 
-def test_frames_that_find_the_queue_full_are_counted_and_raise_an_alarm(node):
-    node.start()
-    order(node)  # the clients' host now knows the venue's Ethernet address
+def send_in_a_pause(node, count, size):
     node.process.signal(signal.SIGSTOP)
-    send = f"[s.sendto(b'x', ('{node.host.address}', 9001)) for _ in range(10_000)]"
+    send = f"[s.sendto(bytes({size}), ('{node.host.address}', 9001)) for _ in range({count})]"
     run(
         *node.clients.command(sys.executable, "-c", f"import socket; s = socket.socket(type=socket.SOCK_DGRAM); {send}")
     )
     node.process.signal(signal.SIGCONT)
+
+
+def test_the_socket_holds_what_finds_the_queue_full_and_a_full_socket_raises_an_alarm(node):
+    node.start()
+    order(node)  # the clients' host now knows the venue's Ethernet address
+    send_in_a_pause(node, 30_000, 60)
+    until("all are read", lambda: node.status()["agents"]["gateway_ingress"]["datagrams"] > 30_000)
+    agents = node.fresh_status()["agents"]
+    assert agents["bypass"]["frames_overflowed"] >= 27_000
+    assert agents["nic"]["kernel_lost"] == agents["bypass"]["received_by_kernel"] == 0
+
+    send_in_a_pause(node, 100_000, 1_400)
     node.process.expect("ERROR .* frames were lost in the kernel: .*kernel_lost")
-    until("the count", lambda: 0 < node.status()["agents"]["nic"]["kernel_lost"] < 10_000)
+    until("the count", lambda: 0 < node.status()["agents"]["nic"]["kernel_lost"] < 100_000)
     order(node)
 
 

@@ -35,6 +35,11 @@ impl CapturedPort<UdpPort> {
         Ok(self.beside(self.port.try_clone()?))
     }
 
+    /// As [`UdpPort::truncated`].
+    pub(crate) fn truncated(&self) -> u64 {
+        self.port.truncated()
+    }
+
     /// As [`UdpPort::is_drained`].
     pub fn is_drained(&self) -> bool {
         self.port.is_drained()
@@ -114,6 +119,10 @@ impl<P: Port> Port for CapturedPort<P> {
 
     fn unsent(&mut self) -> usize {
         self.port.unsent()
+    }
+
+    fn window_min(&self) -> usize {
+        self.port.window_min()
     }
 
     fn await_departures(&mut self) {

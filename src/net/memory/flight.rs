@@ -140,13 +140,20 @@ impl NetworkCounts {
 /// Datagrams that passed the ports of the watched hosts, in order.
 #[derive(Default)]
 pub struct Taps {
-    entries: Vec<(bool, SocketAddrV4, SocketAddrV4, usize)>,
+    /// With the time of its arrival, unless it was sent.
+    entries: Vec<(Option<u64>, SocketAddrV4, SocketAddrV4, usize)>,
     bytes: Vec<u8>,
 }
 
 impl Taps {
-    fn push(&mut self, sent: bool, local: SocketAddrV4, peer: SocketAddrV4, bytes: &[u8]) {
-        self.entries.push((sent, local, peer, bytes.len()));
+    fn push(
+        &mut self,
+        arrived: Option<u64>,
+        local: SocketAddrV4,
+        peer: SocketAddrV4,
+        bytes: &[u8],
+    ) {
+        self.entries.push((arrived, local, peer, bytes.len()));
         self.bytes.extend_from_slice(bytes);
     }
 
@@ -163,9 +170,15 @@ impl Taps {
 
     /// Each: was it sent, the host's address, the other one, what.
     pub fn each(&self, mut on: impl FnMut(bool, SocketAddrV4, SocketAddrV4, &[u8])) {
+        self.each_timed(|arrived, local, peer, bytes| on(arrived.is_none(), local, peer, bytes));
+    }
+
+    /// The same with the time at which a received one reached its port, ns. `None`: it was sent.
+    #[doc(hidden)]
+    pub fn each_timed(&self, mut on: impl FnMut(Option<u64>, SocketAddrV4, SocketAddrV4, &[u8])) {
         let mut at = 0;
-        for &(sent, local, peer, len) in &self.entries {
-            on(sent, local, peer, &self.bytes[at..at + len]);
+        for &(arrived, local, peer, len) in &self.entries {
+            on(arrived, local, peer, &self.bytes[at..at + len]);
             at += len;
         }
     }
@@ -280,9 +293,15 @@ impl Flight {
         self.passed.store(false, Ordering::Release);
     }
 
-    fn tap_into(&mut self, sent: bool, local: SocketAddrV4, peer: SocketAddrV4, bytes: &[u8]) {
+    fn tap_into(
+        &mut self,
+        arrived: Option<u64>,
+        local: SocketAddrV4,
+        peer: SocketAddrV4,
+        bytes: &[u8],
+    ) {
         if self.tapped.contains(local.ip()) {
-            self.taps.push(sent, local, peer, bytes);
+            self.taps.push(arrived, local, peer, bytes);
             self.passed.store(true, Ordering::Release);
         }
     }
@@ -290,7 +309,7 @@ impl Flight {
     /// A datagram leaves a port, before anything happens to it.
     pub(super) fn leaves(&mut self, datagram: &Datagram) {
         let bytes = &datagram.bytes[..datagram.length];
-        self.tap_into(true, datagram.from, datagram.to, bytes);
+        self.tap_into(None, datagram.from, datagram.to, bytes);
     }
 
     /// How long a datagram that has left needs for its host's link, ns.
@@ -306,7 +325,8 @@ impl Flight {
 
     /// A process takes a datagram from its port.
     pub(super) fn taken(&mut self, local: SocketAddrV4, datagram: &Datagram) {
-        self.tap_into(false, local, datagram.from, &datagram.bytes[..datagram.length]);
+        let bytes = &datagram.bytes[..datagram.length];
+        self.tap_into(Some(datagram.arrived), local, datagram.from, bytes);
     }
 
     pub(super) fn trace(&self) -> u64 {
@@ -410,7 +430,7 @@ impl Flight {
             return None;
         }
         let Reverse(u) = self.under_way.pop()?;
-        Some((u.endpoint, u.datagram))
+        Some((u.endpoint, Datagram { arrived: u.at, ..u.datagram }))
     }
 
     /// Notes a delivery in the trace.

@@ -3,6 +3,7 @@
 //! The kernel charges a socket for each datagram until the card has sent it. With `IP_RECVERR` it also tells when the
 //! interface's queue has no room, instead of dropping the datagram silently. Must not know what datagrams mean.
 
+use super::cross_traffic::{CrossTraffic, LONG_BYTES};
 use super::messages::Messages;
 use super::open;
 use super::transmit::{QUEUED_MAX, SLOTS};
@@ -41,6 +42,7 @@ pub(super) struct HostQueue {
     still_since: Option<u64>,
     /// Until then nothing counts as unsent.
     blind_until: u64,
+    cross_traffic: CrossTraffic,
 }
 
 impl HostQueue {
@@ -61,6 +63,7 @@ impl HostQueue {
             drops_until: 0,
             still_since: None,
             blind_until: 0,
+            cross_traffic: CrossTraffic::new(),
         }
     }
 
@@ -110,6 +113,11 @@ impl HostQueue {
         self.unsent = (self.unsent + 1).min(QUEUED_MAX);
     }
 
+    /// Of a datagram that the kernel has taken. The newest has the `age` 1.
+    fn length(&self, age: usize) -> u16 {
+        self.lengths[self.taken.wrapping_sub(age) % QUEUED_MAX]
+    }
+
     /// `EAGAIN` if the datagram that found the queue full should wait, else `ENOBUFS`. `has_own`: it has datagrams of this
     /// socket, so it is a real queue.
     fn judge_full(&mut self, has_own: bool, now: u64) -> i32 {
@@ -129,25 +137,29 @@ impl HostQueue {
     /// `queued`: those that wait in the port.
     pub(super) fn unsent(&mut self, socket: BorrowedFd<'_>, queued: usize) -> usize {
         if self.unsent > 0 {
-            self.judge_charge(open::charged_send_bytes(socket), monotonic_ns);
+            let (before, bytes) = (self.unsent, open::charged_send_bytes(socket));
+            let now = monotonic_ns();
+            self.judge_charge(bytes, now);
+            let left = (self.unsent + 1..=before).map(|age| self.length(age));
+            let long_left = left.filter(|length| *length >= LONG_BYTES).count();
+            self.cross_traffic.look((before, self.unsent), long_left, now);
         }
         self.are_awaited &= self.unsent + queued > 0;
         self.unsent
     }
 
     /// The kernel charges the socket `bytes`. They may be those of other handles too.
-    fn judge_charge(&mut self, mut bytes: usize, now: impl FnOnce() -> u64) {
+    fn judge_charge(&mut self, mut bytes: usize, now: u64) {
         let before = std::mem::take(&mut self.unsent);
         while bytes > 0 && self.unsent < before {
             self.unsent += 1;
-            let length = self.lengths[self.taken.wrapping_sub(self.unsent) % QUEUED_MAX];
+            let length = self.length(self.unsent);
             bytes = bytes.saturating_sub(usize::from(length) + CHARGE_BYTES_MIN);
         }
         let still_since = self.still_since.take().filter(|_| self.unsent == before);
         if self.is_multicast || self.unsent == 0 {
             return;
         }
-        let now = now();
         let since = still_since.unwrap_or(now);
         if now - since >= STILL_NS_MAX {
             self.blind_until = now + IMPATIENT_NS;
@@ -157,6 +169,10 @@ impl HostQueue {
         } else {
             self.still_since = Some(since);
         }
+    }
+
+    pub(super) fn window_min(&self) -> usize {
+        self.cross_traffic.window_min()
     }
 
     pub(super) fn await_departures(&mut self) {
@@ -192,7 +208,7 @@ mod tests {
         let mut queue = HostQueue::new(is_multicast);
         (0..5).for_each(|_| queue.note(1_400));
         let read = |&(ms, bytes): &(u64, usize)| {
-            queue.judge_charge(bytes, || ms * MS);
+            queue.judge_charge(bytes, ms * MS);
             queue.unsent
         };
         readings.iter().map(read).collect()

@@ -5,6 +5,7 @@
 //! not know what datagrams mean.
 
 mod bundles;
+mod cross_traffic;
 mod host_queue;
 mod membership;
 mod messages;
@@ -17,13 +18,15 @@ use std::os::fd::{AsFd, AsRawFd, RawFd};
 
 use socket2::Socket;
 
+use super::pacing::WINDOW_MIN;
 use super::port::{Arrival, BURST, Backlog, DATAGRAM_BYTES_MAX, Port};
 use bundles::Bundles;
 use host_queue::{HostQueue, forget_errors};
 use membership::Membership;
 pub use membership::is_source_specific;
 use messages::Messages;
-pub use open::facing;
+pub(crate) use open::kernel_receive_drops;
+pub use open::{BUFFER_BYTES_WANTED, facing};
 use rialto_base::clock::{monotonic_ns, wall_ns};
 pub use transmit::QUEUED_MAX;
 use transmit::TransmitQueue;
@@ -198,7 +201,7 @@ impl UdpPort {
     /// Datagrams that the kernel threw away before we could receive them (buffer full), over all
     /// handles. Costs a system call: for housekeeping.
     pub fn kernel_receive_drops(&self) -> u64 {
-        open::kernel_receive_drops(&self.socket)
+        kernel_receive_drops(self.socket.as_fd())
     }
 
     /// Datagrams that wait for a flush, or for room in the kernel: at most [`QUEUED_MAX`], and on a cluster's port one
@@ -379,6 +382,10 @@ impl Port for UdpPort {
         let in_host =
             self.host_queue.as_mut().map_or(0, |queue| queue.unsent(self.socket.as_fd(), queued));
         in_host + queued
+    }
+
+    fn window_min(&self) -> usize {
+        self.host_queue.as_ref().map_or(WINDOW_MIN, |queue| queue.window_min())
     }
 
     fn await_departures(&mut self) {

@@ -11,7 +11,7 @@ use super::membership::Membership;
 
 /// Socket buffers asked for: 8 MiB hold about 4,000 datagrams of 1,472 bytes (the kernel charges
 /// about 2 KiB each), a burst of 20 ms at 200,000/s.
-pub(super) const BUFFER_BYTES_WANTED: usize = 8 << 20;
+pub const BUFFER_BYTES_WANTED: usize = 8 << 20;
 
 /// Unicast socket at `address`. The port must be free: no SO_REUSEADDR, so that a second server
 /// on the same port is refused instead of stealing datagrams.
@@ -128,10 +128,10 @@ pub(super) fn set_option(
 
 /// Datagrams that the kernel threw away at this socket since it was opened (receive buffer full,
 /// bad checksum); 0 when it does not say.
-pub(super) fn kernel_receive_drops(socket: &Socket) -> u64 {
+pub(crate) fn kernel_receive_drops(socket: BorrowedFd<'_>) -> u64 {
     /// SK_MEMINFO_DROPS.
     const DROPS: usize = 8;
-    memory_info(socket.as_fd(), DROPS).into()
+    memory_info(socket, DROPS).into()
 }
 
 /// Bytes of the kernel's memory that the socket's unsent datagrams take; 0 when it does not say.

@@ -4,20 +4,26 @@
 //! read from the sockets: their ports do.
 
 use super::bell::Bell;
-use std::os::fd::{AsRawFd, BorrowedFd, OwnedFd, RawFd};
+use crate::udp::kernel_receive_drops;
+use std::os::fd::{AsFd, AsRawFd, BorrowedFd, OwnedFd, RawFd};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 /// The kernel's socket beside a port, as seen by whoever looks for what waits in it.
 #[derive(Clone)]
 pub(super) struct Beside {
-    pub(super) fd: RawFd,
+    pub(super) socket: Arc<OwnedFd>,
     /// Something waits. Cleared by the port before it receives.
     pub(super) waits: Arc<AtomicBool>,
     pub(super) bell: Bell,
 }
 
 impl Beside {
+    /// Datagrams for which the socket had no room. One system call.
+    pub(super) fn drops(&self) -> u64 {
+        kernel_receive_drops(self.socket.as_fd())
+    }
+
     fn tell(&self) {
         self.waits.store(true, Ordering::Release);
         self.bell.ring();

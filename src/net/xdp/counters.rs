@@ -26,7 +26,7 @@ counters! {
         wakeups: "system calls to have the driver take empty frames (copy mode asks for none)",
         wakeup_refusals: "of these, refused",
         link_down: "1 while the interface is down or without a carrier, 2 when it was removed",
-        kernel_lost: "frames that the kernel lost because we had no room (XDP_STATISTICS)",
+        kernel_lost: "frames that the kernel lost because a queue (XDP_STATISTICS) or a socket beside it had no room",
     }
 }
 
@@ -45,7 +45,8 @@ counters! {
         frames_redirected: "frames that the XDP program has redirected",
         frames_vanished: "of these, frames that no socket got and no socket counted as lost",
         frames_on_other_queues: "frames on a queue that is not read, which the program left to the kernel",
-        received_by_kernel: "datagrams that came through the kernel's network stack",
+        frames_overflowed: "frames that the program left to the kernel's sockets, because the queues were nearly full",
+        received_by_kernel: "other datagrams that came through the kernel's network stack",
         sent_by_kernel: "datagrams sent through the kernel, because the queues cannot reach their receiver",
         sent_unresolved: "datagrams sent through the kernel while the receiver's Ethernet address was not known",
         ahead_of_feed: "datagrams sent through the kernel before the feed's frames, because the card took none for 100 ms",

@@ -4,7 +4,7 @@
 //! on the usual path of an order.
 
 use super::{PORT_FRAMES, XdpPort};
-use crate::port::{Arrival, DATAGRAM_BYTES_MAX, Port};
+use crate::port::{Arrival, BURST, DATAGRAM_BYTES_MAX, Port};
 use af_xdp::Frame;
 use std::net::SocketAddrV4;
 use std::sync::Arc;
@@ -121,20 +121,34 @@ impl XdpPort {
         &mut self,
         on_datagram: &mut dyn FnMut(&[u8], SocketAddrV4, Arrival),
     ) -> usize {
+        let overflow = self.shared.overflow.get();
+        let own_overflow = overflow.filter(|_| self.keeps_order_in_overflow);
+        let has_frames = || self.lanes.received.as_ref().is_some_and(|lane| !lane.is_empty());
+        if own_overflow.is_some_and(|overflow| overflow.is_behind_frames(has_frames)) {
+            return 0;
+        }
         // Before the look: what comes behind it is told anew.
         self.kernel_waits.swap(false, Ordering::AcqRel);
-        let mut from_others = 0;
+        let (mut from_others, truncated) = (0, self.kernel.truncated());
         let received = self.kernel.receive_timed(|payload, from, arrival| {
             from_others += u64::from(!self.shared.is_own(*from.ip()));
             on_datagram(payload, from, arrival);
         });
         if !self.has_older_datagrams {
-            self.shared.bypass.received_by_kernel.add_shared(from_others);
+            let missed = overflow.map_or(from_others, |it| it.unexplained(from_others));
+            self.shared.bypass.received_by_kernel.add_shared(missed);
         }
         if self.kernel.is_drained() {
             self.has_older_datagrams = false;
         } else {
             // Of what stays there nobody tells a second time.
+            self.kernel_waits.store(true, Ordering::Release);
+        }
+        // Under steady load hardly any look finds nothing. A short burst has emptied the socket too.
+        let is_short = received + ((self.kernel.truncated() - truncated) as usize) < BURST;
+        if is_short && own_overflow.is_some_and(|overflow| overflow.end()) {
+            // A datagram may be on its way through the kernel. So the next look begins here.
+            self.had_frames = true;
             self.kernel_waits.store(true, Ordering::Release);
         }
         received

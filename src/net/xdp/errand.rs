@@ -68,6 +68,7 @@ impl Errand {
         let Some(counts) = &self.counts else { return };
         let bypass = &self.shared.bypass;
         bypass.frames_redirected.set(counts.redirected());
+        bypass.frames_overflowed.set(counts.overflowed());
         bypass.frames_on_other_queues.set(counts.without_socket());
         // Read before the losses, which only rise.
         let undelivered = self.shared.undelivered.load(Ordering::Relaxed);
@@ -125,6 +126,8 @@ impl Agent for Errand {
 
     fn housekeeping(&mut self, _now: Nanos) {
         let told = self.sockets.iter().filter_map(|fd| Statistics::read(fd.as_fd()).ok());
-        self.counters.kernel_lost.set(told.map(|s| s.lost(self.copying)).sum());
+        let in_queues: u64 = told.map(|s| s.lost(self.copying)).sum();
+        let in_sockets: u64 = self.kernel.iter().map(Beside::drops).sum();
+        self.counters.kernel_lost.set(in_queues + in_sockets);
     }
 }

@@ -19,7 +19,7 @@ pub const RECEIVE_FRAMES: u32 = 4_096;
 /// Frames beyond the entries of the card's ring: those that wait for the ports.
 const BEYOND_RING_FRAMES: u32 = RECEIVE_FRAMES / 2;
 /// Frames that may wait for a port whose thread is not the receiving duty's.
-const SHARE_FRAMES: u32 = RECEIVE_FRAMES / 8;
+pub(super) const SHARE_FRAMES: u32 = RECEIVE_FRAMES / 8;
 /// Frames that all lanes together transmit with.
 pub const TRANSMIT_FRAMES: u32 = 4_096;
 /// Frames that one port may have written and not yet sent. A port writes at most this much in one

@@ -4,7 +4,7 @@
 //! are for one of the NIC's addresses; produces whole frames, headers written from a template. What
 //! the queues cannot carry goes through an ordinary socket on the same address: fragments, datagrams
 //! longer than the MTU, other queues, destinations whose Ethernet address is not known yet, or that are
-//! this host itself. Knows no orders. Set-up allocates; receive, send and flush do not. They make no
+//! this host itself, and what finds the queues full. Knows no orders. Set-up allocates; receive, send and flush do not. They make no
 //! system call but the kick, unless something came through the kernel's socket, or must leave through
 //! it, or the thread of another port is to be woken, or the errand has no CPU.
 
@@ -18,6 +18,7 @@ mod errand;
 mod lanes;
 mod neighbours;
 mod nic;
+mod overflow;
 mod path;
 mod receive;
 mod transmit;
@@ -36,6 +37,7 @@ pub use lanes::{RECEIVE_FRAMES, TRANSMIT_FRAMES};
 #[doc(hidden)]
 pub use nic::LINK_AWAY;
 pub use nic::{Duties, Nic, NicConfig};
+pub use overflow::OVERFLOW_FRAMES;
 pub use path::{Path, PathWish};
 pub use receive::Receive;
 pub use transmit::Transmit;
@@ -51,7 +53,7 @@ use lanes::Lanes;
 use neighbours::{NeighbourTable, Peers, pack, unpack};
 use nic::NicShared;
 use std::net::{Ipv4Addr, SocketAddrV4};
-use std::os::fd::{AsRawFd, OwnedFd, RawFd};
+use std::os::fd::{AsRawFd, BorrowedFd, OwnedFd, RawFd};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -204,6 +206,8 @@ pub struct XdpPort {
     kernel_waits: Arc<AtomicBool>,
     /// The kernel's socket was open before the program came, and has not been read to its end since.
     has_older_datagrams: bool,
+    /// See [`Nic::bind_with_overflow`].
+    keeps_order_in_overflow: bool,
     /// See [`XdpPort::keep_behind`].
     keeps_behind: bool,
     /// Datagrams for the kernel that wait for the transmitting duty, oldest first.
@@ -248,7 +252,9 @@ impl XdpPort {
             let fds = [bell.fd()].into_iter().chain(frames).map(|fd| (fd, 0));
             poll_fd = Some(Arc::new(epoll(fds, libc::EPOLLIN)?));
             let (waits, bell) = (kernel_waits.clone(), bell.clone());
-            plan.kernel.push(Beside { fd, waits, bell });
+            // SAFETY: `kernel` owns the descriptor, and lives through the call.
+            let socket = Arc::new(unsafe { BorrowedFd::borrow_raw(fd) }.try_clone_to_owned()?);
+            plan.kernel.push(Beside { socket, waits, bell });
         }
         drop(plan);
         let places = Box::new([const { None }; TEMPLATES]);
@@ -270,6 +276,7 @@ impl XdpPort {
             kernel,
             kernel_waits,
             has_older_datagrams: false,
+            keeps_order_in_overflow: false,
             keeps_behind: false,
             held: Vec::new(),
             written: 0,
@@ -502,6 +509,10 @@ impl Port for XdpPort {
             self.taken_max = if unsent == 0 { u64::MAX } else { self.written - unsent };
         }
         unsent as usize
+    }
+
+    fn window_min(&self) -> usize {
+        self.kernel.window_min()
     }
 
     fn await_departures(&mut self) {

@@ -15,6 +15,7 @@ use super::counters::{BypassCounters, NicCounters};
 use super::errand::Errand;
 use super::lanes::{CHUNK_BYTES, Plan, RECEIVE_FRAMES, TRANSMIT_FRAMES, receive_frames};
 use super::neighbours::{NeighbourTable, pack, unpack};
+use super::overflow::{Overflow, OverflowWatch};
 use super::receive::Receive;
 use super::transmit::Transmit;
 use super::{Attachment, Path, XdpError, XdpPort};
@@ -32,7 +33,7 @@ use std::io::ErrorKind;
 use std::net::{Ipv4Addr, SocketAddrV4, UdpSocket};
 use std::os::fd::{AsFd, AsRawFd, OwnedFd, RawFd};
 use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
 /// How long a queue may take to transmit a probe after it was opened.
@@ -114,6 +115,8 @@ pub(super) struct NicShared {
     pub(super) is_stuck: AtomicBool,
     /// Frames that the program has redirected and that have not reached an RX ring. The receiving duty writes it.
     pub(super) undelivered: AtomicU64,
+    /// See [`Nic::bind_with_overflow`].
+    pub(super) overflow: OnceLock<Arc<Overflow>>,
 }
 
 impl Nic {
@@ -304,6 +307,7 @@ impl Nic {
             in_flight: AtomicU32::new(0),
             is_stuck: AtomicBool::new(false),
             undelivered: AtomicU64::new(0),
+            overflow: OnceLock::new(),
         };
         Ok(Nic {
             shared: Arc::new(shared),
@@ -352,6 +356,22 @@ impl Nic {
     pub fn bind(&mut self, address: SocketAddrV4) -> Result<XdpPort, XdpError> {
         let socket = self.socket(*address.ip(), || UdpPort::bind(address))?;
         self.port(address, socket.timed(), true, (self.vlan, 64))
+    }
+
+    /// As [`Nic::bind`], for the first port, which is at the first destination. It holds as much as its socket: while
+    /// [`OVERFLOW_FRAMES`](super::OVERFLOW_FRAMES) frames wait, further datagrams wait there, and it reads them in their order.
+    /// `buffer_bytes`: see [`UdpPort::with_receive_buffer`]. Panics unless it is the first port.
+    pub fn bind_with_overflow(&mut self, buffer_bytes: usize) -> Result<XdpPort, XdpError> {
+        assert!(self.shared.plan().endpoints.is_empty(), "only the first port keeps its order");
+        let address = self.shared.destinations[0];
+        let socket = self.socket(*address.ip(), || UdpPort::bind(address))?.timed();
+        let socket = socket.with_receive_buffer(buffer_bytes);
+        let mut port = self.port(address, socket, true, (self.vlan, 64))?;
+        port.keeps_order_in_overflow = true;
+        if let Some(counts) = &self.counts {
+            self.shared.overflow.get_or_init(|| Arc::new(Overflow::new(counts.clone())));
+        }
+        Ok(port)
     }
 
     /// A port at the address of `socket`, which must be one of the destinations, for datagrams that the first port's
@@ -492,7 +512,10 @@ impl Nic {
         drop(plan);
         lanes.sort_by_key(|lane| lane.urgency);
         let readiness = |how| {
-            let fds = kernel.iter().enumerate().map(|(at, beside)| (beside.fd, at as u64));
+            let fds = kernel
+                .iter()
+                .enumerate()
+                .map(|(at, beside)| (beside.socket.as_raw_fd(), at as u64));
             epoll(fds, libc::EPOLLIN | how)
         };
         // The errand hears of each arrival once: it sleeps while a port does not read. The receiving
@@ -504,7 +527,12 @@ impl Nic {
             capture.as_ref().map(|capture| capture.tap(name, "AF_XDP queues"))
         };
         let (received, sent) = (tap(), tap());
-        let receive = Receive {
+        let watch = |overflow: &Arc<Overflow>| {
+            OverflowWatch::new(overflow.clone(), kernel[0].waits.clone(), rx.len())
+        };
+        let mut receive = Receive {
+            overflow: shared.overflow.get().map(watch),
+            frames_until_look: 0,
             rx,
             turn: 0,
             polled_first: 0,
@@ -522,6 +550,7 @@ impl Nic {
             kernel: kernel.clone(),
             present,
         };
+        receive.look_at_overflow();
         let transmit = Transmit {
             tx,
             lanes,

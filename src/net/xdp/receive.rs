@@ -7,6 +7,7 @@ use super::beside::{Beside, tell_ready};
 use super::counters::NicCounters;
 use super::lanes::{Endpoint, Received};
 use super::nic::NicShared;
+use super::overflow::OverflowWatch;
 use crate::Arrival;
 use crate::capture::{Direction, Tap};
 use af_xdp::packet::Parser;
@@ -27,6 +28,10 @@ pub struct Receive {
     pub(super) endpoints: Vec<Endpoint>,
     /// Frames taken in one cycle, for each queue.
     pub(super) burst: usize,
+    /// See [`Nic::bind_with_overflow`](super::Nic::bind_with_overflow).
+    pub(super) overflow: Option<OverflowWatch>,
+    /// Frames after which that is looked at.
+    pub(super) frames_until_look: usize,
     pub(super) parser: Parser,
     pub(super) own_mac: MacAddress,
     pub(super) counters: Arc<NicCounters>,
@@ -72,7 +77,19 @@ impl Receive {
                 bell.ring();
             }
         }
+        let (rest, is_due) = self.frames_until_look.overflowing_sub(taken);
+        self.frames_until_look = rest;
+        if is_due {
+            self.look_at_overflow();
+        }
         taken
+    }
+
+    #[cold]
+    #[inline(never)]
+    pub(super) fn look_at_overflow(&mut self) {
+        let look = |watch: &mut OverflowWatch| watch.look(&mut self.rx, &self.endpoints);
+        self.frames_until_look = self.overflow.as_mut().map_or(usize::MAX, look);
     }
 
     /// Merges the queues, so that none of them is better for a broker than another.
@@ -188,11 +205,15 @@ impl Agent for Receive {
         if !is_drained {
             return self.deliver_all(now);
         }
+        if self.overflow.as_ref().is_some_and(OverflowWatch::is_overflowing) {
+            self.look_at_overflow();
+        }
         self.rx.iter().for_each(Rx::prefetch);
         0
     }
 
     fn housekeeping(&mut self, now: Nanos) {
+        self.look_at_overflow();
         let told = || self.rx.iter().map(Rx::counters);
         self.counters.wakeups.set(told().map(|rx| rx.wakeups).sum());
         self.counters.wakeup_refusals.set(told().map(|rx| rx.wakeup_errors).sum());

@@ -11,13 +11,20 @@ use crate::StartError;
 use af_xdp::{Interface, Link, LinkState, LinkWatch};
 use rialto_control::config::{AgentName, Config, Idle, LineConfig};
 use rialto_net::capture::Capture;
+use rialto_net::udp::BUFFER_BYTES_WANTED;
 use rialto_net::xdp::{Attachment, LINK_AWAY, Nic, NicConfig, Path, PathWish, XdpError};
 use rialto_net::{AnyPort, CapturedPort, LossyPort, Port, UdpPort, XdpPort};
 use std::net::{Ipv4Addr, SocketAddrV4};
 
 /// The gateway's receive buffer on a venue with `wait_max_ms`: about 150,000 datagrams of one order. It holds what arrives until the
-/// allowances take effect, because an overflow would lose cancels. Orders that wait there for too long are refused.
+/// allowances take effect, because a full buffer would lose cancels. Orders that wait there for too long are refused. With AF_XDP
+/// it takes what finds the card's queues full.
 const LIMITED_GATEWAY_BUFFER_BYTES: usize = 64 << 20;
+
+/// The receive buffer that the gateway's socket asks for, on every path.
+pub fn gateway_buffer_bytes(config: &Config) -> usize {
+    if config.wait_max_ms.is_some() { LIMITED_GATEWAY_BUFFER_BYTES } else { BUFFER_BYTES_WANTED }
+}
 
 /// What a start has opened.
 pub(super) struct Way {
@@ -234,7 +241,8 @@ impl Opening<'_> {
             0 => AnyPort::Xdp(Box::new(port)),
             ppm => AnyPort::LossyXdp(Box::new(LossyPort::new(port, seed, ppm))),
         };
-        let gateway = lossy(card.nic.bind(config.gateway.listen)?.for_strangers(), 11);
+        let buffer_bytes = gateway_buffer_bytes(config);
+        let gateway = lossy(card.nic.bind_with_overflow(buffer_bytes)?.for_strangers(), 11);
         let repair = lossy(card.nic.bind(config.feed.repair)?.for_strangers(), 12);
         self.cards.push(Card { has_raft: raft.is_some(), ..card });
         Ok([gateway, repair])
@@ -249,10 +257,8 @@ impl Opening<'_> {
                 cause,
             })
         };
-        let mut gateway = bind("gateway.listen", self.config.gateway.listen)?.timed();
-        if self.config.wait_max_ms.is_some() {
-            gateway = gateway.with_receive_buffer(LIMITED_GATEWAY_BUFFER_BYTES);
-        }
+        let gateway = bind("gateway.listen", self.config.gateway.listen)?.timed();
+        let gateway = gateway.with_receive_buffer(gateway_buffer_bytes(self.config));
         let repair = bind("feed.repair", self.config.feed.repair)?;
         Ok([self.socket(gateway, "gateway", Some(11)), self.socket(repair, "repair", Some(12))])
     }

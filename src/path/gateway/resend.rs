@@ -22,7 +22,6 @@ use rialto_base::wire::ouch::REPORT_BYTES_MAX;
 use rialto_base::wire::session::{FLAG_PACKET_MAC, packet_keys};
 use rialto_exchange::event::{Event, EventHead, NO_SESSION};
 use rialto_net::Port;
-use rialto_net::pacing::WINDOW_MIN;
 use rialto_store::{ReadError, Reader};
 use std::sync::Arc;
 
@@ -253,7 +252,7 @@ impl<P: Port> Agent for Resender<P> {
             }
         };
         // One request per cycle, after the index has caught up as far as it can in one cycle.
-        self.is_held_up = !self.requests.is_empty() && self.port.unsent() >= WINDOW_MIN;
+        self.is_held_up = !self.requests.is_empty() && self.port.unsent() >= self.port.window_min();
         if !self.is_held_up
             && let Some(Ask::Replay(ask)) = asks::pop(&mut self.requests)
         {

@@ -390,7 +390,10 @@ impl<P: Port> Lines<P> {
         let datagrams = self.datagrams_per_packet();
         let unsent = self.unsent(port);
         let port_room = self.sender(port).room() / datagrams * datagrams;
-        let room = self.outlets[port].window.room(unsent, port_room, now).div_ceil(datagrams);
+        let window_min = self.sender(port).window_min();
+        let window = &mut self.outlets[port].window;
+        window.set_min(window_min);
+        let room = window.room(unsent, port_room, now).div_ceil(datagrams);
         Some(if planted::is(Bug::LinkIgnored) { usize::MAX } else { room })
     }
 

@@ -188,6 +188,7 @@ impl<P: Port> RepairServer<P> {
     fn answer_in_turns(&mut self, messages: &mut impl Messages, now: Nanos) -> usize {
         self.follow_live_feed(messages.bytes_on_full_link());
         let unsent = self.port.unsent();
+        self.window.set_min(self.port.window_min());
         let room = self.window.room(unsent, self.port.room(), now);
         let (mut taken, mut passed) = (0, 0);
         while taken < room

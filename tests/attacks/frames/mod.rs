@@ -492,7 +492,8 @@ impl Account {
             self.wire_lost - crowded,
             sum(&self.sent.too_long),
         );
-        let (queued, most) = (redirected + dropped, redirect + honest.redirected);
+        let overflowed = self.moved("bypass", "frames_overflowed");
+        let (queued, most) = (redirected + dropped + overflowed, redirect + honest.redirected);
         if queued > most || queued + crowded < most || crowded > self.sent.frames / 100 {
             faults.push(format!(
                 "{queued} frames for the queues of {most}, {crowded} lost on the wire"

@@ -10,13 +10,17 @@
 //!   more fragments, or an offset    -> PASS
 //!   protocol other than 17          -> PASS
 //!   destination is none of ours     -> PASS
+//!   redirected frames at the limit  -> PASS                               (only if counted)
 //!   bpf_redirect_map(map, context->rx_queue_index, PASS)      an empty place: PASS
 //!   count the verdict                                                     (only if counted)
 //!   redirected                      -> put the time before the frame      (only if timed)
 //! ```
 
 use super::Filter;
-use super::counts::{REDIRECTED_AT, WITHOUT_SOCKET_AT};
+use super::counts::{
+    FIRST_LIMIT_AT, IS_OVERFLOWING_AT, OTHERS_LIMIT_AT, OVERFLOWED_AT, REDIRECTED_AT,
+    WITHOUT_SOCKET_AT,
+};
 use crate::abi::{XDP_PASS, XDP_REDIRECT};
 use crate::arrival::NOTE_BYTES;
 
@@ -25,6 +29,7 @@ mod op {
     pub(super) const LOAD_U8: u8 = 0x71;
     pub(super) const LOAD_U16: u8 = 0x69;
     pub(super) const LOAD_U32: u8 = 0x61;
+    pub(super) const LOAD_U64: u8 = 0x79;
     pub(super) const LOAD_IMMEDIATE_64: u8 = 0x18;
     pub(super) const STORE_U64: u8 = 0x7b;
     pub(super) const STORE_IMMEDIATE_U64: u8 = 0x7a;
@@ -66,6 +71,10 @@ const HEADERS_BYTES: i32 = 42;
 enum Label {
     Pass,
     Ipv4,
+    /// The datagram is for the first destination.
+    First,
+    Other,
+    Overflow,
     Redirect,
     HasSocket,
     Redirected,
@@ -108,10 +117,43 @@ impl Assembler {
         self.jump(op::JUMP_GREATER, 4, 3, 0, Label::Pass);
     }
 
-    /// Adds 1 to the count of the verdict in r0, in the array `counts`. Continues only after REDIRECT. Uses r1 and r2.
-    fn count(&mut self, counts: libc::c_int) {
+    /// r1 = the value of the array `counts`.
+    fn load_counts(&mut self, counts: libc::c_int) {
         self.emit(op::LOAD_IMMEDIATE_64, 1, PSEUDO_MAP_VALUE, 0, counts);
         self.emit(0, 0, 0, 0, 0); // second half of the 64-bit load
+    }
+
+    /// Redirects if the redirected frames are below the limit at this offset from r1. Uses r2 and r3.
+    fn redirect_below(&mut self, limit_at: i16) {
+        self.emit(op::LOAD_U64, 2, 1, REDIRECTED_AT, 0);
+        self.emit(op::LOAD_U64, 3, 1, limit_at, 0);
+        self.jump(op::JUMP_GREATER, 3, 2, 0, Label::Redirect);
+    }
+
+    /// PASS for a frame beyond its limit: see [`ProgramCounts::set_limits`](super::ProgramCounts::set_limits). Uses r1 to r3.
+    fn check_limits(&mut self, counts: libc::c_int, has_others: bool) {
+        self.label(Label::First);
+        self.load_counts(counts);
+        self.emit(op::LOAD_U64, 2, 1, IS_OVERFLOWING_AT, 0);
+        self.jump(op::JUMP_NOT_EQUAL_32, 2, 0, 0, Label::Overflow);
+        self.redirect_below(FIRST_LIMIT_AT);
+        self.emit(op::STORE_IMMEDIATE_U64, 1, 0, IS_OVERFLOWING_AT, 1);
+        // The verifier refuses instructions that nothing reaches.
+        if has_others {
+            self.jump(op::JUMP, 0, 0, 0, Label::Overflow);
+            self.label(Label::Other);
+            self.load_counts(counts);
+            self.redirect_below(OTHERS_LIMIT_AT);
+        }
+        self.label(Label::Overflow);
+        self.emit(op::MOVE_IMMEDIATE, 2, 0, 0, 1);
+        self.emit(op::ATOMIC_ADD_U64, 1, 2, OVERFLOWED_AT, 0);
+        self.jump(op::JUMP, 0, 0, 0, Label::Pass);
+    }
+
+    /// Adds 1 to the count of the verdict in r0, in the array `counts`. Continues only after REDIRECT. Uses r1 and r2.
+    fn count(&mut self, counts: libc::c_int) {
+        self.load_counts(counts);
         self.emit(op::MOVE_IMMEDIATE, 2, 0, 0, 1);
         self.jump(op::JUMP_EQUAL_32, 0, 0, XDP_REDIRECT as i32, Label::HasSocket);
         self.emit(op::ATOMIC_ADD_U64, 1, 2, WITHOUT_SOCKET_AT, 0);
@@ -197,10 +239,18 @@ pub(super) fn program(filter: &Filter, map: libc::c_int, counts: Option<libc::c_
     for (i, to) in filter.destinations().iter().enumerate() {
         let ip = i32::from_ne_bytes(to.ip().octets());
         a.jump(op::JUMP_NOT_EQUAL_32, 5, 0, ip, Label::Next(i));
-        a.jump(op::JUMP_EQUAL_32, 4, 0, network_u16(to.port()), Label::Redirect);
+        let found = match counts {
+            None => Label::Redirect,
+            Some(_) if i == 0 => Label::First,
+            Some(_) => Label::Other,
+        };
+        a.jump(op::JUMP_EQUAL_32, 4, 0, network_u16(to.port()), found);
         a.label(Label::Next(i));
     }
     a.jump(op::JUMP, 0, 0, 0, Label::Pass);
+    if let Some(counts) = counts {
+        a.check_limits(counts, filter.destinations().len() > 1);
+    }
     a.label(Label::Redirect);
     a.emit(op::LOAD_IMMEDIATE_64, 1, PSEUDO_MAP_FD, 0, map);
     a.emit(0, 0, 0, 0, 0); // second half of the 64-bit load

@@ -106,7 +106,17 @@ impl Rx {
 
     /// Frames that the kernel has given this half since it was opened: those that were taken, and those that wait.
     pub fn arrived(&mut self) -> u64 {
-        self.counters.frames + self.counters.invalid + u64::from(self.ring.waiting())
+        self.taken() + u64::from(self.waiting())
+    }
+
+    /// Frames that this half has taken from the ring since it was opened.
+    pub fn taken(&self) -> u64 {
+        self.counters.frames + self.counters.invalid
+    }
+
+    /// Frames that wait in the ring now.
+    pub fn waiting(&mut self) -> u32 {
+        self.ring.waiting()
     }
 
     /// The bytes of a frame.

@@ -307,6 +307,7 @@ impl<P: Port> Channel<P> {
             return 0;
         }
         let unsent = self.lines.unsent();
+        self.window.set_min(self.lines.window_min());
         self.window.room(unsent, self.lines.room() / 2 * 2, now).div_ceil(2)
     }
 

@@ -51,6 +51,7 @@ impl Outflow {
     pub(super) fn room_in_burst(&mut self, port: &mut impl Port, now: Nanos) -> usize {
         let unsent = port.unsent();
         let room = port.room().saturating_sub(SPARE_DATAGRAMS);
+        self.window.set_min(port.window_min());
         let datagrams = self.window.room(unsent, room, now);
         let is_full = datagrams == 0;
         self.is_held_up = is_full && self.window.stalled_ns(now) < STALLED_NS_MAX;
