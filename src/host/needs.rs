@@ -84,7 +84,7 @@ pub struct Needs {
     pub key: &'static str,
     /// The doctor's group for the rows of its card.
     pub group: &'static str,
-    /// The same demands with the address, path and ports of Raft and of each line, where these have keys of their own.
+    /// The same demands with the address, path and ports of Raft, of each line and of the feed, where these have addresses of their own.
     pub others: Vec<Needs>,
 }
 
@@ -208,7 +208,14 @@ fn other_interfaces(config: &Config) -> Vec<Other> {
         path: line.path,
         port: None,
     });
-    raft.into_iter().chain(lines).collect()
+    let address = config.feed.interface;
+    let has_own_card = config.lines().iter().any(|line| !line.is_apart)
+        && address != *config.gateway.listen.ip()
+        && !(address.is_loopback() || address.is_unspecified());
+    // AF_XDP needs the address of the orders.
+    let (key, group, path) = ("feed.interface", "card of the feed", PathWish::Udp);
+    let feed = has_own_card.then_some(Other { key, group, address, path, port: None });
+    raft.into_iter().chain(lines).chain(feed).collect()
 }
 
 /// Memory that must be free for the hot tier before a start, bytes.

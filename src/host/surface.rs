@@ -3,8 +3,8 @@
 //! A [`Surface`] reads and writes them as text. [`Live`] is this host, or a directory that stands for
 //! one: then files lie under it, and a card's values in `<root>/ethtool/<interface>/<item>`.
 
-use super::ethtool;
 pub use super::value::{Key, NicItem, Unread};
+use super::{ethtool, qdisc};
 use std::io;
 use std::path::{Path, PathBuf};
 
@@ -79,6 +79,7 @@ impl Surface for Live {
                 Ok(bytes) => Ok(String::from_utf8_lossy(&bytes).trim().to_string()),
                 Err(error) => Err(unread(key, error)),
             },
+            (None, Key::Nic(interface, NicItem::Qdisc)) => qdisc::read(interface),
             (None, Key::Nic(interface, item)) => ethtool::read(interface, *item),
             (None, Key::File(_)) => unreachable!("a file always has a place"),
         }
@@ -94,6 +95,7 @@ impl Surface for Live {
                 file.and_then(|mut file| file.write_all(format!("{value}\n").as_bytes()))
                     .map_err(|error| unread(key, error))
             }
+            (None, Key::Nic(interface, NicItem::Qdisc)) => qdisc::write(interface, value),
             (None, Key::Nic(interface, item)) => ethtool::write(interface, *item, value),
             (None, Key::File(_)) => unreachable!("a file always has a place"),
         }

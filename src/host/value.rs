@@ -63,6 +63,8 @@ pub enum NicItem {
     XdpFeatures,
     /// Fragments of a zero-copy packet at most, 0 = no zero copy.
     XdpZeroCopySegments,
+    /// The kernel's transmit queues, such as `default mq fq_codel` (rtnetlink).
+    Qdisc,
 }
 
 impl NicItem {

@@ -109,12 +109,16 @@ groups:
             The publisher made no progress for 100 ms, or a follower did not hear the leader. Note the time for your regulator.
             `rialto doctor` checks the CPUs.
       - alert: RialtoLineDown
-        expr: rialto_line_up == 0 or increase(rialto_agent_events_total{agent="publisher",what=~"dropped_[ab]"}[1m]) > 0
+        expr: >-
+          rialto_line_up == 0 or increase(rialto_agent_events_total{agent="publisher",what=~"dropped_[ab]"}[1m]) > 0
+          or increase(rialto_line_queue_drops_total[1m]) > 0
+          or rialto_level_feed_up == 0 or increase(rialto_level_feed_dropped_total[1m]) > 0
         labels: { severity: warning }
         annotations:
-          summary: A line of the feed has no link, or loses packets
+          summary: A line of a feed has no link, or loses packets
           description: >-
-            Subscribers depend on the other line. `journalctl -u rialto | grep "of the feed"` names the line and its address.
+            Subscribers depend on the other line, if that has an interface of its own.
+            `journalctl -u rialto -u rialto-serve | grep feed` names the line and its address.
       - alert: RialtoFeedBehind
         expr: min by (instance) (rialto_line_lag_seconds) > 1
         labels: { severity: warning }

@@ -333,6 +333,8 @@ const SERVICES: &[&str] = &[
     "host::kernel_clock",
     // How its readings are stored. A backup merges them.
     "host::clock_sample",
+    // Whether a feed has a link, as the venue asks it.
+    "host::feed_link",
     // It has no code.
     "features",
 ];

@@ -192,6 +192,20 @@ def test_fini_restores_every_setting_after_init_was_killed(file, changed):
         assert not changed()
 
 
+def test_a_queue_that_was_set_with_tc_is_told_and_stays(file):
+    with veth_pair() as (host, _):
+
+        def queue():
+            rows = doctor(file, "--interface", host.interface, host=host, codes=(0, 1))
+            return [(row["state"], row["seen"]) for row in rows if row["name"] == "transmit queue"]
+
+        assert queue() == [("ok", "default noqueue")]
+        run(*host.command("tc", "qdisc", "add", "dev", host.interface, "root", "pfifo_head_drop"))
+        options = "--config", file, "--state", file.with_name("card.json"), "--interface", host.interface
+        run(*host.command(program("rialto"), "configure", "init", "--stage=qdisc", *options))
+        assert queue() == [("warn", "pfifo_head_drop")]
+
+
 def test_a_card_is_tuned_and_restored(file):
     """The card has four queues, and only one of the two settings that defer interrupts. It ends with its namespace."""
     config.write(file, tomllib.loads(file.read_text()) | {"network": {"queues": "0"}})

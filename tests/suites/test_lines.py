@@ -127,6 +127,27 @@ def test_a_slow_line_raises_an_alarm(site):
     assert site.node.status()["agents"]["publisher"]["dropped_a"] == 0
 
 
+@pytest.mark.parametrize("path", ["udp"])
+def test_a_feed_on_one_interface_raises_an_alarm_without_a_link_and_for_silent_drops(site):
+    feed, host = site.node.config["feed"], site.lines["a"][0]
+    feed["interface"] = feed.pop("interface_a")
+    del feed["interface_b"]
+    site.node.start()
+    site.set_link("a", "down")
+    site.node.process.expect("ERROR .*both lines of the feed are down")
+    status = site.node.fresh_status()
+    assert not status["lines"]["a"]["is_up"] and not status["lines"]["b"]["is_up"]
+    until("a heartbeat counts as dropped", lambda: site.node.status()["agents"]["publisher"]["dropped_b"] > 0)
+    site.set_link("a", "up")
+    site.node.process.expect("this host sends the feed again")
+
+    # As fq_codel does, this queue drops packets that it has taken.
+    for queue in "root handle 1: tbf rate 80bit burst 100 limit 1k", "parent 1:1 pfifo_head_drop limit 1":
+        run(*host.command("tc", "qdisc", "add", "dev", host.interface, *queue.split()))
+    site.node.process.expect(f"ERROR the queue of the interface with {host.address} drops packets")
+    assert site.node.fresh_status()["lines"]["a"]["queue_drops"] > 0
+
+
 @pytest.mark.parametrize("path", ["af_xdp"])
 def test_the_programs_of_all_cards_stay_over_the_day_change(site):
     def links():

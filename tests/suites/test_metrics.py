@@ -15,8 +15,8 @@ TOOLS = REPOSITORY / os.environ.get("CARGO_TARGET_DIR", "target") / "suites/prom
 PROMETHEUS = "127.0.0.1:9090"
 RULES = REPOSITORY / "sysconfig/prometheus/rialto.rules.yml"
 PANELS = json.loads((REPOSITORY / "sysconfig/grafana/rialto.json").read_text())["panels"]
-# Only where trading has TLS, only with [serve.postgres], and only where a line has an interface of its own.
-OPTIONAL = {"rialto_certificate_left_seconds", "rialto_postgres_days_waiting", "rialto_line_up"}
+# Only where trading has TLS, and only with [serve.postgres].
+OPTIONAL = {"rialto_certificate_left_seconds", "rialto_postgres_days_waiting"}
 OUTAGE = "rialto_day_unserved_seconds"
 BUSIEST = "rialto_day_busiest_second_messages"
 

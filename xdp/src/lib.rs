@@ -101,6 +101,7 @@ mod netlink;
 mod open;
 pub mod packet;
 mod program;
+mod qdisc;
 mod ring;
 mod socket;
 mod sys;
@@ -119,6 +120,7 @@ pub use open::{
 pub use program::{
     Attach, DESTINATIONS_MAX, Filter, Link, Program, ProgramCounts, TestSocket, Verdict,
 };
+pub use qdisc::Qdisc;
 pub use socket::{
     BusyPoll, Copying, MemoryCard, Rx, RxCounters, Socket, SocketConfig, Statistics, TooLong, Tx,
     TxCounters, can_be_polled,

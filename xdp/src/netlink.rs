@@ -1,4 +1,4 @@
-//! Questions to the kernel's tables over `NETLINK_ROUTE`: one request, one answer. Cold path.
+//! Questions to the kernel's tables over `NETLINK_ROUTE`: one request, and its answers. Cold path.
 //!
 //! Sources: rtnetlink(7), `linux/netlink.h`, `linux/rtnetlink.h`, `linux/neighbour.h`.
 
@@ -8,7 +8,7 @@ use std::os::fd::{AsFd, AsRawFd, OwnedFd};
 use crate::sys;
 
 const HEADER_BYTES: usize = 16;
-/// Longest answer to one question: some hundred bytes; a page is plenty.
+/// Longest datagram of an answer. The kernel makes those of a dump no longer than this buffer.
 const ANSWER_BYTES_MAX: usize = 8192;
 /// `sizeof(struct ifinfomsg)`: the index is its second word, the flags (`linux/if.h`) the third.
 pub(crate) const IFINFOMSG_BYTES: usize = 16;
@@ -81,6 +81,32 @@ impl Netlink {
     /// Sends the request and returns the answer to it; `Ok(None)` for an acknowledgement. An error
     /// that the kernel answers becomes `Err`.
     pub(crate) fn ask(&mut self, request: Request) -> Result<Option<Answer>> {
+        self.exchange(request, |mut answers| answers.pop())?
+    }
+
+    /// The same for a request with `NLM_F_DUMP`.
+    pub(crate) fn ask_all(&mut self, request: Request) -> Result<Vec<Answer>> {
+        let mut all = Vec::new();
+        self.exchange(request, |answers| {
+            for answer in answers {
+                match answer {
+                    Ok(Some(answer)) if i32::from(answer.kind) != libc::NLMSG_DONE => {
+                        all.push(answer)
+                    }
+                    end => return Some(end),
+                }
+            }
+            None
+        })??;
+        Ok(all)
+    }
+
+    /// Sends the request, and gives `take` the answers to it of each datagram, until that returns something.
+    fn exchange<T>(
+        &mut self,
+        request: Request,
+        mut take: impl FnMut(Vec<Result<Option<Answer>>>) -> Option<T>,
+    ) -> Result<T> {
         self.sequence = self.sequence.wrapping_add(1);
         let mut bytes = request.bytes;
         let length = bytes.len() as u32;
@@ -104,33 +130,34 @@ impl Netlink {
                 }
             };
             // Answers to questions that were given up on have other numbers.
-            if let Some(answer) = find(&buffer[..received], self.sequence) {
-                return answer;
+            if let Some(result) = take(find(&buffer[..received], self.sequence)) {
+                return Ok(result);
             }
         }
     }
 }
 
-/// The message with that number among those of one datagram.
-fn find(mut bytes: &[u8], sequence: u32) -> Option<Result<Option<Answer>>> {
+/// The messages with that number among those of one datagram.
+fn find(mut bytes: &[u8], sequence: u32) -> Vec<Result<Option<Answer>>> {
+    let mut found = Vec::new();
     while let Some(header) = bytes.first_chunk::<HEADER_BYTES>() {
         let length = u32::from_ne_bytes([header[0], header[1], header[2], header[3]]) as usize;
         let kind = u16::from_ne_bytes([header[4], header[5]]);
         let number = u32::from_ne_bytes([header[8], header[9], header[10], header[11]]);
-        let body = bytes.get(HEADER_BYTES..length)?;
-        if number == sequence {
-            if i32::from(kind) != libc::NLMSG_ERROR {
-                return Some(Ok(Some(Answer { kind, body: body.to_vec() })));
-            }
-            let code = i32::from_ne_bytes(*body.first_chunk::<4>()?);
-            return Some(match code {
+        let Some(body) = bytes.get(HEADER_BYTES..length) else { break };
+        if number == sequence && i32::from(kind) != libc::NLMSG_ERROR {
+            found.push(Ok(Some(Answer { kind, body: body.to_vec() })));
+        } else if number == sequence
+            && let Some(code) = body.first_chunk()
+        {
+            found.push(match i32::from_ne_bytes(*code) {
                 0 => Ok(None),
                 code => Err(Error::from_raw_os_error(code.wrapping_neg())),
             });
         }
-        bytes = bytes.get(length.next_multiple_of(4)..)?;
+        bytes = bytes.get(length.next_multiple_of(4)..).unwrap_or_default();
     }
-    None
+    found
 }
 
 /// The attribute of that kind in the bytes behind a fixed part.
@@ -176,14 +203,14 @@ mod tests {
         };
         let error = (-libc::ENOENT).to_ne_bytes();
         let both = [message(4, 24, &[1, 2, 3, 4]), message(5, 2, &error)].concat();
-        assert_eq!(find(&both, 4).unwrap().unwrap().unwrap().body, [1, 2, 3, 4]);
-        let refused = find(&both, 5).unwrap().unwrap_err();
+        assert_eq!(find(&both, 4).remove(0).unwrap().unwrap().body, [1, 2, 3, 4]);
+        let refused = find(&both, 5).remove(0).unwrap_err();
         assert_eq!(refused.raw_os_error(), Some(libc::ENOENT));
-        assert!(find(&both, 6).is_none());
-        assert!(find(&message(5, 2, &[0; 4]), 5).unwrap().unwrap().is_none());
+        assert!(find(&both, 6).is_empty());
+        assert!(find(&message(5, 2, &[0; 4]), 5).remove(0).unwrap().is_none());
         for cut in 0..both.len() {
             let _no_panic = find(&both[..cut], 5);
         }
-        assert!(find(&[0; 64], 1).is_none());
+        assert!(find(&[0; 64], 1).is_empty());
     }
 }

@@ -4,6 +4,7 @@ use std::net::Ipv4Addr;
 
 use crate::error::{Error, Result};
 use crate::netlink::{Netlink, Request, attribute};
+use crate::qdisc::Qdisc;
 
 /// `sizeof(struct rtmsg)`
 const RTMSG_BYTES: usize = 12;
@@ -25,6 +26,14 @@ impl LinkWatch {
     pub fn is_up(&mut self, own: Ipv4Addr) -> bool {
         let link = self.interface_of(own).and_then(|index| self.0.link(index).ok()?);
         link.is_some_and(|link| link.link_is_up())
+    }
+
+    /// Packets that queues have [dropped silently](Qdisc::drops_silently): those of the interface that has the address `own`, and of
+    /// the interfaces with the indexes `below`. `None`: the kernel does not say.
+    pub fn silent_drops(&mut self, own: Ipv4Addr, below: &[u32]) -> Option<u64> {
+        let (index, mut all) = (self.interface_of(own)?, Qdisc::ask(&mut self.0).ok()?);
+        all.retain(|qdisc| qdisc.interface == index || below.contains(&qdisc.interface));
+        Some(all.iter().filter(|it| it.drops_silently()).map(|it| u64::from(it.drops)).sum())
     }
 
     fn interface_of(&mut self, own: Ipv4Addr) -> Option<u32> {

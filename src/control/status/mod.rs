@@ -30,7 +30,7 @@ pub struct Status {
     /// How Raft's datagrams travel. Only on a node of a cluster.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub raft_path: Option<String>,
-    /// The feed's lines `a` and `b`. Empty unless one of them has an interface or a path of its own.
+    /// The feed's lines `a` and `b`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub lines: BTreeMap<String, Line>,
     /// Repair of the feed since the start, by the address that asked. 0.0.0.0 has the sums of those without a row.
@@ -147,6 +147,9 @@ pub struct Line {
     pub path: String,
     /// An interface has the address, is up, and has a carrier. What it loses all the same, the publisher counts.
     pub is_up: bool,
+    /// Packets that the interface's queue has dropped without telling their sender, of any program. 0 with AF_XDP.
+    #[serde(default)]
+    pub queue_drops: u64,
 }
 
 impl Status {

@@ -1,11 +1,12 @@
 //! The stages: which values, and what they should be on this host.
 
 use super::record::Kind;
-use crate::cpus;
 use crate::doctor::{Host, IDLE_EXIT_US_MAX};
 use crate::queues::SPREAD_OVER_ALL;
 use crate::settings::{self, SYSCTLS, Wanted};
 use crate::surface::{Key, NicItem};
+use crate::{cpus, qdisc};
+use af_xdp::Qdisc;
 
 /// A group of values that are applied together.
 #[derive(Clone, Copy)]
@@ -36,7 +37,7 @@ impl std::fmt::Debug for Stage {
 /// All, in the order in which they are applied. The card comes first: its queues bring interrupts,
 /// which `irq-affinity` then moves. Flow control is the very first: a link that comes back after the change of queues or
 /// rings negotiates what was set before it went down.
-pub const STAGES: [Stage; 15] = [
+pub const STAGES: [Stage; 16] = [
     of_cards("pause", "no flow control, no sleeping link", |plan, host| plan.card(host, "pause")),
     of_cards("channels", "no more queues than the venue needs", channels),
     of_cards("spread", "datagrams only on the queues that the venue reads", spread),
@@ -52,6 +53,7 @@ pub const STAGES: [Stage; 15] = [
     of_cards("napi", "deferred interrupts with busy polling, else none", |plan, host| {
         plan.card(host, "napi")
     }),
+    of_cards("qdisc", "a transmit queue that keeps the order of feed and reports", fifo),
     of_host(
         "irq-affinity",
         "the cards' interrupts on their CPUs, all others on housekeeping CPUs",
@@ -182,6 +184,20 @@ fn spread(plan: &mut Plan, host: &Host) {
         }
         Ok((_, None)) => plan.kept += 1,
         Err(reason) => plan.unavailable("spread", reason),
+    }
+}
+
+/// Queues that somebody has set stay: they may limit a rate, and `fini` could not give them back.
+fn fifo(plan: &mut Plan, host: &Host) {
+    match host.qdisc().and_then(|value| Ok((host.interface.clone()?, value))) {
+        Ok((name, value)) if qdisc::is_default(&value) || qdisc::keeps_order(&value) => {
+            let key = Key::Nic(name, NicItem::Qdisc);
+            plan.value(host, key, Kind::Choice, Qdisc::FIFO, qdisc::keeps_order);
+        }
+        Ok((name, value)) => {
+            plan.unavailable("qdisc", format!("{name} keeps {value}, which was set with tc"));
+        }
+        Err(reason) => plan.unavailable("qdisc", reason),
     }
 }
 

@@ -70,6 +70,14 @@ impl<'a> Host<'a> {
             && self.driver().can_be_polled(self.needs.path)
     }
 
+    /// The card's transmit queues, as [`NicItem::Qdisc`]. Err: why they do not matter, or cannot be read.
+    pub(crate) fn qdisc(&self) -> Result<String, String> {
+        match self.needs.path.allows_udp() {
+            true => self.card(NicItem::Qdisc),
+            false => Err("AF_XDP sends past the kernel's queue".into()),
+        }
+    }
+
     /// The card's receive queues. Err: why they do not matter, or cannot be read.
     pub(crate) fn queues(&self) -> Result<Queues, String> {
         if self.needs.path == PathWish::Udp {

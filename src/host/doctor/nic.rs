@@ -4,7 +4,7 @@ use super::Host;
 use super::row::{Row, ask, stage};
 use crate::settings::{self, Subject};
 use crate::surface::NicItem;
-use crate::{cpus, netdev};
+use crate::{cpus, netdev, qdisc};
 use rialto_net::xdp::PathWish;
 
 /// Headers of Ethernet, IPv4 and UDP in front of a datagram of 1,472 bytes.
@@ -14,7 +14,8 @@ const VLAN_BYTES: u64 = 4;
 const DATAGRAM_MTU: u64 = 1_472 + 28;
 
 pub(super) fn rows(host: &Host) -> Vec<Row> {
-    let mut rows = vec![link(host), mtu(host), xdp(host), members(host), other_traffic(host)];
+    let mut rows =
+        vec![link(host), mtu(host), xdp(host), members(host), bond_mode(host), other_traffic(host)];
     rows.extend(host.of_each_card(|card| {
         vec![
             channels(card),
@@ -28,6 +29,7 @@ pub(super) fn rows(host: &Host) -> Vec<Row> {
             pause(card),
             energy(card),
             timestamps(card),
+            transmit_queue(card),
         ]
     }));
     rows
@@ -93,6 +95,39 @@ fn members(host: &Host) -> Row {
         states.len() > 1 && states.iter().all(|(_, state)| state == "up"),
         seen.join(", "),
     )
+}
+
+fn bond_mode(host: &Host) -> Row {
+    let ask = ask(
+        "mode of the bond",
+        "active-backup",
+        "if several cards send, a report on one of them can pass its public message on another",
+        "create the bond with the mode active-backup: the kernel changes no mode while a bond has members",
+    );
+    match file(host, "bonding/mode") {
+        // The name, and then the number.
+        Ok(text) => {
+            let mode = text.split(' ').next().unwrap_or_default();
+            ask.warn_unless(mode == "active-backup", mode)
+        }
+        Err(_) => ask.none("the interface is not a bond"),
+    }
+}
+
+fn transmit_queue(host: &Host) -> Row {
+    let seen = host.qdisc();
+    let ask = ask(
+        "transmit queue",
+        "first in, first out",
+        "in another queue a report can pass its public message, and packets of the feed can be dropped",
+        match &seen {
+            Ok(value) if !qdisc::is_default(value) => {
+                "tc qdisc replace dev INTERFACE root pfifo_fast".into()
+            }
+            _ => stage("qdisc"),
+        },
+    );
+    ask.warn_unless_read(seen.map(|value| (qdisc::keeps_order(&value), value)))
 }
 
 fn other_traffic(host: &Host) -> Row {

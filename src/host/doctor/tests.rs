@@ -232,13 +232,11 @@ fn a_tuned_host_has_nothing_to_mend() {
     let report = examine(&Live::under(dir.path()), &good_machine(), &needs, 0);
     let left: Vec<_> = states(&report).into_iter().filter(|(_, s)| *s != State::Ok).collect();
     let none = State::NotApplicable;
-    // Nothing was measured; the card is polled, and is no bond.
+    // Nothing was measured; the card is polled, is no bond, and has AF_XDP.
     let measured = [("gaps", none), ("interrupts per second", none), ("stolen time", none)];
-    assert_eq!(
-        left,
-        [&[("host.card_cpus", none), ("members of the bond", none)], &measured[..]].concat()
-    );
-    assert_eq!(report.rows.len(), 68, "a row was lost, or is new: then count it here");
+    let unused = ["host.card_cpus", "members of the bond", "mode of the bond", "transmit queue"];
+    assert_eq!(left, [&unused.map(|name| (name, none))[..], &measured].concat());
+    assert_eq!(report.rows.len(), 70, "a row was lost, or is new: then count it here");
 }
 
 #[test]
@@ -290,6 +288,31 @@ fn each_card_is_examined_and_configured_once_also_below_a_vlan() {
         of_cards.map(|change| change.key.to_string()).collect::<Vec<_>>(),
         ["rx-vlan-offload of eth2"]
     );
+}
+
+#[test]
+fn a_queue_or_a_bond_that_reorders_is_told_and_only_a_default_queue_is_replaced() {
+    use crate::configure::{STAGES, check};
+    let dir = tempfile::tempdir().unwrap();
+    plant(dir.path(), TUNED);
+    let (surface, machine, needs) = (Live::under(dir.path()), good_machine(), needs(PathWish::Udp));
+    let state = |name| row(&examine(&surface, &machine, &needs, 0), name).state;
+    for (queues, expected, is_replaced) in [
+        ("default fq_codel", State::Warn, true),
+        ("default mq pfifo_fast", State::Warn, true),
+        ("default noqueue", State::Ok, false),
+        ("tbf fq_codel", State::Warn, false),
+        ("tbf pfifo", State::Ok, false),
+    ] {
+        plant(dir.path(), &[("/ethtool/eth1/qdisc", queues)]);
+        let outcomes = check(&Host::new(&surface, &machine, &needs), &STAGES);
+        let changes = outcomes.iter().flat_map(|it| &it.changed).any(|it| it.to == "pfifo_fast");
+        assert_eq!((state("transmit queue"), changes), (expected, is_replaced), "{queues}");
+    }
+    for (mode, expected) in [("active-backup 1", State::Ok), ("802.3ad 4", State::Warn)] {
+        plant(dir.path(), &[("/sys/class/net/eth1/bonding/mode", mode)]);
+        assert_eq!(state("mode of the bond"), expected);
+    }
 }
 
 #[test]

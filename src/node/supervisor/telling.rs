@@ -100,7 +100,8 @@ pub(super) fn tell(config: &Config, venue: &Venue, sandbox: &Sandbox) {
     if let Some(admin) = venue.admin.as_ref().map(|summary| summary.get()) {
         say!("admin: acts on {}", admin.listen);
     }
-    for (name, line) in venue.lines() {
+    let are_apart = config.lines().iter().any(|line| line.is_apart);
+    for (name, line) in venue.lines().into_iter().filter(|_| are_apart) {
         say!("line {}: from {} ({})", name.to_uppercase(), line.interface, line.path);
     }
     let raft = venue.raft_path.map_or(String::new(), |path| format!(", Raft over {path}"));

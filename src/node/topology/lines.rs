@@ -1,12 +1,12 @@
-//! How the feed's lines are, where they have ways of their own.
+//! How the feed's lines are.
 //!
 //! Consumes what the start has opened, and the kernel's word on each link; produces rows for `status.json`, and tells the publisher. Asks the kernel
 //! itself, because a socket takes datagrams also while its interface has no carrier.
 
 use crate::StartError;
-use af_xdp::LinkWatch;
 use rialto_control::config::LineConfig;
 use rialto_control::status;
+use rialto_host::feed_link::{FeedLink, LinkHealth};
 use rialto_net::xdp::{LINK_GONE, NicCounters, Path};
 use rialto_path::board::FeedStatus;
 use std::collections::BTreeMap;
@@ -21,39 +21,39 @@ pub(super) struct Line {
 
 /// Both lines of a running venue.
 pub(super) struct Lines {
-    lines: Vec<Line>,
+    lines: Vec<(Line, Mutex<FeedLink>)>,
     nics: Vec<Arc<NicCounters>>,
-    watch: Mutex<LinkWatch>,
     feed: Arc<FeedStatus>,
 }
 
 impl Lines {
-    /// `None` without lines. `nics`: the counters of each card. Call it before the sandbox forbids new sockets.
+    /// `nics`: the counters of each card. Call it before the sandbox forbids new sockets.
     pub(super) fn watch(
         lines: Vec<Line>,
         nics: &[Arc<NicCounters>],
         feed: Arc<FeedStatus>,
-    ) -> Result<Option<Lines>, StartError> {
-        let watch = (!lines.is_empty()).then(LinkWatch::open).transpose();
-        let watch = watch.map_err(|cause| StartError::Host {
-            what: "cannot watch the links of the feed's lines",
-            cause: std::io::Error::other(cause),
+    ) -> Result<Lines, StartError> {
+        let watch = |line: Line| FeedLink::open(line.config.interface).map(|it| (line, it.into()));
+        let lines = lines.into_iter().map(watch).collect::<Result<_, _>>().map_err(|cause| {
+            StartError::Host { what: "cannot watch the links of the feed's lines", cause }
         })?;
-        let lines =
-            watch.map(|watch| Lines { lines, nics: nics.to_vec(), watch: Mutex::new(watch), feed });
+        let lines = Lines { lines, nics: nics.to_vec(), feed };
         // The day may begin with a burst.
-        Ok(lines.inspect(|lines| drop(lines.status())))
+        lines.status();
+        Ok(lines)
     }
 
-    /// By name. The publisher learns which have a link. Eight system calls.
+    /// By name. The publisher learns which have a link. Some system calls, unless the lines are on loopback.
     pub(super) fn status(&self) -> BTreeMap<String, status::Line> {
-        let mut watch = self.watch.lock().unwrap_or_else(PoisonError::into_inner);
-        let row = |(index, Line { config, card }): (usize, &Line)| {
+        let row = |(index, (Line { config, card }, link)): (usize, &(Line, Mutex<FeedLink>))| {
             let card = card.filter(|(at, _)| self.nics[*at].link_down.get() != LINK_GONE);
             let path = card.map_or(Path::Udp, |(_, path)| path).to_string();
-            let (interface, is_up) = (config.interface, watch.is_up(config.interface));
+            let LinkHealth { is_up, queue_drops } =
+                link.lock().unwrap_or_else(PoisonError::into_inner).look();
             self.feed.set_link(index, is_up);
-            (config.name.to_string(), status::Line { interface, path, is_up })
+            let queue_drops = if card.is_some() { 0 } else { queue_drops };
+            let line = status::Line { interface: config.interface, path, is_up, queue_drops };
+            (config.name.to_string(), line)
         };
         self.lines.iter().enumerate().map(row).collect()
     }

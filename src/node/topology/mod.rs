@@ -34,6 +34,7 @@ pub use cards::CARD_COUNTERS;
 pub use host::{hot_place, hot_tier};
 pub use join::{Joined, Joining};
 pub use notes::{host_notes, missing_address};
+pub use way::gateway_buffer_bytes;
 
 /// The two parts of a venue, for whoever puts them together otherwise than [`assemble()`] does: tests.
 pub use {
@@ -121,7 +122,7 @@ pub struct Venue {
     pub cluster: Option<Arc<Shared>>,
     /// With an admin port.
     pub admin: Option<rialto_control::admin::Summary>,
-    lines: Option<Lines>,
+    lines: Lines,
     recorder: Option<Recorder>,
     sealer: Option<SharedSealer>,
     snapshots_bar: Option<loan::Bar>,
@@ -495,9 +496,9 @@ impl Venue {
         found
     }
 
-    /// How the feed's lines are now, as in `status.json`. Some system calls, if a line has a way of its own.
+    /// How the feed's lines are now, as in `status.json`. Some system calls.
     pub fn lines(&self) -> BTreeMap<String, rialto_control::status::Line> {
-        self.lines.as_ref().map(Lines::status).unwrap_or_default()
+        self.lines.status()
     }
 
     /// Threads, for their counters.

@@ -36,7 +36,7 @@ pub(super) struct Way {
     pub(super) why: Vec<String>,
     /// Those with AF_XDP.
     pub(super) cards: Vec<Card>,
-    /// Lines A and B; none if both take the way of the orders.
+    /// Lines A and B.
     pub(super) lines: Vec<Line>,
     /// Where the feed is sent from.
     pub(super) senders: Vec<SocketAddrV4>,
@@ -92,7 +92,10 @@ pub(super) fn open(
         let (port, card) = opening.line(&line, interface)?;
         ports.push(port);
         let card = card.map(|at| (at, opening.cards[at].nic.path()));
-        told.extend(is_apart.then_some(Line { config: line, card }));
+        told.push(Line { config: line, card });
+    }
+    if !is_apart {
+        told.push(Line { config: config.lines()[1], card: told[0].card });
     }
     let senders = ports.iter().map(Port::local).collect();
     let (feed, line_b) = (ports.remove(0), ports.pop());

@@ -95,7 +95,7 @@ counters! {
         heartbeats: "heartbeats and ends of session, counted once for both lines",
         last_message: "number of the last feed message sent",
         datagrams_dropped: "datagrams of either line that the host did not take, or that the line has skipped or got while it was down",
-        dropped_a: "of these, those of line A, where the lines have ports of their own",
+        dropped_a: "of these, those of the port of line A. If the lines share a port, that is all of them",
         dropped_b: "the same of line B",
         skipped_a: "packets that line A has skipped, because it was a second behind line B",
         skipped_b: "the same of line B",
@@ -499,13 +499,10 @@ impl<P: Port> Agent for Publisher<P> {
         counters.lag_b_ms.set(lag_ms + b.behind_ms);
         counters.skipped_a.set(a.skipped);
         counters.skipped_b.set(b.skipped);
-        let mut dropped = a.dropped + a.skipped + b.skipped;
-        if self.lines.are_apart() {
-            counters.dropped_a.set(a.dropped + a.skipped);
-            counters.dropped_b.set(b.dropped + b.skipped);
-            dropped += b.dropped;
-        }
-        counters.datagrams_dropped.set(dropped);
+        counters.dropped_a.set(a.dropped + a.skipped);
+        counters.dropped_b.set(b.dropped + b.skipped);
+        let of_port_b = if self.lines.are_apart() { b.dropped } else { 0 };
+        counters.datagrams_dropped.set(a.dropped + a.skipped + b.skipped + of_port_b);
     }
 
     fn is_held_up(&self) -> bool {

@@ -257,6 +257,11 @@ impl<P: Port> Channel<P> {
         (sent == last).then_some((session, last + 1))
     }
 
+    /// Datagrams of the lines that the host has not taken.
+    pub fn dropped(&self) -> u64 {
+        self.lines.dropped()
+    }
+
     /// What was repaired since the last call, by source.
     pub fn take_uses(&mut self) -> BTreeMap<Ipv4Addr, Use> {
         self.repair.uses().take()

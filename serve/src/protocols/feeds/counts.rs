@@ -11,6 +11,10 @@ pub struct FeedCounts {
     pub sent: u64,
     /// Messages that wait to be sent.
     pub waiting: u64,
+    /// No interface with a link has its address.
+    pub lacks_link: bool,
+    /// Datagrams that the host has refused, and packets of any sender that its queue has dropped, since the program's start.
+    pub dropped: u64,
     /// Repair for all sources together, since the program's start.
     pub repair: Use,
 }

@@ -15,6 +15,7 @@
 //! | [`repair`] | answers to requests for them |
 //! | [`usage`] | how much repair each source had |
 //! | [`counts`] | what each feed has done, for metrics |
+//! | `links` | a link that is down, or loses packets |
 //! | [`joining`] | snapshots of a feed for those who join late |
 //! | [`marks`] | what earlier runs have sent, for the next one |
 //!
@@ -27,6 +28,7 @@ pub mod content;
 pub mod counts;
 pub mod history;
 pub mod joining;
+mod links;
 pub mod marks;
 pub mod repair;
 pub mod service;

@@ -11,6 +11,7 @@ use super::channel::Channel;
 use super::content::{Content, ends_day};
 use super::counts::Counts;
 use super::joining::Joining;
+use super::links::Link;
 use super::marks::Marks;
 use super::usage::Usage;
 use crate::live::driver::{self, Leave, Progress, Service};
@@ -51,7 +52,8 @@ pub fn start(
         let channels = ports::open(&levels, &link, &node.subscribers, &stop)
             .filter(|channels| !channels.is_empty())?;
         let (node, counts) = (node.clone(), written.clone());
-        Some(Feeds { node, counts, ..Feeds::new(channels, &data, &own, &desks) })
+        let links = channels.iter().map(|channel| Link::watch(channel.config())).collect();
+        Some(Feeds { links, node, counts, ..Feeds::new(channels, &data, &own, &desks) })
     });
     Ok((counts, thread?))
 }
@@ -66,6 +68,8 @@ pub fn session_name(genesis: &Genesis, level: FeedLevel) -> SessionName {
 /// All feeds of an exchange.
 pub(super) struct Feeds<P: Port> {
     channels: Vec<Channel<P>>,
+    /// One for each channel; none on a network in memory.
+    links: Vec<Link>,
     pub(super) node: Arc<Node>,
     data: PathBuf,
     content: Option<Content>,
@@ -94,6 +98,7 @@ impl<P: Port> Feeds<P> {
         let clock = SystemClock::new();
         Feeds {
             channels,
+            links: Vec::new(),
             node: Arc::default(),
             data: data.into(),
             content: None,
@@ -154,9 +159,20 @@ impl<P: Port> Feeds<P> {
         if now.since(self.renewed) >= SECOND {
             self.renewed = now;
             self.channels.iter_mut().for_each(Channel::renew);
+            self.look_at_links();
             self.count();
         }
         worked
+    }
+
+    fn look_at_links(&mut self) {
+        for (link, channel) in self.links.iter_mut().zip(&self.channels) {
+            let feed = channel.config().level.key();
+            // A copy: the kernel may take its time, and the metrics must not wait for that.
+            let mut counts = *self.counts.lock().entry(feed).or_default();
+            link.look(channel.dropped(), &mut counts);
+            self.counts.lock().insert(feed, counts);
+        }
     }
 }
 

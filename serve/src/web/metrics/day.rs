@@ -150,21 +150,26 @@ pub fn traffic(listener: &str, traffic: &Traffic) -> [Family; 4] {
 }
 
 /// What each feed of best prices, price levels and candles did.
-pub fn feeds(counts: &Counts) -> [Family; 3] {
+pub fn feeds(counts: &Counts) -> [Family; 5] {
     let mut sent = Family::counter("rialto_level_feed_messages", "Messages of each feed today");
     let mut waiting = Family::gauge("rialto_level_feed_waiting", "Messages that wait to be sent");
     let mut repair =
         Family::counter("rialto_level_feed_repair", "Repair of each feed, since the start");
+    let mut up = Family::gauge("rialto_level_feed_up", "1 while this feed has a link");
+    let help = "Datagrams of this feed that the host refused, and packets that its queue dropped";
+    let mut dropped = Family::counter("rialto_level_feed_dropped", help);
     let counts = counts.lock().clone();
     for (feed, counts) in counts {
         let (feed, used) = (("feed", feed), counts.repair);
         sent.put(&[feed], Some(counts.sent as f64));
         waiting.put(&[feed], Some(counts.waiting as f64));
+        up.put(&[feed], Some(f64::from(!counts.lacks_link)));
+        dropped.put(&[feed], Some(counts.dropped as f64));
         for (what, count) in
             [("requests", used.requests), ("messages", used.messages), ("refused", used.refused)]
         {
             repair.put(&[feed, ("what", what)], Some(count as f64));
         }
     }
-    [sent, waiting, repair]
+    [sent, waiting, repair, up, dropped]
 }

@@ -36,7 +36,12 @@ fn single(status: &Status) -> Vec<Family> {
         Family::gauge("rialto_exchange_info", "How the exchange sends, and its locked memory");
     facts.put(&[("path", &status.path), ("memory_locked", &status.memory_locked)], Some(1.0));
     let mut lines = Family::gauge("rialto_line_up", "1 while this line of the feed has a link");
+    let mut queue_drops = Family::counter(
+        "rialto_line_queue_drops",
+        "Packets of any sender that the queue of this line's interface has dropped silently",
+    );
     for (name, line) in &status.lines {
+        queue_drops.put(&[("line", name)], Some(line.queue_drops as f64));
         lines.put(&[("line", name)], flag(line.is_up));
     }
     let mut lags = Family::gauge(
@@ -94,6 +99,7 @@ fn single(status: &Status) -> Vec<Family> {
         places,
         limits,
         lines,
+        queue_drops,
         lags,
         sandbox,
         facts,

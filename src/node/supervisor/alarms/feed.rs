@@ -1,4 +1,4 @@
-//! Alarms of the feed: packets that the host does not take, a line without a link, a line that skips, and a lag.
+//! Alarms of the feed: packets that the host does not take, a line without a link, a queue that drops, a line that skips, and a lag.
 
 use rialto_base::types::Nanos;
 use rialto_control::status::Line;
@@ -15,6 +15,8 @@ const LAG_MS: u64 = 1_000;
 pub(super) struct FeedAlarms {
     /// One for each line, or the first for both where they leave together.
     lines: [FeedAlarm; 2],
+    /// The same for the drops of their queues.
+    queues: [FeedAlarm; 2],
     is_lagging: bool,
 }
 
@@ -41,8 +43,23 @@ impl FeedAlarms {
             (true, false) => tracing::warn!("the feed has caught up"),
             _ => {}
         }
-        if lines.is_empty() {
-            match self.lines[0].look(count("datagrams_dropped"), true, now) {
+        let shared =
+            lines.values().next().filter(|a| lines.values().all(|b| a.interface == b.interface));
+        let queues = lines.values().take(if shared.is_some() { 1 } else { 2 });
+        for (Line { interface, queue_drops, .. }, alarm) in queues.zip(&mut self.queues) {
+            if alarm.look(*queue_drops, true, now) == Some(true) {
+                tracing::error!(
+                    "the queue of the interface with {interface} drops packets, which may be those of the feed. \
+                     `rialto doctor` says how to set a queue that makes its senders wait"
+                );
+            }
+        }
+        if let Some(Line { interface, is_up, .. }) = shared {
+            return match self.lines[0].look(count("datagrams_dropped"), *is_up, now) {
+                Some(true) if !is_up => tracing::error!(
+                    "this host does not send the feed: no interface with a link has {interface}, so both lines of the feed are \
+                     down. Check the cable, the switch and `ip -br address`. Trading goes on, and subscribers get nothing"
+                ),
                 Some(true) => tracing::error!(
                     "this host does not send the feed. Check that the interface of feed.interface is \
                      up and has this address (`ip -br address`), and that no firewall or queue drops \
@@ -50,7 +67,7 @@ impl FeedAlarms {
                 ),
                 Some(false) => tracing::warn!("this host sends the feed again"),
                 None => {}
-            }
+            };
         }
         for ((name, Line { interface, is_up, .. }), alarm) in lines.iter().zip(&mut self.lines) {
             let skipped = count(&format!("skipped_{name}"));
