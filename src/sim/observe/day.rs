@@ -72,6 +72,9 @@ pub struct DayWatch {
     tokens: Vec<Buckets>,
     /// What left and was not judged yet.
     sent: Vec<Sent>,
+    /// Answers of the repair service that have left, and those of them that are judged.
+    repairs_sent: u64,
+    repairs_judged: u64,
     hours: Hours,
     /// Session and client sequence of each command that is a message.
     causes: Vec<Option<(SessionSlot, u64)>>,
@@ -117,8 +120,8 @@ enum Recovery {
     ReplayAsked(SocketAddrV4, Box<[u8]>),
     /// It may have dropped those of this moment.
     ReplayDropped,
-    /// The repair service took a request.
-    RepairAsked(SocketAddrV4, Box<[u8]>),
+    /// The repair service took a request, after so many answers. Two of its cycles can have the same time.
+    RepairAsked(SocketAddrV4, Box<[u8]>, u64),
     /// The resender had nothing to do: it can find every report that has left.
     ReplayCaughtUp,
     /// The same of the repair service.
@@ -165,6 +168,8 @@ impl DayWatch {
             feed: None,
             tokens: Vec::new(),
             sent: Vec::new(),
+            repairs_sent: 0,
+            repairs_judged: 0,
             hours: Hours::new(scene),
             causes: Vec::new(),
             notes: Notes::default(),
@@ -270,7 +275,8 @@ impl DayWatch {
     /// The repair service received a datagram.
     pub fn asked(&mut self, from: SocketAddrV4, bytes: &[u8], at: Nanos) {
         if bytes.len() == 20 {
-            self.requests.push_back((at, Recovery::RepairAsked(from, bytes.into())));
+            self.requests
+                .push_back((at, Recovery::RepairAsked(from, bytes.into(), self.repairs_sent)));
         }
     }
 
@@ -279,9 +285,11 @@ impl DayWatch {
         if self.sessions.is_empty() {
             return;
         }
-        while self.requests.front().is_some_and(|(at, _)| *at <= until)
-            && let Some((at, done)) = self.requests.pop_front()
-        {
+        let judged = self.repairs_judged;
+        let is_due = |(at, done): &mut (Nanos, Recovery)| {
+            *at <= until && !matches!(done, Recovery::RepairAsked(.., answers) if *answers > judged)
+        };
+        while let Some((at, done)) = self.requests.pop_front_if(is_due) {
             match (done, &self.feed) {
                 (Recovery::ReplayAsked(from, bytes), _) => {
                     self.sessions.iter_mut().for_each(|s| s.asked(from, &bytes, at));
@@ -292,7 +300,7 @@ impl DayWatch {
                 (Recovery::ReplayCaughtUp, _) => {
                     self.sessions.iter_mut().for_each(SessionWatch::resender_caught_up);
                 }
-                (Recovery::RepairAsked(from, bytes), Some(feed)) => {
+                (Recovery::RepairAsked(from, bytes, _), Some(feed)) => {
                     let head = super::bytes::packet(&bytes).map(|(head, _)| head);
                     if let Some(head) = head.filter(|head| feed.is_named(&head.session)) {
                         self.repairs.asked(from, &head, at);
@@ -324,6 +332,7 @@ impl DayWatch {
 
     /// The exchange sent a datagram.
     pub fn sent(&mut self, sent: Sent) {
+        self.repairs_sent += u64::from(sent.local == REPAIR);
         self.sent.push(sent);
     }
 
@@ -434,6 +443,7 @@ impl DayWatch {
         let mut to_sessions: Vec<Vec<(Nanos, bool)>> = vec![Vec::new(); self.sessions.len()];
         for s in &sent {
             self.take_in(s.at, faults);
+            self.repairs_judged += u64::from(s.local == REPAIR);
             self.judge_fairness(s, faults);
             if s.local == GATEWAY {
                 if let Some((slot, new)) = self.judge_from_gateway(s, faults) {
