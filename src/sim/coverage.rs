@@ -36,8 +36,8 @@ fn must_reach(limit: Limit, is_cluster: bool) -> bool {
         GenesisRecordBytes => !is_cluster,
         // A cluster has no programs that follow the logs, and no clients without the library.
         FollowerLooks | LoginFailures | Uncommitted | Jump | ReplayRequests => !is_cluster,
-        // Nor has it the feature `overload`.
-        QueueTargetUs | Rejections => !is_cluster,
+        // The libraries keep to their allowances.
+        Rejections => !is_cluster,
         RepairClients | RepairPorts | RepairRequests => !is_cluster,
         // No seed of a cluster lowers it.
         FeedLagMs => !is_cluster,

@@ -281,6 +281,8 @@ pub struct Tap<'a> {
     /// True: the exchange sent it, whatever the network did to it then. False: the exchange took it
     /// from its port.
     pub sent: bool,
+    /// When it reached the port, where it may have waited. Of one that was sent, the present time.
+    pub arrived: Nanos,
     /// The exchange's port.
     pub local: SocketAddrV4,
     /// To whom, of the feed the group; from whom.

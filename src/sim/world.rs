@@ -103,7 +103,7 @@ pub fn run(plan: &Plan, history: bool) -> Outcome {
     let plan = &Plan { limits: plan.limits.with_new_counts(), ..plan.clone() };
     let network =
         MemoryNetwork::simulated(Dice::new(plan.seed, "flight").draw()).with_limits(&plan.limits);
-    // As a socket of the default size: 208 KiB.
+    // As a socket of the default size: 208 KiB. A gateway has the buffer that it asks for.
     network.set_waiting_max(256);
     let chronicle = Chronicle::new(plan.start, history);
     let outcome = match &plan.cluster {

@@ -258,14 +258,14 @@ impl DayWatch {
         }
     }
 
-    /// The gateway received a datagram.
-    pub fn received(&mut self, from: SocketAddrV4, bytes: &[u8], at: Nanos) {
+    /// The gateway took a datagram `at` this time, which had `arrived` at its port.
+    pub fn received(&mut self, from: SocketAddrV4, bytes: &[u8], (arrived, at): (Nanos, Nanos)) {
         let is_new = std::mem::take(&mut self.is_new_burst);
         match self.bursts.back_mut() {
             Some((last, count)) if *last == at => *count += usize::from(is_new),
             _ => self.bursts.push_back((at, 1)),
         }
-        self.upstream.received(from, bytes, at);
+        self.upstream.received(from, bytes, (arrived, at));
         self.refusals.received(from, bytes, at);
         if matches!(bytes.len(), 20 | 28) {
             self.requests.push_back((at, Recovery::ReplayAsked(from, bytes.into())));

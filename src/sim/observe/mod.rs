@@ -207,7 +207,7 @@ pub struct Observers {
     office: SharedOffice,
     faults: Faults,
     /// Datagrams that came before the first day was named.
-    early: Vec<(Option<SocketAddrV4>, Sent)>,
+    early: Vec<(Option<(SocketAddrV4, Nanos)>, Sent)>,
     challenges: Challenges,
     /// Where each subscriber was last, once everybody healed: session, message.
     heard: Vec<(SessionName, u64)>,
@@ -307,7 +307,9 @@ impl Observers {
         self.faults.stalls.push((down, Nanos(now.0.saturating_sub(1))));
         for (received, sent) in std::mem::take(&mut self.early) {
             match received {
-                Some(from) => self.days[at].received(from, &sent.bytes, sent.at),
+                Some((from, arrived)) => {
+                    self.days[at].received(from, &sent.bytes, (arrived, sent.at))
+                }
                 None => self.days[at].sent(sent),
             }
         }
@@ -416,12 +418,12 @@ impl Observer for Observers {
             }
             if tap.local == GATEWAY {
                 match self.day() {
-                    Some(day) => day.received(tap.peer, tap.bytes, now),
+                    Some(day) => day.received(tap.peer, tap.bytes, (tap.arrived, now)),
                     None => {
                         let bytes = tap.bytes.to_vec();
                         let (local, peer, archived) = (tap.local, tap.peer, 0);
                         let sent = Sent { at: now, local, peer, bytes, archived };
-                        self.early.push((Some(tap.peer), sent));
+                        self.early.push((Some((tap.peer, tap.arrived)), sent));
                     }
                 }
             }

@@ -46,15 +46,17 @@ pub struct PassedOver {
     pub number: u64,
     /// When it came first.
     pub at: Nanos,
+    /// When that datagram had reached the port.
+    pub arrived: Nanos,
     /// Blocks of the datagram that it came in.
     pub blocks: u64,
 }
 
 /// What came under one client sequence.
 struct Received {
-    /// First time.
-    at: Nanos,
-    /// Blocks of the datagram that it came in then.
+    /// Of each datagram that had it: when it reached the port, and when it was taken.
+    times: Vec<(Nanos, Nanos)>,
+    /// Blocks of the datagram that it came in first.
     blocks: u64,
     contents: Vec<Box<[u8]>>,
 }
@@ -82,7 +84,7 @@ struct Binding {
 
 struct Datagram {
     from: SocketAddrV4,
-    at: Nanos,
+    times: (Nanos, Nanos),
     bytes: Box<[u8]>,
 }
 
@@ -122,8 +124,8 @@ impl Challenges {
 }
 
 impl Upstream {
-    /// The gateway received a datagram.
-    pub fn received(&mut self, from: SocketAddrV4, bytes: &[u8], at: Nanos) {
+    /// The gateway received a datagram. `times`: when it reached the port, and when it was taken.
+    pub fn received(&mut self, from: SocketAddrV4, bytes: &[u8], times: (Nanos, Nanos)) {
         let Some(token) = bytes.get(..10) else { return };
         if is_request(bytes) {
             return;
@@ -141,10 +143,10 @@ impl Upstream {
         }
         let token: [u8; 10] = token.try_into().expect("ten bytes");
         if let Some(binding) = self.bindings.get_mut(&token) {
-            self.taken.extend(binding.take(from, bytes, at));
+            self.taken.extend(binding.take(from, bytes, times));
         } else if self.waiting_count < WAITING_MAX {
             self.waiting_count += 1;
-            let datagram = Datagram { from, at, bytes: bytes.into() };
+            let datagram = Datagram { from, times, bytes: bytes.into() };
             self.waiting.entry(token).or_default().push(datagram);
         }
     }
@@ -173,7 +175,7 @@ impl Upstream {
         };
         for datagram in self.waiting.remove(&token).unwrap_or_default() {
             self.waiting_count -= 1;
-            self.taken.extend(binding.take(datagram.from, &datagram.bytes, datagram.at));
+            self.taken.extend(binding.take(datagram.from, &datagram.bytes, datagram.times));
         }
         self.bindings.insert(token, binding);
         self.tokens.insert((login.session.0, login.generation), token);
@@ -210,14 +212,26 @@ impl Upstream {
         let binding = self.binding(slot, generation)?;
         let in_time = |at: Nanos| binding.since < at && at <= until;
         let may_be_left_out = |came: &Received| {
-            came.contents.iter().any(|block| block.first() == Some(&b'O')) && was_limited(came.at)
+            came.contents.iter().any(|block| block.first() == Some(&b'O'))
+                && was_limited(came.times[0].1)
         };
         let mut came = binding
             .blocks
             .range(numbers)
-            .filter(|(_, came)| in_time(came.at) && !may_be_left_out(came));
-        let (&number, &Received { at, blocks, .. }) = came.next()?;
-        Some(PassedOver { number, at, blocks })
+            .filter(|(_, came)| in_time(came.times[0].1) && !may_be_left_out(came));
+        let (&number, came) = came.next()?;
+        let (arrived, at) = came.times[0];
+        Some(PassedOver { number, at, arrived, blocks: came.blocks })
+    }
+
+    /// When the gateway took the datagram of this message, by its time of receipt. That is the datagram's arrival. Only one that had
+    /// waited since before `up_since` may have the time at which it was taken. `None`: no datagram with it fits.
+    pub fn taken_at(&self, head: &MessageHead, up_since: Nanos) -> Option<Nanos> {
+        let came = self.binding(head.session, head.generation)?.blocks.get(&head.client_seq)?;
+        let fits = |&&(arrived, at): &&(Nanos, Nanos)| {
+            head.received == arrived || (head.received == at && arrived < up_since)
+        };
+        came.times.iter().find(fits).map(|(_, at)| *at)
     }
 
     /// Whether the client had sent few enough by then that nothing of it may be dropped: at most `few`
@@ -330,7 +344,12 @@ impl Upstream {
 
 impl Binding {
     /// Returns what is worth an answer.
-    fn take(&mut self, from: SocketAddrV4, bytes: &[u8], at: Nanos) -> Option<Taken> {
+    fn take(
+        &mut self,
+        from: SocketAddrV4,
+        bytes: &[u8],
+        (arrived, at): (Nanos, Nanos),
+    ) -> Option<Taken> {
         if from != self.address {
             return None;
         }
@@ -360,8 +379,10 @@ impl Binding {
         }
         for (i, block) in blocks.iter().enumerate() {
             let Some(number) = sequence.checked_add(i as u64) else { break };
-            let came = Received { at, blocks: blocks.len() as u64, contents: Vec::new() };
+            let came =
+                Received { times: Vec::new(), blocks: blocks.len() as u64, contents: Vec::new() };
             let known = self.blocks.entry(number).or_insert(came);
+            known.times.push((arrived, at));
             if !known.contents.iter().any(|k| **k == **block) {
                 known.contents.push((*block).into());
             }

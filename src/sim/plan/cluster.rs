@@ -1,6 +1,6 @@
 //! The cluster that a seed draws: its nodes, the configuration of each, and its incidents.
 
-use super::settings::{ROOM_FOR_ACTS, admin_text, threads};
+use super::settings::{ROOM_FOR_ACTS, admin_text, threads, with_engine_first};
 use super::trading::{
     PLAIN_MARKET_KEYS, REFERENCE, firm_keys, market_keys, plain_text, timetable, trading_text,
 };
@@ -103,6 +103,10 @@ pub(super) fn features(seed: u64) -> Features {
     if dice.percent(50) && features.has(Feature::Trading) {
         features = features.list().chain([Feature::Acts]).collect();
     }
+    if dice.percent(Feature::Overload.percent()) {
+        let others = features.without(&[Feature::SlowThreads, Feature::SlowLink]);
+        features = others.list().chain([Feature::Overload, Feature::WaitMax]).collect();
+    }
     features
 }
 
@@ -174,7 +178,8 @@ impl ClusterPlan {
     pub(crate) fn threads(&self, id: u8) -> Vec<Vec<usize>> {
         let mut dice = Dice::new(self.seed, &format!("threads {id}"));
         let spread = dice.percent(60);
-        threads(&mut dice, spread)
+        let threads = threads(&mut dice, spread);
+        if self.features.has(Feature::Overload) { with_engine_first(threads) } else { threads }
     }
 
     /// The checked configuration of node `id`, with sizes and times that are too small for the file.

@@ -19,7 +19,7 @@ macro_rules! features {
             }
 
             /// Share of the seeds that have it.
-            fn percent(self) -> u64 {
+            pub(super) fn percent(self) -> u64 {
                 match self { $(Feature::$name => $percent,)* }
             }
         }
@@ -152,8 +152,8 @@ features! {
     SlowLink "slow-link" 20,
     /// The host stops all threads for some milliseconds, again and again.
     Pauses "pauses" 15,
-    /// The engine alone is slow, and a member without the library sends twice what it applies. It switches `wait-max` and
-    /// `no-library` on, and the other limits of speed off.
+    /// The engine alone is slow, and is offered twice what it applies: by a member without the library, or in a cluster by the
+    /// brokers. It switches `wait-max` and `no-library` on, and the other limits of speed off.
     Overload "overload" 8,
     // Of clusters only. `cluster.rs` has their shares.
     /// More is lost than the cluster can replace, and the operator uses `force`.

@@ -100,7 +100,7 @@ pub(crate) fn threads(dice: &mut Dice, spread: bool) -> Vec<Vec<usize>> {
 }
 
 /// The same, but the engine has a thread of its own, which is the first.
-fn with_engine_first(mut threads: Vec<Vec<usize>>) -> Vec<Vec<usize>> {
+pub(super) fn with_engine_first(mut threads: Vec<Vec<usize>>) -> Vec<Vec<usize>> {
     let engine = AgentName::Engine as usize;
     threads.iter_mut().for_each(|thread| thread.retain(|agent| *agent != engine));
     threads.retain(|thread| !thread.is_empty());

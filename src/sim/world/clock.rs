@@ -10,16 +10,19 @@ use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 pub(super) struct ProcessClock {
     now: Arc<AtomicU64>,
     look_ns: Arc<AtomicU64>,
+    /// The lead of `now` over the world's time, by which the ports tell arrivals, ns.
+    lead_ns: i64,
     /// The leads of the host's clock and of this handle over `now`, ns. Without the latter a start cannot move the clock.
     wall_ahead: Arc<AtomicI64>,
     ahead: Option<i64>,
 }
 
 impl ProcessClock {
-    /// Stands at `now`; looks take time until the first [`ProcessClock::set`].
-    pub(super) fn new(now: u64) -> ProcessClock {
+    /// Stands `lead_ns` ahead of the world's time `now`; looks take time until the first [`ProcessClock::set`].
+    pub(super) fn new(now: u64, lead_ns: i64) -> ProcessClock {
         ProcessClock {
-            now: Arc::new(now.into()),
+            now: Arc::new(now.wrapping_add_signed(lead_ns).into()),
+            lead_ns,
             look_ns: Arc::new(10_000.into()),
             wall_ahead: Arc::default(),
             ahead: None,
@@ -60,6 +63,10 @@ impl Clock for ProcessClock {
                 .load(Ordering::Relaxed)
                 .wrapping_add_signed(self.wall_ahead.load(Ordering::Relaxed)),
         )
+    }
+
+    fn monotonic_offset(&self) -> u64 {
+        self.lead_ns.wrapping_add(self.ahead.unwrap_or(0)).cast_unsigned()
     }
 
     fn ahead_by(self, ns: u64) -> ProcessClock {

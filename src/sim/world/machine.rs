@@ -392,9 +392,10 @@ impl<'p> Machine<'p> {
             observer.on(&Happening::AheadOfFeed { reports }, now);
         }
         let mut read = false;
-        self.taps.each(|sent, local, peer, bytes| {
+        self.taps.each_timed(|arrived, local, peer, bytes| {
+            let (sent, arrived) = (arrived.is_none(), arrived.map_or(now, Nanos));
             read |= !sent && local == GATEWAY;
-            observer.on_datagram(&Tap { sent, local, peer, bytes, archived }, now);
+            observer.on_datagram(&Tap { sent, arrived, local, peer, bytes, archived }, now);
         });
         if self.exchange.as_mut().is_some_and(|exchange| exchange.asks_lost.take() > 0) {
             observer.on(&Happening::ReplayDropped, now);

@@ -69,7 +69,7 @@ impl Node {
             dice,
             clock_error_ns: 0,
             may_be_alone: plan.voters == 1 || plan.changes_voters,
-            clock: ProcessClock::new(0),
+            clock: ProcessClock::new(0, 0),
             joining: None,
             frozen_until: 0,
             end: None,
@@ -142,7 +142,7 @@ impl Machine<'_> {
         let (now, network) = (self.now, self.network.clone());
         let node = self.as_node();
         node.clock_error_ns *= i64::from(!node.may_be_alone);
-        let clock = ProcessClock::new(now + node.skew_ns);
+        let clock = ProcessClock::new(now, node.skew_ns.cast_signed());
         clock.set_wall_error(node.clock_error_ns);
         node.clock = clock.anchored(clock.wall());
         let port = |at| AnyPort::Memory(network.bind(at).expect("the process before has gone"));

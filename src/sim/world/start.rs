@@ -12,7 +12,7 @@ use rialto_base::types::*;
 use rialto_control::config::Durability;
 use rialto_net::AnyPort;
 use rialto_node::StartError;
-use rialto_node::topology::{Joining, Ports, Surroundings, assemble};
+use rialto_node::topology::{Joining, Ports, Surroundings, assemble, gateway_buffer_bytes};
 use rialto_path::engine::EngineError;
 use rialto_path::gateway::Entropy;
 use rialto_replay::replay::ReplayError;
@@ -29,7 +29,7 @@ impl Machine<'_> {
     /// The start of a machine alone.
     pub(super) fn start_exchange(&mut self) {
         let begun = self.now.wrapping_add_signed(self.wall_ns);
-        self.open_day(ProcessClock::new(begun), Nanos(begun), None);
+        self.open_day(ProcessClock::new(self.now, self.wall_ns), Nanos(begun), None);
     }
 
     /// Opens the day by `clock`, with everything that may come of it. The start takes the time since `begun`, so that the process's
@@ -40,8 +40,9 @@ impl Machine<'_> {
         self.aim_crash(doomed.map(|(operation, ..)| operation));
         let (network, config) = (&self.network, &self.config);
         let bind = || -> std::io::Result<Ports> {
+            let gateway = network.bind(config.gateway.listen)?.timed();
             Ok(Ports {
-                gateway: AnyPort::Memory(network.bind(config.gateway.listen)?),
+                gateway: AnyPort::Memory(gateway.with_receive_buffer(gateway_buffer_bytes(config))),
                 feed: AnyPort::Memory(network.multicast_sender(config.feed.interface)?),
                 repair: AnyPort::Memory(network.bind(config.feed.repair)?),
             })

@@ -55,15 +55,21 @@ impl DayWatch {
                     Command::MessageFrom(.., origin) => Some(**origin),
                     _ => None,
                 };
+                // Rate and lateness go by the arrival, and all else by the time at which the gateway took the message.
+                let received = head.received;
+                let head =
+                    &MessageHead { received: self.judge_receipt(seq, head, faults), ..*head };
                 self.arrived.push((seq, *head));
                 self.intake.sequenced(seq, head, faults);
                 self.judge_window((seq, time), head, faults);
                 self.judge_order(seq, head, made, faults);
-                self.judge_late((seq, time), head, body, faults);
+                self.judge_late((seq, time), (head, received), body, faults);
                 self.judge_passed_over(seq, head, made, faults);
                 match self.upstream.check_message(head, body, origin) {
                     Err(what) => faults.add(UNSENT, format!("command {seq}: {what}")),
-                    Ok(well_formed) => self.judge_verdict(seq, head, well_formed, faults),
+                    Ok(well_formed) => {
+                        self.judge_verdict(seq, head, (received, well_formed), faults)
+                    }
                 }
             }
             Command::Login(login) => {
@@ -119,6 +125,15 @@ impl DayWatch {
                 _ => {}
             }
         }
+    }
+
+    /// A message's time of receipt is the arrival of its datagram. Returns when the gateway took that.
+    fn judge_receipt(&self, seq: u64, head: &MessageHead, faults: &mut Faults) -> Nanos {
+        let taken_at = self.upstream.taken_at(head, self.hours.up_since());
+        if self.clocks_agree && taken_at.is_none() {
+            faults.add("a time of receipt is no arrival", format!("command {seq}: {head:?}"));
+        }
+        taken_at.unwrap_or(head.received)
     }
 
     /// A login is one that its user sent now, and no repeat.
@@ -277,7 +292,7 @@ impl DayWatch {
         }
         let rate = self.grants.newest(slot).rate;
         self.grants.of(slot).all(|grant| grant.rate == rate)
-            && tokens.had_room(rate, came.at, came.blocks)
+            && tokens.had_room(rate, came.arrived, came.blocks)
             && window.had_room(session.said_applied(came.at), came.blocks)
     }
 
@@ -306,11 +321,11 @@ impl DayWatch {
     }
 
     /// Only new orders and replaces are refused as late: those that their client has marked, those of a limited session, and
-    /// any by a venue that was behind. One that came only with the mark is never executed.
+    /// any by a venue that was behind. One that came only with the mark is never executed, nor one that waited in the port for too long.
     fn judge_late(
         &self,
         (seq, time): (u64, Nanos),
-        head: &MessageHead,
+        (head, arrived): (&MessageHead, Nanos),
         body: &MessageBody,
         faults: &mut Faults,
     ) {
@@ -320,16 +335,22 @@ impl DayWatch {
                 format!("command {seq}: {head:?}"),
             );
         }
-        if head.verdict != Verdict::LATE {
-            return;
-        }
         let adds_risk = matches!(
             body,
             MessageBody::Enter(_) | MessageBody::EnterWith(..) | MessageBody::Replace(_)
         );
+        let is_too_old = self.wait_max_ns.is_some_and(|ns| head.received.since(arrived) > ns);
+        if head.verdict == Verdict::Ok as u8 && adds_risk && is_too_old {
+            faults.add(
+                "an order that waited too long was executed",
+                format!("command {seq}: {head:?}"),
+            );
+        }
+        if head.verdict != Verdict::LATE {
+            return;
+        }
         let was_behind = |wait_ns| {
-            !self.clocks_agree
-                || faults.excused(Nanos(head.received.0.saturating_sub(wait_ns)), time)
+            !self.clocks_agree || faults.excused(Nanos(arrived.0.saturating_sub(wait_ns)), time)
         };
         let session = self.sessions.get(usize::from(head.session.0));
         let has_cause = self.upstream.late_marks(head).any(|is_marked| is_marked)
@@ -348,7 +369,7 @@ impl DayWatch {
         &mut self,
         seq: u64,
         head: &MessageHead,
-        well_formed: bool,
+        (arrived, well_formed): (Nanos, bool),
         faults: &mut Faults,
     ) {
         let expected = if well_formed { Verdict::Ok } else { Verdict::Malformed };
@@ -357,7 +378,7 @@ impl DayWatch {
         let rates = Vec::from_iter(self.grants.of(slot).map(|grant| grant.rate));
         let possible = self.grants.possible(slot, head.received, faults);
         let throttled = head.verdict == Verdict::Throttled as u8;
-        let taken = tokens.take((head.received, throttled), &rates, &possible);
+        let taken = tokens.take((arrived, throttled), &rates, &possible);
         if taken.flood {
             faults.add("a flood reached the log", format!("command {seq}: {head:?}"));
         }

@@ -9,7 +9,7 @@ use crate::actors::{Cancels, SharedOffice, instructions};
 use crate::observe::public::Public;
 use crate::plan::cluster::{BROKERS, ClusterPlan, SYMBOL};
 use crate::plan::keys::traded_symbols;
-use crate::{Dice, GROUP_A, GROUP_B, broker_host, key, subscriber_host, user};
+use crate::{Dice, Feature, GROUP_A, GROUP_B, broker_host, key, subscriber_host, user};
 use rialto_base::types::*;
 use rialto_base::wire::ouch;
 use rialto_base::wire::ouch::{Instructions, Report};
@@ -41,6 +41,8 @@ pub(super) struct Trader {
     rush: Rush,
     /// It leaves many orders to the next day.
     carries: bool,
+    /// The longest time between two of its turns, ns.
+    pause_ns_max: u64,
     pub cancels: Cancels,
     name: SessionName,
     next_report: u64,
@@ -87,6 +89,7 @@ impl Trader {
             has_controls: plan.acts,
             varies: (plan.trading && slot > 0).then(|| traded_symbols(venue)[0]),
             carries,
+            pause_ns_max: if plan.features.has(Feature::Overload) { 8 * MS } else { 60 * MS },
             cancels: Cancels::default(),
             rush: if plan.trading && slot == 1 { Rush::waiting() } else { Rush::default() },
             name: SessionName::BLANK,
@@ -138,7 +141,7 @@ impl Trader {
                 .map_err(|(rule, what)| (rule, format!("broker {}: {what}", self.slot)))?;
         }
         if now >= self.act_at {
-            self.act_at = now.plus(self.dice.magnitude(MS / 2, 60 * MS));
+            self.act_at = now.plus(self.dice.magnitude(MS / 2, self.pause_ns_max));
             self.act(now);
             self.broker.flush(now);
         }
