@@ -120,6 +120,7 @@ impl<P: Port, C: Clock + Clone, K: Commands> Front<P, C, K> {
         let mut resender =
             Resender::new(&gateway, ports.resender, follower, fetcher, replays, board.clone());
         let released = Released::in_page(control.clone(), RELEASED_COUNTER);
+        ingress.watch_feed(released.clone());
         let mut publisher = Publisher::new(feed, ports.feed, None, &events, released.clone())?;
         publisher.set_packet_bytes(repair.packet_bytes);
         line_bytes_per_second.into_iter().for_each(|rate| publisher.set_line_rate(rate));

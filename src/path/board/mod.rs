@@ -4,6 +4,7 @@
 //! need not follow a whole log for one number. Egress writes [`SessionBoard`], the engine writes
 //! [`EngineStatus`], the publisher [`FeedStatus`]; ingress and timer read. Must not know the agents.
 
+mod costs;
 mod feed;
 mod fills;
 mod grant;
@@ -11,6 +12,7 @@ mod sessions;
 mod shares;
 mod status;
 
+pub(crate) use costs::PublicMessages;
 pub use feed::FeedStatus;
 pub use fills::Fills;
 pub use grant::Grant;

@@ -1,8 +1,9 @@
 //! Shares: what each firm may send while the venue is overloaded, and what it does send.
 //!
-//! Egress tells whose each session is. Ingress writes all else. Egress makes each session's allowance of it, and the supervisor
-//! shows it to the operator.
+//! Egress tells whose each session is, and the meter what its messages cost. Ingress writes all else. Egress makes each session's
+//! allowance of it, and the supervisor shows it to the operator.
 
+use super::costs::Costs;
 use rialto_base::types::{Alpha, Nanos, SessionSlot};
 use std::sync::atomic::{AtomicU16, AtomicU32, AtomicU64, Ordering::Relaxed};
 
@@ -44,13 +45,19 @@ pub struct Shares {
     places: Box<[Place]>,
     /// The rates hold before this time. So they end also if ingress gets no further message.
     until: AtomicU64,
+    costs: Costs,
 }
 
 impl Shares {
     /// Each session is a firm of its own until egress knows better.
     pub(super) fn new(sessions: usize) -> Shares {
         let place = |slot| Place { first: AtomicU16::new(slot as u16), ..Place::default() };
-        Shares { places: (0..sessions).map(place).collect(), until: AtomicU64::new(0) }
+        let places = (0..sessions).map(place).collect();
+        Shares { places, until: AtomicU64::new(0), costs: Costs::new(sessions) }
+    }
+
+    pub(crate) fn costs(&self) -> &Costs {
+        &self.costs
     }
 
     fn place(&self, slot: SessionSlot) -> &Place {

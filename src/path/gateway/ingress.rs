@@ -23,6 +23,7 @@ use super::refusals::Refusals;
 use super::session_auth::Authenticator;
 use super::throttle::Throttle;
 use crate::board::{Binding, SessionBoard};
+use crate::publisher::Released;
 use crate::sequencer::Commands;
 use arrival::Arrivals;
 use burst::{Burst, KEPT_BYTES, KeptBytes, NO_PREVIOUS};
@@ -211,6 +212,13 @@ impl<P: Port, C: Commands> Ingress<P, C> {
         (arrivals.offset, arrivals.drained) = (clock.monotonic_offset(), clock.now());
     }
 
+    /// `released` has the number of the last public message that has left. Overload control needs it to see a slow feed.
+    pub fn watch_feed(&mut self, released: Released) {
+        if let Some(overload) = &mut self.state.overload {
+            overload.watch_feed(released);
+        }
+    }
+
     /// How long the sessions' datagrams waited between their arrival and the poll that took them, ns.
     pub fn waits(&self) -> Arc<Distribution> {
         self.state.arrivals.waits.clone()
@@ -272,6 +280,13 @@ impl<P: Port, C: Commands> Agent for Ingress<P, C> {
             received += self.poll_again(now);
         }
         received + self.state.commands.proceed(now)
+    }
+
+    fn housekeeping(&mut self, now: Nanos) {
+        // Otherwise a datagram may wait in the port, for a time that is not known.
+        if self.state.arrivals.drained == now {
+            self.state.look_at_backlog(now);
+        }
     }
 }
 

@@ -22,6 +22,7 @@ mod allowance;
 mod asks;
 mod client;
 mod credentials;
+mod meter;
 mod packets;
 mod pending;
 mod reports;

@@ -4,11 +4,12 @@
 //! Follows the event log and notes the position of every 256th report of each session; a request is
 //! answered by going back from the next noted report along the links that each report has to the
 //! previous one of its session. Same bytes and numbers as were sent live. May read segments from the
-//! archive, so it may block; must not share a thread with agents of the order path.
+//! archive, so it may block; must not share a thread with agents of the order path. It also shows each event to the `meter`.
 
 use super::GatewayConfig;
 use super::asks::{self, Ask, ReplayAsk};
 use super::credentials::Credentials;
+use super::meter::Meter;
 use super::packets::seal;
 use super::translate::write_report;
 use crate::board::SessionBoard;
@@ -46,6 +47,7 @@ pub struct Resender<P: Port> {
     requests: Consumer,
     board: Arc<SessionBoard>,
     sessions: Vec<Index>,
+    meter: Meter,
     /// Reports of a session between two whose positions are noted.
     stride: Bound,
     batch: Bound,
@@ -84,8 +86,9 @@ impl<P: Port> Resender<P> {
             follower,
             fetcher,
             requests,
-            board,
             sessions: sessions.collect(),
+            meter: Meter::new(board.sessions()),
+            board,
             stride: config.limits.bound(Limit::ReportStride),
             batch: config.limits.bound(Limit::ResenderBatch),
             credentials: Credentials::new(config),
@@ -126,6 +129,7 @@ impl<P: Port> Resender<P> {
             let Some(record) = self.follower.next()? else { break };
             done += 1;
             let Some(head) = EventHead::get(record.payload) else { continue };
+            self.meter.read(&record, &head, self.board.shares());
             if head.report == 0 || head.session == NO_SESSION {
                 continue;
             }
@@ -135,6 +139,9 @@ impl<P: Port> Resender<P> {
                 session.noted.push(record.position);
             }
             self.counters.indexed.add(1);
+        }
+        if done > 0 {
+            self.meter.publish(self.board.shares());
         }
         Ok(done)
     }

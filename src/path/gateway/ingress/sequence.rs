@@ -5,6 +5,7 @@
 
 use super::overload::{Admission, Block, Message};
 use super::{FLIGHT_NS, IngressState};
+use crate::board::SessionBoard;
 use crate::gateway::asks::Ask;
 use crate::gateway::translate::{body_of, unparsed};
 use crate::gateway::{JUMP_MAX, UNCOMMITTED_MAX};
@@ -220,18 +221,20 @@ impl<C: Commands> IngressState<C> {
             client_seq: header.sequence.saturating_add(u64::from(header.count) - 1),
         };
         let now = arrivals.present(now);
-        if overload.passes(last, header.count.into(), received, now) {
+        let blocks = u64::from(header.count);
+        if overload.passes(last, blocks, received, now) {
             return false;
         }
         let configured = auth.credentials.of(slot).rate();
-        overload.screen(last, (received, now), configured, board.shares(), |message| {
-            // The exchange ignores the messages of a login that has ended.
-            let has_ended = || {
-                let (_, binding) = board.binding(message.slot);
-                !binding.bound || binding.generation != message.generation
-            };
-            board.applied(message.slot) >= message.client_seq || has_ended()
+        overload.screen((last, blocks), (received, now), configured, board.shares(), |it| {
+            is_done(board, it)
         })
+    }
+
+    /// Lets overload control look at the backlog, although no datagram waits.
+    pub(super) fn look_at_backlog(&mut self, now: Nanos) {
+        let IngressState { overload: Some(overload), board, .. } = self else { return };
+        overload.look((now, now), board.shares(), |message| is_done(board, message));
     }
 
     /// Sequences a block that is in time. Each common kind of request gets code of its own. False = no room.
@@ -376,4 +379,13 @@ impl<C: Commands> IngressState<C> {
             self.limits.count(Limit::Uncommitted);
         }
     }
+}
+
+/// True if `message` is applied, or never will be: the exchange ignores the messages of a login that has ended.
+fn is_done(board: &SessionBoard, message: Message) -> bool {
+    let has_ended = || {
+        let (_, binding) = board.binding(message.slot);
+        !binding.bound || binding.generation != message.generation
+    };
+    board.applied(message.slot) >= message.client_seq || has_ended()
 }

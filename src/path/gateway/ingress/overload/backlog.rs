@@ -9,6 +9,9 @@ use std::collections::VecDeque;
 
 /// A group spans this part of the backlog's age at most. So a long backlog needs few groups, and an age is too high by no more.
 const GROUP_PARTS: u64 = 16;
+/// It also has that part of the backlog's messages at most, or so many. Otherwise a clump would be one group, and the time that it
+/// takes would look like a pause.
+const GROUP_MESSAGES_MIN: u64 = 64;
 
 /// Names a message of a session.
 #[derive(Clone, Copy)]
@@ -35,7 +38,7 @@ struct Group {
 }
 
 /// What one look at the backlog finds. Times are in ns.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, PartialEq, Debug)]
 pub(super) struct Look {
     pub(super) now: Nanos,
     /// The arrival of the datagram that is being sequenced.
@@ -46,8 +49,15 @@ pub(super) struct Look {
     pub(super) behind: u64,
     /// If messages were applied since the last look: the time from the sequencing of the newest one until now.
     pub(super) commit: Option<u64>,
-    /// Admitted messages that are applied. Only differences count.
+    /// The feed is the limit, and has sent messages since the last look. One command can keep it busy for long.
+    pub(super) has_feed_moved: bool,
+    /// The messages that were admitted, and those of them that are applied. Only differences count.
+    pub(super) admitted: u64,
     pub(super) applied: u64,
+    /// `applied`, and the extra public messages that have left while the feed was the limit.
+    pub(super) carried: u64,
+    /// While the feed is the limit: the extra public messages that have not left.
+    pub(super) unsent: u64,
 }
 
 /// See the module's head.
@@ -105,8 +115,28 @@ impl Backlog {
             wait,
             behind: now.since(oldest.began),
             commit: finished.map(|group| now.since(group.began)),
+            has_feed_moved: false,
+            admitted,
             applied: oldest.admitted,
+            carried: oldest.admitted,
+            unsent: 0,
         }
+    }
+
+    /// Opens a group for messages that were `received` then, if the open one has enough. Returns the count of admitted messages at
+    /// which to call it again. O(1).
+    pub(super) fn split(&mut self, (received, now): (Nanos, Nanos), admitted: u64) -> u64 {
+        let Some(open) = self.open else { return 0 };
+        let backlog = admitted - self.groups.front().unwrap_or(&open).admitted;
+        let most = GROUP_MESSAGES_MIN.max(backlog / GROUP_PARTS);
+        if admitted < open.admitted + most {
+            return open.admitted + most;
+        }
+        if !self.groups_max.is_reached(self.groups.len()) {
+            self.groups.push_back(open);
+            self.open = Some(Group { began: now, received, admitted, last: Message::NONE });
+        }
+        admitted + most
     }
 
     /// What was under way may be lost.

@@ -7,6 +7,8 @@
 //! - A commit takes time without any load, for example with a distant follower. That time is no queue.
 //! - The venue reads old messages while it is behind. So a round measures only what was sent after the last step, or it would
 //!   cut twice for one cause.
+//! - On a slow feed one command can take long, and full windows send in clumps. Neither is a pause, and the next message may come
+//!   only when the queue has ended. So the feed's progress counts, and the looks do not wait for messages.
 //! - One round is a poor measure of the capacity. So the capacity is a mean of several, and the queue corrects its error.
 //!
 //! Must not know firms or sessions.
@@ -55,8 +57,8 @@ pub(super) enum Step {
 enum State {
     /// No queue.
     Free,
-    /// Every message has waited longer than the target since this time, when the wait was so many ns.
-    Watching { since: Nanos, wait: u64 },
+    /// Every message has waited longer than the target since this look.
+    Watching(Look),
     /// The load is limited.
     Limiting(Limiting),
 }
@@ -67,14 +69,14 @@ struct Limiting {
     capacity: f64,
     /// See [`GROWTH`].
     growth: f64,
-    /// The time of the last step, and the count of applied messages then.
+    /// The time of the last step, and [`Look::carried`] then.
     stepped: Nanos,
-    applied: u64,
+    carried: u64,
     /// Messages that arrive from this time on were sent under the last step.
     obeyed_from: Nanos,
     /// When a queue was seen last.
     queued: Nanos,
-    /// When the use of the capacity was judged last, and the count of applied messages then.
+    /// When the use of the capacity was judged last, and [`Look::carried`] then.
     judged: (Nanos, u64),
     /// While the queue is above the aim: the wait behind ingress, ns, and the capacity when that wait last changed.
     doubt: Option<(u64, f64)>,
@@ -83,10 +85,10 @@ struct Limiting {
 impl Limiting {
     /// Judges a look without a queue: see [`CALM_NS`] and [`BUSY_FROM`].
     fn is_over(&mut self, look: &Look) -> bool {
-        let (judged, applied) = self.judged;
+        let (judged, before) = self.judged;
         if look.now.since(judged) > CALM_NS {
-            self.judged = (look.now, look.applied);
-            let carried = per_second(look.applied - applied, look.now.since(judged));
+            self.judged = (look.now, look.carried);
+            let carried = per_second(look.carried - before, look.now.since(judged));
             if carried < BUSY_FROM * self.capacity {
                 return true;
             }
@@ -111,13 +113,16 @@ pub(super) struct Control {
     /// The shortest commit of this second and of the one before, ns, and when this second ends.
     commits: [u64; 2],
     second_ends: Nanos,
-    /// The longest recent time in which a message waited and none was applied, ns. It shrinks as time passes.
+    /// The longest recent time in which a message waited and the venue made no progress, ns. It shrinks as time passes.
     pause: u64,
     /// A queue of so many ns keeps the engine busy while a commit waits for two syncs. It follows the pauses, but shrinks slowly and
     /// stays a small part of `wait_max`.
     reserve: u64,
-    /// The last look that found messages applied.
+    /// The last look that found messages applied, or sent by the feed.
     progressed: Nanos,
+    /// As `pause` and `progressed`, but only applied messages count. Clients hear nothing between them.
+    answer_gap: u64,
+    answered: Nanos,
     /// Orders were late since the last step. They are cheap, so their number overstates the capacity.
     had_late: bool,
     limits: Limits,
@@ -134,6 +139,8 @@ impl Control {
             pause: 0,
             reserve: 0,
             progressed: Nanos(0),
+            answer_gap: 0,
+            answered: Nanos(0),
             had_late: false,
             limits: limits.clone(),
         }
@@ -154,7 +161,18 @@ impl Control {
 
     /// The time within which a client that sends much knows of a new allowance, ns. It comes with the next answer.
     pub(super) fn notice_ns(&self) -> u64 {
-        self.times.target + self.pause
+        self.times.target + self.answer_gap
+    }
+
+    /// True while the load is limited, and the feed has work for half of `wait_max`.
+    pub(super) fn is_feed_full(&self, look: &Look) -> bool {
+        matches!(self.state, State::Limiting(it) if self.overfills_feed(look, it.capacity))
+    }
+
+    fn overfills_feed(&self, look: &Look, capacity: f64) -> bool {
+        // Without a wait only the slower one of two lines is behind, and nobody waits for that one.
+        look.behind > self.times.target
+            && per_second(look.unsent, self.times.wait_max / 2) > capacity
     }
 
     /// The orders of a datagram are late.
@@ -162,26 +180,31 @@ impl Control {
         self.had_late = true;
     }
 
-    /// Takes one look. O(1).
-    pub(super) fn take(&mut self, look: &Look) -> Option<Step> {
+    /// Takes one look. `must_last`: the cause of a limit is still there, whatever the queue is. O(1).
+    pub(super) fn take(&mut self, look: &Look, must_last: bool) -> Option<Step> {
         if !self.is_free() && look.behind == 0 && look.received.since(self.progressed) > CALM_NS {
             // Nothing has come for long, so a wait that this message has is a new one.
             return Some(self.release());
         }
-        // While nothing is applied, the wait says nothing about the load.
-        self.note_progress(look, look.commit?);
+        match look.commit {
+            Some(commit) => self.note_commit(look, commit),
+            // While nothing moves, the wait says nothing about the load.
+            None if !look.has_feed_moved => return None,
+            None => {}
+        }
+        self.note_progress(look);
         match self.state {
             State::Free if self.queue(look.wait) > self.times.target => {
-                self.state = State::Watching { since: look.now, wait: look.wait };
+                self.state = State::Watching(*look);
                 Some(self.begin_round(look))
             }
             State::Free => None,
-            State::Watching { since, wait } => self.watch(since, wait, look),
-            State::Limiting(limiting) => self.limit(limiting, look),
+            State::Watching(start) => self.watch(&start, look),
+            State::Limiting(limiting) => self.limit(limiting, look, must_last),
         }
     }
 
-    fn note_progress(&mut self, look: &Look, commit: u64) {
+    fn note_progress(&mut self, look: &Look) {
         let silence = look.now.since(self.progressed);
         // Without a message that waited, it was a quiet time.
         let pause = silence.min(look.wait);
@@ -191,6 +214,11 @@ impl Control {
             .saturating_sub(silence / 32)
             .max((2 * pause).min(self.times.wait_max / 16));
         self.progressed = look.now;
+    }
+
+    fn note_commit(&mut self, look: &Look, commit: u64) {
+        let silence = look.now.since(std::mem::replace(&mut self.answered, look.now));
+        self.answer_gap = self.answer_gap.saturating_sub(silence / 2).max(silence.min(look.wait));
         // A queue behind ingress is part of each commit, so old commits are kept while there is one.
         if self.state == State::Free && look.now >= self.second_ends {
             self.commits = [u64::MAX, self.commits[0]];
@@ -224,21 +252,27 @@ impl Control {
         self.round.take_if(|_| look.now.since(round.first.now) >= length)
     }
 
-    fn watch(&mut self, since: Nanos, first_wait: u64, look: &Look) -> Option<Step> {
+    fn watch(&mut self, start: &Look, look: &Look) -> Option<Step> {
         if self.queue(look.wait) <= self.times.target {
             return Some(self.release());
         }
         let round = self.end_round(look)?;
         let Round { first, lowest_wait, .. } = round;
         // A wait that has jumped and then stays is a slower commit, or a queue that full windows keep from growing.
-        let has_grown = look.wait > first_wait + first_wait / 8 + self.aim();
-        let stands = look.now.since(since) >= self.times.patience()
+        let has_grown = look.wait > start.wait + start.wait / 8 + self.aim();
+        // The wait also grows while one burst drains.
+        let is_refilled = 2 * (look.admitted - start.admitted) > look.applied - start.applied;
+        let watched = look.now.since(start.now);
+        // The feed's work is known before anything has waited for it.
+        let is_urgent = watched >= self.times.wait_max / 8
+            && self.overfills_feed(look, per_second(look.carried - start.carried, watched));
+        let stands = (watched >= self.times.patience() || is_urgent)
             && lowest_wait > PAUSES * self.pause
-            && (has_grown || self.queue(lowest_wait) > self.times.wait_max / 2)
+            && (has_grown && is_refilled || self.queue(lowest_wait) > self.times.wait_max / 2)
             && look.wait > first.wait
-            && look.applied > first.applied;
+            && look.carried > first.carried;
         if !stands {
-            if look.now.since(since) > self.times.wait_max + CALM_NS {
+            if watched > self.times.wait_max + CALM_NS {
                 // It neither grows nor ends: commits have become slower.
                 return Some(self.release());
             }
@@ -246,28 +280,31 @@ impl Control {
         }
         self.limits.count(Limit::QueueTargetUs);
         let limiting = Limiting {
-            capacity: per_second(look.applied - first.applied, look.now.since(first.now)),
+            capacity: per_second(look.carried - first.carried, look.now.since(first.now)),
             growth: GROWTH.0,
             stepped: first.now,
-            applied: first.applied,
+            carried: first.carried,
             obeyed_from: look.now,
             queued: look.now,
-            judged: (look.now, look.applied),
+            judged: (look.now, look.carried),
             doubt: None,
         };
         Some(self.step(limiting, &round, look))
     }
 
-    fn limit(&mut self, mut limiting: Limiting, look: &Look) -> Option<Step> {
+    fn limit(&mut self, mut limiting: Limiting, look: &Look, must_last: bool) -> Option<Step> {
         if self.queue(look.wait) > self.times.target + PAUSES * self.pause {
             limiting.queued = look.now;
         }
-        if self.queue(look.wait) < self.aim() && limiting.is_over(look) {
+        if self.queue(look.wait) < self.aim() && limiting.is_over(look) && !must_last {
             return Some(self.release());
         }
         self.state = State::Limiting(limiting);
         if self.round.is_none() {
-            return (look.received >= limiting.obeyed_from).then(|| self.begin_round(look));
+            // If the queue has ended, there is nothing to wait for.
+            let is_obeyed = look.received >= limiting.obeyed_from
+                || look.now.since(limiting.stepped) >= look.wait + self.notice_ns();
+            return is_obeyed.then(|| self.begin_round(look));
         }
         let round = self.end_round(look)?;
         Some(self.step(limiting, &round, look))
@@ -282,7 +319,7 @@ impl Control {
     /// are late, it removes all of it.
     fn step(&mut self, mut limiting: Limiting, round: &Round, look: &Look) -> Step {
         let period = look.now.since(limiting.stepped);
-        let carried = per_second(look.applied - limiting.applied, period);
+        let carried = per_second(look.carried - limiting.carried, period);
         // A whole burst can arrive at one moment.
         let span = look.received.since(round.first.received).max(period / 64);
         let wanted = self.pause.max(self.reserve).min(round.lowest_behind);
@@ -311,7 +348,7 @@ impl Control {
             limiting.doubt = None;
         }
         limiting.stepped = look.now;
-        limiting.applied = look.applied;
+        limiting.carried = look.carried;
         limiting.obeyed_from = look.now.plus(look.behind + self.notice_ns());
         self.state = State::Limiting(limiting);
         Step::Scale(Scale { load, seconds: span as f64 / SECOND as f64 })

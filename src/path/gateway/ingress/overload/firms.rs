@@ -2,7 +2,8 @@
 //!
 //! One number, the *level*, is the rate of a firm with weight 1. A firm that sends less leaves room, so the level rises for the
 //! others. All sessions of a firm get one rate: its share, divided by the number of sessions' worth that it really uses. So further
-//! sessions buy nothing, and idle ones cost nothing. Must not know why the venue is overloaded.
+//! sessions buy nothing, and idle ones cost nothing.
+//! A share is a load, so a firm whose messages cost more may send fewer. Must not know why the venue is overloaded.
 
 use super::control::Scale;
 use super::{Admission, Block};
@@ -32,7 +33,7 @@ const TOLERANCE_PER_SECOND: u64 = 20;
 /// of an order.
 const REJECTIONS_PER_SECOND: u64 = 20;
 
-/// It has the place of its first session. Rates are in messages a second.
+/// It has the place of its first session. Rates are in messages a second, and a load is a rate times `cost`.
 #[derive(Clone, Copy, Default)]
 struct Firm {
     /// 0: this is no firm's place.
@@ -43,14 +44,18 @@ struct Firm {
     orders: u64,
     others: u64,
     senders: u32,
-    /// The means of its admitted messages, of those that need no token, and of its share.
+    /// What each of its messages counts for; at least 1.
+    cost: f64,
+    /// The mean loads of its admitted messages, of those that need no token, and of its share.
     used: f64,
     unrefusable: f64,
     share: f64,
-    /// The mean of `used`, as a multiple of `session_rate`; at least 1.
+    /// The mean of its admitted messages, as a multiple of `session_rate`; at least 1.
     spread: f64,
     /// 0: not limited.
     session_rate: u32,
+    /// It uses its share, and would send more if it might.
+    is_held: bool,
 }
 
 impl Firm {
@@ -59,14 +64,14 @@ impl Firm {
         let [orders, others] = [self.orders, self.others].map(|count| count as f64 / seconds);
         let Some(level) = level.filter(|_| self.session_rate > 0) else {
             // Its demand, as nothing has limited it yet.
-            self.used = orders + others;
+            self.used = self.cost * (orders + others);
             self.unrefusable = 0.0;
             self.share = f64::INFINITY;
             self.spread = f64::from(self.senders.max(1));
             return;
         };
         let share = level * f64::from(self.weight);
-        let gain = (share * seconds / MEAN_MESSAGES).clamp(1.0 / 16.0, 0.25);
+        let gain = (share / self.cost * seconds / MEAN_MESSAGES).clamp(1.0 / 16.0, 0.25);
         // The first values are guesses.
         let gain = gain.max(2.0 / f64::from(steps.saturating_add(2)));
         if self.share.is_infinite() {
@@ -77,8 +82,8 @@ impl Firm {
         let rate = f64::from(self.session_rate);
         let spread = (orders / rate).min(1.5 * f64::from(self.sessions)) + others / rate;
         self.spread = (self.spread + gain * (spread - self.spread)).max(1.0);
-        self.used += gain * (orders + others - self.used);
-        self.unrefusable += gain * (others - self.unrefusable);
+        self.used += gain * (self.cost * (orders + others) - self.used);
+        self.unrefusable += gain * (self.cost * others - self.unrefusable);
         self.share += gain * (share - self.share);
     }
 
@@ -120,6 +125,8 @@ pub(super) struct Firms {
     level: Option<f64>,
     /// How often it has changed in this overload.
     steps: u32,
+    /// See [`Firms::is_any_held`].
+    is_any_held: bool,
     round: u64,
     /// The round before the first limit of this overload.
     round_before: u64,
@@ -148,6 +155,7 @@ impl Firms {
             firsts: Vec::with_capacity(config.sessions.len()),
             level: None,
             steps: 0,
+            is_any_held: false,
             round: 1,
             round_before: 0,
             limits: config.limits.clone(),
@@ -177,17 +185,29 @@ impl Firms {
         }
     }
 
-    /// Sets the level and the rates for the next round. O(firms).
-    pub(super) fn scale(&mut self, scale: Scale, shares: &Shares) {
+    /// Sets the level and the rates for the next round. `counts_costs`: a message counts by its cost on the feed. O(firms).
+    pub(super) fn scale(&mut self, scale: Scale, counts_costs: bool, shares: &Shares) {
         self.steps = self.level.map_or(0, |_| self.steps.saturating_add(1));
         for &first in &self.firsts {
-            self.firms[usize::from(first.0)].follow(self.level, scale.seconds, self.steps);
+            let firm = &mut self.firms[usize::from(first.0)];
+            let cost = if counts_costs { shares.costs().of_firm(first) } else { 1.0 };
+            // Its use is compared with its share at the cost for which its rate was set.
+            if firm.session_rate == 0 {
+                firm.cost = cost;
+            }
+            firm.follow(self.level, scale.seconds, self.steps);
+            firm.cost = cost;
         }
         let level = self.next_level(scale.load).max(LEVEL_MIN);
         self.level = Some(level);
+        self.is_any_held = false;
         for &first in &self.firsts {
             let firm = &mut self.firms[usize::from(first.0)];
-            let share = level * f64::from(firm.weight);
+            let load = level * f64::from(firm.weight);
+            firm.is_held =
+                firm.used >= LIMITED_FROM * if firm.share.is_finite() { firm.share } else { load };
+            self.is_any_held |= firm.is_held;
+            let share = (load / firm.cost).max(1.0);
             let rate = (share / firm.spread).max(1.0);
             if (rate - f64::from(firm.session_rate)).abs() > CHANGE_MIN * rate {
                 firm.session_rate = rate.round() as u32;
@@ -196,9 +216,19 @@ impl Firms {
                 first,
                 firm.session_rate,
                 share as u32,
-                firm.used.min(2.0 * share) as u32,
+                (firm.used / firm.cost).min(2.0 * share) as u32,
             );
         }
+    }
+
+    /// While there is a limit: true if the firm of `slot` has used its share in the last rounds.
+    pub(super) fn is_held(&self, slot: SessionSlot) -> bool {
+        self.firms[usize::from(self.sessions[usize::from(slot.0)].first.0)].is_held
+    }
+
+    /// The same of any firm.
+    pub(super) fn is_any_held(&self) -> bool {
+        self.is_any_held
     }
 
     /// The level at which the firms together send `load` messages a second.
@@ -244,8 +274,8 @@ impl Firms {
         firm.senders += u32::from(std::mem::replace(&mut session.round, self.round) != self.round);
         if let Some((_, bucket)) = &mut session.enforced {
             bucket.pass(received);
-            session.rejections.pass(received);
         }
+        session.rejections.pass(received);
         if let Some((_, lower)) = session.lower.take_if(|(from, _)| received >= *from) {
             session.enforce(lower, received);
         }
@@ -266,7 +296,8 @@ impl Firms {
     }
 
     /// Takes a block of that datagram. Only an order or a replace needs a token. All other messages count as the firm's use.
-    pub(super) fn admit(&mut self, block: Block, shares: &Shares) -> Admission {
+    /// `is_tight`: the orders of a session that floods are refused within its allowance too.
+    pub(super) fn admit(&mut self, block: Block, is_tight: bool, shares: &Shares) -> Admission {
         let Block { message, letter, is_last } = block;
         let session = &mut self.sessions[usize::from(message.slot.0)];
         let firm = &mut self.firms[usize::from(session.first.0)];
@@ -278,9 +309,13 @@ impl Firms {
             // A repeat, as no command has ended the run. It is too old to trade, and the last one ends the run.
             return if is_last { Admission::Refused } else { Admission::LeftOut };
         }
+        let floods = session.enforced.is_some() && !session.rejections.has(1);
         if session.enforced.as_mut().is_none_or(|(_, bucket)| bucket.take(1)) {
+            // Also if it must yield. Otherwise its share would seem unused, and the level would rise.
             firm.orders += 1;
-            return Admission::Admitted;
+            if !(is_tight && floods) {
+                return Admission::Admitted;
+            }
         }
         shares.count_refused(session.first);
         // A refused replace cancels its old order, so it must reach the exchange.

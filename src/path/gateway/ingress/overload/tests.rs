@@ -1,8 +1,12 @@
-//! The promises of overload control, in a model of a venue: 100 sessions of 20 firms, a socket, a commit, and an engine.
+//! The promises of overload control, in a model of a venue: 100 sessions of 20 firms, a socket, a commit, an engine, and a feed.
+
+mod feed;
 
 use super::*;
 use crate::board::SessionBoard;
 use crate::gateway::SessionConfig;
+use feed::Line;
+use rialto_base::agent::HOUSEKEEPING_INTERVAL_NS;
 use rialto_base::bucket::Bucket;
 use rialto_base::random::SplitMix64;
 use std::collections::VecDeque;
@@ -14,6 +18,7 @@ const MS: u64 = 1_000 * US;
 const SECOND: u64 = 1_000 * MS;
 const STEP_NS: u64 = 50 * US;
 const FIRMS: usize = 20;
+const WINDOW: u64 = 1_024;
 const CONFIGURED: Rate = Rate { per_second: 1_000_000, burst: 100_000 };
 
 #[derive(Clone, Copy)]
@@ -65,6 +70,13 @@ struct Client {
     applied: u64,
     /// When it gets its next K.
     hears_at: Option<u64>,
+    /// The public messages of its order with this number.
+    public: fn(u64) -> u64,
+    /// An order that it may not send yet waits. With a full window it sends nothing until all has its answer, as the library
+    /// does while it repeats.
+    sends_clumps: bool,
+    /// It is silent until this order is applied.
+    awaited: u64,
 }
 
 #[derive(Clone, Copy)]
@@ -81,11 +93,19 @@ struct Tally {
     accepted: [u64; FIRMS],
     /// By the client or by the venue.
     refused: [u64; FIRMS],
+    /// By the venue.
+    rejected: [u64; FIRMS],
     waits: Vec<u64>,
     was_limited: bool,
+    was_free: bool,
 }
 
 impl Tally {
+    fn reject(&mut self, firm: usize) {
+        self.refused[firm] += 1;
+        self.rejected[firm] += 1;
+    }
+
     fn p99_ms(&mut self) -> u64 {
         self.waits.sort_unstable();
         self.waits[self.waits.len() * 99 / 100] / MS
@@ -104,6 +124,8 @@ struct Model {
     clients: Vec<Client>,
     socket: VecDeque<Order>,
     behind: VecDeque<Order>,
+    /// `None`: the feed takes no time.
+    line: Option<Line>,
     /// Work that the slow stage may do, in orders.
     budget: f64,
     sync_ends: [u64; 2],
@@ -143,7 +165,18 @@ impl Model {
         let mut random = SplitMix64::new(1);
         let client = |&firm: &usize| {
             let due = (random.draw() % 1_000) as f64 / 1_000.0;
-            Client { firm, offer: 0.0, due, bucket, sent: 0, applied: 0, hears_at: None }
+            Client {
+                firm,
+                offer: 0.0,
+                due,
+                bucket,
+                sent: 0,
+                applied: 0,
+                hears_at: None,
+                public: |_| 1,
+                sends_clumps: false,
+                awaited: 0,
+            }
         };
         let clients = firms.iter().map(client).collect();
         let (socket, behind) = Default::default();
@@ -156,6 +189,7 @@ impl Model {
             clients,
             socket,
             behind,
+            line: None,
             budget: 0.0,
             sync_ends,
             paused_until: 0,
@@ -189,8 +223,14 @@ impl Model {
                 self.budget =
                     self.budget.min(0.0) + self.shape.capacity * STEP_NS as f64 / SECOND as f64;
                 self.sequence(&mut tally);
+                let is_drained = self.socket.is_empty();
                 self.apply(&mut tally);
+                if is_drained && self.now.is_multiple_of(HOUSEKEEPING_INTERVAL_NS) {
+                    let (now, clients) = (Nanos(self.now), &self.clients);
+                    self.overload.look((now, now), self.board.shares(), |it| is_done(clients, it));
+                }
             }
+            tally.was_free |= !self.overload.control.is_limiting();
             tally.was_limited |= self.overload.control.is_limiting();
         }
         tally
@@ -210,14 +250,20 @@ impl Model {
             if self.now.is_multiple_of(self.burst_ns) {
                 client.due += client.offer * self.burst_ns as f64 / SECOND as f64;
             }
-            while client.due >= 1.0 {
-                client.due -= 1.0;
+            while client.due >= 1.0 && client.applied >= client.awaited {
                 let has_token = client.bucket.as_mut().is_none_or(|bucket| {
                     bucket.pass(now);
                     bucket.take(1)
                 });
-                if has_token && client.sent - client.applied < 1_024 {
+                if !has_token && client.sends_clumps {
+                    break;
+                }
+                client.due -= 1.0;
+                if has_token && client.sent - client.applied < WINDOW {
                     client.sent += 1;
+                    if client.sends_clumps && client.sent - client.applied == WINDOW {
+                        client.awaited = client.sent;
+                    }
                     let number = client.sent;
                     self.socket.push_back(Order {
                         slot,
@@ -249,9 +295,9 @@ impl Model {
             let slot = SessionSlot(order.slot as u16);
             let last = Message { slot, generation: 1, client_seq: order.number };
             let times = (Nanos(order.arrived), Nanos(*now));
-            let is_done = |m: Message| clients[usize::from(m.slot.0)].applied >= m.client_seq;
+            let is_done = |message| is_done(clients, message);
             let is_screened = !overload.passes(last, 1, times.0, times.1)
-                && overload.screen(last, times, CONFIGURED, board.shares(), is_done);
+                && overload.screen((last, 1), times, CONFIGURED, board.shares(), is_done);
             if is_screened {
                 let block = Block { message: last, letter: b'O', is_last: true };
                 order.admission = overload.admit(block, board.shares());
@@ -262,7 +308,7 @@ impl Model {
             };
             self.budget -= if shape.is_slow_at_ingress { order.cost() } else { 0.0 };
             match order.admission {
-                Admission::LeftOut => tally.refused[clients[order.slot].firm] += 1,
+                Admission::LeftOut => tally.reject(clients[order.slot].firm),
                 _ => self.behind.push_back(order),
             }
         }
@@ -274,17 +320,33 @@ impl Model {
             && let Some(order) = self.behind.pop_front()
         {
             self.budget -= if self.shape.is_slow_at_ingress { 0.0 } else { order.cost() };
-            let client = &mut self.clients[order.slot];
-            client.applied = order.number;
-            client.hears_at.get_or_insert(self.now + MS);
-            if order.admission == Admission::Refused {
-                tally.refused[client.firm] += 1;
-            } else {
-                tally.accepted[client.firm] += 1;
-                tally.waits.push(self.now - order.arrived);
+            let public = (self.clients[order.slot].public)(order.number);
+            match &mut self.line {
+                Some(line) => line.queue(order, public, Nanos(self.now), self.board.shares()),
+                None => self.answer(order, tally),
             }
         }
+        self.line.iter_mut().for_each(Line::send);
+        while let Some(order) = self.line.as_mut().and_then(Line::pop_published) {
+            self.answer(order, tally);
+        }
     }
+
+    fn answer(&mut self, order: Order, tally: &mut Tally) {
+        let client = &mut self.clients[order.slot];
+        client.applied = order.number;
+        client.hears_at.get_or_insert(self.now + MS);
+        if order.admission == Admission::Refused {
+            tally.reject(client.firm);
+        } else {
+            tally.accepted[client.firm] += 1;
+            tally.waits.push(self.now - order.arrived);
+        }
+    }
+}
+
+fn is_done(clients: &[Client], message: Message) -> bool {
+    clients[usize::from(message.slot.0)].applied >= message.client_seq
 }
 
 impl Order {
@@ -366,6 +428,20 @@ fn a_firm_that_ignores_its_allowance_gets_what_the_others_leave_and_they_lose_no
         assert!(used(&tally, shape) > 0.8, "shape {index}: {}", used(&tally, shape));
         let limited = model.board.shares().firms(Nanos(model.now)).filter(|firm| firm.refused > 0);
         assert_eq!(Vec::from_iter(limited.map(|it| it.firm.text())), ["F0"], "shape {index}");
+    }
+}
+
+#[test]
+fn beside_a_flood_pauses_of_more_than_half_the_limit_make_no_other_firm_late() {
+    let shape =
+        Shape { is_slow_at_ingress: false, commit: Commit::After(MS), pause_ns: 12 * MS, ..PLAIN };
+    let mut model = Model::new(shape);
+    model.clients.iter_mut().filter(|it| it.firm == 0).for_each(|client| client.bucket = None);
+    model.offer(|firm| if firm == 0 { 2.0 } else { 0.5 / (FIRMS - 1) as f64 });
+    model.run(settle_ms(&shape));
+    for _ in 0..4 {
+        let tally = model.run(MEASURE_MS);
+        assert!(tally.refused[1..] == [0; FIRMS - 1] && used(&tally, &shape) > 0.9);
     }
 }
 
@@ -482,7 +558,7 @@ fn a_flood_is_left_out_but_no_cancel_or_replace_and_a_repeat_ends_its_run_withou
     let mut admit = |generation, client_seq, letter, is_last| {
         let message = Message { slot: SessionSlot(0), generation, client_seq };
         let shares = model.board.shares();
-        assert!(model.overload.screen(message, (now, now), CONFIGURED, shares, |_| true));
+        assert!(model.overload.screen((message, 1), (now, now), CONFIGURED, shares, |_| true));
         model.overload.admit(Block { message, letter, is_last }, shares)
     };
     let flood = Vec::from_iter((first..first + 300).map(|number| admit(1, number, b'O', true)));
