@@ -104,8 +104,8 @@ enum Command {
     /// Measures other firms' orders while a million orders are canceled, and an order with many
     /// matches
     Bounded(wire::bounded::BoundedArgs),
-    /// Finds a venue's capacity, offers up to ten times as much, and measures trades, latency and lost cancels;
-    /// needs root to slow the venue down
+    /// Finds a venue's capacity, offers up to ten times as much, and measures trades, latency and cancels;
+    /// needs root for AF_XDP, and to slow the venue down
     Overload(overload::OverloadArgs),
     /// Measures the round trip over SoupBinTCP and FIX beside UDP and a bare TCP echo, and both
     /// gateways under load

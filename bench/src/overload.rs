@@ -1,21 +1,24 @@
 //! `overload`: what a venue still does when it is offered more than it can carry.
 //!
 //! The real venue has one CPU, of which a `brake` takes a part. The `firms` send from the other one. This file finds the capacity,
-//! and makes the rows; `chart` draws them.
+//! and makes the rows; `curve` prints them, and `chart` draws them.
 
 mod brake;
 mod chart;
+mod curve;
 mod firms;
+mod outcome;
+mod session;
 
-use crate::day::nodes::{Nodes, Shape};
-use crate::runner::Format::{Decimals, Percent, Time};
-use crate::runner::Quantile::{P50, P99};
-use crate::runner::aim::{at_least, at_most};
-use crate::runner::{JsonArgs, Record, ratio, table, write_file};
+use crate::day::nodes::{Nodes, Shape, ip_of};
+use crate::runner::{JsonArgs, on_thread, write_file};
 use crate::wire::{Place, program, take_cpu};
 use clap::Args;
-use firms::{FIRMS, Firms, Offer, Outcome, SESSIONS};
-use serde_json::{Value, json};
+use curve::Curve;
+use firms::{FIRMS, Firms, Offer, SESSIONS};
+use rialto_host::wire::{Bridge, Side};
+use serde_json::json;
+use session::PEAKS;
 use std::path::PathBuf;
 
 type Result<T> = std::result::Result<T, String>;
@@ -27,14 +30,27 @@ const LOADS: [f64; 5] = [0.5, 1.0, 2.0, 5.0, 10.0];
 const RATE_MIN: f64 = 500.0;
 /// A venue carries a rate if it accepts this part of the orders.
 const CARRIED: f64 = 0.99;
+/// The lines of the slow feed, bytes a second: 10 Mbit/s.
+const SLOW_LINE: u64 = 1_250_000;
+/// What an added or executed order takes of a line, with its part of a full packet's headers.
+const PUBLIC_MESSAGE_BYTES: f64 = 38.0;
 
 #[derive(Args)]
 pub struct OverloadArgs {
     /// 1: one machine. 3: a cluster, whose voters share the venue's CPU [default: both]
     #[arg(long, value_name = "N", value_parser = ["1", "3"])]
     voters: Option<String>,
-    /// The venue's gateway.wait_max_ms
-    #[arg(long, default_value_t = 20, value_name = "MS", value_parser = clap::value_parser!(u64).range(1..=1_000))]
+    /// udp: sockets on loopback. af_xdp: each node on a host of its own, joined by veth and a bridge, which needs root [default: both]
+    #[arg(long, value_parser = ["udp", "af_xdp"])]
+    path: Option<String>,
+    /// The messages that a session has between two polls share datagrams. Otherwise each has its own
+    #[arg(long)]
+    packed: bool,
+    /// The venue's durability [default: as `rialto init` writes it]
+    #[arg(long, value_parser = ["memory", "disk"])]
+    durability: Option<String>,
+    /// The venue's gateway.wait_max_ms. The default is that of `rialto init`
+    #[arg(long, default_value_t = 1_000, value_name = "MS", value_parser = clap::value_parser!(u64).range(1..=1_000))]
     wait_max_ms: u64,
     /// The venue gets one in so many parts of its CPU, so that one sender can overload it. Above 1 this needs root
     #[arg(long, default_value_t = 1, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=10))]
@@ -58,161 +74,136 @@ pub struct OverloadArgs {
     chart: Option<PathBuf>,
 }
 
-/// One venue under all loads.
-struct Curve {
-    voters: u64,
-    /// Messages a second.
-    capacity: f64,
-    /// For each of [`LOADS`].
-    equal: Vec<Outcome>,
-    /// Half the capacity, in bursts that take a quarter of `wait_max_ms` to drain.
-    bursts: Outcome,
-    /// The first firm ignores its allowance and offers twice the capacity. All others together offer half of it.
-    greedy: Outcome,
-    /// Twice the capacity from equal firms that all ignore their allowances.
-    ignoring: Outcome,
-}
-
-impl Curve {
-    fn name(&self) -> &'static str {
-        if self.voters == 1 { "one machine" } else { "three voters" }
-    }
-
-    /// The trades of a row, as a part of those at full load.
-    fn of_full_load(&self, outcome: &Outcome) -> f64 {
-        ratio(outcome.trades_per_second(), self.equal[1].trades_per_second())
-    }
-
-    fn records(&self) -> Vec<Record> {
-        let equal = LOADS.iter().zip(&self.equal).map(|(load, outcome)| {
-            self.record(&format!("{load} x"), outcome, 0).field("load", *load)
-        });
-        let others = [
-            self.record("0.5 x in bursts", &self.bursts, 0),
-            self.record("one firm 2 x", &self.greedy, 1),
-            self.record("all ignore, 2 x", &self.ignoring, 0),
-        ];
-        equal.chain(others).collect()
-    }
-
-    /// The firms from `first_equal` on offer the same.
-    fn record(&self, name: &str, outcome: &Outcome, first_equal: usize) -> Record {
-        let (least, most) = outcome.spread(first_equal);
-        let shares =
-            outcome.firms.iter().map(|firm| ratio(firm.trades as f64, outcome.trades() as f64));
-        Record::new(name)
-            .field("row", name)
-            .count("offered", outcome.offered_per_second())
-            .count("trades", outcome.trades_per_second())
-            .figure("of_full_load", "of full load", Percent, self.of_full_load(outcome))
-            .quantiles(&[P50, P99], Time, |quantile| outcome.latency(quantile))
-            .figure("refused", "refused", Percent, outcome.refused(first_equal))
-            .count("cancels_lost", outcome.cancels_lost)
-            .figure("least_firm", "least firm", Decimals(2), least)
-            .figure("most_firm", "most firm", Decimals(2), most)
-            .field("firm_shares", Vec::from_iter(shares))
-    }
-
-    fn print(&self, wait_max_ms: u64) {
-        println!("{}: the capacity is {:.0} messages a second", self.name(), self.capacity);
-        print!("{}", table("load", &self.records()));
-        let overloaded = [&self.equal[2], &self.equal[4]];
-        let worst = |figure: &dyn Fn(&Outcome) -> f64| {
-            overloaded.map(figure).into_iter().fold(0.0, f64::max)
-        };
-        let trades = 100.0 * (1.0 - worst(&|outcome| 1.0 - self.of_full_load(outcome)));
-        let apart =
-            worst(&|outcome| 1.0 - ratio(outcome.spread(0).0, outcome.spread(0).1).max(0.0));
-        let p99 = worst(&|outcome| outcome.latency(P99) / MS as f64);
-        let refused = [self.equal[0].refused(0), self.bursts.refused(0), self.greedy.refused(1)]
-            .map(|part| 100.0 * part);
-        for aim in [
-            at_least("at 2 x and 10 x: percent of the trades at full load", trades, 90.0),
-            at_most("at 2 x and 10 x: p99 of accepted orders", p99, wait_max_ms as f64, " ms"),
-            at_most("at 2 x and 10 x: cancels lost", worst(&|it| it.cancels_lost as f64), 0.0, ""),
-            at_most("at 2 x and 10 x: equal firms are apart by", 100.0 * apart, 10.0, "%"),
-            at_most("at 0.5 x: orders refused", refused[0], 0.0, "%"),
-            at_most("at 0.5 x in bursts: orders refused", refused[1], 0.0, "%"),
-            at_most("beside one firm at 2 x: orders of the others refused", refused[2], 0.0, "%"),
-            at_least(
-                "all ignore at 2 x: percent of the trades at full load",
-                100.0 * self.of_full_load(&self.ignoring),
-                50.0,
-            ),
-        ] {
-            println!("{aim}");
-        }
-    }
-}
-
-/// Runs the command. Err: a venue does not start, or a message gets no answer. An aim that is missed is no error.
+/// Runs the command. Err: a venue does not start, a message gets no answer, or a cancel is lost. An aim that is missed is no error.
 pub fn run(args: &OverloadArgs) -> Result<()> {
     let program = match &args.program {
         Some(path) => path.canonicalize().map_err(|e| format!("{}: {e}", path.display()))?,
         None => program("rialto")?,
     };
-    let place = Place::around(())?;
+    let is_wanted =
+        |chosen: &Option<String>, value: &str| chosen.as_ref().is_none_or(|it| it == value);
+    let bridge = match is_wanted(&args.path, "af_xdp").then(|| Bridge::new(4)) {
+        Some(Err(why)) if args.path.is_some() => return Err(format!("no hosts for AF_XDP: {why}")),
+        bridge => bridge.and_then(|made| {
+            made.inspect_err(|why| eprintln!("AF_XDP is not measured: {why}")).ok()
+        }),
+    };
+    let sockets = is_wanted(&args.path, "udp").then_some(None);
+    let site = Site { args, place: &Place::around(())?, program };
+    let packed = if args.packed { "datagrams are packed" } else { "one message in a datagram" };
     println!(
-        "{SESSIONS} sessions of {FIRMS} firms; wait_max_ms = {}; the venue has 1/{} of CPU {}. Rates are a second",
+        "{SESSIONS} sessions of {FIRMS} firms; {packed}; wait_max_ms = {}; the venue has 1/{} of CPU {}. Rates are a second",
         args.wait_max_ms, args.slowdown, args.server_cpu
     );
     let mut curves = Vec::new();
-    for voters in [1, 3] {
-        if args.voters.as_ref().is_some_and(|chosen| *chosen != voters.to_string()) {
-            continue;
+    for bridge in sockets.into_iter().chain(bridge.as_ref().map(Some)) {
+        for voters in [1, 3].into_iter().filter(|it| is_wanted(&args.voters, &it.to_string())) {
+            let curve = site.measure(Shape {
+                voters,
+                sessions: SESSIONS,
+                bridge,
+                wait_max_ms: args.wait_max_ms,
+                durability: args.durability.as_deref(),
+                line_bytes_per_second: None,
+                opening_seconds: 2,
+                // The packer begins when the first segment is full. On the venue's only CPU it would slow down just the later rows.
+                packs: false,
+            })?;
+            curve.print(args.wait_max_ms);
+            curves.push(curve);
         }
-        place.clear()?;
-        take_cpu(args.server_cpu, None)?;
-        let shape = Shape {
-            voters,
-            sessions: SESSIONS,
-            wait_max_ms: args.wait_max_ms,
-            opening_seconds: 2,
-            // The packer begins when the first segment is full. On the venue's only CPU it would slow down just the later rows.
-            packs: false,
-        };
-        let mut nodes = Nodes::without_services(&place, program.clone(), shape)?;
-        take_cpu(args.client_cpu, None)?;
-        let curve =
-            measure(args, &nodes, voters).inspect_err(|_| eprint!("{}", nodes.log_tail()))?;
-        nodes.stop()?;
-        curve.print(args.wait_max_ms);
-        curves.push(curve);
     }
     if let Some(path) = &args.chart {
         write_file(path, &chart::draw(&curves, args.wait_max_ms))?;
     }
-    let venue = |curve: &Curve| {
-        let rows = Vec::from_iter(curve.records().into_iter().map(Value::from));
-        json!({ "voters": curve.voters, "capacity": curve.capacity, "rows": rows })
-    };
-    let venues = Vec::from_iter(curves.iter().map(venue));
-    args.json.write(
-        json!({ "wait_max_ms": args.wait_max_ms, "slowdown": args.slowdown, "venues": venues }),
-    )
+    let venues = Vec::from_iter(curves.iter().map(Curve::json));
+    args.json.write(json!({
+        "wait_max_ms": args.wait_max_ms,
+        "packed": args.packed,
+        "slowdown": args.slowdown,
+        "venues": venues,
+    }))?;
+    let losses = Vec::from_iter(curves.iter().flat_map(Curve::losses));
+    if losses.is_empty() {
+        Ok(())
+    } else {
+        Err(format!("cancels were lost: {}", losses.join("; ")))
+    }
 }
 
-fn measure(args: &OverloadArgs, nodes: &Nodes, voters: u64) -> Result<Curve> {
-    nodes.await_open()?;
-    let mut firms = Firms::log_in(&nodes.addresses().gateways)?;
-    brake::during(args.server_cpu, args.slowdown, || {
-        let ns = args.seconds * 1_000 * MS;
-        let carries =
-            |rate| Ok(1.0 - firms.typically_refused(Offer::equal(rate), ns / 2)? >= CARRIED);
-        let capacity = capacity(carries)?;
-        firms.await_calm()?;
-        let burst_every_ns = args.wait_max_ms * MS / 2;
-        let bursts = firms.offer(Offer { burst_every_ns, ..Offer::equal(0.5 * capacity) }, ns)?;
-        let equal = LOADS.iter().map(|load| firms.offer(Offer::equal(load * capacity), ns));
-        let equal = equal.collect::<Result<_>>()?;
-        firms.ignore_allowances(1)?;
-        let greedy =
-            Offer { first_firm: 2.0 * capacity, others: 0.5 * capacity, burst_every_ns: 0 };
-        let greedy = firms.offer(greedy, ns)?;
-        firms.ignore_allowances(FIRMS)?;
-        let ignoring = firms.offer(Offer::equal(2.0 * capacity), ns)?;
-        Ok(Curve { voters, capacity, equal, bursts, greedy, ignoring })
-    })
+/// Where the venues run.
+struct Site<'a> {
+    args: &'a OverloadArgs,
+    place: &'a Place<()>,
+    program: PathBuf,
+}
+
+impl Site<'_> {
+    fn measure(&self, shape: Shape) -> Result<Curve> {
+        let (ns, wait_max_ms) = (self.args.seconds * 1_000 * MS, self.args.wait_max_ms);
+        let slow = Shape { line_bytes_per_second: Some(SLOW_LINE), ..shape };
+        let slow_feed =
+            self.with_venue(slow, |_, firms| firms.offer(iceberg_offer(wait_max_ms), ns))?;
+        self.with_venue(shape, |nodes, firms| {
+            let capacity = capacity(|rate| {
+                firms.await_calm()?;
+                Ok(1.0 - firms.typically_refused(Offer::equal(rate), ns / 2)? >= CARRIED)
+            })?;
+            let (half, half_wait_ns) = (Offer::equal(0.5 * capacity), wait_max_ms * MS / 2);
+            firms.await_calm()?;
+            let bursts = firms.offer(Offer { burst_every_ns: half_wait_ns, ..half }, ns)?;
+            firms.await_calm()?;
+            let pause = firms.offer_with_pause(half, ns, nodes, half_wait_ns)?;
+            firms.await_calm()?;
+            let equal = LOADS.iter().map(|load| firms.offer(Offer::equal(load * capacity), ns));
+            let equal = equal.collect::<Result<_>>()?;
+            firms.ignore_allowances(1)?;
+            let greedy = Offer { first_firm: 2.0 * capacity, others: 0.5 * capacity, ..half };
+            let greedy = firms.offer(greedy, ns)?;
+            firms.ignore_allowances(FIRMS)?;
+            let ignoring = firms.offer(Offer::equal(2.0 * capacity), ns)?;
+            let (voters, path) = (shape.voters, nodes.path().to_string());
+            Ok(Curve { voters, path, capacity, equal, bursts, pause, greedy, ignoring, slow_feed })
+        })
+    }
+
+    /// Starts a venue, and runs `job` on the client's host and CPU, with all sessions logged in.
+    fn with_venue<T: Send>(
+        &self,
+        shape: Shape,
+        job: impl FnOnce(&Nodes, &mut Firms) -> Result<T> + Send,
+    ) -> Result<T> {
+        let Site { args, place, program } = self;
+        place.clear()?;
+        place.settle()?;
+        // The thread ends on the client's host, so the next venue needs another one.
+        on_thread(|| {
+            take_cpu(args.server_cpu, None)?;
+            let mut nodes = Nodes::without_services(place, program.clone(), shape)?;
+            take_cpu(args.client_cpu, None)?;
+            let measure = || {
+                let entered = shape.client().map(Side::enter).transpose();
+                entered.map_err(|e| format!("enter a network namespace: {e}"))?;
+                nodes.await_open()?;
+                let gateways = nodes.addresses().gateways;
+                let mut firms = Firms::log_in(ip_of(shape.client()), &gateways, args.packed)?;
+                brake::during(args.server_cpu, args.slowdown, || job(&nodes, &mut firms))
+            };
+            let done = measure().inspect_err(|_| eprint!("{}", nodes.log_tail()))?;
+            nodes.stop()?;
+            Ok(done)
+        })
+    }
+}
+
+/// The first firm offers five times the public messages that [`SLOW_LINE`] carries, and all others together a twentieth of them.
+/// One order that takes icebergs fills the line for about a twentieth of `wait_max_ms`.
+fn iceberg_offer(wait_max_ms: u64) -> Offer {
+    let line = SLOW_LINE as f64 / PUBLIC_MESSAGE_BYTES;
+    let icebergs = (wait_max_ms as u32 / 50).max(1);
+    // Each peak is shown, and then executed.
+    let cost = f64::from(2 * PEAKS * icebergs) / f64::from(icebergs + 1);
+    Offer { first_firm: 5.0 * line / cost, others: line / 20.0, burst_every_ns: 0, icebergs }
 }
 
 /// The highest rate that the venue `carries`, to a tenth. A rate gets a second try, because the host may have paused.

@@ -9,6 +9,7 @@ use crate::wire::{CONFIG, Place, Venue, check_interrupt};
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_client::subscriber::FeedAddresses;
 use rialto_control::status::Status;
+use rialto_host::wire::{Bridge, Side};
 use rialto_store::{FileStorage, Form, PlainFile};
 use std::fs::File;
 use std::io::{Read, Write};
@@ -46,17 +47,43 @@ pub struct Addresses {
 
 /// What a benchmark chooses of its venue.
 #[derive(Clone, Copy)]
-pub struct Shape {
+pub struct Shape<'a> {
     /// 1 or 3.
     pub voters: u64,
     /// Up to 255. Each has the firm and the account of its number.
     pub sessions: u32,
+    /// The client's host, then one for each node, which uses AF_XDP there. `None`: all use sockets on loopback.
+    pub bridge: Option<&'a Bridge>,
     /// `gateway.wait_max_ms`.
     pub wait_max_ms: u64,
+    /// `venue.durability` and `feed.line_bytes_per_second`. `None`: as `rialto init` writes it.
+    pub durability: Option<&'a str>,
+    pub line_bytes_per_second: Option<u64>,
     /// The length of the opening call.
     pub opening_seconds: u64,
     /// False: its logs are not packed, whatever `rialto init` writes.
     pub packs: bool,
+}
+
+impl<'a> Shape<'a> {
+    /// The client's host; `None`: this one.
+    pub fn client(&self) -> Option<&'a Side> {
+        self.bridge.map(|bridge| &bridge.hosts[0])
+    }
+
+    fn host(&self, node: usize) -> Option<&'a Side> {
+        self.bridge.map(|bridge| &bridge.hosts[node + 1])
+    }
+}
+
+/// The address of a host of a [`Shape`].
+pub fn ip_of(host: Option<&Side>) -> Ipv4Addr {
+    host.map_or(Ipv4Addr::LOCALHOST, |host| host.ip)
+}
+
+/// A line of TOML, if there is a value.
+fn setting(key: &str, value: Option<impl std::fmt::Debug>) -> String {
+    value.map(|value| format!("{key} = {value:?}\n")).unwrap_or_default()
 }
 
 /// The running venue of a day, as its operator has it. Dropping it ends all processes.
@@ -66,7 +93,7 @@ pub struct Nodes<'a> {
     founded: Founded,
     first_port: u16,
     voters: usize,
-    shape: Shape,
+    shape: Shape<'a>,
     running: Vec<Venue>,
     services: Option<Venue>,
     has_records: bool,
@@ -86,7 +113,10 @@ impl<'a> Nodes<'a> {
         let shape = Shape {
             voters,
             sessions: SESSIONS,
+            bridge: None,
             wait_max_ms: WAIT_MAX_MS,
+            durability: Some("memory"),
+            line_bytes_per_second: None,
             opening_seconds: 12,
             packs: true,
         };
@@ -104,7 +134,7 @@ impl<'a> Nodes<'a> {
     pub fn without_services(
         place: &'a Place<()>,
         program: PathBuf,
-        shape: Shape,
+        shape: Shape<'a>,
     ) -> Result<Nodes<'a>> {
         let founded = Founded::by(&program, shape.voters)?;
         let clock = SystemClock::new();
@@ -136,6 +166,11 @@ impl<'a> Nodes<'a> {
         Ok(())
     }
 
+    /// The way that the first node's datagrams take, as it says.
+    pub fn path(&self) -> &str {
+        &self.running[0].path
+    }
+
     pub fn is_cluster(&self) -> bool {
         self.voters > 1
     }
@@ -147,7 +182,8 @@ impl<'a> Nodes<'a> {
     /// Gateway, Raft, peer, admin, the services' public port, and repair.
     fn ports(&self, node: usize) -> [SocketAddrV4; 6] {
         std::array::from_fn(|n| {
-            SocketAddrV4::new(Ipv4Addr::LOCALHOST, self.first_port + PORTS * node as u16 + n as u16)
+            let port = self.first_port + PORTS * node as u16 + n as u16;
+            SocketAddrV4::new(ip_of(self.shape.host(node)), port)
         })
     }
 
@@ -159,7 +195,7 @@ impl<'a> Nodes<'a> {
                 self.first_port + 1_000 + u16::from(line),
             )
         });
-        let feed = FeedAddresses::new([group_a, group_b], Ipv4Addr::LOCALHOST, all(5));
+        let feed = FeedAddresses::new([group_a, group_b], ip_of(self.shape.client()), all(5));
         Addresses { gateways: all(0), feed, repair_rate: REPAIR_RATE }
     }
 
@@ -170,16 +206,20 @@ impl<'a> Nodes<'a> {
             (self.place.hot.join(node.to_string()), |byte: u8| format!("{byte:02x}").repeat(32));
         let storage = if self.shape.packs { "" } else { "[storage]\npack = false\n" };
         let wait_max_ms = self.shape.wait_max_ms;
+        let durability = setting("durability", self.shape.durability);
+        let line = setting("line_bytes_per_second", self.shape.line_bytes_per_second);
+        let network = self.shape.bridge.map_or("", |_| "[network]\npath = \"af_xdp\"\n");
         let mut text = format!(
             "[venue]\ndata = \"data\"\nhot = {hot:?}\ntest_keys = true\ntrial_day_seconds = {day_seconds}\nlinger_seconds = 1\n\
-             durability = \"memory\"\n\
+             {durability}{network}\
              [capacity]\norders_max = 400000\n{storage}\
              [gateway]\nlisten = \"{gateway}\"\nkey = \"{}\"\nwait_max_ms = {wait_max_ms}\n\
-             [feed]\na = \"{}\"\nb = \"{}\"\nrepair = \"{repair}\"\ninterface = \"127.0.0.1\"\nrepair_bytes_per_second = {REPAIR_RATE}\n\
+             [feed]\na = \"{}\"\nb = \"{}\"\nrepair = \"{repair}\"\ninterface = \"{}\"\nrepair_bytes_per_second = {REPAIR_RATE}\n{line}\
              [admin]\nlisten = \"{admin}\"\ntwo_people = false\n[[operator]]\nname = \"OP-1\"\nkey = \"{}\"\n[serve]\npublic = \"{public}\"\n",
             secret(0xA1),
             feed.group_a,
             feed.group_b,
+            gateway.ip(),
             secret(0xB1),
         );
         let opening = format!(
@@ -189,12 +229,13 @@ impl<'a> Nodes<'a> {
         text += &real::tables(Rules::Venue, "200.00").replace("[auctions]\n", &opening);
         for session in 0..self.shape.sessions {
             text += &format!(
-                "[[session]]\nuser = \"{}\"\nfirm = \"{}\"\naccount = \"{}\"\nkey = \"{}\"\nallow = [\"127.0.0.1\"]\n\
+                "[[session]]\nuser = \"{}\"\nfirm = \"{}\"\naccount = \"{}\"\nkey = \"{}\"\nallow = [\"{}\"]\n\
                  rate = 10000000\nburst = 10000000\n",
                 user(session),
                 real::firm(session),
                 real::account(session),
                 secret(key(session)[0]),
+                ip_of(self.shape.client()),
             );
         }
         if self.is_cluster() {
@@ -230,7 +271,11 @@ impl<'a> Nodes<'a> {
     }
 
     fn spawn(&self, node: usize) -> Result<Venue> {
-        Venue::run(Command::new(&self.program).arg("run"), &self.dir(node), self.log()?.into())
+        let mut command = Command::new(&self.program);
+        if let Some(host) = self.shape.host(node) {
+            rialto_host::wire::place(&mut command, host.fd());
+        }
+        Venue::run(command.arg("run"), &self.dir(node), self.log()?.into())
     }
 
     fn start_all(&mut self, day_seconds: u64) -> Result<()> {
@@ -314,6 +359,21 @@ impl<'a> Nodes<'a> {
         self.running[node] = self.spawn(node)?;
         self.running[node].wait_ready()?;
         Ok(self.clock.now().since(begun) / 1_000_000)
+    }
+
+    /// Runs `job` while all nodes stand still, as when their host pauses.
+    pub fn paused<T>(&self, job: impl FnOnce() -> Result<T>) -> Result<T> {
+        let pids = Vec::from_iter(self.statuses()?.iter().map(|status| status.pid));
+        let signal_all = |signal| {
+            for &pid in &pids {
+                // SAFETY: plain integers. The process is ours: the child of a node that serves its day.
+                unsafe { libc::kill(pid as libc::pid_t, signal) };
+            }
+        };
+        signal_all(libc::SIGSTOP);
+        let done = job();
+        signal_all(libc::SIGCONT);
+        done
     }
 
     /// Runs `rialto WORDS` on the first node, and returns what it prints.

@@ -1,6 +1,6 @@
 //! The chart of `overload`: trades and latency by the offered rate, with one line for each venue.
 
-use super::firms::Outcome;
+use super::outcome::Outcome;
 use super::{Curve, LOADS, MS};
 use crate::runner::Quantile::P99;
 use rialto_load::svg::{Anchor, Svg};
@@ -8,7 +8,7 @@ use rialto_load::svg::{Anchor, Svg};
 const INK: &str = "#1b1f24";
 const GREY: &str = "#6b7280";
 const GRID: &str = "#e7e9ec";
-const COLOURS: [&str; 2] = ["#0b5cad", "#d97706"];
+const COLOURS: [&str; 4] = ["#0b5cad", "#d97706", "#15803d", "#b91c1c"];
 /// Width and height of a panel, and its top.
 const PANEL: (f64, f64) = (400.0, 240.0);
 const TOP: f64 = 96.0;
@@ -17,10 +17,11 @@ const TOP: f64 = 96.0;
 pub(super) fn draw(curves: &[Curve], wait_max_ms: u64) -> String {
     let mut svg = Svg::new(1_000.0, 400.0);
     svg.text((24.0, 36.0), "A venue under overload", (22.0, 700), INK, Anchor::Start);
-    for ((curve, colour), x) in curves.iter().zip(COLOURS).zip([340.0, 660.0]) {
-        svg.line((x, 31.0), (x + 24.0, 31.0), colour, 3.0);
-        let text = format!("{}: capacity {:.0} messages/s", curve.name(), curve.capacity);
-        svg.text((x + 32.0, 36.0), &text, (13.0, 400), INK, Anchor::Start);
+    let places = [(310.0, 26.0), (650.0, 26.0), (310.0, 46.0), (650.0, 46.0)];
+    for ((curve, colour), (x, y)) in curves.iter().zip(COLOURS).zip(places) {
+        svg.line((x, y - 5.0), (x + 24.0, y - 5.0), colour, 3.0);
+        let text = format!("{}: {:.0}/s", curve.name(), curve.capacity);
+        svg.text((x + 32.0, y), &text, (13.0, 400), INK, Anchor::Start);
     }
     let trades = |curve: &Curve, outcome: &Outcome| 100.0 * curve.of_full_load(outcome);
     panel(&mut svg, 64.0, "Trades, % of those at full load", curves, trades);
