@@ -5,15 +5,15 @@
 //!
 //! | order | if the report is first | if the feed is first |
 //! |---|---|---|
-//! | new | its reference is claimed, and marked when the feed adds it | it is a suspect, and stays marked at Accepted |
+//! | new | its reference is claimed, and marked when the feed adds it | it is marked provisionally, and stays marked at Accepted |
 //! | replaced | the old reference stays claimed beside the new one | U passes the mark on. After D and A it is a new order |
 //! | an iceberg's next peak | as for a replace, at Restated | the A that follows the old peak's last E takes the mark |
 //! | ended | its claim stays until the feed has passed the report's time | the feed has removed it |
-//! | a stop that enters | as for a new order, at Restated | it is a suspect: its new reference has the lower half of its old one |
+//! | a stop that enters | as for a new order, at Restated | it is marked provisionally: its new reference has the lower half of its old one |
 //! | hidden, or a waiting stop | the feed never adds its reference | |
 //!
-//! The venue sends the feed first, and the feed names no owner. So each order that it adds at the price of an unanswered order of
-//! the session is a suspect. A suspect is marked until that answer comes.
+//! The venue sends the feed first, and the feed names no owner. So each order that it adds is marked provisionally for as long as
+//! it can be an unanswered order of the session, or one of its waiting stops.
 
 use crate::session::Unanswered;
 use crate::subscriber::BookMirror;
@@ -24,7 +24,7 @@ use std::collections::VecDeque;
 
 /// Open orders for which memory is reserved, as in a session.
 const OPEN: usize = 10_000;
-/// Unanswered orders, and suspects, for which memory is reserved.
+/// Unanswered orders, and provisional marks, for which memory is reserved.
 const UNANSWERED: usize = 4_096;
 /// Ended references that are kept at most for a feed that lags or is silent. The oldest are dropped.
 const ENDED_MAX: usize = 16_384;
@@ -42,16 +42,16 @@ pub(super) struct OwnRefs {
     unanswered: VecDeque<Unanswered>,
     /// The stops that wait, by the lower half of their references, each with its first reference.
     stops: Vec<(OrderRef, Urn)>,
-    suspects: Vec<Suspect>,
+    provisional: Vec<Provisional>,
     /// The marked order that the feed's last message has used up.
     used_up: Option<(OrderRef, (Prefix, Side, Price))>,
     is_complete: bool,
 }
 
 /// An order of the feed that may be an unanswered one of the session, or one of its stops.
-struct Suspect {
-    /// The stop, or the youngest unanswered order, that it may be. Answers come in the order of the references.
-    urn: Urn,
+struct Provisional {
+    /// The youngest unanswered order that it may be. Answers come in the order of the references.
+    unanswered: Option<Urn>,
     /// The reference with which the feed has added it, and the one that it has now.
     added: OrderRef,
     shown: OrderRef,
@@ -63,9 +63,16 @@ struct Ended {
     timestamp: u64,
 }
 
-/// The part of a reference that an order keeps while it is open, and that no other open order has.
+/// The part of a reference that a stop keeps when it enters, and that no other open order has. Source: ouch.md, Restated.
 fn lower_half(order_ref: OrderRef) -> u32 {
     order_ref.0 as u32
+}
+
+/// True if one of the waiting `stops` can have entered with the reference `added`.
+fn can_be_stop(stops: &[(OrderRef, Urn)], added: OrderRef) -> bool {
+    // A feed that lags can add an earlier order with that half.
+    let found = stops.binary_search_by_key(&lower_half(added), |stop| lower_half(stop.0));
+    found.is_ok_and(|at| stops[at].0 < added)
 }
 
 impl OwnRefs {
@@ -94,7 +101,7 @@ impl OwnRefs {
                 self.ended.reserve(ENDED_MAX - self.ended.len());
                 self.unanswered.reserve(UNANSWERED.saturating_sub(self.unanswered.len()));
                 self.stops.reserve(OPEN.saturating_sub(self.stops.len()));
-                self.suspects.reserve(UNANSWERED.saturating_sub(self.suspects.len()));
+                self.provisional.reserve(UNANSWERED.saturating_sub(self.provisional.len()));
             }
             Event::Settled(settled) => self.settle(settled.urn, books),
             Event::Disconnected(_) | Event::EndOfDay | Event::LoggedOff => self.is_complete = false,
@@ -126,11 +133,12 @@ impl OwnRefs {
         }
     }
 
-    /// The message with this reference has had its answer, or gets none. What is still suspected of being it is another's.
+    /// The message with this reference has had its answer, or gets none. What was marked for it alone is another's.
     fn settle(&mut self, urn: Urn, books: &mut BookMirror) {
         let Ok(at) = self.unanswered.binary_search_by_key(&urn, |order| order.urn) else { return };
         self.unanswered.remove(at);
-        self.clear_suspects(urn, books);
+        self.provisional.iter_mut().for_each(|mark| _ = mark.unanswered.take_if(|it| *it == urn));
+        self.unmark_others(books);
     }
 
     fn note_stop(&mut self, first_urn: Urn, order_ref: OrderRef) {
@@ -142,13 +150,17 @@ impl OwnRefs {
     fn forget_stop(&mut self, first_urn: Urn, books: &mut BookMirror) -> bool {
         let Some(at) = self.stops.iter().position(|stop| stop.1 == first_urn) else { return false };
         self.stops.remove(at);
-        self.clear_suspects(first_urn, books);
+        self.unmark_others(books);
         true
     }
 
-    fn clear_suspects(&mut self, urn: Urn, books: &mut BookMirror) {
-        for cleared in self.suspects.extract_if(.., |suspect| suspect.urn == urn) {
-            books.set_own(cleared.shown, false);
+    /// Takes the provisional marks off the orders that can no longer be the session's.
+    fn unmark_others(&mut self, books: &mut BookMirror) {
+        let is_others = |mark: &mut Provisional| {
+            mark.unanswered.is_none() && !can_be_stop(&self.stops, mark.added)
+        };
+        for mark in self.provisional.extract_if(.., is_others) {
+            books.set_own(mark.shown, false);
         }
     }
 
@@ -179,7 +191,7 @@ impl OwnRefs {
         if let Err(at) = self.claimed.binary_search(&shown) {
             self.claimed.insert(at, shown);
         }
-        self.suspects.retain(|suspect| suspect.added != shown && suspect.shown != shown);
+        self.provisional.retain(|mark| mark.added != shown && mark.shown != shown);
         books.set_own(shown, true);
     }
 
@@ -224,28 +236,27 @@ impl OwnRefs {
         let is_marked = match (successor_of, message) {
             _ if is_claimed => true,
             (Some(old_ref), _) => {
-                let suspect = self.suspects.iter_mut().find(|suspect| suspect.shown == old_ref);
-                suspect.into_iter().for_each(|suspect| suspect.shown = order_ref);
+                let mark = self.provisional.iter_mut().find(|mark| mark.shown == old_ref);
+                mark.into_iter().for_each(|mark| mark.shown = order_ref);
                 true
             }
-            (None, FeedMessage::Add(m)) => self.suspect(m),
+            (None, FeedMessage::Add(m)) => self.mark_provisionally(m),
             (None, _) => false,
         };
         is_marked.then_some(order_ref)
     }
 
-    /// Makes an order a suspect if it can be a stop, or an unanswered order has its symbol, side and price. O(unanswered orders).
-    fn suspect(&mut self, add: &Add) -> bool {
-        let is_alike =
-            |it: &&Unanswered| (it.price, it.side, it.symbol) == (add.price, add.side, add.symbol);
-        let stop =
-            self.stops.binary_search_by_key(&lower_half(add.order_ref), |it| lower_half(it.0));
-        // A feed that lags can add an earlier order with that half.
-        let stop = stop.ok().map(|at| self.stops[at]).filter(|stop| stop.0 < add.order_ref);
-        let unanswered = self.unanswered.iter().rfind(is_alike).map(|alike| alike.urn);
-        let Some(urn) = unanswered.or(stop.map(|stop| stop.1)) else { return false };
-        self.suspects.push(Suspect { urn, added: add.order_ref, shown: add.order_ref });
-        true
+    /// True if the order can be an unanswered one or a stop. O(unanswered orders).
+    fn mark_provisionally(&mut self, add: &Add) -> bool {
+        let unanswered = self.unanswered.iter().rfind(|it| it.can_be(add)).map(|it| it.urn);
+        let added = add.order_ref;
+        let can_be_own = unanswered.is_some() || can_be_stop(&self.stops, added);
+        self.provisional.extend(can_be_own.then_some(Provisional {
+            unanswered,
+            added,
+            shown: added,
+        }));
+        can_be_own
     }
 }
 
@@ -306,7 +317,8 @@ mod tests {
             self.own.rename(Urn(1), shown.map(OrderRef), timestamp, &mut self.books);
         }
 
-        fn send(&mut self, urn: u32, price: Price) {
+        fn send(&mut self, urn: u32, price: impl Into<Option<Price>>) {
+            let price = price.into();
             let order = Unanswered { urn: Urn(urn), symbol: Symbol::BLANK, side: Side::Buy, price };
             self.own.expect([order].into_iter());
         }
@@ -360,7 +372,7 @@ mod tests {
             }
             assert_eq!(rig.feed(add(7, 5, 1)), Some((8, 2)));
             assert!(rig.own.claimed.is_empty() && rig.own.open.is_empty());
-            assert!(rig.own.unanswered.is_empty() && rig.own.suspects.is_empty());
+            assert!(rig.own.unanswered.is_empty() && rig.own.provisional.is_empty());
         }
     }
 
@@ -377,7 +389,7 @@ mod tests {
     }
 
     #[test]
-    fn a_suspect_waits_for_each_order_that_it_can_be_and_for_no_other() {
+    fn a_provisional_mark_waits_for_each_order_that_it_can_be_and_for_no_other() {
         let mut rig = Rig::new();
         rig.send(1, Price(499));
         assert_eq!(rig.feed(add(1, 1, 7)), Some((7, 1)));
@@ -402,6 +414,23 @@ mod tests {
             rig.report(3, shown);
             assert!(rig.own.forget_stop(Urn(1), &mut rig.books));
             assert_eq!(rig.others(), Some(others));
+        }
+    }
+
+    #[test]
+    fn a_stop_that_enters_before_its_answer_is_read_stays_out_until_it_is_restated() {
+        let (waiting, entered) = (2 << 32 | 7, 4 << 32 | 7);
+        for price in [Some(PRICE), None] {
+            let mut rig = Rig::new();
+            rig.send(1, price);
+            rig.feed(add(2, 3 << 32 | 8, 5));
+            assert_eq!(rig.feed(add(3, entered, 10)), None);
+            rig.report(1, Some(waiting));
+            rig.own.note_stop(Urn(1), OrderRef(waiting));
+            assert_eq!(rig.settle(1), Some((5, 1)));
+            rig.report(3, Some(entered));
+            rig.own.forget_stop(Urn(1), &mut rig.books);
+            assert_eq!((rig.others(), rig.own.provisional.len()), (Some((5, 1)), 0));
         }
     }
 
