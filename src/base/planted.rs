@@ -79,6 +79,8 @@ bugs! {
         OldIndexShifted: "repair: the index keeps the wrong positions when a span of messages becomes old",
         OneDeadlineGroup: "egress: only the first group of sessions is served when its deadlines come",
         LateCancel: "gateway: an overloaded venue refuses cancels too",
+        ReceiptAtPoll: "gateway: a message's time of receipt is that of the poll, however long it has waited in the port",
+        OldOrderTrades: "gateway: an order is executed although it has waited in the port for longer than wait_max_ms",
         SealPieceCutShort: "sealer: after a start, seal 2 continues from the hash of a piece that is not complete",
         TestWithoutReference: "rules: the last close becomes no reference price where only the price test needs one",
     }

@@ -190,7 +190,7 @@ def test_no_way_out_of_fix_waits_behind_orders_that_are_refused(way_out, wait_ma
 
 
 @pytest.mark.parametrize(
-    ("way_out", "wait_max_ms"), [("cancel", 0), ("cancel", 60_000), ("close", 60_000), ("none", 4_000)]
+    ("way_out", "wait_max_ms"), [("cancel", 0), ("cancel", 60_000), ("close", 60_000)]
 )
 def test_a_soup_client_whose_orders_cannot_be_refused_in_time_is_disconnected_after_its_cancels(way_out, wait_max_ms):
     with slow_sessions(wait_max_ms) as node:

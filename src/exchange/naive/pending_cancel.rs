@@ -82,7 +82,7 @@ impl Naive {
     }
 
     /// True while mass cancels make no steps.
-    pub(super) fn mass_cancels_wait(&self) -> bool {
+    pub(super) fn are_sweeps_paused(&self) -> bool {
         let has_price = |locate| {
             let stage = self.market(locate).call.map(|call| call.stage);
             matches!(stage, Some(Stage::Matching { .. } | Stage::Clearing { .. }))

@@ -334,7 +334,7 @@ impl Naive {
     /// first come first; a session without orders waits no longer.
     /// In a halt and in an auction nothing is canceled.
     fn cancel_some(&mut self, only: Option<SessionSlot>, mut left: usize) {
-        if self.mass_cancels_wait() {
+        if self.are_sweeps_paused() {
             if let Some(slot) = only
                 && self.orders_of(slot).is_empty()
             {
@@ -412,7 +412,7 @@ impl Naive {
             return;
         }
         self.step_all();
-        if self.mass_cancels_wait() {
+        if self.are_sweeps_paused() {
             return;
         }
         let Some(&first) = self.closing.front() else { return self.sweep_on(STEP) };

@@ -162,7 +162,7 @@ impl Naive {
             count: 0,
             precedes_auction: false,
         };
-        let left = if self.mass_cancels_wait() { Some(sweep) } else { self.step(sweep, STEP) };
+        let left = if self.are_sweeps_paused() { Some(sweep) } else { self.step(sweep, STEP) };
         let Some(sweep) = left else { return };
         self.sweeps.push(sweep);
         self.sweeps.sort_by_key(|sweep| sweep.asker != Asker::Operator);

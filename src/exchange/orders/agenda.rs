@@ -53,7 +53,7 @@ pub(crate) fn next_work(state: &State, locate: Locate) -> Option<Work> {
         Stage::Collecting | Stage::Due if stops_join => Some(Work::EnterStop),
         _ if call.asked => Some(Work::SayImbalance),
         Stage::Collecting => None,
-        Stage::Due => (!state.agenda.awaits_cancels).then_some(Work::FindPrice),
+        Stage::Due => (!state.agenda.auctions_are_held).then_some(Work::FindPrice),
         Stage::Matching => Some(Work::Match),
         Stage::Clearing => Some(Work::CancelLeft),
     }

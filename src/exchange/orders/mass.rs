@@ -28,7 +28,7 @@ pub(crate) fn cancel_session<S: EventSink>(
     if out.sessions.row(session).entry_closed {
         return; // one goes on already
     }
-    if state.mass_cancels_wait() {
+    if state.are_sweeps_paused() {
         if out.sessions.row(session).open_orders > 0 {
             out.sessions.wait(session); // for the end of the halt or the auctions
         }
@@ -71,11 +71,11 @@ pub(crate) fn go_on<S: EventSink>(state: &mut State, out: &mut Output<'_, S>) {
     if state.market.mode != Mode::Halt {
         steps::of_all(state, out);
     }
-    if state.mass_cancels_wait() {
+    if state.are_sweeps_paused() {
         return;
     }
     step(state, out);
-    if state.agenda.awaits_cancels {
+    if state.agenda.auctions_are_held {
         precedence::follow(state, out.sessions);
     }
 }

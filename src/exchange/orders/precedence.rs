@@ -28,14 +28,14 @@ pub(crate) fn make_due(state: &mut State, sessions: &mut Sessions, locate: Locat
 pub(crate) fn follow(state: &mut State, sessions: &Sessions) {
     let waits = state.sweeps.0.iter().any(|sweep| sweep.precedes_auction)
         || sessions.all_waiting().any(|slot| sessions.row(slot).precedes_auction);
-    if std::mem::replace(&mut state.agenda.awaits_cancels, waits) != waits {
+    if std::mem::replace(&mut state.agenda.auctions_are_held, waits) != waits {
         agenda::refresh_all(state);
     }
 }
 
 /// At the end of the day no mass cancel goes on. So an auction that waits for one does not take place.
 pub(crate) fn end_day(state: &mut State) {
-    if std::mem::take(&mut state.agenda.awaits_cancels) {
+    if std::mem::take(&mut state.agenda.auctions_are_held) {
         state.sweeps.0.iter_mut().for_each(|sweep| sweep.precedes_auction = false);
         let due = state.calls.iter_mut().filter(|call| call.stage == Stage::Due);
         due.for_each(|call| call.stage = Stage::Collecting);

@@ -62,7 +62,7 @@ pub(crate) fn of_session<S: EventSink>(
 }
 
 fn begin<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, mut sweep: Sweep) {
-    if !state.mass_cancels_wait() && step(state, out, &mut sweep, STEP_ORDERS).is_none() {
+    if !state.are_sweeps_paused() && step(state, out, &mut sweep, STEP_ORDERS).is_none() {
         return;
     }
     let sweeps = &mut state.sweeps;

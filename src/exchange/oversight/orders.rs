@@ -27,6 +27,9 @@ struct Order {
     asked: Option<Prevention>,
 }
 
+/// Orders that are pending cancel, and that one incoming order cancels at most.
+const CONTACTS_MAX: u64 = 10_000;
+
 /// What the command that is being read has done.
 #[derive(Default)]
 struct Command {
@@ -250,7 +253,8 @@ impl Orders {
             std::mem::take(&mut self.command);
         // A decrement makes two cancels of one order that is met.
         let of_order = match roster.matches_max {
-            0 if in_hand.is_some() || is_refused => return Ok(()),
+            0 if in_hand.is_some() => return Ok(()),
+            0 if is_refused => CONTACTS_MAX,
             most => 2 * u64::from(most),
         };
         ensure(

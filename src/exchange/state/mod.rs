@@ -57,7 +57,7 @@ pub(crate) struct Agenda {
     /// Those of them that have their price.
     pub(crate) priced: u32,
     /// No auction gets its price, because a mass cancel precedes it.
-    pub(crate) awaits_cancels: bool,
+    pub(crate) auctions_are_held: bool,
     /// Time of the last Tick.
     pub(crate) ticked: Nanos,
     /// Time of the last Tick in mode Normal.
@@ -183,9 +183,9 @@ impl State {
     }
 
     /// True while mass cancels make no steps. They go on between auctions that wait for them.
-    pub(crate) fn mass_cancels_wait(&self) -> bool {
-        let Agenda { running, priced, awaits_cancels, .. } = self.agenda;
-        self.market.mode == Mode::Halt || priced > 0 || (running > 0 && !awaits_cancels)
+    pub(crate) fn are_sweeps_paused(&self) -> bool {
+        let Agenda { running, priced, auctions_are_held, .. } = self.agenda;
+        self.market.mode == Mode::Halt || priced > 0 || (running > 0 && !auctions_are_held)
     }
 
     /// True while a mass cancel waits whose orders trade no more.

@@ -184,6 +184,19 @@ fn contacts_count_for_matches_max() {
 }
 
 #[test]
+fn without_matches_max_an_order_cancels_ten_thousand_at_most() {
+    let mut genesis = trading::genesis();
+    genesis.capacities.orders_max = 12_000;
+    let mut case = Case::open(&genesis);
+    case.repeat(1..=10_300, "0 O {} B 1 AAPL 20000");
+    case.run("0 C 10301");
+    let outcome = case.outcome("2 O 1 S 1 AAPL 20000");
+    assert_eq!(outcome.len(), 10_001);
+    assert_eq!(outcome[9_999..], ["0:10256 U", "2:1 Z"]);
+    assert_eq!(case.breach(), None);
+}
+
+#[test]
 fn a_replace_does_not_escape() {
     check(&["0:1000 S", "0:1001 rejected"], |case| {
         case.run("0 O 1000 B 10 AAPL 20000");

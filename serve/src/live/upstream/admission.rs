@@ -90,11 +90,6 @@ impl Admission {
         };
     }
 
-    /// True if the venue refuses orders that are too old.
-    pub fn has_age_limit(&self) -> bool {
-        self.allowance.is_some()
-    }
-
     /// True while the session is logged in, and the library's window is not full.
     pub fn is_open(&self) -> bool {
         self.free > 0

@@ -24,7 +24,7 @@ use rialto_path::gateway::write_report;
 /// The longest packet of a client, with its length.
 pub const PACKET_BYTES_MAX: usize = 256;
 const SILENCE_NS: u64 = 15 * SECOND;
-/// How long the exchange may need to refuse a client's orders, before the gateway drops the rest: see [`overrun`].
+/// How long the exchange may need to refuse the orders before a cancel. Then the gateway drops the rest: see [`overrun`].
 const REFUSING_NS: u64 = 250 * MS;
 /// How long the connection then stays for a client that does not stop sending.
 const OVERRUN_NS: u64 = 5 * SECOND;
@@ -255,8 +255,7 @@ impl Session {
             Some(Decision::Refuse(_)) => {
                 io.is_limited = true;
                 let is_late = io.now.since(*self.behind_since.get_or_insert(io.now)) > REFUSING_NS;
-                // Without an age limit the orders may wait for any time, as long as nothing more urgent waits for them.
-                if is_late && (io.has_exit() || io.window.admission.has_age_limit()) {
+                if is_late && io.has_exit() {
                     self.overrun =
                         Some(Overrun::new(io.now, End::client(TOO_FAST), io.window.next_urn));
                 }

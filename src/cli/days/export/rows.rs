@@ -416,3 +416,35 @@ fn targets(deed: &Deed) -> Vec<Target> {
         _ => Vec::new(),
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use rialto_exchange::command::{Cancel, Enter, Replace};
+    use rialto_exchange::event::{Canceled, EventHead};
+
+    const ZEROS: &[u8] = &[0; 128];
+
+    #[test]
+    fn a_cancel_of_another_order_is_not_the_report_of_the_order_that_met_it() {
+        let enter = MessageBody::Enter(Enter { urn: Urn(7), ..Enter::get(ZEROS).unwrap() });
+        let replace =
+            MessageBody::Replace(Replace { old_urn: Urn(7), ..Replace::get(ZEROS).unwrap() });
+        let cancel = MessageBody::Cancel(Cancel { urn: Urn(7), ..Cancel::get(ZEROS).unwrap() });
+        for (body, expected) in [(enter, true), (replace, true), (cancel, false)] {
+            let found = [(0, 7), (0, 6), (1, 7)].map(|(session, urn)| {
+                let head =
+                    EventHead { session: SessionSlot(session), ..EventHead::get(ZEROS).unwrap() };
+                let canceled = EventBody::Canceled(Canceled {
+                    urn: Urn(urn),
+                    ..Canceled::get(ZEROS).unwrap()
+                });
+                is_contact(
+                    &(MessageHead::get(ZEROS).unwrap(), body),
+                    &Event { head, body: canceled },
+                )
+            });
+            assert_eq!(found, [false, expected, expected]);
+        }
+    }
+}

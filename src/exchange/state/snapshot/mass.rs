@@ -101,7 +101,7 @@ pub(super) fn finish(exchange: &mut Exchange, places: &Places) -> Result<(), Res
     }
     precedence::follow(state, sessions);
     let (arena, mut fits) = (&state.books.arena, true);
-    fits &= !state.agenda.awaits_cancels || state.market.day == Day::Running;
+    fits &= !state.agenda.auctions_are_held || state.market.day == Day::Running;
     for (at, &slot) in places.swept.iter().enumerate() {
         let (Some(slot), sweep) = (slot, state.sweeps.0.get_mut(at)) else { continue };
         let pair = arena.get(slot).zip(sweep.as_deref());

@@ -5,6 +5,7 @@
 
 use rialto_base::clock::monotonic_ns;
 use rialto_base::counters::Distribution;
+use rialto_base::planted::{self, Bug};
 use rialto_base::types::Nanos;
 use rialto_net::Arrival;
 use std::sync::Arc;
@@ -31,7 +32,7 @@ impl Arrivals {
     /// than `now` if the cycle was paused: with one time for all that came in the pause, a steady sender would exceed its burst.
     #[inline(always)]
     pub(super) fn receipt(&mut self, arrival: Arrival, now: Nanos) -> Option<Nanos> {
-        if arrival == Arrival::UNKNOWN {
+        if arrival == Arrival::UNKNOWN || planted::is(Bug::ReceiptAtPoll) {
             return None;
         }
         let mut received = Nanos(arrival.0.wrapping_add(self.offset));

@@ -21,6 +21,7 @@ pub(super) use backlog::Message;
 use control::{CALM_NS, Control, Step};
 use feed::Feed;
 use firms::Firms;
+use rialto_base::planted::{self, Bug};
 use rialto_base::types::*;
 
 /// Looks at the backlog within the time of the target. Between them a datagram costs two comparisons.
@@ -145,7 +146,7 @@ impl Overload {
         let full_at = self.backlog.split((received, now), self.admitted);
         self.passes_below = if self.is_screening { 0 } else { full_at };
         let wait = now.since(self.oldest.min(received));
-        self.is_late = wait > self.times.wait_max;
+        self.is_late = wait > self.times.wait_max && !planted::is(Bug::OldOrderTrades);
         self.is_tight = wait > self.times.wait_max / 2;
         if self.is_late {
             self.control.note_late();

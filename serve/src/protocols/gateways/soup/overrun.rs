@@ -1,4 +1,4 @@
-//! The end of a connection whose orders cannot be answered in time.
+//! The end of a connection whose cancel or logout waits behind orders that cannot be answered in time.
 //!
 //! Over SoupBinTCP only the exchange can refuse an order, because each report has the exchange's number. It takes twice the
 //! session's rate at most. If that is too slow, the gateway drops the orders, sends the cancels among them, and ends the connection.
