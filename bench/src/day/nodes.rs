@@ -5,8 +5,9 @@ use super::cpu::Role;
 use crate::founded::Founded;
 use crate::real::{self, Rules};
 use crate::wire::cluster::free_ports;
-use crate::wire::{CONFIG, Place, Venue, check_interrupt};
+use crate::wire::{CONFIG, Place, Venue, check_interrupt, named_key};
 use rialto_base::clock::{Clock, SystemClock};
+use rialto_base::types::hex;
 use rialto_client::subscriber::FeedAddresses;
 use rialto_control::status::Status;
 use rialto_host::wire::{Bridge, Side};
@@ -34,7 +35,7 @@ pub fn user(session: u32) -> String {
 }
 
 pub fn key(session: u32) -> [u8; 32] {
-    [session as u8 + 1; 32]
+    named_key(&user(session))
 }
 
 /// Where the brokers find the venue.
@@ -50,7 +51,7 @@ pub struct Addresses {
 pub struct Shape<'a> {
     /// 1 or 3.
     pub voters: u64,
-    /// Up to 255. Each has the firm and the account of its number.
+    /// Each has the firm and the account of its number.
     pub sessions: u32,
     /// The client's host, then one for each node, which uses AF_XDP there. `None`: all use sockets on loopback.
     pub bridge: Option<&'a Bridge>,
@@ -202,8 +203,8 @@ impl<'a> Nodes<'a> {
     fn text(&self, node: usize, day_seconds: u64) -> String {
         let ([gateway, _, _, admin, public, repair], feed) =
             (self.ports(node), self.addresses().feed);
-        let (hot, secret) =
-            (self.place.hot.join(node.to_string()), |byte: u8| format!("{byte:02x}").repeat(32));
+        let hot = self.place.hot.join(node.to_string());
+        let secret = |name: &str| hex(&named_key(name));
         let storage = if self.shape.packs { "" } else { "[storage]\npack = false\n" };
         let wait_max_ms = self.shape.wait_max_ms;
         let durability = setting("durability", self.shape.durability);
@@ -216,11 +217,11 @@ impl<'a> Nodes<'a> {
              [gateway]\nlisten = \"{gateway}\"\nkey = \"{}\"\nwait_max_ms = {wait_max_ms}\n\
              [feed]\na = \"{}\"\nb = \"{}\"\nrepair = \"{repair}\"\ninterface = \"{}\"\nrepair_bytes_per_second = {REPAIR_RATE}\n{line}\
              [admin]\nlisten = \"{admin}\"\ntwo_people = false\n[[operator]]\nname = \"OP-1\"\nkey = \"{}\"\n[serve]\npublic = \"{public}\"\n",
-            secret(0xA1),
+            secret("gateway"),
             feed.group_a,
             feed.group_b,
             gateway.ip(),
-            secret(0xB1),
+            secret("OP-1"),
         );
         let opening = format!(
             "[auctions]\nopening_seconds = {}\nrandom_ms = 1000\n",
@@ -234,7 +235,7 @@ impl<'a> Nodes<'a> {
                 user(session),
                 real::firm(session),
                 real::account(session),
-                secret(key(session)[0]),
+                hex(&key(session)),
                 ip_of(self.shape.client()),
             );
         }
@@ -242,7 +243,7 @@ impl<'a> Nodes<'a> {
             text += &format!(
                 "[cluster]\nnode = {}\nkey = \"{}\"\nvoters = [1, 2, 3]\nfailover = \"auto\"\n",
                 node + 1,
-                secret(0xC1)
+                secret("cluster")
             );
             for (id, [gateway, raft, peer, admin, _, repair]) in
                 (1..).zip((0..self.voters).map(|node| self.ports(node)))

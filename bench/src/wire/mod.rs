@@ -37,6 +37,7 @@ mod timeline;
 mod undisturbed;
 mod venue;
 
+pub use login::named_key;
 pub use place::{Place, check_interrupt, take_cpu};
 pub use venue::{CONFIG, Venue};
 
