@@ -74,6 +74,8 @@ struct Limiting {
     carried: u64,
     /// Messages that arrive from this time on were sent under the last step.
     obeyed_from: Nanos,
+    /// The round of the last step had a queue.
+    had_queue: bool,
     /// When a queue was seen last.
     queued: Nanos,
     /// When the use of the capacity was judged last, and [`Look::carried`] then.
@@ -238,13 +240,14 @@ impl Control {
         Step::Measure
     }
 
-    /// The round, if it ends with this look. A long wait behind ingress may be a slow sync, so it gets more time to end.
-    fn end_round(&mut self, look: &Look) -> Option<Round> {
+    /// The round, if it ends with this look. A long wait behind ingress may be a slow sync, so it gets more time to end, unless
+    /// the cause `is_known`.
+    fn end_round(&mut self, look: &Look, is_known: bool) -> Option<Round> {
         let mut round = self.round?;
         round.lowest_wait = round.lowest_wait.min(look.wait);
         round.lowest_behind = round.lowest_behind.min(look.behind);
         let shortest = (2 * self.times.target).max(ROUND_NS_MIN);
-        let length = match self.queue(round.lowest_wait) > self.aim() {
+        let length = match self.queue(round.lowest_wait) > self.aim() && !is_known {
             true => (4 * round.lowest_behind).min(self.times.wait_max / 8).max(shortest),
             false => shortest,
         };
@@ -256,18 +259,18 @@ impl Control {
         if self.queue(look.wait) <= self.times.target {
             return Some(self.release());
         }
-        let round = self.end_round(look)?;
+        let watched = look.now.since(start.now);
+        // The feed's work is known before anything has waited for it. A pause would make its rate seem low.
+        let is_urgent = watched > PAUSES * self.pause
+            && self.overfills_feed(look, per_second(look.carried - start.carried, watched));
+        let round = self.end_round(look, is_urgent)?;
         let Round { first, lowest_wait, .. } = round;
         // A wait that has jumped and then stays is a slower commit, or a queue that full windows keep from growing.
         let has_grown = look.wait > start.wait + start.wait / 8 + self.aim();
         // The wait also grows while one burst drains.
         let is_refilled = 2 * (look.admitted - start.admitted) > look.applied - start.applied;
-        let watched = look.now.since(start.now);
-        // The feed's work is known before anything has waited for it.
-        let is_urgent = watched >= self.times.wait_max / 8
-            && self.overfills_feed(look, per_second(look.carried - start.carried, watched));
-        let stands = (watched >= self.times.patience() || is_urgent)
-            && lowest_wait > PAUSES * self.pause
+        let has_lasted = watched >= self.times.patience() && lowest_wait > PAUSES * self.pause;
+        let stands = (has_lasted || is_urgent)
             && (has_grown && is_refilled || self.queue(lowest_wait) > self.times.wait_max / 2)
             && look.wait > first.wait
             && look.carried > first.carried;
@@ -285,6 +288,7 @@ impl Control {
             stepped: first.now,
             carried: first.carried,
             obeyed_from: look.now,
+            had_queue: true,
             queued: look.now,
             judged: (look.now, look.carried),
             doubt: None,
@@ -306,7 +310,7 @@ impl Control {
                 || look.now.since(limiting.stepped) >= look.wait + self.notice_ns();
             return is_obeyed.then(|| self.begin_round(look));
         }
-        let round = self.end_round(look)?;
+        let round = self.end_round(look, false)?;
         Some(self.step(limiting, &round, look))
     }
 
@@ -327,8 +331,10 @@ impl Control {
         let had_late = std::mem::take(&mut self.had_late);
 
         let has_queue = queue > self.aim() / 4;
-        if (has_queue || carried > limiting.capacity) && (!had_late || carried < limiting.capacity)
-        {
+        let had_queue = std::mem::replace(&mut limiting.had_queue, has_queue);
+        // One order makes a queue on a slow feed, which may have been idle until then.
+        let was_busy = has_queue && (had_queue || !look.has_feed_moved);
+        if (was_busy || carried > limiting.capacity) && (!had_late || carried < limiting.capacity) {
             limiting.capacity += CAPACITY_GAIN * (carried - limiting.capacity);
         }
         let load = if has_queue {

@@ -108,7 +108,9 @@ fn a_firm_that_fills_the_feed_is_limited_for_as_long_as_it_does_and_another_one_
         let (tally, used) = model.run_feed(8);
         assert!(!tally.was_free && used > 0.85, "model {index}: {used}");
         assert!(longest_ms(&tally) < 500, "model {index}: {} ms", longest_ms(&tally));
-        assert_eq!((tally.rejected[0], tally.refused[1]), (0, 0), "model {index}");
+        // Two costly orders in a row can fill the feed for half the limit.
+        assert!(100 * tally.rejected[0] < tally.accepted[0], "model {index}");
+        assert_eq!(tally.refused[1], 0, "model {index}");
 
         model.clients[1..].iter_mut().for_each(|client| client.offer = 0.0);
         model.run(5_000);
@@ -124,6 +126,15 @@ fn if_few_orders_of_a_firm_fill_the_feed_for_half_the_limit_only_that_firm_is_re
         let (tally, used) = model.run_feed(12);
         assert!(!tally.was_free && used > 0.6 && longest_ms(&tally) < 1_000, "{rate}: {used}");
         assert!(tally.rejected[0] > 0 && tally.refused[1] == 0, "{rate}");
+    }
+}
+
+#[test]
+fn a_firm_that_begins_at_once_with_ten_times_the_feeds_rate_makes_no_other_firm_late() {
+    for public in [icebergs, |_| 100] {
+        let mut model = beside_a_small_firm(30_000.0, 5, 3_000.0, public);
+        model.clients[0].offer = 1_000.0;
+        assert_eq!(model.run(5_000).refused[1], 0);
     }
 }
 
