@@ -190,7 +190,7 @@ def test_no_way_out_of_fix_waits_behind_orders_that_are_refused(way_out, wait_ma
 
 
 @pytest.mark.parametrize(
-    ("way_out", "wait_max_ms"), [("cancel", 0), ("cancel", 60_000), ("close", 60_000)]
+    ("way_out", "wait_max_ms"), [("cancel", 0), ("cancel", 60_000), ("logout", 60_000), ("close", 60_000)]
 )
 def test_a_soup_client_whose_orders_cannot_be_refused_in_time_is_disconnected_after_its_cancels(way_out, wait_max_ms):
     with slow_sessions(wait_max_ms) as node:
@@ -204,6 +204,8 @@ def test_a_soup_client_whose_orders_cannot_be_refused_in_time_is_disconnected_af
         if way_out == "cancel":
             for urn in *urns[100:], quote:
                 soup.cancel(urn)
+        elif way_out == "logout":
+            packets.append(b"\0\1O")
         del soup.write
         soup.write(b"".join(packets))
         if way_out == "close":
@@ -218,7 +220,22 @@ def test_a_soup_client_whose_orders_cannot_be_refused_in_time_is_disconnected_af
         until("the quote is canceled", lambda: node.status()["open_orders"] == 0)
 
 
-@pytest.mark.parametrize("cancel", ["one", "all", "of another account", "none"])
+def test_a_fix_order_that_the_rate_has_refused_is_not_entered_by_its_repeat():
+    with slow_sessions(1_000):
+        fix = Fix().log_in()
+        made = time.strftime("%Y%m%d-%H:%M:%S", time.gmtime())
+        orders = [{35: "D", 11: n, **order("B", 1, 800), 60: made} for n in range(40)]
+        fix.socket.sendall(b"".join(map(fix.encode, orders)))
+        fix.wait("every answer", lambda: "39" in fix.answers)
+        assert fix.answers.pop("39")[150] == "8"
+        fix.close()
+        fix.numbered_by = None
+        fix.log_in().send(orders[39] | {97: "Y"})
+        fix.wait("its answer", lambda: "39" in fix.answers)
+        assert fix.answers["39"][150] == "8" and "is stale" in fix.answers["39"][58]
+
+
+@pytest.mark.parametrize("cancel", ["one", "all", "of a waiting order", "of another account", "none"])
 def test_orders_that_wait_for_the_rate_over_http_end_at_a_cancel_of_their_account_or_when_they_are_late(cancel):
     settings = gateways.settings()
     settings["gateway"]["wait_max_ms"] = 1_000 if cancel == "none" else 60_000
@@ -249,7 +266,11 @@ def test_orders_that_wait_for_the_rate_over_http_end_at_a_cancel_of_their_accoun
         assert status == 201
         waiting = [pool.submit(enter, f"waits{number}") for number in range(40)]
         until("the burst is spent", lambda: sum(answer.done() for answer in waiting) >= 8)
-        if cancel != "none":
+        if cancel == "of a waiting order":
+            paths = [f"/v1/orders/client:waits{number}" for number in reversed(range(40))]
+            path = next(path for path in paths if client().ask("GET", path)[0] == 503)
+            assert client().insist("DELETE", path)[0] in (200, 404)
+        elif cancel != "none":
             path = "/v1/orders" if cancel == "all" else f"/v1/orders/{resting['id']}"
             assert client(owner).insist("DELETE", path)[0] == 200
         if owner == "other":

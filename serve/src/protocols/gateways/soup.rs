@@ -225,7 +225,12 @@ impl Session {
                         return Ok(false);
                     }
                 }
-                Packet::Logout => return Err(End::client("the client has logged out")),
+                // The answers to its last messages come first.
+                Packet::Logout if !io.window.is_idle() => return Ok(false),
+                Packet::Logout => {
+                    let end = self.overrun.take().map(|overrun| overrun.end.why);
+                    return Err(End::client(end.unwrap_or("the client has logged out".into())));
+                }
                 _ => return Err(End::client("a client may not send such a packet now")),
             }
             io.input = &io.input[size..];

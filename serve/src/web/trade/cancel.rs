@@ -65,6 +65,24 @@ impl Trading {
         Err(Problem::new(StatusCode::CONFLICT, "other_session", detail))
     }
 
+    /// As [`Trading::find_any`], for a cancel. If the order has no answer yet, it waits for that.
+    pub(super) async fn find_to_cancel(
+        &self,
+        caller: &Caller,
+        text: &str,
+    ) -> Result<Order, Refusal> {
+        let account = caller.account;
+        if let Some((client, desk)) = text.strip_prefix("client:").zip(self.firms.desk(account))
+            && let id = self.inner_id(account, client)
+            && desk.state().under_way.contains_key(&id)
+        {
+            caller.needs(Role::Trade)?;
+            desk.send(account, Ask::Release)?;
+            desk.outcome(account, id, Instant::now() + PATIENCE).await;
+        }
+        Ok(self.find_any(caller, text).await?)
+    }
+
     /// Takes shares off an order until `total` are left, executed ones included. The order as it stands then.
     pub(super) async fn reduce(
         &self,

@@ -33,17 +33,19 @@ pub enum Ask {
     Cancel(Urn, Quantity, oneshot::Sender<()>),
     /// Cancels all orders of the account that this session entered, of the filter's symbol and side; tells which it tried.
     CancelAll(OrderFilter, oneshot::Sender<Vec<Urn>>),
+    /// A cancel waits for an order of the account that has no answer yet: all that wait are sent or refused at once.
+    Release,
     /// Enables (true) or disables order entry of the account. The records say whether it took effect.
     Switch(bool, oneshot::Sender<()>),
 }
 
 impl Ask {
-    /// The OUCH letter of its first message.
+    /// The OUCH letter of its first message, or of the one that will follow.
     pub fn letter(&self) -> u8 {
         match self {
             Ask::Enter(_) => b'O',
             Ask::Replace(_) => b'U',
-            Ask::Cancel(..) => b'X',
+            Ask::Cancel(..) | Ask::Release => b'X',
             Ask::CancelAll(..) => b'C',
             Ask::Switch(true, _) => b'E',
             Ask::Switch(false, _) => b'D',

@@ -92,7 +92,7 @@ async fn cancel(
     _: Params<Nothing>,
     _: OptionalBody<Nothing>,
 ) -> Result<Json<OrderAnswer>, Refusal> {
-    let order = trading.find_any(&caller, &id).await?;
+    let order = trading.find_to_cancel(&caller, &id).await?;
     let order = trading.cancel_order(&caller, order).await?;
     Ok(Json(trading.order_answer(&order)?))
 }

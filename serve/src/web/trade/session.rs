@@ -244,6 +244,7 @@ impl<P: Port> Session<P> {
             Ask::Cancel(urn, total, done) => {
                 return self.begin_sweep(vec![(urn, total)], Done::One(done));
             }
+            Ask::Release => return,
             // Each looks at all open orders: who asks again and again must not keep the thread from others.
             Ask::CancelAll(..) if self.cancels_all(account) => return self.later.push(request),
             Ask::CancelAll(filter, done) => {

@@ -93,6 +93,8 @@ pub struct History {
     pub noted: Option<Noted>,
     /// The reports of an earlier day could not be read, and were removed. A start makes them again.
     pub is_damaged: bool,
+    /// When the gateway last refused a request for a limit, by the wall clock. No log has that refusal.
+    pub throttled_at: Option<Nanos>,
     files: PathBuf,
     is_drop_copy: bool,
     before: Before,
@@ -124,6 +126,7 @@ impl History {
             numbers: Numbers::open(&path, venue.number()),
             noted: noted.or(before.noted),
             is_damaged: false,
+            throttled_at: None,
             files: path,
             is_drop_copy,
             earlier: before.days.iter().map(|_| None).collect(),

@@ -250,6 +250,7 @@ impl Desk {
             ),
             false => match self
                 .check(asked, io)
+                .and_then(|()| check_unthrottled(message, history, io.wall))
                 .and_then(|()| self.translate(message, order.as_ref(), io))
             {
                 Ok(ouch) => match io.decide(ouch.request.letter()) {
@@ -270,6 +271,7 @@ impl Desk {
                     }
                     Some(Admitted::Refuse(cause)) => {
                         is_throttled = true;
+                        history.throttled_at = Some(io.wall);
                         Refusal::of(
                             Cause::of(cause.reason()),
                             RejectWords(cause.reason()).to_string(),
@@ -390,6 +392,19 @@ fn check_offered(message: &Message<'_>) -> Result<(), Refusal> {
         let value = value.chars().filter(char::is_ascii_graphic).take(20).collect::<String>();
         Err(format!("the venue does not offer {tag}={value}").into())
     })
+}
+
+/// Refuses the repeat of an order or a replace that a limit may have refused before. The limit may have room now.
+fn check_unthrottled(message: &Message<'_>, history: &History, now: Nanos) -> Result<(), Refusal> {
+    let is_repeat = matches!(message.kind(), "D" | "G") && (message.flag(43) || message.flag(97));
+    // Its times may be in whole seconds.
+    let was_sent_before = |at| now.since(at) <= waited(message) + SECOND;
+    if is_repeat && history.throttled_at.is_some_and(was_sent_before) {
+        let why =
+            "it was first sent while the session exceeded its rate or allowance, and is stale";
+        return Err(Refusal::of(Cause::Stale, why));
+    }
+    Ok(())
 }
 
 /// What an OrderMassStatusRequest asks for.

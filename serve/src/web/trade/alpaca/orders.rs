@@ -164,7 +164,7 @@ pub async fn cancel(
     _: Params<Nothing>,
     _: OptionalBody<Nothing>,
 ) -> Result<StatusCode, Refusal> {
-    let order = trading.find_any(&caller, &id).await?;
+    let order = trading.find_to_cancel(&caller, &id).await?;
     let order = trading.cancel_order(&caller, order).await?;
     if order.status != Status::Canceled {
         return Err(trading.done(&order).into());

@@ -218,7 +218,7 @@ pub async fn cancel(
     Params(params): Params<OfProduct>,
     OptionalBody(body): OptionalBody<OfProduct>,
 ) -> Answer {
-    let order = trading.find_any(&caller, &id).await?;
+    let order = trading.find_to_cancel(&caller, &id).await?;
     let symbol = order.terms.symbol;
     if params.symbol(&body, &trading)?.is_some_and(|named| named != symbol) {
         let detail = format!(

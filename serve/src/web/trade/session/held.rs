@@ -27,7 +27,7 @@ impl<P: Port> Session<P> {
         }
         self.release_held(request.account);
         match request.ask {
-            Ask::Cancel(..) => self.take(request),
+            Ask::Cancel(..) | Ask::Release => self.take(request),
             _ => self.barrier = Some(request),
         }
     }
