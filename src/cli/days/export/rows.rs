@@ -437,7 +437,7 @@ mod tests {
                     EventHead { session: SessionSlot(session), ..EventHead::get(ZEROS).unwrap() };
                 let canceled = EventBody::Canceled(Canceled {
                     urn: Urn(urn),
-                    ..Canceled::get(ZEROS).unwrap()
+                    ..Canceled::get(&[b'B'; 128]).unwrap()
                 });
                 is_contact(
                     &(MessageHead::get(ZEROS).unwrap(), body),
