@@ -77,7 +77,9 @@ pub(super) struct Meter {
     public: PublicMessages,
     /// The firm of the present command's incoming order.
     payer: Option<SessionSlot>,
-    /// The command is a session's message, and has had no public message yet.
+    /// The present command has counted as a firm's message. Notes such as an order's conditions come before the event that says whose.
+    is_counted: bool,
+    /// It has, and has had no public message since.
     is_next_included: bool,
 }
 
@@ -88,6 +90,7 @@ impl Meter {
             firms: vec![Sums { messages: 1.0, extra: 0.0, time: Nanos(0) }; sessions].into(),
             public: PublicMessages::default(),
             payer: None,
+            is_counted: false,
             is_next_included: false,
         }
     }
@@ -104,7 +107,12 @@ impl Meter {
         let actor = has_actor.then(|| shares.firm(head.session).0);
         if head.index == 0 {
             self.payer = None;
-            self.is_next_included = has_actor;
+            self.is_counted = false;
+            self.is_next_included = false;
+        }
+        if has_actor && !self.is_counted {
+            self.is_counted = true;
+            self.is_next_included = true;
             self.change(actor, shares, |sums| sums.add_message(time));
         }
         if matches!(role, Role::Incoming | Role::Auction) {
@@ -167,6 +175,8 @@ mod tests {
         let with_stop =
             [(0, Incoming, false), (1, Other, true), (1, Incoming, false), (0, Other, true)];
         assert_eq!(charged(&[&[(0, Incoming, true)], &[(1, Canceled, true)]]), [0, 0, 0]);
+        let after_note = [(NOBODY, Other, false), (0, Incoming, false), (NOBODY, Other, true)];
+        assert_eq!(charged(&[&after_note]), [0, 0, 0]);
         assert_eq!(charged(&[&sweep]), [3, 0, 3]);
         assert_eq!(charged(&[&sweep, &[(NOBODY, Other, true)], &auction]), [3, 0, 7]);
         assert_eq!(charged(&[&with_stop]), [0, 1, 1]);
