@@ -52,9 +52,10 @@ pub struct OverloadArgs {
     /// The venue's gateway.wait_max_ms. The default is that of `rialto init`
     #[arg(long, default_value_t = 1_000, value_name = "MS", value_parser = clap::value_parser!(u64).range(1..=1_000))]
     wait_max_ms: u64,
-    /// The venue gets one in so many parts of its CPU, so that one sender can overload it. Above 1 this needs root
-    #[arg(long, default_value_t = 1, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=10))]
-    slowdown: u64,
+    /// The venue gets one in so many parts of its CPU, so that one sender can overload it. Above 1 this needs root [default: for
+    /// root a third for each node, else 1]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=10))]
+    slowdown: Option<u64>,
     /// Length of each row
     #[arg(long, default_value_t = 5, value_parser = clap::value_parser!(u64).range(1..=60))]
     seconds: u64,
@@ -72,6 +73,15 @@ pub struct OverloadArgs {
     /// SVG file for trades and latency by the offered rate
     #[arg(long, value_name = "FILE")]
     chart: Option<PathBuf>,
+}
+
+impl OverloadArgs {
+    /// A whole CPU carries more than one sender can offer. Three voters share it anyway.
+    fn slowdown(&self, voters: u64) -> u64 {
+        // SAFETY: no arguments.
+        let is_root = unsafe { libc::geteuid() } == 0;
+        self.slowdown.unwrap_or(if is_root { 3 / voters } else { 1 })
+    }
 }
 
 /// Runs the command. Err: a venue does not start, a message gets no answer, or a cancel is lost. An aim that is missed is no error.
@@ -92,8 +102,8 @@ pub fn run(args: &OverloadArgs) -> Result<()> {
     let site = Site { args, place: &Place::around(())?, program };
     let packed = if args.packed { "datagrams are packed" } else { "one message in a datagram" };
     println!(
-        "{SESSIONS} sessions of {FIRMS} firms; {packed}; wait_max_ms = {}; the venue has 1/{} of CPU {}. Rates are a second",
-        args.wait_max_ms, args.slowdown, args.server_cpu
+        "{SESSIONS} sessions of {FIRMS} firms; {packed}; wait_max_ms = {}; the venue has CPU {}. Rates are a second",
+        args.wait_max_ms, args.server_cpu
     );
     let mut curves = Vec::new();
     for bridge in sockets.into_iter().chain(bridge.as_ref().map(Some)) {
@@ -120,7 +130,6 @@ pub fn run(args: &OverloadArgs) -> Result<()> {
     args.json.write(json!({
         "wait_max_ms": args.wait_max_ms,
         "packed": args.packed,
-        "slowdown": args.slowdown,
         "venues": venues,
     }))?;
     let losses = Vec::from_iter(curves.iter().flat_map(Curve::losses));
@@ -163,7 +172,19 @@ impl Site<'_> {
             firms.ignore_allowances(FIRMS)?;
             let ignoring = firms.offer(Offer::equal(2.0 * capacity), ns)?;
             let (voters, path) = (shape.voters, nodes.path().to_string());
-            Ok(Curve { voters, path, capacity, equal, bursts, pause, greedy, ignoring, slow_feed })
+            let slowdown = self.args.slowdown(voters);
+            Ok(Curve {
+                voters,
+                path,
+                slowdown,
+                capacity,
+                equal,
+                bursts,
+                pause,
+                greedy,
+                ignoring,
+                slow_feed,
+            })
         })
     }
 
@@ -187,7 +208,9 @@ impl Site<'_> {
                 nodes.await_open()?;
                 let gateways = nodes.addresses().gateways;
                 let mut firms = Firms::log_in(ip_of(shape.client()), &gateways, args.packed)?;
-                brake::during(args.server_cpu, args.slowdown, || job(&nodes, &mut firms))
+                brake::during(args.server_cpu, args.slowdown(shape.voters), || {
+                    job(&nodes, &mut firms)
+                })
             };
             let done = measure().inspect_err(|_| eprint!("{}", nodes.log_tail()))?;
             nodes.stop()?;

@@ -13,6 +13,8 @@ pub(super) struct Curve {
     pub(super) voters: u64,
     /// The way that its datagrams take.
     pub(super) path: String,
+    /// It has one in so many parts of its CPU.
+    pub(super) slowdown: u64,
     /// Messages a second.
     pub(super) capacity: f64,
     /// For each of [`LOADS`].
@@ -84,7 +86,8 @@ impl Curve {
 
     pub(super) fn json(&self) -> Value {
         let rows = Vec::from_iter(self.records().into_iter().map(Value::from));
-        json!({ "voters": self.voters, "path": self.path, "capacity": self.capacity, "rows": rows })
+        let Curve { voters, path, slowdown, capacity, .. } = self;
+        json!({ "voters": voters, "path": path, "slowdown": slowdown, "capacity": capacity, "rows": rows })
     }
 
     fn record(&self, row: Row) -> Record {
@@ -110,7 +113,10 @@ impl Curve {
     }
 
     pub(super) fn print(&self, wait_max_ms: u64) {
-        println!("{}: the capacity is {:.0} messages a second", self.name(), self.capacity);
+        let (name, Curve { slowdown, capacity, .. }) = (self.name(), self);
+        println!(
+            "{name}: with 1/{slowdown} of the CPU, the capacity is {capacity:.0} messages a second"
+        );
         print!("{}", table("load", &self.records()));
         let overloaded = [&self.equal[2], &self.equal[4]];
         let worst = |figure: &dyn Fn(&Outcome) -> f64| {

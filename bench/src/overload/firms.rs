@@ -147,13 +147,14 @@ impl Firms {
     }
 
     /// Offers messages for `ns`. Returns the part of the new orders that was refused in the typical fifth of that time. So one pause
-    /// of the host does not count.
+    /// of the host does not count. A sender that falls a tenth behind counts as all refused: its rate says nothing about the venue.
     pub(super) fn typically_refused(&mut self, offer: Offer, ns: u64) -> Result<f64> {
         let mut parts = [0.0; 5];
         for part in &mut parts {
             let mut outcome = Outcome::new();
             self.send(offer, ns / 5, &mut outcome)?;
-            *part = outcome.refused(0);
+            let is_behind = outcome.offered_per_second() < 0.9 * (offer.first_firm + offer.others);
+            *part = if is_behind { 1.0 } else { outcome.refused(0) };
         }
         self.settle(&mut Outcome::new())?;
         parts.sort_by(f64::total_cmp);
