@@ -177,7 +177,7 @@ impl Overload {
             self.feed.complete(&mut look, committed, released.get(), self.times.target);
         }
         // Seconds can lie between two costly messages of a limited firm, and the feed has no queue meanwhile.
-        let must_last = self.feed.is_limit() && self.firms.is_any_held();
+        let must_last = self.feed.is_limit() && self.firms.holds_costly_firm();
         match self.control.take(&look, must_last) {
             Some(Step::Measure) => self.firms.measure(),
             Some(Step::Scale(scale)) => self.firms.scale(scale, self.feed.is_limit(), shares),

@@ -261,8 +261,8 @@ impl Control {
         }
         let watched = look.now.since(start.now);
         // The feed's work is known before anything has waited for it. A pause would make its rate seem low.
-        let is_urgent = watched > PAUSES * self.pause
-            && self.overfills_feed(look, per_second(look.carried - start.carried, watched));
+        let rate = per_second(look.carried - start.carried, watched.saturating_sub(self.pause));
+        let is_urgent = watched > 2 * self.pause && self.overfills_feed(look, rate);
         let round = self.end_round(look, is_urgent)?;
         let Round { first, lowest_wait, .. } = round;
         // A wait that has jumped and then stays is a slower commit, or a queue that full windows keep from growing.

@@ -33,6 +33,11 @@ const TOLERANCE_PER_SECOND: u64 = 20;
 /// of an order.
 const REJECTIONS_PER_SECOND: u64 = 20;
 
+/// A firm that has used its share counts so until it uses less than this part. Its sessions send in clumps while they wait for answers.
+const HELD_DOWN_TO: f64 = 0.5;
+/// The cost from which a firm's messages are costly.
+const COSTLY_FROM: f64 = 2.0;
+
 /// It has the place of its first session. Rates are in messages a second, and a load is a rate times `cost`.
 #[derive(Clone, Copy, Default)]
 struct Firm {
@@ -125,8 +130,8 @@ pub(super) struct Firms {
     level: Option<f64>,
     /// How often it has changed in this overload.
     steps: u32,
-    /// See [`Firms::is_any_held`].
-    is_any_held: bool,
+    /// See [`Firms::holds_costly_firm`].
+    holds_costly_firm: bool,
     round: u64,
     /// The round before the first limit of this overload.
     round_before: u64,
@@ -155,7 +160,7 @@ impl Firms {
             firsts: Vec::with_capacity(config.sessions.len()),
             level: None,
             steps: 0,
-            is_any_held: false,
+            holds_costly_firm: false,
             round: 1,
             round_before: 0,
             limits: config.limits.clone(),
@@ -200,13 +205,16 @@ impl Firms {
         }
         let level = self.next_level(scale.load).max(LEVEL_MIN);
         self.level = Some(level);
-        self.is_any_held = false;
+        self.holds_costly_firm = false;
         for &first in &self.firsts {
             let firm = &mut self.firms[usize::from(first.0)];
             let load = level * f64::from(firm.weight);
-            firm.is_held =
-                firm.used >= LIMITED_FROM * if firm.share.is_finite() { firm.share } else { load };
-            self.is_any_held |= firm.is_held;
+            firm.is_held = match firm.share.is_finite() {
+                true if firm.is_held => firm.used >= HELD_DOWN_TO * firm.share,
+                true => firm.used >= LIMITED_FROM * firm.share,
+                false => firm.used >= LIMITED_FROM * load,
+            };
+            self.holds_costly_firm |= firm.is_held && firm.cost >= COSTLY_FROM;
             let share = (load / firm.cost).max(1.0);
             let rate = (share / firm.spread).max(1.0);
             if (rate - f64::from(firm.session_rate)).abs() > CHANGE_MIN * rate {
@@ -226,9 +234,9 @@ impl Firms {
         self.firms[usize::from(self.sessions[usize::from(slot.0)].first.0)].is_held
     }
 
-    /// The same of any firm.
-    pub(super) fn is_any_held(&self) -> bool {
-        self.is_any_held
+    /// The same of any firm whose messages are costly.
+    pub(super) fn holds_costly_firm(&self) -> bool {
+        self.holds_costly_firm
     }
 
     /// The level at which the firms together send `load` messages a second.

@@ -139,6 +139,19 @@ fn a_firm_that_begins_at_once_with_ten_times_the_feeds_rate_makes_no_other_firm_
 }
 
 #[test]
+fn a_limit_for_the_feed_ends_if_plain_orders_use_half_of_it_in_bursts() {
+    let firms = Vec::from_iter((0..100).map(|session| session % FIRMS));
+    let mut model = Model::with_feed(DEFAULT, 20_000.0, &firms);
+    let mut is_limited = |offer, ms| {
+        model.clients.iter_mut().for_each(|client| client.offer = offer);
+        model.run(ms).was_limited
+    };
+    assert!(is_limited(600.0, 2_000));
+    let bursts = [(); 8].map(|()| is_limited(500.0, 100) | is_limited(0.0, 400));
+    assert_eq!(bursts[5..], [false; 3]);
+}
+
+#[test]
 fn firms_get_equal_parts_of_the_feed_whatever_their_orders_cause() {
     let mut model = Model::with_feed(DEFAULT, 20_000.0, &[0, 1, 2]);
     let causes: [fn(u64) -> u64; 3] = [|_| 1, |_| 10, |_| 100];
