@@ -26,7 +26,7 @@ counters! {
         wakeups: "system calls to have the driver take empty frames (copy mode asks for none)",
         wakeup_refusals: "of these, refused",
         link_down: "1 while the interface is down or without a carrier, 2 when it was removed",
-        kernel_lost: "frames that the kernel lost because a queue (XDP_STATISTICS) or a socket beside it had no room",
+        kernel_lost: "frames that the kernel lost because a queue (XDP_STATISTICS) had no room, or its socket in an overflow",
     }
 }
 

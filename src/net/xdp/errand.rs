@@ -7,6 +7,7 @@ use super::beside::{Beside, tell_ready};
 use super::counters::{BypassCounters, CardCounters, LINK_GONE, NicCounters};
 use super::neighbours::pack;
 use super::nic::NicShared;
+use super::overflow::OverflowLosses;
 use af_xdp::{
     CardLosses, Copying, LinkState, Neighbours, ProgramCounts, Statistics, can_be_polled,
 };
@@ -31,6 +32,7 @@ pub struct Errand {
     /// Frames that were not accounted for at the last look.
     pub(super) vanished: u64,
     pub(super) kernel: Vec<Beside>,
+    pub(super) overflow_losses: OverflowLosses,
     /// Readable when something has come to one of them that was not told yet.
     pub(super) arrivals: OwnedFd,
     /// The queues' sockets once more, to be asked for statistics.
@@ -127,7 +129,9 @@ impl Agent for Errand {
     fn housekeeping(&mut self, _now: Nanos) {
         let told = self.sockets.iter().filter_map(|fd| Statistics::read(fd.as_fd()).ok());
         let in_queues: u64 = told.map(|s| s.lost(self.copying)).sum();
-        let in_sockets: u64 = self.kernel.iter().map(Beside::drops).sum();
+        let drops = self.kernel.iter().map(Beside::drops).sum();
+        let overflowed = self.counts.as_ref().map_or(0, ProgramCounts::overflowed);
+        let in_sockets = self.overflow_losses.look(drops, overflowed);
         self.counters.kernel_lost.set(in_queues + in_sockets);
     }
 }

@@ -15,7 +15,7 @@ use super::counters::{BypassCounters, NicCounters};
 use super::errand::Errand;
 use super::lanes::{CHUNK_BYTES, Plan, RECEIVE_FRAMES, TRANSMIT_FRAMES, receive_frames};
 use super::neighbours::{NeighbourTable, pack, unpack};
-use super::overflow::{Overflow, OverflowWatch};
+use super::overflow::{Overflow, OverflowLosses, OverflowWatch};
 use super::receive::Receive;
 use super::transmit::Transmit;
 use super::{Attachment, Path, XdpError, XdpPort};
@@ -570,6 +570,7 @@ impl Nic {
             counts,
             busy_poll: self.busy_poll,
             vanished: 0,
+            overflow_losses: OverflowLosses::default(),
             kernel,
             arrivals,
             sockets,

@@ -107,3 +107,34 @@ impl OverflowWatch {
         if has_backlog { 0 } else { CYCLE_DATAGRAMS }
     }
 }
+
+/// What the sockets have lost of the overflow. Their own count also has datagrams with a wrong checksum, which anybody can send.
+#[derive(Default)]
+pub(super) struct OverflowLosses {
+    /// Both at the last look.
+    drops: u64,
+    overflowed: u64,
+    lost: u64,
+}
+
+impl OverflowLosses {
+    /// Takes the sockets' `drops`, and the `overflowed` frames as read after them. Returns all that was lost.
+    pub(super) fn look(&mut self, drops: u64, overflowed: u64) -> u64 {
+        let dropped = drops.saturating_sub(std::mem::replace(&mut self.drops, drops));
+        let passed = overflowed.saturating_sub(std::mem::replace(&mut self.overflowed, overflowed));
+        self.lost += dropped.min(passed);
+        self.lost
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_socket_loses_no_more_than_has_overflowed_into_it() {
+        let mut losses = OverflowLosses::default();
+        let looks = [(3, 0), (3, 500), (103, 900), (104, 900)];
+        assert_eq!(looks.map(|(drops, frames)| losses.look(drops, frames)), [0, 0, 100, 100]);
+    }
+}

@@ -510,9 +510,9 @@ impl Account {
             ["refused_length", "refused_ip_checksum", "refused_udp_checksum", "refused_source"];
         let refused: u64 = reasons.iter().map(|name| self.moved("nic", name)).sum();
         equal("frames refused", self.moved("nic", "frames_refused"), refused);
-        // A frame that found the fill ring empty is told twice.
+        // A frame that found the fill ring empty is told twice. The socket drops those of an overflow whose checksum is wrong.
         let lost = self.moved("nic", "kernel_lost");
-        if lost < dropped || lost > 2 * dropped {
+        if lost < dropped || lost > 2 * dropped + overflowed {
             faults.push(format!("the kernel tells of {lost} lost frames, the driver of {dropped}"));
         }
         for (agent, counter) in REFUSALS {
