@@ -152,7 +152,7 @@ impl Site<'_> {
         let (ns, wait_max_ms) = (self.args.seconds * 1_000 * MS, self.args.wait_max_ms);
         let slow = Shape { line_bytes_per_second: Some(SLOW_LINE), ..shape };
         let slow_feed =
-            self.with_venue(slow, |_, firms| firms.offer(iceberg_offer(wait_max_ms), ns))?;
+            self.with_venue(slow, |_, firms| firms.offer(iceberg_offer(wait_max_ms), 0, ns))?;
         self.with_venue(shape, |nodes, firms| {
             let capacity = capacity(|rate| {
                 firms.await_calm()?;
@@ -160,17 +160,20 @@ impl Site<'_> {
             })?;
             let (half, half_wait_ns) = (Offer::equal(0.5 * capacity), wait_max_ms * MS / 2);
             firms.await_calm()?;
-            let bursts = firms.offer(Offer { burst_every_ns: half_wait_ns, ..half }, ns)?;
+            let bursts = firms.offer(Offer { burst_every_ns: half_wait_ns, ..half }, 0, ns)?;
             firms.await_calm()?;
             let pause = firms.offer_with_pause(half, ns, nodes, half_wait_ns)?;
             firms.await_calm()?;
-            let equal = LOADS.iter().map(|load| firms.offer(Offer::equal(load * capacity), ns));
+            // A queue stands for a while before the limit begins, and then has to drain.
+            let warm_up_ns = (3 * wait_max_ms * MS).max(ns / 4);
+            let equal =
+                LOADS.iter().map(|load| firms.offer(Offer::equal(load * capacity), warm_up_ns, ns));
             let equal = equal.collect::<Result<_>>()?;
             firms.ignore_allowances(1)?;
             let greedy = Offer { first_firm: 2.0 * capacity, others: 0.5 * capacity, ..half };
-            let greedy = firms.offer(greedy, ns)?;
+            let greedy = firms.offer(greedy, warm_up_ns, ns)?;
             firms.ignore_allowances(FIRMS)?;
-            let ignoring = firms.offer(Offer::equal(2.0 * capacity), ns)?;
+            let ignoring = firms.offer(Offer::equal(2.0 * capacity), warm_up_ns, ns)?;
             let (voters, path) = (shape.voters, nodes.path().to_string());
             let slowdown = self.args.slowdown(voters);
             Ok(Curve {

@@ -113,12 +113,12 @@ impl Firms {
         Ok(())
     }
 
-    /// Offers messages for `ns`, whatever the venue answers. Then waits for the last answers.
-    pub(super) fn offer(&mut self, offer: Offer, ns: u64) -> Result<Outcome> {
-        self.row(offer, ns / 4, |firms, outcome| firms.send(offer, ns - ns / 4, outcome))
+    /// Offers messages for `warm_up_ns` and then for `ns`, whatever the venue answers. Then waits for the last answers.
+    pub(super) fn offer(&mut self, offer: Offer, warm_up_ns: u64, ns: u64) -> Result<Outcome> {
+        self.row(offer, warm_up_ns, |firms, outcome| firms.send(offer, ns, outcome))
     }
 
-    /// The same, but after a quarter of the time `nodes` stand still for a further `pause_ns`.
+    /// Offers messages while `nodes` stand still for `pause_ns`, and for `ns` afterwards.
     pub(super) fn offer_with_pause(
         &mut self,
         offer: Offer,
@@ -126,9 +126,9 @@ impl Firms {
         nodes: &Nodes,
         pause_ns: u64,
     ) -> Result<Outcome> {
-        self.row(offer, ns / 4, |firms, outcome| {
+        self.row(offer, pause_ns, |firms, outcome| {
             nodes.paused(|| firms.send(offer, pause_ns, outcome))?;
-            firms.send(offer, ns - ns / 4, outcome)
+            firms.send(offer, ns, outcome)
         })
     }
 

@@ -13,7 +13,7 @@ pub(super) struct Tally {
     pub(super) refused: u64,
 }
 
-/// One row. All but `cancels` is counted without the first quarter of its time, in which the queues fill.
+/// One row. All but `cancels` is counted without the warm-up.
 pub(super) struct Outcome {
     pub(super) seconds: f64,
     pub(super) offered: u64,

@@ -87,8 +87,8 @@ pub(super) struct Session {
     under_way: VecDeque<(u64, Cancel)>,
     /// The order whose Accepted was the last one.
     accepted: Urn,
-    /// Messages that it has offered.
-    offered: u64,
+    /// Its messages that the library has taken. They choose the next kind, so that a limit does not change the mix.
+    taken: u64,
     /// The icebergs that it has entered since it last took them all.
     icebergs: u32,
 }
@@ -110,7 +110,7 @@ impl Session {
             waiting: VecDeque::new(),
             under_way: VecDeque::new(),
             accepted: Urn(0),
-            offered: 0,
+            taken: 0,
             icebergs: 0,
         })
     }
@@ -127,17 +127,19 @@ impl Session {
 
     /// Offers its next message; `now` is asked for a cancel. False: the library has refused a new order.
     pub(super) fn offer(&mut self, symbol: Symbol, now: impl FnOnce() -> Nanos) -> bool {
-        self.offered += 1;
-        let order = if self.offered.is_multiple_of(2) {
+        let order = if !self.taken.is_multiple_of(2) {
             NewOrder::immediate(Side::Buy, symbol, Quantity(1), PRICE)
         } else if let Some(urn) = self.far.pop_front() {
             self.waiting.push_back(Cancel { urn, called: now(), is_done: false });
             self.send_cancels();
+            self.taken += 1;
             return true;
         } else {
             NewOrder::limit(Side::Buy, symbol, Quantity(1), FAR_PRICE)
         };
-        self.broker.send(&order).is_ok()
+        let is_taken = self.broker.send(&order).is_ok();
+        self.taken += u64::from(is_taken);
+        is_taken
     }
 
     /// Offers an iceberg, or after `count` of them the order that takes them all. False: the library has refused it.

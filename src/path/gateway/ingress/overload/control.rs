@@ -38,14 +38,14 @@ const GROWTH: (f64, f64) = (1.0 / 32.0, 0.25);
 pub(super) struct Scale {
     /// Messages a second.
     pub(super) load: f64,
-    /// The messages of the round have arrived within this time.
+    /// The messages that were counted have arrived within this time.
     pub(super) seconds: f64,
 }
 
 /// What a look asks for.
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub(super) enum Step {
-    /// A round begins: count each firm's messages from now on.
+    /// Count each firm's messages from now on.
     Measure,
     /// A round has ended.
     Scale(Scale),
@@ -279,7 +279,9 @@ impl Control {
                 // It neither grows nor ends: commits have become slower.
                 return Some(self.release());
             }
-            return Some(self.begin_round(look));
+            // The firms' counts go on: in one round a firm may be silent, because it waits for answers.
+            self.begin_round(look);
+            return None;
         }
         self.limits.count(Limit::QueueTargetUs);
         let limiting = Limiting {
@@ -293,7 +295,7 @@ impl Control {
             judged: (look.now, look.carried),
             doubt: None,
         };
-        Some(self.step(limiting, &round, look))
+        Some(self.step(limiting, &Round { first: *start, ..round }, look))
     }
 
     fn limit(&mut self, mut limiting: Limiting, look: &Look, must_last: bool) -> Option<Step> {
