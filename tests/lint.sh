@@ -36,7 +36,7 @@ cargo fmt --all --check
 # Some packages would change the features of shared crates, which the tests would then compile again. The suite `peers`
 # lints `rialto-peers`.
 cargo clippy --workspace --exclude=rialto-{interop,loom,model,c,python,peers} --all-targets \
-    --features rialto/planted-bugs -- -D warnings
+    --features rialto/planted-bugs,rialto-sim/planted-bugs -- -D warnings
 cargo clippy -p rialto --no-default-features -- -D warnings
 cargo clippy -p rialto-interop -p rialto-loom --all-targets -- -D warnings # with the client without AF_XDP
 cargo clippy -p rialto-model -- -D warnings

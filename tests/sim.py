@@ -1,4 +1,4 @@
-"""Simulates one machine and clusters (src/sim/sim.md): with the same seeds for CI, or with new ones to search for faults."""
+"""Simulates one machine and clusters (lab/sim/sim.md): with the same seeds for CI, or with new ones to search for faults."""
 
 import argparse
 import os
@@ -24,9 +24,9 @@ def simulate(
     """Runs a range of seeds. The output is printed if one fails, and has the command that repeats it."""
     options = f"--first {first} --seeds {count} --jobs {jobs} {'--cluster' * (world == 'cluster')}"
     options += " --coverage" * coverage
-    done = subprocess.run([program("rialto"), "sim", *options.split()], stdout=subprocess.PIPE, text=True)
+    done = subprocess.run([program("rialto-sim"), *options.split()], stdout=subprocess.PIPE, text=True)
     if done.returncode:
-        print(f"rialto sim {options}: exit code {done.returncode}\n{done.stdout}")
+        print(f"rialto-sim {options}: exit code {done.returncode}\n{done.stdout}")
     return done
 
 

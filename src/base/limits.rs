@@ -19,7 +19,7 @@ macro_rules! limits {
             /// All of them.
             pub const ALL: [Limit; [$($text),*].len()] = [$(Limit::$name),*];
 
-            /// Its name in `rialto sim --coverage`.
+            /// Its name in `rialto-sim --coverage`.
             pub fn name(self) -> &'static str {
                 match self { $(Limit::$name => $text,)* }
             }

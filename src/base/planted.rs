@@ -154,7 +154,7 @@ mod chosen {
 
     thread_local! {
         static CHOSEN: Cell<Option<Bug>> = Cell::new(std::env::var("RIALTO_PLANT").ok().map(|name| {
-            named(&name).unwrap_or_else(|| panic!("RIALTO_PLANT={name}: no known bug has this name"))
+            named(&name).unwrap_or_else(|| panic!("{MARKER}: RIALTO_PLANT={name}: no known bug has this name"))
         }));
     }
 

@@ -1,8 +1,6 @@
 //! Commands of the binary: a file or a folder for each, with its arguments, its help and its work. `interrupt`,
-//! `plan`, `record`, `text` and `today` are shared by several commands.
+//! `record`, `text` and `today` are shared by several commands.
 
-#[cfg(feature = "planted-bugs")]
-mod bugs;
 mod admin;
 mod audit;
 mod backup;
@@ -27,14 +25,12 @@ mod man;
 mod minutes;
 mod order;
 mod output;
-mod plan;
 mod record;
 mod replay;
 mod restore;
 mod run;
 mod serve;
 mod shadow;
-mod sim;
 mod text;
 mod today;
 mod witness;
@@ -74,7 +70,6 @@ enum Command {
     Days(days::Arguments),
     Backup(backup::Arguments),
     Restore(restore::Arguments),
-    Sim(sim::Arguments),
     Audit(audit::Arguments),
     Shadow(shadow::Arguments),
     Void(void::Arguments),
@@ -117,7 +112,6 @@ pub fn run(arguments: Arguments) -> anyhow::Result<ExitCode> {
         Command::Days(a) => days::run(a),
         Command::Backup(a) => backup::run(a),
         Command::Restore(a) => restore::run(a),
-        Command::Sim(a) => sim::run(a),
         Command::Audit(a) => audit::run(a),
         Command::Void(a) => void::run(a),
         Command::Doctor(a) => doctor::run(a),

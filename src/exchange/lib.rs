@@ -15,7 +15,6 @@
 //! | `act/` | what operators change while the market runs |
 //! | `state/` | the whole state, its hash, views and snapshots |
 //! | `day/` | Genesis, the rules of each core version, the closing balances |
-//! | `naive/`, `oversight` | a simple second exchange and a supervisor's checks, for tests |
 //!
 //! An order goes from `exchange.rs` to `orders/order_manager.rs`. That asks `orders/risk.rs`, holds cash or shares in
 //! `money/wallet.rs`, matches in `book/matching.rs`, and gives each event to `state/output.rs`.
@@ -43,11 +42,13 @@ pub mod act;
 mod state;
 mod day;
 
-pub mod naive;
-pub mod oversight;
 pub mod fixture;
 #[cfg(test)]
-mod tests;
+#[path = "tests/case.rs"]
+#[expect(dead_code, reason = "the tests of the rules use the rest")]
+mod case;
+#[cfg(test)]
+extern crate self as rialto_exchange;
 
 pub use act::roster;
 pub use book::{arena, matching, order_book, ticks};
@@ -55,7 +56,6 @@ pub use census::Census;
 pub use day::{closing, genesis, rules};
 pub use exchange::Exchange;
 pub use money::fees;
-pub use naive::Naive;
 pub use orders::identity;
 pub use orders::{ahead, mass};
 #[doc(no_inline)]

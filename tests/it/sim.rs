@@ -1,4 +1,4 @@
-//! The simulator: a handful of seeds hold, and a seed gives the same trace twice. `rialto sim` runs
+//! The simulator: a handful of seeds hold, and a seed gives the same trace twice. `rialto-sim` runs
 //! thousands.
 
 use crate::length;
@@ -14,7 +14,7 @@ fn seeds_hold() {
         let outcome = outcome(seed, None);
         assert!(
             outcome.violations.is_empty(),
-            "seed {seed}: {:#?}\nagain: rialto sim --seed {seed}",
+            "seed {seed}: {:#?}\nagain: rialto-sim --seed {seed}",
             outcome.violations
         );
         assert!(outcome.tally.orders >= 1_000, "seed {seed}: {:?}", outcome.tally);

@@ -145,7 +145,6 @@ const COLD: &[&str] = &[
     "src/node/voice.rs",
     "src/node/timekeeper.rs",
     "src/load/fill.rs",
-    "src/sim",
     "src/replay/guard",
     "src/replay/shadow",
     "src/replay/shadow.rs",
@@ -244,7 +243,7 @@ fn modules_of_the_exchange_form_no_circle() {
         {
             Some(format!("{folder}::{module}"))
         }
-        // lib.rs re-exports `Exchange` and `Naive` from the modules of these names.
+        // lib.rs re-exports `Exchange` from the module of that name.
         [layer, top, ..] if layer == "exchange" => Some(top.to_lowercase()),
         _ => None,
     };

@@ -34,7 +34,7 @@ def find_or_build(names: list[str], profile: str) -> Path:
         if all((directory / name).exists() for name in names):
             return directory
     # Cargo chooses features by the packages, and by whether an example is built. Both are the same for all suites.
-    packages = ["--package=rialto", "--package=rialto-serve", "--package=rialto-bench", "--example=first_order"]
+    packages = [f"--package=rialto{suffix}" for suffix in ("", "-serve", "-bench", "-sim")] + ["--example=first_order"]
     targets = [f"--example={Path(name).name}" if "/" in name else f"--bin={name}" for name in names]
     began = time.monotonic()
     call("cargo", "build", f"--profile={profile}", "--locked", "--config=tests/cargo.toml", *packages, *targets)

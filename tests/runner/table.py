@@ -35,10 +35,11 @@ FETCH = "cargo tree --locked -p rialto >/dev/null"
 PLANTED = (
     "CARGO_BUILD_BUILD_DIR=${CARGO_TARGET_DIR:-target} cargo build --features planted-bugs --target-dir target/planted"
 )
-OVERSIGHT = PLANTED.replace("cargo build", "cargo test -p rialto-exchange --lib") + " finds_each_planted_bug"
+PLANTED_PROGRAMS = f"{PLANTED} -p rialto -p rialto-sim"
+OVERSIGHT = PLANTED.replace("cargo build", "cargo test -p rialto-exchange --test rules") + " finds_each_planted_bug"
 MODEL = "cargo build -p rialto-model --profile model"
 # These show within a few seeds, so the build is not optimised. Of one machine: in core, snapshot, store, gateway and feed.
-SOME_BUGS = "SkipDedupe ForgetHold NoSync AppliedTooFar FeedChangesAtRestart ReportBeforeFeed"
+SOME_BUGS = "SkipDedupe ForgetHold NoSync AppliedTooFar FeedChangesAtRestart ReportBeforeFeed ReceiptAtPoll"
 SOME_CLUSTER_BUGS = (
     "AppendBeforeCommit ConfirmBeforeStore ConfirmBeforeSync VoteAfterLoss ServeEarly EntryTwice HiddenOnFeed "
     "SameIncarnation OlderGeneration MarkWhileSilent"
@@ -93,19 +94,19 @@ GROUPS = {
         Suite("model", "the rules that rialto adds to Raft, in every order of steps; without each rule there is a counterexample",
               f'nice -n 19 {MODEL.replace("build", "run")} --quiet --', BACKGROUND, 400, programs="", build=MODEL),
         Suite("sim", "whole venues simulated under faults: 60 fixed seeds (--long: 1,000) that reach every limit, key and act, and all that have ever failed",
-              "python3 tests/sim.py machine", IDLE, 240),
+              "python3 tests/sim.py machine", IDLE, 240, programs="rialto-sim"),
         Suite("sim_cluster", "the same for clusters, with 300 seeds (--long: 3,000); the same trace for the same seed",
-              "python3 tests/sim.py cluster", IDLE, 150),
+              "python3 tests/sim.py cluster", IDLE, 150, programs="rialto-sim"),
         Suite("fresh", "2,000 new seeds of one machine and of a cluster; prints those that fail for tests/seeds.txt",
-              "nice -n 19 python3 tests/sim.py fresh", BACKGROUND, 1000, long=True, random=True),
-        Suite("sim_planted", "the simulator finds ten planted bugs of the cluster, and seven of one machine; a venue shows that of keys",
+              "nice -n 19 python3 tests/sim.py fresh", BACKGROUND, 1000, programs="rialto-sim", long=True, random=True),
+        Suite("sim_planted", "the simulator finds ten planted bugs of the cluster, and eight of one machine; a venue shows that of keys",
               f"for bugs in '--cluster --bugs {SOME_CLUSTER_BUGS}' '--bugs {SOME_BUGS}' '--bugs LinkIgnored --first 24'; do "
-              "nice -n 19 target/planted/debug/rialto sim --jobs 2 $bugs; done; "
+              "nice -n 19 target/planted/debug/rialto-sim --jobs 2 $bugs; done; "
               'RIALTO_PROGRAMS="$PWD/target/planted/debug" pytest tests/suites/test_planted.py', BACKGROUND, 100,
-              programs="", build=PLANTED),
+              programs="", build=PLANTED_PROGRAMS),
         Suite("planted", "the simulator finds each planted bug, from seed 1 on; oversight finds those of the rules",
-              f"{OVERSIGHT}; for world in --cluster ''; do nice -n 19 target/planted/release/rialto sim $world --bugs --jobs 2; done",
-              BACKGROUND, 480, programs="", long=True, build=f"{PLANTED} --release && {OVERSIGHT} --no-run"),
+              f"{OVERSIGHT}; for world in --cluster ''; do nice -n 19 target/planted/release/rialto-sim $world --bugs --jobs 2; done",
+              BACKGROUND, 480, programs="", long=True, build=f"{PLANTED_PROGRAMS} --release && {OVERSIGHT} --no-run"),
         Suite("mutate", "1 million mutants for each decoder, through a venue, repair and a cluster (--long: 10 million)",
               'nice -n 19 "$RIALTO_PROGRAMS/rialto-bench" mutate --count 1000000${RIALTO_LONG:+0}', BACKGROUND, 30,
               programs=BENCH),

@@ -7,6 +7,7 @@ from harness import REPOSITORY, program, run
 from runner.table import CI, GROUPS
 
 LAYERS = [f"rialto-{manifest.parent.name}" for manifest in REPOSITORY.glob("src/*/Cargo.toml")]
+LAB = ["rialto-oracle", "rialto-sim"]
 
 
 def cargo(line, **env):
@@ -63,8 +64,12 @@ def test_clients_and_the_order_path_do_not_depend_on_each_other():
     assert not [crate for crate in below("rialto-node") if crate.startswith("rialto-client")]
 
 
+def test_a_build_at_the_root_compiles_nothing_of_the_lab():
+    assert not {line.split()[0] for line in cargo("tree -e normal,build --prefix none").splitlines() if line} & {*LAB}
+
+
 def test_the_documentation_has_no_warnings():
-    packages = " ".join(f"-p {name}" for name in ["rialto", "rialto-client", "rialto-serve", "af_xdp", *LAYERS])
+    packages = " ".join(f"-p {name}" for name in ["rialto", "rialto-client", "rialto-serve", "af_xdp", *LAYERS, *LAB])
     cargo(f"doc --no-deps {packages}", RUSTDOCFLAGS="-D warnings")
 
 

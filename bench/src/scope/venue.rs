@@ -242,7 +242,7 @@ impl<const RULES: bool> Engine for Venue<RULES> {
 
 #[cfg(test)]
 mod tests {
-    use rialto_exchange::Naive;
+    use rialto_oracle::Naive;
 
     use super::*;
     use crate::scope::core::{first_commands, time_of};

@@ -227,7 +227,7 @@ impl Record {
 
     /// For a bust: the last match before its own that stood then, and its price. Zeros where that is not known: a range by price
     /// may have left matches between its own.
-    pub(crate) fn left_standing(&self) -> (MatchNumber, Price) {
+    pub fn left_standing(&self) -> (MatchNumber, Price) {
         match self.deed {
             Deed::Bust { number, standing, .. } => standing.of(number),
             Deed::BustRange { range, standing } if range.below.0 == 0 && range.above.0 == 0 => {

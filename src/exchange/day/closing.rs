@@ -212,8 +212,8 @@ impl Closing {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::case::Case;
     use crate::fixture;
-    use crate::tests::Case;
 
     /// One trade at 2.00; a buy order and a sell order still rest.
     fn traded() -> Case {

@@ -22,7 +22,7 @@ pub use super::rules::CORE_VERSION;
 pub use admin::{
     ACTS_MAX, Administration, Band, Room, SPARE_PAGES_MAX, SessionMarks, TRANSFERS_KEPT,
 };
-pub(crate) use calls::FAILOVER_NS;
+pub use calls::FAILOVER_NS;
 pub use calls::{Auctions, BandWidth, Breakers, Pauses};
 pub use codec::begun_by;
 pub use history::{

@@ -93,27 +93,27 @@ impl Rules {
     }
 
     /// An order never trades after its time, and expiry comes before an auction. Before, it traded until a step canceled it.
-    pub(crate) fn expires_on_time(self) -> bool {
+    pub fn expires_on_time(self) -> bool {
         self.at_least(4) && !planted::is(Bug::ExpiredOrderTrades)
     }
 
     /// A call is prolonged after an outage or a halt, and ends without an auction if members could not use it at the close.
-    pub(crate) fn usable_calls(self) -> bool {
+    pub fn usable_calls(self) -> bool {
         self.at_least(4) && !planted::is(Bug::AuctionWithoutCall)
     }
 
     /// An auction that is due does not begin in a halt, or in a phase that is not its own.
-    pub(crate) fn auctions_wait(self) -> bool {
+    pub fn auctions_wait(self) -> bool {
         self.at_least(4) && !planted::is(Bug::AuctionInHalt)
     }
 
     /// Every timed call has collars. Before, only the call after a pause had.
-    pub(crate) fn collars_every_call(self) -> bool {
+    pub fn collars_every_call(self) -> bool {
         self.at_least(4)
     }
 
     /// No match is outside the day's band. Before, orders that were older than a change of the band traded there.
-    pub(crate) fn keeps_band(self) -> bool {
+    pub fn keeps_band(self) -> bool {
         self.at_least(4) && !planted::is(Bug::MatchOutsideBand)
     }
 
@@ -125,48 +125,48 @@ impl Rules {
 
     /// A stop's collar counts from its trigger, its rest stays in the book, it joins a call, and it waits outside the band.
     /// Each firm has places for stops of its own.
-    pub(crate) fn stops_protect(self) -> bool {
+    pub fn stops_protect(self) -> bool {
         self.at_least(4)
     }
 
     /// A symbol refuses orders while its triggered stops wait to enter.
-    pub(crate) fn stops_first(self) -> bool {
+    pub fn stops_first(self) -> bool {
         self.at_least(4) && !planted::is(Bug::OrderBeforeStop)
     }
 
     /// A reduction keeps to the lot, and an account can sell what it has below one lot.
-    pub(crate) fn sells_odd_lots(self) -> bool {
+    pub fn sells_odd_lots(self) -> bool {
         self.at_least(4) && !planted::is(Bug::OddLotStays)
     }
 
     /// A sell may be marked short or exempt. Before, these side letters were refused.
-    pub(crate) fn short_sales(self) -> bool {
+    pub fn short_sales(self) -> bool {
         self.at_least(4)
     }
 
     /// An order that meets its own firm outside the moving band is prevented. Before, it paused the symbol.
-    pub(crate) fn prevents_before_pause(self) -> bool {
+    pub fn prevents_before_pause(self) -> bool {
         self.at_least(4)
     }
 
     /// An order that is reduced below `large_shares` loses the rate for large orders.
-    pub(crate) fn reduction_ends_rebate(self) -> bool {
+    pub fn reduction_ends_rebate(self) -> bool {
         self.at_least(4)
     }
 
     /// A market order for an auction has no firm's collar, and without a band a buy has a limit near the last price. An
     /// Imbalance without a price has the surplus of these orders.
-    pub(crate) fn market_orders_in_calls(self) -> bool {
+    pub fn market_orders_in_calls(self) -> bool {
         self.at_least(4)
     }
 
     /// Accepted repeats the end of an iceberg or a stop too. Before, it repeated only the peak or the stop price.
-    pub(crate) fn echoes_all(self) -> bool {
+    pub fn echoes_all(self) -> bool {
         self.at_least(4)
     }
 
     /// A replace that asks to keep the old order is refused if post-only or the price test would cancel the new one.
-    pub(crate) fn refuses_futile_replaces(self) -> bool {
+    pub fn refuses_futile_replaces(self) -> bool {
         self.at_least(4)
     }
 
@@ -176,54 +176,54 @@ impl Rules {
     }
 
     /// A bust or an operator's price also corrects a running call's collars, the breakers' level, the price test and the feed.
-    pub(crate) fn repairs_reach(self) -> bool {
+    pub fn repairs_reach(self) -> bool {
         self.at_least(5) && !planted::is(Bug::RepairKeepsCollars)
     }
 
     /// The act `Close` ends no hold, and its auctions stay inside their collars. Before, they traded at any price.
-    pub(crate) fn close_keeps_collars(self) -> bool {
+    pub fn close_keeps_collars(self) -> bool {
         self.at_least(5) && !planted::is(Bug::CloseWithoutCollars)
     }
 
     /// A range of busts is judged by its sum. Before, each match was judged and taken back by itself.
-    pub(crate) fn sums_ranges(self) -> bool {
+    pub fn sums_ranges(self) -> bool {
         self.at_least(5) && !planted::is(Bug::RangeByMatch)
     }
 
     /// The price test holds from the match that starts it. Before, it began when the incoming order was done.
-    pub(crate) fn tests_at_once(self) -> bool {
+    pub fn tests_at_once(self) -> bool {
         self.at_least(5) && !planted::is(Bug::TestAfterOrder)
     }
 
     /// A match that the firm's prevention would stop sets no price, and a firm's own order begins no pause.
-    pub(crate) fn knows_self_matches(self) -> bool {
+    pub fn knows_self_matches(self) -> bool {
         self.at_least(5) && !planted::is(Bug::SelfMatchSetsPrice)
     }
 
     /// A step counts the work of triggered stops and of the price test, symbols take turns, and fill or kill counts peaks.
     /// Before, a stop was one unit whatever it did, and the other work was done in one command.
-    pub(crate) fn steps_count_work(self) -> bool {
+    pub fn steps_count_work(self) -> bool {
         self.at_least(5) && !planted::is(Bug::StepCountsStops)
     }
 
     /// A triggered stop enters inside the day's band. Before, it kept a limit outside.
-    pub(crate) fn stops_keep_band(self) -> bool {
+    pub fn stops_keep_band(self) -> bool {
         self.at_least(5) && !planted::is(Bug::StopOutsideBand)
     }
 
     /// A level of the breakers stays used after a repair if later prices have reached it. Before, only the prices of its first
     /// moment counted, so a bust could halt the market a second time.
-    pub(crate) fn confirms_levels(self) -> bool {
+    pub fn confirms_levels(self) -> bool {
         self.at_least(6) && !planted::is(Bug::BustHaltsAgain)
     }
 
     /// An act that sets a reference price is a repair for the breakers and the price test. Before, the index kept the price of Genesis.
-    pub(crate) fn repairs_references(self) -> bool {
+    pub fn repairs_references(self) -> bool {
         self.at_least(6) && !planted::is(Bug::IndexKeepsReference)
     }
 
     /// A repair gives market orders for an auction a new limit. Before, they kept the one that came from the wrong price.
-    pub(crate) fn repairs_limits(self) -> bool {
+    pub fn repairs_limits(self) -> bool {
         self.at_least(6) && !planted::is(Bug::RepairKeepsLimits)
     }
 
@@ -233,17 +233,17 @@ impl Rules {
     }
 
     /// Two orders of one account begin no pause and no extension. Before, that held only for an immediate order.
-    pub(crate) fn own_orders_never_pause(self) -> bool {
+    pub fn own_orders_never_pause(self) -> bool {
         self.at_least(6) && !planted::is(Bug::OwnOrdersPause)
     }
 
     /// A breaker halts the market in the command that reaches its level. Before, it did so at the next Tick.
-    pub(crate) fn halts_at_once(self) -> bool {
+    pub fn halts_at_once(self) -> bool {
         self.at_least(6) && !planted::is(Bug::BreakerWaitsForTick)
     }
 
     /// Only `Uncross` ends a hold. Before, the end of the day did too.
-    pub(crate) fn holds_last(self) -> bool {
+    pub fn holds_last(self) -> bool {
         self.at_least(6) && !planted::is(Bug::HoldEndsAtNight)
     }
 
@@ -254,17 +254,17 @@ impl Rules {
     }
 
     /// A market order for an auction has a limit near the price of record on both sides. Before, a sell accepted any price.
-    pub(crate) fn protects_auction_sells(self) -> bool {
+    pub fn protects_auction_sells(self) -> bool {
         self.at_least(7)
     }
 
     /// In a day with auctions, a symbol that an act adds is held in a call. Before, it traded at once.
-    pub(crate) fn holds_new_listings(self) -> bool {
+    pub fn holds_new_listings(self) -> bool {
         self.at_least(7)
     }
 
     /// Genesis and the closing file keep the splits of the index's symbols. Before, a weight stayed as it was configured.
-    pub(crate) fn index_follows_splits(self) -> bool {
+    pub fn index_follows_splits(self) -> bool {
         self.at_least(7)
     }
 
@@ -286,14 +286,14 @@ impl Rules {
 
     /// The orders of a mass cancel trade no more from its command on. Before, each traded until a step reached it.
     #[inline(always)]
-    pub(crate) fn cancels_at_once(self) -> bool {
+    pub fn cancels_at_once(self) -> bool {
         self.at_least(7) && !planted::is(Bug::SweptOrderTrades)
     }
 
     /// False when a day that has issued so many references has no further one. From version 4 on every reference fits
     /// the 63 bits that databases have for it.
     #[inline(always)]
-    pub(crate) fn has_reference(self, issued: u32) -> bool {
+    pub fn has_reference(self, issued: u32) -> bool {
         issued < u32::MAX >> 1 || self.has_late_reference(issued)
     }
 

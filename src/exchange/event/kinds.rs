@@ -115,7 +115,7 @@ impl Conditions {
 
     /// The `until` of an iceberg or a stop, for which [`Accepted`] has no field: its low 16 bits for the `echo` of the
     /// event's head, and its 17th bit for the highest one of [`Accepted::marks`]. Any other order has its `group` there.
-    pub(crate) fn second_echo(&self, group: Option<SelfMatchGroup>, rules: Rules) -> ([u8; 2], u8) {
+    pub fn second_echo(&self, group: Option<SelfMatchGroup>, rules: Rules) -> ([u8; 2], u8) {
         let is_second = rules.echoes_all() && (self.peak.0 != 0 || self.stop.0 != 0);
         let [low, middle, high, _] = self.until.to_le_bytes();
         match group {
@@ -128,7 +128,7 @@ impl Conditions {
 
 impl Executed {
     /// The bit of `marks` for [`Executed::is_self_match`].
-    pub(crate) const SELF_MATCH: u8 = 1 << 7;
+    pub const SELF_MATCH: u8 = 1 << 7;
 
     /// The mark of its order.
     pub fn short_mark(&self) -> Option<ShortMark> {

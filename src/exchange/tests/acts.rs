@@ -1,8 +1,8 @@
 //! Acts: the cases of `acts.md`. After each one the exchange continues from its own snapshot.
 
-use super::super::act::{Outcome::*, Refusal::*, Standing, *};
 use super::*;
-use crate::day::genesis::Room;
+use rialto_exchange::act::{Outcome::*, Refusal::*, Standing, *};
+use rialto_exchange::genesis::Room;
 
 pub(super) fn name<const N: usize>(text: &str) -> Alpha<N> {
     Alpha::new(text).unwrap()

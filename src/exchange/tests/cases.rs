@@ -2,16 +2,16 @@
 //!
 //! `published.csv` names the source of each example. An empty cell there means that the source does not say.
 
-use super::super::act::{
-    Act, Deed, Limit, MatchRange, Outcome::Done, Party, Prevention, Record, ShortTest, Standing,
-    Target,
-};
 use super::acts::name;
 use super::trading::genesis;
 use super::*;
-use crate::day::closing::Closing;
-use crate::day::genesis::{Breakers, Genesis, Pauses, Reference, Timetables};
-use crate::money::fees::{Fees, Schedule};
+use rialto_exchange::act::{
+    Act, Deed, Limit, MatchRange, Outcome::Done, Party, Prevention, Record, ShortTest, Standing,
+    Target,
+};
+use rialto_exchange::closing::Closing;
+use rialto_exchange::fees::{Fees, Schedule};
+use rialto_exchange::genesis::{Breakers, Genesis, Pauses, Reference, Timetables};
 use std::collections::BTreeMap;
 
 fn price(text: &str) -> Price {

@@ -1,12 +1,12 @@
 //! Genesis, phases, halts, the end of the day.
 
-use super::super::fixture;
 use super::{Case, check, check_on};
-use crate::Exchange;
-use crate::command::Command;
-use crate::event::Event;
-use crate::orders::mass::STEP_ORDERS;
 use rialto_base::types::*;
+use rialto_exchange::Exchange;
+use rialto_exchange::command::Command;
+use rialto_exchange::event::Event;
+use rialto_exchange::fixture;
+use rialto_exchange::mass::STEP_ORDERS;
 
 #[test]
 fn genesis_says_the_opening_events_once() {

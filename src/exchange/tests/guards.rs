@@ -3,9 +3,9 @@
 use super::acts::name;
 use super::cases::run_steps;
 use super::*;
-use crate::act::{Deed, Outcome::*, Refusal};
-use crate::day::genesis::*;
-use crate::day::rules::Rules;
+use rialto_exchange::act::{Deed, Outcome::*, Refusal};
+use rialto_exchange::genesis::*;
+use rialto_exchange::rules::Rules;
 
 /// AAPL at 2.00 with the defaults, and no auctions.
 fn genesis() -> Genesis {
@@ -82,7 +82,7 @@ fn with_auctions_a_new_listing_is_held_until_its_uncross() {
     case.run("tick");
     case.restart();
     assert_eq!(case.exchange.last_price(Locate(3)), None);
-    let left = crate::closing::Closing::of(&case.exchange, Seq(case.seq));
+    let left = rialto_exchange::closing::Closing::of(&case.exchange, Seq(case.seq));
     assert_eq!(Vec::from_iter(left.register.held), [name("NEWC")], "also over night");
     let events = case.act("OP", Deed::Uncross { symbol: name("NEWC") }, Done);
     assert!(events.contains(&"Crossed H 100 @290000".into()), "{events:?}");

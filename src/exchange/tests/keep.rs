@@ -1,7 +1,7 @@
 //! Replaces that ask to keep the old order.
 
 use super::*;
-use crate::command::Verdict;
+use rialto_exchange::command::Verdict;
 
 /// Two orders of session 0 at one price. Cash is enough for one share more, and the book has one page.
 fn resting(core_version: u16) -> Case {

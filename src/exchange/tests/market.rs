@@ -3,10 +3,10 @@
 use super::acts::name;
 use super::cases::{grouping, meeting_rules, repairing, step, with_timetable};
 use super::*;
-use crate::act::{Deed, Limit, Outcome, Refusal, Target};
-use crate::command::Conditions;
-use crate::day::closing::Closing;
-use crate::day::genesis::Reference;
+use rialto_exchange::act::{Deed, Limit, Outcome, Refusal, Target};
+use rialto_exchange::closing::Closing;
+use rialto_exchange::command::Conditions;
+use rialto_exchange::genesis::Reference;
 
 /// A case, and the words of the rule book that it has done so far.
 struct Steps {

@@ -1,8 +1,8 @@
 //! What members ask for by message: self-match prevention, post-only, mass cancel, the switch of order entry.
 
-use super::super::act::{Deed, Limit, Outcome::Done, Prevention, Target};
 use super::acts::{genesis, name};
 use super::*;
+use rialto_exchange::act::{Deed, Limit, Outcome::Done, Prevention, Target};
 
 /// What `published.csv` does not have.
 /// Orders of one firm, oldest first; the trades; the open shares that stay, bids first and by price.

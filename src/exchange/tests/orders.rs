@@ -1,8 +1,8 @@
 //! Orders, matches, cancels and replaces.
 
-use super::super::fixture;
 use super::{Case, check};
 use rialto_base::types::*;
+use rialto_exchange::fixture;
 
 #[test]
 fn a_day_order_rests_trades_or_does_both() {

@@ -11,7 +11,7 @@ fn send(case: &mut Case, line: &str, origin: &Origin) -> Vec<String> {
     let Command::Message(head, body) = text::parse(line, &mut case.clients) else {
         panic!("{line}")
     };
-    let mut record = [0; crate::command::COMMAND_BYTES_MAX];
+    let mut record = [0; rialto_exchange::command::COMMAND_BYTES_MAX];
     let (kind, len) = Command::MessageFrom(head, body, origin).encode(&mut record);
     assert_eq!(Command::decode(kind, &record[..len - 1]), None, "an origin is whole");
     case.apply(&Command::decode(kind, &record[..len]).unwrap()).iter().map(text::show).collect()

@@ -2,10 +2,10 @@
 
 use super::cases::{grouping, meeting_rules, repairing, step, with_timetable};
 use super::*;
-use crate::day::closing::Closing;
-use crate::day::genesis::CORE_VERSION;
-use crate::oversight::{Breach, Oversight};
 use rialto_base::planted::Bug::{self, *};
+use rialto_exchange::closing::Closing;
+use rialto_exchange::genesis::CORE_VERSION;
+use rialto_oracle::oversight::{Breach, Oversight};
 
 /// Steps as in `docs/rules.md`; `300*` repeats one. So many orders need several steps, and a command can come between them.
 const FAULTS_OF_3: [(Breach, Bug, &str); 8] = [

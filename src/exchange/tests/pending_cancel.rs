@@ -3,8 +3,8 @@
 
 use super::acts::name;
 use super::*;
-use crate::act::{Deed, Limit, Outcome::Done, Target};
-use crate::oversight::{Breach, Oversight};
+use rialto_exchange::act::{Deed, Limit, Outcome::Done, Target};
+use rialto_oracle::oversight::{Breach, Oversight};
 
 /// More orders than the first step of a mass cancel reaches.
 const FILLER: u32 = 600;

@@ -2,10 +2,10 @@
 
 use super::acts::{genesis, name};
 use super::*;
-use crate::Census;
-use crate::day::genesis::{Reference, SessionSpec};
-use crate::oversight::{Breach, Oversight};
-use crate::places::{Fill, SharedTable};
+use rialto_exchange::Census;
+use rialto_exchange::genesis::{Reference, SessionSpec};
+use rialto_exchange::places::{Fill, SharedTable};
+use rialto_oracle::oversight::{Breach, Oversight};
 
 fn open(genesis: &Genesis, has_fair_use: bool) -> Case {
     Case { is_unchecked: true, ..Case::open(&Genesis { has_fair_use, ..genesis.clone() }) }

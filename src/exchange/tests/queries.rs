@@ -2,7 +2,7 @@
 
 use super::cases::meeting_rules;
 use super::*;
-use crate::book::ticks::TickRange;
+use rialto_exchange::ticks::TickRange;
 
 /// The one event of a query, without its numbers. It is a report to the sender, and not on the feed.
 #[track_caller]

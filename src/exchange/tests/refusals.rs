@@ -1,8 +1,8 @@
 //! Every reason, and the order in which the checks stand.
 
-use super::super::fixture;
 use super::{Case, check, check_on};
 use rialto_base::types::{RejectCode, RejectReason as R};
+use rialto_exchange::fixture;
 
 /// An order that has every fault behind check `n`: the reason of check `n` must win.
 #[test]

@@ -1,9 +1,9 @@
 //! Sequences, verdicts, logins, cancel on disconnect.
 
-use super::super::fixture;
 use super::{Case, EventBody, Genesis, check, check_on, text};
-use crate::orders::mass::STEP_ORDERS;
 use rialto_base::types::*;
+use rialto_exchange::fixture;
+use rialto_exchange::mass::STEP_ORDERS;
 
 #[test]
 fn gaps_duplicates_and_jumps() {

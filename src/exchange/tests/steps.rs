@@ -1,10 +1,10 @@
 //! Work that is too much for one command: triggered stops, forbidden short sales, ranges of busts. Each command goes on from a snapshot.
 
-use super::super::act::{Deed, Outcome::*, Prevention, Refusal};
 use super::acts::name;
 use super::cases::{range_of, repairing, step};
 use super::*;
-use crate::day::genesis::AccountSpec;
+use rialto_exchange::act::{Deed, Outcome::*, Prevention, Refusal};
+use rialto_exchange::genesis::AccountSpec;
 
 /// A case, and the events of its steps so far.
 struct Run {

@@ -7,10 +7,10 @@
 //!
 //! Events: `s` session, `r` report, `f` feed, `a` applied, then the body.
 
-use super::super::act::Prevention;
-use super::super::command::*;
-use super::super::event::*;
 use rialto_base::types::*;
+use rialto_exchange::act::Prevention;
+use rialto_exchange::command::*;
+use rialto_exchange::event::*;
 
 struct Words<'a>(Vec<&'a str>);
 
@@ -44,7 +44,7 @@ impl Words<'_> {
 }
 
 /// A command from its text; `clients` counts client sequences and generations.
-pub(super) fn parse(line: &str, clients: &mut [(u64, u32)]) -> Command<'static> {
+pub fn parse(line: &str, clients: &mut [(u64, u32)]) -> Command<'static> {
     let words = Words(line.split_whitespace().collect());
     let session = |index| SessionSlot(words.number(index) as u16);
     let client = |index| clients.get(session(index).0 as usize).copied().unwrap_or((1, 1));
@@ -201,7 +201,7 @@ fn order(order_ref: OrderRef) -> String {
 }
 
 /// An event as text.
-pub(super) fn show(event: &Event) -> String {
+pub fn show(event: &Event) -> String {
     let head = &event.head;
     let mut out = String::new();
     if head.session != NO_SESSION {
@@ -219,7 +219,7 @@ pub(super) fn show(event: &Event) -> String {
     out + &show_body(&event.body)
 }
 
-pub(super) fn show_body(body: &EventBody) -> String {
+pub fn show_body(body: &EventBody) -> String {
     match body {
         EventBody::System(b) => format!("System {}", b.code as char),
         EventBody::Directory(b) => format!("Directory {} {} lot {}", b.locate.0, b.symbol, b.lot),

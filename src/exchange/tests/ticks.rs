@@ -1,9 +1,9 @@
 //! Ticks by price range.
 
-use super::super::fixture;
 use super::check;
-use crate::book::ticks::TickRange;
 use rialto_base::types::*;
+use rialto_exchange::fixture;
+use rialto_exchange::ticks::TickRange;
 
 /// AAPL: tick 0.01 below 2.00, 0.05 from there on.
 #[test]

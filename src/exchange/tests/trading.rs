@@ -1,11 +1,11 @@
 //! The rules of `trading.md` where they meet each other, and the faults that other engines had there.
 
-use super::super::act::{Deed, Outcome::*, Party, Refusal, Standing, Target};
-use super::super::event::Barred;
 use super::acts::name;
 use super::*;
-use crate::day::genesis::*;
-use crate::money::fees::{Fees, Schedule};
+use rialto_exchange::act::{Deed, Outcome::*, Party, Refusal, Standing, Target};
+use rialto_exchange::event::Barred;
+use rialto_exchange::fees::{Fees, Schedule};
+use rialto_exchange::genesis::*;
 
 const SECOND: u64 = 1_000_000_000;
 

@@ -1,10 +1,10 @@
 //! Core versions: a day keeps the rules and the records under which it began.
 
 use super::*;
-use crate::Exchange;
-use crate::day::rules::{CORE_VERSION, Rules};
-use crate::event::{EVENT_BYTES_MAX, EventHead};
-use crate::state::snapshot;
+use rialto_exchange::Exchange;
+use rialto_exchange::event::{EVENT_BYTES_MAX, EventHead};
+use rialto_exchange::rules::{CORE_VERSION, Rules};
+use rialto_exchange::snapshot;
 
 fn genesis(core_version: u16) -> Genesis {
     Genesis { core_version, ..fixture::genesis() }

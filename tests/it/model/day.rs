@@ -1,11 +1,11 @@
 //! Draws the Genesis of a day: few symbols, accounts and sessions, so that everything collides.
 
-use rialto::exchange::Naive;
 use rialto::exchange::act::{Act, Deed, Record, ShortTest};
 use rialto::exchange::command::Command;
 use rialto::exchange::genesis::*;
 use rialto::exchange::ticks::TickRange;
 use rialto::types::*;
+use rialto_oracle::Naive;
 use rialto_sim::{Dice, deeds};
 
 use super::source::Source;

@@ -4,14 +4,15 @@ use std::collections::BTreeMap;
 use std::fmt::{self, Debug, Write};
 
 use rialto::broker::{RejectWords, reject_text};
+use rialto::exchange::Exchange;
 use rialto::exchange::act::{Act, Deed, MatchRange, Party, Standing};
 use rialto::exchange::closing::Closing;
 use rialto::exchange::command::{COMMAND_BYTES_MAX, Command, MessageBody, Phase};
 use rialto::exchange::event::{Barred, CanceledBy, Event, EventBody, Executed};
 use rialto::exchange::genesis::{Genesis, Register, Timetables};
-use rialto::exchange::{Exchange, Naive};
 use rialto::types::*;
-use rialto_sim::oversight::Oversight;
+use rialto_oracle::Naive;
+use rialto_oracle::oversight::Oversight;
 
 use super::source::{Source, Xorshift};
 

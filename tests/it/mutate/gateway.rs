@@ -24,11 +24,11 @@ use rialto_base::wire::session::{
     Block, FLAG_CANCEL_ON_DISCONNECT, FLAG_PACKET_MAC, PACKET_TAG_BYTES, challenge_nonce,
     packet_keys, seal_packet,
 };
-use rialto_exchange::Naive;
 use rialto_exchange::command::{Command, Mode, Phase, SymbolState, kind};
 use rialto_exchange::event::{Event, EventBody};
 use rialto_exchange::genesis::{AccountSpec, Capacities, Genesis, Limits};
 use rialto_net::{MemoryPort, Port};
+use rialto_oracle::Naive;
 use rialto_path::gateway::{ASK_SLOTS, Rate};
 use rialto_path::timer::Schedule;
 use rialto_store::{DayView, LogIndex};

@@ -68,7 +68,7 @@ impl Listing {
     }
 
     /// The prices of its book that lie `width` around `middle`.
-    pub(crate) fn around(&self, middle: Price, width: BandWidth) -> (Price, Price) {
+    pub fn around(&self, middle: Price, width: BandWidth) -> (Price, Price) {
         width.around(&self.ladder, self.book, middle)
     }
 

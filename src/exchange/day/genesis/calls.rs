@@ -19,7 +19,7 @@ layout! {
 nested!(Auctions);
 
 /// An outage up to this long is taken for a failover, and prolongs no call, ns.
-pub(crate) const FAILOVER_NS: u64 = 2_000_000_000;
+pub const FAILOVER_NS: u64 = 2_000_000_000;
 
 /// Length of the call after a pause unless `reopening_seconds` says another, s: as under the US limit up-limit down plan.
 const PAUSE_SECONDS: u32 = 300;

@@ -1,9 +1,9 @@
 //! Damage: whatever is done to the bytes of a snapshot, it is an error and never another exchange.
 
 use super::*;
+use crate::case::Case;
 use crate::day::genesis::StoredGenesis;
 use crate::fixture;
-use crate::tests::Case;
 
 /// Orders of three sessions, some traded, slots freed out of order.
 fn exchange() -> Exchange {

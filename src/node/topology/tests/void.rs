@@ -2,9 +2,9 @@
 
 use super::*;
 use rialto_base::testing::MustReplace;
-use rialto_exchange::Naive;
 use rialto_exchange::command::Command;
 use rialto_exchange::fixture;
+use rialto_oracle::Naive;
 use rialto_replay::guard::{Guard, Operator, Place, Void, command_checksum, crash};
 use rialto_replay::replay::{Until, replay, voids};
 use rialto_replay::shadow::Shadow;

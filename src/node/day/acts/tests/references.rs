@@ -2,7 +2,7 @@
 
 use super::super::super::genesis::untested;
 use super::*;
-use rialto_exchange::oversight::{Breach, Oversight};
+use rialto_oracle::oversight::{Breach, Oversight};
 
 const PRICE_TEST: &str = "[venue]\nshort_test_percent = 10\n";
 
