@@ -150,10 +150,12 @@ struct Site<'a> {
 impl Site<'_> {
     fn measure(&self, shape: Shape) -> Result<Curve> {
         let (ns, wait_max_ms) = (self.args.seconds * 1_000 * MS, self.args.wait_max_ms);
+        // Here the feed is the limit, so the venue keeps its whole CPU.
         let slow = Shape { line_bytes_per_second: Some(SLOW_LINE), ..shape };
         let slow_feed =
-            self.with_venue(slow, |_, firms| firms.offer(iceberg_offer(wait_max_ms), 0, ns))?;
-        self.with_venue(shape, |nodes, firms| {
+            self.with_venue(slow, 1, |_, firms| firms.offer(iceberg_offer(wait_max_ms), 0, ns))?;
+        let slowdown = self.args.slowdown(shape.voters);
+        self.with_venue(shape, slowdown, |nodes, firms| {
             let capacity = capacity(|rate| {
                 firms.await_calm()?;
                 Ok(1.0 - firms.typically_refused(Offer::equal(rate), ns / 2)? >= CARRIED)
@@ -175,7 +177,6 @@ impl Site<'_> {
             firms.ignore_allowances(FIRMS)?;
             let ignoring = firms.offer(Offer::equal(2.0 * capacity), warm_up_ns, ns)?;
             let (voters, path) = (shape.voters, nodes.path().to_string());
-            let slowdown = self.args.slowdown(voters);
             Ok(Curve {
                 voters,
                 path,
@@ -195,6 +196,7 @@ impl Site<'_> {
     fn with_venue<T: Send>(
         &self,
         shape: Shape,
+        slowdown: u64,
         job: impl FnOnce(&Nodes, &mut Firms) -> Result<T> + Send,
     ) -> Result<T> {
         let Site { args, place, program } = self;
@@ -211,9 +213,7 @@ impl Site<'_> {
                 nodes.await_open()?;
                 let gateways = nodes.addresses().gateways;
                 let mut firms = Firms::log_in(ip_of(shape.client()), &gateways, args.packed)?;
-                brake::during(args.server_cpu, args.slowdown(shape.voters), || {
-                    job(&nodes, &mut firms)
-                })
+                brake::during(args.server_cpu, slowdown, || job(&nodes, &mut firms))
             };
             let done = measure().inspect_err(|_| eprint!("{}", nodes.log_tail()))?;
             nodes.stop()?;
