@@ -7,11 +7,12 @@
 
 use super::front::{Front, FrontOptions, FrontPorts, PlacedFront};
 use super::loan::{self, Borrower};
+use super::options::front_options;
 use super::{Joining, Switch};
 use crate::StartError;
 use crate::cluster::{DayLinks, Peer, Shared};
 use crate::day::recover::Resumed;
-use crate::day::start::{Node, NodeLinks, StartTimes, TERM};
+use crate::day::start::{Node, NodeLinks, StartTimes};
 use crate::day::supervision::Supervised;
 use crate::day::{Ending, Supervisor, keys};
 use crate::day::{OpenDay, changes, ignored, open_day};
@@ -23,22 +24,22 @@ use rialto_base::limits::{Limit, Limits};
 use rialto_base::types::*;
 use rialto_control::admin;
 use rialto_control::config::{AgentName, Config, DayTimes};
-use rialto_exchange::act::Record;
-use rialto_exchange::command::{Phase, kind};
-use rialto_exchange::genesis::{AccountSpec, Genesis, SessionSpec};
+use rialto_exchange::command::kind;
+use rialto_exchange::genesis::{Genesis, Link, SealFormat};
 use rialto_host::needs::spins_with_priority;
 use rialto_net::AnyPort;
 use rialto_path::board::{EngineStatus, SessionBoard};
-use rialto_path::gateway::{self, Entropy, Network, Rate};
-use rialto_path::publisher::{PublisherConfig, Released, Stage};
-use rialto_path::retransmitter::{self, RetransmitterConfig, Subscribers};
+use rialto_path::engine::Engine;
+use rialto_path::gateway::{self, Entropy};
+use rialto_path::publisher::{Released, Stage};
+use rialto_path::retransmitter::{self, Subscribers};
 use rialto_path::sequencer::inbound::Commands;
 use rialto_path::timer;
 use rialto_replay::chain::Sealer;
-use rialto_replay::guard::Crash;
+use rialto_replay::guard::{Crash, Voids};
 use rialto_replay::snapshotter::Snapshotter;
 use rialto_store::original::Marker;
-use rialto_store::{Cut, Day, LogIndex, Medium, Preparer, Storage};
+use rialto_store::{Archiver, Cut, Day, LogIndex, Medium, Preparer, Storage};
 use std::os::fd::RawFd;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -259,77 +260,134 @@ impl LatePorts<'_> {
     }
 }
 
+/// A day whose logs are open, and whose Genesis is written or checked.
+struct Begun<C> {
+    opened: OpenDay,
+    /// Its clock is the venue's.
+    times: StartTimes<C>,
+    keeper: Timekeeper,
+    /// See [`Facts`] for these.
+    clock_ahead_ns: u64,
+    configuration_differs: bool,
+    changes: Vec<String>,
+    ignored: Vec<String>,
+    /// Of its Genesis, for the sealer.
+    sealing: (Option<Link>, SealFormat),
+}
+
+/// `trusted`: the clock that the start was given.
+fn begin_day<C: Clock + Clone + Send + 'static>(
+    config: &Config,
+    trusted: &C,
+    (storage, hot): (Arc<dyn Storage>, &Path),
+    ports: &mut LatePorts,
+    entropy: &mut Entropy,
+    joined: &mut Option<Joining>,
+) -> Result<Begun<C>, StartError> {
+    if joined.is_none() && Joining::applies(config, &*storage)? {
+        return Err(StartError::NotJoined);
+    }
+    let mut times = StartTimes::new(trusted.clone());
+    let mut opened =
+        open_day(config, storage, hot, trusted.clone(), joined.is_some(), &mut || {
+            ports.open(joined, &mut times)
+        })?;
+    times.note("logs");
+    // An earlier process may have had a clock that was ahead: the venue's time goes on from there.
+    let last_time = opened.recovered.commands.last_time;
+    let clock_ahead_ns = last_time.since(trusted.now());
+    times.go_ahead(clock_ahead_ns);
+    let keeper = match joined {
+        Some(joined) => joined.keeper.clone(),
+        None => {
+            let files = (opened.storage.clone(), config.data.as_path());
+            Timekeeper::open(trusted.clone(), files, last_time, false)
+        }
+    };
+    let seed = keys::draw(entropy)?;
+    let (stored, configuration_differs) = opened.begin(config, times.clock.now(), seed)?;
+    let genesis = stored.genesis();
+    let of_day = crate::day::genesis::as_of_day(config, genesis);
+    let changes = configuration_differs.then(|| changes::of_day(genesis, &of_day));
+    let ignored = ignored::of_day(&of_day, genesis);
+    opened.plan.keep_date(config, genesis, trusted.now());
+    let sealing = (genesis.link, genesis.seal_format);
+    drop((of_day, stored)); // of a large venue, hundreds of MB
+    // The node's start makes the day depend on its memory. A day that does not yet must survive a card that does not
+    // open, and the reboot that repairs it.
+    if opened.found == 0 || opened.recovered.day.was_sealed() {
+        ports.open(joined, &mut times)?;
+    }
+    let changes = changes.unwrap_or_default();
+    Ok(Begun {
+        opened,
+        times,
+        keeper,
+        clock_ahead_ns,
+        configuration_differs,
+        changes,
+        ignored,
+        sealing,
+    })
+}
+
+/// By how many minutes the day's end has passed, if that is too long to end it now.
+fn passed_minutes(config: &Config, opened: &OpenDay, now: Nanos) -> Option<u64> {
+    let OpenDay { recovered, plan, .. } = opened;
+    let wait_ns = config.trading.rules.auctions.map_or(0, timer::end_wait_ns);
+    let latest_end = plan.ends(config, recovered.begun).map(|end| end.plus(wait_ns));
+    plan.passed_minutes(latest_end, recovered.begun, recovered.commands.last_time.min(now))
+}
+
+/// The slots of the ring from ingress to the sequencer. On one thread ingress needs none: it owns the sequencer.
+fn gateway_ring_slots(config: &Config, limits: &Limits) -> Option<usize> {
+    let both = [AgentName::Ingress, AgentName::Sequencer];
+    let shares_thread =
+        config.threads.iter().any(|t| both.iter().all(|name| t.agents.contains(name)));
+    (!shares_thread).then_some(limits.get(Limit::GatewayRingSlots))
+}
+
 /// As [`assemble_behind`]. The ports are opened after the day's logs were checked. After a crash that is also after the
 /// replay, during which nobody would read the card's queue. For a new day it is after its Genesis was checked and before
 /// its first file is made, so a start that fails there leaves no day behind. `joined`: the node of a cluster, which has
 /// this day.
 pub(super) fn assemble_late<C: Clock + Clone + Send + 'static>(
     config: &Config,
-    clock: C,
+    trusted: C,
     (storage, hot): (Arc<dyn Storage>, &Path),
     mut ports: LatePorts,
     mut entropy: Entropy,
     switch: &Switch,
     mut joined: Option<Joining>,
 ) -> Result<Assembly, StartError> {
-    if joined.is_none() && Joining::applies(config, &*storage)? {
-        return Err(StartError::NotJoined);
-    }
     let limits = storage.limits().clone();
-    let mut times = StartTimes::new(clock.clone());
-    let mut opened = open_day(config, storage, hot, clock.clone(), joined.is_some(), &mut || {
-        ports.open(&mut joined, &mut times)
-    })?;
-    times.note("logs");
-    // An earlier process may have had a clock that was ahead: the venue's time goes on from there.
-    let clock_ahead_ns = opened.recovered.commands.last_time.since(clock.now());
-    times.go_ahead(clock_ahead_ns);
-    let keeper = joined.as_ref().map_or_else(
-        || {
-            let files = (opened.storage.clone(), config.data.as_path());
-            Timekeeper::open(clock.clone(), files, opened.recovered.commands.last_time, false)
-        },
-        |joined| joined.keeper.clone(),
-    );
-    let (trusted, clock) = (clock, times.clock.clone());
-    let seed = keys::draw(&mut entropy)?;
-    let (stored, configuration_differs) = opened.begin(config, clock.now(), seed)?;
-    let (changes, ignored) = {
-        let config = crate::day::genesis::as_of_day(config, stored.genesis());
-        let changes = configuration_differs.then(|| changes::of_day(stored.genesis(), &config));
-        (changes.unwrap_or_default(), ignored::of_day(&config, stored.genesis()))
-    };
-    opened.plan.keep_date(config, stored.genesis(), trusted.now());
-    let sealing = (stored.genesis().link, stored.genesis().seal_format);
-    drop(stored); // of a large venue, hundreds of MB
+    let day = begin_day(config, &trusted, (storage, hot), &mut ports, &mut entropy, &mut joined)?;
+    let Begun {
+        opened,
+        mut times,
+        keeper,
+        clock_ahead_ns,
+        configuration_differs,
+        changes,
+        ignored,
+        sealing,
+    } = day;
+    let clock = times.clock.clone();
+    // A follower's log may end between the commands with which a late leader ended the day.
+    let may_lead = joined.as_ref().is_none_or(|joined| joined.member.led_last());
+    let passed_minutes = passed_minutes(config, &opened, trusted.now()).filter(|_| may_lead);
     let OpenDay { recovered, found, cut, plan, storage } = opened;
-    // The node's start makes the day depend on its memory. A day that does not yet must survive a card that does not
-    // open, and the reboot that repairs it.
-    if found == 0 || recovered.day.was_sealed() {
-        ports.open(&mut joined, &mut times)?;
-    }
     let (behind, snapshot) = (found - recovered.applied().0, recovered.covered);
     if behind > RECOVERY_TOLD {
         tracing::info!("recovery: replaying {behind} of {found} commands of the day");
     }
     let (begun, ends) = (recovered.begun, plan.ends(config, recovered.begun));
-    let last = recovered.commands.last_time.min(trusted.now());
-    // A follower's log may end between the commands with which a late leader ended the day.
-    let may_lead = joined.as_ref().is_none_or(|joined| joined.member.led_last());
-    let latest_end =
-        ends.map(|end| end.plus(config.trading.rules.auctions.map_or(0, timer::end_wait_ns)));
-    let passed_minutes = plan.passed_minutes(latest_end, begun, last).filter(|_| may_lead);
     let voids = recovered.guard.voids().clone();
     let halted = recovered.halted_before();
 
-    // On one thread ingress needs no ring to the sequencer: it owns it.
-    let both = [AgentName::Ingress, AgentName::Sequencer];
-    let shares_thread =
-        config.threads.iter().any(|t| both.iter().all(|name| t.agents.contains(name)));
-    let gateway_slots = (!shares_thread).then_some(limits.get(Limit::GatewayRingSlots));
     // The start commits events too, and the services must not tell those before the publisher does.
     recovered.day.control().begin_publishing();
-    let (node, links) = Node::start(recovered, gateway_slots, &mut times)?;
+    let (node, links) = Node::start(recovered, gateway_ring_slots(config, &limits), &mut times)?;
     let Node { day, genesis, mut inbound, engine, mut archiver, preparer, status } = node;
     if spins_with_priority(config) {
         archiver.keep_copies();
@@ -373,60 +431,25 @@ pub(super) fn assemble_late<C: Clock + Clone + Send + 'static>(
     let snapshotter = snapshotter.transpose()?;
     let admin = super::admin::Parts::of(config, &mut inbound, &links)?;
     let wiring = Wiring { options, ports, line_b, switch };
-    let (front, cluster) = match joined {
+    let (mut front, cluster) = match joined {
         None => (wiring.place(inbound, links, &mut times)?, None),
-        Some(Joining { mut member, mut peer, .. }) => {
-            member.attach(inbound, day_links(&links, switch, voids.commands().len()));
+        Some(mut joining) => {
+            joining.member.attach(inbound, day_links(&links, switch, voids.commands().len()));
             if genesis.core_version > 5 {
-                member.be_quiet_outside(wiring.options.schedule.clone());
+                joining.member.be_quiet_outside(wiring.options.schedule.clone());
             }
-            let (shared, raft_fd, place) =
-                (member.shared().clone(), member.poll_fd(), member.place());
-            let counters = [member.counters(), peer.counters()];
-            let mut front = wiring.place(member, links, &mut times)?;
-            front.counters.extend(counters);
-            let (commands, own) = (day.log(LogIndex::Command).clone(), clock.clone());
-            peer.attach(
-                commands,
-                voids,
-                status.clone(),
-                (place, front.released.clone()),
-                (Box::new(move || own.now()), clock_ahead_ns),
-                front.counters[0].clone(),
-            );
-            (front, Some(ClusterParts { peer, shared, raft_fd }))
+            let (front, cluster) =
+                wiring.place_in_cluster(joining, links, &day, voids, &mut times, clock_ahead_ns)?;
+            (front, Some(cluster))
         }
     };
-    let PlacedFront {
-        mut agents,
-        mut counters,
-        board,
-        released,
-        inside,
-        queue_wait,
-        refusals,
-        repairs,
-        subscribers,
-        feed_status,
-    } = front;
-    let admin = admin.map(|parts| parts.service(config, (&day, &engine), &board, switch, key));
-    counters.extend(admin.iter().map(|admin| admin.counters() as Arc<dyn CounterSet>));
-    let agent = |name, agent: Box<dyn Agent + Send>| PlacedAgent { name, agent, poll_fd: None };
-    let (engine, snapshotter): (Box<dyn Agent + Send>, _) = match snapshotter.zip(cluster.as_ref())
-    {
-        None => (Box::new(engine), None),
-        Some((snapshotter, cluster)) => {
-            counters.push(snapshotter.counters());
-            let (lender, borrower) =
-                loan::lend(engine, snapshotter, (switch, cluster.shared.clone()));
-            (Box::new(lender), Some(borrower))
-        }
-    };
-    agents.push(agent(AgentName::Engine, engine));
-    agents.push(agent(AgentName::Archiver, Box::new(archiver)));
-    agents.sort_by_key(|placed| AgentName::ALL.iter().position(|name| *name == placed.name));
+    let admin =
+        admin.map(|parts| parts.service(config, (&day, &engine), &front.board, switch, key));
+    front.counters.extend(admin.iter().map(|admin| admin.counters() as Arc<dyn CounterSet>));
+    let snapshotter =
+        place_node(&mut front, engine, archiver, snapshotter.zip(cluster.as_ref()), switch);
     // Behind those of ingress: in flow order, too.
-    counters.splice(1..1, node_counters);
+    front.counters.splice(1..1, node_counters);
 
     let facts = Facts {
         day: day.dir().to_path_buf(),
@@ -448,7 +471,7 @@ pub(super) fn assemble_late<C: Clock + Clone + Send + 'static>(
         ends,
         ended_late,
     };
-    let ending = Ending::new(status.clone(), board.clone(), released.clone());
+    let ending = Ending::new(status.clone(), front.board.clone(), front.released.clone());
     let shared = cluster.as_ref().map(|cluster| cluster.shared.clone());
     // A node's promises are in its Raft file. Those of one machine are in its day.
     let marked = if shared.is_some() { &config.data } else { day.dir() };
@@ -457,7 +480,7 @@ pub(super) fn assemble_late<C: Clock + Clone + Send + 'static>(
         config,
         Supervised {
             keeper,
-            board: board.clone(),
+            board: front.board.clone(),
             ending: ending.clone(),
             cluster: shared,
             ready: facts.ready,
@@ -467,7 +490,7 @@ pub(super) fn assemble_late<C: Clock + Clone + Send + 'static>(
     supervisor.follow_clock(&clock);
     Ok(Assembly {
         supervisor,
-        agents,
+        agents: front.agents,
         preparer,
         sealer,
         marker,
@@ -475,20 +498,44 @@ pub(super) fn assemble_late<C: Clock + Clone + Send + 'static>(
         day,
         genesis,
         facts,
-        board,
+        board: front.board,
         status,
-        inside,
-        queue_wait,
-        counters,
-        released,
+        inside: front.inside,
+        queue_wait: front.queue_wait,
+        counters: front.counters,
+        released: front.released,
         ending,
-        refusals,
-        repairs,
-        subscribers,
-        feed_status,
+        refusals: front.refusals,
+        repairs: front.repairs,
+        subscribers: front.subscribers,
+        feed_status: front.feed_status,
         cluster,
         admin,
     })
+}
+
+/// Puts the engine and the archiver among the front's agents, in flow order. Returns the side of a snapshotter that borrows the engine.
+fn place_node(
+    front: &mut PlacedFront,
+    engine: Engine,
+    archiver: Archiver,
+    snapshotter: Option<(Snapshotter, &ClusterParts)>,
+    switch: &Switch,
+) -> Option<Borrower> {
+    let (engine, borrower): (Box<dyn Agent + Send>, _) = match snapshotter {
+        None => (Box::new(engine), None),
+        Some((snapshotter, cluster)) => {
+            front.counters.push(snapshotter.counters());
+            let (lender, borrower) =
+                loan::lend(engine, snapshotter, (switch, cluster.shared.clone()));
+            (Box::new(lender), Some(borrower))
+        }
+    };
+    let agent = |name, agent| PlacedAgent { name, agent, poll_fd: None };
+    front.agents.push(agent(AgentName::Engine, engine));
+    front.agents.push(agent(AgentName::Archiver, Box::new(archiver)));
+    front.agents.sort_by_key(|placed| AgentName::ALL.iter().position(|name| *name == placed.name));
+    borrower
 }
 
 /// What a front is made of, apart from its node.
@@ -514,6 +561,32 @@ impl Wiring<'_> {
         let (name, agent) = (AgentName::Sequencer, Box::new(sequencer));
         front.agents.push(PlacedAgent { name, agent, poll_fd: None });
         Ok(front)
+    }
+
+    /// The front of a cluster's node, whose member is its sequencer. The peer gets what it tells the other nodes.
+    fn place_in_cluster<C: Clock + Clone + Send + 'static>(
+        self,
+        Joining { member, mut peer, .. }: Joining,
+        links: NodeLinks,
+        day: &Day,
+        voids: Voids,
+        times: &mut StartTimes<C>,
+        clock_ahead_ns: u64,
+    ) -> Result<(PlacedFront, ClusterParts), StartError> {
+        let (shared, raft_fd, place) = (member.shared().clone(), member.poll_fd(), member.place());
+        let (status, clock) = (links.status.clone(), times.clock.clone());
+        let counters = [member.counters(), peer.counters()];
+        let mut front = self.place(member, links, times)?;
+        front.counters.extend(counters);
+        peer.attach(
+            day.log(LogIndex::Command).clone(),
+            voids,
+            status,
+            (place, front.released.clone()),
+            (Box::new(move || clock.now()), clock_ahead_ns),
+            front.counters[0].clone(),
+        );
+        Ok((front, ClusterParts { peer, shared, raft_fd }))
     }
 
     fn open<C: Clock + Clone + Send + 'static>(
@@ -555,162 +628,4 @@ fn front_ports(ports: Ports) -> Result<FrontPorts<AnyPort>, StartError> {
     let (egress, resender) = (clone()?, clone()?);
     let Ports { gateway: ingress, feed, repair } = ports;
     Ok(FrontPorts { ingress, egress, resender, feed, repair })
-}
-
-fn front_options(
-    config: &Config,
-    genesis: &Genesis,
-    acts: &[Record],
-    key: [u8; 32],
-    times: DayTimes,
-    begun: Nanos,
-    limits: &Limits,
-) -> FrontOptions {
-    let mut repair = RetransmitterConfig::new(genesis.feed_session(), genesis.midnight);
-    repair.per_client = retransmitter::Rate::of_host(config.feed.repair_bytes_per_second);
-    repair.all = retransmitter::Rate::of_all(config.link.repair_total_bytes_per_second);
-    repair.allowed = Subscribers::new(config.subscribers([]));
-    repair.packet_bytes = config.link.packet_bytes;
-    repair.limits = limits.clone();
-    let mut gateway = gateway_config(config, genesis, acts, key);
-    gateway.limits = limits.clone();
-    FrontOptions {
-        gateway,
-        feed: PublisherConfig {
-            group_a: config.feed.a,
-            group_b: config.feed.b,
-            session: genesis.feed_session(),
-            midnight: genesis.midnight,
-            limits: limits.clone(),
-        },
-        line_bytes_per_second: config.link.line_bytes_per_second,
-        repair,
-        // The day's Genesis decides: an exchange without auctions ignores the phases of calls.
-        schedule: match genesis.trading.auctions {
-            Some(auctions) => timer::Schedule::Calls(config.phases(&times, begun), auctions),
-            None => schedule(times.market),
-        },
-        ends: times.ends,
-    }
-}
-
-/// `acts`: those that stand in `genesis`, and those of the day so far.
-fn gateway_config(
-    config: &Config,
-    genesis: &Genesis,
-    acts: &[Record],
-    key: [u8; 32],
-) -> gateway::GatewayConfig {
-    let mut out = gateway::GatewayConfig::new(config.gateway.public, key, genesis.midnight);
-    out.services_key = config.services_key;
-    let own = [config.gateway.listen, config.gateway.public].map(|address| *address.ip());
-    out.own_host = own.into_iter().find(|ip| config.cluster.is_some() && !ip.is_unspecified());
-    out.epoch = TERM;
-    out.packet_bytes = config.link.packet_bytes as u16;
-    out.added_need_mac = config.required_macs.by_default;
-    out.tokens_in_log = genesis.core_version == 1;
-    out.long_ids = genesis.rules().is_ok_and(|rules| rules.long_ids());
-    out.acts = genesis.rules().is_ok_and(|rules| rules.acts());
-    out.conditions = genesis.trading.any();
-    out.groups = genesis.rules().is_ok_and(|rules| rules.has_groups());
-    out.queries = genesis.rules().is_ok_and(|rules| rules.answers_queries());
-    out.wait_max_ns = config.wait_max_ms.map(|ms| ms * 1_000_000);
-    if !genesis.rules().is_ok_and(|rules| rules.refuses_late_orders())
-        && out.wait_max_ns.take().is_some()
-    {
-        tracing::warn!(
-            "gateway.wait_max_ms applies from the next day on: an earlier release has begun this one"
-        );
-    }
-    out.weights.clone_from(&config.weights);
-    out.reports_kept = config.reports_kept.unwrap_or(out.reports_kept);
-    out.accounts = genesis.accounts.iter().map(|a| a.name).collect();
-    let revoked = keys::revoked_sessions(config, acts);
-    for (i, spec) in genesis.sessions.iter().enumerate() {
-        let name = genesis.downstream_name(SessionSlot(i as u16)).unwrap_or_default();
-        // Sessions are the day's (Genesis); keys and rates are the configuration's. A user that the
-        // configuration no longer has is closed, and so is one that it gives to another firm. What
-        // acts have set comes before all this: egress has it from the roster.
-        let found = config.sessions.iter().find(|s| s.spec.user == spec.user);
-        let known = found.filter(|s| is_same_firm(config, &s.spec, genesis, spec));
-        if found.is_some() && known.is_none() {
-            tracing::warn!(
-                "user {} has another firm in the configuration than today: it cannot log in before \
-                 the next day",
-                spec.user.text()
-            );
-        }
-        out.sessions.push(gateway::SessionConfig {
-            user: spec.user,
-            name,
-            key: match revoked.contains(&spec.user) {
-                // No act has this number, so nobody was told this key.
-                true => gateway::derived_key(&key, &spec.user, 0),
-                false => known.map_or([0; 32], |s| s.key),
-            },
-            allow: known
-                .map(|s| s.allow.iter().map(|&(address, prefix)| Network { address, prefix }))
-                .into_iter()
-                .flatten()
-                .collect(),
-            rate: known.map_or(Rate::default(), |s| Rate { per_second: s.rate, burst: s.burst }),
-            open: known.is_some(),
-            needs_mac: config.required_macs.of(&spec.user),
-        });
-    }
-    out
-}
-
-/// False when the user of `today` has another firm in the configuration, `configured`: with the new key, that firm would
-/// trade for today's one, and read its reports. A firm that has a new name still has its accounts.
-fn is_same_firm(
-    config: &Config,
-    configured: &SessionSpec,
-    genesis: &Genesis,
-    today: &SessionSpec,
-) -> bool {
-    let firm = |firms: &[Alpha<4>], spec: &SessionSpec| firms.get(usize::from(spec.firm)).copied();
-    let account = |accounts: &[AccountSpec], spec: &SessionSpec| {
-        accounts.get(usize::from(spec.default_account.0)).map(|account| account.name)
-    };
-    firm(&config.firms, configured) == firm(&genesis.firms, today)
-        || account(&config.accounts, configured) == account(&genesis.accounts, today)
-}
-
-fn schedule(market: Option<(Nanos, Nanos)>) -> timer::Schedule {
-    match market {
-        None => timer::Schedule::OpenAtOnce,
-        Some((opens, closes)) => {
-            timer::Schedule::Times(vec![(opens, Phase::Open), (closes, Phase::Closed)])
-        }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use rialto_base::testing::MustReplace;
-    use std::path::Path;
-
-    #[test]
-    fn a_user_that_gets_another_firm_is_closed_until_the_next_day() {
-        let text = include_str!("../../../rialto.toml");
-        let user = "user = \"ALFA01\"\n";
-        let old = format!("{user}firm = \"ALFA\"\naccount = \"A001\"\n");
-        assert!(text.contains(&old));
-        let parse = |text: &str| Config::parse(Path::new("x.toml"), text).unwrap();
-        let genesis = parse(text).genesis(Nanos(0), b'A', 1);
-        let open = |text: &str| {
-            let sessions = gateway_config(&parse(text), &genesis, &[], [0; 32]).sessions;
-            sessions.iter().take(4).map(|session| session.open).collect::<Vec<_>>()
-        };
-        assert_eq!(open(text), [true; 4]);
-        let other = format!("{user}firm = \"BRVO\"\naccount = \"B001\"\n");
-        assert_eq!(open(&text.must_replace(&old, &other)), [false, true, true, true]);
-        assert_eq!(
-            open(&text.must_replace(user, "user = \"ALFA09\"\n")),
-            [false, true, true, true]
-        );
-        assert_eq!(open(&text.must_replace("\"ALFA\"", "\"ALFB\"")), [true; 4], "a new name");
-    }
 }

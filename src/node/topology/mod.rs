@@ -19,11 +19,13 @@ mod lines;
 mod loan;
 mod memory;
 mod notes;
+mod options;
 mod place;
 mod resting;
 mod switch;
 #[cfg(test)]
 mod tests;
+mod threads;
 mod way;
 
 pub use assemble::{
@@ -47,35 +49,31 @@ use crate::StartError;
 use crate::cluster::Shared;
 use crate::day::{self, Ending, Supervisor};
 use capture::Recorder;
-use cards::{At, CardDuties};
+use cards::CardDuties;
 use groups::{GroupClaim, Listening};
 use lines::Lines;
-use place::{COLD_PARK_NS, LONG_PARK_NS, PATIENT, Placement, Waiting, thread_name};
-use resting::Resting;
-use rialto_base::agent::{
-    Agent, AgentPanic, Gate, Runner, RunnerHandle, RunnerOptions, usable_cores,
-};
+use place::Placement;
+use rialto_base::agent::{AgentPanic, RunnerHandle, usable_cores};
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::counters::{CounterSet, Distribution};
 use rialto_base::types::Nanos;
-use rialto_control::config::{AgentName, Config, Durability, Idle, LockMemory, SandboxPolicy};
-use rialto_host::aside::give_way;
+use rialto_control::config::{ClusterConfig, Config, Idle, LockMemory, SandboxPolicy};
 use rialto_host::configure::BeforeAttach;
 use rialto_host::memory_node::NearMemory;
 use rialto_host::realtime::{Locked, isolated, lock_memory};
 use rialto_host::sandbox::Sandbox;
 use rialto_host::{Live, doctor};
-use rialto_net::Port;
-use rialto_net::capture::{CaptureCounters, CycleStart};
+use rialto_net::capture::CaptureCounters;
 use rialto_net::xdp::Path;
 use rialto_path::board::EngineStatus;
 use rialto_path::gateway::Refusals;
 use rialto_path::publisher::Released;
 use rialto_replay::chain::SharedSealer;
-use rialto_store::{Control, Day, FileStorage, Packer, give_back_unwritten};
+use rialto_store::{Control, Day, FileStorage, give_back_unwritten};
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
+use threads::{Running, Threads};
 
 /// A running venue.
 pub struct Venue {
@@ -135,51 +133,31 @@ pub struct Venue {
     pub supervisor: Supervisor,
 }
 
-/// A thread whose agents have their budgets.
-fn spawn(
-    name: impl Into<String>,
-    agents: Vec<Box<dyn Agent + Send>>,
-    options: RunnerOptions,
-) -> std::io::Result<RunnerHandle> {
-    let is_long = options.park_ns_max >= LONG_PARK_NS;
-    let runner = Runner::new(name, agents, options).with_budgets(budget_ns);
-    if is_long { runner.with_whole_parks() } else { runner }.start()
-}
-
-/// Threads that wait at the gate. A start that fails lets them through to their end: asleep for ever
-/// they would hold the day's files.
-struct Started {
-    handles: Vec<RunnerHandle>,
-    recorder: Option<Recorder>,
-    stop: Arc<AtomicBool>,
-    gate: Arc<Gate>,
-}
-
-impl Started {
-    fn push(&mut self, handle: RunnerHandle) {
-        self.handles.push(handle);
+/// Makes sure that no other venue has the feed's groups, and listens for one on another host. `members`: of a node that has joined.
+fn claim_groups(
+    config: &Config,
+    members: Option<&ClusterConfig>,
+) -> Result<(GroupClaim, Option<Listening>), StartError> {
+    let goes_on = day::goes_on(config);
+    let groups = match GroupClaim::new(&config.feed, members.map(|cluster| cluster.node)) {
+        Ok(claim) => claim,
+        // The same venue started twice is told by its port. A day that members trade on goes on.
+        Err(taken) => match host::port_in_use(config) {
+            Some(in_use) => return Err(in_use),
+            None if !goes_on => return Err(taken),
+            None => {
+                tracing::error!("{taken}");
+                GroupClaim::default()
+            }
+        },
+    };
+    let mut listening = Listening::begin(config);
+    if let Some(listening) = &mut listening
+        && !goes_on
+    {
+        listening.wait()?;
     }
-
-    /// Lets them run.
-    fn release(mut self) -> (Vec<RunnerHandle>, Option<Recorder>) {
-        self.gate.open();
-        (std::mem::take(&mut self.handles), self.recorder.take())
-    }
-}
-
-impl Drop for Started {
-    fn drop(&mut self) {
-        if self.handles.is_empty() && self.recorder.is_none() {
-            return;
-        }
-        self.stop.store(true, Ordering::Release);
-        self.gate.open();
-        // What made the start fail is the error to tell.
-        rialto_base::agent::join_all(std::mem::take(&mut self.handles)).ok();
-        if let Some(recorder) = self.recorder.take() {
-            recorder.end();
-        }
-    }
+    Ok((groups, listening))
 }
 
 /// Locks the process' memory as the configuration wishes; what could not be is a note, or no start.
@@ -250,26 +228,8 @@ impl Venue {
         kept: &mut Vec<af_xdp::Link>,
         joined: Option<Joining>,
     ) -> Result<Venue, StartError> {
-        let goes_on = day::goes_on(config);
         let members = config.cluster.as_ref().filter(|_| joined.is_some());
-        let groups = match GroupClaim::new(&config.feed, members.map(|cluster| cluster.node)) {
-            Ok(claim) => claim,
-            // The same venue started twice is told by its port. A day that members trade on goes on.
-            Err(taken) => match host::port_in_use(config) {
-                Some(in_use) => return Err(in_use),
-                None if !goes_on => return Err(taken),
-                None => {
-                    tracing::error!("{taken}");
-                    GroupClaim::default()
-                }
-            },
-        };
-        let mut listening = Listening::begin(config);
-        if let Some(listening) = &mut listening
-            && !goes_on
-        {
-            listening.wait()?;
-        }
+        let (groups, mut listening) = claim_groups(config, members)?;
         // Before the day is opened, so that a start that fails here leaves nothing behind.
         let admin_port =
             admin::bind(config).map_err(|error| host::port_in_use(config).unwrap_or(error))?;
@@ -308,132 +268,27 @@ impl Venue {
         let mut dirs = vec![config.data.as_path(), hot.parent().unwrap_or(hot)];
         dirs.extend(config.capture.as_ref().map(|capture| capture.directory.as_path()));
         sandbox.before_threads(&dirs)?;
-        let stop = Arc::new(AtomicBool::new(false));
-        let gate = Arc::new(Gate::default());
-        let plain = || RunnerOptions {
-            gate: Some(gate.clone()),
-            scheduling: raised.own,
-            idle: PATIENT,
-            park_ns_max: COLD_PARK_NS,
-            ..RunnerOptions::new(clock, stop.clone())
-        };
-        let rare = || RunnerOptions { park_ns_max: LONG_PARK_NS, ..plain() };
-        let mut runners =
-            Started { handles: Vec::new(), recorder: None, stop: stop.clone(), gate: gate.clone() };
-        if let Some(mut preparer) = assembly.preparer.take() {
-            assembly.counters.push(preparer.counters());
-            // New pages are dear: those that the logs need first are made before anybody trades.
-            while preparer.duty_cycle(clock.now()) > 0 {}
-            // On a thread of its own: a slow fdatasync of the archiver must not delay the segment
-            // that the order path writes next.
-            let preparer = Box::new(preparer.with_rests());
-            let handle = spawn("rialto-preparer", vec![preparer], plain())
-                .map_err(|cause| StartError::Host { what: "cannot start a thread", cause })?;
-            runners.push(handle);
-        }
+        let mut threads = Threads::new(clock, raised.own);
+        threads.start_preparer(&mut assembly)?;
         // The preparer keeps the policy, as it makes the pages of the logs. Page cache and buffers of the others stay where they run.
         let near_node = near.node();
         drop(near);
-        let sealer = assembly.sealer.take().map(|sealer| SharedSealer::new(sealer, give_way));
-        if let Some(sealer) = &sealer {
-            let handle = spawn("rialto-sealer", vec![Box::new(sealer.clone())], rare())
-                .map_err(|cause| StartError::Host { what: "cannot start a thread", cause })?;
-            runners.push(handle);
-        }
-        if let Some(marker) = assembly.marker.take() {
-            let handle = spawn("rialto-marker", vec![Box::new(marker)], plain())
-                .map_err(|cause| StartError::Host { what: "cannot start a thread", cause })?;
-            runners.push(handle);
-        }
         let snapshots_bar = assembly.snapshotter.as_ref().map(loan::Borrower::bar);
-        if let Some(snapshotter) = assembly.snapshotter.take() {
-            // Not at a low priority: a node that is elected waits until its engine is back.
-            let handle = spawn("rialto-snapshot", vec![Box::new(snapshotter)], rare())
-                .map_err(|cause| StartError::Host { what: "cannot start a thread", cause })?;
-            runners.push(handle);
-        }
-        if assembly.genesis.trading.lasting.orders_max > 0 {
-            let carrier = day::identities::Carrier::new(&assembly.day, give_way);
-            let handle = spawn("rialto-carrier", vec![Box::new(carrier)], rare())
-                .map_err(|cause| StartError::Host { what: "cannot start a thread", cause })?;
-            runners.push(handle);
-        }
-        if config.pack {
-            let packer = Packer::new(&assembly.day, give_way);
-            assembly.counters.push(packer.counters());
-            let handle = spawn("rialto-packer", vec![Box::new(packer)], rare())
-                .map_err(|cause| StartError::Host { what: "cannot start a thread", cause })?;
-            runners.push(handle);
-        }
-        let (mut cluster, mut raft_fd) = (None, None);
-        if let Some(ClusterParts { peer, shared, raft_fd: fd }) = assembly.cluster.take() {
-            let options =
-                RunnerOptions { park_fds: peer.poll_fd().into_iter().collect(), ..plain() };
-            let handle = spawn("rialto-peer", vec![Box::new(peer)], options)
-                .map_err(|cause| StartError::Host { what: "cannot start a thread", cause })?;
-            runners.push(handle);
-            (cluster, raft_fd) = (Some(shared), fd);
-        }
-        let mut summary = None;
-        if let Some((service, port)) = assembly.admin.take().zip(admin_port) {
-            let park_fds = port.poll_fd().into_iter().collect();
-            let options = RunnerOptions { park_fds, ..rare() };
-            let server = service.at(port);
-            summary = Some(server.summary());
-            let handle = spawn("rialto-admin", vec![Box::new(server)], options)
-                .map_err(|cause| StartError::Host { what: "cannot start a thread", cause })?;
-            runners.push(handle);
-        }
-        runners.recorder = writer.map(|writer| Recorder::start(writer, plain())).transpose()?;
-        if let Some(recorder) = &runners.recorder {
-            assembly.counters.push(recorder.counters.clone());
-        }
-        if !duties.errands.is_empty() {
-            let options =
-                RunnerOptions { park_fds: std::mem::take(&mut duties.park_fds), ..plain() };
-            let handle = spawn("rialto-nic", std::mem::take(&mut duties.errands), options)
-                .map_err(|cause| StartError::Host { what: "cannot start a thread", cause })?;
-            runners.push(handle);
-            assembly.counters.append(&mut duties.counters);
-        }
-        for (thread, scheduling) in config.threads.iter().zip(&placement.scheduling) {
-            let waiting = Waiting::of(thread, config.durability);
-            let mut options = RunnerOptions {
-                core: thread.cpu,
-                idle: waiting.idle,
-                park_ns_max: waiting.park_ns,
-                cycle_budget_ns: thread.cycle_budget_ns,
-                scheduling: *scheduling,
-                stages: config.observe.stages,
-                ..plain()
-            };
-            let mut placed: Vec<Box<dyn Agent + Send>> = Vec::new();
-            if runners.recorder.is_some() {
-                placed.push(Box::new(CycleStart));
-            }
-            let has = |name| thread.agents.contains(&name);
-            options.park_fds.extend(raft_fd.filter(|_| has(AgentName::Sequencer)));
-            placed.extend(duties.take(At::Start, &thread.agents));
-            for found in assembly.take(&thread.agents) {
-                options.park_fds.extend(found.poll_fd);
-                // Nobody waits for the archive at level `memory`: it writes in pieces, and rests between them.
-                let rests =
-                    found.name == AgentName::Archiver && config.durability == Durability::Memory;
-                placed.push(if rests { Box::new(Resting::new(found.agent)) } else { found.agent });
-                placed.extend(duties.take(At::After, &[found.name]));
-            }
-            placed.extend(duties.take(At::End, &thread.agents));
+        let sealer = threads.start_file_writers(config, &mut assembly)?;
+        let cluster = assembly.cluster.take().map(|parts| threads.start_peer(parts)).transpose()?;
+        let admin = assembly.admin.take().zip(admin_port);
+        let admin = admin.map(|(service, port)| threads.start_admin(service, port)).transpose()?;
+        threads.start_network(writer, &mut duties, &mut assembly)?;
+        for (thread, &scheduling) in config.threads.iter().zip(&placement.scheduling) {
             // With locked memory this thread makes the pages of the new one's stack.
             let _near = thread.cpu.and(near_node).map(NearMemory::on);
-            let handle = spawn(thread_name(thread), placed, options)
-                .map_err(|cause| StartError::Host { what: "cannot start a thread", cause })?;
-            runners.push(handle);
+            threads.start_configured(config, thread, scheduling, &mut duties, &mut assembly)?;
         }
         // This thread comes down first: soon somebody spins before everybody else, and the filter
         // lets nobody change his class.
         drop(raised);
         sandbox.after_threads()?;
-        let (runners, recorder) = runners.release();
+        let Running { handles: runners, recorder, stop } = threads.release();
         Ok(Venue {
             runners,
             stop,
@@ -458,7 +313,7 @@ impl Venue {
             host_notes: placement.notes,
             memory_locked,
             cluster,
-            admin: summary,
+            admin,
             lines,
             recorder,
             sealer,
