@@ -6,7 +6,7 @@
 use super::gateways::is_higher;
 use rialto_base::bucket::Bucket;
 use rialto_base::types::Nanos;
-use rialto_base::wire::session::{self, late_letter};
+use rialto_base::wire::session::{self, is_order};
 
 const MS: u64 = 1_000_000;
 /// A W holds for so long. The venue repeats it at least every second.
@@ -176,7 +176,7 @@ impl Pacer {
 
     /// `None` if a message with this OUCH letter is within all limits, and would leave at once.
     pub fn excess(&self, letter: u8) -> Option<Excess> {
-        if late_letter(letter).is_some() && !self.orders.has(1) {
+        if is_order(letter) && !self.orders.has(1) {
             let limit = if self.is_limited() { Limit::Allowance } else { Limit::Rate };
             return Some(Excess { limit, wait_ns: self.orders.wait_ns(1) });
         }
@@ -199,7 +199,7 @@ impl Pacer {
 
     /// A message with this letter leaves for the first time.
     pub fn spend(&mut self, letter: u8) {
-        self.orders.take(late_letter(letter).is_some().into());
+        self.orders.take(is_order(letter).into());
         self.session.take(1);
         self.messages.take(1);
     }

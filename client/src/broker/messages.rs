@@ -10,7 +10,7 @@ use super::window::{FORWARD_BYTES_MAX, Keeps, Slot};
 use crate::Error;
 use rialto_base::types::*;
 use rialto_base::wire::ouch::{Malformed, Request};
-use rialto_base::wire::session::late_letter;
+use rialto_base::wire::session::is_order;
 
 /// How often a cancel is sent again under a new number. A venue that does not know the message answers NotApplied for ever.
 const CANCEL_RETRIES: u8 = 100;
@@ -63,9 +63,7 @@ impl Protocol {
         urn: Urn,
         write: impl FnOnce(&mut [u8]) -> usize,
     ) -> Result<Sent, Error> {
-        if late_letter(kind).is_some()
-            && self.free_for_orders() == 0
-            && self.window.next() >= self.excess_until
+        if is_order(kind) && self.free_for_orders() == 0 && self.window.next() >= self.excess_until
         {
             return Err(Error::WindowFull);
         }

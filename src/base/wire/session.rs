@@ -189,11 +189,17 @@ message! {
     }
 }
 
+/// True for the letter of a new order or a replace. Only these need a token of the allowance, and can be late.
+#[inline]
+pub fn is_order(letter: u8) -> bool {
+    matches!(letter, b'O' | b'U')
+}
+
 /// The letter that a client gives an O or U which has waited too long: `o` or `u`. The exchange then refuses it as late.
 /// `None` for any other message.
 #[inline]
 pub fn late_letter(letter: u8) -> Option<u8> {
-    matches!(letter, b'O' | b'U').then_some(letter.to_ascii_lowercase())
+    is_order(letter).then_some(letter.to_ascii_lowercase())
 }
 
 /// Undoes [`late_letter`]. `None` unless `letter` is `o` or `u`.

@@ -9,7 +9,7 @@
 //! An order that is too old is refused in any case. Pure: it counts on a copy of the library's tokens.
 
 use rialto_base::types::*;
-use rialto_base::wire::session::late_letter;
+use rialto_base::wire::session::is_order;
 use rialto_client::Session;
 use rialto_client::broker::{Allowance, Limit, Pacer, is_cancel};
 use rialto_net::Port;
@@ -116,7 +116,7 @@ impl Admission {
             self.refused_at = self.now;
             return Decision::Refuse(cause);
         }
-        let is_order = late_letter(letter).is_some();
+        let is_order = is_order(letter);
         let is_old = is_order && self.allowance.is_some_and(|told| waited_ns > told.age_max_ns());
         let has_room = self.is_open() && (!is_order || self.free_for_orders > 0);
         let cause = match self.pacer.and_then(|pacer| pacer.excess(letter)) {

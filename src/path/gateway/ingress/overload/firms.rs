@@ -13,7 +13,7 @@ use crate::gateway::{GatewayConfig, Rate};
 use rialto_base::bucket::Bucket;
 use rialto_base::limits::{Limit, Limits};
 use rialto_base::types::*;
-use rialto_base::wire::session::late_letter;
+use rialto_base::wire::session::is_order;
 
 /// The lowest level, messages a second.
 const LEVEL_MIN: f64 = 20.0;
@@ -309,7 +309,7 @@ impl Firms {
         let Block { message, letter, is_last } = block;
         let session = &mut self.sessions[usize::from(message.slot.0)];
         let firm = &mut self.firms[usize::from(session.first.0)];
-        if late_letter(letter).is_none() {
+        if !is_order(letter) {
             firm.others += 1;
             return Admission::Admitted;
         }
