@@ -559,8 +559,9 @@ fn hot_modules_do_not_log_or_print() {
 fn skipped_tests_say_so_through_the_helper() {
     // The second is a program without that harness.
     let allowed = ["src/base/testing.rs", "xdp/tests/veth/main.rs", file!()];
-    for file in
-        ["src", "client", "tests", "serve", "bench", "interop", "xdp"].map(sources_below).concat()
+    for file in ["src", "lab", "client", "tests", "serve", "bench", "interop", "xdp"]
+        .map(sources_below)
+        .concat()
     {
         let says = std::fs::read_to_string(&file).unwrap().contains("\"SKIPPED");
         let allowed = allowed.iter().any(|name| file.ends_with(name));

@@ -26,7 +26,7 @@ MAIN = "fn main() {}\n"
 FILES = {
     ".gitignore": "/target\n",
     "Cargo.toml": """
-        workspace.members = ["serve", "bench"]
+        workspace.members = ["serve", "bench", "sim"]
         package = { name = "rialto", edition = "2024" }
         profile.incremental = { inherits = "release", incremental = true, opt-level = 2 }
     """,
@@ -44,6 +44,8 @@ FILES = {
     "serve/src/main.rs": MAIN,
     "bench/Cargo.toml": 'package = { name = "rialto-bench", edition = "2024" }',
     "bench/src/main.rs": MAIN,
+    "sim/Cargo.toml": 'package = { name = "rialto-sim", edition = "2024" }',
+    "sim/src/main.rs": MAIN,
     "tests/cargo.toml": "",
     "tests/runner/table.py": """
 from . import prepare
