@@ -37,14 +37,19 @@ impl Throttle {
         self.flood.drop_extra();
     }
 
-    /// Admits a datagram with `blocks` blocks that are no duplicates; false = drop it whole, nothing
-    /// was taken. A datagram with more blocks than the second bucket ever holds passes when that is
+    /// Admits a datagram with `blocks` blocks that are no duplicates; false = drop it whole.
+    /// A dropped one changes nothing, not even the time: one that arrived before it is judged by its own arrival.
+    /// A datagram with more blocks than the second bucket ever holds passes when that is
     /// full: dropped, it would be repeated in vain for ever.
     #[inline]
     pub fn admit_datagram(&mut self, now: Nanos, blocks: u64) -> bool {
-        self.verdict.pass(now);
-        self.flood.pass(now);
-        self.flood.take_up_to_burst(blocks)
+        let mut flood = self.flood.at(now);
+        let is_admitted = flood.take_up_to_burst(blocks);
+        if is_admitted {
+            self.flood = flood;
+            self.verdict.pass(now);
+        }
+        is_admitted
     }
 
     /// Takes the token of one block of an admitted datagram; false = verdict Throttled.
@@ -73,5 +78,14 @@ mod tests {
         assert!(throttle.admit_datagram(later, 2));
         assert!(throttle.admit_block());
         assert!(!throttle.admit_block());
+    }
+
+    #[test]
+    fn a_dropped_datagram_lends_no_tokens_to_one_that_arrived_before_it() {
+        let mut throttle = Throttle::new(Rate { per_second: 1_000, burst: 3 });
+        let start = Nanos(1_000_000_000_000);
+        assert!(throttle.admit_datagram(start, 6));
+        assert!(!throttle.admit_datagram(start.plus(1_000_000), 3));
+        assert!(!throttle.admit_datagram(start.plus(1_000), 1));
     }
 }
