@@ -367,7 +367,7 @@ pub fn review(
         let told = State { joined: 1, term, vote, floor_term, floor_index, base, ..*state };
         return Some(Change::Restart(told));
     }
-    let lost = reports().filter(|report| report.joined == 0 || report.forgotten != 0).count();
+    let lost = reports().filter(|report| report.has_lost_entries()).count();
     // A node that has not heard of the last `force` may have what was given up.
     let of_history = others.iter().filter(|other| other.group.forces() >= state.group.forces());
     let start = of_history.fold(own.place, |newest, other| newest.later(other.place));

@@ -383,6 +383,11 @@ impl Report {
     pub fn serves(&self) -> bool {
         self.level != Level::NoLeader
     }
+
+    /// True if the node has lost its Raft file, entries of it, or a Genesis that was too long for it.
+    pub fn has_lost_entries(&self) -> bool {
+        self.joined == 0 || self.forgotten != 0
+    }
 }
 
 /// What an operator can ask of a running cluster.

@@ -346,7 +346,9 @@ impl<'a> View<'a> {
         wall: Nanos,
     ) -> Result<Force, NoForce> {
         let mut nodes = self.members.iter().chain(&self.serving);
-        if let Some(leader) = nodes.find(|node| node.role == Role::Leader) {
+        // A leader that has lost the next day's Genesis keeps its role, and can never serve.
+        let is_stuck = |node: &Report| node.has_lost_entries() && self.needs_force();
+        if let Some(leader) = nodes.find(|node| node.role == Role::Leader && !is_stuck(node)) {
             return Err(NoForce::Leads(leader.id));
         }
         let known = survivor.as_ref().map_or(identity.group, Survivor::group);
@@ -389,7 +391,7 @@ impl<'a> View<'a> {
     /// True if the voters cannot continue by themselves, because too many have lost their Raft file during a day that
     /// was not quiet, or one of them also its disk.
     pub fn needs_force(&self) -> bool {
-        let lost = self.voters().filter(|voter| voter.role == Role::Recovering).count();
+        let lost = self.voters().filter(|voter| voter.has_lost_entries()).count();
         let newest = self.members.iter().map(|report| report.place).max_by_key(|place| place.key());
         // Voters that were moved continue by themselves as soon as all of them answer.
         let all_answer = self.voters().count() == self.group.voters.count();

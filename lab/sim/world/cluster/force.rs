@@ -1,4 +1,4 @@
-//! `rialto cluster force`, and what an operator must do around it. Only in reckless plans.
+//! `rialto cluster force`, and what an operator must do around it. Only in reckless plans, and where a long Genesis is lost.
 
 use super::faults::Loss;
 use super::strikes::clients;
@@ -7,7 +7,7 @@ use crate::plan::cluster::host;
 use rialto_base::types::Nanos;
 use rialto_node::cluster::home::{self, Force, Identity};
 use rialto_node::cluster::view::View;
-use rialto_node::cluster::{DayState, Group, Place, day_name, day_number};
+use rialto_node::cluster::{DayState, Group, Place, Role, day_name, day_number};
 use rialto_store::StoreError;
 
 /// The operator waits so long for a leader.
@@ -17,10 +17,16 @@ impl World<'_, Cluster> {
     /// True if the operator would force now. Each node must have heard of the last time, or two could be forced.
     pub(super) fn may_force(&self) -> bool {
         let Cluster { plan, group, members, forced, .. } = &self.cast;
-        plan.reckless
+        (plan.reckless || self.has_lost_genesis())
             && group.generation != 0
             && group.forces() >= *forced
             && members.iter().all(|member| member.group.rank() == group.rank())
+    }
+
+    /// True if `cluster status` asks for `force` although each voter has its Raft file: a Genesis was too long for it.
+    fn has_lost_genesis(&self) -> bool {
+        let view = self.cast.operator.view();
+        view.needs_force() && view.members.iter().all(|node| node.role != Role::Recovering)
     }
 
     /// Tries `force` on one of the nodes that answer, if there has been no leader for long.

@@ -3,7 +3,7 @@
 //! that becomes a cluster.
 
 use super::*;
-use crate::cluster::home::Force;
+use crate::cluster::home::{Force, Identity};
 use crate::cluster::view::{NoVoid, View};
 use crate::cluster::{self, Console, Instruction, Role, Stop, Verb};
 use crate::topology::{Joined, Joining};
@@ -267,6 +267,39 @@ fn commands_wait_for_a_voter_whose_ring_cannot_hold_the_genesis() {
         cluster.until(|cluster| cluster.firms.iter().all(|firm| firm.broker.is_caught_up()));
         cluster.trade();
     }
+}
+
+#[test]
+fn force_helps_voters_that_lost_a_long_genesis_while_the_leader_lost_its_disk() {
+    let settings = (0..2_000).fold(settings(), |all, n| all.account(&format!("{n:04}"), "ALFA"));
+    let mut cluster = new_cluster(MemoryNetwork::new(), settings);
+    cluster.machines.iter_mut().for_each(|machine| machine.node.tuning.ring_slots = 64);
+    cluster.until(|cluster| cluster.machines[1..].iter().all(|m| m.report().joined != 0));
+    for machine in &mut cluster.machines[1..] {
+        machine.node.day_may_fail = true;
+        machine.storage().set_faults(Tier::Disk, Faults { limit_bytes: 0, ..Faults::default() });
+    }
+    cluster.until(|cluster| cluster.machines[0].report().serves());
+    cluster.run(S);
+    for machine in &mut cluster.machines {
+        machine.kill();
+        machine.storage().set_faults(Tier::Disk, Faults::default());
+        machine.config.cluster.as_mut().unwrap().failover = Failover::Auto;
+    }
+    cluster.machines[0].disk = Disk::simulated(10);
+    cluster.run(10 * S);
+
+    let reports = Vec::from_iter(cluster.machines.iter().map(Machine::report));
+    let (config, files) = (cluster.machines[0].config.clone(), cluster.files());
+    let view = View::new(config.cluster.as_ref().unwrap(), &reports[0], &reports);
+    assert!(reports.iter().any(|report| report.role == Role::Leader), "{reports:#?}");
+    assert!(view.needs_force(), "{reports:#?}");
+    let identity = Identity::read(&*files, &config.data).unwrap().unwrap();
+    let force = view.force(1, (&identity, None, reports[0].place), cluster.clock.wall()).unwrap();
+    cluster.kill();
+    force.write(&*files, &config.data).unwrap();
+    cluster.until(|cluster| cluster.report().serves());
+    assert_eq!(cluster.report().place.day, cluster::day_number("2025-01-02-B"));
 }
 
 #[test]
