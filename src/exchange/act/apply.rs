@@ -11,6 +11,7 @@ use crate::auction::{breakers, calls, timetable};
 use crate::command::{Mode, Phase};
 use crate::event::*;
 use crate::orders::order_manager::short_test;
+use crate::orders::pause;
 use crate::orders::session::Sessions;
 use crate::orders::sweep;
 use crate::orders::sweep_queue::Owner;
@@ -318,13 +319,13 @@ fn perform<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, record: &Re
         Deed::AddSymbol { symbol, lot, .. } => {
             let locate = locate(state, symbol);
             out.public(Directory { locate, zero: [0; 2], lot, symbol });
-            calls::set(state, out, locate, calls::of_new_listing(state, out, locate));
+            pause::set_call(state, out, locate, calls::of_new_listing(state, out, locate));
         }
         Deed::SetLimit { target: Target::Symbol(symbol), limit: Limit::Reference, .. } => {
             repair::follow_reference(state, out, locate(state, symbol));
         }
         Deed::Call { symbol } => {
-            calls::set(state, out, locate(state, symbol), Call::open(b'H'));
+            pause::set_call(state, out, locate(state, symbol), Call::open(b'H'));
             steps::of_symbol(state, out, locate(state, symbol));
         }
         Deed::Hold { symbol } => match locate(state, symbol) {
@@ -334,7 +335,7 @@ fn perform<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, record: &Re
             }
             locate => {
                 let cross = if state.market.phase == Phase::PreOpen { b'O' } else { b'H' };
-                calls::set(state, out, locate, Call::until(cross, HELD));
+                pause::set_call(state, out, locate, Call::until(cross, HELD));
                 steps::of_symbol(state, out, locate);
             }
         },

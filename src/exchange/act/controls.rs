@@ -47,21 +47,6 @@ pub(crate) fn refresh(state: &mut State, sessions: &mut Sessions, place: Place) 
     }
 }
 
-/// The account that the field "firm" of a session's request names; `None` = it is blank or has the firm's name.
-pub(crate) fn named_account(
-    state: &State,
-    firm: u16,
-    name: AccountName,
-) -> Result<Option<AccountSlot>, RejectReason> {
-    let roster = &state.market.roster;
-    match roster.account(name) {
-        _ if name.is_blank() => Ok(None),
-        Some(account) if state.wallet.firm(account) == firm => Ok(Some(account)),
-        _ if roster.firm(name) == Some(firm) => Ok(None),
-        _ => Err(RejectReason::FirmNotAuthorised),
-    }
-}
-
 /// Disables or enables order entry of a session or an account.
 pub(crate) fn switch_entry<S: EventSink>(
     state: &mut State,
@@ -71,7 +56,7 @@ pub(crate) fn switch_entry<S: EventSink>(
 ) -> Result<(), RejectReason> {
     let row = out.sessions.row_mut(session);
     let disabled = m.enable == 0;
-    match named_account(state, row.firm, m.firm)? {
+    match state.named_account(row.firm, m.firm)? {
         Some(account) => state.wallet.disable(account, disabled),
         None => row.disabled = disabled,
     }

@@ -4,8 +4,9 @@
 //! wait, and what the feed has said. Later trades, triggered stops, cancels, and an auction that has its price stand.
 //! O(symbols of the index), and O(symbols) if a breaker's halt ends.
 
-use crate::auction::{bands, breakers, calls};
+use crate::auction::{breakers, calls};
 use crate::event::EventSink;
+use crate::orders::bands;
 use crate::orders::order_manager::{relimit, short_test};
 use crate::state::State;
 use crate::state::market::Priced;

@@ -3,7 +3,6 @@
 //! Consumes phases, halts, pauses, acts and the time of Ticks; changes each symbol's [`Call`] and says so on the feed. The
 //! table stands in `trading.md`. `steps` makes the auction. O(1) for each symbol.
 
-use super::ends::{shortly_after, soon};
 use super::price::{Clearing, has_two_parties, is_crossed};
 use super::timetable;
 use crate::act::deeds::Deed;
@@ -11,6 +10,8 @@ use crate::book::aside::Queue;
 use crate::command::{Mode, Phase};
 use crate::day::genesis::FAILOVER_NS;
 use crate::event::*;
+use crate::orders::ends::{shortly_after, soon};
+use crate::orders::pause::{after_pause, say_collars, set_call};
 use crate::orders::session::Sessions;
 use crate::orders::{agenda, precedence};
 use crate::state::State;
@@ -20,12 +21,6 @@ use rialto_base::planted::{self, Bug};
 use rialto_base::types::*;
 
 const NANOS_PER_SECOND: u64 = 1_000_000_000;
-
-/// The end of the call after a pause, or of an extension, that begins now.
-fn after_pause<S: EventSink>(state: &State, out: &Output<'_, S>, locate: Locate) -> Nanos {
-    let rules = state.trading.calls().expect("a day with bands has calls");
-    shortly_after(state, out, locate, out.time().plus(rules.pause_ns()))
-}
 
 /// The end of the call after a halt that ends now; `None` = the day has no such calls.
 fn after_halt<S: EventSink>(state: &State, out: &Output<'_, S>, locate: Locate) -> Option<Nanos> {
@@ -39,18 +34,6 @@ fn closes_on_time(state: &State) -> bool {
     state.market.phase == Phase::Closed
         && state.rules.has_default_guards()
         && state.trading.calls().is_some_and(|rules| rules.reopening_seconds == 0)
-}
-
-/// Gives a symbol this call, and says its state.
-pub(crate) fn set<S: EventSink>(
-    state: &mut State,
-    out: &mut Output<'_, S>,
-    locate: Locate,
-    call: Call,
-) {
-    *state.call_mut(locate) = call;
-    agenda::refresh(state, locate);
-    out.public(state.market.trading_action(locate));
 }
 
 /// Begins the calls with which the day begins: by a timetable, and by a hold of the day before. It says nothing.
@@ -165,7 +148,7 @@ pub(crate) fn follow_phase<S: EventSink>(state: &mut State, out: &mut Output<'_,
             Stage::None => {
                 let call = of_phase(state, out, locate);
                 if call != Call::NONE {
-                    set(state, out, locate, call);
+                    set_call(state, out, locate, call);
                 }
             }
             Stage::Collecting => *state.call_mut(locate) = in_phase(state, out, locate, call),
@@ -246,22 +229,6 @@ pub(crate) fn follow_market_halt<S: EventSink>(state: &mut State, out: &mut Outp
     }
 }
 
-/// An order would trade beyond `passed`, an end of the moving band.
-pub(crate) fn pause<S: EventSink>(
-    state: &mut State,
-    out: &mut Output<'_, S>,
-    locate: Locate,
-    passed: Price,
-) {
-    let action = state.market.trading_action(locate);
-    out.public(TradingAction { state: b'P', reason: Alpha(*b"LUDP"), ..action });
-    let ends = after_pause(state, out, locate);
-    let (lower, upper) = state.around(locate, passed);
-    let call = Call { passed, lower, upper, ..Call::until(b'H', ends) };
-    say_collars(state, out, locate, &call);
-    set(state, out, locate, call);
-}
-
 /// Lets a call whose auction is due go on, if a halt, a mode, a phase or an outage has come between.
 pub(crate) fn postpone<S: EventSink>(
     state: &mut State,
@@ -285,21 +252,7 @@ pub(crate) fn postpone<S: EventSink>(
     true
 }
 
-/// A call whose auction is due, with its collars; `None` = it has none. A call that `Uncross` ends has none.
-pub(crate) fn with_collars(state: &State, locate: Locate) -> Option<Call> {
-    let call = *state.call(locate);
-    if !state.rules.collars_every_call() {
-        return (call.passed.0 > 0 && call.cross == b'H').then_some(call);
-    }
-    if call.ends == NO_END || (state.market.roster.closed && !state.rules.close_keeps_collars()) {
-        return None;
-    }
-    let of_band =
-        |(lower, upper)| Call { passed: state.window(locate).middle, lower, upper, ..call };
-    if call.passed.0 > 0 { Some(call) } else { state.moving_band(locate).map(of_band) }
-}
-
-/// Extends `call`, which is [`with_collars`], if `clearing` asks for it and the rules allow it.
+/// Extends `call`, which is [`with_collars`](crate::orders::pause::with_collars), if `clearing` asks for it and the rules allow it.
 pub(crate) fn extend<S: EventSink>(
     state: &mut State,
     out: &mut Output<'_, S>,
@@ -348,12 +301,6 @@ pub(crate) fn follow_band<S: EventSink>(
         say_collars(state, out, locate, &next);
         *state.call_mut(locate) = next;
     }
-}
-
-fn say_collars<S: EventSink>(state: &State, out: &mut Output<'_, S>, locate: Locate, call: &Call) {
-    let Call { passed: reference, lower, upper, extensions: extension, .. } = *call;
-    let symbol = state.market.symbol(locate).spec.symbol;
-    out.public(Collars { symbol, reference, upper, lower, locate, extension, zero: 0 });
 }
 
 /// At a Tick: finds the auctions that are due, and in a new second asks the other calls for their imbalance.

@@ -3,9 +3,7 @@
 //! `bands` watches a symbol's moving band, and `breakers` the market's index. `calls` begins and ends a symbol's call, and
 //! `timetable` the calls of a symbol that trades only in auctions. `ends` draws their ends. `price` finds the price of an auction.
 
-pub(crate) mod bands;
 pub(crate) mod breakers;
 pub(crate) mod calls;
-mod ends;
 pub(crate) mod price;
 pub(crate) mod timetable;

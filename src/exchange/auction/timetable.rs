@@ -3,10 +3,10 @@
 //! Consumes the times in Genesis, phases and the time of commands; produces the symbol's [`Call`], and tells the feed its next
 //! auction. All else is as for any call. The rules stand in `trading.md`. O(log of its times).
 
-use super::ends;
 use crate::act::deeds::Deed;
 use crate::command::Phase;
 use crate::event::*;
+use crate::orders::ends;
 use crate::state::State;
 use crate::state::market::{Call, HELD, LAPSED};
 use crate::state::output::Output;

@@ -10,11 +10,14 @@
 
 pub(crate) mod agenda;
 pub mod ahead;
+pub(crate) mod bands;
+pub(crate) mod ends;
 pub(crate) mod groups;
 pub mod identity;
 pub mod mass;
 pub(crate) mod order_index;
 pub(crate) mod order_manager;
+pub(crate) mod pause;
 pub(crate) mod precedence;
 pub(crate) mod queries;
 pub(crate) mod risk;

@@ -6,10 +6,12 @@
 use super::agenda::{STEP_ORDERS, Work, next_work, note_wanted, refresh};
 use super::order_manager::{self, EXPIRED, Moved, cancel_all, relimit, short_test};
 use crate::auction::price as auction;
-use crate::auction::{bands, breakers, calls, timetable};
+use crate::auction::{breakers, calls, timetable};
 use crate::book::aside::{Doomed, Queue};
 use crate::command::Mode;
 use crate::event::*;
+use crate::orders::bands;
+use crate::orders::pause;
 use crate::state::State;
 use crate::state::market::{Call, Stage};
 use crate::state::output::Output;
@@ -174,7 +176,7 @@ fn find_price<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, locate: 
     }
     let (low, high) = state.day_band(locate);
     let mut clearing = auction::clearing(state, locate, (low, high));
-    if let Some(call) = calls::with_collars(state, locate) {
+    if let Some(call) = pause::with_collars(state, locate) {
         if calls::extend(state, out, locate, call, &clearing) {
             return;
         }
@@ -239,7 +241,7 @@ fn cancel_left<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, locate:
     } else if let Some(slot) = auction::crossing_outside(state, locate) {
         cancel_all(state, out, slot, order_manager::BEYOND_PROTECTION);
     } else {
-        calls::set(state, out, locate, calls::after_auction(state, out, locate));
+        pause::set_call(state, out, locate, calls::after_auction(state, out, locate));
         timetable::say_next(state, out, locate);
     }
 }

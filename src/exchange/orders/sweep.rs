@@ -7,7 +7,6 @@
 use super::agenda::STEP_ORDERS;
 use super::order_manager::{Cause, cancel_all};
 use super::sweep_queue::{Owner, Sweep};
-use crate::act::controls::named_account;
 use crate::act::roster::Place;
 use crate::book::arena::NONE;
 use crate::command::MassCancel;
@@ -47,7 +46,7 @@ pub(crate) fn of_session<S: EventSink>(
     m: &MassCancel,
 ) -> Result<(), RejectCode> {
     let member = out.sessions.row(slot).firm;
-    let account = named_account(state, member, m.firm)?;
+    let account = state.named_account(member, m.firm)?;
     let locate =
         (!m.symbol.is_blank()).then(|| state.market.locate(m.symbol).ok_or(RejectReason::Symbol));
     let side = (m.side != 0).then(|| Side::from_letter(m.side).ok_or(RejectReason::Side));

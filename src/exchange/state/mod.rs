@@ -109,6 +109,21 @@ pub(crate) struct State {
 }
 
 impl State {
+    /// The account that the field "firm" of a session's request names; `None` = it is blank or has the firm's name.
+    pub(crate) fn named_account(
+        &self,
+        firm: u16,
+        name: AccountName,
+    ) -> Result<Option<AccountSlot>, RejectReason> {
+        let roster = &self.market.roster;
+        match roster.account(name) {
+            _ if name.is_blank() => Ok(None),
+            Some(account) if self.wallet.firm(account) == firm => Ok(Some(account)),
+            _ if roster.firm(name) == Some(firm) => Ok(None),
+            _ => Err(RejectReason::FirmNotAuthorised),
+        }
+    }
+
     /// Gives the next symbol of the market what the rules of `trading.md` keep for each.
     pub(crate) fn add_symbol(&mut self) {
         let locate = Locate(self.calls.len() as u16 + 1);

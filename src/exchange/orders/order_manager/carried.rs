@@ -3,9 +3,9 @@
 //! The rules stand in `trading.md`. O(log orders) for each.
 
 use super::*;
-use crate::auction::calls;
 use crate::command::GOOD_TILL_CANCELED;
 use crate::day::genesis::Carried;
+use crate::orders::pause;
 use crate::state::market::Call;
 
 /// True when the order in `slot` was entered for more than its day.
@@ -73,7 +73,7 @@ pub(crate) fn enter_carried<S: EventSink>(
         }
         Ok((terms, shape)) => {
             if terms.crosses {
-                calls::set(state, out, terms.locate, Call::open(b'O'));
+                pause::set_call(state, out, terms.locate, Call::open(b'O'));
             }
             let terms = Terms { crosses: false, ..terms };
             let incoming =

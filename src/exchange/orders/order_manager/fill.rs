@@ -3,9 +3,9 @@
 //! For `trade` and for auctions. The rules stand in `trading.md`. O(1) for ordinary orders, else O(log orders).
 
 use super::*;
-use crate::auction::{bands, calls};
 use crate::money::fees::Fees;
 use crate::orders::groups::would_be_prevented;
+use crate::orders::{bands, pause};
 
 /// One side of a match.
 struct Fill {
@@ -257,6 +257,6 @@ pub(crate) fn pair<S: EventSink>(
 /// True when a match of one account with itself at `price` has caused no extension. Then it must not set the price either.
 #[cold]
 fn is_beyond_collars(state: &State, locate: Locate, price: Price) -> bool {
-    let call = calls::with_collars(state, locate).filter(|_| state.rules.own_orders_never_pause());
+    let call = pause::with_collars(state, locate).filter(|_| state.rules.own_orders_never_pause());
     call.is_some_and(|call| !(call.lower..=call.upper).contains(&price))
 }

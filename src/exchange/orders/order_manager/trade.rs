@@ -8,8 +8,8 @@ use super::super::risk::{accepts, first_resting};
 use super::fill_or_kill::{self, Meeting};
 use super::*;
 use crate::act::deeds::Prevention;
-use crate::auction::calls;
 use crate::orders::groups::{Owner, are_one_group};
+use crate::orders::pause;
 use crate::orders::session::Sessions;
 
 const PREVENTED: Cause =
@@ -130,7 +130,7 @@ fn meet<S: EventSink>(
                 Some(Obstacle::Void(cause)) => void = Some(cause),
                 Some(Obstacle::Band) => return (left, End::Canceled(BEYOND_PROTECTION)),
                 Some(Obstacle::MovingBand(passed)) => {
-                    calls::pause(state, out, locate, passed);
+                    pause::begin(state, out, locate, passed);
                     return (left, End::Pause);
                 }
             }

@@ -6,7 +6,7 @@ use crate::state::output::Output;
 use rialto_base::types::{Locate, Nanos};
 
 /// `time`, or when members have had their time after an outage if that is later; plus a random part.
-pub(super) fn shortly_after<S: EventSink>(
+pub(crate) fn shortly_after<S: EventSink>(
     state: &State,
     out: &Output<'_, S>,
     locate: Locate,
@@ -17,6 +17,6 @@ pub(super) fn shortly_after<S: EventSink>(
 }
 
 /// The end of a call whose time has come.
-pub(super) fn soon<S: EventSink>(state: &State, out: &Output<'_, S>, locate: Locate) -> Nanos {
+pub(crate) fn soon<S: EventSink>(state: &State, out: &Output<'_, S>, locate: Locate) -> Nanos {
     shortly_after(state, out, locate, out.time())
 }
