@@ -4,8 +4,8 @@
 
 use crate::Exchange;
 use crate::orders::room::page_holders;
-use crate::orders::sweep_queue::OF_MEMBERS_MAX;
 use crate::places::{Fill, STOPS_MAX};
+use crate::state::sweep_queue::OF_MEMBERS_MAX;
 use rialto_base::types::*;
 
 /// The memory for counting places by firm.

@@ -2,33 +2,34 @@
 //!
 //! Consumes commands, hands each to the part that knows it, and keeps nothing of them. Here stand the
 //! session's sequence rules (session.md 8 to 10, 18) and the commands about the day; orders are
-//! `order_manager`'s, mass actions `mass`'s and `sweep`'s, acts of operators `act`'s.
+//! `order_manager`'s, mass actions `mass`'s and `sweep`'s, acts of operators `acts`'.
 
-use super::act::{Act, Journal};
-use super::command::*;
-use super::event::*;
 use super::state::{Agenda, State};
-use crate::act::roster::{Place, Roster};
-use crate::act::{apply as acts, controls, range};
+use crate::act::{Act, Journal};
+use crate::acts::{apply as acts, controls, range};
 use crate::auction::{breakers, calls};
 use crate::book::aside::Aside;
 use crate::book::matching::Books;
-use crate::day::genesis::{
+use crate::book::order_index::OrderIndex;
+use crate::command::*;
+use crate::event::*;
+use crate::genesis::{
     Carried, Genesis, GenesisError, SPARE_PAGES_MAX, StoredGenesis, SymbolSpec, Trading,
 };
-use crate::day::rules::Rules;
-use crate::money::wallet::Wallet;
-use crate::orders::order_index::OrderIndex;
-use crate::orders::session::{CANCEL_ON_DISCONNECT, Sessions};
-use crate::orders::sweep_queue::Sweeps;
-use crate::orders::{agenda, mass, order_manager, queries, steps, sweep};
+use crate::orders::{agenda, order_manager, queries, sweep};
 use crate::places::Sharing;
+use crate::roster::{Place, Roster};
+use crate::rules::Rules;
 use crate::state::due::Due;
 use crate::state::market::{Day, LAPSED, Market, Stage};
 use crate::state::output::{Numbers, Output};
-use crate::state::state_hash;
+use crate::state::session::{CANCEL_ON_DISCONNECT, Sessions};
+use crate::state::sweep_queue::Sweeps;
 use crate::state::unwinding::Unwinding;
-use crate::state::view::{AccountView, LevelView, OrderView, SessionView};
+use crate::state::wallet::Wallet;
+use crate::state_hash;
+use crate::steps::{mass, symbols};
+use crate::view::{AccountView, LevelView, OrderView, SessionView};
 use rialto_base::planted::{self, Bug};
 use rialto_base::table::Table;
 use rialto_base::types::*;
@@ -211,7 +212,7 @@ impl Exchange {
             (Day::Running, Command::Tick) => {
                 let is_new_second = say_second(state, &mut out);
                 if state.has_trading {
-                    steps::tick(state, &mut out, is_new_second);
+                    symbols::tick(state, &mut out, is_new_second);
                 }
             }
             (Day::Before, Command::Genesis(bytes)) => {
@@ -456,7 +457,7 @@ impl Exchange {
     /// Panics with what is wrong when any invariant of the whole state does not hold: books, lists,
     /// index, holds, conservation of cash and shares, the entity sum. For tests; O(everything).
     pub fn check(&self) {
-        crate::state::check::check(self.genesis(), &self.state, &self.sessions);
+        crate::check::check(self.genesis(), &self.state, &self.sessions);
     }
 }
 
@@ -575,7 +576,7 @@ fn well_formed<S: EventSink>(
         MessageBody::Enter(m) => {
             if consume(out, slot, m.urn) {
                 let moved = order_manager::enter(state, out, slot, m);
-                steps::after_order(state, out, moved);
+                symbols::after_order(state, out, moved);
             }
             // In the library's own tests alone: a command that dies half-way, its events said.
             debug_assert!(!crate::fixture::is_poison(m.cl_ord_id), "poisoned order {}", m.urn.0);
@@ -583,7 +584,7 @@ fn well_formed<S: EventSink>(
         MessageBody::Cancel(m) => order_manager::cancel(state, out, slot, m),
         MessageBody::Replace(m) => {
             let moved = order_manager::replace(state, &mut out.lend(), slot, m);
-            steps::after_order(state, out, moved);
+            symbols::after_order(state, out, moved);
         }
         MessageBody::Query => {
             let next_urn = out.sessions.row(slot).next_urn();
@@ -650,7 +651,7 @@ fn request<S: EventSink>(
                 return order_manager::reject_enter(state, out, slot, m, reason);
             }
             let moved = order_manager::enter_any(state, out, slot, m, with);
-            return steps::after_order(state, out, moved);
+            return symbols::after_order(state, out, moved);
         }
         MessageBody::MassCancel(m) => sweep::of_session(state, out, slot, m),
         MessageBody::SwitchEntry(m) if refused.is_none() || m.enable == 0 => {

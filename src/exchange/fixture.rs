@@ -1,6 +1,6 @@
 //! A small venue for tests: two symbols, two firms, three accounts, three sessions.
 
-use crate::day::genesis::*;
+use crate::genesis::*;
 use rialto_base::types::*;
 use std::sync::atomic::{AtomicBool, Ordering};
 

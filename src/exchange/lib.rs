@@ -4,43 +4,41 @@
 //! [`event::EventSink`]. There is no I/O, no clock, no randomness, no floating point and no recursion. So the same commands give
 //! the same events and the same state hash on any machine. The rules, check by check, are in `exchange.md`.
 //!
-//! | folder | subject |
+//! The folders are layers. Each names only those before it, and no module names one that names it (`tests/it/tidy.rs`).
+//!
+//! | layer | subject |
 //! |---|---|
-//! | `exchange.rs`, `command.rs`, `event/` | `apply`, and what goes in and comes out |
-//! | `places.rs`, `census.rs` | the tables that all firms share: who gets a place, and how full they are |
-//! | `orders/` | sessions, risk checks, the order manager, work in steps |
+//! | `values/` | commands, events, acts, Genesis, the rules of each core version |
 //! | `book/` | the order books, and matching |
-//! | `money/` | the wallet and fees |
-//! | `auction/` | calls, auctions, moving bands, breakers |
-//! | `act/` | what operators change while the market runs |
-//! | `state/` | the whole state, its hash, views and snapshots |
-//! | `day/` | Genesis, the rules of each core version, the closing balances |
+//! | `state/` | all that commands change: market, books, wallet, sessions |
+//! | `orders/` | risk checks, the order manager, moving bands |
+//! | `auction/` | calls, auctions, breakers |
+//! | `steps/` | work that is too long for one command |
+//! | `acts/` | what operators change while the market runs |
+//! | the rest | [`Exchange::apply`], and what reads the whole exchange: [`snapshot`], [`closing`], [`ahead`], [`Census`], `check` |
 //!
 //! An order goes from `exchange.rs` to `orders/order_manager.rs`. That asks `orders/risk.rs`, holds cash or shares in
-//! `money/wallet.rs`, matches in `book/matching.rs`, and gives each event to `state/output.rs`.
+//! `state/wallet.rs`, matches in `book/matching.rs`, and gives each event to `state/output.rs`.
 //!
 //! `examples/embed.rs` is a program that uses this crate alone.
-//!
-//! No module of a folder names one that names it, also not through others (`tests/it/tidy.rs`).
 #![forbid(unsafe_code)]
 
 // First, for its macros.
 #[macro_use]
-pub mod layout;
+mod values;
+mod book;
+mod state;
+mod orders;
+mod auction;
+mod steps;
+mod acts;
 
 pub mod exchange;
-pub mod command;
-pub mod event;
-pub mod places;
+pub mod ahead;
 mod census;
-
-mod orders;
-mod book;
-mod money;
-mod auction;
-pub mod act;
-mod state;
-mod day;
+mod check;
+pub mod closing;
+pub mod snapshot;
 
 pub mod fixture;
 #[cfg(test)]
@@ -50,14 +48,11 @@ mod case;
 #[cfg(test)]
 extern crate self as rialto_exchange;
 
-pub use act::roster;
-pub use book::{arena, matching, order_book, ticks};
+pub use book::order_book::pages_needed;
+pub use book::{arena, matching, order_book};
 pub use census::Census;
-pub use day::{closing, genesis, rules};
 pub use exchange::Exchange;
-pub use money::fees;
-pub use orders::identity;
-pub use orders::{ahead, mass};
 #[doc(no_inline)]
 pub use rialto_base::types;
-pub use state::{snapshot, state_hash, view};
+pub use steps::mass;
+pub use values::*;

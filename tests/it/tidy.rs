@@ -109,10 +109,21 @@ const LAYERS: &[(&str, Rows)] = &[
     ),
 ];
 
-/// Modules of the exchange whose values stand in a day's files.
+/// Modules of the exchange whose values stand in a day's files, and the size of a book that a Genesis must allow for.
 const DATA: &[&str] = &[
-    "command", "event", "genesis", "closing", "rules", "ticks", "act", "roster", "fees",
-    "identity", "layout", "places",
+    "command",
+    "event",
+    "genesis",
+    "closing",
+    "rules",
+    "ticks",
+    "act",
+    "roster",
+    "fees",
+    "identity",
+    "layout",
+    "places",
+    "pages_needed",
 ];
 
 /// Code that needs only the exchange's [`DATA`], although its crate can name all of the exchange.
@@ -229,23 +240,35 @@ fn code_beside_the_engine_names_only_the_data_of_the_exchange() {
     assert!(faults.is_empty(), "\n{}", faults.join("\n"));
 }
 
-/// Its folders are subjects, not layers: a command carries a deed, and a deed cancels orders. So this rule is about their modules.
-#[test]
-fn modules_of_the_exchange_form_no_circle() {
-    const FOLDERS: &[&str] = &["orders", "book", "money", "auction", "act", "state", "day"];
+/// The folders of the exchange, from the bottom. All else in the crate stands above them.
+const EXCHANGE_LAYERS: &[&str] = &["values", "book", "state", "orders", "auction", "steps", "acts"];
+
+/// Each module of the exchange, such as `orders::risk` with all that is below it, and the modules that it names.
+fn imports_of_the_exchange() -> BTreeMap<String, BTreeSet<String>> {
     let mut files = sources_below("src/exchange");
     files.retain(|file| !file.parent().unwrap().ends_with("examples"));
     let modules = BTreeSet::from_iter(files.iter().map(|file| module_path(file)));
-    // `orders::risk` for all that is below it, `event` for all below that, and `act` for what `act/mod.rs` re-exports.
-    let unit = |path: &[String]| match path {
-        [_, folder, module, ..]
-            if FOLDERS.contains(&folder.as_str()) && modules.contains(&path[..3]) =>
-        {
-            Some(format!("{folder}::{module}"))
+    let is_value = |name: &String| modules.iter().any(|path| path[1..] == ["values", name]);
+    let unit = |path: &[String]| {
+        let mut path = path.to_vec();
+        if path.len() < 2 || path[0] != "exchange" {
+            return None;
         }
-        // lib.rs re-exports `Exchange` from the module of that name.
-        [layer, top, ..] if layer == "exchange" => Some(top.to_lowercase()),
-        _ => None,
+        // lib.rs re-exports the modules of `values`, and `Exchange` from the module of that name.
+        if is_value(&path[1]) {
+            path.insert(1, "values".into());
+        }
+        // A command carries a deed, and the journal reads events: the modules of `act` count one by one.
+        let depth = match &path[1..] {
+            [layer, folder, ..] if layer == "values" && folder == "act" => 4,
+            [layer, ..] if EXCHANGE_LAYERS.contains(&layer.as_str()) => 3,
+            _ => 2,
+        };
+        path.truncate(depth);
+        if path.len() > 2 && !modules.contains(&path) {
+            path.pop();
+        }
+        Some(path[1..].join("::").to_lowercase())
     };
     let mut names = BTreeMap::<String, BTreeSet<String>>::new();
     for file in &files {
@@ -266,8 +289,30 @@ fn modules_of_the_exchange_form_no_circle() {
         unknown.is_empty(),
         "name these by their folders, not by the re-exports of lib.rs: {unknown:?}"
     );
-    assert!(names["orders::order_manager"].contains("orders::risk"), "imports were not found");
-    assert_no_circle(names);
+    let of_order_manager = &names["orders::order_manager"];
+    for found in ["orders::risk", "values::event"] {
+        assert!(of_order_manager.contains(found), "imports were not found");
+    }
+    names
+}
+
+#[test]
+fn no_layer_of_the_exchange_names_one_above_it() {
+    let height = |module: &str| {
+        let folder = module.split("::").next().unwrap();
+        EXCHANGE_LAYERS.iter().position(|layer| *layer == folder).unwrap_or(EXCHANGE_LAYERS.len())
+    };
+    let mut faults = Vec::new();
+    for (own, others) in imports_of_the_exchange() {
+        let above = others.iter().filter(|other| height(other) > height(&own));
+        faults.extend(above.map(|other| format!("{own} names {other}")));
+    }
+    assert!(faults.is_empty(), "\n{}", faults.join("\n"));
+}
+
+#[test]
+fn modules_of_the_exchange_form_no_circle() {
+    assert_no_circle(imports_of_the_exchange());
 }
 
 #[test]

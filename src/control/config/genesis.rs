@@ -6,7 +6,8 @@
 use super::{Config, DayEnd, civil_date, symbols};
 use rialto_base::types::{Nanos, Price, Symbol};
 use rialto_exchange::act::{Deed, Limit, Target, WHOLE};
-use rialto_exchange::genesis::{Genesis, GenesisError, ladders, pages_needed};
+use rialto_exchange::genesis::{Genesis, GenesisError, ladders};
+use rialto_exchange::pages_needed;
 
 impl Config {
     /// First record of a day that starts at `now`.

@@ -10,8 +10,9 @@ use super::value::Table;
 use rialto_base::types::*;
 use rialto_exchange::act::WHOLE;
 use rialto_exchange::genesis::{
-    COMPANY_BYTES_MAX, Genesis, Reference, SYMBOLS_MAX, SymbolSpec, ladders, pages_needed,
+    COMPANY_BYTES_MAX, Genesis, Reference, SYMBOLS_MAX, SymbolSpec, ladders,
 };
+use rialto_exchange::pages_needed;
 use rialto_exchange::ticks::{LEVELS_MAX, Ladder, RANGES_MAX, TickRange};
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -6,8 +6,8 @@
 use super::calls;
 use crate::act::deeds::WHOLE;
 use crate::command::Phase;
-use crate::day::genesis::Trading;
 use crate::event::*;
+use crate::genesis::Trading;
 use crate::state::State;
 use crate::state::market::{Breaker, Cause, Market, Priced};
 use crate::state::output::Output;

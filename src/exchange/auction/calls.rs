@@ -8,15 +8,15 @@ use super::timetable;
 use crate::act::deeds::Deed;
 use crate::book::aside::Queue;
 use crate::command::{Mode, Phase};
-use crate::day::genesis::FAILOVER_NS;
 use crate::event::*;
+use crate::genesis::FAILOVER_NS;
 use crate::orders::ends::{shortly_after, soon};
 use crate::orders::pause::{after_pause, say_collars, set_call};
-use crate::orders::session::Sessions;
 use crate::orders::{agenda, precedence};
 use crate::state::State;
 use crate::state::market::{Call, HELD, LAPSED, NO_END, Stage};
 use crate::state::output::Output;
+use crate::state::session::Sessions;
 use rialto_base::planted::{self, Bug};
 use rialto_base::types::*;
 

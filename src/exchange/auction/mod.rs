@@ -1,7 +1,7 @@
 //! When continuous matching stops, and how it begins again. The rules are in `trading.md`.
 //!
-//! `bands` watches a symbol's moving band, and `breakers` the market's index. `calls` begins and ends a symbol's call, and
-//! `timetable` the calls of a symbol that trades only in auctions. `ends` draws their ends. `price` finds the price of an auction.
+//! `breakers` watches the market's index. `calls` begins and ends a symbol's call, and `timetable` the calls of a symbol that
+//! trades only in auctions. `price` finds the price of an auction.
 
 pub(crate) mod breakers;
 pub(crate) mod calls;

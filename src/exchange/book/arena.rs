@@ -6,7 +6,7 @@
 //! that was freed last comes first, because its line is still warm. Must not know sessions' or
 //! books' rules; both keep their links here so that one line says everything about an order.
 
-use crate::state::view::OrderView;
+use crate::view::OrderView;
 use rialto_base::table::{Table, soon};
 use rialto_base::types::*;
 use std::hint::select_unpredictable;

@@ -8,8 +8,8 @@
 
 use super::arena::{Arena, Order, kind};
 use super::forest::{Forest, Key, Tree};
-use crate::day::genesis::{Genesis, Trading};
-use crate::day::rules::Rules;
+use crate::genesis::{Genesis, Trading};
+use crate::rules::Rules;
 use rialto_base::table::Table;
 use rialto_base::types::*;
 use std::collections::BTreeMap;

@@ -5,7 +5,7 @@
 //! Must not know what keys mean.
 
 use super::arena::NONE;
-use crate::state::state_hash::mix;
+use crate::state_hash::mix;
 use rialto_base::table::Table;
 
 /// Place of an order in its tree: lower comes first. The second number makes it unique.
@@ -202,7 +202,7 @@ impl Forest {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::state::state_hash::fold;
+    use crate::state_hash::fold;
     use std::collections::BTreeMap;
 
     #[test]

@@ -7,9 +7,9 @@
 use super::arena::{Arena, Order, kind};
 use super::order_book::{Match, OrderBook};
 use super::price_level::Page;
-use super::ticks::TickRange;
-use crate::day::genesis::{SymbolSpec, ladders};
-use crate::state::view::{LevelView, OrderView};
+use crate::genesis::{SymbolSpec, ladders};
+use crate::ticks::TickRange;
+use crate::view::{LevelView, OrderView};
 use rialto_base::table::Table;
 use rialto_base::types::*;
 

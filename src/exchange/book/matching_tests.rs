@@ -213,7 +213,7 @@ fn available_is_the_sum_over_the_levels_wherever_the_limit_stands() {
     let mut b = books(200);
     let mut draw = 1u64;
     let mut next = |below: u64| {
-        draw = crate::state::state_hash::mix(draw ^ 0xA5A5, 0x9E37_79B9_7F4A_7C15) | 1;
+        draw = crate::state_hash::mix(draw ^ 0xA5A5, 0x9E37_79B9_7F4A_7C15) | 1;
         (draw >> 8) % below
     };
     // Bids below 500.00, offers above: dense near the middle, and a few far away.

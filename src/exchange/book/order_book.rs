@@ -10,8 +10,8 @@
 use super::arena::{Arena, NONE, Order};
 use super::page_map::{PageMap, WORD_BYTES};
 use super::price_level::{Level, PAGE_LEVELS, Page};
-use super::ticks::{LEVELS_MAX, Ladder};
-use crate::state::view::LevelView;
+use crate::ticks::{LEVELS_MAX, Ladder};
+use crate::view::LevelView;
 use rialto_base::planted::{self, Bug};
 use rialto_base::table::Table;
 use rialto_base::types::*;

@@ -21,19 +21,19 @@ pub(crate) use fill::pair;
 pub(crate) use resting::enter_stop;
 
 use super::risk::{self, Arrival, Limit, Shape, Terms, barred};
-use super::sweep_queue::Owner;
 use crate::book::arena::{OPTION_GROUPED, OPTIONS_MARK, Order, kind, order_ref};
 use crate::book::aside::Extra;
 use crate::command::{
     Cancel, Conditions, Enter, FLAG_ACCOUNT, FLAG_POST_ONLY, FLAGS_OPTIONS, KEEP_OLD, Mode,
     Replace, group_bytes,
 };
-use crate::day::rules::Rules;
 use crate::event::*;
+use crate::rules::Rules;
 use crate::state::State;
 use crate::state::market::Stage;
 use crate::state::output::Output;
-use crate::state::state_hash::order_key;
+use crate::state::sweep_queue::Owner;
+use crate::state_hash::order_key;
 use rialto_base::planted::{self, Bug};
 use rialto_base::types::*;
 

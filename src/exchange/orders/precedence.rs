@@ -4,9 +4,9 @@
 //! or a member could put it off for ever.
 
 use super::agenda;
-use super::session::Sessions;
 use crate::state::State;
 use crate::state::market::Stage;
+use crate::state::session::Sessions;
 use rialto_base::planted::{self, Bug};
 use rialto_base::types::*;
 

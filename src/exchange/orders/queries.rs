@@ -2,10 +2,10 @@
 //!
 //! Changes nothing, so it answers in every phase and mode. O(1); with tick ranges O(log ranges).
 
-use super::session::Session;
 use crate::command::{BalanceQuery, SymbolQuery};
 use crate::event::{Balance, SymbolInfo};
 use crate::state::State;
+use crate::state::session::Session;
 use rialto_base::types::*;
 
 /// An account of another firm gets the same answer as an unknown one.

@@ -12,19 +12,19 @@ pub(crate) use members::collar;
 pub(crate) use protection::{auction_limit, follows_price};
 
 use super::room::{self, Tenure};
-use super::session::Session;
 use crate::act::deeds::ShortTest;
 use crate::book::arena::{Order, kind};
 use crate::book::aside::{Extra, Queue, by_price, reaches};
 use crate::book::order_book::OrderBook;
 use crate::command::{self, Conditions, Enter, FLAG_POST_ONLY, Phase, QUANTITY_END, Replace};
-use crate::day::genesis::{LastingOrders, SymbolSpec};
-use crate::day::rules::Rules;
 use crate::event::Barred;
-use crate::money::wallet::needs;
+use crate::genesis::{LastingOrders, SymbolSpec};
 use crate::places::SharedTable;
+use crate::rules::Rules;
 use crate::state::State;
 use crate::state::market::{LAPSED, Stage};
+use crate::state::session::Session;
+use crate::state::wallet::needs;
 use RejectReason as R;
 use rialto_base::types::*;
 

@@ -6,14 +6,14 @@
 
 use super::agenda::STEP_ORDERS;
 use super::order_manager::{Cause, cancel_all};
-use super::sweep_queue::{Owner, Sweep};
-use crate::act::roster::Place;
 use crate::book::arena::NONE;
 use crate::command::MassCancel;
 use crate::event::*;
 use crate::places::SharedTable;
+use crate::roster::Place;
 use crate::state::State;
 use crate::state::output::Output;
+use crate::state::sweep_queue::{Owner, Sweep};
 use rialto_base::planted::{self, Bug};
 use rialto_base::types::*;
 

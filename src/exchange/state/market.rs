@@ -14,10 +14,10 @@ pub(crate) use fall::Fall;
 pub(crate) use stale::StaleLimits;
 
 use crate::act::deeds::{Deed, ShortTest, WHOLE};
-use crate::act::roster::Roster;
 use crate::command::{Mode, Phase};
-use crate::day::genesis::{Genesis, SymbolSpec};
 use crate::event::{Enacted, TradingAction};
+use crate::genesis::{Genesis, SymbolSpec};
+use crate::roster::Roster;
 use rialto_base::types::*;
 
 /// Where the day stands.

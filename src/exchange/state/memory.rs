@@ -8,12 +8,12 @@ use crate::act::Record;
 use crate::book::arena::Order;
 use crate::book::aside::Aside;
 use crate::book::order_book::OrderBook;
+use crate::book::order_index::OrderIndex;
 use crate::book::price_level::Page;
-use crate::book::ticks::{LEVELS_MAX, Ladder, TickRange};
-use crate::day::genesis::{Capacities, Room, SPARE_PAGES_MAX, SymbolSpec, Trading, ladders};
-use crate::money::wallet::Wallet;
-use crate::orders::order_index::OrderIndex;
+use crate::genesis::{Capacities, Room, SPARE_PAGES_MAX, SymbolSpec, Trading, ladders};
 use crate::state::unwinding::{Part, Unwinding};
+use crate::state::wallet::Wallet;
+use crate::ticks::{LEVELS_MAX, Ladder, TickRange};
 use rialto_base::types::{Price, SelfMatchGroup};
 
 impl Capacities {

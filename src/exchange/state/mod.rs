@@ -1,39 +1,37 @@
 //! What orders change: market, books, wallet and the index of live orders, as one value that the
 //! parts of the exchange hand to each other.
 //!
-//! Built by `exchange`, changed by `order_manager`, `mass` and `steps`, read by `risk` and `check`. Holds no
-//! rule of its own.
+//! Built by `exchange`, and changed by the layers above. Holds no rule of its own.
 //!
-//! Beside it are the ways out of the state: `output` numbers each event, [`state_hash`] sums them, [`view`] and [`snapshot`] show
-//! the whole state, and `check` proves in tests that its parts agree.
+//! The `wallet` has what is free and what orders hold. Each `session` has its orders and numbers. Mass cancels wait in `sweep_queue`,
+//! where firms take `turns`. `output` numbers each event.
 
-pub(crate) mod check;
 pub(crate) mod due;
 pub(crate) mod market;
 pub(crate) mod memory;
-pub(crate) mod names;
 pub(crate) mod output;
-pub mod snapshot;
-pub mod state_hash;
+pub(crate) mod session;
+pub(crate) mod sweep_queue;
+mod turns;
 pub(crate) mod unwinding;
-pub mod view;
+pub(crate) mod wallet;
 
-use super::act::Journal;
-use super::command::Mode;
+use crate::act::Journal;
 use crate::book::arena::OPTION_GROUPED;
 use crate::book::aside::Aside;
 use crate::book::matching::Books;
 use crate::book::order_book::OrderBook;
-use crate::day::genesis::{Timetables, Trading};
-use crate::day::rules::Rules;
-use crate::money::wallet::Wallet;
-use crate::orders::order_index::OrderIndex;
-use crate::orders::session::Sessions;
-use crate::orders::sweep_queue::Sweeps;
+use crate::book::order_index::OrderIndex;
+use crate::command::Mode;
+use crate::genesis::{Timetables, Trading};
 use crate::places::Sharing;
+use crate::rules::Rules;
 use crate::state::due::{Due, NEVER};
 use crate::state::market::{Call, LAPSED, Market, Stage, Window};
+use crate::state::session::Sessions;
+use crate::state::sweep_queue::Sweeps;
 use crate::state::unwinding::Unwinding;
+use crate::state::wallet::Wallet;
 use rialto_base::planted::{self, Bug};
 use rialto_base::table::Table;
 use rialto_base::types::*;

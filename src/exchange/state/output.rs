@@ -5,10 +5,10 @@
 //! event is a report and which is on the feed is the table in `event.rs`; its methods follow it. Must
 //! not know why an event happened.
 
-use super::state_hash;
-use crate::day::rules::Rules;
 use crate::event::*;
-use crate::orders::session::Sessions;
+use crate::rules::Rules;
+use crate::state::session::Sessions;
+use crate::state_hash;
 use rialto_base::types::*;
 
 /// The numbers that events get. No day and no command has enough events to overflow one, so that is not checked.

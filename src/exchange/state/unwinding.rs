@@ -1,7 +1,7 @@
 //! The matches of the range of busts that is under way, and their sum for each account. `act::range` has the rules.
 
 use crate::act::deeds::{Party, Standing};
-use crate::day::genesis::Genesis;
+use crate::genesis::Genesis;
 use rialto_base::types::*;
 use std::collections::VecDeque;
 

@@ -4,7 +4,7 @@
 
 use super::*;
 use crate::command::GOOD_TILL_CANCELED;
-use crate::day::genesis::Carried;
+use crate::genesis::Carried;
 use crate::orders::pause;
 use crate::state::market::Call;
 

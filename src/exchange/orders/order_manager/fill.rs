@@ -3,7 +3,7 @@
 //! For `trade` and for auctions. The rules stand in `trading.md`. O(1) for ordinary orders, else O(log orders).
 
 use super::*;
-use crate::money::fees::Fees;
+use crate::fees::Fees;
 use crate::orders::groups::would_be_prevented;
 use crate::orders::{bands, pause};
 

@@ -8,7 +8,7 @@ use super::*;
 use crate::act::deeds::Prevention;
 use crate::book::aside::{Doomed, Queue};
 use crate::orders::groups::{Owner, are_one_group};
-use crate::orders::session::Sessions;
+use crate::state::session::Sessions;
 
 /// Resting orders and peaks that the walk counts at most, unless `matches_max` is lower. An order that is killed takes nothing
 /// from the book, so without this a client could make the exchange walk through a deep book again and again.

@@ -5,8 +5,8 @@
 //! `acts.md`.
 
 use super::super::risk::{first_resting, side_of};
-use super::super::session::Sessions;
 use super::*;
+use crate::state::session::Sessions;
 
 /// Such orders that one incoming order cancels at most, unless `matches_max` is lower.
 pub(super) const CONTACTS_MAX: u16 = 10_000;

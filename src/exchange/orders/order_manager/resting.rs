@@ -3,10 +3,10 @@
 //! Keeps the shown book, the sets beside it, index and session lists together, and says what the feed sees of an order that
 //! is not plain on it. O(1) for an ordinary order, else O(log orders).
 
-use super::super::session::Sessions;
 use super::super::{agenda, room};
 use super::*;
 use crate::places::SharedTable;
+use crate::state::session::Sessions;
 
 /// The day has no unused reference.
 const NO_REFERENCE: Cause = no_room(RejectCode(RejectReason::ProcessingError as u16));

@@ -10,7 +10,7 @@ use super::*;
 use crate::act::deeds::Prevention;
 use crate::orders::groups::{Owner, are_one_group};
 use crate::orders::pause;
-use crate::orders::session::Sessions;
+use crate::state::session::Sessions;
 
 const PREVENTED: Cause =
     Cause { reason: CancelCode::SELF_MATCH, by: CanceledBy::Prevention, refused: None };

@@ -5,7 +5,7 @@
 
 use super::*;
 use crate::act::deeds::{Limit as Bound, WHOLE};
-use crate::act::roster::Place;
+use crate::roster::Place;
 
 /// The session and the account may enter orders in this symbol.
 #[inline(always)]

@@ -4,7 +4,7 @@
 //! O(log tick ranges).
 
 use super::Limit;
-use crate::day::genesis::SymbolSpec;
+use crate::genesis::SymbolSpec;
 use crate::state::State;
 use rialto_base::types::*;
 
