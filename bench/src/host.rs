@@ -1,7 +1,7 @@
 //! Under which conditions the numbers came about. Without them no number is worth anything.
 
 use rialto_base::clock::{Clock, SystemClock};
-use rialto_control::config::date_text;
+use rialto_base::types::text::utc_seconds_text;
 use serde_json::{Value, json};
 
 fn line(path: &str) -> Option<String> {
@@ -90,16 +90,8 @@ pub fn conditions(pinned: Option<usize>, reps: usize) -> Value {
         "scheduling": scheduling(),
         "reps": reps,
         "target": format!("{}-{}", std::env::consts::ARCH, std::env::consts::OS),
-        "date": date(SystemClock::new().now().0 / 1_000_000_000),
+        "date": utc_seconds_text(SystemClock::new().now()),
     })
-}
-
-/// Seconds since 1970 as `YYYY-MM-DDThh:mm:ssZ`.
-fn date(seconds: u64) -> String {
-    let (days, rest) = (seconds / 86_400, seconds % 86_400);
-    let date = date_text(days);
-    let (hour, minute, second) = (rest / 3_600, rest / 60 % 60, rest % 60);
-    format!("{date}T{hour:02}:{minute:02}:{second:02}Z")
 }
 
 /// Memory of process `pid` without mapped files, bytes; `None` if it has ended.
@@ -150,17 +142,4 @@ pub fn set_option<T>(
         libc::setsockopt(socket.as_raw_fd(), level, name, std::ptr::from_ref(value).cast(), length)
     };
     if result < 0 { Err(std::io::Error::last_os_error()) } else { Ok(()) }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn dates() {
-        assert_eq!(date(0), "1970-01-01T00:00:00Z");
-        assert_eq!(date(951_782_399), "2000-02-28T23:59:59Z");
-        assert_eq!(date(951_782_400), "2000-02-29T00:00:00Z");
-        assert_eq!(date(1_735_689_599), "2024-12-31T23:59:59Z");
-    }
 }

@@ -2,8 +2,8 @@
 
 use anyhow::{Context, ensure};
 use rialto_base::types::Seq;
+use rialto_base::types::text::grouped;
 use rialto_node::day::check_notes;
-use rialto_node::text::grouped;
 use rialto_replay::applier::read_genesis;
 use rialto_replay::chain::{Hasher, Progress, Seal, SealState};
 use rialto_replay::guard::Voids;

@@ -19,12 +19,12 @@ pub use restore::{Restore, restore};
 use anyhow::Context;
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::Nanos;
+use rialto_base::types::text::{counted, grouped, utc_text};
 use rialto_control::config::serve::{CERTIFICATE_FILE, KEY_FILE};
 use rialto_control::config::{Config, files_named_by};
 use rialto_host::doctor::size;
 use rialto_node::day::last_time;
 use rialto_node::service_dirs::services;
-use rialto_node::text::{counted, grouped, utc_text};
 use rialto_store::{DayView, LogIndex, files};
 use std::path::{Path, PathBuf};
 

@@ -8,13 +8,12 @@ pub mod conflicts;
 pub mod gregorian;
 mod origin;
 mod spreadsheet;
-mod text;
+pub mod text;
+pub mod units;
 
 pub use account_numbers::{AccountNumber, AccountNumbers};
 pub use origin::{LongText, Origin};
 pub use spreadsheet::spreadsheet_text;
-#[doc(hidden)]
-pub use text::money_text;
 pub use text::{TextError, hex, parse_decimal, parse_hex, parse_price};
 
 #[cfg(feature = "zerocopy")]

@@ -2,11 +2,11 @@
 
 use anyhow::{Context, bail};
 use clap::{Args, ValueEnum};
+use rialto_base::types::text::{counted, grouped};
 use rialto_control::status::{State, Status};
 use rialto_host::doctor::size;
 use rialto_net::capture::Switch;
 use rialto_node::say;
-use rialto_node::text::{counted, grouped};
 use rialto_store::{FileStorage, data_dir, newest_days};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;

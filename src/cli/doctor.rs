@@ -1,6 +1,7 @@
 //! `rialto doctor`: is this host fit for the venue?
 
 use clap::Args;
+use rialto_base::types::text::grouped;
 use rialto_control::config::Config;
 use rialto_control::practice;
 use rialto_host::doctor::{Host, Report, Row, State, examine};
@@ -10,7 +11,6 @@ use rialto_host::{HostOptions, Live, Needs};
 use rialto_net::xdp::PathWish;
 use rialto_node::day::{admission, last_day};
 use rialto_node::say;
-use rialto_node::text::grouped;
 use rialto_node::topology::{Joining, hot_place};
 use rialto_store::FileStorage;
 use rialto_store::original::FileIdentity;

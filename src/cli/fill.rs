@@ -4,10 +4,10 @@
 use anyhow::{Context, bail};
 use clap::Args;
 use rialto_base::clock::{Clock, SystemClock};
+use rialto_base::types::text::grouped;
 use rialto_control::config::Config;
 use rialto_load::fill::Filler;
 use rialto_node::say;
-use rialto_node::text::grouped;
 use rialto_node::voice;
 use std::path::PathBuf;
 use std::process::ExitCode;

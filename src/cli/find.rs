@@ -7,16 +7,15 @@ mod ids;
 mod search;
 mod way;
 
-use super::text::time_of_day;
 use anyhow::{Context, ensure};
 use clap::Args;
 use ids::{ApiId, Wanted};
+use rialto_base::types::text::{counted, grouped, time_of_day};
 use rialto_base::types::*;
 use rialto_exchange::command::Command;
 use rialto_exchange::event::Event;
 use rialto_exchange::genesis::Genesis;
 use rialto_node::say;
-use rialto_node::text::{counted, grouped};
 use rialto_replay::replay::genesis;
 use rialto_store::{DayView, LogIndex, files, newest_days};
 use serde::Serialize;

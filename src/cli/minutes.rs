@@ -5,8 +5,8 @@
 
 use anyhow::Context;
 use clap::Args;
+use rialto_base::types::text::grouped;
 use rialto_node::supervisor::minutes::Line;
-use rialto_node::text::grouped;
 use rialto_node::voice::print_line;
 use rialto_store::data_dir;
 use serde_json::json;

@@ -1,5 +1,5 @@
 //! Commands of the binary: a file or a folder for each, with its arguments, its help and its work. `interrupt`,
-//! `record`, `text` and `today` are shared by several commands.
+//! `record` and `today` are shared by several commands.
 
 mod admin;
 mod audit;
@@ -31,7 +31,6 @@ mod restore;
 mod run;
 mod serve;
 mod shadow;
-mod text;
 mod today;
 mod witness;
 mod void;

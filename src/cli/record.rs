@@ -2,7 +2,7 @@
 //!
 //! Consumes the fields of a command or an event; produces one line. Must not decode.
 
-use super::text::money;
+use rialto_base::types::text::money;
 use rialto_base::types::{Alpha, Price, ShortMark, Side};
 use rialto_exchange::act::{FirmName, Operator, Outcome, Record, Why};
 use rialto_exchange::event::{Acted, Barred};

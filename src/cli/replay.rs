@@ -1,14 +1,13 @@
 //! `rialto replay`: any past state of a day, and the proof that its two logs agree.
 
 use super::record::plain;
-use super::text::{money, parse_time, time_of_day};
 use anyhow::{Context, bail};
 use clap::Args;
+use rialto_base::types::text::{counted, grouped, money, parse_time, time_of_day};
 use rialto_base::types::*;
 use rialto_exchange::Exchange;
 use rialto_exchange::event::{Event, EventBody};
 use rialto_node::say;
-use rialto_node::text::{counted, grouped};
 use rialto_replay::replay::{Replayed, Until, genesis, replay};
 use rialto_store::DayView;
 use std::collections::BTreeSet;

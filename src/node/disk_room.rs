@@ -4,8 +4,8 @@
 //! and the running exchange. That one also remembers what was free: other programs fill the disk too. Must not change
 //! anything.
 
-use crate::text::counted;
 use rialto_base::types::Nanos;
+use rialto_base::types::text::counted;
 use rialto_control::config::Config;
 use rialto_control::status::Disk;
 use rialto_host::doctor::size;

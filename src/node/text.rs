@@ -1,7 +1,4 @@
-//! Errors, counts and times as operators read them, in alarms and in the answers of commands.
-
-use rialto_base::types::Nanos;
-use rialto_control::config::date_text;
+//! Errors as operators read them, in alarms and in the answers of commands.
 
 /// An error and its causes, each once: many errors say in their own text what caused them.
 pub fn with_causes(error: &anyhow::Error) -> String {
@@ -14,36 +11,6 @@ pub fn with_causes(error: &anyhow::Error) -> String {
         last = cause;
     }
     text
-}
-
-/// Nanoseconds after midnight -> "09:30:00.000000000".
-pub fn time_of_day(ns: u64) -> String {
-    let s = ns / 1_000_000_000;
-    format!("{:02}:{:02}:{:02}.{:09}", s / 3_600, s / 60 % 60, s % 60, ns % 1_000_000_000)
-}
-
-/// "2026-01-30T14:30:00.000000000Z".
-pub fn utc_text(time: Nanos) -> String {
-    const DAY_NS: u64 = 86_400_000_000_000;
-    format!("{}T{}Z", date_text(time.0 / DAY_NS), time_of_day(time.0 % DAY_NS))
-}
-
-/// 1234567 -> "1,234,567".
-pub fn grouped(n: u64) -> String {
-    let digits = n.to_string();
-    let mut out = String::new();
-    for (i, c) in digits.chars().enumerate() {
-        if i > 0 && (digits.len() - i).is_multiple_of(3) {
-            out.push(',');
-        }
-        out.push(c);
-    }
-    out
-}
-
-/// "1 order", "1,000 orders".
-pub fn counted(n: u64, what: &str) -> String {
-    format!("{} {what}{}", grouped(n), if n == 1 { "" } else { "s" })
 }
 
 #[cfg(test)]

@@ -25,7 +25,7 @@ mod world;
 use node::Node;
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::planted::{self, Bug};
-use rialto_node::text::grouped;
+use rialto_base::types::text::grouped;
 use scenarios::{Begin, SCENARIOS, SWITCHED_OFF, Scenario};
 use stateright::{Checker, Expectation, HasDiscoveries, Model, Path, Property};
 use std::process::ExitCode;

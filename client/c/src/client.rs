@@ -144,11 +144,7 @@ impl rialto_order {
             (RIALTO_SECONDS, seconds @ 1..) => Lifetime::Seconds(seconds),
             (RIALTO_TILL_CANCELED, 0) => Lifetime::TillCanceled,
             (RIALTO_TILL_CANCELED, date) => {
-                let days = gregorian::days_of(
-                    (date / 10_000).into(),
-                    (date / 100 % 100).into(),
-                    (date % 100).into(),
-                );
+                let days = gregorian::days_of_number(date.into());
                 Lifetime::Date(
                     days.ok_or_else(|| invalid("until: must be a date such as 20270129"))? as u32,
                 )

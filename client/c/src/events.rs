@@ -50,10 +50,7 @@ pub(crate) fn open_order(order: &OwnOrder, asked: Instructions) -> rialto_open_o
     let (lifetime, until) = match Lifetime::of_open(&asked) {
         Lifetime::Seconds(seconds) => (RIALTO_SECONDS, seconds),
         Lifetime::TillCanceled => (RIALTO_TILL_CANCELED, 0),
-        Lifetime::Date(days) => {
-            let (year, month, day) = gregorian::date_of(days.into());
-            (RIALTO_TILL_CANCELED, (year * 10_000 + month * 100 + day) as u32)
-        }
+        Lifetime::Date(days) => (RIALTO_TILL_CANCELED, gregorian::number_of(days.into()) as u32),
         Lifetime::OnOpen => (RIALTO_ON_OPEN, 0),
         Lifetime::OnClose => (RIALTO_ON_CLOSE, 0),
         _ => (RIALTO_DAY, 0),

@@ -34,8 +34,9 @@ pub use event::{Gone, LoggedIn, Settled, SettledBy, refusal_text};
 pub use order::{NewOrder, OrderFilter, Sent, TimeInForce};
 pub use orders::{Effect, Execution, OrderState, OwnOrder, OwnOrders, Position};
 #[doc(inline)]
+pub use rialto_base::types::text::Decimal;
 pub use rialto_base::wire::ouch::words::{
-    Decimal, KindWords, RejectWords, cancel_cause, cancel_text, reject_text,
+    KindWords, RejectWords, cancel_cause, cancel_text, reject_text,
 };
 pub(crate) use state::Protocol;
 pub use state::{BrokerCounters, State};

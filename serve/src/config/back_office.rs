@@ -3,9 +3,10 @@
 //! Symbols and accounts need not stand in the file: an operator may have added them, and a file for the services only
 //! has none.
 
+use rialto_base::types::text::date_days;
 use rialto_base::types::{AccountNumber, Symbol};
 use rialto_control::config::serve::Section;
-use rialto_control::config::{Calendar, Value, date_days};
+use rialto_control::config::{Calendar, Value};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The terms of settlement, and who owns which account.
@@ -123,7 +124,7 @@ fn read_owners(serve: &mut Section) -> BTreeMap<String, String> {
 mod tests {
     use super::super::tests::parse;
     use super::*;
-    use rialto_control::config::date_text;
+    use rialto_base::types::text::date_text;
 
     #[test]
     fn weekends_holidays_and_closed_dates_do_not_count() {

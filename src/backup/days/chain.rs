@@ -4,9 +4,9 @@
 
 use super::found::{FoundDay, State};
 use anyhow::{Context, anyhow, bail, ensure};
+use rialto_base::types::text::grouped;
 use rialto_base::types::{hex, parse_hex};
 use rialto_exchange::genesis::Link;
-use rialto_node::text::grouped;
 use rialto_replay::applier::read_genesis;
 use rialto_replay::chain::{
     Hasher, PUBLIC_KEYS_FILE, Progress, PublicKey, SEAL_FILE, Seal, SealState, Statement,

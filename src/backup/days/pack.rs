@@ -3,8 +3,8 @@
 use super::compress::plain;
 use super::{FoundDay, space, sync};
 use anyhow::{Context, bail};
+use rialto_base::types::text::counted;
 use rialto_host::doctor::size;
-use rialto_node::text::counted;
 use rialto_store::{Conversion, EndedSegments, FileStorage, Form, StoreError};
 use std::fs::{File, Metadata};
 use std::os::unix::fs::{MetadataExt, fchown};

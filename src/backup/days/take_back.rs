@@ -2,6 +2,7 @@
 
 use super::sync;
 use anyhow::{Context, bail, ensure};
+use rialto_base::types::text::counted;
 use rialto_control::admin::night;
 use rialto_control::config::Config;
 use rialto_exchange::act::{Deed, Record, Recorder};
@@ -9,7 +10,6 @@ use rialto_exchange::event::{Event, EventBody};
 use rialto_node::cluster::home;
 use rialto_node::day::taken_back;
 use rialto_node::say;
-use rialto_node::text::counted;
 use rialto_node::topology::hot_place;
 use rialto_store::{DayView, FileStorage, LogIndex, OpenMode, Storage, data_dir, newest_days};
 use std::path::{Path, PathBuf};

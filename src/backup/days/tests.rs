@@ -3,7 +3,7 @@ use super::copy::copy;
 use super::found::{FoundDay, State, is_itself_a_day};
 use super::remove::{Service, complete, judge};
 use rialto_base::types::Nanos;
-use rialto_control::config::date_days;
+use rialto_base::types::text::date_days;
 use rialto_node::disk_room;
 use rialto_node::service_dirs::services;
 use rialto_store::{Day, DaySpec};

@@ -6,12 +6,12 @@
 use super::chain::has_seal;
 use super::found::{FoundDay, State};
 use anyhow::{Context, bail, ensure};
+use rialto_base::types::text::grouped;
 use rialto_base::types::{AccountSlot, Seq};
 use rialto_exchange::Exchange;
 use rialto_exchange::act::Deed;
 use rialto_exchange::closing::Closing;
 use rialto_node::day::{IDENTITIES_FILE, identities_bytes};
-use rialto_node::text::grouped;
 use rialto_replay::replay::{Until, replay, stored_genesis};
 use rialto_replay::tracker::Carryover;
 use rialto_store::{DayView, LogIndex, data_dir};

@@ -26,3 +26,36 @@ pub fn days_of(year: u64, month: u64, day: u64) -> Option<u64> {
     let days = (y / 400 * 146_097 + of_era).checked_sub(719_469)?;
     (date_of(days) == (year, month, day)).then_some(days)
 }
+
+/// The day of its year, from 1.
+pub fn day_of_year(days: u64) -> u16 {
+    let (year, ..) = date_of(days);
+    days_of(year, 1, 1).map_or(0, |first| (days - first + 1) as u16)
+}
+
+/// The date as one number, such as 20270129. OUCH and FIX write it so.
+pub fn number_of(days: u64) -> u64 {
+    let (year, month, day) = date_of(days);
+    year * 10_000 + month * 100 + day
+}
+
+/// Undoes [`number_of`]; `None` as for [`days_of`].
+pub fn days_of_number(date: u64) -> Option<u64> {
+    days_of(date / 10_000, date / 100 % 100, date % 100)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_date_has_its_number_and_its_day_of_the_year() {
+        for (days, number, of_year) in
+            [(0, 19700101, 1), (19_782, 20240229, 60), (20_088, 20241231, 366)]
+        {
+            assert_eq!((number_of(days), day_of_year(days)), (number, of_year));
+            assert_eq!(days_of_number(number), Some(days));
+        }
+        assert_eq!(days_of_number(20250229), None);
+    }
+}

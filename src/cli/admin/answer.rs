@@ -1,12 +1,12 @@
 //! Sends acts, and says what became of them: as sentences, or as one JSON object.
 
 use super::{Console, notes, transfer};
-use crate::cli::text::money;
+use rialto_base::types::text::{counted, money, utc_text};
 use rialto_base::types::{Alpha, Nanos, hex};
 use rialto_control::admin::{self, Answer, Denial, Sequel, Sweep};
 use rialto_exchange::act::{Deed, Outcome, Record, Refusal};
 use rialto_node::say;
-use rialto_node::text::{counted, with_causes};
+use rialto_node::text::with_causes;
 use rialto_node::voice::complain;
 use serde_json::{Value, json};
 use std::process::ExitCode;
@@ -250,8 +250,7 @@ pub fn name<const N: usize>(name: Alpha<N>) -> Option<String> {
 
 /// RFC 3339; `None` for 0.
 pub fn utc(time: Nanos) -> Option<String> {
-    let stamp = jiff::Timestamp::from_nanosecond(time.0.into()).ok().filter(|_| time.0 != 0)?;
-    Some(format!("{stamp:.9}"))
+    (time.0 != 0).then(|| utc_text(time))
 }
 
 fn span(ns: u64) -> String {

@@ -3,14 +3,13 @@
 use super::deeds::{fields, refusal};
 use super::verbs::Bust;
 use super::{Console, answer};
-use crate::cli::text::money;
 use anyhow::Context;
+use rialto_base::types::text::{counted, money};
 use rialto_base::types::*;
 use rialto_control::admin::form::{self, Asked};
 use rialto_control::admin::{Error, Tape, Venue};
 use rialto_exchange::act::{Deed, Refusal, Standing};
 use rialto_node::say;
-use rialto_node::text::counted;
 use rialto_store::{DayView, files, newest_days};
 use serde_json::{Value, json};
 use std::process::ExitCode;

@@ -3,9 +3,9 @@
 use super::deeds::{keys, name, refusal};
 use super::verbs::{Flags, MemberLimits, SessionLimits, SymbolLimits, with_key_alias};
 use super::{Console, answer, look};
-use crate::cli::text::money;
 use anyhow::{Context, bail, ensure};
 use clap::Args;
+use rialto_base::types::text::money;
 use rialto_control::config::{self, Value};
 use rialto_exchange::act::{Deed, Limit, Target};
 use rialto_exchange::event::Shown;

@@ -5,8 +5,8 @@
 use super::answer::{name, plain, record_json, utc};
 use super::verbs::{Listed, Look};
 use super::{Console, transfer};
-use crate::cli::text::{money, time_of_day};
 use anyhow::{Context, anyhow};
+use rialto_base::types::text::{money, time_of_day};
 use rialto_base::types::{AccountNumbers, Nanos, Seq, Symbol};
 use rialto_control::admin::{
     AccountRow, Client, Error, FirmRow, MeasureRow, SessionRow, SymbolRow, short_test_text,

@@ -5,10 +5,10 @@
 
 use super::Console;
 use anyhow::bail;
+use rialto_base::types::text::grouped;
 use rialto_base::types::{Alpha, Seq};
 use rialto_control::admin::{Client, ShareTransfer};
 use rialto_exchange::act::{Deed, Outcome, Record};
-use rialto_node::text::grouped;
 use sha2::{Digest, Sha256};
 
 const NEEDS_ID: &str = "If this is another transfer, give it an --id of its own.";

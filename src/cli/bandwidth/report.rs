@@ -2,10 +2,9 @@
 
 use super::bursts::BurstFigures;
 use super::line::{Lag, LineFigures, Packing, Peak, Traffic, bits_per_second};
-use crate::cli::text::time_of_day;
 use rialto_base::types::Nanos;
+use rialto_base::types::text::{counted, grouped, time_of_day};
 use rialto_node::say;
-use rialto_node::text::{counted, grouped};
 use serde_json::{Value, json};
 
 /// All that the command prints.

@@ -3,6 +3,7 @@
 use super::{Cluster, INSTRUCTION_MS, REPEAT_MS};
 use anyhow::{Context, bail};
 use rialto_base::clock::Clock;
+use rialto_base::types::text::grouped;
 use rialto_control::config::Config;
 use rialto_control::config::spoken as hours;
 use rialto_node::cluster::home::{self, Force, Identity};
@@ -10,7 +11,6 @@ use rialto_node::cluster::view::NoForce;
 use rialto_node::cluster::{Group, Place, day_name};
 use rialto_node::day::{AfterLoss, Loss, last_time};
 use rialto_node::say;
-use rialto_node::text::grouped;
 use rialto_node::topology::{Joining, hot_place};
 use rialto_store::{data_dir, files, newest_days};
 use std::time::Duration;

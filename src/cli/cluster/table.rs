@@ -1,8 +1,8 @@
 //! The state of a cluster as text.
 
+use rialto_base::types::text::grouped;
 use rialto_node::cluster::view::View;
 use rialto_node::say;
-use rialto_node::text::grouped;
 
 /// Prints the cluster, its nodes, the criteria of its voters, and what is wrong.
 pub(super) fn print(view: &View<'_>) {

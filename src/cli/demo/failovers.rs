@@ -8,8 +8,8 @@ use super::exchange::{Exchange, rialto};
 use super::report::Outcome;
 use crate::cli::audit::Verdict;
 use anyhow::{Context, ensure};
+use rialto_base::types::text::grouped;
 use rialto_node::say;
-use rialto_node::text::grouped;
 use serde_json::{Value, json};
 use std::path::Path;
 

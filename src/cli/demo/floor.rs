@@ -3,9 +3,9 @@
 use super::desks;
 use super::plan::{BROKERS, Plan, user};
 use crate::cli::interrupt::Interrupt;
-use crate::cli::text::money;
 use anyhow::bail;
 use rialto_base::clock::{Clock, SystemClock};
+use rialto_base::types::text::money;
 use rialto_base::types::*;
 use rialto_base::wire::itch::FeedMessage;
 use rialto_base::wire::ouch::{Instructions, Report};

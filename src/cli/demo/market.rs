@@ -3,6 +3,7 @@
 //! Consumes a file of flow; produces the limits of the demo's venue, or says what no venue has.
 
 use rialto_base::types::Price;
+use rialto_base::types::text::money;
 use rialto_load::flow::csv::CommandReader;
 use std::path::Path;
 
@@ -45,7 +46,7 @@ impl Market {
             highest = highest.max(command.price.0);
             market.quantity_max = market.quantity_max.max(command.quantity.0);
         }
-        let (file, text) = (path.display(), |price: u32| super::super::text::money(price.into()));
+        let (file, text) = (path.display(), |price: u32| money(price.into()));
         if highest / market.tick > TICKS_MAX {
             anyhow::bail!(
                 "{file} has prices up to {} in steps of {}: a symbol has at most {TICKS_MAX} steps",

@@ -34,11 +34,11 @@ use market::Market;
 use plan::{Plan, evidence_files};
 use report::Outcome;
 use rialto_base::clock::{Clock, SystemClock};
+use rialto_base::types::text::{grouped, parse_money};
 use rialto_load::Pace;
 use rialto_load::flow::{BboReader, CommandReader, Synthetic, SyntheticOptions};
 use rialto_net::xdp::PathWish;
 use rialto_node::say;
-use rialto_node::text::grouped;
 use serde_json::Value;
 use std::path::{Path, PathBuf};
 use std::process::{Child, ExitCode};
@@ -137,7 +137,7 @@ impl Arguments {
 
 /// "0.05" -> 50,000 parts per million, without floating point.
 fn share(text: &str) -> Result<u32, String> {
-    let units = rialto_control::config::parse_money(text).filter(|&u| u <= 5_000);
+    let units = parse_money(text).filter(|&u| u <= 5_000);
     units.map(|u| u as u32 * 100).ok_or_else(|| "write a share from 0 to 0.5, such as 0.05".into())
 }
 

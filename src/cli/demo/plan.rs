@@ -1,12 +1,12 @@
 //! What a demo runs on: ports, groups, directories and the configuration that the exchange gets.
 
-use super::super::text::money;
 use super::cluster::Failover;
 use super::market::Market;
 use crate::cli::witness::evidence;
 use anyhow::Context;
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::hex;
+use rialto_base::types::text::money;
 use rialto_base::wire::session::hmac_sha256;
 use rialto_control::config::Config;
 use rialto_host::wire::Wire;

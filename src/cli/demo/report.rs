@@ -5,9 +5,9 @@ use super::expect::{Quote, exact_matches, quotes_matched};
 use super::viewer::Viewed;
 use crate::cli::audit::Verdict;
 use hdrhistogram::Histogram;
+use rialto_base::types::text::grouped;
 use rialto_control::status::Status;
 use rialto_node::say;
-use rialto_node::text::grouped;
 use serde_json::{Value, json};
 
 /// An exchange that is so far behind the rate is a fault. Less may be a host that was busy for a moment.

@@ -1,13 +1,13 @@
 //! `rialto demo --serve`: a market that goes on until somebody ends it, and `rialto-serve` that shows it.
 
 use super::super::serve::{MISSING, program};
-use super::super::text::money;
 use super::exchange::{Exchange, Signal};
 use super::plan::{BROKERS, Plan};
 use super::{desks, history};
 use crate::cli::interrupt::Interrupt;
 use anyhow::{Context, bail};
 use rialto_base::clock::SystemClock;
+use rialto_base::types::text::money;
 use rialto_base::types::*;
 use rialto_control::config::{Config, SERVE_PUBLIC, SERVE_TRADE};
 use rialto_load::Pace;

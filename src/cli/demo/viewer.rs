@@ -4,17 +4,16 @@ use super::Arguments;
 use super::expect::Observed;
 use super::plan::{Plan, SUBSCRIBERS};
 use crate::cli::audit::Book;
-use crate::cli::text::money;
 use crate::cli::witness::recorder::{Files, Recorder, Source};
 use anyhow::{Context, bail};
 use rialto_base::clock::{Clock, SystemClock};
+use rialto_base::types::text::{grouped, money};
 use rialto_base::types::{Locate, SessionName};
 use rialto_client::subscriber::{
     Bbo, BookMirror, Execution, FeedCounters, FeedListener, FeedOptions, MirrorListener,
 };
 use rialto_load::Tally;
 use rialto_net::UdpPort;
-use rialto_node::text::grouped;
 use std::io::{IsTerminal, Write};
 use std::net::SocketAddrV4;
 use std::sync::Arc;

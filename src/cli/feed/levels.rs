@@ -1,13 +1,12 @@
 //! The feeds with less depth than every order, as people read them: best prices, price levels, candles.
 
 use super::picture::{SYSTEM_LOST, state_text, unknown_symbol};
-use crate::cli::text::{money, time_of_day};
 use clap::ValueEnum;
+use rialto_base::types::text::{grouped, money, time_of_day};
 use rialto_base::types::*;
 use rialto_base::wire::itch::{self, ItchError};
 use rialto_base::wire::levels::{TradingState, aggregated, bbo, candle};
 use rialto_control::config::FeedLevel;
-use rialto_node::text::grouped;
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 

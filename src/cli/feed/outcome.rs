@@ -2,8 +2,8 @@
 
 use super::standing::Standing;
 use rialto_base::types::SessionName;
+use rialto_base::types::text::grouped;
 use rialto_client::subscriber::{FeedCounters, OtherVenue, PathLimit};
-use rialto_node::text::grouped;
 use std::fmt::Write as _;
 use std::io;
 

@@ -1,10 +1,9 @@
 //! A book and a message as people read them.
 
-use crate::cli::text::{money, time_of_day};
+use rialto_base::types::text::{clock_text, grouped, money, time_of_day};
 use rialto_base::types::*;
 use rialto_base::wire::itch::{FeedMessage, Imbalance, ItchError, NextAuction, Prefix};
 use rialto_client::subscriber::{BookMirror, FeedCounters, MirrorListener, Top, Trade, TradeKind};
-use rialto_node::text::grouped;
 use std::collections::VecDeque;
 use std::fmt::{self, Write as _};
 
@@ -223,7 +222,7 @@ pub(super) fn line(sequence: u64, payload: &[u8]) -> String {
 
 fn next_auction_text(next: &NextAuction) -> String {
     next.planned().map_or("no auction is planned".into(), |seconds| {
-        format!("next auction at {}", rialto_control::config::clock_text(seconds))
+        format!("next auction at {}", clock_text(seconds))
     })
 }
 

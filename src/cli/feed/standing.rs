@@ -4,9 +4,8 @@
 //! The venue sends a packet every second at least, so silence is known within seconds. Must not know sockets or
 //! books.
 
-use crate::cli::text::time_of_day;
 use rialto_base::types::Nanos;
-use rialto_node::text::grouped;
+use rialto_base::types::text::{grouped, time_of_day};
 use std::collections::VecDeque;
 use std::fmt::{self, Display};
 

@@ -1,7 +1,7 @@
 //! What a text can mean as an id. The forms of the APIs are those that `docs/trading-api.md` and `docs/fix.md` describe.
 
+use rialto_base::types::text::{date_days, date_text};
 use rialto_base::types::*;
-use rialto_control::config::{date_days, date_text};
 use rialto_exchange::identity::{DayCode, Identity, OrderId};
 use sha2::{Digest, Sha256};
 

@@ -3,10 +3,9 @@
 use super::search::Hit;
 use super::{Day, Found, Logged};
 use crate::cli::record::act_text;
-use crate::cli::text::{money, signed_money, time_of_day};
+use rialto_base::types::text::{date_text, money, signed_money, time_of_day};
 use rialto_base::types::*;
 use rialto_client::broker::{cancel_text, reject_text};
-use rialto_control::config::date_text;
 use rialto_exchange::act::{Prevention, Record, Recorder};
 use rialto_exchange::command::{Command, FLAG_POST_ONLY, MessageBody};
 use rialto_exchange::event::*;

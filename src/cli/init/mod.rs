@@ -9,16 +9,15 @@ mod texts;
 mod workbook;
 
 use super::dialect::DialectOptions;
-use super::text::money;
 use anyhow::{Context, anyhow, bail, ensure};
 use certificate::Certificate;
 use clap::Args;
 use groups::Groups;
+use rialto_base::types::text::{clock_text, counted, grouped, money};
 use rialto_control::config::lists::{ALLOW, LISTS};
 use rialto_control::config::serve::{CERTIFICATE_FILE, KEY_FILE};
-use rialto_control::config::{Config, Currency, Fault, MEMBERS_MAX, clock_text};
+use rialto_control::config::{Config, Currency, Fault, MEMBERS_MAX};
 use rialto_node::say;
-use rialto_node::text::{counted, grouped};
 use std::collections::BTreeSet;
 use std::fs::{DirBuilder, File};
 use std::io::{ErrorKind, Write};

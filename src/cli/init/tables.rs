@@ -3,6 +3,7 @@
 use super::workbook::{self, Position};
 use super::{Arguments, Made, listed, texts};
 use anyhow::{Context, bail, ensure};
+use rialto_base::types::text::counted;
 use rialto_control::config::lists::{self, ALLOW, LISTS, List};
 use rialto_control::config::rows::{BYTES_MAX, DecimalSign, Dialect, RowFaults, Rows};
 use rialto_control::config::{Config, Currency, Fault, Table, Value, serve};
@@ -185,7 +186,7 @@ impl Tables {
             notes.push(format!(
                 "give each symbol a price in the column reference. Without one, no moving band stops a mistyped price on its \
                  first day of trading: {}",
-                rialto_node::text::counted(unpriced as u64, "symbol")
+                counted(unpriced as u64, "symbol")
             ));
         }
         let mut all = [symbols, firms, accounts, holdings];

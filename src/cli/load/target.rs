@@ -2,9 +2,9 @@
 
 use super::Arguments;
 use crate::cli::order::read_key;
-use crate::cli::text::money;
 use anyhow::{Context, ensure};
 use rialto_base::clock::SystemClock;
+use rialto_base::types::text::{grouped, money};
 use rialto_base::types::*;
 use rialto_client::Session;
 use rialto_client::broker::{BrokerConfig, StartAt};
@@ -16,7 +16,6 @@ use rialto_load::Driver;
 use rialto_load::flow::SymbolFlow;
 use rialto_net::xdp::ClientPorts;
 use rialto_net::{UdpPort, facing};
-use rialto_node::text::grouped;
 use rialto_store::{DayView, FileStorage, newest_days};
 use std::net::SocketAddrV4;
 

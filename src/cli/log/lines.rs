@@ -3,7 +3,7 @@
 //! Consumes records of the command log and events; produces text. Must not know how they are read.
 
 use crate::cli::record::{outcome_text, plain, signer, why_text};
-use crate::cli::text::time_of_day;
+use rialto_base::types::text::time_of_day;
 use rialto_base::types::{Nanos, Origin, Seq};
 use rialto_exchange::act::{Act, Limit, Refusal};
 use rialto_exchange::command::{Command, KEEP_OLD, MessageBody, MessageHead, Mode};

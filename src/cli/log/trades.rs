@@ -4,12 +4,11 @@
 //! Consumes records of the event log in order; produces lines for people, or a CSV file. Must not know
 //! how records are read.
 
-use crate::cli::text::{money, signed_money, time_of_day, utc_text};
+use rialto_base::types::text::{grouped, money, signed_money, time_of_day, utc_text};
 use rialto_base::types::*;
 use rialto_exchange::event::{Broken, Event, EventBody, Executed};
 use rialto_exchange::genesis::StoredGenesis;
 use rialto_exchange::roster::Roster;
-use rialto_node::text::grouped;
 use rialto_store::Record;
 use std::io::{self, Write};
 

@@ -4,6 +4,7 @@
 //! narrow the cause down.
 
 use super::list::running_day;
+use rialto_base::types::text::signed_money;
 use rialto_base::types::*;
 use rialto_base::wire::ouch::{Cross, GoodTill, Instructions};
 use rialto_client::Report;
@@ -121,16 +122,11 @@ impl Details {
     }
 }
 
-/// A fee in 1/10,000 with its sign: `-0.0143` is a rebate.
-pub(super) fn fee_text(fee: i64) -> String {
-    format!("{}{}", if fee < 0 { "-" } else { "" }, crate::cli::text::money(fee.unsigned_abs()))
-}
-
 /// `, fee 0.0210` or `, rebate 0.0143`; nothing for 0.
 pub(super) fn fee_words(fee: i64) -> String {
     match fee {
         0 => String::new(),
-        1.. => format!(", fee {}", fee_text(fee)),
-        _ => format!(", rebate {}", fee_text(fee.saturating_abs())),
+        1.. => format!(", fee {}", signed_money(fee)),
+        _ => format!(", rebate {}", signed_money(fee.saturating_abs())),
     }
 }

@@ -2,14 +2,13 @@
 
 use super::session::Session;
 use super::{OrderArguments, WRONG};
-use crate::cli::text::{parse_time, time_of_day};
 use clap::Args;
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use rialto_base::types::conflicts::{Asked, Conflict};
+use rialto_base::types::text::{date_days, parse_time, time_of_day};
 use rialto_base::types::*;
 use rialto_client::blocking::Ticket;
 use rialto_client::{Error, Lifetime, Order, Report};
-use rialto_control::config::date_days;
 use std::process::ExitCode;
 
 const SECOND_NS: u64 = 1_000_000_000;

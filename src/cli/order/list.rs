@@ -3,9 +3,9 @@
 //! A login would end the connection of the broker's own program. The event log has every report that the
 //! session ever got, so on the exchange's host there is no need for one.
 
-use super::details::{fee_text, fee_words};
+use super::details::fee_words;
 use super::output::{Output, add_kind, price_text, side_text};
-use crate::cli::text::{money, time_of_day};
+use rialto_base::types::text::{money, signed_money, time_of_day};
 use rialto_base::types::*;
 use rialto_base::wire::ouch::GoodTill;
 use rialto_client::broker::{KindWords, OwnOrders};
@@ -139,7 +139,7 @@ pub(super) fn print(own: &OwnOrders, logged: &Logged, numbers: &AccountNumbers, 
             &format!("{symbol}: bought {} for {paid}, sold {} for {received}{more}", p.bought, p.sold),
             json!({
                 "type": "position", "symbol": symbol.text(), "bought": p.bought, "paid": paid, "sold": p.sold,
-                "received": received, "fee": fee.map(fee_text),
+                "received": received, "fee": fee.map(signed_money),
             }),
         );
     }

@@ -1,11 +1,10 @@
 //! What `rialto order` prints on standard output: lines for people, or one JSON object for each of them.
 
-use super::details::{Details, fee_text};
-use crate::cli::text::{money, time_of_day};
+use super::details::Details;
+use rialto_base::types::text::{date_text, money, signed_money, time_of_day};
 use rialto_base::types::*;
 use rialto_base::wire::ouch::{Control, Cross, GoodTill, Instructions};
 use rialto_client::Report;
-use rialto_control::config::date_text;
 use rialto_node::say;
 use serde_json::{Value, json};
 
@@ -84,7 +83,7 @@ impl Output {
             }),
             Report::Executed(m) => json!({
                 "type": "executed", "order": m.urn.0, "shares": m.quantity.0, "price": price_text(m.price),
-                "match": m.match_number.0, "liquidity": char::from(m.liquidity), "fee": details.fee().map(fee_text),
+                "match": m.match_number.0, "liquidity": char::from(m.liquidity), "fee": details.fee().map(signed_money),
             }),
             Report::Canceled(m) => json!({
                 "type": "canceled", "order": m.urn.0, "shares": m.decrement.0, "reason": char::from(m.reason),

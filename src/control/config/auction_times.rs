@@ -5,6 +5,7 @@
 use super::hours::{DAY_S, Hours, SECOND_NS, time_of_day};
 use super::table::{Fault, Section};
 use super::{Config, DayEnd, Schedule};
+use rialto_base::types::text::clock_text;
 use rialto_base::types::{Locate, Nanos};
 use rialto_exchange::genesis::{Auctions, Timetables};
 
@@ -46,12 +47,6 @@ fn any_time_of_day(text: &str) -> Option<u32> {
             (3_600..HALF_DAY_S + 3_600).contains(&seconds).then_some(from + seconds % HALF_DAY_S)
         }
     }
-}
-
-/// `10:00`, or `10:00:30`.
-pub fn clock_text(seconds: u32) -> String {
-    let minutes = format!("{:02}:{:02}", seconds / 3_600, seconds / 60 % 60);
-    if seconds.is_multiple_of(60) { minutes } else { format!("{minutes}:{:02}", seconds % 60) }
 }
 
 /// Holds the times of the table `[[symbol]]` number `index` against the venue's usual hours, and against each other.
@@ -127,7 +122,7 @@ impl Config {
 #[cfg(all(test, feature = "cli"))]
 mod tests {
     use super::*;
-    use crate::config::date_days;
+    use rialto_base::types::text::date_days;
 
     fn parse(hours: &str, times: &str) -> Result<Config, String> {
         let text = format!(

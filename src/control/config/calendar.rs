@@ -6,9 +6,9 @@
 #[cfg(feature = "cli")]
 mod cells;
 
-use super::date_text;
 use super::hours::DAY_S;
 use rialto_base::types::Nanos;
+use rialto_base::types::text::date_text;
 use std::collections::BTreeMap;
 use std::path::Path;
 
@@ -178,7 +178,7 @@ fn hours(
 #[cfg(all(test, feature = "cli"))]
 mod tests {
     use super::*;
-    use crate::config::date_days;
+    use rialto_base::types::text::date_days;
 
     fn read(text: &str) -> Result<Calendar, String> {
         let dir = tempfile::tempdir().unwrap();

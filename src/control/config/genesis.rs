@@ -3,8 +3,8 @@
 //! Consumes a [`Config`], a date and a time; produces a [`Genesis`]. Must not know the day before: `rialto_node::day` carries
 //! balances, prices and names over, and then adds what depends on them.
 
-use super::{Config, DayEnd, civil_date, symbols};
-use rialto_base::types::{Nanos, Price, Symbol};
+use super::{Config, DayEnd, symbols};
+use rialto_base::types::{Nanos, Price, Symbol, gregorian};
 use rialto_exchange::act::{Deed, Limit, Target, WHOLE};
 use rialto_exchange::genesis::{Genesis, GenesisError, ladders};
 use rialto_exchange::pages_needed;
@@ -22,10 +22,9 @@ impl Config {
         let begins = self.open_day_times(days).begins;
         let trial = matches!(self.day.end, DayEnd::After(_));
         let (_, midnight) = self.trading_day(if trial { now } else { begins.min(now) });
-        let (_, _, _, day_of_year) = civil_date(days);
         let mut genesis = Genesis {
             midnight,
-            day_of_year,
+            day_of_year: gregorian::day_of_year(days),
             incarnation,
             feed_name: self.name,
             hash_seed,

@@ -5,8 +5,9 @@
 
 use super::calendar::{Calendar, MarketHours};
 use super::table::{Section, directory};
-use super::{Config, DayEnd, DayHours, Schedule, Zone, civil_date, date_text};
-use rialto_base::types::Nanos;
+use super::{Config, DayEnd, DayHours, Schedule, Zone};
+use rialto_base::types::text::date_text;
+use rialto_base::types::{Nanos, gregorian};
 use std::path::Path;
 use std::sync::Arc;
 
@@ -138,8 +139,8 @@ impl Config {
 
     fn instant(&self, days: u64, seconds: u32) -> Nanos {
         if let Some(zone) = &self.zone {
-            let (year, month, day, _) = civil_date(days + u64::from(seconds / DAY_S));
-            return zone.instant((year, month, day), seconds % DAY_S);
+            let date = gregorian::date_of(days + u64::from(seconds / DAY_S));
+            return zone.instant(date, seconds % DAY_S);
         }
         let local =
             i128::from(days) * i128::from(DAY_NS) + i128::from(seconds) * i128::from(SECOND_NS);

@@ -17,7 +17,6 @@ mod calendar;
 mod cluster;
 mod controls;
 mod currency;
-mod dates;
 mod fees;
 #[cfg(feature = "cli")]
 mod file;
@@ -57,14 +56,13 @@ mod zone;
 pub use added::{Addition, added, limit_value, prevention};
 pub use address::{AddressError, parse_address};
 pub use admin::{AdminConfig, OperatorConfig, Staff, reachable};
-pub use auction_times::{AuctionTimes, clock_text};
+pub use auction_times::AuctionTimes;
 pub use calendar::Calendar;
 pub use cluster::{
     ClusterConfig, Failover, MEMBERS_MAX, MemberConfig, RAFT_FILE_BYTES, VOTERS_MAX,
 };
 pub use controls::Spare;
 pub use currency::Currency;
-pub use dates::{civil_date, date_days, date_text};
 pub use fees::Tiers;
 #[cfg(feature = "cli")]
 pub use file::{differing_keys, files_named_by, read_key_text};
@@ -85,8 +83,8 @@ pub use snapshots::{SnapshotUser, SnapshotsConfig};
 pub use subscribers::{subscribers_file, subscribers_of_file};
 pub use symbols::BandConfig;
 pub use symbols::symbol_name;
+pub use table::Fault;
 pub use table::may_be_thousands;
-pub use table::{Fault, parse_money};
 #[cfg(feature = "cli")]
 pub use timetable::HOURS_FILE;
 pub use trading::TradingConfig;

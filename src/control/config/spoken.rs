@@ -1,23 +1,24 @@
 //! The venue's hours in words, with their zone: nobody should have to guess whose clock is meant.
 
-use super::{Config, DayEnd, DayTimes, Schedule, date_text};
+use super::{Config, DayEnd, DayTimes, Schedule};
 use crate::status;
 use rialto_base::types::Nanos;
+use rialto_base::types::text::{clock_text, date_text, minutes_text, seconds_text};
 
 /// "open 09:30, close 16:00, the day ends 17:00, all America/New_York (UTC-05:00)".
 pub fn hours(config: &Config, now: Nanos) -> String {
     let mut text = match config.schedule {
         Schedule::Immediate => "open at once".to_string(),
         Schedule::Daily { open, close } if open > close => {
-            format!("open {} the day before, close {}", clock(open), clock(close))
+            format!("open {} the day before, close {}", clock_text(open), clock_text(close))
         }
         Schedule::Daily { open, close } => {
-            format!("open {}, close {}", clock(open), clock(close))
+            format!("open {}, close {}", clock_text(open), clock_text(close))
         }
     };
     match config.day.end {
         DayEnd::Never => {}
-        DayEnd::At(end) => text += &format!(", the day ends {}", clock(end)),
+        DayEnd::At(end) => text += &format!(", the day ends {}", clock_text(end)),
         DayEnd::After(seconds) => text += &format!(", each day lasts {seconds} s"),
     }
     let calls =
@@ -55,7 +56,7 @@ pub fn exactly(config: &Config, at: Nanos) -> String {
 
 /// "2026-03-09 09:30 America/New_York (13:30 UTC)".
 pub fn at(config: &Config, at: Nanos) -> String {
-    let (local, utc) = (local(config, at), clock((at.0 / SECOND % DAY) as u32));
+    let (local, utc) = (local(config, at), clock_text((at.0 / SECOND % DAY) as u32));
     match (&config.zone, config.utc_offset_minutes(at)) {
         (None, 0) => format!("{local} UTC"),
         (None, minutes) => format!("{local} {} ({utc} UTC)", offset(minutes)),
@@ -141,14 +142,7 @@ fn local(config: &Config, at: Nanos) -> String {
 fn seconds(config: &Config, at: Nanos) -> String {
     let ahead = i64::from(config.utc_offset_minutes(at)) * 60;
     let local = (at.0 / SECOND).saturating_add_signed(ahead);
-    let of_day = local % DAY;
-    let (hour, minute) = (of_day / 3_600, of_day / 60 % 60);
-    format!("{} {hour:02}:{minute:02}:{:02}", date_text(local / DAY), of_day % 60)
-}
-
-fn clock(seconds: u32) -> String {
-    let text = format!("{:02}:{:02}", seconds / 3_600, seconds / 60 % 60);
-    if seconds.is_multiple_of(60) { text } else { format!("{text}:{:02}", seconds % 60) }
+    format!("{} {}", date_text(local / DAY), seconds_text(local % DAY))
 }
 
 fn zone(config: &Config, now: Nanos) -> String {
@@ -161,7 +155,7 @@ fn zone(config: &Config, now: Nanos) -> String {
 
 fn offset(minutes: i32) -> String {
     let (sign, ahead) = (if minutes < 0 { '-' } else { '+' }, minutes.unsigned_abs());
-    if ahead == 0 { "UTC".into() } else { format!("UTC{sign}{:02}:{:02}", ahead / 60, ahead % 60) }
+    if ahead == 0 { "UTC".into() } else { format!("UTC{sign}{}", minutes_text(ahead.into())) }
 }
 
 #[cfg(test)]
@@ -182,7 +176,7 @@ mod tests {
     #[test]
     fn zones_and_times() {
         assert_eq!([0, -300, 330, -5].map(offset), ["UTC", "UTC-05:00", "UTC+05:30", "UTC-00:05"]);
-        assert_eq!([34_200, 57_599].map(clock), ["09:30", "15:59:59"]);
+        assert_eq!([34_200, 57_599].map(clock_text), ["09:30", "15:59:59"]);
         let plain = config("open = \"09:30\"\nclose = \"16:00\"\nzone_offset_minutes = -300");
         let text = "open 09:30, close 16:00, the day ends 17:00, all UTC-05:00";
         assert_eq!(hours(&plain, FRIDAY), text);
@@ -220,6 +214,6 @@ mod tests {
     }
 
     fn date_days(text: &str) -> u64 {
-        crate::config::date_days(text).unwrap()
+        rialto_base::types::text::date_days(text).unwrap()
     }
 }

@@ -504,11 +504,6 @@ pub(super) fn directory(base: &Path, text: &str) -> Option<PathBuf> {
     }
 }
 
-/// Money as text -> units of 1/10,000; what it takes: [`parse_decimal`].
-pub fn parse_money(text: &str) -> Option<u64> {
-    parse_decimal(text, 4)
-}
-
 /// True for a text such as `5.000`: five, or five thousand where a point separates thousands.
 pub fn may_be_thousands(text: &str) -> bool {
     let is_short =
@@ -534,5 +529,5 @@ fn signed_decimal(value: &Value) -> Option<i64> {
 
 /// As it stands in the file.
 pub(super) fn money_text(value: u64) -> String {
-    format!("\"{}\"", types::money_text(value))
+    format!("\"{}\"", types::text::money_text(value))
 }

@@ -2,6 +2,7 @@
 
 use super::*;
 use rialto_base::testing::MustReplace;
+use rialto_base::types::text::date_days;
 use rialto_exchange::genesis::Genesis;
 use std::collections::{BTreeMap, BTreeSet};
 

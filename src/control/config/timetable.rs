@@ -3,7 +3,8 @@
 //! The services take their hours from it, so that they never have others than the exchange. Times are seconds after
 //! local midnight.
 
-use super::{Calendar, Config, DayEnd, Schedule, Zone, date_days, date_text};
+use super::{Calendar, Config, DayEnd, Schedule, Zone};
+use rialto_base::types::text::{date_days, date_text};
 use rialto_store::data_dir;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;

@@ -47,7 +47,7 @@ impl Zone {
 
     /// The instant of a local time: `seconds` after midnight of a date. A time that the clocks skip counts from
     /// the time before the change (02:30 becomes 03:30); of a time that comes twice it is the first.
-    pub(super) fn instant(&self, (year, month, day): (u32, u32, u32), seconds: u32) -> Nanos {
+    pub(super) fn instant(&self, (year, month, day): (u64, u64, u64), seconds: u32) -> Nanos {
         let [hour, minute, second] = [seconds / 3_600, seconds / 60 % 60, seconds % 60];
         let date = jiff::civil::Date::new(year as i16, month as i8, day as i8);
         let time = jiff::civil::Time::new(hour as i8, minute as i8, second as i8, 0);
@@ -74,7 +74,7 @@ impl Zone {
         match self.0 {}
     }
 
-    pub(super) fn instant(&self, _date: (u32, u32, u32), _seconds: u32) -> Nanos {
+    pub(super) fn instant(&self, _date: (u64, u64, u64), _seconds: u32) -> Nanos {
         match self.0 {}
     }
 }

@@ -1,6 +1,7 @@
 //! Closing balances as the lines of the file `closing`. Layout: `exchange.md`, Closing balances.
 
 use super::*;
+use rialto_base::types::text::{money_text, parse_money};
 use std::fmt::Write;
 
 /// First line of the file.
@@ -119,13 +120,13 @@ impl Closing {
                 let symbol = Symbol::new(fields.next()?)?;
                 let price = match fields.next()? {
                     "-" => None,
-                    price => Some(Price(read_money(price)?.try_into().ok()?)),
+                    price => Some(Price(parse_money(price)?.try_into().ok()?)),
                 };
                 self.symbols.push((symbol, price));
             }
             "account" => {
                 let name = AccountName::new(fields.next()?)?;
-                let cash = Notional(read_money(fields.next()?)?);
+                let cash = Notional(parse_money(fields.next()?)?);
                 let mut shares = BTreeMap::new();
                 while let Some(symbol) = fields.next() {
                     shares.insert(Symbol::new(symbol)?, fields.next()?.parse().ok()?);
@@ -134,12 +135,12 @@ impl Closing {
             }
             "reference" => {
                 let symbol = Symbol::new(fields.next()?)?;
-                let mut price = || Some(Price(read_money(fields.next()?)?.try_into().ok()?));
+                let mut price = || Some(Price(parse_money(fields.next()?)?.try_into().ok()?));
                 self.references.insert(symbol, (price()?, price()?));
             }
             "opening" => {
                 let name = AccountName::new(fields.next()?)?;
-                let cash = Notional(read_money(fields.next()?)?);
+                let cash = Notional(parse_money(fields.next()?)?);
                 let shares = u32::from_str_radix(fields.next()?, 16).ok()?;
                 self.openings.insert(name, Opening { cash, shares });
             }
@@ -175,10 +176,6 @@ fn names<'a, const A: usize, const B: usize>(
     mut fields: impl Iterator<Item = &'a str>,
 ) -> Option<(Alpha<A>, Alpha<B>)> {
     Some((Alpha::new(fields.next()?)?, Alpha::new(fields.next()?)?))
-}
-
-pub(super) fn read_money(text: &str) -> Option<u64> {
-    parse_decimal(text, 4)
 }
 
 /// Without the zeros at the end.

@@ -4,10 +4,10 @@
 //! in the holder's favour. Must not know the next day.
 
 use super::Closing;
-use super::codec::read_money;
 use crate::act::Limit;
 use crate::genesis::TOTAL_MAX;
 use crate::roster::{Listing, Roster};
+use rialto_base::types::text::{money_text, parse_money};
 use rialto_base::types::*;
 
 /// The split and the dividend of one symbol.
@@ -113,7 +113,7 @@ impl CorporateAction {
     pub(super) fn read(fields: &[&str]) -> Option<CorporateAction> {
         let [symbol, new, old, per_share, last, done, ..] = *fields else { return None };
         let shares = |text: &str| text.parse().ok().filter(|&shares: &u32| shares > 0);
-        let price = |text| Some(Price(read_money(text)?.try_into().ok()?));
+        let price = |text| Some(Price(parse_money(text)?.try_into().ok()?));
         Some(CorporateAction {
             symbol: Symbol::new(symbol)?,
             new: shares(new)?,
@@ -157,8 +157,8 @@ impl Adjustment {
             symbol: Symbol::new(symbol)?,
             shares_before: before.parse().ok()?,
             shares_after: after.parse().ok()?,
-            dividend: Notional(read_money(dividend)?),
-            fraction: Notional(read_money(fraction)?),
+            dividend: Notional(parse_money(dividend)?),
+            fraction: Notional(parse_money(fraction)?),
         })
     }
 }

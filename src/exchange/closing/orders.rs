@@ -9,6 +9,7 @@ use crate::Exchange;
 use crate::act::{Deed, Limit, Target};
 use crate::command::{Conditions, Enter};
 use crate::genesis::Carried;
+use rialto_base::types::text::money_text;
 use rialto_base::types::*;
 use std::collections::BTreeSet;
 

@@ -6,6 +6,7 @@
 //!
 //! The program is its own sequencer: it gives each command a number and a time. Two firms trade 40 shares.
 
+use rialto_base::types::text::money_text;
 use rialto_exchange::Exchange;
 use rialto_exchange::command::{Command, Enter, Login, MessageBody, MessageHead, Phase};
 use rialto_exchange::event::{Event, EventBody};

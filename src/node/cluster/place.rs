@@ -2,7 +2,7 @@
 
 use rialto_base::planted::{self, Bug};
 use rialto_base::types::Seq;
-use rialto_control::config::{date_days, date_text};
+use rialto_base::types::text::{date_days, date_text};
 use rialto_exchange::layout;
 
 /// Whether the command log of a day can still grow.

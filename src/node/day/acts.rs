@@ -7,8 +7,9 @@
 mod defaults;
 
 use rialto_base::planted::{self, Bug};
+use rialto_base::types::text::{date_text, minutes_text};
 use rialto_base::types::*;
-use rialto_control::config::{Config, date_text};
+use rialto_control::config::Config;
 use rialto_exchange::act::{Deed, Limit, Prevention, Record, Refusal, Target};
 use rialto_exchange::closing::{Closing, Configured, Lasting, Setting};
 use rialto_exchange::genesis::*;
@@ -37,9 +38,9 @@ impl ActNotes {
 /// The deed, who did it, when and why.
 fn sentence(Record { acted, deed, why, .. }: &Record) -> String {
     let minutes = acted.time.0 / 60_000_000_000;
-    let (date, hour, minute) = (date_text(minutes / 1_440), minutes / 60 % 24, minutes % 60);
+    let (date, time) = (date_text(minutes / 1_440), minutes_text(minutes % 1_440));
     let why = if why.is_empty() { String::new() } else { format!(", {:?}", why.to_string()) };
-    format!("{deed} ({}, {date} {hour:02}:{minute:02} UTC{why})", acted.by)
+    format!("{deed} ({}, {date} {time} UTC{why})", acted.by)
 }
 
 /// Lists what acts have added behind what the configuration has, without cash and shares. Returns these names.

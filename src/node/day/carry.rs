@@ -10,6 +10,7 @@
 use super::acts::{self, ActNotes};
 use super::lasting;
 use crate::CarryError;
+use rialto_base::types::text::money_text;
 use rialto_base::types::*;
 use rialto_control::config::Config;
 use rialto_exchange::act::Deed;
@@ -223,9 +224,8 @@ fn is_empty(account: &ClosingAccount) -> bool {
 
 /// `12.0000 in cash, 5 ALPH`.
 fn holdings(account: &ClosingAccount) -> String {
-    let units = account.cash.0;
     let shares = account.shares.iter().map(|(symbol, n)| format!(", {n} {}", symbol.text()));
-    format!("{}.{:04} in cash", units / 10_000, units % 10_000) + &shares.collect::<String>()
+    format!("{} in cash", money_text(account.cash.0)) + &shares.collect::<String>()
 }
 
 #[cfg(test)]

@@ -11,6 +11,7 @@ use super::plan::DayPlan;
 use super::{changes, closing};
 use crate::StartError;
 use crate::day::rehearse;
+use rialto_base::types::text::money_text;
 use rialto_base::types::*;
 use rialto_control::config::{Config, DayEnd};
 use rialto_exchange::genesis::{Genesis, NameHistory};

@@ -8,6 +8,7 @@ use super::acts::ActNotes;
 use super::carry::carry;
 use super::openings::{after_delisting, openings};
 use crate::CarryError;
+use rialto_base::types::text::money_text;
 use rialto_base::types::*;
 use rialto_control::config::Config;
 use rialto_exchange::act::{Deed, FirmName};

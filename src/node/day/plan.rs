@@ -1,6 +1,6 @@
 //! Which day is meant: its date and its incarnation, which together name its directory. `calendar` chooses them.
 
-use rialto_control::config::{date_days, date_text};
+use rialto_base::types::text::{date_days, date_text};
 use rialto_store::FoundDay;
 
 /// A day to open.

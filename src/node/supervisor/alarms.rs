@@ -12,13 +12,14 @@ mod overload;
 mod slow;
 mod tables;
 
-use crate::text::{grouped, with_causes};
+use crate::text::with_causes;
 use crate::topology::Venue;
 use feed::FeedAlarms;
 use frames::LostFrames;
 use rialto_base::clock::Clock;
 use rialto_base::counters::CounterSet;
 use rialto_base::types::Nanos;
+use rialto_base::types::text::grouped;
 use rialto_control::config::Config;
 use rialto_control::status::Status;
 use rialto_exchange::command::Mode;

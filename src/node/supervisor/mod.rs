@@ -25,7 +25,6 @@ mod telling;
 mod waiting;
 mod watched;
 
-use super::text::grouped;
 use super::voice;
 use crate::day::{Next, next_day};
 use crate::say;
@@ -39,6 +38,7 @@ use opening::open;
 use parent::{Forked, fork_day};
 use recorder::Recorder;
 use rialto_base::clock::{Clock, SystemClock};
+use rialto_base::types::text::grouped;
 use rialto_control::config::{CaptureConfig, Config, ConfigError, DayEnd, SandboxPolicy};
 use rialto_control::practice;
 use rialto_control::status::State;

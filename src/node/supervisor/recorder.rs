@@ -10,7 +10,8 @@ use crate::topology::Venue;
 use rialto_base::agent::Duty;
 use rialto_base::counters::Distribution;
 use rialto_base::types::Nanos;
-use rialto_control::config::date_text;
+use rialto_base::types::text::utc_minutes_text;
+use rialto_base::types::units::MINUTE;
 use rialto_control::status::{Percentiles, Recent};
 use rialto_store::data_dir;
 use std::collections::BTreeMap;
@@ -160,8 +161,7 @@ fn at(buckets: &[(u64, u64)], total: u64, per_mille: u64) -> u64 {
 
 /// A minute since 1970 as 2026-01-31T09:30Z.
 fn minute_text(minute: u64) -> String {
-    let of_day = minute % 1_440;
-    format!("{}T{:02}:{:02}Z", date_text(minute / 1_440), of_day / 60, of_day % 60)
+    utc_minutes_text(Nanos(minute * MINUTE))
 }
 
 #[cfg(test)]

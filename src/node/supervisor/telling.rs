@@ -2,9 +2,9 @@
 
 use super::{SECOND, day_name};
 use crate::say;
-use crate::text::grouped;
 use crate::topology::Venue;
 use rialto_base::clock::Clock;
+use rialto_base::types::text::grouped;
 use rialto_control::config::spoken as hours;
 use rialto_control::config::{Config, Durability};
 use rialto_host::doctor::size;

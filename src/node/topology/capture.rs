@@ -3,7 +3,8 @@
 use crate::StartError;
 use rialto_base::agent::{IdleStrategy, Runner, RunnerHandle, RunnerOptions};
 use rialto_base::types::Nanos;
-use rialto_control::config::{Config, date_text};
+use rialto_base::types::text::utc_seconds_text;
+use rialto_control::config::Config;
 use rialto_net::capture::{Capture, CaptureCounters, FilesConfig, Writer};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -39,10 +40,7 @@ pub(super) fn writer(
 
 /// `2026-01-31T093000Z`.
 fn time_text(now: Nanos) -> String {
-    let seconds = now.0 / 1_000_000_000;
-    let (days, second) = (seconds / 86_400, seconds % 86_400);
-    let (hour, minute) = (second / 3_600, second / 60 % 60);
-    format!("{}T{hour:02}{minute:02}{:02}Z", date_text(days), second % 60)
+    utc_seconds_text(now).replace(':', "")
 }
 
 /// The writer's thread. It has a stop of its own: it ends after those that it captures, and its death

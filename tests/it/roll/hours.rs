@@ -4,10 +4,10 @@
 use super::market::*;
 use crate::venue::world::*;
 use rialto::clock::{Clock, ManualClock};
-use rialto::config::date_days;
 use rialto::exchange::command::Phase;
 use rialto::store::{DayView, LogIndex, files};
 use rialto::types::*;
+use rialto_base::types::text::date_days;
 use rialto_node::StartError;
 use rialto_node::day::{Next, next_day};
 

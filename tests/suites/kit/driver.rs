@@ -52,11 +52,7 @@ impl Driver {
                     .map_or(order, |mode| order.self_match(mode).self_match_group(Alpha(*b"KT")));
                 order = if number(7) > 0 { order.peak(number(7)) } else { order };
                 order = if number(8) > 0 { order.stop(Price(number(8))) } else { order };
-                let date = gregorian::days_of(
-                    (until / 10_000).into(),
-                    (until / 100 % 100).into(),
-                    (until % 100).into(),
-                );
+                let date = gregorian::days_of_number(until.into());
                 use Lifetime::*;
                 let lasting = date.map_or(TillCanceled, |days| Date(days as u32));
                 let all = [Day, Immediate, FillOrKill, Seconds(until), lasting, OnOpen, OnClose];

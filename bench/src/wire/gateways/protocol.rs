@@ -1,5 +1,6 @@
 //! The script's orders and their answers in SoupBinTCP and in FIX 4.4. Must not know sockets.
 
+use rialto_base::types::text::seconds_text;
 use std::io::{self, Write};
 
 use rialto_base::clock::{Clock, SystemClock};
@@ -67,11 +68,11 @@ impl Session {
     fn fix(&mut self, kind: char, fields: std::fmt::Arguments, out: &mut Vec<u8>) {
         self.number += 1;
         let (user, number, now) = (&self.user, self.number, self.clock.now().0 / 1_000_000_000);
-        let (year, month, day) = gregorian::date_of(now / 86_400);
-        let (hour, minute, second, start) = (now / 3_600 % 24, now / 60 % 60, now % 60, out.len());
+        let (date, time) = (gregorian::number_of(now / 86_400), seconds_text(now % 86_400));
+        let start = out.len();
         let body = format!(
             "35={kind}\x0149={user}\x0156=RIALTO\x0134={number}\x01\
-             52={year}{month:02}{day:02}-{hour:02}:{minute:02}:{second:02}\x01{fields}\x01"
+             52={date}-{time}\x01{fields}\x01"
         );
         // Writing to a vector cannot fail.
         let _ = write!(out, "8=FIX.4.4\x019={}\x01{body}", body.len());

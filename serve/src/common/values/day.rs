@@ -2,7 +2,7 @@
 
 use super::Time;
 use rialto_base::types::MatchNumber;
-use rialto_control::config::{date_days, date_text};
+use rialto_base::types::text::{date_days, date_text};
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 use std::fmt::{self, Display};
 use utoipa::ToSchema;

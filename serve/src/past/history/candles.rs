@@ -7,8 +7,9 @@ use crate::live::records::Records;
 use crate::live::records::companies::Company;
 use crate::live::records::market::{Candle, Resolution};
 use crate::web::http::Problem;
+use rialto_base::types::gregorian;
 use rialto_base::types::*;
-use rialto_control::config::{Config as Hours, civil_date, date_days};
+use rialto_control::config::Config as Hours;
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -52,9 +53,9 @@ impl Length {
             // 1970 began on a Thursday.
             Length::Week => date.saturating_sub((date + 3) % 7),
             Length::Months(count) => {
-                let (year, month, ..) = civil_date(date);
-                let first = month - (month - 1) % count;
-                date_days(&format!("{year}-{first:02}-01")).unwrap_or(date)
+                let (year, month, ..) = gregorian::date_of(date);
+                let first = month - (month - 1) % u64::from(count);
+                gregorian::days_of(year, first, 1).unwrap_or(date)
             }
             Length::Seconds(_) | Length::Day => date,
         }

@@ -2,9 +2,9 @@
 
 use super::acts::{Act, Transfer};
 use crate::common::columns::{Name, columns, letter, reject_code, some};
+use rialto_base::types::text::date_text;
 use rialto_base::types::*;
 use rialto_client::broker::reject_text;
-use rialto_control::config::date_text;
 use rialto_exchange::act::Prevention;
 use rialto_exchange::command::{GOOD_TILL_CANCELED, GOOD_TILL_TIME};
 use rialto_exchange::event::{Barred, Broken, Executed};

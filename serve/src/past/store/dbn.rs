@@ -5,8 +5,8 @@
 
 use crate::live::records::market::Trade;
 use anyhow::Context;
+use rialto_base::types::text::date_text;
 use rialto_base::types::*;
-use rialto_control::config::date_text;
 use rialto_exchange::event::{Event, EventBody};
 use rialto_exchange::genesis::Genesis;
 use rialto_replay::tracker::Slots;

@@ -2,9 +2,9 @@
 
 use super::table::Table;
 use crate::common::columns::{Name, Row, columns, letter, reject_code, some};
+use rialto_base::types::text::date_text;
 use rialto_base::types::*;
 use rialto_client::broker::reject_text;
-use rialto_control::config::date_text;
 use rialto_exchange::act::Prevention;
 use rialto_exchange::event::{Barred, Canceled, Event, EventBody, Executed};
 use rialto_exchange::genesis::StoredGenesis;

@@ -9,7 +9,8 @@ use crate::live::records::Records;
 use crate::protocols::feeds::Counts;
 use crate::web::http::Traffic;
 use rialto_base::types::Nanos;
-use rialto_control::config::{Config, date_text};
+use rialto_base::types::text::date_text;
+use rialto_control::config::Config;
 use std::sync::Arc;
 
 fn truth(is: bool) -> Option<f64> {

@@ -112,13 +112,11 @@ impl Appendage {
 
 /// Days since 1970 as YYYYMMDD.
 fn date_on_wire(days: u32) -> u32 {
-    let (year, month, day) = gregorian::date_of(days.into());
-    u32::try_from(year * 10_000 + month * 100 + day).unwrap_or(u32::MAX)
+    u32::try_from(gregorian::number_of(days.into())).unwrap_or(u32::MAX)
 }
 
 /// Undoes [`date_on_wire`]; `None` for what is no date after 1970-01-01.
 fn days_of(date: u32) -> Option<u32> {
-    let date = u64::from(date);
-    let days = gregorian::days_of(date / 10_000, date / 100 % 100, date % 100)?;
+    let days = gregorian::days_of_number(date.into())?;
     u32::try_from(days).ok().filter(|&days| days != 0)
 }

@@ -9,26 +9,12 @@ pub use kinds::{KindWords, cancel_cause};
 use std::fmt;
 
 use super::{Balance, Canceled, Control, Done, Report, Restated, SymbolInfo};
+use crate::types::text::Decimal;
 use crate::types::*;
 
 /// Shows every cause that a reject reason can have: [`reject_text`], and the controls that use the same number.
 #[derive(Clone, Copy, Debug)]
 pub struct RejectWords(pub u16);
-
-/// Shows a price or an amount of cash with its decimals, such as `10.05`.
-#[derive(Clone, Copy, Debug)]
-pub struct Decimal(pub u64);
-
-impl fmt::Display for Decimal {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (whole, part) = (self.0 / 10_000, self.0 % 10_000);
-        if part.is_multiple_of(100) {
-            write!(f, "{whole}.{:02}", part / 100)
-        } else {
-            write!(f, "{whole}.{part:04}")
-        }
-    }
-}
 
 /// A limit price, or the word for market.
 struct Limit(Price);

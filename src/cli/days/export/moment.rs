@@ -1,9 +1,8 @@
 //! Dates and times as people write them, and the range between two of them.
 
-use crate::cli::text::parse_time;
 use anyhow::ensure;
 use rialto_base::types::Nanos;
-use rialto_control::config::date_days;
+use rialto_base::types::text::{date_days, parse_time};
 
 const MINUTE_NS: i128 = 60_000_000_000;
 const DAY_NS: i128 = 1_440 * MINUTE_NS;

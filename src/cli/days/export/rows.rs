@@ -4,11 +4,10 @@
 
 use crate::cli::log::lines::message;
 use crate::cli::record::{outcome_text, plain, why_text};
-use crate::cli::text::{money, signed_money, utc_text};
 use anyhow::Context;
+use rialto_base::types::text::{date_text, money, signed_money, utc_text};
 use rialto_base::types::*;
 use rialto_control::admin::Match;
-use rialto_control::config::date_text;
 use rialto_exchange::act::{Deed, FirmName, Prevention, Record, Recorder, Target};
 use rialto_exchange::command::{Command, FLAG_POST_ONLY, MessageBody, MessageHead};
 use rialto_exchange::event::{Event, EventBody, FLAGS_ECHO};

@@ -7,7 +7,7 @@ mod format;
 
 use anyhow::{Context, ensure};
 use calamine::{DataRef, Reader, SheetType, Xlsx};
-use rialto_control::config::clock_text;
+use rialto_base::types::text::clock_text;
 use rialto_control::config::lists::List;
 use rialto_control::config::rows::{BYTES_MAX, CELLS_MAX, ROWS_MAX, UNREAD};
 use std::collections::BTreeMap;

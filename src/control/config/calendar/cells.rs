@@ -2,9 +2,9 @@
 //!
 //! A form that can mean two things is refused. Must not know rows or files.
 
-use crate::config::date_days;
 use crate::config::hours::{DAY_S, time_of_day};
 use rialto_base::types::Nanos;
+use rialto_base::types::text::date_days;
 
 const MONTHS: [&str; 12] = [
     "january",

@@ -1,9 +1,9 @@
 //! Tests of `[orders]`, `[auctions]`, `[breakers]` and `[fees]`.
 
 use super::*;
-use crate::config::date_days;
 use crate::config::hours::SECOND_NS;
 use rialto_base::testing::MustReplace;
+use rialto_base::types::text::date_days;
 use rialto_base::types::*;
 use rialto_exchange::command::Phase;
 use rialto_exchange::genesis::{BandWidth, SymbolSpec, Volume};

@@ -2,6 +2,7 @@
 
 use super::deeds::*;
 use crate::genesis::SymbolSpec;
+use rialto_base::types::text::{money_text, seconds_text};
 use rialto_base::types::*;
 use std::fmt::{Display, Formatter, Result};
 
@@ -231,8 +232,7 @@ impl Display for Deed {
                 write!(f, "{symbol} has no next auction")
             }
             Deed::NextAuction { symbol, seconds, .. } => {
-                let [hour, minute, second] = [seconds / 3_600, seconds / 60 % 60, seconds % 60];
-                write!(f, "The next auction of {symbol} is at {hour:02}:{minute:02}:{second:02}")
+                write!(f, "The next auction of {symbol} is at {}", seconds_text(seconds.into()))
             }
             Deed::Approve { request, .. } => write!(f, "Approve request {}", request.0),
             Deed::Decline { request } => write!(f, "Decline request {}", request.0),

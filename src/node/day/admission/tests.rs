@@ -1,7 +1,7 @@
 use super::*;
 use crate::day::{AfterLoss, Next, next_day};
 use rialto_base::types::Nanos;
-use rialto_control::config::date_days;
+use rialto_base::types::text::date_days;
 use rialto_control::practice::EXAMPLE;
 use rialto_store::{Day, FileStorage};
 use std::fs;

@@ -4,6 +4,7 @@
 //! configuration; produces a line for each change. Must not know acts: `acts` says which of them override the configuration.
 
 use super::{genesis_beside, list};
+use rialto_base::types::text::money_text;
 use rialto_base::types::*;
 use rialto_control::config::Config;
 use rialto_exchange::act::{Deed, Limit, Prevention, Target};

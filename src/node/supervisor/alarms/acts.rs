@@ -3,8 +3,8 @@
 //! Consumes its counters and its summary; produces log lines.
 
 use super::begins;
-use crate::text::grouped;
 use rialto_base::types::Nanos;
+use rialto_base::types::text::grouped;
 use rialto_control::status::Admin;
 
 /// Between two lines about requests that were turned away.

@@ -1,6 +1,6 @@
 //! The alarm about a session that floods the gateway: all sessions share its queue, so others may lose their datagrams.
 
-use crate::text::grouped;
+use rialto_base::types::text::grouped;
 use rialto_base::types::{Nanos, SessionSlot, User};
 
 /// Datagrams in vain between two looks that make a flood. A client that repeats every 5 ms sends 40 in the 200 ms between them.

@@ -3,9 +3,9 @@
 //! Consumes the counters of NIC and card; produces log lines. Anybody on the network can send bad frames, so a cause gets
 //! one line a minute at most.
 
-use crate::text::grouped;
 use crate::topology::CARD_COUNTERS;
 use rialto_base::types::Nanos;
+use rialto_base::types::text::grouped;
 
 /// The set of counters as it is called for the orders' card, the counter, and the words after its number.
 #[rustfmt::skip]

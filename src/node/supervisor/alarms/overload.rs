@@ -1,8 +1,8 @@
 //! The alarms of an overloaded venue: whom it limits, and how many orders it refuses. Each has a line at once, and then one a minute
 //! while it lasts.
 
-use crate::text::grouped;
 use rialto_base::types::Nanos;
+use rialto_base::types::text::grouped;
 use rialto_path::board::FirmShare;
 use std::cmp::Reverse;
 

@@ -4,9 +4,9 @@
 //! line when it begins.
 
 use super::begins;
-use crate::text::grouped;
 use rialto_base::agent::{IdleStrategy, RunnerHandle};
 use rialto_base::types::Nanos;
+use rialto_base::types::text::grouped;
 use std::collections::BTreeMap;
 
 const MINUTE_NS: u64 = 60_000_000_000;

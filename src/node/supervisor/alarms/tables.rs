@@ -1,6 +1,6 @@
 //! The alarm about a table that all firms share: a line before the first firm is refused, and one when it is.
 
-use crate::text::grouped;
+use rialto_base::types::text::grouped;
 use rialto_base::types::{Alpha, Symbol};
 use rialto_exchange::places::{Fill, SharedTable};
 use std::collections::BTreeMap;

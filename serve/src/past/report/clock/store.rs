@@ -5,7 +5,7 @@
 
 use super::Sample;
 use crate::disk::database::{check_room, private_directory};
-use rialto_control::config::date_text;
+use rialto_base::types::text::date_text;
 use rialto_host::clock_sample::SAMPLE_BYTES;
 use std::fs::File;
 use std::io::{self, ErrorKind};

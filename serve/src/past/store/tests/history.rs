@@ -13,8 +13,9 @@ use crate::live::records::market::{
 };
 use crate::past::history::*;
 use rialto_base::clock::{Clock, SystemClock};
+use rialto_base::types::text::date_text;
 use rialto_base::types::*;
-use rialto_control::config::{Config, date_text};
+use rialto_control::config::Config;
 use rialto_exchange::genesis::{Genesis, SymbolSpec};
 use rialto_store::Bookmark;
 use std::collections::BTreeMap;

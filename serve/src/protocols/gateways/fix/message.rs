@@ -156,14 +156,13 @@ impl Date {
     /// Reads `YYYYMMDD`.
     pub fn of(text: &str) -> Option<u64> {
         let date = number(text).filter(|_| text.len() == 8)?;
-        gregorian::days_of(date / 10_000, date / 100 % 100, date % 100)
+        gregorian::days_of_number(date)
     }
 }
 
 impl Value for Date {
     fn put(&self, out: &mut Vec<u8>) {
-        let (year, month, day) = gregorian::date_of(self.0);
-        (year * 10_000 + month * 100 + day).put(out);
+        gregorian::number_of(self.0).put(out);
     }
 }
 

@@ -9,7 +9,8 @@ use axum::Json;
 use axum::extract::State;
 use rialto_base::clock::Clock;
 use rialto_base::types::Nanos;
-use rialto_control::config::{Config, date_days, date_text};
+use rialto_base::types::text::{date_days, date_text, minutes_text};
+use rialto_control::config::Config;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use std::sync::Arc;
@@ -66,7 +67,7 @@ pub struct Dates {
 fn clock_text(exchange: &Config, at: Nanos) -> String {
     let ahead = i64::from(exchange.utc_offset_minutes(at));
     let minutes = (at.0 / 60_000_000_000).saturating_add_signed(ahead) % 1_440;
-    format!("{:02}:{:02}", minutes / 60, minutes % 60)
+    minutes_text(minutes)
 }
 
 pub async fn calendar(

@@ -5,6 +5,7 @@ pub use super::products::{CURRENCY, asset, locate, product};
 use crate::live::records::market::Trade;
 use crate::web::market::answers::side_text;
 use rialto_base::types::Side;
+use rialto_base::types::text::money_text;
 
 /// Values of `stp`, each with its word on `/v1`. Coinbase has no `none`.
 pub const STP: [(&str, &str); 5] =
@@ -12,8 +13,7 @@ pub const STP: [(&str, &str); 5] =
 
 /// An amount in 1/10,000 without trailing zeros: `10`, `10.5`.
 pub fn number(units: u64) -> String {
-    let text = format!("{}.{:04}", units / 10_000, units % 10_000);
-    text.trim_end_matches('0').trim_end_matches('.').into()
+    money_text(units).trim_end_matches('0').trim_end_matches('.').into()
 }
 
 /// The side of a public trade: that of the resting order. These clients need one also where none rested, or where it was

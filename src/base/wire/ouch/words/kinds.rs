@@ -3,7 +3,8 @@
 use std::fmt;
 
 use super::{Decimal, cancel_text};
-use crate::types::{ShortMark, gregorian};
+use crate::types::ShortMark;
+use crate::types::text::date_text;
 use crate::wire::ouch::{Cross, GoodTill, Instructions};
 
 /// Shows the kind of an order, to stand behind its price: `, shows 100 at a time, good till canceled`. Nothing for a plain
@@ -36,10 +37,7 @@ impl fmt::Display for KindWords<'_> {
         match good_till {
             Some(GoodTill::Seconds(seconds)) => write!(f, ", good for {seconds} s"),
             Some(GoodTill::Time) => f.write_str(", good for a limited time"),
-            Some(GoodTill::Date(days)) => {
-                let (year, month, day) = gregorian::date_of(days.into());
-                write!(f, ", good till {year:04}-{month:02}-{day:02}")
-            }
+            Some(GoodTill::Date(days)) => write!(f, ", good till {}", date_text(days.into())),
             Some(GoodTill::Canceled) => f.write_str(", good till canceled"),
             None => Ok(()),
         }
