@@ -8,6 +8,7 @@ use crate::runner::Format::Time;
 use crate::runner::{Record, joined, median};
 use clap::Args;
 use rialto_base::clock::{Clock, SystemClock};
+use rialto_base::types::units::SECOND;
 use rialto_base::types::*;
 use rialto_client::subscriber::{
     BookMirror, FeedAddresses, FeedHandler, FeedListener, FeedOptions, SnapshotServer,
@@ -40,7 +41,6 @@ pub struct JoinArgs {
     seconds: u64,
 }
 
-const SECOND: u64 = 1_000_000_000;
 /// Pause of a subscriber that has nothing to read: all share this host's processors.
 const IDLE: Duration = Duration::from_micros(200);
 

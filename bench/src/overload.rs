@@ -16,6 +16,7 @@ use crate::wire::{Place, program, take_cpu};
 use clap::Args;
 use curve::Curve;
 use firms::{FIRMS, Firms, Offer, SESSIONS};
+use rialto_base::types::units::MS;
 use rialto_host::wire::{Bridge, Side};
 use serde_json::json;
 use session::PEAKS;
@@ -23,7 +24,6 @@ use std::path::PathBuf;
 
 type Result<T> = std::result::Result<T, String>;
 
-const MS: u64 = 1_000_000;
 /// What equal firms offer, as multiples of the capacity.
 const LOADS: [f64; 5] = [0.5, 1.0, 2.0, 5.0, 10.0];
 /// The search for the capacity begins here, messages a second.

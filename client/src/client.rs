@@ -14,6 +14,7 @@ use crate::broker::{OrderFilter, OwnOrders, Sent, SettledBy};
 use crate::{Error, Event, Feed, FeedEvent, Holding, Order, Report, Session, Update};
 use rialto_base::agent::{Agent, Parking};
 use rialto_base::clock::{Clock, SystemClock};
+use rialto_base::types::units::MS;
 use rialto_base::types::*;
 use rialto_base::wire::session::RefusedCode;
 use rialto_net::{Port, UdpPort};
@@ -28,8 +29,6 @@ const EVENTS: usize = 8_192;
 const FEED_BACKLOG: usize = 1_024;
 /// While events wait, the network is polled once in this time, and not for each of them.
 const BACKLOG_POLL_NS: u64 = 100_000;
-/// Longest sleep, and the time between two duty cycles of AF_XDP's slow path.
-const MILLISECOND: u64 = 1_000_000;
 /// How long a logoff is waited for.
 const LOGOFF_NS: u64 = 1_000_000_000;
 
@@ -114,7 +113,7 @@ impl<P: Port> Client<P> {
                 if !self.events.is_empty() || now >= end {
                     break;
                 } else if work == 0 {
-                    self.parking.wait(end.since(now).min(MILLISECOND));
+                    self.parking.wait(end.since(now).min(MS));
                 }
                 now = self.clock.now();
             }
@@ -156,10 +155,11 @@ impl<P: Port> Client<P> {
         }
         // Not before an event, unless events have kept it waiting for long.
         if let Some(SlowPath { agent, due }) = slow_path
-            && now >= due.plus(if events.is_empty() { 0 } else { 10 * MILLISECOND })
+            && now >= due.plus(if events.is_empty() { 0 } else { 10 * MS })
         {
             agent.duty_cycle(now);
-            *due = now.plus(MILLISECOND);
+            // The time between two duty cycles of AF_XDP's slow path.
+            *due = now.plus(MS);
         }
         work
     }
@@ -328,7 +328,7 @@ impl<P: Port> Client<P> {
                 return Err(Error::Timeout("the exchange has not answered the logoff".into()));
             }
             self.events.clear();
-            self.poll(Duration::from_nanos(MILLISECOND));
+            self.poll(Duration::from_nanos(MS));
         }
         Ok(())
     }

@@ -27,12 +27,12 @@ pub use event::{Bookmark, Disconnect, DropCopyEvent, DropCopyRecord};
 use crate::owner::Owner;
 use crate::{Error, Report};
 use connection::{Connection, Connector};
+use rialto_base::types::units::SECOND;
 use rialto_base::types::{Nanos, SessionName};
 use rialto_base::wire::drop_copy::{self, CAUGHT_UP};
 use rialto_base::wire::soup::{self, LoginRequest, Packet};
 use std::os::fd::RawFd;
 
-const SECOND: u64 = 1_000_000_000;
 /// A gateway lets a login wait for 5 s at most, and then sends a packet every second.
 const SILENCE_NS: u64 = 7 * SECOND;
 /// The time in which each gateway is tried once. After wrong passwords, a gateway takes one login a second.

@@ -25,16 +25,13 @@ use trading::{REFERENCE, firm_keys, market_keys, timetable, trading_text};
 
 use super::{ADMIN, Dice, GATEWAY, GROUP_A, GROUP_B, REPAIR};
 use rialto_base::limits::{Limit, Limits};
+use rialto_base::types::units::MS;
 use rialto_control::config::Durability;
 use rialto_net::{LinkFaults, Way};
 use rialto_store::Tier;
 use std::fmt;
 use std::str::FromStr;
 
-/// One millisecond, in ns.
-pub const MS: u64 = 1_000_000;
-/// One second, in ns.
-pub(crate) const SECOND: u64 = 1_000 * MS;
 /// Orders that a seed enters at least, and deaths of the exchange that it has, unless something was
 /// taken away from it.
 pub const ORDERS_MIN: u64 = 1_000;

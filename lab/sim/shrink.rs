@@ -3,9 +3,10 @@
 //! Consumes a seed's failing plan; produces a [`Reduction`] and the outcome under it, with its history.
 //! Time first (healing begins right after the violation), then incidents by halves, then each feature.
 
-use super::plan::{MS, Plan, Reduction};
+use super::plan::{Plan, Reduction};
 use super::world::run;
 use super::{Feature, Outcome};
+use rialto_base::types::units::MS;
 
 /// Runs spent on one failure.
 const RUNS_MAX: usize = 150;

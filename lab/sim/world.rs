@@ -34,10 +34,11 @@ mod waits;
 
 use super::outcome::Outcome;
 use super::panics::panic_text;
-use super::plan::{Incident, MS, Plan, limits};
+use super::plan::{Incident, Plan, limits};
 use super::{Coverage, Dice};
 use chronicle::Chronicle;
 use machine::{Ending, Machine, OPERATOR};
+use rialto_base::types::units::MS;
 use rialto_net::MemoryNetwork;
 use std::collections::VecDeque;
 use std::panic::{AssertUnwindSafe, catch_unwind};

@@ -20,6 +20,7 @@ use anyhow::Context;
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::Nanos;
 use rialto_base::types::text::{counted, grouped, utc_text};
+use rialto_base::types::units::SECOND;
 use rialto_control::config::serve::{CERTIFICATE_FILE, KEY_FILE};
 use rialto_control::config::{Config, files_named_by};
 use rialto_host::doctor::size;
@@ -27,8 +28,6 @@ use rialto_node::day::last_time;
 use rialto_node::service_dirs::services;
 use rialto_store::{DayView, LogIndex, files};
 use std::path::{Path, PathBuf};
-
-const SECOND: u64 = 1_000_000_000;
 
 /// Counts what is copied, and prints that once a second.
 #[derive(Default)]

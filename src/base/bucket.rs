@@ -177,7 +177,7 @@ mod tests {
     use super::*;
     use crate::random::SplitMix64;
 
-    const MS: u64 = 1_000_000;
+    use crate::types::units::MS;
 
     #[test]
     fn a_burst_then_the_rate() {

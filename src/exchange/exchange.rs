@@ -32,11 +32,11 @@ use crate::steps::{mass, symbols};
 use crate::view::{AccountView, LevelView, OrderView, SessionView};
 use rialto_base::planted::{self, Bug};
 use rialto_base::table::Table;
+use rialto_base::types::units::SECOND;
 use rialto_base::types::*;
 
 /// A block this far above the next is dropped without a word. Source: session.md 9.
 const JUMP_MAX: u64 = 65_536;
-const NANOS_PER_SECOND: u64 = 1_000_000_000;
 
 /// The whole venue for one day.
 pub struct Exchange {
@@ -739,7 +739,7 @@ fn consume<S: EventSink>(out: &mut Output<'_, S>, slot: SessionSlot, urn: Urn) -
 /// Genesis is applied: the opening events.
 fn open_day<S: EventSink>(state: &mut State, out: &mut Output<'_, S>) {
     state.market.day = Day::Running;
-    state.market.second = out.time().0 / NANOS_PER_SECOND;
+    state.market.second = out.time().0 / SECOND;
     out.public(System { code: b'O', zero: [0; 7] });
     for (locate, row) in state.market.symbols() {
         let (lot, symbol) = (row.spec.lot, row.spec.symbol);
@@ -766,11 +766,11 @@ fn open_day<S: EventSink>(state: &mut State, out: &mut Output<'_, S>) {
 
 /// Time passes: the first tick of a second says it on the event log, and returns true.
 fn say_second<S: EventSink>(state: &mut State, out: &mut Output<'_, S>) -> bool {
-    let second = out.time().0 / NANOS_PER_SECOND;
+    let second = out.time().0 / SECOND;
     let is_new = out.rules.clock_events() && second > state.market.second;
     if is_new {
         state.market.second = second;
-        out.note(Clock { second: Nanos(second * NANOS_PER_SECOND) });
+        out.note(Clock { second: Nanos(second * SECOND) });
     }
     is_new
 }

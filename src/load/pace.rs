@@ -6,13 +6,13 @@ use super::driver::{Driver, LoadError, Observer};
 use super::{Figures, Timing};
 use crate::flow::FlowCommand;
 use rialto_base::clock::Clock;
+use rialto_base::types::units::MS;
 use rialto_base::types::{Nanos, Quantity};
 use rialto_base::wire::ouch;
 use rialto_client::Session;
 use rialto_client::broker::State;
 use std::time::Duration;
 
-const MS: u64 = 1_000_000;
 /// Rows between two polls at most.
 const BURST: usize = 512;
 /// How long the feed may differ from the reports when nothing is sent any more: longer than it tries to repair.

@@ -6,6 +6,7 @@
 
 use rialto_base::types::Nanos;
 use rialto_base::types::text::counted;
+use rialto_base::types::units::{DAY, HOUR};
 use rialto_control::config::Config;
 use rialto_control::status::Disk;
 use rialto_host::doctor::size;
@@ -17,10 +18,8 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::time::UNIX_EPOCH;
 
-const HOUR_NS: u64 = 3_600_000_000_000;
-const DAY_NS: u64 = 24 * HOUR_NS;
 /// Days that have changed in this time say how much the next one may take: after a holiday comes a busy day.
-const RECENT_NS: u64 = 7 * DAY_NS;
+const RECENT_NS: u64 = 7 * DAY;
 /// A disk that is full earlier than this is an alarm.
 pub const ALARM_HOURS: u64 = 48;
 /// The present rate is that of so long.
@@ -142,7 +141,7 @@ impl Watch {
     /// last 24 hours, some thousands for a busy one; the first time, at those of a week.
     pub fn look(&mut self, data: &Path, now: Nanos) -> Option<Room> {
         let free_bytes = files().file_system(data).ok()?.free_bytes?;
-        let (mut written, mut stored, mut age, mut largest) = (0, 0, HOUR_NS, 0);
+        let (mut written, mut stored, mut age, mut largest) = (0, 0, HOUR, 0);
         let mut last_segments = 0;
         let mut past = BTreeMap::new();
         let percent = 100 + self.services_percent;
@@ -157,7 +156,7 @@ impl Watch {
                 per_day(with_services(sizes.grown) + sizes.last_segments, lasted_ns(&meta))
             };
             // A day that is written gets new files all the time, if only `status.json`: the other ones have nothing recent.
-            if is_within(&meta, now, DAY_NS) {
+            if is_within(&meta, now, DAY) {
                 let sizes = Sizes::of(&dir.path(), now);
                 stored += sizes.grown + sizes.last_segments;
                 written += sizes.recent;
@@ -174,8 +173,8 @@ impl Watch {
         }
         self.past = past;
         // A data directory that is younger than a day: at the rate since it was made; its first hour counts as a whole one.
-        let written = with_services(per_day(written, age.min(DAY_NS))) + last_segments;
-        let planned = if age < DAY_NS { self.planned } else { 0 };
+        let written = with_services(per_day(written, age.min(DAY))) + last_segments;
+        let planned = if age < DAY { self.planned } else { 0 };
         let bytes_per_day = written.max(largest).max(planned).max(self.lost(free_bytes, now));
         Some(Room { free_bytes, bytes_per_day, bytes_per_minute: self.per_minute(stored, now) })
     }
@@ -195,8 +194,8 @@ impl Watch {
     /// What the disk has less than 24 hours ago, or than when this began; 0 after somebody has made room.
     fn lost(&mut self, free_bytes: u64, now: Nanos) -> u64 {
         // A clock that was set back begins anew.
-        self.free.retain(|(at, _)| *at <= now && now.since(*at) <= DAY_NS);
-        if self.free.back().is_none_or(|(at, _)| now.since(*at) >= HOUR_NS) {
+        self.free.retain(|(at, _)| *at <= now && now.since(*at) <= DAY);
+        if self.free.back().is_none_or(|(at, _)| now.since(*at) >= HOUR) {
             self.free.push_back((now, free_bytes));
         }
         self.free.front().map_or(0, |(_, before)| before.saturating_sub(free_bytes))
@@ -231,7 +230,7 @@ impl Sizes {
                 sizes.last_segments += bytes;
             } else {
                 sizes.grown += bytes;
-                sizes.recent += if is_within(meta, now, DAY_NS) { bytes } else { 0 };
+                sizes.recent += if is_within(meta, now, DAY) { bytes } else { 0 };
             }
         }
         sizes
@@ -240,7 +239,7 @@ impl Sizes {
 
 /// Bytes in 24 hours at the rate of those that came in `long_ns`, which is not 0.
 fn per_day(bytes: u64, long_ns: u64) -> u64 {
-    let per_day = u128::from(bytes) * u128::from(DAY_NS) / u128::from(long_ns);
+    let per_day = u128::from(bytes) * u128::from(DAY) / u128::from(long_ns);
     u64::try_from(per_day).unwrap_or(u64::MAX)
 }
 
@@ -255,13 +254,13 @@ fn is_within(meta: &Metadata, now: Nanos, long_ns: u64) -> bool {
 
 /// From the making of a day's directory to its last change, 24 hours at least: a day without an end lasts for up to 72.
 fn lasted_ns(meta: &Metadata) -> u64 {
-    age_ns(meta, changed(meta)).max(DAY_NS)
+    age_ns(meta, changed(meta)).max(DAY)
 }
 
 /// Since a directory was made; a day where the file system does not know.
 fn age_ns(meta: &Metadata, now: Nanos) -> u64 {
     let made = meta.created().ok().and_then(|made| made.duration_since(UNIX_EPOCH).ok());
-    made.map_or(DAY_NS, |made| now.0.saturating_sub(made.as_nanos() as u64))
+    made.map_or(DAY, |made| now.0.saturating_sub(made.as_nanos() as u64))
 }
 
 #[cfg(test)]
@@ -272,7 +271,7 @@ mod tests {
     fn a_peak_counts_at_its_own_rate_for_five_minutes() {
         let mut watch = Watch::default();
         let mut look = |minute: u64, stored: u64| {
-            watch.per_minute(stored, Nanos((1_000 + minute) * HOUR_NS / 60))
+            watch.per_minute(stored, Nanos((1_000 + minute) * HOUR / 60))
         };
         assert_eq!(
             [look(0, 500), look(1, 510), look(2, 6_510), look(3, 6_510), look(8, 6_510)],
@@ -317,7 +316,7 @@ mod tests {
 
     #[test]
     fn other_programs_fill_the_disk_too() {
-        let (mut watch, hours) = (Watch::default(), |hours: u64| Nanos((1_000 + hours) * HOUR_NS));
+        let (mut watch, hours) = (Watch::default(), |hours: u64| Nanos((1_000 + hours) * HOUR));
         let mut lost = |at, free| watch.lost(free, hours(at));
         assert_eq!([lost(0, 100), lost(1, 90), lost(12, 70), lost(24, 40)], [0, 10, 30, 60]);
         assert_eq!(lost(25, 40), 50, "the first hour is more than a day ago");

@@ -9,11 +9,11 @@
 use rialto_base::clock::Clock;
 use rialto_base::planted::{self, Bug};
 use rialto_base::types::Nanos;
+use rialto_base::types::units::SECOND;
 use rialto_store::{Storage, data_dir, day_names};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-const SECOND: u64 = 1_000_000_000;
 /// Two times that are no further apart count as the same, as in a login.
 pub const TOLERANCE_NS: u64 = 5 * SECOND;
 /// A doubtful clock is believed after so long, unless other voters contradict it, or it has lost its synchronisation.

@@ -1,9 +1,11 @@
 //! Who may be logged in: keys and `allow` lists that change, logins that give way.
 
-use crate::venue::{MS, Options, Venue, client::*};
+use crate::venue::client::*;
+use crate::venue::{Options, Venue};
 use rialto::wire::session::{
     Block, FLAG_CANCEL_ON_DISCONNECT, FLAG_GIVE_WAY, Refused, RefusedCode,
 };
+use rialto_base::types::units::MS;
 use rialto_path::gateway::Network;
 use std::net::Ipv4Addr;
 

@@ -5,7 +5,8 @@
 //! buffers from a pool, so it needs no exception.
 
 use crate::counting::calls;
-use crate::venue::{MS, Options, Venue, client::*};
+use crate::venue::client::*;
+use crate::venue::{Options, Venue};
 use rialto::exchange::Exchange;
 use rialto::exchange::act::*;
 use rialto::exchange::command::{Command, Mode};
@@ -13,6 +14,7 @@ use rialto::exchange::event::{Event, EventBody, EventSink};
 use rialto::exchange::genesis::Room;
 use rialto::net::capture::Capture;
 use rialto::types::*;
+use rialto_base::types::units::MS;
 use rialto_path::gateway::Rate;
 
 /// Cycles of the order path until it is idle; allocator calls in them.

@@ -4,7 +4,8 @@
 //!
 //! Every test plays the same plan twice: `prepare` in both runs, `attack` in the second one only.
 
-use crate::venue::{GROUP_A, MS, Options, Venue, client::*};
+use crate::venue::client::*;
+use crate::venue::{GROUP_A, Options, Venue};
 use rialto::exchange::view::LevelView;
 use rialto::net::{MemoryPort, Port};
 use rialto::types::*;
@@ -12,6 +13,7 @@ use rialto::wire::mold;
 use rialto::wire::ouch::Report;
 use rialto::wire::session::*;
 use rialto_base::counters::CounterSet;
+use rialto_base::types::units::MS;
 use rialto_path::gateway::Rate;
 use std::net::{Ipv4Addr, SocketAddrV4};
 

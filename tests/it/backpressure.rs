@@ -1,13 +1,15 @@
 //! The archiver falls behind: what brokers and subscribers see on the way up and down again, and that
 //! nothing is lost when the hot tier is full to the last byte.
 
-use crate::venue::{MS, Options, Venue, client::*};
+use crate::venue::client::*;
+use crate::venue::{Options, Venue};
 use rialto::agent::Agent;
 use rialto::exchange::command::Mode;
 use rialto::exchange::event::EventBody;
 use rialto::store::{Control, DayView, LogIndex};
 use rialto::types::*;
 use rialto::wire::ouch::Report;
+use rialto_base::types::units::MS;
 use rialto_path::gateway::Rate;
 use rialto_replay::replay::{Until, replay};
 

@@ -3,9 +3,11 @@
 //! With its length, S takes 14 bytes, R 41, H 27, A 38, E 33 and D 21. A packet takes 86 bytes more on the wire.
 
 use crate::program::rialto;
-use crate::venue::{MS, Venue, client::*};
+use crate::venue::Venue;
+use crate::venue::client::*;
 use rialto::types::*;
 use rialto::wire::ouch::{MassCancel, Request};
+use rialto_base::types::units::MS;
 use rialto_exchange::command::Command;
 use serde_json::{Value, json};
 use std::process::Output;

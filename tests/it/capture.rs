@@ -1,11 +1,13 @@
 //! The capture of a whole venue: what is in the files is what was received and sent, and a capture
 //! that nobody writes changes nothing but its own count.
 
-use crate::venue::{GATEWAY, GROUP_A, GROUP_B, MS, Options, Venue, client::*};
+use crate::venue::client::*;
+use crate::venue::{GATEWAY, GROUP_A, GROUP_B, Options, Venue};
 use rialto::exchange::event::Event;
 use rialto::net::capture::{Capture, CaptureCounters, FilesConfig};
 use rialto::net::{MemoryPort, Port};
 use rialto_base::counters::CounterSet;
+use rialto_base::types::units::MS;
 use std::collections::BTreeMap;
 use std::net::SocketAddrV4;
 use std::path::Path;

@@ -7,6 +7,7 @@ use rialto::config::AgentName;
 use rialto::net::{MemoryPort, Port};
 use rialto::types::*;
 use rialto::wire::mold::{self, Packet};
+use rialto_base::types::units::MS;
 use rialto_node::topology::PlacedAgent;
 
 /// Publisher and egress on threads of their own.

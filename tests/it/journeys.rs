@@ -1,7 +1,8 @@
 //! The three journeys: order -> execution report; execution -> market data; event -> replica reader
 //! and report. A whole venue on one thread each.
 
-use crate::venue::{self, GROUP_A, GROUP_B, MS, Venue, client::*};
+use crate::venue::client::*;
+use crate::venue::{self, GROUP_A, GROUP_B, Venue};
 use rialto::exchange::event::EventBody;
 use rialto::net::MemoryPort;
 use rialto::store::{DayView, LogIndex};
@@ -9,6 +10,7 @@ use rialto::subscriber::{BookMirror, FeedHandler, FeedOptions};
 use rialto::types::*;
 use rialto::wire::itch::FeedMessage;
 use rialto::wire::ouch::Report;
+use rialto_base::types::units::MS;
 use std::net::{Ipv4Addr, SocketAddrV4};
 
 #[test]

@@ -1,7 +1,9 @@
 //! What is owed to many sessions at one time leaves a little at a time, and to everybody.
 
-use crate::venue::{MS, Options, Venue, client::*};
+use crate::venue::client::*;
+use crate::venue::{Options, Venue};
 use rialto::wire::session::Block;
+use rialto_base::types::units::MS;
 
 const SESSIONS: usize = 64;
 

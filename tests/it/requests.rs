@@ -5,13 +5,14 @@ mod queries;
 
 use crate::sessions::{act, with_room};
 use crate::venue::client::{RawClient, buy, sell};
-use crate::venue::{MS, Options, Venue, genesis};
+use crate::venue::{Options, Venue, genesis};
 use rialto::exchange::act::{Deed, Prevention, Standing};
 use rialto::exchange::genesis::Genesis;
 use rialto::net::Port;
 use rialto::types::*;
 use rialto::wire::mold::{self, Packet};
 use rialto::wire::ouch::{self, Instructions, Report, Request};
+use rialto_base::types::units::MS;
 
 fn tagged(order: Vec<u8>, tags: &[u8]) -> Vec<u8> {
     [&order[..45], &(tags.len() as u16).to_be_bytes(), tags].concat()

@@ -1,8 +1,10 @@
 //! Death and return: what the logs give back, and what start refuses.
 
-use crate::venue::{MS, Options, Venue, client::*};
+use crate::venue::client::*;
+use crate::venue::{Options, Venue};
 use rialto::store::{Day, DayView, LogIndex};
 use rialto::types::*;
+use rialto_base::types::units::MS;
 use rialto_path::engine::EngineError;
 use rialto_path::gateway::Rate;
 use rialto_path::sequencer::OutboundError;

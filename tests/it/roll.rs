@@ -16,6 +16,7 @@ use rialto::exchange::genesis::Limits;
 use rialto::store::{DayView, LogIndex};
 use rialto::types::*;
 use rialto::wire::ouch::Report;
+use rialto_base::types::units::{HOUR, MS, SECOND};
 use rialto_node::StartError;
 use rialto_node::day::{Next, next_day};
 use std::collections::BTreeMap;

@@ -2,7 +2,7 @@
 
 use crate::counting::calls;
 use crate::venue::client::*;
-use crate::venue::{GATEWAY_KEY, GROUP_A, MS, Options, Venue, genesis, key, user};
+use crate::venue::{GATEWAY_KEY, GROUP_A, Options, Venue, genesis, key, user};
 use rialto::agent::Agent;
 use rialto::exchange::act::{Act, Allow, Deed, Limit, Record, SERVICES_KEY_NUMBER, Target, Why};
 use rialto::exchange::command::Command;
@@ -14,6 +14,7 @@ use rialto::subscriber::BookMirror;
 use rialto::types::*;
 use rialto::wire::mold;
 use rialto::wire::session::{Block, FLAG_PACKET_MAC, RefusedCode, services_key};
+use rialto_base::types::units::MS;
 use rialto_path::gateway::derived_key;
 use rialto_replay::shadow::Shadow;
 use std::net::{Ipv4Addr, SocketAddrV4};

@@ -13,6 +13,7 @@ use rialto::types::*;
 use rialto::wire::mold::{END_OF_SESSION, HEADER_BYTES, Header};
 use rialto::wire::ouch::Report;
 use rialto::wire::session::*;
+use rialto_base::types::units::{HOUR, MS, SECOND};
 use rialto_node::topology::Switch;
 use rialto_path::publisher::RESENT_MESSAGES;
 use std::net::{Ipv4Addr, SocketAddrV4};

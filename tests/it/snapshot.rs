@@ -4,12 +4,12 @@
 mod scene;
 
 use crate::length;
-use crate::venue::world::MS;
 use rialto::agent::Agent;
 use rialto::exchange::command::Command;
 use rialto::exchange::event::Event;
 use rialto::store::{DayView, Faults, HEADER_BYTES, LogIndex, Storage, Tier};
 use rialto::types::*;
+use rialto_base::types::units::MS;
 use rialto_replay::replay::{Until, replay};
 use rialto_replay::snapshot;
 use scene::Scene;

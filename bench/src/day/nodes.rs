@@ -8,6 +8,7 @@ use crate::wire::cluster::free_ports;
 use crate::wire::{CONFIG, Place, Venue, check_interrupt, named_key};
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::hex;
+use rialto_base::types::units::MINUTE;
 use rialto_client::subscriber::FeedAddresses;
 use rialto_control::status::Status;
 use rialto_host::wire::{Bridge, Side};
@@ -28,7 +29,6 @@ const PORTS: u16 = 30;
 const DAY_SECONDS: u64 = 86_400;
 /// The highest limit that a venue accepts. With the second that `rialto init` writes, it would refuse the orders that wait for a restart.
 const WAIT_MAX_MS: u64 = 60_000;
-const MINUTE_NS: u64 = 60_000_000_000;
 
 pub fn user(session: u32) -> String {
     format!("U{session}")
@@ -158,7 +158,7 @@ impl<'a> Nodes<'a> {
 
     /// Waits until the opening auction is over.
     pub fn await_open(&self) -> Result<()> {
-        self.until("the market to open", MINUTE_NS, || {
+        self.until("the market to open", MINUTE, || {
             let is_open = |status: &Status| status.phase.as_deref() == Some("open");
             Ok(self.statuses().is_ok_and(|all| all.iter().all(is_open)).then_some(()))
         })?;
@@ -338,7 +338,7 @@ impl<'a> Nodes<'a> {
 
     /// The index of the node that leads, once the cluster can bear its loss.
     fn leader(&self) -> Result<usize> {
-        self.until("all nodes to be level", 5 * MINUTE_NS, || {
+        self.until("all nodes to be level", 5 * MINUTE, || {
             let leads = |status: &Status| {
                 status
                     .cluster

@@ -4,6 +4,7 @@ use super::nodes::{Addresses, SESSIONS, key, user};
 use super::{DayArgs, PLAIN_BYTES, Result};
 use crate::real::{self, Mix, Unusual};
 use rialto_base::clock::SystemClock;
+use rialto_base::types::units::SECOND;
 use rialto_base::types::*;
 use rialto_base::wire::ouch::{Cross, GoodTill, Instructions, Report};
 use rialto_client::broker::{BrokerConfig, NewOrder, TimeInForce};
@@ -15,7 +16,6 @@ use rialto_net::{AnyPort, UdpPort};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
 
-const SECOND: u64 = 1_000_000_000;
 /// Longest wait for an answer, a login or an auction.
 const PATIENCE_NS: u64 = 120 * SECOND;
 /// The mean rate of a billion messages in 6.5 hours.

@@ -1,8 +1,9 @@
 //! The chart of `overload`: trades and latency by the offered rate, with one line for each venue.
 
 use super::outcome::Outcome;
-use super::{Curve, LOADS, MS};
+use super::{Curve, LOADS};
 use crate::runner::Quantile::P99;
+use rialto_base::types::units::MS;
 use rialto_load::svg::{Anchor, Svg};
 
 const INK: &str = "#1b1f24";

@@ -1,11 +1,12 @@
 //! The rows of one venue in `overload`, as a table, as JSON, and against the aims.
 
+use super::LOADS;
 use super::outcome::Outcome;
-use super::{LOADS, MS};
 use crate::runner::Format::{Decimals, Percent, Time};
 use crate::runner::Quantile::{Max, P50, P99};
 use crate::runner::aim::{at_least, at_most};
 use crate::runner::{Record, ratio, table};
+use rialto_base::types::units::MS;
 use serde_json::{Value, json};
 
 /// One venue under all loads.

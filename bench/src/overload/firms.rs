@@ -8,6 +8,7 @@ use crate::real;
 use crate::wire::check_interrupt;
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::random::SplitMix64;
+use rialto_base::types::units::SECOND;
 use rialto_base::types::*;
 use rialto_client::broker::NewOrder;
 use std::net::{Ipv4Addr, SocketAddrV4};
@@ -16,7 +17,6 @@ use std::net::{Ipv4Addr, SocketAddrV4};
 pub(super) const SESSIONS: u32 = real::SYMBOLS;
 pub(super) const FIRMS: usize = real::FIRMS as usize;
 
-const SECOND: u64 = 1_000_000_000;
 /// Longest wait for logins, and for the last answers of a row.
 const PATIENCE_NS: u64 = 60 * SECOND;
 /// A standing sell has the most shares that a firm may order. A session has so many of them.

@@ -7,6 +7,7 @@ use super::Result;
 use super::outcome::Outcome;
 use crate::day::nodes::{key, user};
 use crate::real;
+use rialto_base::types::units::DAY;
 use rialto_base::types::*;
 use rialto_base::wire::mold::{HEADER_BYTES, Header, LENGTH_BYTES};
 use rialto_base::wire::ouch::{self, Report, SelfMatch};
@@ -25,8 +26,6 @@ const ICEBERG_PRICE: Price = Price(1_950_000);
 const FAR_PRICE: Price = Price(1_900_000);
 /// The peaks of an iceberg, of one share each: the most that the exchange allows.
 pub(super) const PEAKS: u32 = 50;
-/// The venue's zone is UTC, so its midnight is a multiple of this.
-const DAY_NS: u64 = 86_400_000_000_000;
 
 /// A socket that can drop each W. Its session is then a client that ignores its allowance.
 pub(super) struct Socket {
@@ -208,8 +207,9 @@ impl Session {
 /// From `called` until a report's `timestamp`, ns. That is when its command was sequenced: no later order can trade with what it
 /// cancels, however long the report takes. The clocks of two processes can differ by microseconds, so it may lie before the call.
 fn time_until(called: Nanos, timestamp: u64) -> u64 {
-    let ns = (timestamp + DAY_NS - called.0 % DAY_NS) % DAY_NS;
-    if ns > DAY_NS / 2 { 0 } else { ns }
+    // The venue's zone is UTC, so its midnight is a multiple of a day.
+    let ns = (timestamp + DAY - called.0 % DAY) % DAY;
+    if ns > DAY / 2 { 0 } else { ns }
 }
 
 #[cfg(test)]
@@ -218,8 +218,8 @@ mod tests {
 
     #[test]
     fn a_cancels_time_is_right_over_midnight_and_never_negative() {
-        let called = Nanos(20_000 * DAY_NS - 5);
-        let timestamps = [DAY_NS - 6, DAY_NS - 2, DAY_NS + 7];
+        let called = Nanos(20_000 * DAY - 5);
+        let timestamps = [DAY - 6, DAY - 2, DAY + 7];
         assert_eq!(timestamps.map(|timestamp| time_until(called, timestamp)), [0, 3, 12]);
     }
 }

@@ -158,7 +158,7 @@ mod tests {
     const SERVING: u32 = 1;
     const ARCHIVER: u32 = 2;
     const STRANGER: u32 = 4;
-    const US: u64 = 1_000;
+    use rialto_base::types::units::US;
 
     /// A round of 10 ms with an order each 10 us. Times are us.
     #[derive(Default)]

@@ -6,9 +6,9 @@
 use super::gateways::is_higher;
 use rialto_base::bucket::Bucket;
 use rialto_base::types::Nanos;
+use rialto_base::types::units::MS;
 use rialto_base::wire::session::{self, is_order};
 
-const MS: u64 = 1_000_000;
 /// A W holds for so long. The venue repeats it at least every second.
 const LAPSE_NS: u64 = 2_000 * MS;
 /// The last messages of a burst wait for up to so long. The venue counts by arrival, and an earlier one may have been delayed.

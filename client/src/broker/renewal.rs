@@ -65,7 +65,7 @@ impl Renewal {
 mod tests {
     use super::*;
 
-    const SECOND: u64 = 1_000_000_000;
+    use rialto_base::types::units::SECOND;
 
     #[test]
     fn only_refusals_that_outlast_the_own_binding_are_another_program() {

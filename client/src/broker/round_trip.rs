@@ -64,7 +64,7 @@ impl RoundTrip {
 mod tests {
     use super::*;
 
-    const MS: u64 = 1_000_000;
+    use rialto_base::types::units::MS;
 
     #[test]
     fn the_wait_is_twice_the_longest_of_many_and_never_below_the_configured_one() {

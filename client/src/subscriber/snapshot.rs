@@ -10,11 +10,11 @@ mod link;
 
 use super::arbiter::{Arbiter, FeedListener};
 use link::Link;
+use rialto_base::types::units::SECOND;
 use rialto_base::types::{Alpha, Nanos, SessionName, User};
 use std::io;
 use std::net::SocketAddr;
 
-const SECOND: u64 = 1_000_000_000;
 /// A server that has no place, or has not read the day yet, is asked again after this time.
 const AGAIN_NS: u64 = SECOND;
 /// Refusals are taken as final after this time. The feed's messages wait meanwhile.

@@ -4,11 +4,11 @@ mod sources;
 
 use super::repair::Ask;
 use super::*;
+use rialto_base::types::units::MS;
 use rialto_base::wire::mold::{HEARTBEAT, PacketBuilder};
 use std::collections::VecDeque;
 
 const DAY: SessionName = SessionName { 0: *b"RIALTOA001" };
-const MS: u64 = 1_000_000;
 
 /// As many of the messages `from .. to` as fit into `bytes`. They have 36 to 44 bytes.
 fn packet(from: u64, to: u64, bytes: usize) -> Vec<u8> {

@@ -1,7 +1,8 @@
 //! Moving bands with their pauses and collars.
 
+use super::Naive;
 use super::auction::Outcome;
-use super::{Naive, SECOND};
+use rialto_base::types::units::SECOND;
 use rialto_base::types::*;
 use rialto_exchange::act::Limit;
 use rialto_exchange::event::{Collars, TradingAction};

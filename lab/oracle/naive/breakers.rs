@@ -1,6 +1,7 @@
 //! The breakers of the whole market, and what a repair makes of their levels.
 
-use super::{Naive, SECOND};
+use super::Naive;
+use rialto_base::types::units::SECOND;
 use rialto_base::types::*;
 use rialto_exchange::act::{Deed, Limit, Target, WHOLE};
 use rialto_exchange::command::Phase;

@@ -1,6 +1,7 @@
 //! Calls: when they begin and end. And the steps, in which symbols do what one command is too short for.
 
-use super::{Cause, Day, Naive, Order, SECOND};
+use super::{Cause, Day, Naive, Order};
+use rialto_base::types::units::SECOND;
 use rialto_base::types::*;
 use rialto_exchange::command::{FLAG_POST_ONLY, Mode, Phase};
 use rialto_exchange::event::{Collars, Imbalance};

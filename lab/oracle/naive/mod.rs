@@ -34,6 +34,7 @@ mod timetable;
 mod tests;
 mod view;
 
+use rialto_base::types::units::SECOND;
 use std::collections::{BTreeMap, VecDeque};
 
 use rialto_base::types::*;
@@ -46,9 +47,6 @@ use rialto_exchange::state_hash;
 
 /// Orders that one command may cancel; the rest goes on in Continue commands.
 const MASS_CANCEL_MAX: usize = 256;
-
-/// In ns.
-const SECOND: u64 = 1_000_000_000;
 
 /// How far the day has come.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

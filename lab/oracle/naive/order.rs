@@ -2,7 +2,8 @@
 
 use super::book::ENOUGH;
 use super::kinds::{NO_CAPACITY, TIF_DAY, TIF_IOC, Way};
-use super::{Cause, Naive, Order, SECOND};
+use super::{Cause, Naive, Order};
+use rialto_base::types::units::SECOND;
 use rialto_base::types::*;
 use rialto_exchange::act::Limit;
 use rialto_exchange::command::*;

@@ -1,6 +1,7 @@
 //! Symbols that trade only in auctions, and the calls with which a day begins.
 
-use super::{Naive, SECOND};
+use super::Naive;
+use rialto_base::types::units::SECOND;
 use rialto_base::types::*;
 use rialto_exchange::act::Deed;
 use rialto_exchange::command::Phase;

@@ -7,12 +7,12 @@
 
 use crate::plan::Plan;
 use crate::{ASKER, Actor, Dice, GROUP_A, GROUP_B, OUTSIDER, REPAIR, Tally};
+use rialto_base::types::units::MS;
 use rialto_base::types::*;
 use rialto_base::wire::mold::{HEADER_BYTES, Header};
 use rialto_net::{MemoryNetwork, MemoryPort, Port};
 use std::net::{Ipv4Addr, SocketAddrV4};
 
-const MS: u64 = 1_000_000;
 /// More than a simulated venue repairs at a time.
 const STRANGERS: u64 = 300;
 /// Answers of the longest kind: more than all clients together have at once.

@@ -12,6 +12,7 @@ use crate::observe::seen::{Believed, Concluded, Delivered};
 use crate::plan::keys::has_fair_use;
 use crate::plan::{Feature, Plan};
 use crate::{Actor, Dice, GATEWAY, Stage, Tally, broker_host, key, user};
+use rialto_base::types::units::MS;
 use rialto_base::types::*;
 use rialto_base::wire::ouch;
 use rialto_base::wire::ouch::{Instructions, Report};
@@ -21,7 +22,6 @@ use rialto_client::{Event, Session, Update};
 use rialto_net::{MemoryNetwork, MemoryPort};
 use std::net::SocketAddrV4;
 
-const MS: u64 = 1_000_000;
 /// Resting orders that a hoarder wants: more than one command may cancel.
 const HOARD: usize = 320;
 /// Lasting orders that are sent together: the lowest rate of a session lets so many pass.

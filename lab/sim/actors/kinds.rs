@@ -5,6 +5,7 @@
 
 use crate::Dice;
 use crate::deeds::CENTRE;
+use rialto_base::types::units::DAY;
 use rialto_base::types::*;
 use rialto_base::wire::ouch::{Cross, GoodTill, Instructions, Report};
 use rialto_client::broker::{NewOrder, TimeInForce};
@@ -16,7 +17,6 @@ pub(crate) const RUSH_BURST: u64 = 32;
 pub(crate) const CARRIED: usize = 400;
 /// Reason of Rejected: the symbol is in no call.
 const NO_CALL: u16 = 0x0014;
-const DAY_NS: u64 = 86_400_000_000_000;
 
 /// The instructions of an order that is good till canceled.
 pub(crate) fn lasting() -> Instructions {
@@ -54,7 +54,7 @@ pub(crate) fn vary(
             10 => how.good_till = Some(GoodTill::Seconds(dice.pick(&[1, 1, 1, 2, 3, 86_400]))),
             11 | 12 => {
                 // Each trial day has the next date.
-                let date = GoodTill::Date((now.0 / DAY_NS + dice.below(5)) as u32 - 1);
+                let date = GoodTill::Date((now.0 / DAY + dice.below(5)) as u32 - 1);
                 how.good_till = Some(dice.pick(&[date, GoodTill::Canceled]));
                 // Half of them stand away from the others, so they are still open when the day ends.
                 if dice.percent(50) {

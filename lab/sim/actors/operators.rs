@@ -7,11 +7,11 @@
 use super::channels::{Keys, opened};
 use crate::Plan;
 use crate::deeds::{self, Names};
-use crate::plan::MS;
 use crate::plan::keys::traded_symbols;
 use crate::plan::settings::CLERK_KEY;
 use crate::{Actor, Dice, Tally, user};
 use rialto_base::limits;
+use rialto_base::types::units::MS;
 use rialto_base::types::*;
 use rialto_base::wire::session::RefusedCode;
 use rialto_control::admin::Venue;

@@ -19,6 +19,7 @@ use super::questions::{self, Question};
 use crate::plan::{Feature, Plan, What};
 use crate::{Actor, Dice, GATEWAY, Tally, broker_host};
 use messages::flood;
+use rialto_base::types::units::MS;
 use rialto_base::types::*;
 use rialto_base::wire::mold::{Header, PacketBuilder};
 use rialto_base::wire::session::{Accepted, Applied, Challenge, LOGIN_BYTES, Login};
@@ -27,7 +28,6 @@ use rialto_net::{MemoryNetwork, MemoryPort, Port};
 use std::collections::VecDeque;
 use std::net::SocketAddrV4;
 
-const MS: u64 = 1_000_000;
 /// A chat is over when there are so many reports.
 const CHAT_REPORTS: u64 = 3_600;
 /// So many of the last reports are asked for elsewhere: a venue that started lately has few in memory.

@@ -7,8 +7,8 @@ use super::Faults;
 use super::stream::hex;
 use rialto_base::limits::{Limit, Limits};
 use rialto_base::types::Nanos;
+use rialto_base::types::units::MS;
 
-const MS: u64 = 1_000_000;
 /// A limit ends within this time after the venue has caught up.
 const LIMIT_OUTLASTS_NS: u64 = 2_000 * MS;
 /// A limited session is told so at least once in this time.

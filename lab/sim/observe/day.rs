@@ -27,6 +27,7 @@ use super::window::Window;
 use super::{Faults, Sent};
 use crate::{ADMIN, GATEWAY, GROUP_A, GROUP_B, REPAIR, Traded, user};
 use rialto_base::limits::Limits;
+use rialto_base::types::units::MS;
 use rialto_base::types::*;
 use rialto_exchange::command::{Logoff, MessageHead};
 use rialto_exchange::event::NO_SESSION;
@@ -37,7 +38,6 @@ use std::collections::VecDeque;
 use std::net::SocketAddrV4;
 use std::path::PathBuf;
 
-const MS: u64 = 1_000_000;
 /// Who sends so few messages in two seconds is dropped for no rate and no window.
 const FEW: u64 = 400;
 

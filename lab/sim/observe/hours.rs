@@ -6,10 +6,10 @@
 
 use super::Faults;
 use super::scene::{Calls, Scene};
+use rialto_base::types::units::MS;
 use rialto_base::types::*;
 use rialto_exchange::command::{Command, Mode, Phase};
 
-const MS: u64 = 1_000_000;
 /// Time between two Ticks.
 const TICK_NS: u64 = 100 * MS;
 /// So much later is not late.

@@ -8,17 +8,15 @@
 
 use super::Faults;
 use rialto_base::types::Nanos;
+use rialto_base::types::units::{MS, SECOND};
 use std::collections::VecDeque;
 
-const MS: u64 = 1_000_000;
 /// So much later is not late: commit, engine and egress each wait for their turn.
 const SLACK_NS: u64 = 60 * MS;
 /// Least time between two K.
 const APPLIED_NS: u64 = MS;
 /// A logoff is answered with so many ends, the last of them 10 ms after the first.
 const LOGOFF_ENDS: u8 = 3;
-/// Least time between two J 'S'.
-const SECOND_NS: u64 = 1_000 * MS;
 
 /// What a client must be told once.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -137,7 +135,8 @@ impl Pace {
 
     /// A datagram under a dead token was taken: J 'S' is due, at most once a second.
     pub fn dead(&mut self, at: Nanos) {
-        if self.last_dead.is_none_or(|last| at.since(last) > SECOND_NS) {
+        // A second is the least time between two J 'S'.
+        if self.last_dead.is_none_or(|last| at.since(last) > SECOND) {
             self.owe(Owed::Dead, at);
         }
     }

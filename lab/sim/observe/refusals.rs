@@ -12,12 +12,12 @@ use super::stream::hex;
 use super::upstream::{GIVE_WAY, is_valid_nonce, nonce_for};
 use super::{Faults, Sent};
 use crate::{GATEWAY, user};
+use rialto_base::types::units::SECOND;
 use rialto_base::types::*;
 use rialto_base::wire::session;
 use std::collections::{BTreeMap, VecDeque};
 use std::net::{Ipv4Addr, SocketAddrV4};
 
-const SECOND: u64 = 1_000_000_000;
 /// A login's time may be off by so much.
 const CLOCK_NS: u64 = 5 * SECOND;
 /// First octets of the hosts that may log in.

@@ -6,8 +6,8 @@
 
 use super::Faults;
 use rialto_base::types::Nanos;
+use rialto_base::types::units::MS;
 
-const MS: u64 = 1_000_000;
 /// Waits after the last message, and from one heartbeat to the next.
 const WAITS_NS: [u64; 3] = [MS, 9 * MS, 90 * MS];
 /// An end of a day is said again after so long at most, and that for so long at least.

@@ -7,6 +7,7 @@
 use super::bytes::{Head, PREVENTIONS, packet};
 use super::stream::hex;
 use crate::GATEWAY_KEY;
+use rialto_base::types::units::MINUTE;
 use rialto_base::types::*;
 use rialto_base::wire::session::{self, PacketKeys};
 use rialto_exchange::command::{self, Conditions, Login, Logoff, MessageBody, MessageHead};
@@ -20,8 +21,6 @@ const WAITING_MAX: usize = 65_536;
 const LOGINS_MAX: usize = 4_096;
 /// First octets of the hosts that may log in.
 const ALLOWED: [u8; 2] = [10, 1];
-/// A nonce is made of the minute.
-const MINUTE_NS: u64 = 60_000_000_000;
 /// Whoever sends little sends little within this time.
 const RECENT_NS: u64 = 2_000_000_000;
 
@@ -394,7 +393,7 @@ impl Binding {
 
 /// The server nonce for who logs in as `user` from `from` at `at`, or a minute or more `ago`.
 pub fn nonce_for(from: SocketAddrV4, user: &User, at: Nanos, ago: u32) -> [u8; 16] {
-    let minute = (at.0 / MINUTE_NS) as u32;
+    let minute = (at.0 / MINUTE) as u32;
     session::challenge_nonce(&GATEWAY_KEY, from.ip().octets(), from.port(), user, minute - ago)
 }
 

@@ -4,9 +4,10 @@ use super::settings::{ROOM_FOR_ACTS, admin_text, threads, with_engine_first};
 use super::trading::{
     PLAIN_MARKET_KEYS, REFERENCE, firm_keys, market_keys, plain_text, timetable, trading_text,
 };
-use super::{Feature, Features, Incident, MS, Night, SECOND, What, keys};
+use super::{Feature, Features, Incident, Night, What, keys};
 use crate::{Dice, GROUP_A, GROUP_B, user};
 use rialto_base::types::hex;
+use rialto_base::types::units::{MS, SECOND};
 use rialto_control::config::{AgentName, Config, Durability, Failover};
 use rialto_net::{LinkFaults, Way};
 use std::fmt::Write;

@@ -2,8 +2,9 @@
 //!
 //! Each has a number that stays the same however many others are taken away.
 
-use super::{Feature, MS, Plan};
+use super::{Feature, Plan};
 use crate::Dice;
+use rialto_base::types::units::MS;
 use rialto_replay::guard::DEATHS_MAX;
 
 /// One thing that happens.

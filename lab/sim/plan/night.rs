@@ -1,10 +1,8 @@
 //! A night by the calendar: the day ends at its hour in the venue's zone, and the next one waits for midnight.
 
-use super::{MS, SECOND};
 use crate::Dice;
+use rialto_base::types::units::{DAY, MS, SECOND};
 use rialto_control::config::Zone;
-
-const DAY_NS: u64 = 86_400 * SECOND;
 
 /// Zones that keep one offset all year, in minutes.
 const ZONES: [(&str, i64); 3] = [("Asia/Tokyo", 540), ("Asia/Kolkata", 330), ("Etc/GMT+5", -300)];
@@ -25,7 +23,7 @@ impl Night {
     pub(super) fn draw(seed: u64, time: u64) -> Night {
         let mut dice = Dice::new(seed, "night");
         let (zone, offset_minutes) = dice.pick(&ZONES);
-        let midnight = (time / DAY_NS + 1) * DAY_NS;
+        let midnight = (time / DAY + 1) * DAY;
         let midnight = midnight.wrapping_add_signed(-offset_minutes * 60 * SECOND as i64);
         let start = midnight - dice.between(2_500, 4_000) * MS;
         Night { zone, offset_minutes, start, ends: midnight - SECOND }

@@ -2,10 +2,11 @@
 
 use super::trading::{NO_PAUSES, PLAIN_MARKET_KEYS, plain_text};
 use super::{
-    Feature, Features, MS, NetworkFaults, Night, ORDERS_MIN, Plan, REFERENCE, Reduction, Speed,
+    Feature, Features, NetworkFaults, Night, ORDERS_MIN, Plan, REFERENCE, Reduction, Speed,
     firm_keys, keys, limits, market_keys, timetable, trading_text,
 };
 use crate::{ADMIN, Dice, GATEWAY, GROUP_A, GROUP_B, REPAIR, user};
+use rialto_base::types::units::{DAY, MS};
 use rialto_base::types::{hex, parse_price};
 use rialto_client::broker::Decimal;
 use rialto_control::config::{AgentName, Durability};
@@ -16,7 +17,6 @@ use std::net::SocketAddrV4;
 /// that end, among them.
 const FIRST_DAY: u64 = 1_735_776_000_000_000_000;
 const DAYS: u64 = 1_460;
-const DAY_NS: u64 = 86_400_000_000_000;
 
 /// A run begins so long after midnight, 09:30, or 3 s before.
 const START: u64 = 34_200_000_000_000;
@@ -43,7 +43,7 @@ pub(super) fn draw(seed: u64, features: Features) -> Plan {
     let rate = if burst { (slow, slow / 4) } else { (fast, fast) };
     // A minute ends while everybody logs in and trades.
     let late = Dice::new(seed, "start").percent(50);
-    let day = FIRST_DAY + Dice::new(seed, "calendar").between(0, DAYS) * DAY_NS;
+    let day = FIRST_DAY + Dice::new(seed, "calendar").between(0, DAYS) * DAY;
     let night = (on(Feature::Roll) && on(Feature::Night)).then(|| Night::draw(seed, day));
     Plan {
         seed,
@@ -131,7 +131,7 @@ pub fn config_text(plan: &Plan, incarnation: u8) -> String {
         // Two seconds after the start.
         (false, true) => {
             let (open, sooner) =
-                if plan.start % DAY_NS == START { ("09:30:02", 0) } else { ("09:29:59", 3) };
+                if plan.start % DAY == START { ("09:30:02", 0) } else { ("09:29:59", 3) };
             let mut dice = Dice::new(plan.seed, "close");
             let second = dice.between(6, 14) - sooner;
             let closes_soon = dice.percent(50);

@@ -1,7 +1,8 @@
 //! How fast a seed's machines are: the time that a message takes, the rate of their links, and their pauses.
 
-use super::{Feature, Features, MS};
+use super::{Feature, Features};
 use crate::Dice;
+use rialto_base::types::units::MS;
 use rialto_net::memory::Line;
 
 /// It holds for each machine until the faults end. The default has no limit.

@@ -4,11 +4,12 @@
 //! they want, and a restart must not change the state.
 
 use super::chronicle::Chronicle;
-use super::{MS, Machine, Venue, World, operator};
+use super::{Machine, Venue, World, operator};
 use crate::plan::{Incident, Plan, What};
 use crate::{Actor, CRASHES_MIN, Cast, ORDERS_MIN, Outcome, Reduction, Stage, Tally};
 use crate::{broker_host, subscriber_host};
 use rialto_base::types::Nanos;
+use rialto_base::types::units::MS;
 use rialto_control::config::DayEnd;
 use rialto_net::MemoryNetwork;
 use std::collections::BTreeMap;

@@ -4,7 +4,7 @@
 //! operator edits the tables for tomorrow, updates the backup, restores it on another machine, and begins a day. That day must begin
 //! with what the naive exchange makes of the archived commands. Nothing of this reaches the simulated venue.
 
-use super::{MS, Machine};
+use super::Machine;
 use crate::Dice;
 use crate::GATEWAY;
 use crate::observe::{estate, given_up::GivenUp};
@@ -13,6 +13,7 @@ use anyhow::{Context, ensure};
 use rialto_backup::{Restore, back_up, restore};
 use rialto_base::clock::{Clock, ManualClock};
 use rialto_base::limits::Limits;
+use rialto_base::types::units::{DAY, MS};
 use rialto_base::types::*;
 use rialto_control::config::{Config, ConfigError};
 use rialto_exchange::event::Event;
@@ -30,7 +31,6 @@ use std::path::{Path, PathBuf};
 /// The share of the seeds with backups, in percent. Each backup costs more than a second of simulated trading.
 const SEEDS_PERCENT: u64 = 10;
 const BACKUPS_MAX: u64 = 4;
-const DAY_NS: u64 = 86_400_000 * MS;
 
 /// What the operator has written for tomorrow.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -168,7 +168,7 @@ impl Machine<'_> {
         };
         restore(&wish, |path| self.load(path)).context("the restore fails")?;
         let today = naive.genesis().midnight.0.max(self.now);
-        let now = Nanos(today + if is_later { 2 * DAY_NS } else { 0 });
+        let now = Nanos(today + if is_later { 2 * DAY } else { 0 });
         let stored = begin(&self.load(&wish.config)?, now).context("no day begins")?;
         let (left, found) =
             (estate::closing((&naive, has_ended), stored.genesis()), estate::opening(&stored));

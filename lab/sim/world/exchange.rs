@@ -1,14 +1,15 @@
 //! The exchange's process: its threads, how they are stepped, how it dies or is stopped.
 
+use super::Machine;
 use super::clock::ProcessClock;
 use super::node::Node;
 use super::poison::next_message;
-use super::{MS, Machine};
 use crate::Happening;
 use crate::counter::Counter;
 use crate::panics::panic_text;
 use rialto_base::agent::{Agent, HOUSEKEEPING_INTERVAL_NS};
 use rialto_base::clock::Clock;
+use rialto_base::types::units::MS;
 use rialto_base::types::*;
 use rialto_control::config::{AgentName, Durability};
 use rialto_node::cluster::Shared;

@@ -5,10 +5,11 @@
 //! followed for too long, or that came or went too early. How long is judged at level `memory` alone:
 //! else a mode is not committed either.
 
+use super::Machine;
 use super::exchange::Exchange;
-use super::{MS, Machine};
 use rialto_base::limits::Limit;
 use rialto_base::types::Seq;
+use rialto_base::types::units::MS;
 use rialto_control::config::Durability;
 use rialto_exchange::command::Mode;
 use rialto_store::LogIndex;

@@ -1,15 +1,16 @@
 //! What a machine has as the node of a cluster: a process that first joins, a clock that differs from the others', and an end that
 //! the cluster's cast learns of.
 
+use super::Machine;
 use super::clock::ProcessClock;
 use super::exchange::{Death, Exchange};
 use super::start::is_of_storage;
-use super::{MS, Machine};
 use crate::plan::ClusterPlan;
 use crate::{Dice, Happening};
 use rialto_base::clock::Clock;
 use rialto_base::limits::{Limit, Limits};
 use rialto_base::types::Nanos;
+use rialto_base::types::units::MS;
 use rialto_control::config::{Config, MemberConfig};
 use rialto_net::AnyPort;
 use rialto_node::StartError;

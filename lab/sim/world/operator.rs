@@ -1,7 +1,8 @@
 //! The operator: what a person does while the venue runs.
 
-use super::{MS, Machine, OPERATOR};
+use super::{Machine, OPERATOR};
 use crate::plan::{Incident, Plan, What, config_text};
+use rialto_base::types::units::MS;
 use rialto_base::types::*;
 use rialto_control::config::Config;
 use rialto_exchange::command::Mode;

@@ -5,9 +5,10 @@
 //! has written the message's events and nobody has read them, and the guard notes that as it does for a
 //! panic. Must not know what the message says.
 
+use super::Machine;
 use super::host::Host;
-use super::{MS, Machine};
 use crate::Happening;
+use rialto_base::types::units::MS;
 use rialto_base::types::*;
 use rialto_exchange::command::kind;
 use rialto_path::board::EngineStatus;

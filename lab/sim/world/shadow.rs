@@ -3,10 +3,11 @@
 use super::Machine;
 use super::snapshots::Follows;
 use crate::Dice;
-use crate::plan::{Feature, MS};
+use crate::plan::Feature;
 use rialto_base::agent::Agent;
 use rialto_base::limits::Limit;
 use rialto_base::types::Nanos;
+use rialto_base::types::units::MS;
 use rialto_replay::applier::NoExchange;
 use rialto_replay::shadow::{Shadow, ShadowError};
 use std::panic::{AssertUnwindSafe, catch_unwind};

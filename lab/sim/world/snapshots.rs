@@ -4,8 +4,9 @@
 //! Consumes the names in the day's directory and what of the files survives any power cut; produces what
 //! contradicts. Must not know what is in them.
 
+use super::Machine;
 use super::host::Host;
-use super::{MS, Machine};
+use rialto_base::types::units::MS;
 use rialto_base::types::*;
 use rialto_store::LogIndex;
 use std::path::{Path, PathBuf};

@@ -2,9 +2,10 @@
 //!
 //! The observers are told while the machine is behind, because no promise of a time holds then.
 
-use super::{MS, Machine};
+use super::Machine;
 use crate::plan::Speed;
 use crate::{Dice, Happening};
+use rialto_base::types::units::MS;
 
 /// A thread that has not been idle for so long is behind.
 const BEHIND_NS: u64 = 2 * MS;

@@ -3,11 +3,12 @@
 //! Consumes the configuration, the host and the network; produces a life of the process that serves, a death on
 //! the way, or a refusal, to which an operator does what he should. Must not know how threads are stepped.
 
+use super::Machine;
 use super::clock::ProcessClock;
 use super::exchange::{Death, Exchange};
-use super::{MS, Machine};
 use crate::{Happening, When};
 use rialto_base::clock::Clock;
+use rialto_base::types::units::MS;
 use rialto_base::types::*;
 use rialto_control::config::Durability;
 use rialto_net::AnyPort;

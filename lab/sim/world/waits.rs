@@ -4,7 +4,8 @@
 //! Consumes the marks of both logs and what the control page tells; produces an archive that stands still
 //! without a word, and a word that outlived its cause.
 
-use super::{MS, Machine};
+use super::Machine;
+use rialto_base::types::units::MS;
 use rialto_store::{LogIndex, Tier};
 
 /// An archive that stands still is told within so long.

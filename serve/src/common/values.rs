@@ -2,7 +2,7 @@
 
 mod day;
 
-pub use day::{DAY_NS, Day, When};
+pub use day::{Day, When};
 
 use jiff::Timestamp;
 use jiff::civil::DateTime;

@@ -10,6 +10,7 @@ use anyhow::{Context, bail, ensure};
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::Nanos;
 use rialto_base::types::text::{counted, date_days, date_text};
+use rialto_base::types::units::DAY;
 use rialto_control::config::Config;
 use rialto_host::doctor::size;
 use rialto_node::day::last_time;
@@ -19,8 +20,6 @@ use rialto_store::{DayView, LogIndex, data_dir, files};
 use std::fs::File;
 use std::io::{ErrorKind, Write};
 use std::path::{Path, PathBuf};
-
-const DAY_NS: u64 = 86_400_000_000_000;
 
 /// What an operator asks to be removed.
 #[derive(Clone, Debug)]
@@ -66,7 +65,7 @@ pub fn run(
         complete(data)?;
     }
     let (days, clock) = (all(data)?, SystemClock::new());
-    let date = |time: Nanos| config.map_or(time.0 / DAY_NS, |config| config.trading_day(time).0);
+    let date = |time: Nanos| config.map_or(time.0 / DAY, |config| config.trading_day(time).0);
     let by_host = judge(&days, date(clock.wall()), keep, &read);
     let old = match trusted_time(data, &days, clock) {
         Some(now) => judge(&days, date(now), keep, &read),
@@ -116,7 +115,7 @@ pub fn run(
 fn trusted_time(data: &Path, days: &[FoundDay], clock: SystemClock) -> Option<Nanos> {
     let Some(newest) = days.last() else { return Some(clock.wall()) };
     // Its name, because a wrong clock may have ended it.
-    let begun = Nanos(newest.name.get(..10).and_then(date_days).unwrap_or(0) * DAY_NS);
+    let begun = Nanos(newest.name.get(..10).and_then(date_days).unwrap_or(0) * DAY);
     let trusted = Timekeeper::open(clock, (files(), data), begun, true).peek();
     let running = (newest.state == State::Running).then(|| last_time(&files(), &newest.dir));
     trusted.into_iter().chain(running.flatten()).min()

@@ -127,7 +127,7 @@ impl Restarts {
 mod tests {
     use super::*;
 
-    const MS: u64 = 1_000_000;
+    use rialto_base::types::units::MS;
 
     fn restarts(kills: &[u64], acknowledged: &[(u64, u64)]) -> Times {
         let kills: Vec<_> = kills.iter().map(|ms| (Nanos(ms * MS), Nanos(ms * MS + 1))).collect();

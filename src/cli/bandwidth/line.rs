@@ -3,13 +3,11 @@
 //! Consumes the times and sizes of messages, in the order of the feed; produces counts. The publisher's own [`FeedPacket`]
 //! decides what fits a packet. Must not know logs, events or clocks.
 
+use rialto_base::types::units::{MS, SECOND};
 use rialto_base::types::{Nanos, Seq, SessionName};
 use rialto_net::pacing::FRAMING_BYTES;
 use rialto_path::publisher::FeedPacket;
 use std::collections::VecDeque;
-
-const MILLISECOND: u64 = 1_000_000;
-const SECOND: u64 = 1_000_000_000;
 
 /// A message of the feed.
 #[derive(Clone, Copy, Debug)]
@@ -223,7 +221,7 @@ pub struct Line {
 
 impl Line {
     pub fn new(packing: Packing) -> Line {
-        let windows = [MILLISECOND, 100 * MILLISECOND, SECOND].map(Window::new);
+        let windows = [MS, 100 * MS, SECOND].map(Window::new);
         Line { packer: Packer::new(packing), windows }
     }
 
@@ -391,7 +389,7 @@ mod tests {
 
     #[test]
     fn a_rate_needs_a_duration() {
-        assert_eq!(bits_per_second(125, MILLISECOND), Some(1_000_000));
+        assert_eq!(bits_per_second(125, MS), Some(1_000_000));
         assert_eq!(bits_per_second(124 * 1_000_000_000, 23_400 * SECOND), Some(42_393_162));
         assert_eq!(bits_per_second(125, 0), None);
     }

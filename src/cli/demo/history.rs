@@ -10,6 +10,7 @@ use anyhow::{Context, ensure};
 use rialto_base::agent::Agent;
 use rialto_base::clock::{Clock, ManualClock, SystemClock};
 use rialto_base::random::SplitMix64;
+use rialto_base::types::units::SECOND;
 use rialto_base::types::*;
 use rialto_client::Session;
 use rialto_client::broker::{BrokerConfig, NewOrder};
@@ -25,7 +26,6 @@ use std::net::SocketAddrV4;
 /// Ended days before today.
 pub const DAYS: u64 = 5;
 
-const SECOND: u64 = 1_000_000_000;
 /// Local time at which each day begins, 09:30, and the length of an ended one, seconds.
 const OPENS: u64 = 34_200;
 const LASTS: u64 = 23_400;

@@ -6,10 +6,9 @@
 
 use rialto_base::types::Nanos;
 use rialto_base::types::text::{grouped, time_of_day};
+use rialto_base::types::units::SECOND;
 use std::collections::VecDeque;
 use std::fmt::{self, Display};
-
-const SECOND: u64 = 1_000_000_000;
 
 /// Three heartbeats.
 const SILENCE_NS: u64 = 3 * SECOND;

@@ -8,6 +8,7 @@ use anyhow::ensure;
 use clap::{Args, ValueEnum};
 use rialto_base::clock::SystemClock;
 use rialto_base::types::text::{counted, grouped};
+use rialto_base::types::units::SECOND;
 use rialto_base::types::*;
 use rialto_control::practice;
 use rialto_load::flow::{CommandReader, FlowCommand, Synthetic, SyntheticOptions};
@@ -18,8 +19,6 @@ use std::net::{Ipv4Addr, SocketAddrV4};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use target::Target;
-
-const SECOND: u64 = 1_000_000_000;
 
 /// Sends orders to a running venue or cluster, and measures it
 ///

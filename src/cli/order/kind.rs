@@ -6,12 +6,12 @@ use clap::Args;
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use rialto_base::types::conflicts::{Asked, Conflict};
 use rialto_base::types::text::{date_days, parse_time, time_of_day};
+use rialto_base::types::units::SECOND;
 use rialto_base::types::*;
 use rialto_client::blocking::Ticket;
 use rialto_client::{Error, Lifetime, Order, Report};
 use std::process::ExitCode;
 
-const SECOND_NS: u64 = 1_000_000_000;
 const DAY_SECONDS: u64 = 86_400;
 
 /// When an order ends.
@@ -162,9 +162,9 @@ impl Session {
 /// Whole seconds from `now` to `time`, both ns since midnight; `None` unless an order can live that long. In a day that has
 /// gone on behind midnight, a time below 24:00 is one of the present date.
 fn seconds_until(time: u64, now: u64) -> Option<u32> {
-    let day = DAY_SECONDS * SECOND_NS;
+    let day = DAY_SECONDS * SECOND;
     let time = if time < day { time + now / day * day } else { time };
-    let seconds = time.checked_sub(now)?.div_ceil(SECOND_NS);
+    let seconds = time.checked_sub(now)?.div_ceil(SECOND);
     (1..DAY_SECONDS).contains(&seconds).then_some(seconds as u32)
 }
 

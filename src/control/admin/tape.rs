@@ -4,14 +4,13 @@
 
 use super::bust::{Match, NoMatch, check_day, near, next};
 use super::standing::{StandingPrice, is_busted};
+use rialto_base::types::units::SECOND;
 use rialto_base::types::*;
 use rialto_exchange::act::{Deed, MatchRange, Record, Standing};
 use rialto_exchange::event::{Event, EventBody, Executed};
 use rialto_exchange::genesis::GenesisReader;
 use rialto_store::{DayView, LogIndex, Reader};
 use std::ops::RangeInclusive;
-
-const SECOND: u64 = 1_000_000_000;
 
 /// The instants that `text` stands for: `10:31`, `10:31:05` or `10:31:05.250` after `midnight`, or RFC 3339. A time without
 /// seconds is a whole minute, and one without a fraction a whole second. Hours go on behind 23, as in the reports.

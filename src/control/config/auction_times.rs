@@ -2,10 +2,11 @@
 //!
 //! Consumes the key and the venue's hours; produces the [`Timetables`] of a Genesis. Must not know what an auction does.
 
-use super::hours::{DAY_S, Hours, SECOND_NS, time_of_day};
+use super::hours::{DAY_S, Hours, time_of_day};
 use super::table::{Fault, Section};
 use super::{Config, DayEnd, Schedule};
 use rialto_base::types::text::clock_text;
+use rialto_base::types::units::SECOND;
 use rialto_base::types::{Locate, Nanos};
 use rialto_exchange::genesis::{Auctions, Timetables};
 
@@ -107,7 +108,7 @@ impl Config {
     pub fn timetables(&self, days: u64, now: Nanos) -> Timetables {
         let times = self.open_day_times(days);
         let at = |&seconds: &u32| match (self.day.end, times.market) {
-            (DayEnd::After(_), _) => now.plus(u64::from(seconds) * SECOND_NS),
+            (DayEnd::After(_), _) => now.plus(u64::from(seconds) * SECOND),
             (_, None) => self.instant_in_day(days, seconds),
             (_, Some((opens, closes))) => self.instant_in_day(days, seconds).max(opens).min(closes),
         };

@@ -1,12 +1,13 @@
 //! `[auctions]` -> the calls of a day, their times, and the moving bands.
 
 use super::auction_times::check_times;
-use super::hours::{DAY_S, Hours, SECOND_NS};
+use super::hours::{DAY_S, Hours};
 use super::symbols::Symbols;
 use super::table::{Fault, Section, decimal};
 use super::value::Table;
 use super::{Config, DayEnd, DayTimes, Schedule, TradingConfig};
 use rialto_base::types::Nanos;
+use rialto_base::types::units::SECOND;
 use rialto_exchange::act::WHOLE;
 use rialto_exchange::command::Phase;
 use rialto_exchange::genesis::{Auctions, Pauses};
@@ -90,8 +91,7 @@ impl Config {
     #[cfg_attr(not(feature = "cli"), allow(dead_code))]
     pub fn phases(&self, times: &DayTimes, begun: Nanos) -> Vec<(Nanos, Phase)> {
         let TradingConfig { opening_seconds, closing_seconds, .. } = self.trading;
-        let [opening, closing] =
-            [opening_seconds, closing_seconds].map(|s| u64::from(s) * SECOND_NS);
+        let [opening, closing] = [opening_seconds, closing_seconds].map(|s| u64::from(s) * SECOND);
         let (call, opens, closes) = match times.market {
             Some((opens, closes)) => (Nanos(opens.0.saturating_sub(opening)), opens, Some(closes)),
             // From time 0: a clock that is set back does not close such a market.

@@ -1,10 +1,11 @@
 //! `[breakers]` -> the index, and the falls of it that halt the whole market.
 
-use super::hours::{DAY_S, Hours, SECOND_NS, time_of_day};
+use super::hours::{DAY_S, Hours, time_of_day};
 use super::symbols::{Symbols, symbol_name};
 use super::table::{Fault, Section, decimal};
 use super::value::{Table, Value};
 use super::{Config, DayEnd, Schedule, TradingConfig};
+use rialto_base::types::units::SECOND;
 use rialto_base::types::*;
 use rialto_exchange::act::WHOLE;
 use rialto_exchange::genesis::Breakers;
@@ -90,7 +91,7 @@ impl Config {
         match (self.schedule, times.market) {
             (Schedule::Daily { close, .. }, Some((_, closes))) => {
                 let before = u64::from((close + DAY_S - until) % DAY_S);
-                Nanos(closes.0.saturating_sub(before * SECOND_NS))
+                Nanos(closes.0.saturating_sub(before * SECOND))
             }
             _ => self.instant_in_day(days, until),
         }

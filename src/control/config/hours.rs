@@ -7,13 +7,13 @@ use super::calendar::{Calendar, MarketHours};
 use super::table::{Section, directory};
 use super::{Config, DayEnd, DayHours, Schedule, Zone};
 use rialto_base::types::text::date_text;
+use rialto_base::types::units::SECOND;
 use rialto_base::types::{Nanos, gregorian};
 use std::path::Path;
 use std::sync::Arc;
 
 pub(super) const DAY_S: u32 = 24 * 3_600;
-pub(super) const SECOND_NS: u64 = 1_000_000_000;
-const DAY_NS: i64 = DAY_S as i64 * SECOND_NS as i64;
+const DAY_NS: i64 = DAY_S as i64 * SECOND as i64;
 /// A day ends so long after the close when nothing else is said, seconds.
 const END_AFTER_CLOSE: u32 = 3_600;
 /// A calendar that ends within so many days is told of.
@@ -44,7 +44,7 @@ impl Config {
 
     /// Minutes that local time is ahead of UTC at `now`.
     pub fn utc_offset_minutes(&self, now: Nanos) -> i32 {
-        (self.ahead_ns(now) / 60 / SECOND_NS as i64) as i32
+        (self.ahead_ns(now) / 60 / SECOND as i64) as i32
     }
 
     /// Times of the trading day `days` (since 1970-01-01); `None` when the calendar has it closed.
@@ -143,14 +143,14 @@ impl Config {
             return zone.instant(date, seconds % DAY_S);
         }
         let local =
-            i128::from(days) * i128::from(DAY_NS) + i128::from(seconds) * i128::from(SECOND_NS);
-        let ahead = i128::from(self.zone_offset_minutes) * 60 * i128::from(SECOND_NS);
+            i128::from(days) * i128::from(DAY_NS) + i128::from(seconds) * i128::from(SECOND);
+        let ahead = i128::from(self.zone_offset_minutes) * 60 * i128::from(SECOND);
         Nanos((local - ahead).clamp(0, u64::MAX.into()) as u64)
     }
 }
 
 fn ahead_ns(zone: Option<&Zone>, offset_minutes: i64, now: Nanos) -> i64 {
-    zone.map_or(offset_minutes * 60 * SECOND_NS as i64, |zone| zone.ahead_ns(now))
+    zone.map_or(offset_minutes * 60 * SECOND as i64, |zone| zone.ahead_ns(now))
 }
 
 /// What `[venue]` says of times.
@@ -274,7 +274,7 @@ fn read_day(
         );
         return None;
     }
-    let linger_ns = linger * SECOND_NS;
+    let linger_ns = linger * SECOND;
     let whole = |begin, end| Some(DayHours { begin, end, linger_ns });
     match schedule {
         Schedule::Immediate if trial > 0 => whole(0, DayEnd::After(trial)),

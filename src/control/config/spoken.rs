@@ -4,6 +4,7 @@ use super::{Config, DayEnd, DayTimes, Schedule};
 use crate::status;
 use rialto_base::types::Nanos;
 use rialto_base::types::text::{clock_text, date_text, minutes_text, seconds_text};
+use rialto_base::types::units::SECOND;
 
 /// "open 09:30, close 16:00, the day ends 17:00, all America/New_York (UTC-05:00)".
 pub fn hours(config: &Config, now: Nanos) -> String {
@@ -129,7 +130,6 @@ pub fn coming(config: &Config, now: Nanos) -> Option<status::Hours> {
     Some(status(config, &days.find(|times| times.ends.is_none_or(|ends| ends > now))?, now))
 }
 
-const SECOND: u64 = 1_000_000_000;
 const DAY: u64 = 86_400;
 
 /// "2026-03-09 09:30", or with seconds where there are any.
@@ -171,7 +171,7 @@ mod tests {
 
     /// 2026-03-06, a Friday, 15:00 UTC.
     const FRIDAY: Nanos = Nanos(1_772_809_200_000_000_000);
-    const HOUR: u64 = 3_600 * SECOND;
+    use rialto_base::types::units::HOUR;
 
     #[test]
     fn zones_and_times() {

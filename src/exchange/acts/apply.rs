@@ -21,9 +21,8 @@ use crate::state::session::Sessions;
 use crate::state::sweep_queue::Owner;
 use crate::steps::{mass, symbols};
 use rialto_base::planted::{self, Bug};
+use rialto_base::types::units::SECOND;
 use rialto_base::types::*;
-
-const NANOS_PER_SECOND: u64 = 1_000_000_000;
 
 /// Applies one act.
 #[cold]
@@ -171,7 +170,7 @@ fn decide<S: EventSink>(
     if journal.waiting(now).count() >= WAITING_MAX {
         return Err(Refusal::TooManyRequests);
     }
-    record.acted.lapses = now.plus(u64::from(act.lapse_seconds) * NANOS_PER_SECOND);
+    record.acted.lapses = now.plus(u64::from(act.lapse_seconds) * SECOND);
     Ok(Outcome::Requested)
 }
 

@@ -11,9 +11,9 @@ use crate::genesis::Trading;
 use crate::state::State;
 use crate::state::market::{Breaker, Cause, Market, Priced};
 use crate::state::output::Output;
+use rialto_base::types::units::SECOND;
 use rialto_base::types::*;
 
-const NANOS_PER_SECOND: u64 = 1_000_000_000;
 /// The index when the day begins, in 1/100,000,000.
 const INDEX_START: u64 = 1_000 * 100_000_000;
 
@@ -30,7 +30,7 @@ pub(crate) fn say_levels<S: EventSink>(state: &State, out: &mut Output<'_, S>) {
 /// When the halt of a level that was reached at `time` ends.
 fn halt_end(state: &State, time: Nanos) -> Nanos {
     let seconds = state.trading.breakers.as_ref().map_or(0, |breakers| breakers.halt_seconds);
-    time.plus(u64::from(seconds) * NANOS_PER_SECOND)
+    time.plus(u64::from(seconds) * SECOND)
 }
 
 /// The symbols of the index with their weights.

@@ -18,14 +18,13 @@ use crate::state::market::{Call, HELD, LAPSED, NO_END, Stage};
 use crate::state::output::Output;
 use crate::state::session::Sessions;
 use rialto_base::planted::{self, Bug};
+use rialto_base::types::units::SECOND;
 use rialto_base::types::*;
-
-const NANOS_PER_SECOND: u64 = 1_000_000_000;
 
 /// The end of the call after a halt that ends now; `None` = the day has no such calls.
 fn after_halt<S: EventSink>(state: &State, out: &Output<'_, S>, locate: Locate) -> Option<Nanos> {
     let seconds = state.trading.auctions.map(|rules| rules.reopening_seconds).filter(|&s| s > 0)?;
-    Some(shortly_after(state, out, locate, out.time().plus(u64::from(seconds) * NANOS_PER_SECOND)))
+    Some(shortly_after(state, out, locate, out.time().plus(u64::from(seconds) * SECOND)))
 }
 
 /// True after the close of a venue that has not asked for `reopening_seconds`. Its hours leave no time for a pause or an

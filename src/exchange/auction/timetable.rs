@@ -10,9 +10,8 @@ use crate::orders::ends;
 use crate::state::State;
 use crate::state::market::{Call, HELD, LAPSED};
 use crate::state::output::Output;
+use rialto_base::types::units::SECOND;
 use rialto_base::types::*;
-
-const NANOS_PER_SECOND: u64 = 1_000_000_000;
 
 /// The times of a symbol that are later than `now`.
 fn later(state: &State, locate: Locate, now: Nanos) -> &[Nanos] {
@@ -89,7 +88,7 @@ pub(crate) fn say_next<S: EventSink>(state: &State, out: &mut Output<'_, S>, loc
         LAPSED | HELD => Nanos(0),
         _ => later(state, locate, out.time()).first().copied().unwrap_or(last),
     };
-    let seconds = u32::try_from(at.since(state.midnight) / NANOS_PER_SECOND).unwrap_or(u32::MAX);
+    let seconds = u32::try_from(at.since(state.midnight) / SECOND).unwrap_or(u32::MAX);
     let symbol = state.market.symbol(locate).spec.symbol;
     out.public(Enacted { deed: Deed::NextAuction { symbol, at, seconds, locate }.pack() });
 }

@@ -6,9 +6,8 @@
 use crate::state::State;
 use crate::state::due::NEVER;
 use crate::state::market::PARTS;
+use rialto_base::types::units::SECOND;
 use rialto_base::types::*;
-
-const NANOS_PER_SECOND: u64 = 1_000_000_000;
 
 /// Puts the band of a symbol around `middle`, and forgets the matches so far.
 pub(crate) fn restart(state: &mut State, locate: Locate, middle: Price) {
@@ -39,7 +38,7 @@ fn count_first(state: &mut State, locate: Locate, price: Price) {
 
 /// At a Tick, with the time of the one before: moves the bands if a part of the window has begun.
 pub(crate) fn tick(state: &mut State, before: Nanos, now: Nanos) {
-    let part = u64::from(state.trading.pauses.window_seconds) * NANOS_PER_SECOND / PARTS as u64;
+    let part = u64::from(state.trading.pauses.window_seconds) * SECOND / PARTS as u64;
     let number = |time: Nanos| time.0.checked_div(part).unwrap_or(0);
     let begun = number(now).saturating_sub(number(before)).min(PARTS as u64) as usize;
     if begun == 0 {

@@ -2,12 +2,11 @@
 
 use super::acts::name;
 use super::*;
+use rialto_base::types::units::SECOND;
 use rialto_exchange::act::{Deed, Outcome::*, Party, Refusal, Standing, Target};
 use rialto_exchange::event::Barred;
 use rialto_exchange::fees::{Fees, Schedule};
 use rialto_exchange::genesis::*;
-
-const SECOND: u64 = 1_000_000_000;
 
 /// The fixture with every kind of order, and calls of 10 s after a halt.
 pub(super) fn genesis() -> Genesis {

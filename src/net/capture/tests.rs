@@ -5,10 +5,9 @@ use crate::{MemoryNetwork, Port};
 use rialto_base::agent::Agent;
 use rialto_base::counters::CounterSet;
 use rialto_base::types::Nanos;
+use rialto_base::types::units::MS;
 use std::net::SocketAddrV4;
 use std::path::Path;
-
-const MS: u64 = 1_000_000;
 
 fn files(directory: &Path) -> FilesConfig {
     FilesConfig {

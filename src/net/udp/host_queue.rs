@@ -201,7 +201,7 @@ pub(super) fn forget_errors(socket: BorrowedFd<'_>) -> bool {
 mod tests {
     use super::*;
 
-    const MS: u64 = 1_000_000;
+    use rialto_base::types::units::MS;
 
     /// Five long datagrams are taken. Then the kernel's charge is read at these times; returns what counts as unsent each time.
     fn unsent(is_multicast: bool, readings: &[(u64, usize)]) -> Vec<usize> {

@@ -20,6 +20,7 @@ use rialto_base::counters::CounterSet;
 use rialto_base::limits::Limit;
 use rialto_base::planted::{self, Bug};
 use rialto_base::types::Nanos;
+use rialto_base::types::units::MS;
 use rialto_control::config::MEMBERS_MAX;
 use rialto_control::status::cluster::Protocols;
 use rialto_net::Port;
@@ -33,7 +34,6 @@ use std::os::fd::RawFd;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-const MS: u64 = 1_000_000;
 /// Reports in one election timeout, at least.
 const REPORTS: u64 = 5;
 /// Longest time between two reports. A follower's services wait for the leader's mark in them, and give up after 100 ms.

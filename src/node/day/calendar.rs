@@ -10,6 +10,7 @@ use super::{closing, last_day};
 use crate::StartError;
 use crate::cluster::{Group, Place};
 use rialto_base::types::text::date_text;
+use rialto_base::types::units::DAY;
 use rialto_base::types::*;
 use rialto_control::config::{Config, DayEnd};
 use rialto_exchange::genesis::Genesis;
@@ -22,8 +23,6 @@ const END_LATE_NS: u64 = 60_000_000_000;
 /// A day without a configured end ends at the third midnight behind its date: times on the feed are ns since
 /// midnight in 48 bits, which last for 78 hours.
 const UNENDED_DAYS: u64 = 3;
-
-const DAY_NS: u64 = 24 * 3_600 * 1_000_000_000;
 
 /// What a venue does now.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -69,7 +68,7 @@ impl DayPlan {
     pub(crate) fn keep_date(&mut self, config: &Config, genesis: &Genesis, now: Nanos) {
         let (_, midnight) = config.trading_day(config.open_day_times(self.days).begins);
         // Whole days are those of other hours: a day may begin on the evening before.
-        let later = genesis.midnight.since(midnight) % DAY_NS;
+        let later = genesis.midnight.since(midnight) % DAY;
         let (today, _) = config.trading_day(Nanos(now.0.saturating_sub(later)));
         self.overdue &= is_overdue(config, self.days, self.incarnation, today);
     }

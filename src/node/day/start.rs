@@ -287,7 +287,7 @@ mod tests {
     use rialto_store::{AppendError, DaySpec, Faults, MemoryStorage, Tier};
     use std::path::Path;
 
-    const MS: u64 = 1_000_000;
+    use rialto_base::types::units::MS;
 
     /// A millisecond passes between two looks, and what the disk's syncs take.
     struct DiskClock {

@@ -10,6 +10,7 @@ use crate::timekeeper::{ABSENCE_NS, Timekeeper, has_lost_sync, lead};
 use rialto_base::clock::Clock;
 use rialto_base::types::Nanos;
 use rialto_base::types::text::date_days;
+use rialto_base::types::units::SECOND;
 use rialto_control::config::{Config, DayEnd};
 use rialto_path::board::{EngineStatus, SessionBoard};
 use rialto_replay::chain::Sealer;
@@ -17,7 +18,6 @@ use rialto_store::{Day, DayView, FoundDay, LogIndex, Storage, StoreError, data_d
 use std::path::Path;
 use std::sync::Arc;
 
-const SECOND: u64 = 1_000_000_000;
 /// A day that a start or a new leader finds over is served for at least so long.
 const LINGER_NS_MIN: u64 = SECOND / 5;
 

@@ -39,6 +39,7 @@ use parent::{Forked, fork_day};
 use recorder::Recorder;
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::text::grouped;
+use rialto_base::types::units::SECOND;
 use rialto_control::config::{CaptureConfig, Config, ConfigError, DayEnd, SandboxPolicy};
 use rialto_control::practice;
 use rialto_control::status::State;
@@ -423,5 +424,3 @@ fn watch_disk(config: &Config, run: &mut Run, clock: &dyn Clock) {
 fn day_name(venue: &Venue) -> String {
     venue.facts.day.file_name().unwrap_or_default().to_string_lossy().into_owned()
 }
-
-const SECOND: u64 = 1_000_000_000;

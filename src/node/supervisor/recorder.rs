@@ -19,7 +19,6 @@ use std::fs::OpenOptions;
 use std::io::Write;
 use std::path::PathBuf;
 
-const MINUTE_NS: u64 = 60_000_000_000;
 /// The period of `inside_recent_ns`.
 const RECENT_NS: u64 = 5_000_000_000;
 /// The file grows no further: 8 days of 12 agents that never rest.
@@ -89,7 +88,7 @@ impl Recorder {
     pub fn new(venue: &Venue, now: Nanos) -> Recorder {
         Recorder {
             path: venue.facts.day.join(data_dir::MINUTES),
-            minute: now.0 / MINUTE_NS,
+            minute: now.0 / MINUTE,
             known: BTreeMap::new(),
             inside: Period::new(now),
             queue_wait: Period::new(now),
@@ -98,9 +97,9 @@ impl Recorder {
 
     /// Writes the minute down when it is over. Cheap otherwise: call it as often as you like.
     pub fn look(&mut self, venue: &Venue, now: Nanos) {
-        if now.0 / MINUTE_NS != self.minute {
+        if now.0 / MINUTE != self.minute {
             self.end_minute(venue);
-            self.minute = now.0 / MINUTE_NS;
+            self.minute = now.0 / MINUTE;
         }
     }
 

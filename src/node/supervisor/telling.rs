@@ -1,10 +1,11 @@
 //! What an operator wants to know of a start: the day, what was carried, what is wrong, and the line `ready`.
 
-use super::{SECOND, day_name};
+use super::day_name;
 use crate::say;
 use crate::topology::Venue;
 use rialto_base::clock::Clock;
 use rialto_base::types::text::grouped;
+use rialto_base::types::units::SECOND;
 use rialto_control::config::spoken as hours;
 use rialto_control::config::{Config, Durability};
 use rialto_host::doctor::size;

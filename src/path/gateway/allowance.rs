@@ -4,9 +4,8 @@
 
 use super::Rate;
 use rialto_base::limits::{Limit, Limits};
+use rialto_base::types::units::{SECOND, US};
 
-const US: u64 = 1_000;
-const SECOND: u64 = 1_000_000 * US;
 /// The smallest burst of an allowance: both sides of a quote, and a replace of each.
 const BURST_MIN: u64 = 4;
 

@@ -6,6 +6,7 @@
 use super::{GatewayConfig, SessionConfig};
 use rialto_base::bucket::Bucket;
 use rialto_base::limits::Limit;
+use rialto_base::types::units::MS;
 use rialto_base::types::*;
 use rialto_base::wire::session::{
     ACCEPTED_BYTES, Accepted, Allowance, FLAG_PACKET_MAC, Nonce, packet_keys,
@@ -15,7 +16,6 @@ use std::collections::VecDeque;
 use std::net::{Ipv4Addr, SocketAddrV4};
 
 const NEVER: Nanos = Nanos(u64::MAX);
-const MS: u64 = 1_000_000;
 /// Heartbeats after the last report: 1, 10, 100 ms after it (session.md 16); here as steps.
 const HEARTBEAT_STEPS: [u64; 3] = [MS, 9 * MS, 90 * MS];
 /// Later ones at most this far apart.

@@ -9,6 +9,7 @@ use super::{GatewayConfig, Why};
 use crate::board::{Binding, Grant};
 use rialto_base::limits::{Limit, Limits};
 use rialto_base::random::SplitMix64;
+use rialto_base::types::units::{MINUTE, SECOND};
 use rialto_base::types::*;
 use rialto_base::wire::session::{
     FLAG_CANCEL_ON_DISCONNECT, FLAG_GIVE_WAY, FLAG_PACKET_MAC, LOGIN_BYTES, Login, Nonce, VERSION,
@@ -20,8 +21,6 @@ use std::net::SocketAddrV4;
 const TIME_WINDOW_NS: u64 = 5_000_000_000;
 /// 'A' failures in a second from one address that silence it (session.md, Login 2).
 const FAILURES_MAX: usize = Limit::LoginFailures.product();
-const SECOND_NS: u64 = 1_000_000_000;
-const MINUTE_NS: u64 = 60_000_000_000;
 
 /// What an L gets.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -130,7 +129,7 @@ impl Authenticator {
             return LoginVerdict::Again(slot);
         }
         let (ip, port) = (from.ip().octets(), from.port());
-        let minute = (now.0 / MINUTE_NS) as u32;
+        let minute = (now.0 / MINUTE) as u32;
         // A nonce that this source cannot have got from us proves nothing about the source: H,
         // whatever else is wrong, so that a spoofed L learns and costs nothing.
         let (key, user, nonce) = (&self.credentials.gateway_key, &login.user, &login.server_nonce);
@@ -250,8 +249,8 @@ impl Failures {
         failure.count += 1;
         // The place that the next one takes holds the tenth last.
         let tenth_last = failure.times[failure.count % FAILURES_MAX];
-        if failure.count >= FAILURES_MAX && now.since(tenth_last) < SECOND_NS {
-            failure.silent_until = now.plus(SECOND_NS);
+        if failure.count >= FAILURES_MAX && now.since(tenth_last) < SECOND {
+            failure.silent_until = now.plus(SECOND);
             self.limits.count(Limit::LoginFailures);
         }
     }
@@ -353,7 +352,7 @@ mod tests {
 
     fn login_as(auth: &Authenticator, user: &str, from: SocketAddrV4) -> Login {
         let user = User::new(user).unwrap();
-        let minute = (NOW.0 / MINUTE_NS) as u32;
+        let minute = (NOW.0 / MINUTE) as u32;
         let nonce = challenge_nonce(
             &auth.credentials.gateway_key,
             from.ip().octets(),
@@ -504,7 +503,7 @@ mod tests {
         assert!(matches!(judge(&mut auth, &l, other, 2), LoginVerdict::Valid(_)));
         let block = good.signed(&[2; 32], PUBLIC.ip().octets(), PUBLIC.port());
         let signed = Login::read(&block).unwrap();
-        let later = NOW.plus(SECOND_NS);
+        let later = NOW.plus(SECOND);
         let verdict = auth.judge(&block, &signed, CLIENT, &Binding::NONE, false, later);
         assert_eq!(verdict, LoginVerdict::Valid(SessionSlot(1)));
     }

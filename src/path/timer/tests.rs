@@ -3,13 +3,13 @@
 use super::*;
 use crate::board::Binding;
 use rialto_base::ring::{Consumer, ring};
+use rialto_base::types::units::MS;
 use rialto_exchange::command::kind;
 use rialto_exchange::genesis::Auctions;
 use rialto_store::{Day, DaySpec, MemoryStorage};
 use std::path::Path;
 
 const START: Nanos = Nanos(1_000_000_000_000);
-const MS: u64 = 1_000_000;
 
 struct Bench {
     timer: Timer,

@@ -5,6 +5,7 @@
 //! seconds, and change their minds. Investors take liquidity, rest orders for minutes, and send orders for the closing
 //! auction. The accounts with planted cases also trade as investors all day.
 
+use rialto_base::types::units::{MS, SECOND};
 use std::collections::BTreeMap;
 use std::ops::Range;
 
@@ -25,8 +26,6 @@ const MAKERS: usize = 6;
 const DAY_TRADERS: Range<usize> = MAKERS..30;
 const INVESTORS: Range<usize> = 30..ACCOUNTS;
 
-const MS: u64 = 1_000_000;
-const SECOND: u64 = 1_000 * MS;
 /// Of continuous trading. The closing call follows.
 const LENGTH: u64 = 23_100 * SECOND;
 /// Spontaneous actions for each 100 orders; the other orders answer executions.

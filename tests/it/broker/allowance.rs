@@ -3,6 +3,7 @@
 use super::*;
 use rialto::wire::ouch;
 use rialto::wire::session;
+use rialto_base::types::units::MS;
 
 const FREE: session::Allowance = session::Allowance {
     epoch: 1,

@@ -6,6 +6,7 @@ use rialto::broker::*;
 use rialto::client::Event;
 use rialto::net::MemoryNetwork;
 use rialto::wire::session::RefusedCode;
+use rialto_base::types::units::MS;
 
 const NODES: [&str; 3] = [GATEWAYS[0], GATEWAYS[1], "10.0.0.3:9001"];
 

@@ -8,6 +8,7 @@ use rialto::types::*;
 use rialto::wire::mold::{self, END_OF_SESSION, HEARTBEAT, Header, Packet, PacketBuilder};
 use rialto::wire::ouch::{self, Report, Request};
 use rialto::wire::session::{self, Block, RefusedCode};
+use rialto_base::types::units::MS;
 use std::collections::VecDeque;
 use std::net::SocketAddrV4;
 
@@ -17,7 +18,6 @@ pub const CLIENT: &str = "10.0.0.9:5000";
 pub const GATEWAYS: [&str; 2] = ["10.0.0.1:9001", "10.0.0.2:9001"];
 /// 2026-01-31 09:30 UTC, day 31 of its year.
 pub const START: Nanos = Nanos(1_769_851_800_000_000_000);
-pub const MS: u64 = 1_000_000;
 
 fn time_of_day(now: Nanos) -> u64 {
     now.0 % 86_400_000_000_000

@@ -2,6 +2,7 @@
 
 use super::*;
 use rialto::wire::ouch;
+use rialto_base::types::units::MS;
 
 #[test]
 fn packet_mac_covers_both_directions() {

@@ -2,6 +2,7 @@
 
 use super::*;
 use rialto::client::Event;
+use rialto_base::types::units::MS;
 
 #[test]
 fn silence_then_login_then_everything_above_the_applied_mark_goes_out_again() {

@@ -3,6 +3,7 @@
 use super::*;
 use rialto::client::{Event, Update};
 use rialto::wire::ouch;
+use rialto_base::types::units::MS;
 
 #[test]
 fn login_order_report_settled() {

@@ -5,6 +5,7 @@ use super::fake::*;
 use rialto::clock::{Clock, SystemClock};
 use rialto::net::{Port, UdpPort};
 use rialto::types::*;
+use rialto_base::types::units::MS;
 use std::net::SocketAddrV4;
 use std::path::Path;
 use std::process::{Command, Output, Stdio};

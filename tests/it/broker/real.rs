@@ -5,7 +5,7 @@ mod kinds;
 mod session;
 
 use crate::venue::world::Firm;
-use crate::venue::{GATEWAY, MS, Options, Venue, key, user};
+use crate::venue::{GATEWAY, Options, Venue, key, user};
 use rialto::agent::Agent;
 use rialto::broker::*;
 use rialto::client::{Event as SessionEvent, Update};
@@ -13,6 +13,7 @@ use rialto::exchange::event::{Event, EventBody};
 use rialto::types::*;
 use rialto::wire::ouch;
 use rialto::wire::ouch::Report;
+use rialto_base::types::units::MS;
 use std::collections::BTreeSet;
 
 fn firm_of(venue: &Venue, slot: u16, change: impl FnOnce(&mut BrokerConfig)) -> Firm {

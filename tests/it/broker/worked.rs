@@ -8,6 +8,7 @@ use rialto::client::Session;
 use rialto::net::{MemoryNetwork, MemoryPort, Port};
 use rialto::types::*;
 use rialto::wire::ouch;
+use rialto_base::types::units::MS;
 use std::fmt::Write;
 
 const PAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/src/base/wire/session.md");

@@ -9,6 +9,7 @@ use rialto::exchange::command::*;
 use rialto::exchange::event::{Event, EventBody, Executed};
 use rialto::exchange::genesis::{Auctions, Breakers, Pauses, Reference, Room, Trading};
 use rialto::subscriber::{BookDigest, MirrorListener, Trade};
+use rialto_base::types::units::MS;
 use serde_json::{Value, json};
 use std::path::Path;
 

@@ -1,6 +1,7 @@
 //! `rialto feed` as a user starts it, over the kernel's multicast, losing a fifth of everything.
 
 use super::*;
+use rialto_base::types::units::MS;
 use std::fs::{File, read_to_string};
 use std::path::Path;
 use std::process::{Child, Command, Stdio};

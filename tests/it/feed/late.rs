@@ -6,6 +6,7 @@ use rialto::subscriber::{SnapshotError, SnapshotServer, SnapshotState};
 use rialto::wire::glimpse::{END_BYTES, EndOfSnapshot};
 use rialto::wire::itch::{Add, FeedMessage, MESSAGE_BYTES_MAX, Prefix};
 use rialto::wire::soup::{NOT_AUTHORIZED, Packet as Soup};
+use rialto_base::types::units::MS;
 use std::io::{Read, Write};
 use std::net::TcpListener;
 use std::sync::mpsc::{Sender, channel};

@@ -5,6 +5,7 @@ use super::{by_number, request};
 use rialto::agent::Agent;
 use rialto::net::{MemoryNetwork, MemoryPort, Port};
 use rialto::wire::mold::Header;
+use rialto_base::types::units::MS;
 use rialto_net::memory::Line;
 use rialto_path::publisher::{Publisher, Released};
 use rialto_path::retransmitter::{Rate, Retransmitter, RetransmitterConfig};

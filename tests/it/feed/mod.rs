@@ -16,6 +16,7 @@ use rialto::net::{LossyPort, MemoryNetwork, MemoryPort, Port, UdpPort};
 use rialto::subscriber::{BookMirror, FeedAddresses, FeedHandler, FeedListener, FeedOptions};
 use rialto::types::*;
 use rialto::wire::mold::{self, Header, Packet};
+use rialto_base::types::units::MS;
 use rialto_path::publisher::{Publisher, PublisherConfig, RESENT_MESSAGES, Released};
 use rialto_path::retransmitter::{Rate, Retransmitter, RetransmitterConfig, Subscribers};
 use rig::*;

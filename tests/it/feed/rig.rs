@@ -6,6 +6,7 @@ use rialto::store::{
 };
 use rialto::types::*;
 use rialto_base::limits::Limits;
+use rialto_base::types::units::MS;
 use rialto_path::publisher::{PublisherConfig, feed};
 use rialto_path::retransmitter::RetransmitterConfig;
 use std::net::{Ipv4Addr, SocketAddrV4};
@@ -13,7 +14,6 @@ use std::net::{Ipv4Addr, SocketAddrV4};
 pub const HOST: Ipv4Addr = Ipv4Addr::new(127, 0, 0, 1);
 pub const SESSION: SessionName = SessionName { 0: *b"RIALTOA001" };
 pub const MIDNIGHT: Nanos = Nanos(1_700_000_000_000_000_000);
-pub const MS: u64 = 1_000_000;
 
 pub fn group(last: u8) -> SocketAddrV4 {
     SocketAddrV4::new(Ipv4Addr::new(239, 1, 1, last), 9100 + u16::from(last))

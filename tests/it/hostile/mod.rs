@@ -25,7 +25,8 @@ mod load;
 mod login;
 mod sequence;
 
-use crate::venue::{MS, Options, Venue, client::*};
+use crate::venue::client::*;
+use crate::venue::{Options, Venue};
 use rialto::agent::Agent;
 use rialto::exchange::command::{Command, Phase};
 use rialto::net::Port;
@@ -33,6 +34,7 @@ use rialto::types::*;
 use rialto::wire::ouch::Report;
 use rialto::wire::session::*;
 use rialto_base::counters::CounterSet;
+use rialto_base::types::units::MS;
 use rialto_path::gateway::Rate;
 use std::net::{Ipv4Addr, SocketAddrV4};
 

@@ -4,12 +4,12 @@ use rialto::exchange::act::{Act, Deed, Limit, MatchRange, Prevention, Standing, 
 use rialto::exchange::command::*;
 use rialto::exchange::genesis::SymbolSpec;
 use rialto::types::*;
+use rialto_base::types::units::SECOND;
 
 use super::day::Kind;
 use super::pair::Pair;
 use super::source::Source;
 
-const SECOND: u64 = 1_000_000_000;
 /// The price of a market order.
 pub const MARKET: u64 = Price::MARKET.0 as u64;
 const PHASES: [Phase; 5] =

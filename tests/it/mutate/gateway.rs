@@ -15,9 +15,11 @@ mod rows;
 use super::oracle::{Facts, World};
 use super::samples;
 use super::{EXTREMES, MUTATIONS, Random, Tally, mutate_some};
-use crate::venue::{GATEWAY, GATEWAY_KEY, MS, Options, START, Venue, client::*, key, user};
+use crate::venue::client::*;
+use crate::venue::{GATEWAY, GATEWAY_KEY, Options, START, Venue, key, user};
 use rialto_base::agent::Agent;
 use rialto_base::counters::CounterSet;
+use rialto_base::types::units::MS;
 use rialto_base::types::*;
 use rialto_base::wire::ouch::{Accepted, Rejected, Report};
 use rialto_base::wire::session::{

@@ -1,8 +1,9 @@
 //! A world of three voters and a copy, in which all encrypted datagrams of node 1 are kept.
 
 use crate::venue::world::{
-    CLUSTER_KEY, Disk, MS, Machine, PEER_PORT, RAFT_PORT, Settings, World, host,
+    CLUSTER_KEY, Disk, Machine, PEER_PORT, RAFT_PORT, Settings, World, host,
 };
+use rialto_base::types::units::MS;
 use rialto_net::{AnyPort, MemoryNetwork, Taps};
 use rialto_node::cluster::codecs::Keyring;
 use rialto_node::cluster::{Console, Instruction, Level, Report, Verb};

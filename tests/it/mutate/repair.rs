@@ -3,10 +3,12 @@
 
 use super::samples;
 use super::{MUTATIONS, Random, Tally, mutate_some};
-use crate::venue::{MIDNIGHT, MS, Venue, client::*};
+use crate::venue::client::*;
+use crate::venue::{MIDNIGHT, Venue};
 use rialto_base::agent::Agent;
 use rialto_base::counters::CounterSet;
 use rialto_base::limits::{Limit, Limits};
+use rialto_base::types::units::MS;
 use rialto_base::types::*;
 use rialto_base::wire::{itch, mold};
 use rialto_net::{MemoryPort, Port};

@@ -11,6 +11,7 @@ use rialto::store::{CommitPolicy, LogIndex};
 use rialto::types::*;
 use rialto::wire::ouch;
 use rialto::wire::ouch::{GoodTill, Instructions};
+use rialto_base::types::units::{HOUR, MS, SECOND};
 use serde_json::Value;
 
 fn with_room() -> Settings {

@@ -5,6 +5,7 @@ use crate::venue::world::*;
 use rialto::exchange::command::Phase;
 use rialto::exchange::event::EventBody;
 use rialto::types::*;
+use rialto_base::types::units::{HOUR, MS, SECOND};
 
 fn with_calls(settings: Settings) -> Settings {
     settings

@@ -9,6 +9,7 @@ use rialto::exchange::command::kind;
 use rialto::exchange::event::EventBody;
 use rialto::store::{Day, DayView, LogIndex};
 use rialto::types::*;
+use rialto_base::types::units::{HOUR, MS, SECOND};
 use rialto_node::day::close_day;
 use rialto_node::topology::Assembly;
 

@@ -8,6 +8,7 @@ use rialto::exchange::command::Phase;
 use rialto::store::{DayView, LogIndex, files};
 use rialto::types::*;
 use rialto_base::types::text::date_days;
+use rialto_base::types::units::{HOUR, MS, SECOND};
 use rialto_node::StartError;
 use rialto_node::day::{Next, next_day};
 

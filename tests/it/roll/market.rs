@@ -1,6 +1,6 @@
 //! The market of these tests, and how they read what a day has left.
 
-use crate::venue::world::{Disk, HOUR, MIDNIGHT, MS, Settings, World};
+use crate::venue::world::{Disk, MIDNIGHT, Settings, World};
 use rialto::broker::NewOrder;
 use rialto::clock::ManualClock;
 use rialto::exchange::Exchange;
@@ -8,6 +8,7 @@ use rialto::exchange::event::Event;
 use rialto::net::MemoryNetwork;
 use rialto::store::{DayView, LogIndex};
 use rialto::types::*;
+use rialto_base::types::units::{HOUR, MS};
 use rialto_replay::replay::{Until, replay};
 use std::collections::BTreeMap;
 use std::path::Path;

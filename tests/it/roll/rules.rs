@@ -5,6 +5,7 @@ use super::{moved, trade};
 use crate::venue::world::*;
 use rialto::store::files;
 use rialto::types::*;
+use rialto_base::types::units::{HOUR, MS, SECOND};
 use rialto_node::day::{Next, ignored_values, next_day, rehearse};
 
 /// Evening of a day with [`trade`] in it.

@@ -1,7 +1,7 @@
 //! What the tests of snapshots do to a world: they trade with raw clients, run a shadow, and forge records.
 
 use crate::venue::client::*;
-use crate::venue::world::{Disk, MS, REPAIR, Settings, TODAY, World};
+use crate::venue::world::{Disk, REPAIR, Settings, TODAY, World};
 use rialto::agent::Agent;
 use rialto::config::AgentName;
 use rialto::exchange::command::{Command, Phase};
@@ -12,6 +12,7 @@ use rialto::types::*;
 use rialto::wire::mold::{self, Header};
 use rialto::wire::ouch::Report;
 use rialto::wire::session::Accepted;
+use rialto_base::types::units::MS;
 use rialto_node::StartError;
 use rialto_replay::replay::{Until, replay};
 use rialto_replay::shadow::Shadow;

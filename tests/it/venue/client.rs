@@ -1,8 +1,9 @@
 //! A client that does what it is told: every datagram by hand, everything received kept.
 
 use super::world::World;
-use super::{GATEWAY, MS, Venue, key, user};
+use super::{GATEWAY, Venue, key, user};
 use rialto_base::clock::ManualClock;
+use rialto_base::types::units::MS;
 use rialto_base::types::*;
 use rialto_base::wire::mold::{self, END_OF_SESSION, Header, PacketBuilder};
 use rialto_base::wire::ouch::{self, Appendage, Report, Request};

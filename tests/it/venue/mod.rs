@@ -9,6 +9,6 @@ mod wired;
 pub mod world;
 
 pub use wired::*;
-pub use world::{GATEWAY, GROUP_A, GROUP_B, MIDNIGHT, MS, REPAIR, START, key};
+pub use world::{GATEWAY, GROUP_A, GROUP_B, MIDNIGHT, REPAIR, START, key};
 
 use rialto_node as node; // for `world`

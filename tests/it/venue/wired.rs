@@ -4,9 +4,10 @@
 //! sequencer, and choose what no configuration can: a small ring, or the Genesis of an earlier release.
 
 use super::client::RawClient;
-use super::{GATEWAY, GROUP_A, GROUP_B, MIDNIGHT, MS, REPAIR, START, key};
+use super::{GATEWAY, GROUP_A, GROUP_B, MIDNIGHT, REPAIR, START, key};
 use rialto_base::agent::Agent;
 use rialto_base::clock::{Clock, ManualClock};
+use rialto_base::types::units::MS;
 use rialto_base::types::*;
 use rialto_exchange::command::{COMMAND_BYTES_MAX, Command};
 use rialto_exchange::event::Event;

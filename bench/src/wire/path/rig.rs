@@ -3,6 +3,7 @@
 //! The agents, their runner, the ports and the logs are those of `rialto run` over AF_XDP. Time is made up, so the same
 //! orders always cause the same work. Must not know what is measured.
 
+use rialto_base::types::units::SECOND;
 use std::net::SocketAddrV4;
 use std::os::fd::RawFd;
 
@@ -23,7 +24,6 @@ use crate::wire::login::seats;
 /// Datagrams of 25 orders that fill the book before a measurement.
 const RESTING_DATAGRAMS: usize = 160;
 const GATEWAY: SocketAddrV4 = gateway(1);
-const SECOND_NS: u64 = 1_000_000_000;
 /// The archiver and the preparer get their turn after so many orders: a small part of a segment.
 const BACKGROUND_ORDERS: u64 = 1_000;
 /// A leader answers within so many round trips to its followers.
@@ -91,12 +91,12 @@ impl Rig {
         };
         // The exchange has an event for each new second.
         let begun = if shape.is_cluster { clock.now() } else { SystemClock::new().now() };
-        clock.set(Nanos(begun.0.next_multiple_of(SECOND_NS)));
+        clock.set(Nanos(begun.0.next_multiple_of(SECOND)));
         // A login is signed with the time, which must be near the venue's however slowly this runs.
         let clients = ManualClock::new(clock.now());
         let mut link = Link { nodes, template: template(), clock, outside: Vec::new() };
         if shape.is_cluster {
-            link.rest(2 * SECOND_NS);
+            link.rest(2 * SECOND);
             link.nodes[0].check_serving()?;
             clients.set(link.clock.now());
         }

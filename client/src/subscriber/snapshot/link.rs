@@ -3,8 +3,9 @@
 //! Consumes packets of SoupBinTCP; produces the snapshot's messages, the number in its end, or the error that ended
 //! the attempt. Never waits. Must not decide whether the server is asked again.
 
-use super::{SECOND, SnapshotError, SnapshotServer};
+use super::{SnapshotError, SnapshotServer};
 use crate::subscriber::arbiter::{Arbiter, FeedListener};
+use rialto_base::types::units::SECOND;
 use rialto_base::types::{Nanos, SessionName};
 use rialto_base::wire::glimpse::EndOfSnapshot;
 use rialto_base::wire::soup::{self, LoginRequest, Packet};

@@ -2,8 +2,9 @@
 //!
 //! Consumes H and A; produces L, and what an address asks for that is about to be displaced. Must not know orders.
 
-use super::{DEPTHS, GREEDY_REQUESTS, MS, RawClient, send};
+use super::{DEPTHS, GREEDY_REQUESTS, RawClient, send};
 use crate::{GATEWAY, hostile_host, user};
+use rialto_base::types::units::MS;
 use rialto_base::types::*;
 use rialto_base::wire::mold::Header;
 use rialto_base::wire::session::{Accepted, Challenge, LOGIN_BYTES, Login, VERSION};

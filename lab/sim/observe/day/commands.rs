@@ -4,11 +4,12 @@
 //! came too often, too early or in another order, what was dropped or refused without cause. Of what left it
 //! knows only what sessions were told.
 
-use super::{DayWatch, MS, few};
+use super::{DayWatch, few};
 use crate::GATEWAY;
 use crate::observe::upstream::{Challenges, PassedOver};
 use crate::observe::{Deaf, Faults};
 use rialto_base::limits::Limit;
+use rialto_base::types::units::MS;
 use rialto_base::types::*;
 use rialto_exchange::act::Deed;
 use rialto_exchange::command::{

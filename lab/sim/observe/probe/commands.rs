@@ -4,14 +4,12 @@
 //! often at the edge of a rule. Must not know what becomes of it.
 
 use crate::Dice;
+use rialto_base::types::units::HOUR;
 use rialto_base::types::*;
 use rialto_exchange::command::*;
 use rialto_exchange::genesis::SymbolSpec;
 use rialto_exchange::view::OrderView;
 use rialto_oracle::Naive;
-
-/// An hour.
-const HOUR_NS: u64 = 3_600_000_000_000;
 
 pub(super) fn login(
     session: SessionSlot,
@@ -61,9 +59,7 @@ pub(super) fn command(
             s.generation.wrapping_add(dice.pick(&[1, 1, 1, 0, 2])),
             dice.below(4) as u8,
             // Later than any login of the day, or earlier.
-            Nanos(
-                time.0.wrapping_add(dice.pick(&[10_000_000_000, 0])) - dice.pick(&[0, 0, HOUR_NS]),
-            ),
+            Nanos(time.0.wrapping_add(dice.pick(&[10_000_000_000, 0])) - dice.pick(&[0, 0, HOUR])),
             time,
         )),
         13 => Command::Continue,

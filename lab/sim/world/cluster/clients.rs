@@ -3,13 +3,14 @@
 //! They know all nodes' addresses, and never who leads. Everything that a library delivers is compared with the ledger.
 
 use super::ledger::Ledger;
-use super::{Checked, MS, SECOND, ensure};
+use super::{Checked, ensure};
 use crate::actors::kinds::{CARRIED, RUSH_BURST, Rush, lasting, vary};
 use crate::actors::{Cancels, SharedOffice, instructions};
 use crate::observe::public::Public;
 use crate::plan::cluster::{BROKERS, ClusterPlan, SYMBOL};
 use crate::plan::keys::traded_symbols;
 use crate::{Dice, Feature, GROUP_A, GROUP_B, broker_host, key, subscriber_host, user};
+use rialto_base::types::units::{MS, SECOND};
 use rialto_base::types::*;
 use rialto_base::wire::ouch;
 use rialto_base::wire::ouch::{Instructions, Report};

@@ -2,9 +2,9 @@
 //!
 //! Consumes who leads now; produces episodes, each a few faults with their delays. Must not know how a fault is made.
 
-use super::MS;
 use crate::Dice;
 use crate::plan::ClusterPlan;
+use rialto_base::types::units::MS;
 use rialto_control::config::Durability;
 use rialto_net::memory::Line;
 use rialto_node::cluster::{Instruction, Verb};

@@ -2,9 +2,10 @@
 
 use super::faults::Loss;
 use super::strikes::clients;
-use super::{Checked, Cluster, LOOK_NS, MS, Machine, World, of};
+use super::{Checked, Cluster, LOOK_NS, Machine, World, of};
 use crate::plan::cluster::host;
 use rialto_base::types::Nanos;
+use rialto_base::types::units::MS;
 use rialto_node::cluster::home::{self, Force, Identity};
 use rialto_node::cluster::view::View;
 use rialto_node::cluster::{DayState, Group, Place, Role, day_name, day_number};

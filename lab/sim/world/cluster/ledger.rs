@@ -4,7 +4,7 @@
 //! other node, every later life of a node, and every report or feed message that is sent or received is compared with it.
 
 use super::clients::origin_of;
-use super::{Checked, SECOND, ensure};
+use super::{Checked, ensure};
 use crate::actors::{FORGED, outcome_of};
 use crate::observe::acts::unbegun;
 use crate::observe::bytes;
@@ -12,6 +12,7 @@ use crate::observe::fairness::{Fairness, numbered};
 use crate::observe::grants::derived_key;
 use crate::observe::public::Public;
 use crate::{Traded, key, user};
+use rialto_base::types::units::SECOND;
 use rialto_base::types::*;
 use rialto_base::wire::session::verify_accepted;
 use rialto_exchange::act::{self, Deed, Operator, Recorder};

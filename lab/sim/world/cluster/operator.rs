@@ -2,9 +2,9 @@
 //!
 //! It knows only what `rialto cluster status` shows.
 
-use super::MS;
 use crate::Dice;
 use crate::plan::cluster::{CONSOLE, ClusterPlan};
+use rialto_base::types::units::MS;
 use rialto_control::config::{ClusterConfig, Config, Failover};
 use rialto_net::{AnyPort, MemoryNetwork};
 use rialto_node::cluster::view::View;

@@ -1,8 +1,9 @@
 //! What the cluster must do after the faults end: answer orders, finish mass cancels and days, bring all nodes up to date.
 
-use super::{Checked, Cluster, Machine, SECOND, World, ensure};
+use super::{Checked, Cluster, Machine, World, ensure};
 use crate::Actor;
 use rialto_base::types::Nanos;
+use rialto_base::types::units::SECOND;
 use rialto_node::cluster::{Role, day_name};
 use rialto_store::Storage;
 

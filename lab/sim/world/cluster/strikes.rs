@@ -2,10 +2,11 @@
 
 use super::faults::{Fault, Loss, Moment, Others};
 use super::operator::INSTRUCTION_NS;
-use super::{Cluster, Doom, MS, Machine, Member, SECOND, Venue, World};
+use super::{Cluster, Doom, Machine, Member, Venue, World};
 use crate::plan::cluster::{BROKERS, CONSOLE, host};
 use crate::world::Ending;
 use crate::{Happening, broker_host, subscriber_host};
+use rialto_base::types::units::{MS, SECOND};
 use rialto_control::config::Durability;
 use rialto_node::cluster::{Instruction, Role, Verb};
 use std::net::Ipv4Addr;

@@ -1,8 +1,9 @@
 //! Faults that a node cannot see by itself: a wrong clock, and a line that is half broken.
 
 use super::faults::{Fault, Others};
-use super::{Checked, Cluster, MS, Member, SECOND, World, ensure};
+use super::{Checked, Cluster, Member, World, ensure};
 use crate::plan::cluster::host;
+use rialto_base::types::units::{MS, SECOND};
 use rialto_control::config::Failover;
 use rialto_net::memory::Line;
 use rialto_node::timekeeper::TOLERANCE_NS;

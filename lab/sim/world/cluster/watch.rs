@@ -2,12 +2,13 @@
 
 use super::faults::Loss;
 use super::ledger::{Cursor, Ledger, UNREADABLE};
-use super::{Checked, Cluster, MS, Machine, World, ensure};
+use super::{Checked, Cluster, Machine, World, ensure};
 use crate::observe::fairness::UNCOUNTED;
 use crate::observe::public::Public;
 use crate::plan::cluster::host;
 use crate::world::node::End;
 use rialto_base::clock::Clock;
+use rialto_base::types::units::MS;
 use rialto_node::cluster::Stop;
 use rialto_store::all_days;
 use std::path::Path;

@@ -3,12 +3,11 @@
 use super::Time;
 use rialto_base::types::MatchNumber;
 use rialto_base::types::text::{date_days, date_text};
+use rialto_base::types::units::DAY;
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 use std::fmt::{self, Display};
 use utoipa::ToSchema;
 
-/// Nanoseconds of 24 hours.
-pub const DAY_NS: u64 = 86_400_000_000_000;
 /// Trading days of one date at most: the first has no letter, the others have `B` to `Z`.
 const LETTERS: u64 = 26;
 /// The last ten digits of a trade's id are its match number.
@@ -98,7 +97,7 @@ impl When {
     /// Takes the midnight of UTC as its date. Stock clients send a date in this form when they ask for daily candles.
     pub fn midnight_as_date(self) -> When {
         match self {
-            When::Time(Time(time)) if time.0.is_multiple_of(DAY_NS) => When::Date(time.0 / DAY_NS),
+            When::Time(Time(time)) if time.0.is_multiple_of(DAY) => When::Date(time.0 / DAY),
             other => other,
         }
     }

@@ -3,6 +3,7 @@
 //! Each look at the log costs some 20 us of CPU, mostly for waking up. Time is given by the caller.
 
 use rialto_base::types::Nanos;
+use rialto_base::types::units::SECOND;
 use std::time::Duration;
 
 /// The pause in a quiet market.
@@ -10,7 +11,6 @@ const QUIET: Duration = Duration::from_millis(10);
 /// So many turns with work within a second make a market busy. Without orders there are fewer: the exchange's clock event,
 /// and a heartbeat of each feed.
 const BUSY_TURNS: usize = 8;
-const SECOND: u64 = 1_000_000_000;
 
 /// When the last turns with work were.
 #[derive(Default)]

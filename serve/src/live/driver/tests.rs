@@ -2,6 +2,7 @@ pub(crate) mod written;
 
 use super::*;
 use crate::disk::saved::{decode, encode};
+use rialto_base::types::units::MS;
 use rialto_exchange::event::Event;
 use rialto_path::feed_wait::RELEASED_COUNTER;
 use std::sync::atomic::Ordering::Relaxed;
@@ -75,7 +76,6 @@ fn stopped_at_any_place_a_service_gets_each_command_once_and_whole() {
 
 #[test]
 fn a_service_gets_a_command_after_its_public_messages_or_after_100_ms() {
-    const MS: u64 = 1_000_000;
     let home = tempfile::tempdir().unwrap();
     let mut exchange = Written::begin(home.path(), 5, 500);
     let [history, published, unpublished] = [50, 100, 150].map(|count| exchange.whole(count));

@@ -5,10 +5,9 @@
 
 use rialto_base::types::Nanos;
 use rialto_base::types::Seq;
+use rialto_base::types::units::SECOND;
 use rialto_exchange::event::{Event, EventBody, NO_SESSION};
 use serde::{Deserialize, Serialize};
-
-const SECOND_NS: u64 = 1_000_000_000;
 
 /// A whole second of UTC, by the times in the log.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
@@ -29,7 +28,7 @@ pub struct Traffic {
 
 impl Traffic {
     fn add(&mut self, time: Nanos, messages: u64) {
-        let begins = Nanos(time.0 - time.0 % SECOND_NS);
+        let begins = Nanos(time.0 - time.0 % SECOND);
         if begins != self.newest.begins {
             self.newest = Second { begins, messages: 0 };
         }

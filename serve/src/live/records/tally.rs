@@ -218,7 +218,7 @@ mod tests {
     use rialto_exchange::command::{Command, Mode, Phase};
     use std::path::Path;
 
-    const SECOND: u64 = 1_000_000_000;
+    use rialto_base::types::units::SECOND;
     const BEGIN: u64 = 1_772_809_200 * SECOND;
 
     struct Day {

@@ -167,7 +167,7 @@ mod tests {
     use Decision::{Refuse, Send, Wait};
     use rialto_base::wire::session;
 
-    const MS: u64 = 1_000_000;
+    use rialto_base::types::units::MS;
     const TOLD: session::Allowance = session::Allowance {
         epoch: 1,
         rate: 10,

@@ -2,18 +2,18 @@
 
 use super::trades::{Filter, Key};
 use super::{Deadline, Found, History, Part, Recent, Span, Stored, common, unreadable};
-use crate::common::values::{DAY_NS, Day};
+use crate::common::values::Day;
 use crate::live::records::Records;
 use crate::live::records::companies::Company;
 use crate::live::records::market::{Candle, Resolution};
 use crate::web::http::Problem;
 use rialto_base::types::gregorian;
+use rialto_base::types::units::{DAY, SECOND};
 use rialto_base::types::*;
 use rialto_control::config::Config as Hours;
 use std::ops::Range;
 use std::sync::Arc;
 
-const SECOND: u64 = 1_000_000_000;
 /// Trades that are read at once to make candles of them: 10 MB.
 const TRADES_AT_ONCE: usize = 1 << 18;
 
@@ -102,7 +102,7 @@ impl CandleQuery {
             return Candle::start_of(time, seconds, midnight);
         }
         let date = self.length.first_date(day.date());
-        let utc = if self.dates_in_utc { date.saturating_mul(DAY_NS) } else { 0 };
+        let utc = if self.dates_in_utc { date.saturating_mul(DAY) } else { 0 };
         self.hours.midnight(date).max(Nanos(utc))
     }
 

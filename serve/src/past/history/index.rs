@@ -11,6 +11,7 @@ use crate::common::digests::{self, Checked};
 use crate::common::whole_file::{self, Readers, Survives};
 use crate::live::records::market::Candle;
 use anyhow::Context;
+use rialto_base::types::units::HOUR;
 use rialto_base::types::*;
 use serde::Deserialize;
 use std::collections::BTreeMap;
@@ -23,8 +24,6 @@ pub const INDEX: &str = "symbols.index";
 const ROW: usize = 88;
 /// So many rows are read at once: that costs about as much as one more step of a binary search.
 const ROWS_AT_ONCE: usize = 8;
-/// No candle that the store keeps for less than a day is longer: none starts earlier before its first trade.
-const HOUR: u64 = 3_600_000_000_000;
 
 /// Makes the index of the day in `dir`, and returns when the disk has it. Reads the symbols of all trades.
 pub fn write(dir: &Path) -> anyhow::Result<()> {
@@ -33,6 +32,7 @@ pub fn write(dir: &Path) -> anyhow::Result<()> {
     let (mut first, mut end) = (u64::MAX, 0);
     for group in 0..file.groups() {
         let times = file.range(group, "time").context("trades.parquet has no statistics")?;
+        // No candle that the store keeps for less than a day is longer than an hour.
         (first, end) = (first.min(times.start().saturating_sub(HOUR)), end.max(times.end() + 1));
         let names = file.texts(group, "symbol", &file.rows(group)?)?;
         for symbol in names.iter().filter_map(|name| Symbol::new(name.as_ref()?.as_utf8().ok()?)) {

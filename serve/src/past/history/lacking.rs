@@ -5,10 +5,11 @@
 //! is followed back from today.
 
 use super::{History, Span, costs, unreadable};
-use crate::common::values::{DAY_NS, Day};
+use crate::common::values::Day;
 use crate::web::http::Problem;
 use axum::http::StatusCode;
 use rialto_base::types::Nanos;
+use rialto_base::types::units::DAY;
 use rialto_exchange::genesis::StoredGenesis;
 use rialto_replay::replay::stored_genesis;
 use rialto_store::{DayView, LogIndex, data_dir};
@@ -106,7 +107,7 @@ fn first_after_gap(
     broken.or_else(|| {
         let (oldest, (first, start)) = (days.last()?.1?.oldest?, *days.first()?);
         // In no zone does a day begin later.
-        let time = start.map_or((first.date() + 2) * DAY_NS, |start| start.time);
+        let time = start.map_or((first.date() + 2) * DAY, |start| start.time);
         (oldest < first && !has(oldest)).then_some((first, Nanos(time), None))
     })
 }

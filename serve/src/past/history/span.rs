@@ -1,6 +1,7 @@
 //! The days and times that a request asks for.
 
-use crate::common::values::{DAY_NS, Day, When};
+use crate::common::values::{Day, When};
+use rialto_base::types::units::DAY;
 use std::ops::{Range, RangeInclusive};
 
 /// A row belongs to it if both its trading day and its time do.
@@ -51,6 +52,6 @@ impl Span {
 
     /// True if `day` is over before the first time, whatever the venue's zone and hours are.
     pub(super) fn begins_long_after(&self, day: Day) -> bool {
-        self.times.start / DAY_NS > day.date() + 2
+        self.times.start / DAY > day.date() + 2
     }
 }

@@ -6,6 +6,7 @@
 use crate::live::records::market::Trade;
 use anyhow::Context;
 use rialto_base::types::text::date_text;
+use rialto_base::types::units::DAY;
 use rialto_base::types::*;
 use rialto_exchange::event::{Event, EventBody};
 use rialto_exchange::genesis::Genesis;
@@ -29,7 +30,6 @@ const NO_PRICE: i64 = i64::MAX;
 /// The last record of its symbol of what happened at once.
 const LAST: u8 = 0x80;
 const FLAGS_AT: usize = 36;
-const DAY_NS: u64 = 86_400_000_000_000;
 /// Of zstd: the default, 3, takes several times as long for these records.
 const LEVEL: i32 = 1;
 
@@ -307,8 +307,8 @@ fn header(symbols: &[Symbol], (first, last): (Nanos, Nanos)) -> Vec<u8> {
     for (locate, symbol) in (1u32..).zip(symbols) {
         body.extend(name(&symbol.text()));
         body.extend(1u32.to_le_bytes());
-        body.extend(date(first.0 / DAY_NS).to_le_bytes());
-        body.extend(date(last.0 / DAY_NS + 1).to_le_bytes());
+        body.extend(date(first.0 / DAY).to_le_bytes());
+        body.extend(date(last.0 / DAY + 1).to_le_bytes());
         body.extend(name(&locate.to_string()));
     }
     body.resize(body.len().next_multiple_of(8), 0);

@@ -4,11 +4,11 @@
 //! those that ended, a last time. Looks at no clock, so the same events always give the same candles.
 
 use crate::live::records::market::{Candle, Candles, RESOLUTIONS, Resolution, Trade};
+use rialto_base::types::units::SECOND;
 use rialto_base::types::{Locate, MatchNumber, Nanos, Price, Seq};
 use rialto_exchange::event::Broken;
 use serde::{Deserialize, Serialize};
 
-const SECOND: u64 = 1_000_000_000;
 const DAY: u64 = 86_400;
 
 /// The newest candle of each length.

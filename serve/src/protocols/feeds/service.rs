@@ -19,6 +19,7 @@ use crate::live::events::Entry;
 use crate::live::node::Node;
 use crate::protocols::snapshots::LevelDesk;
 use rialto_base::clock::{Clock, SystemClock};
+use rialto_base::types::units::SECOND;
 use rialto_base::types::{Nanos, Seq, SessionName};
 use rialto_control::config::{FeedLevel, LevelConfig, LinkConfig};
 use rialto_exchange::genesis::{Genesis, StoredGenesis};
@@ -31,7 +32,6 @@ use std::sync::atomic::AtomicBool;
 use std::thread::JoinHandle;
 use std::time::Duration;
 
-const SECOND: u64 = 1_000_000_000;
 /// How often the use of repair is written.
 const SAVE_NS: u64 = 60 * SECOND;
 

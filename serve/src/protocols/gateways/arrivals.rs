@@ -2,8 +2,8 @@
 //!
 //! Pure: the connection tells counts and times. Must not know what the bytes mean.
 
-use super::MS;
 use rialto_base::types::Nanos;
+use rialto_base::types::units::MS;
 use std::collections::VecDeque;
 
 /// A connection has a turn at least every 20 ms. After a longer time the gateway was paused, and new bytes may be that old.

@@ -1,9 +1,9 @@
 //! A client's TCP connection, with or without TLS. No call waits. Must not know what the bytes mean.
 
-use super::SECOND;
 use super::arrivals::Arrivals;
 use super::exits::{Exits, Framing};
 use rialto_base::types::Nanos;
+use rialto_base::types::units::SECOND;
 use std::io::{self, ErrorKind, Read, Write};
 use std::net::{Shutdown, SocketAddr, TcpStream};
 use std::os::fd::{AsRawFd, RawFd};

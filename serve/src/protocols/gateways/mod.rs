@@ -55,8 +55,6 @@ use std::thread::JoinHandle;
 use tokio::sync::watch;
 use turn::{Blame, End, Io, MESSAGES_PER_TURN, own_pace};
 
-const MS: u64 = 1_000_000;
-const SECOND: u64 = 1_000 * MS;
 /// The names of the threads for logins that trade, and of their saved states.
 const THREADS: [&str; 8] = [
     "gateways",

@@ -9,15 +9,14 @@ use super::reports::Reports;
 use super::spool::Spool;
 use super::uplink::{LOST, Uplink, Window};
 use super::venue::Venue;
-use super::{
-    Arrival, Blame, Connected, End, Hello, Io, MS, Refusal, SECOND, Shared, fix, locked, soup,
-};
+use super::{Arrival, Blame, Connected, End, Hello, Io, Refusal, Shared, fix, locked, soup};
 use crate::config::{Login, Protocol};
 use crate::live::events::Entry;
 use crate::live::hours::next_opening;
 use crate::live::notes;
 use mio::unix::SourceFd;
 use mio::{Interest, Registry, Token};
+use rialto_base::types::units::{MS, SECOND};
 use rialto_base::types::*;
 use rialto_base::wire::drop_copy::CAUGHT_UP;
 use rialto_base::wire::session::{FLAG_CANCEL_ON_DISCONNECT, services_key};

@@ -4,9 +4,10 @@
 //! the thread. The exchange is never asked to cancel on disconnect while the client is there, because that would act when
 //! the gateway is killed. When the client goes, the uplink logs in again, asks for it, and logs off.
 
-use super::{End, MS, SECOND, soup};
+use super::{End, soup};
 use crate::live::upstream::{self, Admission, Rate, Upstream};
 use rialto_base::clock::Clock;
+use rialto_base::types::units::{MS, SECOND};
 use rialto_base::types::*;
 use rialto_base::wire::mold::{HEADER_BYTES, LENGTH_BYTES, PAYLOAD_BYTES_MAX};
 use rialto_base::wire::session::RefusedCode;

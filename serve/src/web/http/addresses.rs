@@ -6,6 +6,7 @@ use crate::common::guesses::counted_as;
 use crate::config::Limits;
 use rialto_base::bucket::Bucket;
 use rialto_base::types::Nanos;
+use rialto_base::types::units::SECOND;
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
@@ -13,7 +14,6 @@ use std::net::IpAddr;
 const ADDRESSES_MAX: usize = 65_536;
 /// Requests at once, in seconds of the allowed rate.
 const BURST_SECONDS: u64 = 10;
-const SECOND: u64 = 1_000_000_000;
 
 struct Row {
     requests: Bucket,

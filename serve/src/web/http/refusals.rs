@@ -4,11 +4,11 @@
 //! caller.
 
 use rialto_base::types::Nanos;
+use rialto_base::types::units::MINUTE;
 use std::collections::BTreeMap;
 
 /// Lines for each status in a minute.
 const LINES_MAX: u32 = 100;
-const MINUTE_NS: u64 = 60_000_000_000;
 
 /// Whether a refusal gets a line.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -29,7 +29,7 @@ impl Refusals {
     /// Counts a refusal.
     pub fn count(&mut self, status: u16, now: Nanos) -> Line {
         let (began, count) = self.0.entry(status).or_insert((now, 0));
-        if now.since(*began) >= MINUTE_NS {
+        if now.since(*began) >= MINUTE {
             (*began, *count) = (now, 0);
         }
         *count = count.saturating_add(1);
@@ -50,8 +50,8 @@ mod tests {
         let mut refusals = Refusals::default();
         assert!((1..100).all(|_| refusals.count(404, Nanos(0)) == Line::Yes));
         assert_eq!(refusals.count(404, Nanos(0)), Line::Last);
-        assert_eq!(refusals.count(404, Nanos(MINUTE_NS - 1)), Line::No);
-        assert_eq!(refusals.count(401, Nanos(MINUTE_NS - 1)), Line::Yes);
-        assert_eq!(refusals.count(404, Nanos(MINUTE_NS)), Line::Yes);
+        assert_eq!(refusals.count(404, Nanos(MINUTE - 1)), Line::No);
+        assert_eq!(refusals.count(401, Nanos(MINUTE - 1)), Line::Yes);
+        assert_eq!(refusals.count(404, Nanos(MINUTE)), Line::Yes);
     }
 }

@@ -4,6 +4,7 @@ use crate::live::records::Records;
 use crate::services;
 use crate::web::page::Page;
 use rialto_base::testing::MustReplace;
+use rialto_base::types::units::HOUR;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::io::{Read, Write};
@@ -11,7 +12,6 @@ use std::net::{SocketAddr, TcpStream};
 
 /// 2026-03-06, a Friday, 15:00 UTC.
 const FRIDAY: Nanos = Nanos(1_772_809_200_000_000_000);
-const HOUR: u64 = 3_600_000_000_000;
 
 fn config(hours: &str) -> Config {
     let text = include_str!("../../../../rialto.toml").must_replace("open = \"immediate\"", hours);

@@ -1,9 +1,9 @@
 //! Tests of `[orders]`, `[auctions]`, `[breakers]` and `[fees]`.
 
 use super::*;
-use crate::config::hours::SECOND_NS;
 use rialto_base::testing::MustReplace;
 use rialto_base::types::text::date_days;
+use rialto_base::types::units::SECOND;
 use rialto_base::types::*;
 use rialto_exchange::command::Phase;
 use rialto_exchange::genesis::{BandWidth, SymbolSpec, Volume};
@@ -77,7 +77,7 @@ fn a_reference_price_brings_the_guards_unless_the_file_says_otherwise() {
         let reference = day.references.first().map_or(Price(0), |reference| reference.price);
         let (pauses, calls) = (&day.trading.pauses, day.trading.calls().unwrap());
         let width = pauses.has_band(Locate(2), reference).then(|| pauses.width_of(Locate(2)));
-        let found = (width, calls.pause_ns() / SECOND_NS, calls.reopening_seconds);
+        let found = (width, calls.pause_ns() / SECOND, calls.reopening_seconds);
         assert_eq!(found, expected, "{keys} {tables}");
         assert_eq!(day.trading.auctions.is_some(), !tables.is_empty());
         assert_eq!(day.symbols[1].protection, SymbolSpec::DEFAULT_PROTECTION);
@@ -196,8 +196,8 @@ fn calls_and_the_end_of_the_breakers_follow_the_hours_of_the_date() {
     ] {
         let (config, days) = (config(&text(hours, calls, until)), date_days(date).unwrap());
         let midnight = config.midnight(days);
-        let minutes = |at: Nanos| at.since(midnight) / 60 / SECOND_NS;
-        let phases = config.phases(&config.open_day_times(days), midnight.plus(3_600 * SECOND_NS));
+        let minutes = |at: Nanos| at.since(midnight) / 60 / SECOND;
+        let phases = config.phases(&config.open_day_times(days), midnight.plus(3_600 * SECOND));
         let mut phases: Vec<_> =
             phases.into_iter().map(|(at, phase)| (minutes(at), phase)).collect();
         assert!(phases.contains(&(times[1] - 10, OpeningCall)), "the length of the opening call");

@@ -5,12 +5,12 @@
 use super::*;
 use crate::command::{GOOD_TILL_CANCELED, GOOD_TILL_TIME};
 use rialto_base::types::conflicts::{Asked, Conflict};
+use rialto_base::types::units::SECOND;
 
 /// Peaks of an iceberg at most.
 const PEAKS_MAX: u64 = 50;
 /// Seconds to live must be fewer. Source: OUCH 5.0, tag 15.
 const SECONDS_END: u32 = 86_400;
-const NANOS_PER_SECOND: u64 = 1_000_000_000;
 
 /// Checks 5 to 8: the day offers what the order asks for, and a replace keeps the kind of `old`. Returns its bits of [`kind`].
 pub(super) fn check_offered(
@@ -109,7 +109,7 @@ pub(super) fn check_conditions(
             (lasting.date..=last).contains(&extra.last_date)
         }
         Arrival::New(now) if is(kind::TIMED) => {
-            extra.expires = now.plus(u64::from(until) * NANOS_PER_SECOND);
+            extra.expires = now.plus(u64::from(until) * SECOND);
             (1..SECONDS_END).contains(&until)
         }
         _ => !is(kind::TIMED),

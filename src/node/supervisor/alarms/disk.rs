@@ -2,12 +2,12 @@
 
 use crate::disk_room::{ALARM_HOURS, Room, Watch};
 use rialto_base::types::Nanos;
+use rialto_base::types::units::MINUTE;
 use rialto_control::config::Config;
 use rialto_control::status;
 use rialto_host::doctor::size;
 use std::path::Path;
 
-const MINUTE_NS: u64 = 60_000_000_000;
 /// The alarm is over when the disk lasts a quarter longer than what raises it.
 const OVER_HOURS: u64 = ALARM_HOURS * 5 / 4;
 
@@ -36,7 +36,7 @@ impl Disk {
     /// Looks once a minute; the line to tell when the alarm begins. `now` is the host's time.
     pub fn look(&mut self, data: &Path, now: Nanos) -> Option<String> {
         // The host's clock may be set back, by any time.
-        if self.looked.is_some_and(|at| at <= now && now.since(at) < MINUTE_NS) {
+        if self.looked.is_some_and(|at| at <= now && now.since(at) < MINUTE) {
             return None;
         }
         self.looked = Some(now);
@@ -104,11 +104,11 @@ mod tests {
     #[test]
     fn a_clock_that_was_set_back_keeps_nobody_from_looking() {
         let (mut disk, data) = (Disk::default(), tempfile::tempdir().unwrap());
-        let hour = 60 * MINUTE_NS;
+        let hour = 60 * MINUTE;
         for (now, looked) in [
             (9 * hour, 9 * hour),
-            (9 * hour + MINUTE_NS - 1, 9 * hour),
-            (9 * hour + MINUTE_NS, 9 * hour + MINUTE_NS),
+            (9 * hour + MINUTE - 1, 9 * hour),
+            (9 * hour + MINUTE, 9 * hour + MINUTE),
             (hour, hour),
             (hour + 1, hour),
         ] {

@@ -7,9 +7,9 @@ use super::begins;
 use rialto_base::agent::{IdleStrategy, RunnerHandle};
 use rialto_base::types::Nanos;
 use rialto_base::types::text::grouped;
+use rialto_base::types::units::MINUTE;
 use std::collections::BTreeMap;
 
-const MINUTE_NS: u64 = 60_000_000_000;
 /// Overruns of one agent in a minute that are told: one a second.
 const OVERRUNS: u64 = 60;
 
@@ -26,7 +26,7 @@ impl SlowAgents {
     pub(super) fn look(&mut self, runners: &[RunnerHandle], now: Nanos) -> Option<String> {
         let begun = *self.begun.get_or_insert(now);
         // Another day's clock may be behind the last one's.
-        if begun <= now && now.since(begun) < MINUTE_NS {
+        if begun <= now && now.since(begun) < MINUTE {
             return None;
         }
         let spins = runners.iter().filter(|runner| runner.idle() == IdleStrategy::Spin);

@@ -8,6 +8,7 @@ mod staff;
 use super::cluster::trading_cluster;
 use super::*;
 use rialto_base::random::SplitMix64;
+use rialto_base::types::units::MS;
 use rialto_control::admin::wire::{ANSWER, Datagram, Head, Topic, Wish};
 use rialto_control::admin::{Answer, Client, Denial, Error, Match, NoMatch, Sweep, Transport};
 use rialto_control::admin::{Channel, KeyFile};

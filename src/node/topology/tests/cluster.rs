@@ -7,6 +7,7 @@ use crate::cluster::home::{Force, Identity};
 use crate::cluster::view::{NoVoid, View};
 use crate::cluster::{self, Console, Instruction, Role, Stop, Verb};
 use crate::topology::{Joined, Joining};
+use rialto_base::types::units::MS;
 use rialto_base::wire::ouch;
 use rialto_control::config::Failover;
 use rialto_net::memory::Line;

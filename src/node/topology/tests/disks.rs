@@ -2,6 +2,7 @@
 //! that nothing acknowledged is lost.
 
 use super::*;
+use rialto_base::types::units::MS;
 use rialto_store::{Faults, Medium, Storage, Tier};
 
 const NO_SPACE: Faults = Faults {

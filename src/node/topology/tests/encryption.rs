@@ -5,6 +5,7 @@ use super::*;
 use crate::cluster::codecs::Keyring;
 use crate::cluster::{Console, Instruction, Level, Report, Verb};
 use hmac::{Hmac, KeyInit, Mac};
+use rialto_base::types::units::MS;
 use rialto_net::{Port, Taps};
 use siphasher::sip128::SipHasher24;
 use std::collections::BTreeSet;

@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::day::{DayPlan, Next, next_day};
+use rialto_base::types::units::{HOUR, MS};
 use rialto_exchange::command::Phase;
 use rialto_exchange::event::EventBody;
 use rialto_replay::shadow::Shadow;

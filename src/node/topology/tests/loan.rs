@@ -2,6 +2,7 @@
 
 use super::cluster::trading_cluster;
 use super::*;
+use rialto_base::types::units::MS;
 use rialto_replay::snapshot;
 
 fn cluster() -> World {

@@ -21,6 +21,8 @@ use crate as node; // for `world`
 use crate::StartError;
 use rialto_base::agent::Agent;
 use rialto_base::clock::{Clock, ManualClock};
+use rialto_base::types::units::MS;
+use rialto_base::types::units::SECOND as S;
 use rialto_base::types::*;
 use rialto_base::wire::ouch::Report;
 use rialto_client::broker::{BrokerConfig, NewOrder};
@@ -32,7 +34,7 @@ use rialto_store::{LogIndex, MemoryStorage};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::path::Path;
 use std::sync::Arc;
-use world::{SECOND as S, *};
+use world::*;
 
 const DAY: &str = "/disk/data/2025-01-02";
 

@@ -1,6 +1,7 @@
 //! The first messages of a day.
 
 use super::*;
+use rialto_base::types::units::MS;
 use rialto_path::publisher::RESENT_MESSAGES;
 
 #[test]

@@ -3,6 +3,7 @@
 use super::cluster::trading_cluster;
 use super::*;
 use crate::cluster::view::View;
+use rialto_base::types::units::MS;
 use rialto_base::wire::ouch;
 use rialto_client::{Lifetime, Order};
 use rialto_replay::replay::stored_genesis;

@@ -2,6 +2,7 @@
 
 use super::*;
 use rialto_base::testing::MustReplace;
+use rialto_base::types::units::MS;
 use rialto_exchange::command::Command;
 use rialto_exchange::fixture;
 use rialto_oracle::Naive;

@@ -89,7 +89,7 @@ mod tests {
 
     #[test]
     fn a_long_wait_is_believed_unless_a_poll_found_nothing_meanwhile() {
-        const SECOND: u64 = 1_000_000_000;
+        use rialto_base::types::units::SECOND;
         let mut arrivals = Arrivals {
             offset: 100 * SECOND,
             drained: Nanos(150 * SECOND),

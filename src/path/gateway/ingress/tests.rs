@@ -3,6 +3,7 @@
 use super::*;
 use crate::gateway::{Rate, SessionConfig, UNCOMMITTED_MAX};
 use rialto_base::ring::{Consumer, ring};
+use rialto_base::types::units::MS;
 use rialto_base::wire::mold::PacketBuilder;
 use rialto_base::wire::session::make_token;
 use rialto_exchange::command::{Command, Verdict};
@@ -200,7 +201,6 @@ fn for_a_second_after_a_take_over_a_client_catches_up_in_order_and_above_its_bur
     assert_eq!((counters.messages.get(), counters.throttled_messages.get()), (307, 2));
 }
 
-const MS: u64 = 1_000_000;
 /// Of a pause that began at `NOW`.
 const PAUSE_END: Nanos = Nanos(NOW.0 + 500 * MS);
 

@@ -1,12 +1,13 @@
 //! `Session` and `Order`, which the other languages are built on.
 
 use crate::counting::calls;
-use crate::venue::{GATEWAY, MS, Options, Venue, key, user};
+use crate::venue::{GATEWAY, Options, Venue, key, user};
 use rialto::broker::{BrokerConfig, OrderFilter, SettledBy, State};
 use rialto::client::{Error, Event, Lifetime, Order, Report, Session};
 use rialto::net::MemoryPort;
 use rialto::types::conflicts::Conflict;
 use rialto::types::*;
+use rialto_base::types::units::MS;
 
 const AAPL: Symbol = Alpha(*b"AAPL    ");
 

@@ -17,6 +17,7 @@ use node::topology::Switch;
 use rialto_base::agent::Agent;
 use rialto_base::clock::{Clock, ManualClock};
 use rialto_base::types::Nanos;
+use rialto_base::types::units::{HOUR, MS, SECOND};
 use rialto_client::broker::BrokerConfig;
 use rialto_client::subscriber::{FeedHandler, FeedOptions};
 use rialto_net::{MemoryNetwork, MemoryPort};
@@ -24,10 +25,6 @@ use std::net::{Ipv4Addr, SocketAddrV4};
 use std::ops::{Deref, DerefMut};
 use std::path::PathBuf;
 
-/// A millisecond. All durations are in nanoseconds.
-pub const MS: u64 = 1_000_000;
-pub const SECOND: u64 = 1_000 * MS;
-pub const HOUR: u64 = 3_600 * SECOND;
 /// The date on which a world begins, a Thursday.
 pub const TODAY: &str = "2025-01-02";
 /// 00:00 UTC of that date.

@@ -4,11 +4,10 @@
 //! If memory has dropped what a candle was made of, the candle keeps its prices.
 
 use super::{Candle, Resolution, SymbolRecords, Trade};
+use rialto_base::types::units::SECOND;
 use rialto_base::types::*;
 use rialto_exchange::event::Broken;
 use serde::{Deserialize, Serialize};
-
-const SECOND: u64 = 1_000_000_000;
 
 /// The first match of each second that had one: a bust does not say when its match was. 16 bytes for each such second.
 #[derive(Debug, Default, Serialize, Deserialize)]

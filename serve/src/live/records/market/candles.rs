@@ -1,10 +1,9 @@
 //! Candles of a symbol, made from its trades.
 
 use super::{Ring, Trade};
+use rialto_base::types::units::SECOND;
 use rialto_base::types::*;
 use serde::{Deserialize, Serialize};
-
-const SECOND: u64 = 1_000_000_000;
 
 /// Length of a candle.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]

@@ -3,9 +3,9 @@
 use super::acts::name;
 use super::*;
 use crate::live::records::ratios::{Counts, RatioLimits};
+use rialto_base::types::units::SECOND;
 use rialto_exchange::act::{Deed, Prevention, Target};
 
-const SECOND: u64 = 1_000_000_000;
 /// The session whose firm is counted, and one of another firm.
 const OWN: usize = 0;
 const OTHER: usize = 3;

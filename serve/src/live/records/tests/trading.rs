@@ -4,6 +4,7 @@ use super::acts::name;
 use super::*;
 use crate::live::records::accounts::{Filter, Lifetime, Order, Which};
 use crate::live::records::market::{Candles, Cross, Ring};
+use rialto_base::types::units::SECOND;
 use rialto_exchange::act::{Deed, Limit, Party, Record, ShortTest, Standing, Target};
 use rialto_exchange::event::Executed;
 use rialto_exchange::fees::{Fees, Schedule};
@@ -11,7 +12,6 @@ use rialto_exchange::genesis::*;
 use rialto_exchange::identity::Identities;
 use rialto_replay::tracker::{Carryover, Tracker};
 
-const SECOND: u64 = 1_000_000_000;
 const ALL: Filter =
     Filter { locate: None, start: Nanos(0), end: Nanos(u64::MAX), before: None, limit: usize::MAX };
 

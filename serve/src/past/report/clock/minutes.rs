@@ -1,10 +1,11 @@
 //! The file of a day's report with the clock's worst error in each minute.
 
+use super::Sample;
 use super::store::{self, DATE_SECONDS};
-use super::{SECOND_NS, Sample};
 use crate::common::values::Time;
 use crate::past::report::form::Draft;
 use rialto_base::types::Nanos;
+use rialto_base::types::units::SECOND;
 use std::io;
 use std::ops::Range;
 use std::path::Path;
@@ -25,11 +26,11 @@ pub fn write(
     limit_us: u32,
 ) -> io::Result<()> {
     let mut out = Draft::new(dir, FILE.0, FILE.1)?;
-    let (first, end) = (times.start.0 / SECOND_NS, times.end.0 / SECOND_NS);
+    let (first, end) = (times.start.0 / SECOND, times.end.0 / SECOND);
     let (mut date, mut samples) = (None, Vec::new());
     for (row, minute) in (first / 60..end.div_ceil(60)).enumerate() {
         let seconds = (minute * 60).max(first)..(minute * 60 + 60).min(end);
-        let names = [day.into(), Time(Nanos(minute * 60 * SECOND_NS)).to_string()];
+        let names = [day.into(), Time(Nanos(minute * 60 * SECOND)).to_string()];
         if row == MINUTES_MAX {
             out.line(&[&names[..], &["cut".into()], &[const { String::new() }; 6]].concat())?;
             break;

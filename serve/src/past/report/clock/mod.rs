@@ -13,5 +13,3 @@ pub use minutes::{FILE, write};
 pub use recorder::{Recent, Recorder};
 
 use rialto_host::clock_sample::Sample;
-
-const SECOND_NS: u64 = 1_000_000_000;

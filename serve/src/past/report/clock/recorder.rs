@@ -1,9 +1,10 @@
 //! Asks the kernel for the clock's error once in each second, day and night, and stores the answer.
 
-use super::{SECOND_NS, Sample, store};
+use super::{Sample, store};
 use rialto_base::clock::kernel::KernelClock;
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::Nanos;
+use rialto_base::types::units::SECOND;
 use rialto_host::kernel_clock::Watch;
 use std::collections::VecDeque;
 use std::io;
@@ -63,10 +64,10 @@ impl<'a> Recorder<'a> {
         let (clock, mut last) = (SystemClock::new(), None);
         while !stop.load(Ordering::Acquire) {
             let (read, now) = (KernelClock::read(), clock.wall());
-            if last.replace(now.0 / SECOND_NS) != last {
+            if last.replace(now.0 / SECOND) != last {
                 self.take(now, read, clock.wall_step_ns(), leads());
             } else if let Ok(read) = read {
-                self.watch.look(now.0 / SECOND_NS, &read);
+                self.watch.look(now.0 / SECOND, &read);
             }
             std::thread::sleep(LOOK);
         }
@@ -83,7 +84,7 @@ impl<'a> Recorder<'a> {
         let stepped =
             std::mem::replace(&mut self.step_ns, step_ns).abs_diff(step_ns) >= STEP_MIN_NS;
         let sample = read.map(|clock| {
-            let known = self.watch.look(now.0 / SECOND_NS, &clock);
+            let known = self.watch.look(now.0 / SECOND, &clock);
             Sample { stepped, led, ..Sample::of(&clock, known) }
         });
         let mut samples = self.recent.samples();
@@ -91,7 +92,7 @@ impl<'a> Recorder<'a> {
         samples.truncate(RECENT);
         drop(samples);
         let stored = match sample {
-            Ok(sample) => store::put(&self.own, now.0 / SECOND_NS, sample)
+            Ok(sample) => store::put(&self.own, now.0 / SECOND, sample)
                 .map_err(|error| format!("{}: {error}", self.own.join("private/clock").display())),
             Err(error) => Err(format!("adjtimex: {error}. Allow this system call")),
         };

@@ -1,6 +1,7 @@
 use super::*;
 use rialto_base::clock::kernel::{KernelClock, UNKNOWN_US};
 use rialto_base::types::Nanos;
+use rialto_base::types::units::SECOND;
 use std::ops::Range;
 use std::path::Path;
 
@@ -10,7 +11,7 @@ const GOOD: KernelClock =
     KernelClock { synchronised: true, estimated_us: 20, maximum_us: 510, offset_ns: 0 };
 
 fn at(second: u64) -> Nanos {
-    Nanos((BEGIN + second) * SECOND_NS + 7)
+    Nanos((BEGIN + second) * SECOND + 7)
 }
 
 /// One life of the recorder.

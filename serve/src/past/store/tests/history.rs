@@ -5,7 +5,7 @@ use super::super::table::Table;
 use super::super::tape::{CandleRow, Tape};
 use super::super::{summary, tables};
 use crate::common::columns::{self, Row};
-use crate::common::values::{DAY_NS, Day, Time, When};
+use crate::common::values::{Day, Time, When};
 use crate::disk::database::Writer;
 use crate::live::records::Records;
 use crate::live::records::market::{
@@ -14,6 +14,7 @@ use crate::live::records::market::{
 use crate::past::history::*;
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::text::date_text;
+use rialto_base::types::units::{DAY, SECOND};
 use rialto_base::types::*;
 use rialto_control::config::Config;
 use rialto_exchange::genesis::{Genesis, SymbolSpec};
@@ -22,7 +23,6 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-const SECOND: u64 = 1_000_000_000;
 /// With files; with files as release 0.2 wrote them; ended in the database; today. They span a weekend.
 const DAYS: [&str; 4] = ["2026-03-05", "2026-03-06", "2026-03-09", "2026-03-10"];
 
@@ -43,7 +43,7 @@ fn trades(genesis: &Genesis, count: u64, symbols: u64) -> Vec<(Locate, Trade)> {
         match_number: MatchNumber(n + 1),
         seq: Seq(3 * n + 2),
         time: Nanos(genesis.midnight.0 + 33_300 * SECOND + n / 4 * 4 * (18_000 * SECOND / count)),
-        price: Price(10_000 + ((n + genesis.midnight.0 / DAY_NS) * 7_919 % 501) as u32),
+        price: Price(10_000 + ((n + genesis.midnight.0 / DAY) * 7_919 % 501) as u32),
         quantity: Quantity(1 + n as u32 % 9),
         aggressor: [Some(Side::Buy), Some(Side::Sell), None][n as usize % 3],
         auction: (n % 6 == 2).then_some(crate::live::records::market::Cross::Reopening),

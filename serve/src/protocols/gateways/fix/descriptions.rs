@@ -3,8 +3,9 @@
 use super::message::{Date, Message};
 use super::requests::Refusal;
 use super::{Host, status};
-use crate::protocols::gateways::{Io, SECOND};
+use crate::protocols::gateways::Io;
 use rialto_base::types::Symbol;
+use rialto_base::types::units::SECOND;
 
 /// True for such a tag. `docs/fix.md` has their names.
 pub fn describes(tag: u32) -> bool {

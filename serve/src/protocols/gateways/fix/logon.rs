@@ -5,8 +5,8 @@ use super::dictionary::check;
 use super::message::{Body, Frame, Header, Message, Time, frame};
 use super::start::NUMBER_MAX;
 use crate::config::Login;
-use crate::protocols::gateways::SECOND;
 use rialto_base::types::Nanos;
+use rialto_base::types::units::SECOND;
 
 /// How far a client's SendingTime may be from the time of day.
 pub const LATENCY_NS_MAX: u64 = 120 * SECOND;

@@ -11,7 +11,7 @@ use rialto_base::types::{Nanos, gregorian};
 use std::borrow::Cow;
 use std::fmt::{self, Display};
 
-use crate::protocols::gateways::SECOND;
+use rialto_base::types::units::SECOND;
 
 /// The longest body of a client's message.
 pub const BODY_BYTES_MAX: usize = 4_096;

@@ -9,9 +9,9 @@ use super::logon::LATENCY_NS_MAX;
 use super::message::Message;
 use super::reports::side_of;
 use super::terms;
-use crate::protocols::gateways::SECOND;
 use crate::protocols::gateways::orders::Orders;
 use crate::protocols::gateways::report::{Kind, Order, Report};
+use rialto_base::types::units::SECOND;
 use rialto_base::types::*;
 use std::io;
 

@@ -14,10 +14,11 @@ use super::requests::Desk;
 use super::start::{Facts, Start, Stored};
 use super::{Host, Logon, Version, reports};
 use crate::config::Login;
-use crate::protocols::gateways::{End, Io, MESSAGES_PER_TURN, SECOND, own_pace};
+use crate::protocols::gateways::{End, Io, MESSAGES_PER_TURN, own_pace};
 use confirm::Confirmations;
 use rialto_base::bucket::Bucket;
 use rialto_base::types::Nanos;
+use rialto_base::types::units::SECOND;
 use std::collections::BTreeMap;
 use std::ops::Range;
 

@@ -19,9 +19,9 @@ use super::history::Noted;
 use super::numbers::{Counts, Mark, Repeats, SequenceState, TooLow};
 use super::{Host, Logon};
 use crate::config::Login;
-use crate::protocols::gateways::SECOND;
 use crate::protocols::gateways::venue::week_of;
 use rialto_base::types::Nanos;
+use rialto_base::types::units::SECOND;
 
 /// A host that takes over leaves room for so many messages that are no reports. The log gets a note after half as many.
 pub const SPARE: u64 = 1_000;

@@ -3,9 +3,9 @@
 use super::message::{Date, Message};
 use super::reports::Cause;
 use super::requests::Refusal;
-use crate::protocols::gateways::SECOND;
 use crate::protocols::gateways::report::{Order, Terms};
 use crate::protocols::gateways::venue::Venue;
+use rialto_base::types::units::SECOND;
 use rialto_base::types::*;
 use rialto_base::wire::ouch::{self, Cross, GoodTill, Instructions, SelfMatch};
 use rialto_client as client;

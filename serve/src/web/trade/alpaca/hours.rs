@@ -108,7 +108,7 @@ mod tests {
 
     #[test]
     fn what_comes_next() {
-        const HOUR: u64 = 3_600_000_000_000;
+        use rialto_base::types::units::HOUR;
         // 2026-03-06, 15:00 UTC.
         let now = Nanos(1_772_809_200_000_000_000);
         let exchange = config("open = \"09:30\"\nclose = \"16:00\"\nzone_offset_minutes = -300");

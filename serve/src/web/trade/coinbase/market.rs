@@ -3,7 +3,7 @@
 use super::super::Trading;
 use super::products::company;
 use super::words::{CURRENCY, asset, locate, number, product};
-use crate::common::values::{DAY_NS, Time};
+use crate::common::values::Time;
 use crate::live::records::Records;
 use crate::live::records::companies::Company;
 use crate::live::records::market::{Level, Listing, Statistics, SymbolRecords};
@@ -11,6 +11,7 @@ use crate::web::http::{NoParams, Problem, Strict};
 use axum::Json;
 use axum::extract::{Path, State};
 use rialto_base::clock::Clock;
+use rialto_base::types::units::DAY;
 use rialto_base::types::*;
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -154,7 +155,7 @@ pub async fn spark_lines(State(trading): State<Arc<Trading>>) -> Answer {
         (records.today(), days.collect::<Vec<(Symbol, Statistics)>>())
     })?;
     // As in the list of candles.
-    let begin = trading.live.hours().midnight(today.date()).max(Nanos(today.date() * DAY_NS));
+    let begin = trading.live.hours().midnight(today.date()).max(Nanos(today.date() * DAY));
     let row = |(symbol, day): (Symbol, Statistics)| {
         let prices =
             [day.low?, day.high?, day.open?, day.last?].map(|price| number(price.0.into()));

@@ -1,6 +1,7 @@
 //! Busts of one match and of a range, and the price that stands after them.
 
 use super::*;
+use rialto_base::types::units::MS;
 use rialto_base::wire::ouch::{Instructions, SelfMatch};
 use rialto_control::admin::{Selection, Tape};
 

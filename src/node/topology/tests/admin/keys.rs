@@ -1,6 +1,7 @@
 //! Keys that acts replace, and operators who leave.
 
 use super::*;
+use rialto_base::types::units::MS;
 
 fn new_key() -> Deed {
     Deed::NewKey { user: name("ALFA01"), key: 0 }

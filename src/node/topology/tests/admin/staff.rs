@@ -1,6 +1,7 @@
 //! Roles, revocations, and operators of whom the venue has only the public key.
 
 use super::*;
+use rialto_base::types::units::MS;
 use rialto_control::admin::VenueKey;
 use rialto_control::config::Roles;
 use rialto_exchange::act::Record;

@@ -17,8 +17,8 @@ use super::backlog::Look;
 use crate::gateway::allowance::Times;
 use rialto_base::limits::{Limit, Limits};
 use rialto_base::types::Nanos;
+use rialto_base::types::units::SECOND;
 
-const SECOND: u64 = 1_000_000_000;
 /// The limit ends after so long without a queue. By then it has grown far beyond what anybody sends.
 pub(super) const CALM_NS: u64 = SECOND;
 /// It also ends if the venue has used less than this part of its capacity for that time. Its queues were bursts then.

@@ -9,13 +9,11 @@ use feed::Line;
 use rialto_base::agent::HOUSEKEEPING_INTERVAL_NS;
 use rialto_base::bucket::Bucket;
 use rialto_base::random::SplitMix64;
+use rialto_base::types::units::{MS, SECOND, US};
 use std::collections::VecDeque;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::sync::Arc;
 
-const US: u64 = 1_000;
-const MS: u64 = 1_000 * US;
-const SECOND: u64 = 1_000 * MS;
 const STEP_NS: u64 = 50 * US;
 const FIRMS: usize = 20;
 const WINDOW: u64 = 1_024;
