@@ -22,10 +22,10 @@ pub use logins::{GatewaysConfig, Listen, Login, Protocol};
 pub use postgres::PostgresConfig;
 pub use regulation::Regulation;
 pub use rialto_control::config::SnapshotsConfig;
-pub use rialto_control::config::serve::Network;
 
 use access::{check_sessions, read_firms, read_keys};
-use rialto_control::config::serve::{self, Section};
+use ipnet::IpNet;
+use rialto_control::config::serve::{self, Section, parse_network};
 use rialto_control::config::{
     Config as ExchangeConfig, ConfigError, Fault, LevelConfig, SERVE_PUBLIC, SERVE_TRADE, Table,
     overlap,
@@ -134,11 +134,11 @@ pub struct Config {
     /// The server that gets those files; `None` = there is none.
     pub clickhouse: Option<ClickHouseConfig>,
     /// Networks that may use the public listener; empty = all.
-    pub allow: Vec<Network>,
+    pub allow: Vec<IpNet>,
     /// Networks that may not.
-    pub block: Vec<Network>,
+    pub block: Vec<IpNet>,
     /// Networks of proxies, whose header `X-Forwarded-For` names the client.
-    pub proxies: Vec<Network>,
+    pub proxies: Vec<IpNet>,
     /// Other sites whose pages may read market data, such as `https://news.example`; `*` = all.
     pub origins: Vec<String>,
     /// What paths may begin with, such as `/rialto`.
@@ -383,7 +383,7 @@ fn read(
     let regulation = regulation::read(&mut s);
     let allowed = "must be a list of addresses or networks such as [\"10.0.0.7\", \"10.1.0.0/16\"]";
     let [allow, block, proxies] =
-        ["allow", "block", "proxies"].map(|key| s.list(key, allowed, Network::of));
+        ["allow", "block", "proxies"].map(|key| s.list(key, allowed, parse_network));
     let allowed =
         "must be a list of sites without a path such as [\"https://news.example\"], or [\"*\"]";
     let origins = s.list("origins", allowed, origin);
@@ -700,7 +700,7 @@ mod tests {
         let text = "[serve]\npublic = '[::]:0'\nallow = []\nblock = ['2001:db8::/32']";
         let config = parse(text).unwrap();
         assert_eq!((config.public.to_string().as_str(), config.allow.len()), ("[::]:0", 0));
-        assert!(config.block[0].has("2001:db8::1".parse().unwrap()));
+        assert!(config.block[0].contains(&"2001:db8::1".parse::<std::net::IpAddr>().unwrap()));
     }
 
     /// The package's file, as it comes and with all that it shows.

@@ -6,8 +6,6 @@ use rialto::wire::session::{
     Block, FLAG_CANCEL_ON_DISCONNECT, FLAG_GIVE_WAY, Refused, RefusedCode,
 };
 use rialto_base::types::units::MS;
-use rialto_path::gateway::Network;
-use std::net::Ipv4Addr;
 
 /// Code of the J that a datagram of a client gets.
 fn refused(client: &mut RawClient) -> Option<RefusedCode> {
@@ -65,7 +63,7 @@ fn whoever_logged_in_with_a_withdrawn_key_must_log_in_again() {
 #[test]
 fn another_allow_list_ends_the_sessions_of_before() {
     let (venue, mut first, _) = traded();
-    let only = Network { address: Ipv4Addr::new(10, 0, 2, 0), prefix: 24 };
+    let only = "10.0.2.0/24".parse().unwrap();
     let mut venue = venue.restart_with(|options: &mut Options| options.allow = only);
     first.heartbeat();
     venue.run(100 * MS);

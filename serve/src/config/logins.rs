@@ -1,9 +1,10 @@
 //! The gateways' part of `[serve]`: where they listen, and who may log in (`[[serve.login]]`).
 
 use super::access::name_and_firm;
-use super::{Network, address};
+use super::address;
+use ipnet::IpNet;
 use rialto_base::types::User;
-use rialto_control::config::serve::Section;
+use rialto_control::config::serve::{Section, parse_network};
 use rialto_control::config::{Config as ExchangeConfig, overlap};
 use rialto_exchange::act::FirmName;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -59,7 +60,7 @@ pub struct Login {
     /// Empty = none is asked for.
     pub password: String,
     /// Where it may come from; never empty.
-    pub allow: Vec<Network>,
+    pub allow: Vec<IpNet>,
     /// Its orders are canceled when its client goes, whatever a FIX Logon asks for.
     pub cancel_on_disconnect: bool,
     /// Its SenderCompID.
@@ -230,7 +231,7 @@ fn read_login(s: &mut Section, exchange: &ExchangeConfig) -> Option<Login> {
             .then(|| text.to_string())
     });
     let allowed = "must be a list of addresses or networks such as [\"10.0.0.7\", \"10.1.0.0/16\"]";
-    let allow = s.list("allow", allowed, Network::of);
+    let allow = s.list("allow", allowed, parse_network);
     if allow.is_empty() {
         s.fault(
             "allow",

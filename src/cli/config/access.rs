@@ -3,15 +3,15 @@
 use rialto_control::config::serve::is_published;
 use rialto_control::config::{AdminConfig, Config, Roles, subscribers_file};
 use rialto_exchange::act::{Deed, Operator, Record};
+use rialto_path::gateway::networks_of;
 
 /// Who gets repair, snapshots and the whole book.
 pub fn subscribers(config: &Config, in_force: &[Record]) -> String {
     let added = in_force.iter().filter_map(|act| match &act.deed {
-        Deed::AddSession { allow, .. } => Some(allow.networks()),
+        Deed::AddSession { allow, .. } => Some(networks_of(allow)),
         _ => None,
     });
-    let added = added.flatten().map(|(address, prefix)| (address.into(), prefix));
-    let networks = subscribers_file(&config.subscribers(added));
+    let networks = subscribers_file(&config.subscribers(added.flatten()));
     let subnet = if config.link.allow.is_empty() { ", and its own subnet" } else { "" };
     format!("the feed is for {}{subnet}", Vec::from_iter(networks.lines()).join(", "))
 }

@@ -7,11 +7,11 @@
 use super::channel::{Channel, VenueKey};
 use super::wire::{Datagram, Denial, Head, WINDOW_NS};
 use crate::config::{OperatorConfig, Staff};
+use ipnet::Ipv4Net;
 use rialto_base::bucket::Bucket;
 use rialto_base::counters::counters;
 use rialto_base::types::Nanos;
 use rialto_exchange::act::Operator;
-use rialto_path::gateway::Network;
 use rialto_replay::guard::signature::{PublicKey, SIGNATURE_BYTES};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddrV4;
@@ -209,7 +209,7 @@ impl Access {
             }
         };
         account.channel = Some(request.channel.clone());
-        let allows = |&(address, prefix): &_| Network { address, prefix }.contains(*from.ip());
+        let allows = |network: &Ipv4Net| network.contains(from.ip());
         let (allow, seen) = (&account.config.allow, (head.time, request.signature));
         let (denial, counter) = match (other, account.seen.get(&seen)) {
             _ if self.revoked.contains(&head.operator) => {

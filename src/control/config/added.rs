@@ -111,7 +111,7 @@ fn session(s: &mut Section) -> Option<Deed> {
     let (user, firm) = (s.alpha("user", None, "the user name"), s.alpha("firm", None, "its firm"));
     let account = s.alpha("account", None, "its default account");
     let allow =
-        Allow::new(s.networks("allow").into_iter().map(|(ip, prefix)| (ip.octets(), prefix)));
+        Allow::new(s.networks("allow").into_iter().map(|it| (it.addr().octets(), it.prefix_len())));
     if allow.is_none() {
         s.fault(
             "allow",

@@ -9,6 +9,7 @@ use super::ports::UsedPorts;
 use super::table::{Fault, Section, name};
 use super::value::Table;
 use super::{Config, Roles};
+use ipnet::Ipv4Net;
 use rialto_exchange::act::{FirmName, Operator};
 use rialto_replay::guard::signature::{PublicKey, SecretKey};
 use rialto_replay::guard::{self, void::good_name};
@@ -45,7 +46,7 @@ pub struct OperatorConfig {
     /// The firm of a risk officer. An act may have added it, so the file need not have it.
     pub firm: Option<FirmName>,
     /// Networks that requests may come from: address and prefix length. Empty = any.
-    pub allow: Vec<(Ipv4Addr, u8)>,
+    pub allow: Vec<Ipv4Net>,
 }
 
 /// What a running venue takes from an edited file at once: who may use the admin port.

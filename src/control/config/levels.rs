@@ -8,7 +8,8 @@ use super::serve::sub_table;
 use super::table::{Fault, Section};
 use super::value::Table;
 use super::{Config, ConfigError, FeedConfig};
-use std::net::{Ipv4Addr, SocketAddrV4};
+use ipnet::Ipv4Net;
+use std::net::SocketAddrV4;
 use std::path::Path;
 
 /// Messages kept for repair, 64 bytes each: 4 s of the stated peak of the price levels, hours of the others.
@@ -70,7 +71,7 @@ pub struct LevelConfig {
     /// Groups, interface, repair.
     pub feed: FeedConfig,
     /// Networks that may request repair; empty = those of the exchange's feed.
-    pub allow: Vec<(Ipv4Addr, u8)>,
+    pub allow: Vec<Ipv4Net>,
     /// Newest messages that can be repaired.
     pub repair_messages: usize,
 }
@@ -374,7 +375,7 @@ mod tests {
         .unwrap();
         assert!(!one.on && two.on && !candles.on);
         assert_eq!((two.feed.a.port(), two.repair_messages), (7, 65_536));
-        assert_eq!(two.allow, [([10, 1, 0, 0].into(), 16), ([10, 2, 0, 7].into(), 32)]);
+        assert_eq!(two.allow, ["10.1.0.0/16".parse().unwrap(), "10.2.0.7/32".parse().unwrap()]);
     }
 
     #[test]

@@ -3,8 +3,8 @@
 //! Consumes keys of `[feed]` and `[network]`; produces a [`LinkConfig`]. Must not know sockets.
 
 use super::table::Section;
+use ipnet::Ipv4Net;
 use rialto_base::wire::mold::{PAYLOAD_BYTES_MAX, PAYLOAD_BYTES_MIN};
-use std::net::Ipv4Addr;
 
 /// Of all feeds, and of the reports. The default is what a file without these keys means.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -15,9 +15,9 @@ pub struct LinkConfig {
     /// `feed.repair_total_bytes_per_second`: of one feed's repair, for all hosts together.
     pub repair_total_bytes_per_second: u64,
     /// `feed.allow`: networks as address and prefix length. Empty = not written: see [`Config::subscribers`](super::Config::subscribers).
-    pub allow: Vec<(Ipv4Addr, u8)>,
+    pub allow: Vec<Ipv4Net>,
     /// The networks of the services' logins.
-    pub(super) login_networks: Vec<(Ipv4Addr, u8)>,
+    pub(super) login_networks: Vec<Ipv4Net>,
     /// `network.packet_bytes`: the longest UDP payload, without a packet MAC.
     pub packet_bytes: usize,
 }
@@ -79,7 +79,7 @@ mod tests {
         let expected = LinkConfig {
             line_bytes_per_second: Some(12_000_000),
             repair_total_bytes_per_second: 9_000,
-            allow: vec![(Ipv4Addr::new(10, 1, 0, 0), 16)],
+            allow: vec!["10.1.0.0/16".parse().unwrap()],
             login_networks: Vec::new(),
             packet_bytes: 1_200,
         };

@@ -91,6 +91,7 @@ pub use trading::TradingConfig;
 pub use value::{Table, Value};
 pub use zone::Zone;
 
+use ipnet::Ipv4Net;
 use rialto_base::types::*;
 use rialto_exchange::act::Deed;
 use rialto_exchange::genesis::{AccountSpec, Capacities, Opening, SessionSpec, SymbolSpec};
@@ -258,7 +259,7 @@ pub struct SessionConfig {
     /// It is for the services: `key` is derived from [`Config::services_key`].
     pub services: bool,
     /// Networks that may log in: address and prefix length.
-    pub allow: Vec<(Ipv4Addr, u8)>,
+    pub allow: Vec<Ipv4Net>,
     /// Messages per second.
     pub rate: u32,
     /// Burst, messages.

@@ -6,7 +6,7 @@
 #[cfg(feature = "cli")]
 pub use super::file::{read_text, values_of};
 pub use super::keys::{is_published, published_fault};
-pub use super::network::Network;
+pub use super::network::{is_in, parse_network};
 pub use super::table::Section;
 
 use super::read::{Purpose, read};

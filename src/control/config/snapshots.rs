@@ -8,8 +8,9 @@ use super::serve::sub_table;
 use super::table::{Fault, Section};
 use super::value::Table;
 use super::{ConfigError, FeedConfig};
+use ipnet::Ipv4Net;
 use rialto_base::types::{Alpha, User};
-use std::net::{Ipv4Addr, SocketAddrV4};
+use std::net::SocketAddrV4;
 use std::path::Path;
 use subtle::{Choice, ConstantTimeEq};
 
@@ -30,7 +31,7 @@ pub struct SnapshotsConfig {
     /// The file names that address, so the server must have it.
     pub is_named: bool,
     /// Networks that may join; empty = those of the exchange's feed.
-    pub allow: Vec<(Ipv4Addr, u8)>,
+    pub allow: Vec<Ipv4Net>,
     /// Joiners at once; 0 = there is no server.
     pub joiners_max: u32,
     /// Joiners at once from one address.
@@ -200,7 +201,7 @@ mod tests {
         )
         .unwrap();
         assert!(config.is_named);
-        assert_eq!(config.allow, [([10, 1, 0, 0].into(), 16), ([10, 2, 0, 7].into(), 32)]);
+        assert_eq!(config.allow, ["10.1.0.0/16".parse().unwrap(), "10.2.0.7/32".parse().unwrap()]);
         let knows = |name, password| config.knows(&alpha(name), &alpha(password));
         assert!(knows("ALFA", "s3cr3t") && knows("alfa", "S3CR3T") && knows("BRVO", "other"));
         assert!(!knows("ALFA", "other") && !knows("", "") && !knows("ALFA", "s3cr3"));

@@ -4,29 +4,28 @@
 //! not ask the host.
 
 use super::Config;
-use super::network::Network;
+use super::network::parse_ipv4_network;
 use super::value::{Table, Value};
+use ipnet::Ipv4Net;
 use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
 
-const LOOPBACK: (Ipv4Addr, u8) = (Ipv4Addr::new(127, 0, 0, 0), 8);
+const LOOPBACK: Ipv4Net = Ipv4Net::new_assert(Ipv4Addr::new(127, 0, 0, 0), 8);
 
 impl Config {
     /// The networks that get repair, snapshots and the whole book, in ascending order. Loopback is always among them.
     ///
     /// Without `feed.allow` they are those of the sessions and logins, the nodes, and `more`: the subnets of the feed's interfaces,
     /// and the networks of sessions that acts have added. A session that may log in from anywhere names no network.
-    pub fn subscribers(
-        &self,
-        more: impl IntoIterator<Item = (Ipv4Addr, u8)>,
-    ) -> Vec<(Ipv4Addr, u8)> {
+    pub fn subscribers(&self, more: impl IntoIterator<Item = Ipv4Net>) -> Vec<Ipv4Net> {
         let mut all = BTreeSet::from_iter(self.link.allow.iter().copied());
         if all.is_empty() {
             let sessions = self.sessions.iter().flat_map(|session| &session.allow);
             all.extend(sessions.chain(&self.link.login_networks).copied().chain(more));
-            all.extend(self.node_addresses().into_iter().map(|address| (address, 32)));
-            all.retain(|&(address, prefix)| {
-                prefix > 0 && !address.is_unspecified() && !address.is_loopback()
+            all.extend(self.node_addresses().into_iter().map(Ipv4Net::from));
+            all.retain(|network| {
+                let address = network.addr();
+                network.prefix_len() > 0 && !address.is_unspecified() && !address.is_loopback()
             });
         }
         all.insert(LOOPBACK);
@@ -42,7 +41,7 @@ impl Config {
 }
 
 /// The IPv4 networks of each `[[serve.login]]` of a whole file. The services report a fault in them.
-pub(super) fn login_networks(values: &Table) -> Vec<(Ipv4Addr, u8)> {
+pub(super) fn login_networks(values: &Table) -> Vec<Ipv4Net> {
     fn list<'a>(table: Option<&'a Value>, key: &str) -> &'a [Value] {
         match table {
             Some(Value::Table(table)) => match table.get(key) {
@@ -54,18 +53,18 @@ pub(super) fn login_networks(values: &Table) -> Vec<(Ipv4Addr, u8)> {
     }
     let logins = list(values.get("serve"), "login");
     let networks = logins.iter().flat_map(|login| list(Some(login), "allow"));
-    networks.filter_map(|network| Network::of(network.as_str()?)?.ipv4()).collect()
+    networks.filter_map(|network| parse_ipv4_network(network.as_str()?)).collect()
 }
 
 /// A list as the exchange leaves it in its data directory: a line for each network.
-pub fn subscribers_file(networks: &[(Ipv4Addr, u8)]) -> String {
-    networks.iter().map(|(address, prefix)| format!("{address}/{prefix}\n")).collect()
+pub fn subscribers_file(networks: &[Ipv4Net]) -> String {
+    networks.iter().map(|network| format!("{network}\n")).collect()
 }
 
 /// The list in such a file; `None` if it is damaged.
-pub fn subscribers_of_file(text: &str) -> Option<Vec<(Ipv4Addr, u8)>> {
+pub fn subscribers_of_file(text: &str) -> Option<Vec<Ipv4Net>> {
     // Cut short, `10.1.0.0/16` would be half of all addresses.
-    text.strip_suffix('\n')?.lines().map(|line| Network::of(line)?.ipv4()).collect()
+    text.strip_suffix('\n')?.lines().map(parse_ipv4_network).collect()
 }
 
 #[cfg(all(test, feature = "cli"))]
@@ -82,7 +81,7 @@ mod tests {
         }
         text += "\n[[serve.login]]\nallow = [\"10.3.0.0/24\", \"2001:db8::/32\"]\n";
         let config = Config::parse("x.toml".as_ref(), &text).unwrap();
-        subscribers_file(&config.subscribers([([10, 5, 0, 0].into(), 24)])).replace('\n', " ")
+        subscribers_file(&config.subscribers(["10.5.0.0/24".parse().unwrap()])).replace('\n', " ")
     }
 
     #[test]
@@ -102,7 +101,7 @@ mod tests {
 
     #[test]
     fn a_file_that_is_cut_gives_no_wider_list() {
-        let networks = vec![([10, 1, 0, 0].into(), 16), LOOPBACK];
+        let networks = vec!["10.1.0.0/16".parse().unwrap(), LOOPBACK];
         let text = subscribers_file(&networks);
         assert_eq!(subscribers_of_file(&text), Some(networks.clone()));
         for length in 0..text.len() {

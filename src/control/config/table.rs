@@ -1,12 +1,13 @@
 //! Reads values out of a TOML table and collects every fault instead of stopping at the first.
 
 use super::address::parse_address;
-use super::network::Network;
+use super::network::parse_ipv4_network;
 use super::value::{Table, Value};
+use ipnet::Ipv4Net;
 use rialto_base::types::{self, Alpha, parse_decimal};
 use rialto_replay::guard::parse_hex;
 use std::fmt::Display;
-use std::net::{Ipv4Addr, SocketAddrV4};
+use std::net::SocketAddrV4;
 use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
@@ -329,8 +330,8 @@ impl Section {
         })
     }
 
-    /// Networks as (address, prefix length); at least one.
-    pub(super) fn networks(&mut self, key: &'static str) -> Vec<(Ipv4Addr, u8)> {
+    /// At least one network.
+    pub(super) fn networks(&mut self, key: &'static str) -> Vec<Ipv4Net> {
         let allowed = "must be a list of IPv4 addresses or networks such as [\"10.0.0.7\", \
                        \"10.1.0.0/16\"]; [\"0.0.0.0/0\"] = any";
         match self.table.get(key) {
@@ -340,11 +341,11 @@ impl Section {
             }
             Some(_) => {}
         }
-        self.list(key, allowed, |text| Network::of(text)?.ipv4())
+        self.list(key, allowed, parse_ipv4_network)
     }
 
     /// The same; none when the key is absent.
-    pub(super) fn networks_or_any(&mut self, key: &'static str) -> Vec<(Ipv4Addr, u8)> {
+    pub(super) fn networks_or_any(&mut self, key: &'static str) -> Vec<Ipv4Net> {
         if self.has(key) {
             return self.networks(key);
         }

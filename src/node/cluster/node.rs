@@ -14,6 +14,7 @@ use super::report::Report;
 use super::settings::Settings;
 use super::shared::{Board, Shared};
 use crate::timekeeper::Timekeeper;
+use ipnet::Ipv4Net;
 use rialto_base::limits::Limit;
 use rialto_control::config::{ClusterConfig, Config, Durability, RAFT_FILE_BYTES, Roles};
 use rialto_exchange::rules::CORE_VERSION;
@@ -54,15 +55,19 @@ impl Report {
         let short = |bytes: &[u8]| {
             u64::from_le_bytes(digest(&cluster.key, bytes)[..8].try_into().expect("8 of 32 bytes"))
         };
+        // Nodes of two releases compare the digest, so it has addresses and prefixes, and not a library's text.
+        let sorted = |networks: &[Ipv4Net]| {
+            let mut pairs = Vec::from_iter(networks.iter().map(|it| (it.addr(), it.prefix_len())));
+            pairs.sort_unstable();
+            pairs
+        };
         let operators = config.operators.iter().map(|o| format!("operator {} {:?}", o.name, o.key));
         let sessions = config.sessions.iter().map(|session| {
-            let mut allow = session.allow.clone();
-            allow.sort_unstable();
+            let allow = sorted(&session.allow);
             format!("session {} {:?} {allow:?}", session.spec.user.text(), session.key)
         });
         let signers = config.admin.iter().flat_map(|admin| &admin.operators).map(|signer| {
-            let mut allow = signer.allow.clone();
-            allow.sort_unstable();
+            let allow = sorted(&signer.allow);
             // Without roles the line is that of 0.6.0, whose nodes compare the digest during an upgrade.
             let may = match signer.may == Roles::ALL {
                 true => String::new(),

@@ -3,6 +3,7 @@
 //! The running venue cannot read its files, so the keeper reads them, and sends a [`Staff`] as a line of JSON. Must not know what
 //! an operator does.
 
+use ipnet::Ipv4Net;
 use rialto_control::config::{OperatorConfig, Roles, Staff};
 use rialto_exchange::act::{FirmName, Operator};
 use serde::{Deserialize, Serialize};
@@ -45,7 +46,7 @@ pub(super) fn to_json(staff: Staff) -> serde_json::Result<String> {
         is_public,
         may: may.byte(),
         firm: firm.map(|firm| firm.text()),
-        allow,
+        allow: allow.iter().map(|network| (network.addr(), network.prefix_len())).collect(),
     };
     serde_json::to_string(&Line {
         key: staff.key,
@@ -55,6 +56,7 @@ pub(super) fn to_json(staff: Staff) -> serde_json::Result<String> {
 
 pub(super) fn from_json(text: &str) -> Option<Staff> {
     let Line { key, operators } = serde_json::from_str(text).ok()?;
+    let network = |(address, prefix)| Ipv4Net::new(address, prefix).ok();
     let operator = |Person { name, key, is_public, may, firm, allow }| {
         let firm = firm.map_or(Some(None), |firm| FirmName::new(&firm).map(Some))?;
         Some(OperatorConfig {
@@ -63,7 +65,7 @@ pub(super) fn from_json(text: &str) -> Option<Staff> {
             is_public,
             may: Roles::from_byte(may),
             firm,
-            allow,
+            allow: allow.into_iter().map(network).collect::<Option<_>>()?,
         })
     };
     Some(Staff { key, operators: operators.into_iter().filter_map(operator).collect() })
@@ -81,7 +83,7 @@ mod tests {
             is_public: true,
             may: Roles::VIEW,
             firm: FirmName::new("ALFA"),
-            allow: vec![([10, 1, 0, 0].into(), 16)],
+            allow: vec!["10.1.0.0/16".parse().unwrap()],
         };
         let other = OperatorConfig { firm: None, is_public: false, ..operator.clone() };
         let staff = Staff { key: Some([2; 32]), operators: vec![operator, other] };

@@ -4,8 +4,8 @@ use crate::topology::Venue;
 use rialto_base::types::SessionSlot;
 use rialto_control::config::{Config, subscribers_file};
 use rialto_exchange::act::Allow;
+use rialto_path::gateway::networks_of;
 use rialto_store::{FileStorage, Storage, data_dir};
-use std::net::Ipv4Addr;
 
 /// What was published last.
 #[derive(Default)]
@@ -23,8 +23,7 @@ impl Publisher {
         if self.added.as_ref() == Some(&added) {
             return;
         }
-        let of_acts = added.iter().flat_map(Allow::networks);
-        let of_acts = of_acts.map(|(address, prefix)| (Ipv4Addr::from(address), prefix));
+        let of_acts = added.iter().flat_map(networks_of);
         let networks = config.subscribers(of_acts.chain(venue.feed_subnets.iter().copied()));
         let (path, text) = (config.data.join(data_dir::SUBSCRIBERS), subscribers_file(&networks));
         venue.subscribers.set(networks);

@@ -6,6 +6,7 @@ use super::{Assembly, Joining, Switch, groups};
 use crate::StartError;
 use crate::cluster;
 use af_xdp::Link;
+use ipnet::Ipv4Net;
 use rialto_base::clock::SystemClock;
 use rialto_control::config::{Config, HotTier};
 use rialto_host::memory_node::NearMemory;
@@ -147,12 +148,11 @@ pub(super) fn lacks_room(config: &Config) -> bool {
 }
 
 /// The subnets of the interfaces that send the feed. Their hosts can hear it anyway.
-pub(super) fn feed_subnets(config: &Config) -> Vec<(std::net::Ipv4Addr, u8)> {
+pub(super) fn feed_subnets(config: &Config) -> Vec<Ipv4Net> {
     let subnet = |line: rialto_control::config::LineConfig| {
         let addresses = af_xdp::Interface::with_address(line.interface).ok()?.addresses;
         let prefix = addresses.iter().find(|address| address.ip == line.interface)?.prefix;
-        let mask = u32::MAX.checked_shl(32 - u32::from(prefix))?;
-        Some(((line.interface.to_bits() & mask).into(), prefix))
+        Ipv4Net::new(line.interface, prefix).ok().filter(|_| prefix > 0).map(|it| it.trunc())
     };
     config.lines().into_iter().filter_map(subnet).collect()
 }

@@ -51,6 +51,7 @@ use crate::day::{self, Ending, Supervisor};
 use capture::Recorder;
 use cards::CardDuties;
 use groups::{GroupClaim, Listening};
+use ipnet::Ipv4Net;
 use lines::Lines;
 use place::Placement;
 use rialto_base::agent::{AgentPanic, RunnerHandle, usable_cores};
@@ -103,7 +104,7 @@ pub struct Venue {
     /// Who may have the feed. At first it has only what the configuration names.
     pub subscribers: rialto_path::retransmitter::Subscribers,
     /// The subnets of the interfaces that send the feed, each as an address and the length of its prefix.
-    pub feed_subnets: Vec<(std::net::Ipv4Addr, u8)>,
+    pub feed_subnets: Vec<Ipv4Net>,
     /// The way that datagrams take.
     pub path: Path,
     /// The way that Raft's datagrams take, on a node of a cluster.

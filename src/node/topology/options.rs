@@ -10,7 +10,7 @@ use rialto_control::config::{Config, DayTimes};
 use rialto_exchange::act::Record;
 use rialto_exchange::command::Phase;
 use rialto_exchange::genesis::{AccountSpec, Genesis, SessionSpec};
-use rialto_path::gateway::{self, Network, Rate};
+use rialto_path::gateway::{self, Rate};
 use rialto_path::publisher::PublisherConfig;
 use rialto_path::retransmitter::{self, RetransmitterConfig, Subscribers};
 use rialto_path::timer;
@@ -106,11 +106,7 @@ fn gateway_config(
                 true => gateway::derived_key(&key, &spec.user, 0),
                 false => known.map_or([0; 32], |s| s.key),
             },
-            allow: known
-                .map(|s| s.allow.iter().map(|&(address, prefix)| Network { address, prefix }))
-                .into_iter()
-                .flatten()
-                .collect(),
+            allow: known.map(|s| s.allow.clone()).unwrap_or_default(),
             rate: known.map_or(Rate::default(), |s| Rate { per_second: s.rate, burst: s.burst }),
             open: known.is_some(),
             needs_mac: config.required_macs.of(&spec.user),

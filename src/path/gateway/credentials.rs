@@ -7,7 +7,7 @@
 //! with others, the marks differ: whoever logged in with the old ones must log in again. Days of core version 1 hold no
 //! marks; their logins go on.
 
-use super::{GatewayConfig, Network, Rate, SessionConfig};
+use super::{GatewayConfig, Rate, SessionConfig, networks_of};
 use crate::board::Grant;
 use rialto_base::types::*;
 use rialto_base::wire::session::{
@@ -51,7 +51,7 @@ impl Credentials {
         let terms = |session: &SessionConfig| {
             let allow = session.allow.iter().filter(|_| session.open);
             let mut networks: Vec<_> =
-                allow.map(|n| (n.address.octets(), n.prefix)).map(source).collect();
+                allow.map(|n| (n.addr().octets(), n.prefix_len())).map(source).collect();
             let sources = sources(&mut networks).to_vec();
             Terms {
                 configured: session.clone(),
@@ -139,10 +139,9 @@ impl Terms {
 
     /// True when its list has `ip`.
     fn allows(&self, ip: Ipv4Addr) -> bool {
-        let network = |(address, prefix)| Network { address: Ipv4Addr::from(address), prefix };
         match &self.grant.allow {
-            Some(allow) => allow.networks().map(network).any(|network| network.contains(ip)),
-            None => self.configured.allow.iter().any(|network| network.contains(ip)),
+            Some(allow) => networks_of(allow).any(|network| network.contains(&ip)),
+            None => self.configured.allow.iter().any(|network| network.contains(&ip)),
         }
     }
 
@@ -187,15 +186,14 @@ fn sources(networks: &mut [[u8; 5]]) -> &[u8] {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use ipnet::Ipv4Net;
     use std::net::SocketAddrV4;
 
     fn mark(key: u8, allow: &[([u8; 4], u8)], open: bool) -> [u8; 4] {
         let public = SocketAddrV4::new(Ipv4Addr::LOCALHOST, 1);
         let mut config = GatewayConfig::new(public, [9; 32], Nanos(0));
-        let network = |&(address, prefix): &([u8; 4], u8)| Network {
-            address: Ipv4Addr::from(address),
-            prefix,
-        };
+        let network =
+            |&(address, prefix): &([u8; 4], u8)| Ipv4Net::new_assert(address.into(), prefix);
         config.sessions.push(SessionConfig {
             user: User::new("ALFA01").unwrap(),
             name: SessionName::BLANK,

@@ -37,10 +37,12 @@ pub use resend::{Resender, ResenderCounters};
 pub use session_auth::Entropy;
 pub use translate::{report_of, write_report};
 
+use ipnet::Ipv4Net;
 use rialto_base::limits::{Limit, Limits};
 use rialto_base::types::*;
 use rialto_base::wire::mold::PAYLOAD_BYTES_MAX;
 use rialto_base::wire::ouch::Offered;
+use rialto_exchange::act::Allow;
 use std::net::{Ipv4Addr, SocketAddrV4};
 
 /// Reports that egress keeps in memory per session, unless configured otherwise (session.md 15).
@@ -171,7 +173,7 @@ pub struct SessionConfig {
     /// The session's key; never in a log.
     pub key: [u8; 32],
     /// Sources that may log in; empty = none may.
-    pub allow: Vec<Network>,
+    pub allow: Vec<Ipv4Net>,
     /// Message rate.
     pub rate: Rate,
     /// False: J 'S' to every login (the user is closed).
@@ -194,22 +196,9 @@ impl std::fmt::Debug for SessionConfig {
     }
 }
 
-/// An IPv4 network: address and prefix length 0 ..= 32.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Network {
-    /// Address; bits beyond the prefix are ignored.
-    pub address: Ipv4Addr,
-    /// Leading bits that must agree; more than 32 is taken as 32.
-    pub prefix: u8,
-}
-
-impl Network {
-    /// True when `ip` lies in the network.
-    pub fn contains(&self, ip: Ipv4Addr) -> bool {
-        let shift = 32 - self.prefix.min(32) as u32;
-        let network = u32::from(self.address) ^ u32::from(ip);
-        network.checked_shr(shift).unwrap_or(0) == 0
-    }
+/// The networks that an act has given to a session. A prefix of more than 32 bits counts as 32.
+pub fn networks_of(allow: &Allow) -> impl Iterator<Item = Ipv4Net> {
+    allow.networks().map(|(address, prefix)| Ipv4Net::new_assert(address.into(), prefix.min(32)))
 }
 
 /// Messages per second and burst of a session (session.md 18).
@@ -225,20 +214,5 @@ impl Default for Rate {
     /// 5,000 a second, burst 500 (session.md 18).
     fn default() -> Rate {
         Rate { per_second: 5_000, burst: 500 }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn networks_contain_by_prefix() {
-        let net = |a: [u8; 4], prefix| Network { address: Ipv4Addr::from(a), prefix };
-        assert!(net([10, 1, 2, 3], 8).contains(Ipv4Addr::new(10, 9, 9, 9)));
-        assert!(!net([10, 1, 2, 3], 16).contains(Ipv4Addr::new(10, 9, 9, 9)));
-        assert!(net([10, 1, 2, 3], 32).contains(Ipv4Addr::new(10, 1, 2, 3)));
-        assert!(!net([10, 1, 2, 3], 32).contains(Ipv4Addr::new(10, 1, 2, 2)));
-        assert!(net([0, 0, 0, 0], 0).contains(Ipv4Addr::new(255, 1, 2, 2)));
     }
 }

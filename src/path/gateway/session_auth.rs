@@ -319,7 +319,7 @@ impl Entropy {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::gateway::{Network, Rate, SessionConfig};
+    use crate::gateway::{Rate, SessionConfig};
     use std::net::Ipv4Addr;
 
     const PUBLIC: SocketAddrV4 = SocketAddrV4::new(Ipv4Addr::new(10, 0, 0, 1), 9000);
@@ -337,7 +337,7 @@ mod tests {
                 user: User::new(user).unwrap(),
                 name: SessionName::BLANK,
                 key: [key; 32],
-                allow: vec![Network { address: Ipv4Addr::new(10, 0, 1, 0), prefix: 24 }],
+                allow: vec!["10.0.1.0/24".parse().unwrap()],
                 rate: Rate::default(),
                 open: true,
                 needs_mac: false,

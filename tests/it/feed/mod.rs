@@ -626,8 +626,8 @@ fn budgets_and_sources_are_limits() {
     }
     assert!((190_000..=210_000).contains(&bytes), "burst and two seconds of the rate: {bytes}");
 
-    let strangers = (Ipv4Addr::new(10, 1, 0, 0), 16);
-    let neighbours = (Ipv4Addr::new(127, 0, 0, 9), 24);
+    let strangers = "10.1.0.0/16".parse().unwrap();
+    let neighbours = "127.0.0.9/24".parse().unwrap();
     for (allowed, answered) in
         [(vec![strangers], false), (vec![strangers, neighbours], true), (vec![], false)]
     {

@@ -38,7 +38,7 @@ pub fn run(seed: u64, count: u64) -> Tally {
         all: Rate { bytes_per_second: 600_000, burst_bytes: 30_000 },
         // One host has fewer different requests here than may wait in a venue.
         limits: Limits::PRODUCT.with(Limit::RepairClients, 4).with(Limit::RepairRequests, 16),
-        allowed: Subscribers::new(vec![(Ipv4Addr::new(10, 0, 0, 0), 8)]),
+        allowed: Subscribers::new(vec!["10.0.0.0/8".parse().unwrap()]),
         ..RetransmitterConfig::new(feed, MIDNIGHT)
     };
     let port = venue.network.bind(REPAIR).unwrap();

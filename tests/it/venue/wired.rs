@@ -5,6 +5,7 @@
 
 use super::client::RawClient;
 use super::{GATEWAY, GROUP_A, GROUP_B, MIDNIGHT, REPAIR, START, key};
+use ipnet::Ipv4Net;
 use rialto_base::agent::Agent;
 use rialto_base::clock::{Clock, ManualClock};
 use rialto_base::types::units::MS;
@@ -58,7 +59,7 @@ pub struct Options {
     /// A session with another key than [`key`] says.
     pub rekeyed: Option<(usize, [u8; 32])>,
     /// From where sessions may log in.
-    pub allow: Network,
+    pub allow: Ipv4Net,
     pub services_key: Option<[u8; 32]>,
 }
 
@@ -79,7 +80,7 @@ impl Default for Options {
             closed: None,
             rekeyed: None,
             services_key: None,
-            allow: Network { address: Ipv4Addr::new(10, 0, 0, 0), prefix: 8 },
+            allow: "10.0.0.0/8".parse().unwrap(),
         }
     }
 }

@@ -623,7 +623,7 @@ fn repair_is_for_allowed_networks() {
     let mut day = open(5);
     (0..300).for_each(|_| day.step());
     let mut rig = Rig::new();
-    rig.levels[1].allow = vec![(Ipv4Addr::new(10, 0, 0, 2), 32)];
+    rig.levels[1].allow = vec![Ipv4Addr::new(10, 0, 0, 2).into()];
     let mut feeds = rig.start(&day);
     rig.apply(&mut feeds, &day.log);
     feeds.caught_up(true);

@@ -43,6 +43,7 @@ use rialto_base::bucket::Bucket;
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::User;
 use rialto_base::wire::soup::{LoginRequest, NOT_AUTHORIZED, Packet, SESSION_NOT_AVAILABLE};
+use rialto_control::config::serve::is_in;
 use rustix::fs::{FlockOperation, flock};
 use std::collections::BTreeMap;
 use std::fmt::Display;
@@ -82,7 +83,7 @@ struct Pass {
 
 impl Pass {
     fn allows(&self, peer: SocketAddr) -> bool {
-        self.login.allow.iter().any(|network| network.has(peer.ip().to_canonical()))
+        is_in(&self.login.allow, peer.ip())
     }
 
     /// True after a reload has changed or removed it.

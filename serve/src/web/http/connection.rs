@@ -16,6 +16,7 @@ use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::service::TowerToHyperService;
 use rialto_base::clock::{Clock, SystemClock};
+use rialto_control::config::serve::is_in;
 use std::convert::Infallible;
 use std::net::IpAddr;
 use std::os::fd::AsRawFd;
@@ -182,7 +183,7 @@ impl Drop for Client {
 
 /// `None` when the address may not use the listener, or there are too many connections.
 fn admit(shared: &Arc<Shared>, address: IpAddr) -> Option<Peer> {
-    let client = match shared.access.proxies.iter().any(|proxy| proxy.has(address)) {
+    let client = match is_in(&shared.access.proxies, address) {
         true => None,
         false if shared.access.admits(address) => Some(Client::enter(shared, address)?),
         false => return None,

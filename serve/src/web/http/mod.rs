@@ -31,10 +31,12 @@ pub use proxy::ClientHost;
 pub use tls::Tls;
 pub use traffic::Traffic;
 
-use crate::config::{Limits, Network};
+use crate::config::Limits;
 use axum::Router;
 use connection::Shared;
+use ipnet::IpNet;
 use queries::QueryThread;
+use rialto_control::config::serve::is_in;
 use std::io;
 use std::net::{IpAddr, SocketAddr, TcpListener};
 use std::os::fd::AsRawFd;
@@ -57,11 +59,11 @@ const GRACE: Duration = Duration::from_secs(1);
 #[derive(Clone, Debug)]
 pub struct Access {
     /// Networks that may; empty = all.
-    pub allow: Vec<Network>,
+    pub allow: Vec<IpNet>,
     /// Networks that may not.
-    pub block: Vec<Network>,
+    pub block: Vec<IpNet>,
     /// Networks of proxies, whose header `X-Forwarded-For` names the client.
-    pub proxies: Vec<Network>,
+    pub proxies: Vec<IpNet>,
     /// Other sites whose pages may read market data.
     pub origins: Vec<String>,
     /// What paths may begin with, without a `/` at its end.
@@ -72,8 +74,7 @@ pub struct Access {
 
 impl Access {
     fn admits(&self, address: IpAddr) -> bool {
-        let is_in = |networks: &[Network]| networks.iter().any(|network| network.has(address));
-        (self.allow.is_empty() || is_in(&self.allow)) && !is_in(&self.block)
+        (self.allow.is_empty() || is_in(&self.allow, address)) && !is_in(&self.block, address)
     }
 }
 

@@ -1,8 +1,9 @@
 //! What a reverse proxy changes: the client's address is in a header, and paths may have a prefix.
 
 use super::Problem;
-use crate::config::Network;
 use axum::http::{HeaderMap, Uri};
+use ipnet::IpNet;
+use rialto_control::config::serve::is_in;
 use std::net::{IpAddr, SocketAddr};
 
 /// What proxies add to a request.
@@ -11,11 +12,11 @@ const PROXY_HEADERS: [&str; 4] = ["x-forwarded-for", "forwarded", "x-real-ip", "
 /// The client of a request that came from `peer`: the last address in `X-Forwarded-For` that is not one of `proxies`.
 /// Each proxy appends the address that it saw, and what stands before that is only the client's claim. 400 if a proxy
 /// wrote something else than an address.
-pub fn client(proxies: &[Network], peer: IpAddr, headers: &HeaderMap) -> Result<IpAddr, Problem> {
+pub fn client(proxies: &[IpNet], peer: IpAddr, headers: &HeaderMap) -> Result<IpAddr, Problem> {
     let lines = headers.get_all("x-forwarded-for").into_iter().rev();
     let mut entries = lines.flat_map(|line| line.as_bytes().rsplit(|byte| *byte == b','));
     let mut client = peer;
-    while proxies.iter().any(|proxy| proxy.has(client))
+    while is_in(proxies, client)
         && let Some(entry) = entries.next()
     {
         client = address(entry).ok_or_else(|| {
@@ -33,13 +34,12 @@ pub struct ClientHost(pub Option<IpAddr>);
 impl ClientHost {
     /// Of a request that came from `peer`, and whose [`client`] is `client`.
     pub(super) fn of(
-        proxies: &[Network],
+        proxies: &[IpNet],
         peer: IpAddr,
         client: IpAddr,
         headers: &HeaderMap,
     ) -> ClientHost {
-        let is_told =
-            proxies.iter().any(|proxy| proxy.has(peer)) && headers.contains_key("x-forwarded-for");
+        let is_told = is_in(proxies, peer) && headers.contains_key("x-forwarded-for");
         let is_passed_on = PROXY_HEADERS.iter().any(|name| headers.contains_key(*name));
         ClientHost((is_told || !is_passed_on).then_some(client))
     }
@@ -63,7 +63,7 @@ mod tests {
 
     #[test]
     fn only_proxies_are_believed() {
-        let proxies = [Network::of("10.0.0.0/8").unwrap()];
+        let proxies = ["10.0.0.0/8".parse().unwrap()];
         for (peer, lines, expected) in [
             ("192.0.2.9", &["192.0.2.1"][..], Some("192.0.2.9")),
             ("192.0.2.9", &["nonsense"], Some("192.0.2.9")),
