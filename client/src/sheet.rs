@@ -1,7 +1,6 @@
 //! A member's sheet: the file with its addresses, keys and accounts that `rialto init` writes.
 //!
-//! A sheet is TOML. This reader takes the part of TOML that sheets use, so that the library needs no parser: lines of
-//! `key = "text"`, comments, and the table `[accounts]`.
+//! A sheet is TOML. All its values are texts, and its only table is `[accounts]`.
 
 use crate::broker::BrokerConfig;
 use crate::subscriber::{FeedAddresses, SnapshotServer};
@@ -10,6 +9,8 @@ use rialto_base::types::{AccountName, AccountNumbers};
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
+use toml::Spanned;
+use toml::de::{DeTable, DeValue};
 
 /// What a venue gives to a member. It has secrets, so it is not `Debug`.
 #[derive(Clone)]
@@ -24,23 +25,16 @@ pub struct Sheet {
 /// The text of a file in UTF-8, or in UTF-16 with a byte-order mark, as Windows saves it. Other bytes become U+FFFD, so a
 /// comment may be in any code page.
 fn decode(bytes: &[u8]) -> String {
-    let utf16 = |rest: &[u8], unit: fn([u8; 2]) -> u16| {
-        String::from_utf16_lossy(&Vec::from_iter(rest.as_chunks().0.iter().copied().map(unit)))
-    };
     match bytes {
-        [0xFF, 0xFE, rest @ ..] => utf16(rest, u16::from_le_bytes),
-        [0xFE, 0xFF, rest @ ..] => utf16(rest, u16::from_be_bytes),
+        [0xFF, 0xFE, rest @ ..] => String::from_utf16le_lossy(rest),
+        [0xFE, 0xFF, rest @ ..] => String::from_utf16be_lossy(rest),
         [0xEF, 0xBB, 0xBF, rest @ ..] | rest => String::from_utf8_lossy(rest).into_owned(),
     }
 }
 
-/// The key and the text of a line. `None` also if one of them could not be decoded.
-fn pair(line: &str) -> Option<(&str, &str)> {
-    let (key, rest) = line.split_once('=')?;
-    let (text, rest) = rest.trim().strip_prefix('"')?.split_once('"')?;
-    let is_decoded = [key, text].iter().all(|part| !part.contains(char::REPLACEMENT_CHARACTER));
-    (is_decoded && (rest.is_empty() || rest.trim().starts_with('#')))
-        .then_some((key.trim().trim_matches('"'), text))
+/// `None` for a value of another type, and for a text that could not be decoded.
+fn text_of<'a>(value: &'a Spanned<DeValue<'_>>) -> Option<&'a str> {
+    value.get_ref().as_str().filter(|text| !text.contains(char::REPLACEMENT_CHARACTER))
 }
 
 impl Sheet {
@@ -49,24 +43,30 @@ impl Sheet {
         let path = path.as_ref();
         let wrong = |why: String| Error::Invalid(format!("{}: {why}", path.display()));
         let text = decode(&std::fs::read(path).map_err(|error| wrong(error.to_string()))?);
-        let (mut values, mut accounts, mut in_accounts) = (BTreeMap::new(), Vec::new(), false);
-        for (number, line) in (1..).zip(text.lines().map(str::trim)) {
-            let unreadable = || wrong(format!("line {number} is no line of a member's sheet"));
-            match line {
-                _ if line.is_empty() || line.starts_with('#') => {}
-                "[accounts]" => in_accounts = true,
-                _ => match pair(line).ok_or_else(unreadable)? {
-                    ("tls_certificate", lines) if !in_accounts => {
-                        values.insert("tls_certificate".into(), lines.replace("\\n", "\n"));
-                    }
-                    (key, text) if !in_accounts => _ = values.insert(key.into(), text.into()),
+        // The parser's own message would repeat the line, which may have a key.
+        let unreadable = |at: usize| {
+            let line = 1 + text.bytes().take(at).filter(|byte| *byte == b'\n').count();
+            wrong(format!("line {line} is no line of a member's sheet"))
+        };
+        let table = DeTable::parse(&text)
+            .map_err(|error| unreadable(error.span().map_or(0, |span| span.start)))?;
+        let (mut values, mut accounts) = (BTreeMap::new(), Vec::new());
+        for (key, value) in table.get_ref() {
+            match value.get_ref().as_table().filter(|_| key.get_ref() == "accounts") {
+                Some(rows) => {
                     // An account with a short name has no number.
-                    (account, letters) if account == letters => {}
-                    (account, letters) => {
-                        let both = AccountName::new(letters).zip(AccountNumbers::parse(account));
-                        accounts.push(both.ok_or_else(unreadable)?);
+                    let numbered =
+                        rows.iter().filter(|row| text_of(row.1) != Some(row.0.get_ref()));
+                    for (number, letters) in numbered {
+                        let name = text_of(letters).and_then(AccountName::new);
+                        let both = name.zip(AccountNumbers::parse(number.get_ref()));
+                        accounts.push(both.ok_or_else(|| unreadable(number.span().start))?);
                     }
-                },
+                }
+                None => {
+                    let value = text_of(value).ok_or_else(|| unreadable(key.span().start))?;
+                    values.insert(key.get_ref().to_string(), value.to_string());
+                }
             }
         }
         Ok(Sheet { accounts: accounts.into_iter().collect(), path: path.into(), values })
@@ -152,6 +152,16 @@ mod tests {
         assert!(told.contains("line 2") && !told.contains("7e7e"), "{told}");
         let told = read("[accounts]\n\"00 12345\" = \"QXRT\"").err().unwrap().to_string();
         assert!(told.contains("line 2"), "{told}");
+    }
+
+    #[test]
+    fn texts_mean_what_they_mean_in_toml() {
+        let sheet = read("a = \"x\\\\y\\\"z\\n\"\nb = 'x\\y'").unwrap();
+        assert_eq!([sheet.value("a").unwrap(), sheet.value("b").unwrap()], ["x\\y\"z\n", "x\\y"]);
+        for wrong in ["a = \"1\"\na = \"2\"", "a = \"1\"\nb = 2", "a = \"1\"\n[other]"] {
+            let told = read(wrong).err().unwrap().to_string();
+            assert!(told.contains("line 2"), "{told}");
+        }
     }
 
     #[test]

@@ -49,7 +49,7 @@ def test_the_program_has_no_debug_data():
 
 
 def test_the_dependencies_of_the_order_path_fit_on_a_screen():
-    assert len({crate for crate in below("rialto --no-default-features") if not crate.startswith("rialto")}) <= 48
+    assert len({crate for crate in below("rialto --no-default-features") if not crate.startswith("rialto")}) <= 53
 
 
 def test_the_core_has_no_crate_for_sockets_files_or_the_command_line():
