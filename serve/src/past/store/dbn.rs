@@ -1,11 +1,16 @@
 //! The market of a past day, order by order, in Databento's format DBN (version 3, schema MBO).
 //!
 //! A file of research tools: whoever replays its records `A` and `C` has the books. The numbers of orders are those of the
-//! feed; no account is named, and nothing that the feed hides. Source: `databento-dbn` 0.70, `rust/dbn/src/encode/dbn` and `record.rs`.
+//! feed; no account is named, and nothing that the feed hides.
 
 use crate::live::records::market::Trade;
 use anyhow::Context;
-use rialto_base::types::text::date_text;
+use dbn::encode::dbn::MetadataEncoder;
+use dbn::{
+    FlagSet, MappingInterval, MboMsg, Metadata, Publisher, RecordHeader, SType, Schema,
+    SymbolMapping,
+};
+use dbn::{UNDEF_PRICE, rtype};
 use rialto_base::types::units::DAY;
 use rialto_base::types::*;
 use rialto_exchange::event::{Event, EventBody};
@@ -13,23 +18,20 @@ use rialto_exchange::genesis::Genesis;
 use rialto_replay::tracker::Slots;
 use std::fs::File;
 use std::io::{self, BufWriter, Read, Write};
+use std::num::NonZeroU64;
 use std::path::{Path, PathBuf};
+use time::{Date, Duration, OffsetDateTime};
 
 /// Name of the file.
 pub const MBO: &str = "mbo.dbn.zst";
-const DATASET: &[u8; 16] = b"RIALTO\0\0\0\0\0\0\0\0\0\0";
+const DATASET: &str = "RIALTO";
+/// Written here, so that a later release of `dbn` changes no file.
+const VERSION: u8 = 3;
 /// `EQUS.ALL.EQUS`: equities of no particular venue. The format has no number for a venue that Databento does not list, and
 /// 0 is no publisher at all.
-const PUBLISHER: u16 = 94;
-/// Bytes of a symbol's name.
-const NAME: usize = 71;
-const RECORD: usize = 56;
+const PUBLISHER: u16 = Publisher::EqusAllEqus as u16;
 /// Prices are in 1/1,000,000,000.
 const PRICE_FACTOR: i64 = 100_000;
-const NO_PRICE: i64 = i64::MAX;
-/// The last record of its symbol of what happened at once.
-const LAST: u8 = 0x80;
-const FLAGS_AT: usize = 36;
 /// Of zstd: the default, 3, takes several times as long for these records.
 const LEVEL: i32 = 1;
 
@@ -46,7 +48,7 @@ pub struct Mbo {
     out: BufWriter<zstd::Encoder<'static, File>>,
     resting: Slots<Resting>,
     /// Records of the newest command: which of them are the last ones of their symbols is known with the next command.
-    held: Vec<(Locate, [u8; RECORD])>,
+    held: Vec<MboMsg>,
     command: Seq,
     /// The event of the newest trade.
     trade: Seq,
@@ -69,7 +71,7 @@ struct Told {
 }
 
 /// The first record of a symbol: its book is empty.
-const CLEAR: Told = Told { action: b'R', side: b'N', order_ref: 0, price: NO_PRICE, shares: 0 };
+const CLEAR: Told = Told { action: b'R', side: b'N', order_ref: 0, price: UNDEF_PRICE, shares: 0 };
 
 impl Mbo {
     /// Makes the file in `dir`. The day's events happened from `first` to `last`.
@@ -83,7 +85,7 @@ impl Mbo {
         let mut out = BufWriter::with_capacity(1 << 16, encoder(file)?);
         let symbols: Vec<Symbol> = genesis.symbols.iter().map(|spec| spec.symbol).collect();
         let times = (first, last);
-        let header = header(&symbols, times);
+        let header = header(&symbols, times)?;
         out.write_all(&header)?;
         let resting = Slots::new(genesis.capacities.orders_max);
         let mut mbo = Mbo {
@@ -199,42 +201,39 @@ impl Mbo {
     }
 
     fn put(&mut self, seq: Seq, time: Nanos, locate: Locate, told: &Told) -> anyhow::Result<()> {
-        let mut record = [0; RECORD];
-        let mut at = 0;
-        let mut add = |bytes: &[u8]| {
-            record[at..at + bytes.len()].copy_from_slice(bytes);
-            at += bytes.len();
+        let record = MboMsg {
+            hd: RecordHeader::new::<MboMsg>(rtype::MBO, PUBLISHER, locate.0.into(), time.0),
+            order_id: told.order_ref,
+            price: told.price,
+            size: told.shares,
+            flags: FlagSet::empty(),
+            channel_id: 0,
+            action: told.action as _,
+            side: told.side as _,
+            ts_recv: time.0,
+            ts_in_delta: 0,
+            // The low half of the event's number.
+            sequence: seq.0 as u32,
         };
-        add(&[(RECORD / 4) as u8, 0xA0]);
-        add(&PUBLISHER.to_le_bytes());
-        add(&u32::from(locate.0).to_le_bytes());
-        add(&time.0.to_le_bytes());
-        add(&told.order_ref.to_le_bytes());
-        add(&told.price.to_le_bytes());
-        add(&told.shares.to_le_bytes());
-        add(&[0, 0, told.action, told.side]);
-        add(&time.0.to_le_bytes());
-        add(&0i32.to_le_bytes());
-        // The low half of the event's number.
-        add(&(seq.0 as u32).to_le_bytes());
         // However many orders one trades with, they are of one symbol, and one record waits.
-        if let [(of, before)] = &self.held[..]
-            && *of == locate
+        if let [before] = &self.held[..]
+            && before.hd.instrument_id == record.hd.instrument_id
         {
-            self.out.write_all(before)?;
+            self.out.write_all(before.as_ref())?;
             self.held.clear();
         }
-        self.held.push((locate, record));
+        self.held.push(record);
         Ok(())
     }
 
     fn end_command(&mut self) -> anyhow::Result<()> {
-        for at in 0..self.held.len() {
-            let (locate, mut record) = self.held[at];
-            if self.held[at + 1..].iter().all(|(later, _)| *later != locate) {
-                record[FLAGS_AT] |= LAST;
+        let mut rest = &mut self.held[..];
+        while let Some((record, later)) = rest.split_first_mut() {
+            if later.iter().all(|other| other.hd.instrument_id != record.hd.instrument_id) {
+                record.flags.set_last();
             }
-            self.out.write_all(&record)?;
+            self.out.write_all((*record).as_ref())?;
+            rest = later;
         }
         self.held.clear();
         Ok(())
@@ -245,7 +244,7 @@ impl Mbo {
         self.end_command()?;
         let encoder = self.out.into_inner().map_err(std::io::IntoInnerError::into_error)?;
         let mut file = encoder.finish()?;
-        let header = header(&self.symbols, self.times);
+        let header = header(&self.symbols, self.times)?;
         if header != self.header {
             file = replace_header(&self.path, self.header.len(), &header)?;
         }
@@ -286,45 +285,28 @@ fn dbn_side(letter: u8) -> u8 {
 }
 
 /// Names, and which symbol has which number on these dates (UTC).
-fn header(symbols: &[Symbol], (first, last): (Nanos, Nanos)) -> Vec<u8> {
-    let mut body = Vec::new();
-    body.extend(DATASET);
-    body.extend(0u16.to_le_bytes()); // schema: MBO
-    body.extend(first.0.to_le_bytes());
-    body.extend((last.0 + 1).to_le_bytes());
-    body.extend(0u64.to_le_bytes()); // no limit of records
-    body.extend([1, 0, 0]); // from raw symbols to numbers; no time of sending
-    body.extend((NAME as u16).to_le_bytes());
-    body.extend([0; 53]);
-    body.extend(0u32.to_le_bytes()); // no schema definition
-    let count = (symbols.len() as u32).to_le_bytes();
-    body.extend(count);
-    for symbol in symbols {
-        body.extend(name(&symbol.text()));
-    }
-    body.extend([0; 8]); // no symbols that are known in part, or not at all
-    body.extend(count);
-    for (locate, symbol) in (1u32..).zip(symbols) {
-        body.extend(name(&symbol.text()));
-        body.extend(1u32.to_le_bytes());
-        body.extend(date(first.0 / DAY).to_le_bytes());
-        body.extend(date(last.0 / DAY + 1).to_le_bytes());
-        body.extend(name(&locate.to_string()));
-    }
-    body.resize(body.len().next_multiple_of(8), 0);
-    let mut header = b"DBN\x03".to_vec();
-    header.extend((body.len() as u32).to_le_bytes());
-    header.extend(body);
-    header
+fn header(symbols: &[Symbol], (first, last): (Nanos, Nanos)) -> dbn::Result<Vec<u8>> {
+    let (start_date, end_date) = (date(first.0 / DAY), date(last.0 / DAY + 1));
+    let mapping = |(locate, symbol): (u32, &Symbol)| SymbolMapping {
+        raw_symbol: symbol.text(),
+        intervals: vec![MappingInterval { start_date, end_date, symbol: locate.to_string() }],
+    };
+    let metadata = Metadata::builder()
+        .version(VERSION)
+        .dataset(DATASET)
+        .schema(Some(Schema::Mbo))
+        .start(first.0)
+        .end(NonZeroU64::new(last.0 + 1))
+        .stype_in(Some(SType::RawSymbol))
+        .stype_out(SType::InstrumentId)
+        .symbols(symbols.iter().map(Symbol::text).collect())
+        .mappings((1..).zip(symbols).map(mapping).collect())
+        .build();
+    let mut header = Vec::new();
+    MetadataEncoder::new(&mut header).encode(&metadata)?;
+    Ok(header)
 }
 
-fn name(text: &str) -> [u8; NAME] {
-    let mut name = [0; NAME];
-    name[..text.len()].copy_from_slice(text.as_bytes());
-    name
-}
-
-/// Days since 1970 as the number YYYYMMDD.
-fn date(days: u64) -> u32 {
-    date_text(days).replace('-', "").parse().unwrap_or(0)
+fn date(days: u64) -> Date {
+    OffsetDateTime::UNIX_EPOCH.date() + Duration::days(days as i64)
 }

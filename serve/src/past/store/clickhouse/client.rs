@@ -9,10 +9,15 @@ use crate::disk::database::Health;
 use anyhow::{Context, anyhow, bail, ensure};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use http_body_util::{BodyExt, Full};
+use hyper::body::Bytes;
+use hyper::header::{AUTHORIZATION, CONNECTION, CONTENT_LENGTH, HOST, USER_AGENT};
+use hyper::{Request, StatusCode};
+use hyper_util::rt::TokioIo;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite};
+use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 use tokio_rustls::TlsConnector;
@@ -20,7 +25,7 @@ use tokio_rustls::TlsConnector;
 /// After this time without an answer, the log and the metrics say that the server is slow.
 const SLOW: Duration = Duration::from_secs(30);
 /// The longest answer is the list of days, some 60 bytes for each.
-const ANSWER_BYTES_MAX: u64 = 16 << 20;
+const ANSWER_BYTES_MAX: usize = 16 << 20;
 /// Characters of an error that go into the log.
 const ERROR_CHARS_MAX: usize = 400;
 
@@ -72,114 +77,73 @@ impl<'a> Client<'a> {
                 request.await
             }
         };
-        body(&answer.map_err(|_| anyhow!("no answer within {limit:?} (timeout_seconds)"))??)
+        answer.map_err(|_| anyhow!("no answer within {limit:?} (timeout_seconds)"))?
     }
 
-    async fn request(&self, sql: &str, data: &[u8]) -> anyhow::Result<Vec<u8>> {
+    async fn request(&self, sql: &str, data: &[u8]) -> anyhow::Result<String> {
         let (url, (host, port)) = (&self.config.url, self.config.host());
-        let sql: String = sql.bytes().map(escaped).collect();
         // The server refuses every statement for a database that does not exist, also the one that makes it.
-        let database = match sql.starts_with("CREATE+DATABASE") {
-            true => String::new(),
-            false => format!("database={}&", self.config.database),
-        };
-        let head = format!(
-            "POST {}?{database}wait_end_of_query=1&query={sql} HTTP/1.1\r\nHost: {}\r\nAuthorization: Basic {}\r\n\
-             User-Agent: rialto-serve\r\nContent-Length: {}\r\nConnection: close\r\n\r\n",
-            url.path(),
-            url.authority().map_or(host, |authority| authority.as_str()),
-            self.login,
-            data.len()
-        );
+        let database = ("database", self.config.database.as_str());
+        let query = form_urlencoded::Serializer::new(String::new())
+            .extend_pairs((!sql.starts_with("CREATE DATABASE")).then_some(database))
+            .extend_pairs([("wait_end_of_query", "1"), ("query", sql)])
+            .finish();
+        let request = Request::post(format!("{}?{query}", url.path()))
+            .header(HOST, url.authority().map_or(host, |authority| authority.as_str()))
+            .header(AUTHORIZATION, format!("Basic {}", self.login))
+            .header(USER_AGENT, "rialto-serve")
+            .header(CONTENT_LENGTH, data.len())
+            .header(CONNECTION, "close")
+            .body(Full::new(Bytes::copy_from_slice(data)))?;
         let stream = TcpStream::connect((host, port)).await.context("no connection")?;
         stream.set_nodelay(true)?;
-        let Some(tls) = &self.tls else { return exchange(stream, &head, data).await };
+        let Some(tls) = &self.tls else { return exchange(stream, request).await };
         let stream = tls.connect(host.to_string().try_into()?, stream).await.context("TLS")?;
-        exchange(stream, &head, data).await
+        exchange(stream, request).await
     }
-}
-
-/// A byte of a URL's parameter.
-fn escaped(byte: u8) -> String {
-    match byte {
-        b' ' => "+".into(),
-        _ if byte.is_ascii_alphanumeric() || byte == b'_' => char::from(byte).into(),
-        _ => format!("%{byte:02X}"),
-    }
-}
-
-/// Sends a request, and reads until the connection ends. A server may answer and close before it has all of the
-/// request, and may close without ending TLS. So the bytes that came decide, not the errors of the socket.
-async fn exchange(
-    stream: impl AsyncRead + AsyncWrite,
-    head: &str,
-    data: &[u8],
-) -> anyhow::Result<Vec<u8>> {
-    let (from, mut to) = tokio::io::split(stream);
-    let send = async {
-        let mut request = head.as_bytes().chain(data);
-        let _ = tokio::io::copy(&mut request, &mut to).await;
-        std::future::pending().await
-    };
-    let (mut from, mut answer) = (from.take(ANSWER_BYTES_MAX), Vec::new());
-    let read =
-        tokio::select! { read = from.read_to_end(&mut answer) => read, never = send => never };
-    if answer.is_empty() {
-        read.context(CUT)?;
-    }
-    Ok(answer)
 }
 
 const CUT: &str = "the connection ended before the answer was complete";
 
-/// The body of a complete answer that has no error.
-fn body(answer: &[u8]) -> anyhow::Result<String> {
-    ensure!(
-        answer.is_empty() || answer.starts_with(b"HTTP/1."),
-        "the answer is not HTTP: check the url's port and scheme"
-    );
-    let (head, rest) = split(answer, b"\r\n\r\n").context(CUT)?;
-    let head = String::from_utf8_lossy(head);
-    let status = head.lines().next().and_then(|line| line.split_once(' ')).unwrap_or_default().1;
-    let header = |wanted: &str| {
-        let mut headers = head.lines().filter_map(|line| line.split_once(':'));
-        headers.find(|(name, _)| name.eq_ignore_ascii_case(wanted)).map(|(_, value)| value.trim())
+/// Sends a request, and returns the body of a complete answer that has no error.
+async fn exchange(
+    stream: impl AsyncRead + AsyncWrite + Unpin,
+    request: Request<Full<Bytes>>,
+) -> anyhow::Result<String> {
+    let (mut sender, connection) =
+        hyper::client::conn::http1::handshake(TokioIo::new(stream)).await?;
+    let drive = async {
+        // Its error reaches the answer too.
+        _ = connection.await;
+        std::future::pending().await
     };
-    let (body, is_complete) = match (header("Transfer-Encoding"), header("Content-Length")) {
-        (Some(_), _) => unchunked(rest),
-        (None, length) => (rest.to_vec(), length.is_none_or(|n| n.parse() == Ok(rest.len()))),
-    };
-    let body = String::from_utf8_lossy(&body).into_owned();
-    let late_error = body.find("DB::Exception").map(|at| body[..at].rfind("Code: ").unwrap_or(at));
-    let code = header("X-ClickHouse-Exception-Code");
-    if !status.starts_with("200") || code.is_some() || late_error.is_some() {
-        bail!("{status}: {}", one_line(&body[late_error.unwrap_or(0)..]));
-    }
-    ensure!(is_complete, CUT);
-    Ok(body)
-}
-
-/// What the chunks hold, and whether the last one is there. Source: RFC 9112, 7.1.
-fn unchunked(mut rest: &[u8]) -> (Vec<u8>, bool) {
-    let mut body = Vec::new();
-    while let Some((line, after)) = split(rest, b"\r\n") {
-        let line = String::from_utf8_lossy(line);
-        match usize::from_str_radix(line.split(';').next().unwrap_or_default().trim(), 16) {
-            Ok(0) => return (body, true),
-            Ok(size) => {
-                let (chunk, after) = after.split_at(size.min(after.len()));
-                body.extend(chunk);
-                rest = after.get(2..).unwrap_or_default();
+    let answer = async {
+        let answer =
+            sender.send_request(request).await.map_err(|error| match error.is_parse() {
+                true => anyhow!("the answer is not HTTP: check the url's port and scheme"),
+                false => anyhow!(error).context(CUT),
+            })?;
+        let (head, mut frames) = answer.into_parts();
+        // A server that fails after its status line writes the cause, and then breaks the answer off.
+        let mut body = Vec::new();
+        let is_complete = loop {
+            match frames.frame().await {
+                Some(Ok(frame)) => body.extend(frame.into_data().unwrap_or_default()),
+                end => break end.is_none(),
             }
-            Err(_) => break,
+            ensure!(body.len() <= ANSWER_BYTES_MAX, "the answer is too long for ClickHouse's");
+        };
+        let body = String::from_utf8_lossy(&body).into_owned();
+        let late_error =
+            body.find("DB::Exception").map(|at| body[..at].rfind("Code: ").unwrap_or(at));
+        let has_code = head.headers.contains_key("X-ClickHouse-Exception-Code");
+        if head.status != StatusCode::OK || has_code || late_error.is_some() {
+            bail!("{}: {}", head.status, one_line(&body[late_error.unwrap_or(0)..]));
         }
-    }
-    (body, false)
-}
-
-fn split<'a>(bytes: &'a [u8], mark: &[u8]) -> Option<(&'a [u8], &'a [u8])> {
-    let at = bytes.windows(mark.len()).position(|window| window == mark)?;
-    Some((&bytes[..at], &bytes[at + mark.len()..]))
+        ensure!(is_complete, CUT);
+        Ok(body)
+    };
+    tokio::select! { answer = answer => answer, never = drive => never }
 }
 
 /// A server's text for the log.
@@ -194,11 +158,23 @@ pub fn one_line(text: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use tokio::io::{AsyncReadExt, AsyncWriteExt};
+
+    /// The result of a request whose server sends `answer`, and closes.
+    fn check(answer: &str) -> Result<String, String> {
+        let (stream, mut server) = tokio::io::duplex(4_096);
+        let serve = async move {
+            assert!(server.read(&mut [0; 4_096]).await.unwrap() > 0);
+            server.write_all(answer.as_bytes()).await.unwrap();
+        };
+        let both = async { tokio::join!(exchange(stream, Request::default()), serve).0 };
+        let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
+        runtime.block_on(both).map_err(|error| error.to_string())
+    }
 
     #[test]
     fn only_a_complete_answer_without_an_exception_counts() {
         let chunked = "HTTP/1.1 200 OK\r\ntransfer-encoding: chunked\r\n\r\n";
-        let check = |answer: &str| body(answer.as_bytes()).map_err(|error| error.to_string());
         let good = format!("{chunked}2\r\n12\r\n2;a\r\n3\n\r\n0\r\n\r\n");
         assert_eq!(check(&good).as_deref(), Ok("123\n"));
         for end in 0..good.len() - 2 {
