@@ -4,8 +4,7 @@ use super::manifest::{self, Entry, Manifest, draft_of, transfer};
 use super::update::CLOCK;
 use super::{Progress, beside_config, comparison, end_of, history, services_dir};
 use crate::days::accept::create_mark;
-use crate::days::compress::plain;
-use crate::days::{names, refuse_running, sum, sync};
+use crate::days::{refuse_running, sum, sync};
 use anyhow::{Context, bail, ensure};
 use rialto_control::config::{Config, ConfigError};
 use rialto_host::clock_sample;
@@ -13,7 +12,7 @@ use rialto_node::cluster::day_number;
 use rialto_node::day::{AfterLoss, Loss, RESTORE_STAGE, last_day};
 use rialto_node::say;
 use rialto_node::topology::hot_place;
-use rialto_store::{DayView, FileStorage, LogIndex, all_days, day_names, is_day};
+use rialto_store::{FileStorage, all_days, day_names, is_day};
 use std::fs::{DirBuilder, File};
 use std::os::unix::fs::{DirBuilderExt, FileExt, MetadataExt};
 use std::path::{Path, PathBuf};
@@ -122,7 +121,8 @@ pub fn restore(
     let days = all_days(&FileStorage, &stage)?;
     let newest = days.last().context("the backup has no day")?;
     if newest.ended.is_none() {
-        clear_group_marks(&newest.dir)?;
+        // The backup's checksums vouch for its files.
+        rialto_store::clear_group_marks(&newest.dir)?;
     }
     let end = end_of(&newest.dir, &newest.date)?;
     // A mark that cannot be read names no letter.
@@ -160,26 +160,6 @@ pub fn restore(
         );
     }
     Ok(())
-}
-
-/// Zeroes the group marks of the day in `dir`, which was copied while it grew. They stand behind a segment's records, and so were
-/// read later. A start would take the records that they name for lost. The backup's checksums vouch for the files instead.
-fn clear_group_marks(dir: &Path) -> anyhow::Result<()> {
-    let records_end = DayView::open(dir)?.log(LogIndex::Command).options().segment_bytes;
-    let clear = |path: &Path| {
-        let len = path.metadata()?.len();
-        // A segment is packed only when it is complete.
-        if len <= records_end || plain(path)?.size() != len {
-            return Ok(());
-        }
-        let file = File::options().write(true).open(path)?;
-        file.write_all_at(&vec![0; (len - records_end) as usize], records_end)?;
-        file.sync_data()
-    };
-    let segments = names(dir)?.into_iter().filter(|name| name.ends_with(".seg"));
-    segments.map(|name| dir.join(name)).try_for_each(|path| {
-        clear(&path).with_context(|| format!("cannot write {}", path.display()))
-    })
 }
 
 /// Adds the clock's readings in the backup's file `saved` to the host's file of the same date, which the services may have begun

@@ -12,7 +12,7 @@ use super::manifest::{self, Entry, Manifest, changed, draft_of, stamp, transfer}
 use super::{Progress, beside_config, history};
 use crate::days::{names, sum, sum_on_disk};
 use anyhow::{Context, bail, ensure};
-use cases::{BadDay, Difference, Fate, Fit, Kind, Saved};
+use cases::{BadDay, Difference, Fate, Kind, Saved};
 use rialto_base::clock::Clock;
 use rialto_base::types::units::SECOND;
 use rialto_base::types::{Seq, hex};
@@ -159,15 +159,16 @@ impl Update {
         };
         let has_no_place =
             || sources.iter().any(is_edited) && cannot_continue(config, &files(), newest).is_some();
-        let flaw =
-            cases::why_pending(self.manifest.files.contains_key("config/rialto.toml"), || {
-                match () {
-                    _ if config.is_partial() => Fit::HasErrors,
-                    _ if !is_in_use(config, &files(), newest) => Fit::NotInUse,
-                    _ if has_no_place() => Fit::NoPlace,
-                    _ => Fit::Good,
-                }
-            });
+        // Why it waits beside the backup's earlier one. A first one is better than none.
+        let flaw = match () {
+            _ if !self.manifest.files.contains_key("config/rialto.toml") => None,
+            _ if config.is_partial() => Some("has errors"),
+            _ if !is_in_use(config, &files(), newest) => {
+                Some("has a name or keys that the venue has not used yet")
+            }
+            _ if has_no_place() => Some("has no place for some of the venue's balances"),
+            _ => None,
+        };
         let prefix = if flaw.is_some() { PENDING_CONFIG } else { "config/" };
         let mut part = Part::default();
         for (name, path) in sources {

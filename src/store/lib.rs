@@ -27,6 +27,7 @@ mod publish;
 mod reader;
 mod record;
 mod recovery;
+mod restored;
 mod retire;
 mod segment;
 mod spare;
@@ -56,6 +57,7 @@ pub use reader::Reader;
 pub use record::checksum;
 pub use record::{HEADER_BYTES, KIND_PAD, RECORD_ALIGN, RECORD_BYTES_MAX, Record, record_bytes};
 pub use recovery::{Cut, Place, Recovered};
+pub use restored::clear_group_marks;
 pub use retire::{Retired, retire_ended_days};
 pub use spare::spare_bytes;
 pub use storage::{

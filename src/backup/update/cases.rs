@@ -1,30 +1,8 @@
-//! What an update does with a configuration, a day or a file, as tables. Each decision is a pure function of named facts.
+//! What an update does with a day or a file, as tables. Each decision is a pure function of named facts.
 //!
 //! The rule behind all of them: a backup never gives up what it has for something worse.
 
 use rialto_store::data_dir;
-
-/// How a configuration compares with the venue's newest day.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Fit {
-    /// A restore could use it.
-    Good,
-    HasErrors,
-    /// It has a name or keys that the venue has not used yet.
-    NotInUse,
-    /// Some of the venue's balances have no place in it.
-    NoPlace,
-}
-
-/// Why a configuration waits beside the backup's earlier one; `None`: it takes that one's place. A first one is better than none.
-pub(super) fn why_pending(has_earlier: bool, fit: impl FnOnce() -> Fit) -> Option<&'static str> {
-    match has_earlier.then(fit)? {
-        Fit::Good => None,
-        Fit::HasErrors => Some("has errors"),
-        Fit::NotInUse => Some("has a name or keys that the venue has not used yet"),
-        Fit::NoPlace => Some("has no place for some of the venue's balances"),
-    }
-}
 
 /// What the backup has of a day.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -137,14 +115,6 @@ mod tests {
     const SAVED: [Saved; 3] = [Saved::Nothing, Saved::Open, Saved::Ended];
     const KINDS: [Kind; 6] =
         [Kind::Segment, Kind::Snapshot, Kind::Passing, Kind::Loss, Kind::OfNode, Kind::Common];
-
-    #[test]
-    fn only_a_good_configuration_replaces_an_earlier_one() {
-        for fit in [Fit::Good, Fit::HasErrors, Fit::NotInUse, Fit::NoPlace] {
-            assert_eq!(why_pending(false, || fit), None);
-            assert_eq!(why_pending(true, || fit).is_none(), fit == Fit::Good);
-        }
-    }
 
     #[test]
     fn a_bad_day_replaces_nothing_and_is_never_the_newest_one() {
