@@ -1,6 +1,7 @@
 //! Records as a table of text.
 
 use super::record::Record;
+use comfy_table::{CellAlignment, Table, presets};
 
 /// A line of headings that begins with `title`, then a line for each record. Every line ends with a newline.
 ///
@@ -13,34 +14,23 @@ pub fn table<'a>(title: &str, records: impl IntoIterator<Item = &'a Record>) -> 
             headings.push(cell.heading.as_str());
         }
     }
-    let mut lines = vec![String::new(); 1 + records.len()];
-    append(&mut lines, Align::Left, title, records.iter().map(|record| record.name.clone()));
-    for heading in headings {
-        let texts = records.iter().map(|record| {
-            let cell = record.cells.iter().find(|cell| cell.heading == heading);
-            cell.map(|cell| cell.text.clone()).unwrap_or_default()
+    let mut table = Table::new();
+    table.load_style(presets::NOTHING).set_header([&[title], &headings[..], &[""]].concat());
+    for record in records {
+        let texts = headings.iter().map(|heading| {
+            let cell = record.cells.iter().find(|cell| cell.heading == *heading);
+            cell.map_or("", |cell| &cell.text)
         });
-        append(&mut lines, Align::Right, heading, texts);
+        let notes = record.notes.join("; ");
+        table.add_row([record.name.as_str()].into_iter().chain(texts).chain([notes.as_str()]));
     }
-    append(&mut lines, Align::Left, "", records.iter().map(|record| record.notes.join("; ")));
-    lines.iter().flat_map(|line| [line.trim_end(), "\n"]).collect()
-}
-
-enum Align {
-    Left,
-    Right,
-}
-
-/// Appends one column to the lines.
-fn append(lines: &mut [String], align: Align, heading: &str, texts: impl Iterator<Item = String>) {
-    let texts = Vec::from_iter(std::iter::once(heading.to_string()).chain(texts));
-    let width = texts.iter().map(|text| text.chars().count()).max().unwrap_or(0);
-    for (line, text) in lines.iter_mut().zip(texts) {
-        *line += &match align {
-            Align::Left => format!("{text:<width$}  "),
-            Align::Right => format!("{text:>width$}  "),
-        };
+    for column in table.column_iter_mut() {
+        column.set_padding((0, 2));
+        if (1..=headings.len()).contains(&column.index) {
+            column.set_cell_alignment(CellAlignment::Right);
+        }
     }
+    table.trim_fmt() + "\n"
 }
 
 #[cfg(test)]

@@ -6,6 +6,7 @@ use super::answer::{name, plain, record_json, utc};
 use super::verbs::{Listed, Look};
 use super::{Console, transfer};
 use anyhow::{Context, anyhow};
+use comfy_table::{Table, presets};
 use rialto_base::types::text::{money, time_of_day};
 use rialto_base::types::{AccountNumbers, Nanos, Seq, Symbol};
 use rialto_control::admin::{
@@ -345,12 +346,9 @@ pub fn table(columns: &[&str], rows: &[Value]) {
         Value::String(text) => plain(text),
         other => other.to_string(),
     };
-    let mut lines = vec![Vec::from_iter(columns.iter().map(|column| column.to_string()))];
-    lines.extend(rows.iter().map(|row| columns.iter().map(|&column| cell(&row[column])).collect()));
-    let width = |at: usize| lines.iter().map(|line| line[at].chars().count()).max().unwrap_or(0);
-    let widths = Vec::from_iter((0..columns.len()).map(width));
-    for line in &lines {
-        let cells = line.iter().zip(&widths).map(|(cell, &width)| format!("{cell:width$}  "));
-        say!("{}", String::from_iter(cells).trim_end());
-    }
+    let mut table = Table::new();
+    table.load_style(presets::NOTHING).set_header(columns);
+    table.add_rows(rows.iter().map(|row| columns.iter().map(|&column| cell(&row[column]))));
+    table.column_iter_mut().for_each(|column| _ = column.set_padding((0, 2)));
+    say!("{}", table.trim_fmt());
 }
