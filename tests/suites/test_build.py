@@ -34,6 +34,20 @@ def test_adding_the_services_does_not_compile_rialto_again():
     assert alone & with_services, "rialto-serve changes features of a shared crate: see serve/features"
 
 
+def test_the_other_programs_ask_the_same_of_the_crates_below_a_venue():
+    """Otherwise building one of them after `cargo build` compiles the layers again."""
+
+    def features(selection):
+        lines = cargo(f"tree {selection} -e normal,no-proc-macro --prefix none --no-dedupe --format {{p}}|{{f}}")
+        return dict(line.split("|") for line in lines.splitlines() if line)
+
+    of_root, shared = features(""), features("-p rialto-node -p rialto-load")
+    for package in ["rialto-serve", "rialto-bench"]:
+        own = features(f"-p {package}")
+        differing = {crate for crate in shared if own.get(crate, of_root[crate]) != of_root[crate]}
+        assert not differing, f"{package}: see serve/features"
+
+
 def test_only_hot_callers_have_their_own_copy_of_generic_code():
     symbols = run("nm", "--demangle", program("rialto"))
 
