@@ -225,11 +225,6 @@ pub enum Happening {
         /// ns.
         ns: u64,
     },
-    /// What the host has queued occupies its link for so much longer. A sender whose window is full says no heartbeat.
-    LinkBusy {
-        /// ns.
-        ns: u64,
-    },
     /// Until now datagrams waited at the gateway, and nobody took one.
     Unread {
         /// From then on.

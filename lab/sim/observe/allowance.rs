@@ -45,7 +45,7 @@ impl Allowances {
             self.limited.push(at);
             // Under a lowered target, waits that the observers allow are a queue.
             let has_cause = self.has_low_target
-                || faults.excused(Nanos(at.0.saturating_sub(LIMIT_OUTLASTS_NS)), at);
+                || !faults.calm.during(Nanos(at.0.saturating_sub(LIMIT_OUTLASTS_NS)), at);
             if on_time && !has_cause {
                 faults.at("a session is limited without cause", hex(block), at);
             }

@@ -16,7 +16,7 @@ use super::intake::Intake;
 use super::ledger::Ledger;
 use super::notes::Notes;
 use super::polls::Polls;
-use super::rate::Buckets;
+use super::rate::SessionRate;
 use super::refusals::Refusals;
 use super::repairs::{self, Repairs};
 use super::replays;
@@ -69,7 +69,7 @@ pub struct DayWatch {
     pub ledger: Ledger,
     sessions: Vec<SessionWatch>,
     feed: Option<FeedWatch>,
-    tokens: Vec<Buckets>,
+    rates: Vec<Option<SessionRate>>,
     /// What left and was not judged yet.
     sent: Vec<Sent>,
     /// Answers of the repair service that have left, and those of them that are judged.
@@ -171,7 +171,7 @@ impl DayWatch {
             ledger: Ledger::default(),
             sessions: Vec::new(),
             feed: None,
-            tokens: Vec::new(),
+            rates: Vec::new(),
             sent: Vec::new(),
             repairs_sent: 0,
             repairs_judged: 0,
@@ -236,14 +236,14 @@ impl DayWatch {
         self.stopped = None;
         self.closed = None;
         self.hours.up(now);
-        self.tokens = vec![Buckets::default(); self.grants.slots()];
+        self.rates = vec![None; self.grants.slots()];
         self.refusals.up();
         self.repairs.up();
         self.intake.up();
         self.windows.iter_mut().for_each(Window::restart);
         self.sessions.iter_mut().for_each(|s| s.up(now));
         if let Some(feed) = &mut self.feed {
-            feed.excuse(now, self.power_lost);
+            feed.resume(now, self.power_lost);
         }
         self.power_lost = false;
     }
@@ -605,7 +605,7 @@ impl DayWatch {
             let slot = SessionSlot(i as u16);
             let heard = self.upstream.heard(slot, generation, now).unwrap_or(Nanos(0));
             let heard = heard.max(since).max(self.hours.up_since());
-            if now.since(heard) > dead_ns + 1_000 * MS && !faults.excused(heard, now) {
+            if now.since(heard) > dead_ns + 1_000 * MS && faults.calm.during(heard, now) {
                 let what = format!("session {i}: silent for {} ms", now.since(heard) / MS);
                 faults.add("a silent session is not ended", what);
             }

@@ -93,7 +93,7 @@ impl FeedWatch {
             known_left: [0; 2],
             skippable: 0,
             left_at: Vec::new(),
-            rhythm: [Rhythm::of("publisher"), Rhythm::of("publisher")],
+            rhythm: Default::default(),
             beats: Default::default(),
             half: None,
             first_on: None,
@@ -348,11 +348,11 @@ impl FeedWatch {
             live.until(now, "a feed message did not leave", name, faults);
         }
         for (owed, name) in self.end_owed.iter_mut().zip(["A", "B"]) {
-            if let Some(since) = *owed
+            if let Some(since) = owed.map(|since| faults.calm.after_start(since))
                 && now > since.plus(END_NS)
             {
                 *owed = None;
-                if !faults.stalled(since, since.plus(END_NS)) {
+                if faults.calm.during(since, since.plus(END_NS)) {
                     let what = format!("line {name}: the last message is of {}", since.0);
                     faults.at("the feed's end was not told", what, now);
                 }
@@ -385,7 +385,7 @@ impl FeedWatch {
     }
 
     /// The exchange was away: silence until now is nobody's fault.
-    pub fn excuse(&mut self, now: Nanos, power_lost: bool) {
+    pub fn resume(&mut self, now: Nanos, power_lost: bool) {
         let unrepeated = self.before_repeated(self.messages.told());
         self.unrepeated = Some(unrepeated);
         if power_lost {
@@ -399,7 +399,7 @@ impl FeedWatch {
         self.end_told = None;
         self.live.iter_mut().for_each(Live::up);
         for rhythm in &mut self.rhythm {
-            rhythm.excuse(now);
+            rhythm.resume(now);
         }
     }
 
@@ -472,7 +472,7 @@ mod tests {
         ] {
             let mut feed = feed_of((0..all).map(|_| 1));
             send(&mut feed, 1, left);
-            feed.excuse(Nanos(0), power_lost);
+            feed.resume(Nanos(0), power_lost);
             let case = format!("{left} had left, power lost: {power_lost}, from {first}");
             assert_eq!(send(&mut feed, first, 1), Vec::from_iter(broken), "{case}");
         }

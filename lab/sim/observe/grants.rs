@@ -4,6 +4,7 @@
 //! gateway learns of an act from the event log, so for a moment both the old and the new grant are right.
 
 use super::Faults;
+use super::rate::RateInForce;
 use super::scene::Scene;
 use crate::{GATEWAY_KEY, user};
 use rialto_base::types::*;
@@ -136,11 +137,21 @@ impl Grants {
         self.all[slot].iter().map(|entry| entry.1)
     }
 
+    /// The rate that the gateway goes by at `at`; `None` while it may or may not know of an act that changes it.
+    pub fn rate(&self, slot: usize, at: Nanos, faults: &Faults) -> Option<RateInForce> {
+        let in_force = |&(place, Grant { rate, .. }): &(usize, Grant)| {
+            let before = self.all[slot][..=place].array_windows();
+            RateInForce { rate, changes: before.filter(|[a, b]| a.1.rate != b.1.rate).count() }
+        };
+        let possible = self.possible(slot, at, faults);
+        possible.first().map(in_force).filter(|first| possible.last().map(in_force) == Some(*first))
+    }
+
     /// Those that the gateway may go by at `at`, each with its place in [`Grants::of`]; at least one.
     pub fn possible(&self, slot: usize, at: Nanos, faults: &Faults) -> Vec<(usize, Grant)> {
         let all = &self.all[slot];
         let is_known = |since: Nanos| {
-            let is_calm = |from: Nanos| !faults.excused(from, from.plus(KNOWN_NS));
+            let is_calm = |from: Nanos| faults.calm.during(from, from.plus(KNOWN_NS));
             since.plus(KNOWN_NS) <= at && (is_calm(since) || is_calm(Nanos(at.0 - KNOWN_NS)))
         };
         let (mut first, mut end) = (0, all.len());

@@ -179,7 +179,7 @@ impl Hours {
                 if self.clocks_agree && time < self.open_at {
                     faults.add("the market opened too early", what());
                 }
-                if self.clocks_agree && time > late && !faults.excused(self.up_since, time) {
+                if self.clocks_agree && time > late && faults.calm.during(self.up_since, time) {
                     faults.add("the market opened too late", what());
                 }
             }
@@ -253,7 +253,7 @@ impl Hours {
             && ![call, phase].contains(&self.phase())
             && phase != call
             && !self.healing
-            && !faults.excused(due, time);
+            && faults.calm.during(due, time);
         if self.clocks_agree && (is_early || is_left_out) {
             let what =
                 format!("command {seq}: {phase:?} at {}, {call:?} is due at {}", time.0, due.0);
@@ -287,7 +287,7 @@ impl Hours {
         if let Some(last) = self.last_tick.replace(time) {
             let gap = time.since(last);
             let out = gap + SLACK_NS < TICK_NS || gap > TICK_NS + SLACK_NS;
-            if out && self.clocks_agree && !faults.excused(last, time) {
+            if out && self.clocks_agree && faults.calm.during(last, time) {
                 faults.add("a tick is out of time", format!("command {seq}: {} us", gap / 1_000));
             }
         }
@@ -336,10 +336,11 @@ impl Hours {
         let latest = due.plus(self.calls.map_or(0, |calls| calls.wait_ns));
         let waited = if self.end_waits() { latest } else { self.waited.min(latest) };
         let late = due.max(self.up_since).max(waited).plus(ENDED_NS);
-        if self.is_in_call && time < latest && self.over.is_none() && !faults.excused(due, time) {
+        if self.is_in_call && time < latest && self.over.is_none() && faults.calm.during(due, time)
+        {
             faults.add("the day ended before its closing auctions", format!("command {seq}"));
         }
-        let too_late = time > late && !self.healing && !faults.excused(due, time);
+        let too_late = time > late && !self.healing && faults.calm.during(due, time);
         if time < due || too_late {
             let what = format!("command {seq} at {}, due at {}", time.0, due.0);
             faults.add("the day did not end in time", what);
@@ -350,7 +351,7 @@ impl Hours {
     pub fn judge_close(&self, now: Nanos, faults: &mut Faults) {
         let due = self.close_at.max(self.up_since);
         let late = self.close_at.0 > 0 && now > due.plus(CLOSED_NS);
-        if late && !self.closed && !faults.excused(due, now) {
+        if late && !self.closed && faults.calm.during(due, now) {
             faults.add("the market did not close", format!("due at {}", self.close_at.0));
         }
     }

@@ -85,7 +85,7 @@ impl Intake {
             let Taken { at, slot, generation, head } = taken;
             let there =
                 self.sequenced.contains(&(at, slot.0, head.sequence)) || self.is_repeat(&taken);
-            if !there && !faults.excused(at, at.plus(SLACK_NS)) {
+            if !there && faults.calm.during(at, at.plus(SLACK_NS)) {
                 let what = format!(
                     "session {}, login {generation}: count {} from {} came at {}",
                     slot.0, head.count, head.sequence, at.0

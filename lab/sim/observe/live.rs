@@ -51,7 +51,7 @@ impl Live {
             && now > since.plus(SLACK_NS)
         {
             self.owed.pop_front();
-            if !faults.excused(since, since.plus(SLACK_NS)) {
+            if faults.calm.during(since, since.plus(SLACK_NS)) {
                 let what = format!("{who}: number {number} of {} has not left", since.0);
                 faults.at(rule, what, now);
             }

@@ -21,11 +21,13 @@
 //! | `refusals`, `replays`, `repairs` | H, J, reports and messages sent again: who asked, how often, how much, who got none |
 //! | `window`, `intake` | more under way than the gateway may take; messages that it does not take |
 //! | `day`, `rate` | verdicts against the rate, ticks, phases, dead times; brokers' and subscribers' own word |
+//! | `calm` | when promises of time hold |
 //! | `stream`, `bytes`, `seen`, `scene` | contents under numbers; the wire; what actors wrote down; what was configured |
 
 pub(crate) mod acts;
 mod allowance;
 pub(super) mod bytes;
+mod calm;
 mod day;
 pub(super) mod estate;
 pub(super) mod fairness;
@@ -61,6 +63,7 @@ use super::{
     ADMIN, EXCHANGE, Evidence, Feature, GATEWAY, Happening, Observer, Plan, REPAIR, Tap, Traded,
     Violation, When,
 };
+use calm::Calm;
 use day::DayWatch;
 use given_up::GivenUp;
 use rialto_base::types::*;
@@ -84,25 +87,16 @@ pub struct Sent {
     pub archived: u64,
 }
 
-/// Violations found, and times for which lateness is excused.
+/// Violations found, and what the world has done to the venue.
 #[derive(Default)]
 pub struct Faults {
     found: Vec<Violation>,
     now: Nanos,
-    /// The venue, or a part of it, stood still on purpose: from, until.
-    excuses: Vec<(Nanos, Nanos)>,
-    /// The same without the time behind a start.
-    stalls: Vec<(Nanos, Nanos)>,
+    calm: Calm,
     /// Nobody read what clients sent.
     deaf: Vec<Deaf>,
-    /// The exchange was down, or these agents of it stood still, `None` = all: from, until.
-    still: Vec<(Nanos, Nanos, Option<Vec<&'static str>>)>,
-    /// These agents of the exchange stood still, `None` = all, without the time to work off what waited.
+    /// These agents of the exchange stood still, `None` = all: from, until.
     asleep: Vec<(Nanos, Nanos, Option<Vec<&'static str>>)>,
-    /// The link had a long queue: from, until.
-    link_busy: Vec<(Nanos, Nanos)>,
-    /// The exchange is down.
-    down_since: Option<Nanos>,
 }
 
 /// Nobody read what clients sent.
@@ -131,44 +125,10 @@ impl Faults {
         }
     }
 
-    /// True when being late between `from` and `until` is nobody's fault.
-    pub fn excused(&self, from: Nanos, until: Nanos) -> bool {
-        self.down_since.is_some_and(|since| since <= until)
-            || self.excuses.iter().any(|&(begin, end)| begin <= until && from <= end)
-    }
-
-    /// True when this agent did not run, or had to work off what waited, at a time between `from` and
-    /// `until`. For what it does by itself: who waits for others too asks [`Faults::excused`].
-    pub fn stood_still(&self, agent: &str, from: Nanos, until: Nanos) -> bool {
-        let its = |agents: &Option<Vec<_>>| agents.as_ref().is_none_or(|all| all.contains(&agent));
-        let meets = |&(begin, end, _): &(Nanos, Nanos, _)| begin <= until && from <= end;
-        self.down_since.is_some_and(|since| since <= until)
-            || self.still.iter().any(|still| meets(still) && its(&still.2))
-    }
-
-    /// True when the link had a long queue at a time between `from` and `until`.
-    fn link_was_busy(&self, from: Nanos, until: Nanos) -> bool {
-        self.link_busy.iter().any(|&(begin, end)| begin <= until && from <= end)
-    }
-
     /// When nobody could be heard for long, begun before `time`; the last first.
     pub fn deaf_before(&self, time: Nanos) -> impl Iterator<Item = &Deaf> {
         let away = move |deaf: &&Deaf| deaf.from <= time && deaf.until.since(deaf.from) >= AWAY_NS;
         self.deaf.iter().rev().filter(away)
-    }
-
-    /// The whole machine is late from `from` to `until`. It is told in each cycle, so one span takes up the next.
-    fn is_behind(&mut self, from: Nanos, until: Nanos) {
-        for spans in [&mut self.excuses, &mut self.stalls] {
-            match spans.last_mut() {
-                Some((_, end)) if from <= *end => *end = until.max(*end),
-                _ => spans.push((from, until)),
-            }
-        }
-        match self.still.last_mut() {
-            Some((_, end, None)) if from <= *end => *end = until.max(*end),
-            _ => self.still.push((from, until, None)),
-        }
     }
 
     /// Whoever stands still goes on.
@@ -183,13 +143,6 @@ impl Faults {
             up <= from && from <= time && time < until && its(agents)
         };
         self.asleep.iter().filter(meets).map(|asleep| asleep.1).max().unwrap_or(time)
-    }
-
-    /// True when the exchange was down, or something of it stood still, at a time between `from` and
-    /// `until`; what is due at a start is due at once.
-    pub fn stalled(&self, from: Nanos, until: Nanos) -> bool {
-        self.down_since.is_some_and(|since| since <= until)
-            || self.stalls.iter().any(|&(begin, end)| begin <= until && from <= end)
     }
 }
 
@@ -220,12 +173,6 @@ const INGRESS: [&str; 2] = ["gateway_ingress", "gateway_sequencer"];
 
 /// Standing still for so long is being away.
 const AWAY_NS: u64 = 250_000_000;
-
-/// Being late is excused for so long after a stall: what waited is worked off.
-const AFTER_STALL_NS: u64 = 1_500_000_000;
-
-/// Feed and repair work off what waited for them within so long.
-const AFTER_FREEZE_NS: u64 = 250_000_000;
 
 /// A subscriber says so much after a message that it is lost: what is repaired in vain is a day's last.
 const LOST_AFTER_NS: u64 = 5_000_000_000;
@@ -301,10 +248,7 @@ impl Observers {
             self.days.len() - 1
         });
         self.current = Some(at);
-        let down = self.faults.down_since.take().unwrap_or(now);
-        self.faults.excuses.push((down, now.plus(AFTER_STALL_NS / 10)));
-        self.faults.still.push((down, now.plus(AFTER_STALL_NS / 10), None));
-        self.faults.stalls.push((down, Nanos(now.0.saturating_sub(1))));
+        self.faults.calm.up(now);
         for (received, sent) in std::mem::take(&mut self.early) {
             match received {
                 Some((from, arrived)) => {
@@ -326,7 +270,7 @@ impl Observer for Observers {
                 }
             }
             Happening::Crashed | Happening::Stopped | Happening::PowerLost => {
-                self.faults.down_since.get_or_insert(now);
+                self.faults.calm.down(now);
                 if let Some(day) = self.day() {
                     day.stops(now, *happening == Happening::PowerLost);
                 }
@@ -337,7 +281,7 @@ impl Observer for Observers {
                 }
             }
             Happening::MemoryLost { day, stands_before } => {
-                self.faults.down_since.get_or_insert(now);
+                self.faults.calm.down(now);
                 if let Some(at) = self.days.iter().position(|d| d.dir == *day) {
                     let watch = self.days.remove(at);
                     let voids = watch.ledger.into_voids();
@@ -346,31 +290,18 @@ impl Observer for Observers {
                 }
                 self.current = None;
             }
-            Happening::Stalled { ns } => {
-                let stall = (now, now.plus(*ns).plus(AFTER_STALL_NS));
-                self.faults.excuses.push(stall);
-                self.faults.stalls.push(stall);
-            }
+            Happening::Stalled { ns } => self.faults.calm.stalled(now, *ns),
             Happening::Frozen { ns } => {
                 self.faults.deaf.push(Deaf { from: now, until: now.plus(*ns), others: false });
                 self.faults.asleep.push((now, now.plus(*ns), None));
-                self.faults.still.push((now, now.plus(*ns).plus(AFTER_FREEZE_NS), None));
             }
             Happening::ThreadFrozen { ns, agents } => {
                 self.faults.asleep.push((now, now.plus(*ns), Some(agents.clone())));
-                let until = now.plus(*ns).plus(AFTER_FREEZE_NS);
-                self.faults.still.push((now, until, Some(agents.clone())));
                 if agents.iter().any(|agent| INGRESS.contains(agent)) {
                     self.faults.deaf.push(Deaf { from: now, until: now.plus(*ns), others: true });
                 }
             }
-            Happening::Behind { ns } => {
-                self.faults.is_behind(now, now.plus(*ns).plus(AFTER_FREEZE_NS))
-            }
-            Happening::LinkBusy { ns } => match self.faults.link_busy.last_mut() {
-                Some((_, end)) if now <= *end => *end = now.plus(*ns).max(*end),
-                _ => self.faults.link_busy.push((now, now.plus(*ns))),
-            },
+            Happening::Behind { ns } => self.faults.calm.behind(now, *ns),
             Happening::Unread { since } => {
                 if now.since(*since) >= AWAY_NS {
                     self.faults.deaf.push(Deaf { from: *since, until: now, others: true });
@@ -443,7 +374,7 @@ impl Observer for Observers {
     fn check(&mut self, when: When, evidence: &Evidence<'_>, now: Nanos) -> Vec<Violation> {
         self.faults.now = now;
         let Some(at) = self.current else { return Vec::new() };
-        if self.faults.down_since.is_some() {
+        if self.faults.calm.is_down() {
             // Its word is judged when it is back, or given up.
             return Vec::new();
         }
@@ -453,7 +384,7 @@ impl Observer for Observers {
             for (rule, what, at) in seen.faults.drain(..) {
                 // Repair may have stood still until the day was over.
                 let since = Nanos(at.0.saturating_sub(LOST_AFTER_NS));
-                if rule != LOST || !faults.excused(since, at) {
+                if rule != LOST || faults.calm.during(since, at) {
                     faults.at(rule, what, at);
                 }
             }

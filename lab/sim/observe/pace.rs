@@ -3,8 +3,7 @@
 //! J 'B' for a login; J 'S' for a dead token; the end that a logoff or the end of the day is; heartbeat
 //! and K at once after a restart.
 //!
-//! Consumes one session's events and what left for it; produces what came too late, or never. Times in
-//! which the exchange was down or stood still are excused from outside.
+//! Consumes one session's events and what left for it; produces what came too late, or never, while it was calm.
 
 use super::Faults;
 use rialto_base::types::Nanos;
@@ -179,7 +178,7 @@ impl Pace {
             && moved <= applied
         {
             self.moves.pop_front();
-            if at.since(since) > SLACK_NS && !faults.excused(since, at) {
+            if at.since(since) > SLACK_NS && faults.calm.during(since, at) {
                 let late = at.since(since) / 1_000;
                 let what = format!("session {who}: {moved} was applied {late} us before");
                 faults.at("K came too late", what, at);
@@ -194,17 +193,18 @@ impl Pace {
             && now > since.plus(2 * SLACK_NS)
         {
             self.ends = None;
-            if left > 0 && !faults.stalled(since, since.plus(2 * SLACK_NS)) {
+            if left > 0 && faults.calm.during(since, since.plus(2 * SLACK_NS)) {
                 let what = format!("session {who}: {left} of {LOGOFF_ENDS} are missing");
                 faults.at("a logoff's ends were not told", what, now);
             }
         }
         self.debts.retain(|debt| {
-            let due = debt.since.plus(SLACK_NS);
+            let since = faults.calm.after_start(debt.since);
+            let due = since.plus(SLACK_NS);
             if now <= due {
                 return true;
             }
-            if debt.until > due && !faults.stalled(debt.since, due) {
+            if debt.until > due && faults.calm.during(since, due) {
                 let what = format!("session {who}: {:?} since {}", debt.what, debt.since.0);
                 faults.at("a client was not told", what, now);
             }
@@ -214,7 +214,7 @@ impl Pace {
             && now.since(since) > SLACK_NS
         {
             self.moves.clear();
-            if !faults.excused(since, now) {
+            if faults.calm.during(since, now) {
                 let what = format!("session {who}: no K since {applied} was applied");
                 faults.at("K came too late", what, now);
             }

@@ -1,117 +1,102 @@
-//! A session's rate, modelled: what it may send, and beyond what it is dropped (session.md 18).
+//! Rates: in any span of time, no more than a burst and what the rate gives in that time.
 //!
-//! Consumes when each message of the log was received; produces whether there was a token for it. Must not
-//! know messages.
+//! Consumes amounts and their times; says when the bound is broken. [`SessionRate`] states the promises of session.md 18 with it.
 
-use super::grants::Grant;
-use rialto_base::types::*;
-use std::collections::BTreeSet;
+use rialto_base::types::Nanos;
+use rialto_base::types::units::SECOND;
 
-/// A token, in the unit that buckets count in: a billion nanoseconds at one a second.
-const TOKEN: u128 = 1_000_000_000;
-
-/// Both buckets of a session.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Tokens {
-    per_second: u128,
-    burst: u128,
-    level: u128,
+/// One such bound, and what has been counted against it.
+#[derive(Clone, Copy)]
+pub struct RateBound {
+    per_second: u64,
+    burst: u64,
+    /// By how much the worst span that ends at `last` is above the rate, in billionths.
+    excess: u128,
     last: Nanos,
-    /// The second bucket, of twice the rate and burst.
-    flood: u128,
-    /// Messages received at `last`: a datagram takes no more than a full second bucket holds.
-    at_once: u128,
 }
 
-/// What a message found.
-pub struct Taken {
-    /// A token of the first bucket: its verdict is not `Throttled`.
-    pub there: bool,
-    /// None of the second: it should not be in the log.
-    pub flood: bool,
+fn billionths(amount: u64) -> u128 {
+    u128::from(amount) * u128::from(SECOND)
 }
 
-impl Tokens {
-    /// Full buckets; `rate`: messages per second and burst.
-    pub fn full((per_second, burst): (u32, u32)) -> Tokens {
-        let (per_second, burst) = (per_second.max(1) as u128, burst.max(1) as u128);
-        let level = burst * TOKEN;
-        Tokens { per_second, burst, level, last: Nanos(0), flood: 2 * level, at_once: 0 }
+impl RateBound {
+    /// Nothing is counted yet.
+    pub fn new(per_second: u64, burst: u64) -> RateBound {
+        RateBound { per_second, burst, excess: 0, last: Nanos(0) }
     }
 
-    /// A message of the log that was received at `at` takes its tokens.
-    pub fn take(&mut self, at: Nanos) -> Taken {
-        let gained = at.since(self.last) as u128 * self.per_second;
-        self.level = (self.level + gained).min(self.burst * TOKEN);
-        self.flood = (self.flood + 2 * gained).min(2 * self.burst * TOKEN);
-        self.at_once = if at > self.last { 1 } else { self.at_once + 1 };
+    fn excess_at(&self, at: Nanos) -> u128 {
+        self.excess.saturating_sub(u128::from(at.since(self.last)) * u128::from(self.per_second))
+    }
+
+    /// True if `amount` more at `at` would keep the bound. A time before the last one counts as that one.
+    pub fn has_room(&self, at: Nanos, amount: u64) -> bool {
+        self.excess_at(at) + billionths(amount) <= billionths(self.burst)
+    }
+
+    /// Counts `amount`; false if that breaks the bound.
+    pub fn count(&mut self, at: Nanos, amount: u64) -> bool {
+        let has_room = self.has_room(at, amount);
+        self.excess = (self.excess_at(at) + billionths(amount)).min(billionths(self.burst));
         self.last = self.last.max(at);
-        let mut flood = false;
-        if self.at_once <= 2 * self.burst {
-            flood = self.flood < TOKEN;
-            self.flood = self.flood.saturating_sub(TOKEN);
-        }
-        let there = self.level >= TOKEN;
-        if there {
-            self.level -= TOKEN;
-        }
-        Taken { there, flood }
-    }
-
-    /// Whether the second bucket had room for a datagram of `blocks` messages at `at`, a time not before
-    /// the last message taken; false before it, where that is not known any more.
-    pub fn had_room(&self, at: Nanos, blocks: u64) -> bool {
-        let full = 2 * self.burst;
-        let gained = 2 * self.per_second * at.since(self.last) as u128;
-        let flood = (self.flood + gained).min(full * TOKEN);
-        at >= self.last && self.at_once <= full && flood >= full.min(blocks as u128) * TOKEN
+        has_room
     }
 }
 
-/// Every state that a session's buckets can be in, each with the place of the grant that it goes by. There is one, unless an
-/// act has changed the rate: the buckets are full again when the gateway learns of it, and nobody sees when that is.
-#[derive(Clone, Default)]
-pub struct Buckets(BTreeSet<(usize, Tokens)>);
+/// A session's rate as long as no act changes it.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub struct RateInForce {
+    /// Messages per second and burst.
+    pub rate: (u32, u32),
+    /// How often it has changed on this day.
+    pub changes: usize,
+}
 
-impl Buckets {
-    /// A message of the log takes its tokens. `rates`: of all grants of the day; `possible`: those that may apply now.
-    /// Returns what it found, and keeps the states in which that fits its verdict.
-    pub fn take(
-        &mut self,
-        (at, throttled): (Nanos, bool),
-        rates: &[(u32, u32)],
-        possible: &[(usize, Grant)],
-    ) -> Taken {
-        let mut states = BTreeSet::new();
-        for &(place, Grant { rate, .. }) in possible {
-            if self.0.is_empty() {
-                states.insert((place, Tokens::full(rate)));
-            }
-            for &(before, tokens) in self.0.iter().filter(|state| state.0 <= place) {
-                if rates[before] == rate {
-                    states.insert((place, tokens));
-                }
-                if rates[before..place].iter().any(|other| *other != rate) {
-                    states.insert((place, Tokens::full(rate)));
-                }
-            }
-        }
-        let mut other = Taken { there: throttled, flood: false };
-        self.0.clear();
-        for (place, mut tokens) in states {
-            let taken = tokens.take(at);
-            if taken.there != throttled && !taken.flood {
-                self.0.insert((place, tokens));
-            } else {
-                other = taken;
-            }
-        }
-        if self.0.is_empty() { other } else { Taken { there: !throttled, flood: false } }
+/// The messages of one session under one rate.
+#[derive(Clone)]
+pub struct SessionRate {
+    /// The rate.
+    pub in_force: RateInForce,
+    /// Those that were not throttled.
+    served: RateBound,
+    /// The same, with all that may have been served before they were counted.
+    served_at_most: RateBound,
+    /// All of the log, against twice the rate and burst.
+    sequenced: RateBound,
+    /// Messages that arrived with the last one. A datagram counts as twice the burst at most.
+    at_once: u64,
+}
+
+impl SessionRate {
+    /// Counts from `at` on. Nobody sees when the gateway learns of an act, so a new rate may have been used up by then.
+    pub fn new(in_force: RateInForce, at: Nanos) -> SessionRate {
+        let [per_second, burst] = [in_force.rate.0, in_force.rate.1].map(|n| u64::from(n.max(1)));
+        let served = RateBound::new(per_second, burst);
+        let mut served_at_most = served;
+        served_at_most.count(at, if in_force.changes > 0 { burst } else { 0 });
+        let sequenced = RateBound::new(2 * per_second, 2 * burst);
+        SessionRate { in_force, served, served_at_most, sequenced, at_once: 0 }
     }
 
-    /// As [`Tokens::had_room`], in each state, for a session that has always had this rate.
-    pub fn had_room(&self, rate: (u32, u32), at: Nanos, blocks: u64) -> bool {
-        Tokens::full(rate).had_room(at, blocks) && self.0.iter().all(|s| s.1.had_room(at, blocks))
+    /// A message of the log that arrived `at`. Err: the promise that it breaks.
+    pub fn count(&mut self, at: Nanos, is_throttled: bool) -> Result<(), &'static str> {
+        self.at_once = if at > self.sequenced.last { 1 } else { self.at_once + 1 };
+        let is_flood = self.at_once <= self.sequenced.burst && !self.sequenced.count(at, 1);
+        let served = u64::from(!is_throttled);
+        let had_room = self.served_at_most.has_room(at, 1);
+        self.served_at_most.count(at, served);
+        match self.served.count(at, served) {
+            _ if is_flood => Err("a flood reached the log"),
+            false => Err("a session was served beyond its rate"),
+            true if is_throttled && had_room => Err("a session was throttled within its rate"),
+            true => Ok(()),
+        }
+    }
+
+    /// True if a datagram of `blocks` messages at `at` was surely no flood.
+    pub fn had_room(&self, at: Nanos, blocks: u64) -> bool {
+        let RateBound { burst, last, .. } = self.sequenced;
+        at >= last && self.at_once <= burst && self.sequenced.has_room(at, blocks.min(burst))
     }
 }
 
@@ -120,18 +105,25 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_burst_is_there_twice_as_much_gets_through_and_time_brings_more() {
-        const S: u64 = 1_000_000_000;
-        let mut tokens = Tokens::full((10, 4));
-        let found = |tokens: &mut Tokens, from: u64, count: u64| {
-            let all: Vec<_> = (0..count).map(|i| tokens.take(Nanos(from + i))).collect();
-            let count = |what: fn(&Taken) -> bool| all.iter().filter(|t| what(t)).count();
-            [count(|taken| taken.there), count(|taken| taken.flood)]
+    fn a_bound_has_a_burst_and_then_its_rate() {
+        let mut bound = RateBound::new(10, 4);
+        assert!(bound.count(Nanos(SECOND), 4) && !bound.count(Nanos(SECOND), 1));
+        assert!(!bound.has_room(Nanos(SECOND + SECOND / 10 - 1), 1));
+        assert!(bound.has_room(Nanos(SECOND + SECOND / 10), 1));
+        assert!(!bound.has_room(Nanos(100 * SECOND), 5), "an idle time saves no more than a burst");
+    }
+
+    #[test]
+    fn each_promise_of_a_session_shows() {
+        let judge = |changes, verdicts: &[bool]| {
+            let mut rate = SessionRate::new(RateInForce { rate: (10, 2), changes }, Nanos(SECOND));
+            let mut messages = (SECOND..).zip(verdicts);
+            messages.try_for_each(|(at, is_throttled)| rate.count(Nanos(at), *is_throttled)).err()
         };
-        assert!(tokens.had_room(Nanos(S), 8));
-        assert_eq!(found(&mut tokens, S, 10), [4, 2]);
-        assert!(!tokens.had_room(Nanos(S + 10), 1) && tokens.had_room(Nanos(S + S / 10), 1));
-        assert!(!tokens.had_room(Nanos(S), 0), "that is not known any more");
-        assert_eq!(found(&mut tokens, S + S / 2, 5), [4, 0]);
+        assert_eq!(judge(0, &[false, false, true, true]), None);
+        assert_eq!(judge(0, &[false, false, true, true, true]), Some("a flood reached the log"));
+        assert_eq!(judge(0, &[false; 3]), Some("a session was served beyond its rate"));
+        assert_eq!(judge(0, &[false, true]), Some("a session was throttled within its rate"));
+        assert_eq!(judge(1, &[false, true]), None, "a new rate may be used up");
     }
 }

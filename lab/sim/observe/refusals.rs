@@ -177,7 +177,7 @@ impl Refusals {
                             && last <= since.plus(SLACK_NS)
                             && since <= last.plus(SECOND + SLACK_NS)
                     });
-                if !silenced && !faults.excused(since, since.plus(SLACK_NS)) {
+                if !silenced && faults.calm.during(since, since.plus(SLACK_NS)) {
                     let what = format!("{to}: L of {}", since.0);
                     faults.at("a login was not answered", what, now);
                 }
@@ -249,7 +249,9 @@ impl Refusals {
                 let told = sessions.iter_mut().any(|s| s.was_displaced(to, &block[8..24], sent.at));
                 // The gateway learns of a login's end when that is committed.
                 let seems_bound = |end: Nanos| {
-                    sent.at <= end || sent.at.since(end) <= KNOWN_NS || faults.excused(end, sent.at)
+                    sent.at <= end
+                        || sent.at.since(end) <= KNOWN_NS
+                        || !faults.calm.during(end, sent.at)
                 };
                 let gives_way = |l: &Received| {
                     let session = grants.slot_of(l.user()).and_then(|slot| sessions.get(slot));

@@ -8,6 +8,7 @@
 //! produces what contradicts.
 
 use super::bytes::Head;
+use super::rate::RateBound;
 use super::{Faults, Sent};
 use crate::{OUTSIDER, REPAIR};
 use rialto_base::limits::{Limit, Limits};
@@ -15,7 +16,7 @@ use rialto_base::types::Nanos;
 use std::collections::{BTreeMap, VecDeque};
 use std::net::{Ipv4Addr, SocketAddrV4};
 
-/// Who answers, and waits for nobody.
+/// Who answers.
 pub const AGENT: &str = "retransmitter";
 /// Longest packet.
 const PACKET_BYTES: u64 = 1_400;
@@ -27,35 +28,6 @@ const SLACK_NS: u64 = 60_000_000;
 const WAITS_NS: (u64, u64) = (1_000_000_000, 10_000_000_000);
 /// Requests for one number whose counts are remembered.
 const COUNTS_MAX: usize = 256;
-const SECOND: u128 = 1_000_000_000;
-
-/// Bytes that may be had, exactly: times 10^9.
-#[derive(Clone, Copy)]
-struct Bucket {
-    per_second: u64,
-    full: u128,
-    level: u128,
-    at: Nanos,
-}
-
-impl Bucket {
-    fn new((per_second, at_once): (u64, u64), at: Nanos) -> Bucket {
-        let full = u128::from(at_once) * SECOND;
-        Bucket { per_second, full, level: full, at }
-    }
-
-    /// Whole bytes at `at`.
-    fn bytes(&mut self, at: Nanos) -> u64 {
-        let gained = u128::from(at.since(self.at)) * u128::from(self.per_second);
-        self.level = (self.level + gained).min(self.full);
-        self.at = self.at.max(at);
-        (self.level / SECOND) as u64
-    }
-
-    fn take(&mut self, bytes: u64) {
-        self.level = self.level.saturating_sub(u128::from(bytes) * SECOND);
-    }
-}
 
 /// A request that must be answered.
 struct Owed {
@@ -66,7 +38,7 @@ struct Owed {
 
 /// One address.
 struct Host {
-    bucket: Bucket,
+    bytes: RateBound,
     answered: Nanos,
     /// The requests that may be waiting, by port and first message, and when each came last.
     open: BTreeMap<(u16, u64), Nanos>,
@@ -81,7 +53,7 @@ pub struct Repairs {
     /// Requests of one host for which the service surely has room.
     requests_max: usize,
     clients: BTreeMap<Ipv4Addr, Host>,
-    all: Bucket,
+    all: RateBound,
     /// How many messages anybody asked for from a number on, the last few times and at most.
     asked: BTreeMap<(SocketAddrV4, u64), (VecDeque<u16>, u16)>,
     /// By sender and first message.
@@ -97,25 +69,25 @@ impl Repairs {
             per_second,
             requests_max: limits.get(Limit::RepairRequests).min(limits.get(Limit::RepairPorts)),
             clients: BTreeMap::new(),
-            all: Bucket::new(ALL, Nanos(0)),
+            all: RateBound::new(ALL.0, ALL.1),
             asked: BTreeMap::new(),
             owed: BTreeMap::new(),
             exists: 0,
         }
     }
 
-    /// The exchange comes up again with full buckets.
+    /// The exchange comes up again, and has counted nothing.
     pub fn up(&mut self) {
         self.exists = 0;
         self.clients.clear();
         self.owed.clear();
-        self.all = Bucket::new(ALL, Nanos(0));
+        self.all = RateBound::new(ALL.0, ALL.1);
     }
 
     fn client(&mut self, ip: Ipv4Addr, at: Nanos) -> &mut Host {
-        let rate = (self.per_second, self.per_second / 8);
+        let bytes = RateBound::new(self.per_second, self.per_second / 8);
         self.clients.entry(ip).or_insert_with(|| Host {
-            bucket: Bucket::new(rate, at),
+            bytes,
             answered: Nanos(0),
             open: BTreeMap::new(),
             pruned: at,
@@ -174,25 +146,20 @@ impl Repairs {
         let few = asked.is_some_and(|asked| asked.0.iter().all(|&count| blocks < count as usize));
         if let Some(owed) = self.owed.remove(&(to, first))
             && few
-            && !faults.stood_still(AGENT, sent.at, sent.at)
+            && faults.calm.during(sent.at, sent.at)
             && first + blocks as u64 <= owed.exists
             && next.is_some_and(|next| bytes + 2 + next <= PACKET_BYTES as usize)
         {
             let what = format!("{to} got {blocks} from {first}, {bytes} bytes");
             faults.at("less was repaired than fits", what, sent.at);
         }
-        let (client, all) =
-            (self.client(*to.ip(), sent.at).bucket.bytes(sent.at), self.all.bytes(sent.at));
-        // Whoever has less than a longest packet is not answered.
-        if client < PACKET_BYTES || all < PACKET_BYTES {
-            let what = format!("{to} had {client} bytes, all together {all}");
-            faults.at("repaired beyond the rate", what, sent.at);
-        }
+        let is_within_all = self.all.count(sent.at, bytes as u64);
         let host = self.client(*to.ip(), sent.at);
-        host.bucket.take(bytes as u64);
+        if !host.bytes.count(sent.at, bytes as u64) || !is_within_all {
+            faults.at("repaired beyond the rate", format!("{to}, or all together"), sent.at);
+        }
         host.open.remove(&(to.port(), first));
         host.answered = sent.at;
-        self.all.take(bytes as u64);
     }
 
     /// Judges up to `now` what was never answered.
@@ -202,7 +169,7 @@ impl Repairs {
             let since = owed.since.max(answered);
             let due = since.plus(SLACK_NS);
             let may_be_dropped = due.since(owed.since) > WAITS_NS.0;
-            if now > due && !may_be_dropped && !faults.stood_still(AGENT, since, due) {
+            if now > due && !may_be_dropped && faults.calm.during(since, due) {
                 faults.at(
                     "a request for repair was not answered",
                     format!("{from}: from {first}"),

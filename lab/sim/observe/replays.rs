@@ -8,6 +8,7 @@
 
 use super::Faults;
 use super::bytes::Head;
+use super::rate::RateBound;
 use rialto_base::types::Nanos;
 use std::collections::VecDeque;
 use std::net::SocketAddrV4;
@@ -58,7 +59,7 @@ impl Request {
         let covers = self.from == packet.to && self.first <= packet.first && packet.end <= self.end;
         covers
             && self.at <= packet.at
-            && (packet.at.since(self.at) <= ALIVE_NS || faults.excused(self.at, packet.at))
+            && (packet.at.since(self.at) <= ALIVE_NS || !faults.calm.during(self.at, packet.at))
     }
 }
 
@@ -90,9 +91,7 @@ fn charge(requests: &mut [Request], packet: Packet, tried: &mut [bool], faults: 
 /// One session.
 pub struct Replays {
     requests: Vec<Request>,
-    /// Bytes that may be had, times 10^9.
-    level: u128,
-    at: Nanos,
+    bytes: RateBound,
     /// Times of the last requests, and the bytes that each may have cost.
     recent: VecDeque<(Nanos, u64)>,
     owed: VecDeque<Owed>,
@@ -118,16 +117,13 @@ struct Owed {
     from_memory: bool,
 }
 
-const FULL: u128 = BURST_BYTES as u128 * 1_000_000_000;
-
 impl Replays {
     /// Nothing asked; the gateway keeps the last `kept` reports in memory.
     pub fn new(kept: u64) -> Replays {
         let (requests, recent, owed) = Default::default();
         Replays {
             requests,
-            level: FULL,
-            at: Nanos(0),
+            bytes: RateBound::new(BYTES_PER_SECOND, BURST_BYTES),
             recent,
             owed,
             kept,
@@ -233,15 +229,10 @@ impl Replays {
             let what = format!("session {who}: {} from {} to {to}", head.count, head.sequence);
             faults.at("more was replayed than was asked for", what, at);
         }
-        self.level += at.since(self.at) as u128 * BYTES_PER_SECOND as u128;
-        self.level = self.level.min(FULL);
-        self.at = self.at.max(at);
-        let cost = PACKET_BYTES as u128 * 1_000_000_000;
         // What waited while the replayer stood still was counted when it was asked for.
-        if self.level < cost && !faults.excused(at, at) {
+        if !self.bytes.count(at, PACKET_BYTES) && faults.calm.during(at, at) {
             faults.at("replayed beyond the rate", format!("session {who}"), at);
         }
-        self.level = self.level.saturating_sub(cost);
     }
 
     /// The requests that came `at` this time need no answer.
@@ -258,7 +249,7 @@ impl Replays {
     /// memory while it waits for its turn is silence: who asks again has it from the log.
     pub fn until(&mut self, now: Nanos, last: u64, who: u16, faults: &mut Faults) {
         // A thread that has stood still answers the oldest requests, however many came after them.
-        if !faults.excused(Nanos(now.0.saturating_sub(ALIVE_NS)), now) {
+        if faults.calm.during(Nanos(now.0.saturating_sub(ALIVE_NS)), now) {
             self.requests.drain(..self.requests.len().saturating_sub(REQUESTS_MAX));
         }
         while let Some(&Owed { to, first, end, next, since, from_memory, .. }) = self.owed.front()
@@ -266,7 +257,7 @@ impl Replays {
         {
             self.owed.pop_front();
             let fell_out = from_memory && last + 1 > next + self.kept;
-            if !fell_out && !faults.excused(since, since.plus(SLACK_NS)) {
+            if !fell_out && faults.calm.during(since, since.plus(SLACK_NS)) {
                 let (last, at) = (end - 1, since.0);
                 let what =
                     format!("session {who}: {first} to {last}, to {to}: no {next} since {at}");
@@ -279,7 +270,7 @@ impl Replays {
         }
     }
 
-    /// The exchange comes up again with full buckets, and with reports up to `last`. Requests of before were lost.
+    /// The exchange comes up again with nothing counted, and with reports up to `last`. Requests of before were lost.
     pub fn up(&mut self, last: u64) {
         *self = Replays { before_start: last, ..Replays::new(self.kept) };
     }
@@ -328,9 +319,12 @@ mod tests {
     fn an_old_request_is_remembered_only_if_the_venue_stood_still() {
         let peer = SocketAddrV4::new(Ipv4Addr::new(10, 1, 0, 1), 7);
         let head = |sequence| Head { session: [b' '; 10], sequence, count: 1 };
-        for (excuses, faults_expected) in [(vec![(Nanos(0), Nanos(1))], 0), (vec![], 1)] {
+        for (stood_still, faults_expected) in [(true, 0), (false, 1)] {
             let mut replays = Replays::new(512);
-            let mut faults = Faults { excuses, ..Faults::default() };
+            let mut faults = Faults::default();
+            if stood_still {
+                faults.calm.stalled(Nanos(0), 1);
+            }
             replays.asked(peer, &head(1), Nanos(0), None);
             (0..REQUESTS_MAX).for_each(|_| replays.asked(peer, &head(2), Nanos(0), None));
             replays.until(Nanos(1), 2, 0, &mut faults);
@@ -345,7 +339,8 @@ mod tests {
         let head = |sequence, count| Head { session: [b' '; 10], sequence, count };
         for (wide, narrow) in [(head(1, 200), head(101, 10)), (head(100, 100), head(1, 110))] {
             let mut replays = Replays::new(512);
-            let mut faults = Faults { excuses: vec![(Nanos(0), Nanos(1))], ..Faults::default() };
+            let mut faults = Faults::default();
+            faults.calm.stalled(Nanos(0), 1);
             replays.asked(peer, &wide, Nanos(0), None);
             replays.asked(peer, &narrow, Nanos(0), None);
             for first in [[101; 64], [150; 64]].concat() {

@@ -1,8 +1,7 @@
 //! Rhythm: whether a stream speaks when it has to (session.md 16): 1, 10 and 100 ms after its last
 //! message, then every so often.
 //!
-//! Consumes the times of what left; produces what came too late. Times in which the exchange was down
-//! or stood still are excused from outside.
+//! Consumes the times of what left; produces what came too late while it was calm.
 
 use super::Faults;
 use rialto_base::types::Nanos;
@@ -77,8 +76,8 @@ impl Ends {
             if now <= due || due > first.plus(ENDS_NS) {
                 return;
             }
-            // A stall excuses only the interval that it touches.
-            self.since = faults.stalled(since, due).then_some(due);
+            // A fault ends the promise only for the interval that it touches.
+            self.since = (!faults.calm.during(since, due)).then_some(due);
             if self.since.is_none() {
                 let what = format!("{who}: since {}", since.0);
                 faults.at("the end of a day was not said again", what, now);
@@ -91,8 +90,6 @@ impl Ends {
 #[derive(Default)]
 pub struct Rhythm {
     running: bool,
-    /// Whom it waits for; `None` = for many.
-    agent: Option<&'static str>,
     idle_ns: u64,
     /// Heartbeats said since the last message.
     stage: usize,
@@ -100,17 +97,12 @@ pub struct Rhythm {
 }
 
 impl Rhythm {
-    /// A stream that one agent keeps up, whatever else stands still.
-    pub fn of(agent: &'static str) -> Rhythm {
-        Rhythm { agent: Some(agent), ..Rhythm::default() }
-    }
-
     /// The stream runs since `from`; later calls change nothing while it runs.
     pub fn start(&mut self, from: Nanos, idle_ns: u64, fresh: bool) {
         self.idle_ns = idle_ns;
         if !self.running || self.last < from {
             let stage = if fresh { WAITS_NS.len() } else { 0 };
-            *self = Rhythm { running: true, agent: self.agent, idle_ns, stage, last: from };
+            *self = Rhythm { running: true, idle_ns, stage, last: from };
         }
     }
 
@@ -120,7 +112,7 @@ impl Rhythm {
     }
 
     /// Silence up to `now` does not count, and the three early deadlines are taken for said.
-    pub fn excuse(&mut self, now: Nanos) {
+    pub fn resume(&mut self, now: Nanos) {
         if self.last < now {
             self.last = now;
             self.stage = WAITS_NS.len();
@@ -145,18 +137,13 @@ impl Rhythm {
             return;
         }
         let due = self.due();
-        let excused = match self.agent {
-            Some(agent) => faults.stood_still(agent, due, now),
-            None => faults.excused(due, now),
-        };
-        // A stream whose packets still wait for the link is not silent.
-        if !excused && !faults.link_was_busy(due, now) {
+        if faults.calm.during(due, now) {
             let (late, stage) = (now.since(due) / 1_000, self.stage);
             let what =
                 format!("{who}: deadline {stage} passed {late} us ago, last {}", self.last.0);
             faults.at("a heartbeat is missing", what, now);
         }
-        self.excuse(now);
+        self.resume(now);
     }
 }
 
@@ -179,10 +166,10 @@ mod tests {
 
     #[test]
     fn a_stall_neither_extends_the_30_seconds_nor_ends_them() {
-        // The first end leaves at 1 s, and the publisher stalls from 1.5 s to 3 s.
+        // The first end leaves at 1 s, and the publisher stalls at 1.5 s. It has recovered at 3 s.
         let faults_if_last_at = |last: u64| {
-            let stalls = vec![(Nanos(1_500 * MS), Nanos(3_000 * MS))];
-            let (mut ends, mut faults) = (Ends::default(), Faults { stalls, ..Faults::default() });
+            let (mut ends, mut faults) = (Ends::default(), Faults::default());
+            faults.calm.stalled(Nanos(1_500 * MS), 0);
             for second in [1].into_iter().chain(3..=last) {
                 ends.on(Nanos(second * 1_000 * MS), "a line", &mut faults);
             }

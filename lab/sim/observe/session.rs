@@ -406,7 +406,7 @@ impl SessionWatch {
     /// told at once.
     pub fn up(&mut self, now: Nanos) {
         self.left = self.left.max(self.reports.told());
-        self.rhythm.excuse(now);
+        self.rhythm.resume(now);
         self.replays.up(self.reports.told());
         self.expelled.clear();
         self.hasty_answers = 0;

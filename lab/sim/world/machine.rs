@@ -375,7 +375,7 @@ impl<'p> Machine<'p> {
         let Some(observer) = &mut self.observer else { return };
         observer.on(&happening, Nanos(self.now));
         // A slow machine would fill the history with these.
-        if !matches!(happening, Happening::Behind { .. } | Happening::LinkBusy { .. }) {
+        if !matches!(happening, Happening::Behind { .. }) {
             self.note(|_| format!("{happening:?}"));
         }
     }

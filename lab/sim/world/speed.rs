@@ -73,10 +73,9 @@ impl Machine<'_> {
         let ns = self.network.uplink_wait_ns(self.config.feed.interface);
         if ns == 0 {
             self.slowness.link_free_at = self.now;
-        } else if self.now + ns - self.slowness.link_free_at >= LINK_BEHIND_NS {
+        } else if ns >= LINK_BUSY_NS || self.now + ns - self.slowness.link_free_at >= LINK_BEHIND_NS
+        {
             self.tell(Happening::Behind { ns });
-        } else if ns >= LINK_BUSY_NS {
-            self.tell(Happening::LinkBusy { ns });
         }
         let config = &self.config;
         let members = config.cluster.iter().map(|cluster| cluster.own());

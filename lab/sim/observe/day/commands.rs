@@ -6,6 +6,7 @@
 
 use super::{DayWatch, few};
 use crate::GATEWAY;
+use crate::observe::rate::SessionRate;
 use crate::observe::upstream::{Challenges, PassedOver};
 use crate::observe::{Deaf, Faults};
 use rialto_base::limits::Limit;
@@ -176,7 +177,7 @@ impl DayWatch {
         if let Some(ended) = self.marked
             && ended.plus(LOGIN_KNOWN_NS) <= login.received
             && self.clocks_agree
-            && !faults.excused(ended, ended.plus(LOGIN_KNOWN_NS))
+            && faults.calm.during(ended, ended.plus(LOGIN_KNOWN_NS))
         {
             let what = format!("command {seq}: it ended at {}: {login:?}", ended.0);
             faults.add("a login after the end of the day", what);
@@ -185,7 +186,7 @@ impl DayWatch {
         if self.clocks_agree
             && login.login_time <= last
             && since.plus(LOGIN_KNOWN_NS) <= login.received
-            && !faults.excused(since, since.plus(LOGIN_KNOWN_NS))
+            && faults.calm.during(since, since.plus(LOGIN_KNOWN_NS))
         {
             let what = format!("command {seq}: the last is of {}: {login:?}", last.0);
             faults.add("a login no later than the last", what);
@@ -269,7 +270,7 @@ impl DayWatch {
                 && (at == head.received || !self.upstream.sends_few(head.session, at, few));
             if session.is_some_and(|s| number < s.said_applied(at) + JUMP)
                 && !may_drop
-                && !faults.excused(at, head.received)
+                && faults.calm.during(at, head.received)
             {
                 let what = format!("command {seq}: {number} came at {}: {head:?}", at.0);
                 faults.add("a message was dropped without cause", what);
@@ -281,8 +282,8 @@ impl DayWatch {
     /// counted: of one burst a lower number is looked at first.
     fn had_room(&self, slot: SessionSlot, came: &PassedOver) -> bool {
         let slot = slot.0 as usize;
-        let (Some(tokens), Some(window), Some(session)) =
-            (self.tokens.get(slot), self.windows.get(slot), self.sessions.get(slot))
+        let (Some(counted), Some(window), Some(session)) =
+            (self.rates.get(slot), self.windows.get(slot), self.sessions.get(slot))
         else {
             return false;
         };
@@ -293,7 +294,7 @@ impl DayWatch {
         }
         let rate = self.grants.newest(slot).rate;
         self.grants.of(slot).all(|grant| grant.rate == rate)
-            && tokens.had_room(rate, came.arrived, came.blocks)
+            && counted.as_ref().is_none_or(|counted| counted.had_room(came.arrived, came.blocks))
             && window.had_room(session.said_applied(came.at), came.blocks)
     }
 
@@ -351,7 +352,8 @@ impl DayWatch {
             return;
         }
         let was_behind = |wait_ns| {
-            !self.clocks_agree || faults.excused(Nanos(arrived.0.saturating_sub(wait_ns)), time)
+            !self.clocks_agree
+                || !faults.calm.during(Nanos(arrived.0.saturating_sub(wait_ns)), time)
         };
         let session = self.sessions.get(usize::from(head.session.0));
         let has_cause = self.upstream.late_marks(head).any(|is_marked| is_marked)
@@ -365,7 +367,7 @@ impl DayWatch {
         }
     }
 
-    /// One token per block that was sequenced; the verdict says whether there was one.
+    /// A session is throttled when it is above its rate, and only then.
     fn judge_verdict(
         &mut self,
         seq: u64,
@@ -373,19 +375,20 @@ impl DayWatch {
         (arrived, well_formed): (Nanos, bool),
         faults: &mut Faults,
     ) {
-        let expected = if well_formed { Verdict::Ok } else { Verdict::Malformed };
         let slot = head.session.0 as usize;
-        let Some(tokens) = self.tokens.get_mut(slot) else { return };
-        let rates = Vec::from_iter(self.grants.of(slot).map(|grant| grant.rate));
-        let possible = self.grants.possible(slot, head.received, faults);
-        let throttled = head.verdict == Verdict::Throttled as u8;
-        let taken = tokens.take((arrived, throttled), &rates, &possible);
-        if taken.flood {
-            faults.add("a flood reached the log", format!("command {seq}: {head:?}"));
+        let Some(counted) = self.rates.get_mut(slot) else { return };
+        let is_throttled = head.verdict == Verdict::Throttled as u8;
+        let in_force = self.grants.rate(slot, head.received, faults);
+        counted.take_if(|counted| Some(counted.in_force) != in_force);
+        if let Some(in_force) = in_force {
+            let counted = counted.get_or_insert_with(|| SessionRate::new(in_force, arrived));
+            if let Err(rule) = counted.count(arrived, is_throttled) {
+                faults.add(rule, format!("command {seq}: {head:?}"));
+            }
         }
-        let expected = if taken.there { expected } else { Verdict::Throttled };
-        let is_late = head.verdict == Verdict::LATE && expected == Verdict::Ok;
-        if head.verdict != expected as u8 && !is_late {
+        let expected = if well_formed { Verdict::Ok } else { Verdict::Malformed };
+        let is_late = head.verdict == Verdict::LATE && well_formed;
+        if head.verdict != expected as u8 && !is_late && !is_throttled {
             let what = format!("command {seq}: expected {expected:?}, got {head:?}");
             faults.add("a block has the wrong verdict", what);
         }
@@ -400,7 +403,7 @@ impl DayWatch {
             && self.clocks_agree
             && self.hours.up_since() <= at
             && time.since(at) < DOWN_AGAIN_NS
-            && !faults.excused(at, time)
+            && faults.calm.during(at, time)
         {
             let what =
                 format!("command {seq}: {m:?}, {} us after the last", time.since(at) / 1_000);
@@ -448,7 +451,7 @@ impl DayWatch {
         // Nor does it count that it was heard while the sequencer stood still with it in its ring.
         // Nobody is dead before the exchange could hear him for that long.
         let away = time.since(self.hours.up_since()) + MS < dead_ns;
-        let early = time.since(heard) + MS < dead_ns && (away || !faults.excused(heard, time));
+        let early = time.since(heard) + MS < dead_ns && (away || faults.calm.during(heard, time));
         if bound == generation && early {
             let (silent, dead) = (time.since(heard) / MS, dead_ns / MS);
             let what =

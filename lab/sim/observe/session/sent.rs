@@ -272,7 +272,7 @@ impl SessionWatch {
             && self.asked_at < since
             && self.on_time
             && self.bound(at).is_some_and(|login| login.from < since)
-            && !faults.excused(since, at)
+            && faults.calm.during(since, at)
         {
             let what = format!("session {who}: {place:?} again, asked at {}", self.asked_at.0);
             faults.at("K came without cause", what, at);
