@@ -43,13 +43,14 @@ impl Sheet {
         let path = path.as_ref();
         let wrong = |why: String| Error::Invalid(format!("{}: {why}", path.display()));
         let text = decode(&std::fs::read(path).map_err(|error| wrong(error.to_string()))?);
-        // The parser's own message would repeat the line, which may have a key.
-        let unreadable = |at: usize| {
+        // The parser's whole error would repeat the line, which may have a key.
+        let unreadable = |at: usize, why: &str| {
             let line = 1 + text.bytes().take(at).filter(|byte| *byte == b'\n').count();
-            wrong(format!("line {line} is no line of a member's sheet"))
+            wrong(format!("line {line}: {why}"))
         };
-        let table = DeTable::parse(&text)
-            .map_err(|error| unreadable(error.span().map_or(0, |span| span.start)))?;
+        let table = DeTable::parse(&text).map_err(|error| {
+            unreadable(error.span().map_or(0, |span| span.start), error.message())
+        })?;
         let (mut values, mut accounts) = (BTreeMap::new(), Vec::new());
         for (key, value) in table.get_ref() {
             match value.get_ref().as_table().filter(|_| key.get_ref() == "accounts") {
@@ -60,11 +61,13 @@ impl Sheet {
                     for (number, letters) in numbered {
                         let name = text_of(letters).and_then(AccountName::new);
                         let both = name.zip(AccountNumbers::parse(number.get_ref()));
-                        accounts.push(both.ok_or_else(|| unreadable(number.span().start))?);
+                        let why = "must be an account's number, and its letters in quotes";
+                        accounts.push(both.ok_or_else(|| unreadable(number.span().start, why))?);
                     }
                 }
                 None => {
-                    let value = text_of(value).ok_or_else(|| unreadable(key.span().start))?;
+                    let why = "the value must be one text in quotes, saved as UTF-8";
+                    let value = text_of(value).ok_or_else(|| unreadable(key.span().start, why))?;
                     values.insert(key.get_ref().to_string(), value.to_string());
                 }
             }
@@ -158,9 +161,10 @@ mod tests {
     fn texts_mean_what_they_mean_in_toml() {
         let sheet = read("a = \"x\\\\y\\\"z\\n\"\nb = 'x\\y'").unwrap();
         assert_eq!([sheet.value("a").unwrap(), sheet.value("b").unwrap()], ["x\\y\"z\n", "x\\y"]);
-        for wrong in ["a = \"1\"\na = \"2\"", "a = \"1\"\nb = 2", "a = \"1\"\n[other]"] {
-            let told = read(wrong).err().unwrap().to_string();
-            assert!(told.contains("line 2"), "{told}");
+        let causes = [("a = \"2\"", "duplicate"), ("b = 2", "in quotes"), ("[other]", "in quotes")];
+        for (line, cause) in causes {
+            let told = read(format!("a = \"1\"\n{line}")).err().unwrap().to_string();
+            assert!(told.contains("line 2: ") && told.contains(cause), "{told}");
         }
     }
 
