@@ -7,7 +7,12 @@ use std::net::IpAddr;
 pub fn parse_network(text: &str) -> Option<IpNet> {
     // `ipnet` alone would take `010.0.0.0/8`, which other programs read as octal.
     let address: IpAddr = text.split('/').next()?.parse().ok()?;
-    if text.contains('/') { text.parse().ok() } else { Some(address.into()) }
+    let network = if text.contains('/') { text.parse().ok()? } else { IpNet::from(address) };
+    // Clients count as IPv4 where they can, so `::ffff:10.0.0.7` would have none.
+    match (address.to_canonical(), network.prefix_len().checked_sub(96)) {
+        (address @ IpAddr::V4(_), Some(prefix)) => IpNet::new(address, prefix).ok(),
+        _ => Some(network),
+    }
 }
 
 /// As [`parse_network`]; `None` also for IPv6.
@@ -37,6 +42,8 @@ mod tests {
         assert!(has("10.0.0.7", "10.0.0.7") && !has("10.0.0.7", "10.0.0.6"));
         assert!(has("0.0.0.0/0", "1.2.3.4") && !has("0.0.0.0/0", "::1"));
         assert!(has("10.1.0.0/16", "::ffff:10.1.2.3") && !has("::/0", "::ffff:10.1.2.3"));
+        assert!(has("::ffff:10.0.0.7", "10.0.0.7") && !has("::ffff:10.0.0.7", "10.0.0.6"));
+        assert!(has("::ffff:10.1.0.0/112", "10.1.2.3") && !has("::ffff:10.1.0.0/112", "10.2.0.0"));
         assert!(has("2001:db8::/32", "2001:db8:1::1") && !has("::1", "::2"));
         for bad in ["10.0.0.0/33", "x", "", "10.0.0.0/-1", "::/129", "010.0.0.0/8", "10.0.0.0/"] {
             assert_eq!(parse_network(bad), None, "{bad}");
