@@ -15,6 +15,7 @@ use rialto_store::memory_free_bytes;
 use std::fmt::Write;
 use std::io::ErrorKind;
 use std::net::{Ipv4Addr, SocketAddrV4, UdpSocket};
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 
@@ -307,22 +308,40 @@ fn new_directory(above: &Path, id: u32) -> std::io::Result<String> {
     }
 }
 
+/// Below the ports that the kernel hands out, so that no client takes one before its node starts.
 fn free_ports(count: usize) -> anyhow::Result<Vec<u16>> {
-    // Held together until all are known, so that the kernel gives different ones.
-    let mut held = Vec::new();
-    let mut ports = vec![0; count];
-    for port in &mut ports {
-        let socket = UdpSocket::bind((Ipv4Addr::LOCALHOST, 0))
-            .context("no UDP socket on 127.0.0.1: the demo needs the loopback interface")?;
-        *port = socket.local_addr()?.port();
-        held.push(socket);
+    const PORTS: Range<u16> = 11_000..20_000;
+    // At random, so that two demos that start at once take different ones.
+    let first = getrandom::u32()? as usize % PORTS.len();
+    let mut ports = Vec::new();
+    for port in PORTS.cycle().skip(first).take(PORTS.len()) {
+        match UdpSocket::bind((Ipv4Addr::LOCALHOST, port)) {
+            Err(error) if error.kind() == ErrorKind::AddrInUse => continue,
+            bound => bound
+                .context("no UDP socket on 127.0.0.1: the demo needs the loopback interface")?,
+        };
+        ports.push(port);
+        if ports.len() == count {
+            return Ok(ports);
+        }
     }
-    Ok(ports)
+    anyhow::bail!(
+        "fewer than {count} of the UDP ports {} to {} are free",
+        PORTS.start,
+        PORTS.end - 1
+    )
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn no_client_is_given_a_port_of_a_node() {
+        // Linux hands out 32768 and above, unless `ip_local_port_range` was changed.
+        let ports = std::collections::BTreeSet::from_iter(free_ports(14).unwrap());
+        assert!(ports.len() == 14 && ports.iter().all(|port| *port < 32_768), "{ports:?}");
+    }
 
     #[test]
     fn no_run_goes_on_with_what_a_killed_one_left() {
