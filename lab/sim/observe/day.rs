@@ -143,11 +143,6 @@ fn brings_messages(s: &Sent) -> bool {
     s.bytes.get(18..20).is_some_and(|count| count != [0, 0] && count != [255, 255])
 }
 
-/// True if its first report is a Rejected of an overloaded venue. That leaves when its session is due, as K does (session.md 38).
-fn begins_with_late_refusal(s: &Sent) -> bool {
-    matches!(s.bytes.get(22..37), Some([b'J', .., 0x00, 0x28]))
-}
-
 impl DayWatch {
     /// Nothing seen yet.
     pub fn new(dir: PathBuf, scene: &Scene) -> DayWatch {
@@ -504,7 +499,7 @@ impl DayWatch {
         let head = s.bytes.get(10..20).unwrap_or(&[0; 10]);
         let sequence = head[..8].iter().fold(0, shifted);
         let count = head[8..].iter().fold(0, shifted) as u16;
-        if sequence == 0 || !brings_messages(s) || begins_with_late_refusal(s) {
+        if sequence == 0 || !brings_messages(s) {
             self.polls.served(slot, s.at);
         }
         let session = &mut self.sessions[slot];

@@ -29,11 +29,6 @@ impl Times {
         (self.wait_max / 8 * 3).min(40 * self.target)
     }
 
-    /// How long the report of a refusal waits for others of its session, ns. K comes only once in a millisecond.
-    pub(super) fn refusal_delay(&self) -> u64 {
-        (2 * self.target).max(1_000 * US)
-    }
-
     /// The allowance of a session with the `configured` rate, while its firm's sessions may send `limit` messages a second each.
     pub(super) fn allowance(&self, configured: Rate, limit: Option<u32>) -> Rate {
         let Some(per_second) = limit.filter(|limit| *limit < configured.per_second) else {

@@ -241,11 +241,6 @@ impl Client {
         self.applied_at = self.applied_at.min(now.max(self.applied_sent.plus(APPLIED_NS)));
     }
 
-    /// K is wanted at this time, or earlier.
-    pub(super) fn want_applied_by(&mut self, time: Nanos) {
-        self.applied_at = self.applied_at.min(time);
-    }
-
     /// Applied-through moved: K within a millisecond.
     #[inline]
     pub(super) fn applied_moved(&mut self, now: Nanos) {

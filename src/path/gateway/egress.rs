@@ -89,8 +89,6 @@ pub struct Egress<P: Port, C: Clock> {
     feed_wait: FeedWait,
     /// A recovery has read beyond the mark. Heartbeats, K and replays would tell of those events.
     is_beyond_mark: bool,
-    /// It reads events whose public messages have not left. Their reports are counted as they leave, so none may wait.
-    is_ahead_of_feed: bool,
     /// When that recovery was.
     recovered: Nanos,
     asks: Consumer,
@@ -150,7 +148,6 @@ impl<P: Port, C: Clock> Egress<P, C> {
             released: Released::in_memory(),
             feed_wait: FeedWait::default(),
             is_beyond_mark: false,
-            is_ahead_of_feed: false,
             recovered: Nanos(0),
             asks,
             replays,
@@ -298,9 +295,8 @@ impl<P: Port, C: Clock> Egress<P, C> {
             return 0;
         }
         let before = self.counters.reports.get();
-        self.is_ahead_of_feed = clearance == Clearance::AheadOfFeed;
         let done = self.follow_events(Seq(u64::MAX), now);
-        if std::mem::take(&mut self.is_ahead_of_feed) {
+        if clearance == Clearance::AheadOfFeed {
             self.counters.ahead_of_feed.add(self.counters.reports.get() - before);
         }
         done
@@ -343,11 +339,6 @@ impl<P: Port, C: Clock> Egress<P, C> {
             self.read = record.seq;
             if !self.table.note_ordinary(&record, Some(now)) {
                 let (event, time) = (Event::decode(record.kind, record.payload), record.time);
-                if let Some(event) = event.as_ref().filter(|_| !self.is_ahead_of_feed)
-                    && self.table.note_refusal(event, time, now)
-                {
-                    continue;
-                }
                 self.follow_any(event.as_ref(), time, now);
                 room_up_to = room_up_to.saturating_sub(SESSION_DATAGRAMS as u64 - 1);
                 last = last.min(Seq(room_up_to));
@@ -518,10 +509,6 @@ impl<P: Port, C: Clock> Egress<P, C> {
 
     #[inline(never)]
     fn send_timed(&mut self, index: usize, now: Nanos) -> usize {
-        let client = &self.table.clients[index];
-        if client.bound && client.next_live < client.next_report && client.deadline() <= now {
-            self.send_refusals(SessionSlot(index as u16), now);
-        }
         let client = &mut self.table.clients[index];
         let due = client.take_due(now);
         if due.heartbeat {
@@ -541,13 +528,6 @@ impl<P: Port, C: Clock> Egress<P, C> {
             self.counters.ends.add(1);
         }
         due.heartbeat as usize + due.applied as usize + due.end as usize
-    }
-
-    /// Sends the refusals that have waited, before a K or a heartbeat tells of them.
-    #[cold]
-    fn send_refusals(&mut self, slot: SessionSlot, now: Nanos) {
-        self.send_live(slot, now);
-        self.table.clients[usize::from(slot.0)].want_applied(now);
     }
 
     /// True if no event waits for room in the port.

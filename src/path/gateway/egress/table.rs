@@ -20,8 +20,6 @@ use rialto_store::Record;
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-/// Refusals of a session that wait together: about a datagram of them.
-const REFUSALS_WAITING_MAX: u64 = 40;
 
 /// The sessions, and who of them has something to do.
 pub(super) struct Table {
@@ -108,30 +106,6 @@ impl Table {
         self.advance(&event.head, is_kept, live, Some(event));
     }
 
-    /// Takes `event` into the tables if it is the report of an overloaded venue's refusal, and may wait. It then leaves with the
-    /// session's next report or K. A datagram costs most of an order, so a refusal must not have one of its own.
-    pub(super) fn note_refusal(&mut self, event: &Event, time: Nanos, now: Nanos) -> bool {
-        let EventHead { session: slot, report, applied, .. } = event.head;
-        let is_refusal =
-            matches!(event.body, EventBody::Rejected(m) if m.reason == RejectCode::OVERLOADED.0);
-        let may_wait = |client: &Client| {
-            client.bound && report.saturating_sub(client.next_live) < REFUSALS_WAITING_MAX
-        };
-        let Some(times) = self.times.filter(|_| is_refusal) else { return false };
-        if !self.clients.get(usize::from(slot.0)).is_some_and(may_wait)
-            || !self.keep_any(event, time)
-        {
-            return false;
-        }
-        let client = &mut self.clients[usize::from(slot.0)];
-        client.applied = client.applied.max(applied);
-        client.next_report = report + 1;
-        client.want_applied_by(now.plus(times.refusal_delay()));
-        self.board.advance(slot, client.applied, client.next_report);
-        self.deadlines.note(usize::from(slot.0), client.deadline());
-        true
-    }
-
     /// Puts the report that `event` is into memory; false if it is none.
     #[inline(always)]
     fn keep_report(&mut self, event: &Event, time: Nanos) -> bool {
@@ -157,7 +131,6 @@ impl Table {
                     LoggedIn(_) | SessionEnded(_) | SessionMark(_) | Applied(_) => None,
                     Enacted(_) | MassCanceled(_) | EntrySwitched(_) => None,
                     Restated(_) | Broken(_) => None,
-                    EventBody::Rejected(m) if m.reason == RejectCode::OVERLOADED.0 => None,
                     _ => Some(self.keep_report(event, record.time)),
                 }
             },
