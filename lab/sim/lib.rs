@@ -172,8 +172,6 @@ pub enum Happening {
         /// How many.
         reports: u64,
     },
-    /// Ingress found the ring to egress full. So it may have dropped a request for reports that it has just received.
-    ReplayDropped,
     /// The exchange serves, on this day.
     Up {
         /// Directory of its logs.

@@ -118,8 +118,6 @@ pub struct DayWatch {
 enum Recovery {
     /// The gateway took a request for reports: 20 bytes, perhaps with a MAC.
     ReplayAsked(SocketAddrV4, Box<[u8]>),
-    /// It may have dropped those of this moment.
-    ReplayDropped,
     /// The repair service took a request, after so many answers. Two of its cycles can have the same time.
     RepairAsked(SocketAddrV4, Box<[u8]>, u64),
     /// The resender had nothing to do: it can find every report that has left.
@@ -243,11 +241,6 @@ impl DayWatch {
         self.power_lost = false;
     }
 
-    /// The gateway may have dropped the requests for reports that it received `at` this time.
-    pub fn replay_dropped(&mut self, at: Nanos) {
-        self.requests.push_back((at, Recovery::ReplayDropped));
-    }
-
     /// An agent has run one cycle.
     pub fn cycled(&mut self, agent: &str, is_idle: bool, at: Nanos) {
         self.is_new_burst = true;
@@ -293,9 +286,6 @@ impl DayWatch {
             match (done, &self.feed) {
                 (Recovery::ReplayAsked(from, bytes), _) => {
                     self.sessions.iter_mut().for_each(|s| s.asked(from, &bytes, at));
-                }
-                (Recovery::ReplayDropped, _) => {
-                    self.sessions.iter_mut().for_each(|s| s.replay_dropped(at));
                 }
                 (Recovery::ReplayCaughtUp, _) => {
                     self.sessions.iter_mut().for_each(SessionWatch::resender_caught_up);

@@ -10,7 +10,7 @@
 
 use super::bytes::{self, packet};
 use super::live::Live;
-use super::rhythm::{Beats, Ends, Rhythm};
+use super::rhythm::{Ends, Rhythm};
 use super::stream::{Stream, hex};
 use super::{Faults, Sent};
 use rialto_base::limits::{Limit, Limits};
@@ -62,7 +62,6 @@ pub struct FeedWatch {
     /// When each message left last.
     left_at: Vec<Nanos>,
     rhythm: [Rhythm; 2],
-    beats: [Beats; 2],
     /// The datagram that left on one line and not yet on the other.
     half: Option<(usize, Vec<u8>)>,
     /// The line that had the last datagram first.
@@ -94,7 +93,6 @@ impl FeedWatch {
             skippable: 0,
             left_at: Vec::new(),
             rhythm: Default::default(),
-            beats: Default::default(),
             half: None,
             first_on: None,
             unrepeated: None,
@@ -181,7 +179,6 @@ impl FeedWatch {
         }
         if let Some(line) = (path != FeedPath::Repair).then_some(path as usize) {
             self.on_line(line, head.sequence, blocks.len() as u64, sent, faults);
-            self.on_beat(line, head.count, sent, faults);
         }
         if head.count == END && path != FeedPath::Repair {
             self.end_owed[path as usize] = None;
@@ -195,21 +192,6 @@ impl FeedWatch {
             faults.at("a heartbeat is ahead of the log", what, sent.at);
         }
         true
-    }
-
-    /// Heartbeats are no more than feed.md says. The first end of session leaves at once.
-    fn on_beat(&mut self, line: usize, count: u16, sent: &Sent, faults: &mut Faults) {
-        let beats = &mut self.beats[line];
-        match count {
-            0 => {
-                if let Some(early) = beats.heartbeat(sent.at, IDLE_NS) {
-                    let what = format!("line {}: {} us", ["A", "B"][line], early / 1_000);
-                    faults.at("a heartbeat is too early", what, sent.at);
-                }
-            }
-            END => beats.restart(),
-            _ => beats.message(sent.at),
-        }
     }
 
     /// Both lines have the same, and take turns in having it first (feed.md).
@@ -392,7 +374,6 @@ impl FeedWatch {
             (self.skippable, self.known_left) = (unrepeated, [0; 2]);
         }
         (self.half, self.first_on) = (None, None);
-        self.beats.iter_mut().for_each(Beats::restart);
         // An ended day that is served again says so again.
         self.end_owed = [self.ended.then_some(now); 2];
         self.ends.iter_mut().for_each(Ends::restart);

@@ -312,9 +312,6 @@ impl Observer for Observers {
                     day.counted_ahead += reports;
                 }
             }
-            Happening::ReplayDropped => {
-                self.day().into_iter().for_each(|day| day.replay_dropped(now))
-            }
             Happening::Voided { command } => {
                 if let Some(day) = self.day() {
                     day.ledger.void(*command);

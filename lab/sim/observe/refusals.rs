@@ -28,6 +28,8 @@ const LOGIN_FLAGS: u8 = 1 | 2 | GIVE_WAY;
 const SLACK_NS: u64 = 60_000_000;
 /// So many J 'A' within a second silence a host.
 const FAILURES_MAX: usize = 10;
+/// That second and the silent one after it, with their slack.
+const SILENCE_NS: u64 = 2 * (SECOND + SLACK_NS);
 /// Of a login that took effect so long ago, the gateway knows.
 const KNOWN_NS: u64 = 100_000_000;
 /// L remembered of one address.
@@ -168,15 +170,9 @@ impl Refusals {
             {
                 peer.owed.pop_front();
                 let failures = self.failures.get(to.ip()).into_iter().flatten();
-                let failures: Vec<Nanos> = failures.copied().collect();
-                // Ten within a second, the last of them at most a second ago.
-                let silenced = !always
-                    && failures.windows(FAILURES_MAX).any(|ten| {
-                        let (first, last) = (ten[0], ten[FAILURES_MAX - 1]);
-                        last.since(first) <= SECOND + SLACK_NS
-                            && last <= since.plus(SLACK_NS)
-                            && since <= last.plus(SECOND + SLACK_NS)
-                    });
+                let recent = Nanos(since.0.saturating_sub(SILENCE_NS))..=since.plus(SLACK_NS);
+                let silenced =
+                    !always && failures.filter(|at| recent.contains(at)).count() >= FAILURES_MAX;
                 if !silenced && faults.calm.during(since, since.plus(SLACK_NS)) {
                     let what = format!("{to}: L of {}", since.0);
                     faults.at("a login was not answered", what, now);

@@ -1,17 +1,19 @@
-//! Replays: whether what is sent again was asked for, how much of it, and whether it is sent at all
-//! (session.md 15).
+//! Replays: what is sent again when a client asks for reports (session.md 15).
 //!
-//! Consumes the requests that reached the gateway under a session's name and the datagrams with
-//! reports that left before; produces those beyond the requests, 64 packets a request, or 10 MB/s, and
-//! requests well within these limits that got no answer, or not all of it. A report that is not in memory is owed
-//! once the resender has been idle after that report left.
+//! Consumes the requests that reached the gateway under a session's name, and the datagrams with reports; produces what breaks one
+//! of three promises:
+//! - Each packet lies within a request from its receiver, and there are at most 64 packets for each request.
+//! - A session gets at most 10 MB/s.
+//! - A request that comes alone gets its whole answer. A report that is not in memory is owed once the resender has been idle
+//!   after that report left.
 
 use super::Faults;
 use super::bytes::Head;
 use super::rate::RateBound;
 use rialto_base::types::Nanos;
-use std::collections::VecDeque;
+use rialto_base::types::units::MS;
 use std::net::SocketAddrV4;
+use std::ops::Range;
 
 /// Who answers from the log.
 pub const AGENT: &str = "gateway_replayer";
@@ -20,81 +22,45 @@ const PACKETS_MAX: u32 = 64;
 /// Bytes per second; each packet counts as the longest.
 const BYTES_PER_SECOND: u64 = 10_000_000;
 const PACKET_BYTES: u64 = 1_400;
-/// What may be had at once: 10 ms of it.
-const AT_ONCE_BYTES: u64 = BYTES_PER_SECOND / 100;
-/// As much leaves at once, and half of it again for what waited for its turn.
-const BURST_BYTES: u64 = AT_ONCE_BYTES * 3 / 2;
+/// 10 ms of the rate leave at once, and half as much again for what waited for its turn.
+const BURST_BYTES: u64 = BYTES_PER_SECOND / 100 * 3 / 2;
 /// An answer is whole within so long.
-const SLACK_NS: u64 = 60_000_000;
-/// So many requests within [`RECENT_NS`], whoever sent them, are never too many.
-const RECENT_MAX: usize = 4;
-const RECENT_NS: u64 = 100_000_000;
-/// Reports that a packet holds at least.
-const REPORTS_PER_PACKET: u64 = 16;
+const SLACK_NS: u64 = 60 * MS;
+/// A request is alone if no other one comes within this time before or after it.
+const ALONE_NS: u64 = 100 * MS;
 /// An answer ends within so long.
-const ALIVE_NS: u64 = 500_000_000;
-/// Requests remembered. A venue that runs answers none later than the next few hundred.
-const REQUESTS_MAX: usize = 512;
+const ALIVE_NS: u64 = 500 * MS;
 
 struct Request {
     at: Nanos,
     from: SocketAddrV4,
-    first: u64,
-    end: u64,
-    /// The packets that count as its answer.
-    packets: Vec<Packet>,
-}
-
-/// Reports that were sent again.
-#[derive(Clone, Copy)]
-struct Packet {
-    at: Nanos,
-    to: SocketAddrV4,
-    first: u64,
-    end: u64,
+    reports: Range<u64>,
 }
 
 impl Request {
-    fn may_have_caused(&self, packet: Packet, faults: &Faults) -> bool {
-        let covers = self.from == packet.to && self.first <= packet.first && packet.end <= self.end;
-        covers
-            && self.at <= packet.at
-            && (packet.at.since(self.at) <= ALIVE_NS || !faults.calm.during(self.at, packet.at))
+    fn covers(&self, reports: &Range<u64>) -> bool {
+        self.reports.start <= reports.start && reports.end <= self.reports.end
     }
 }
 
-/// Counts `packet` for a request that may have caused it. False if there is none with room, however the earlier packets are counted.
-/// The requests that are `tried` are passed over.
-fn charge(requests: &mut [Request], packet: Packet, tried: &mut [bool], faults: &Faults) -> bool {
-    let has_room = |request: &Request| request.packets.len() < PACKETS_MAX as usize;
-    let is_free = |request: &Request| has_room(request) && request.may_have_caused(packet, faults);
-    if let Some(request) = requests.iter_mut().find(|request| is_free(request)) {
-        request.packets.push(packet);
-        return true;
-    }
-    // A packet does not name its request. So one that was counted for a full request may have answered another.
-    for at in 0..requests.len() {
-        if tried[at] || !requests[at].may_have_caused(packet, faults) {
-            continue;
-        }
-        tried[at] = true;
-        for place in 0..PACKETS_MAX as usize {
-            if charge(requests, requests[at].packets[place], tried, faults) {
-                requests[at].packets[place] = packet;
-                return true;
-            }
-        }
-    }
-    false
+/// The request that must be answered.
+struct Owed {
+    request: Request,
+    /// The next report to come.
+    next: u64,
+    packets: u32,
+    /// Its first report was in memory.
+    is_from_memory: bool,
 }
 
 /// One session.
 pub struct Replays {
+    /// Those that may still get packets, the oldest first.
     requests: Vec<Request>,
+    /// Packets that all of them together may still get.
+    packets_left: u64,
     bytes: RateBound,
-    /// Times of the last requests, and the bytes that each may have cost.
-    recent: VecDeque<(Nanos, u64)>,
-    owed: VecDeque<Owed>,
+    owed: Option<Owed>,
     /// Reports that the gateway has in memory.
     kept: u64,
     /// The last report before this start. It need not be in memory.
@@ -103,29 +69,18 @@ pub struct Replays {
     in_log: u64,
 }
 
-/// A request that must be answered.
-struct Owed {
-    to: SocketAddrV4,
-    /// Its first report, and the one behind the last that must come.
-    first: u64,
-    end: u64,
-    /// Next report to come.
-    next: u64,
-    packets: u32,
-    since: Nanos,
-    /// Its first report was in memory.
-    from_memory: bool,
+fn reports_of(head: &Head) -> Range<u64> {
+    head.sequence..head.sequence.saturating_add(head.count.into())
 }
 
 impl Replays {
     /// Nothing asked; the gateway keeps the last `kept` reports in memory.
     pub fn new(kept: u64) -> Replays {
-        let (requests, recent, owed) = Default::default();
         Replays {
-            requests,
+            requests: Vec::new(),
+            packets_left: 0,
             bytes: RateBound::new(BYTES_PER_SECOND, BURST_BYTES),
-            recent,
-            owed,
+            owed: None,
             kept,
             before_start: 0,
             in_log: 0,
@@ -137,78 +92,43 @@ impl Replays {
         self.in_log = left;
     }
 
-    /// The gateway received a request. `last`: it is the bound client's, and
-    /// that is the last report that left.
+    /// The gateway received a request. `last`: it is the bound client's, and that is the last report that left.
     pub fn asked(&mut self, from: SocketAddrV4, head: &Head, at: Nanos, last: Option<u64>) {
-        while self.recent.front().is_some_and(|first| at.since(first.0) > RECENT_NS) {
-            self.recent.pop_front();
+        let is_alone = self.requests.last().is_none_or(|before| at.since(before.at) > ALONE_NS);
+        self.owed = self.owed.take().filter(|owed| at > owed.request.at.plus(SLACK_NS));
+        if let Some(last) = last.filter(|_| is_alone && (1..0xFFFF).contains(&head.count)) {
+            self.owe(Request { at, from, reports: reports_of(head) }, last);
         }
-        let reports = last.map_or(u64::MAX, |last| (last + 1).saturating_sub(head.sequence));
-        let packets = reports.min(head.count as u64).div_ceil(REPORTS_PER_PACKET);
-        let cost = packets.min(PACKETS_MAX as u64) * PACKET_BYTES;
-        // Half of what may be had at once is there after that time.
-        let spent: u64 = self.recent.iter().map(|recent| recent.1).sum();
-        let alone = self.recent.is_empty();
-        let few = self.recent.len() < RECENT_MAX && spent + PACKET_BYTES <= AT_ONCE_BYTES / 2;
-        self.recent.push_back((at, cost));
-        if spent + cost > AT_ONCE_BYTES {
-            // The client is above its rate. An answer from the log is paid when it is requested, one from memory when it
-            // is sent: so this request can take the bytes of an earlier one that still waits.
-            self.owed.retain(|owed| !owed.from_memory || at > owed.since.plus(SLACK_NS));
-        }
-        let from_memory = reports <= self.kept;
-        let is_recent = from_memory && head.sequence > self.before_start;
-        let last_owed = last.map_or(0, |last| if is_recent { last } else { self.in_log });
-        let there = (1..=last_owed).contains(&head.sequence);
-        if there && few && (1..0xFFFF).contains(&head.count) {
-            // All of it comes when it can be paid at once, else the first packet.
-            let all = spent + cost <= AT_ONCE_BYTES;
-            let packets = if all { packets.min(PACKETS_MAX as u64) } else { 1 };
-            let asked = reports.min(head.count as u64);
-            // Nothing else comes between: as many packets as may be, or all that was asked for.
-            let count = if all && alone { asked } else { asked.min(packets * REPORTS_PER_PACKET) };
-            let first = head.sequence;
-            let end = (first + count).min(last_owed + 1);
-            self.owed.push_back(Owed {
-                to: from,
-                first,
-                end,
-                next: first,
-                packets: 0,
-                since: at,
-                from_memory,
-            });
-        }
-        let end = head.sequence.saturating_add(head.count as u64);
-        self.requests.push(Request { at, from, first: head.sequence, end, packets: Vec::new() });
+        self.requests.push(Request { at, from, reports: reports_of(head) });
+        self.packets_left += u64::from(PACKETS_MAX);
     }
 
-    /// True when somebody may have been answered with these reports: they do not say how far live
-    /// reports are.
+    /// Expects the reports of `request` that the gateway must have, if `last` is the last one that left.
+    fn owe(&mut self, mut request: Request, last: u64) {
+        let first = request.reports.start;
+        let is_from_memory = (last + 1).saturating_sub(first) <= self.kept;
+        let last = if is_from_memory && first > self.before_start { last } else { self.in_log };
+        if (1..=last).contains(&first) {
+            request.reports.end = request.reports.end.min(last + 1);
+            self.owed.get_or_insert(Owed { request, next: first, packets: 0, is_from_memory });
+        }
+    }
+
+    /// True when somebody may have been answered with these reports: they do not say how far live reports are.
     pub fn may_answer(&self, first: u64, count: u16, at: Nanos) -> bool {
-        let end = first + u64::from(count);
-        let newest = self.requests.iter().rev().take(REQUESTS_MAX);
-        let mut recent = newest.take_while(|r| at.since(r.at) <= ALIVE_NS);
-        recent.any(|r| r.first <= first && end <= r.end)
+        let mut recent = self.requests.iter().rev().take_while(|r| at.since(r.at) <= ALIVE_NS);
+        recent.any(|request| request.covers(&(first..first + u64::from(count))))
     }
 
-    /// Reports `head` went to `to` at `at`: again, or for the first time, as those that were in the log when
-    /// the exchange died. What comes late answers another request for the same.
+    /// Reports `head` went to `to` at `at`: again, or for the first time, as those that were in the log when the exchange died.
     pub fn left(&mut self, to: SocketAddrV4, head: &Head, at: Nanos) {
-        let end = head.sequence + head.count as u64;
-        let brings = |o: &Owed| {
-            let in_time = at <= o.since.plus(SLACK_NS);
-            o.to == to && in_time && (head.sequence..end).contains(&o.next)
-        };
-        // Packets of an answer follow each other; one of another answer may cover its next report, too.
-        let goes_on = |o: &Owed| brings(o) && o.next == head.sequence;
-        let place =
-            self.owed.iter().position(goes_on).or_else(|| self.owed.iter().position(brings));
-        if let Some(place) = place {
-            let owed = &mut self.owed[place];
-            (owed.next, owed.packets) = (end, owed.packets + 1);
-            if end >= owed.end || owed.packets == PACKETS_MAX {
-                self.owed.remove(place);
+        let Some(owed) = &mut self.owed else { return };
+        let reports = reports_of(head);
+        let is_in_time = at <= owed.request.at.plus(SLACK_NS);
+        if to == owed.request.from && is_in_time && reports.contains(&owed.next) {
+            (owed.next, owed.packets) = (reports.end, owed.packets + 1);
+            if owed.next >= owed.request.reports.end || owed.packets == PACKETS_MAX {
+                self.owed = None;
             }
         }
     }
@@ -222,51 +142,45 @@ impl Replays {
         who: u16,
         faults: &mut Faults,
     ) {
-        let packet =
-            Packet { at, to, first: head.sequence, end: head.sequence + head.count as u64 };
-        let tried = &mut vec![false; self.requests.len()];
-        if !charge(&mut self.requests, packet, tried, faults) {
+        let reports = reports_of(head);
+        let is_asked = self.requests.iter().rev().any(|r| r.from == to && r.covers(&reports));
+        if !is_asked || self.packets_left == 0 {
             let what = format!("session {who}: {} from {} to {to}", head.count, head.sequence);
             faults.at("more was replayed than was asked for", what, at);
         }
-        // What waited while the replayer stood still was counted when it was asked for.
+        self.packets_left = self.packets_left.saturating_sub(1);
         if !self.bytes.count(at, PACKET_BYTES) && faults.calm.during(at, at) {
             faults.at("replayed beyond the rate", format!("session {who}"), at);
         }
     }
 
-    /// The requests that came `at` this time need no answer.
-    pub fn dropped(&mut self, at: Nanos) {
-        self.owed.retain(|owed| owed.since != at);
-    }
-
     /// The binding is another one, or none: what was asked for before is not answered any more.
     pub fn unbound(&mut self) {
-        self.owed.clear();
+        self.owed = None;
     }
 
     /// Judges up to `now` what was never answered; there are reports through `last`. What falls out of
     /// memory while it waits for its turn is silence: who asks again has it from the log.
     pub fn until(&mut self, now: Nanos, last: u64, who: u16, faults: &mut Faults) {
-        // A thread that has stood still answers the oldest requests, however many came after them.
-        if faults.calm.during(Nanos(now.0.saturating_sub(ALIVE_NS)), now) {
-            self.requests.drain(..self.requests.len().saturating_sub(REQUESTS_MAX));
+        let oldest = Nanos(now.0.saturating_sub(ALIVE_NS));
+        if faults.calm.during(oldest, now) {
+            self.requests.drain(..self.requests.partition_point(|request| request.at < oldest));
+            let packets_max = self.requests.len() as u64 * u64::from(PACKETS_MAX);
+            self.packets_left = self.packets_left.min(packets_max);
         }
-        while let Some(&Owed { to, first, end, next, since, from_memory, .. }) = self.owed.front()
-            && now > since.plus(SLACK_NS)
-        {
-            self.owed.pop_front();
-            let fell_out = from_memory && last + 1 > next + self.kept;
-            if !fell_out && faults.calm.during(since, since.plus(SLACK_NS)) {
-                let (last, at) = (end - 1, since.0);
-                let what =
-                    format!("session {who}: {first} to {last}, to {to}: no {next} since {at}");
-                let rule = match next == first {
-                    true => "a request for reports was not answered",
-                    false => "a request for reports was answered in part",
-                };
-                faults.at(rule, what, now);
-            }
+        let is_due = |owed: &mut Owed| now > owed.request.at.plus(SLACK_NS);
+        let Some(Owed { request, next, is_from_memory, .. }) = self.owed.take_if(is_due) else {
+            return;
+        };
+        let Request { at, from, reports } = request;
+        let fell_out = is_from_memory && last + 1 > next + self.kept;
+        if !fell_out && faults.calm.during(at, at.plus(SLACK_NS)) {
+            let what = format!("session {who}: {reports:?}, to {from}: no {next} since {}", at.0);
+            let rule = match next == reports.start {
+                true => "a request for reports was not answered",
+                false => "a request for reports was answered in part",
+            };
+            faults.at(rule, what, now);
         }
     }
 
@@ -326,9 +240,8 @@ mod tests {
                 faults.calm.stalled(Nanos(0), 1);
             }
             replays.asked(peer, &head(1), Nanos(0), None);
-            (0..REQUESTS_MAX).for_each(|_| replays.asked(peer, &head(2), Nanos(0), None));
-            replays.until(Nanos(1), 2, 0, &mut faults);
-            replays.sent(peer, &head(1), Nanos(2), 0, &mut faults);
+            replays.until(Nanos(ALIVE_NS + 1), 2, 0, &mut faults);
+            replays.sent(peer, &head(1), Nanos(ALIVE_NS + 2), 0, &mut faults);
             assert_eq!(faults.found.len(), faults_expected);
         }
     }

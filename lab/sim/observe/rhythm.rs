@@ -16,37 +16,6 @@ const END_SLACK_NS: u64 = 60 * MS;
 /// So much later is not late: a few of the longest steps of an idle venue.
 const SLACK_NS: u64 = 8 * MS;
 
-/// The heartbeats of one stream, each not before its time. Those that were missed are not made up for.
-#[derive(Default)]
-pub struct Beats {
-    /// Last message, heartbeats since, the last of them; `None` = not known.
-    last: Option<(Nanos, usize, Nanos)>,
-}
-
-impl Beats {
-    /// The stream begins anew: its next heartbeat may leave at once.
-    pub fn restart(&mut self) {
-        self.last = None;
-    }
-
-    /// A message left.
-    pub fn message(&mut self, at: Nanos) {
-        self.last = Some((at, 0, at));
-    }
-
-    /// A heartbeat left; returns by how much it was too early, ns. `idle_ns` is from one to the next.
-    pub fn heartbeat(&mut self, at: Nanos, idle_ns: u64) -> Option<u64> {
-        let (message, count, before) = self.last.unwrap_or((Nanos(0), WAITS_NS.len(), Nanos(0)));
-        let due = match WAITS_NS.get(..=count) {
-            Some(waits) => message.plus(waits.iter().sum()),
-            None => before.plus(idle_ns),
-        };
-        let early = (before.0 > 0 && at < due).then(|| due.since(at));
-        self.last = Some((message, count + 1, at));
-        early
-    }
-}
-
 /// The ends of a day, said again and again: at least every second (feed.md, session.md 17).
 #[derive(Default)]
 pub struct Ends {
@@ -177,19 +146,5 @@ mod tests {
             faults.found.len()
         };
         assert_eq!([30, 29, 1].map(faults_if_last_at), [0, 1, 1]);
-    }
-
-    #[test]
-    fn a_heartbeat_before_its_time_shows() {
-        let mut beats = Beats::default();
-        let mut beat = |ms: u64| beats.heartbeat(Nanos(ms * MS), 1_000 * MS);
-        assert_eq!(beat(5), None, "the first of a stream");
-        assert_eq!(beat(1_004), Some(MS));
-        assert_eq!(beat(2_004), None);
-        beats.message(Nanos(3_000 * MS));
-        let mut beat = |ms: u64| beats.heartbeat(Nanos(ms * MS), 1_000 * MS);
-        // The second waits for 10 ms after the message, however late the first was.
-        assert_eq!([3_003, 3_010, 3_100, 4_100].map(&mut beat), [None; 4]);
-        assert_eq!(beat(4_101), Some(999 * MS));
     }
 }

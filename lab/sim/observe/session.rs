@@ -12,7 +12,7 @@ use super::bytes::{self, Head, packet};
 use super::live::Live;
 use super::pace::{Owed, Pace};
 use super::replays::Replays;
-use super::rhythm::{Beats, Ends, Rhythm};
+use super::rhythm::{Ends, Rhythm};
 use super::stream::Stream;
 use super::upstream::Taken;
 use crate::GATEWAY_KEY;
@@ -78,8 +78,6 @@ pub struct SessionWatch {
     end_told: Option<Nanos>,
     /// Generation of the last A.
     accepted_as: u32,
-    /// Logins that acts have ended, less the K that did not wait because of it.
-    hasty_answers: u32,
     /// The end that answers a logoff left then, and nobody logged in since.
     over: Option<Nanos>,
     live: Live,
@@ -93,10 +91,6 @@ pub struct SessionWatch {
     alone: VecDeque<(u64, u64)>,
     /// Of those: when K came, and the K before that.
     answered: Vec<(u64, Nanos, Option<Nanos>)>,
-    /// From the last message on; `None` = it is not known when that was.
-    beats: Option<Beats>,
-    /// When something came, or left, that K may follow.
-    asked_at: Nanos,
 }
 
 impl SessionWatch {
@@ -136,7 +130,6 @@ impl SessionWatch {
             end_left: 0,
             end_told: None,
             accepted_as: 0,
-            hasty_answers: 0,
             over: None,
             live: Live::default(),
             on_time: false,
@@ -144,8 +137,6 @@ impl SessionWatch {
             last_said: (0, 0),
             alone: VecDeque::new(),
             answered: Vec::new(),
-            beats: None,
-            asked_at: Nanos(0),
         }
     }
 
@@ -225,14 +216,12 @@ impl SessionWatch {
                     login.dead = m.by != EndedBy::EndOfDay as u8;
                     let told = (time, login.address, login.event.client_nonce, b'S');
                     self.expelled.extend(by_act.then_some(told));
-                    self.hasty_answers += u32::from(by_act);
                 }
                 self.pace.unbound(time);
                 self.replays.unbound();
                 self.alone.clear();
                 if m.by == EndedBy::EndOfDay as u8 {
                     self.served_since = Some(time);
-                    self.pace.end_day();
                 }
                 if by_act {
                     self.pace.owe(Owed::Expelled, time);
@@ -290,9 +279,6 @@ impl SessionWatch {
     /// answered (session.md 11, 14, 17).
     pub fn taken(&mut self, taken: &Taken) {
         let Taken { at, generation, head: Head { sequence, count, .. }, .. } = *taken;
-        if count != 0 || sequence > self.said_applied(at) + 1 {
-            self.asked_at = at;
-        }
         let Some(login) = self.logins.last().filter(|l| l.event.generation == generation) else {
             return;
         };
@@ -409,15 +395,12 @@ impl SessionWatch {
         self.rhythm.resume(now);
         self.replays.up(self.reports.told());
         self.expelled.clear();
-        self.hasty_answers = 0;
         self.pace.up();
         self.live.up();
         self.ends.restart();
         self.end_told = None;
         self.alone.clear();
         self.answered.clear();
-        self.asked_at = now;
-        self.beats = None;
         if self.served_since.is_some() {
             self.pace.owe(Owed::End, now);
         } else if self.bound(now).is_some() {
@@ -443,11 +426,6 @@ impl SessionWatch {
             let last = login.filter(|_| self.on_time).map(|_| self.highest);
             self.replays.asked(from, &head, at, last);
         }
-    }
-
-    /// The gateway may have dropped the requests for reports that it received `at` this time.
-    pub fn replay_dropped(&mut self, at: Nanos) {
-        self.replays.dropped(at);
     }
 
     /// The resender has nothing to do.

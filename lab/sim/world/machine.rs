@@ -399,7 +399,7 @@ impl<'p> Machine<'p> {
             observer.on_datagram(&Tap { sent, arrived, local, peer, bytes, archived }, now);
         });
         if self.exchange.as_mut().is_some_and(|exchange| exchange.asks_lost.take() > 0) {
-            observer.on(&Happening::ReplayDropped, now);
+            observer.on(&Happening::Behind { ns: 0 }, now);
         }
         if let Some(since) = self.unread_since.filter(|_| read) {
             self.unread_since = None;

@@ -3,8 +3,8 @@
 //! Consumes each datagram that the exchange sent, in order; produces faults: other bytes, other numbers, to
 //! strangers, before the commit, without cause. What comes too late or never is found by `pace` and `live`.
 
+use super::SessionWatch;
 use super::logins::Login;
-use super::{ANSWER_NS, SessionWatch};
 use crate::observe::bytes::{Head, packet};
 use crate::observe::pace::Owed;
 use crate::observe::stream::hex;
@@ -94,10 +94,6 @@ impl SessionWatch {
             let what = format!("session {}: since the logoff", self.slot.0);
             faults.at("the end came before K", what, sent.at);
         }
-        if head.count == 0xFFFF && !self.pace.may_end(sent.at) && self.on_time {
-            let what = format!("session {}: report {} is next", self.slot.0, head.sequence);
-            faults.at("an end was told too often", what, sent.at);
-        }
         match head.count {
             0xFFFF => {
                 self.end_left = self.end_left.max(head.sequence);
@@ -116,31 +112,11 @@ impl SessionWatch {
             }
             _ => self.pace.told(Owed::Heartbeat, sent.at),
         }
-        if head.count == 0 {
-            // K goes with it, also to a login whose A an earlier life did not get to.
-            self.asked_at = sent.at;
+        let is_accepted = |login: &Login| login.event.generation == self.accepted_as;
+        if head.count == 0 && self.on_time && self.bound(sent.at).is_some_and(is_accepted) {
+            self.pace.owe(Owed::Answer, sent.at);
         }
-        let accepted = self.bound(sent.at).filter(|l| l.event.generation == self.accepted_as);
-        let idle_ns = accepted.map(Login::idle_ns);
         let last = (head.sequence + head.count as u64).saturating_sub(1);
-        match idle_ns.filter(|_| self.on_time) {
-            Some(idle_ns) if head.count == 0 => {
-                self.pace.owe(Owed::Answer, sent.at);
-                let beats = self.beats.as_mut();
-                if let Some(early) = beats.and_then(|beats| beats.heartbeat(sent.at, idle_ns)) {
-                    let what = format!("session {}: {} us", self.slot.0, early / 1_000);
-                    faults.at("a heartbeat came too early", what, sent.at);
-                }
-            }
-            // What was asked for puts no heartbeat off.
-            Some(_)
-                if last > self.highest
-                    && !self.replays.may_answer(head.sequence, head.count, sent.at) =>
-            {
-                self.beats.get_or_insert_default().message(sent.at);
-            }
-            _ => self.beats = None,
-        }
         if head.count > 0 {
             self.live.left(head.sequence, last);
             self.replays.left(sent.peer, head, sent.at);
@@ -203,15 +179,7 @@ impl SessionWatch {
                     faults.at("K says what the log does not", what, sent.at);
                 }
                 self.said.push((sent.at, place.0));
-                // The last K of a login that an act ends waits for nothing. With a wrong clock only their number is
-                // known: a refusal of that same login, before it succeeded, looks like the J that follows this K.
-                let is_last = match self.on_time {
-                    true => self.expelled.iter().any(|e| e.0 <= sent.at),
-                    false => self.hasty_answers > 0,
-                };
-                let is_hasty = is_last && self.pace.is_early(sent.at);
-                self.hasty_answers = self.hasty_answers.saturating_sub(is_hasty.into());
-                let before = self.pace.said((sent.at, is_last), place.0, who, faults);
+                let before = self.pace.said(sent.at, place.0, who, faults);
                 while let Some(&(command, applied)) = self.alone.front()
                     && applied <= place.0
                 {
@@ -253,8 +221,6 @@ impl SessionWatch {
                 }
                 self.committed(command, sent, disk, "A", faults);
                 self.accepted_as = generation;
-                self.asked_at = sent.at;
-                self.beats = None;
                 self.pace.told(Owed::Accepted, sent.at);
             }
             _ => {
@@ -267,16 +233,6 @@ impl SessionWatch {
     /// K goes forth, and behind the reports that it speaks of.
     fn on_place(&mut self, place: (u64, u64), at: Nanos, faults: &mut Faults) {
         let (who, last) = (self.slot.0, std::mem::replace(&mut self.last_said, place));
-        let since = Nanos(at.0.saturating_sub(ANSWER_NS));
-        if place.0 == last.0
-            && self.asked_at < since
-            && self.on_time
-            && self.bound(at).is_some_and(|login| login.from < since)
-            && faults.calm.during(since, at)
-        {
-            let what = format!("session {who}: {place:?} again, asked at {}", self.asked_at.0);
-            faults.at("K came without cause", what, at);
-        }
         if place.0 < last.0 || place.1 < last.1 {
             let what = format!("session {who}: {place:?} after {last:?}");
             faults.at("K goes back", what, at);

@@ -20,7 +20,6 @@ use rialto_store::Record;
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-
 /// The sessions, and who of them has something to do.
 pub(super) struct Table {
     pub(super) board: Arc<SessionBoard>,
