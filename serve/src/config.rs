@@ -266,7 +266,7 @@ impl Config {
         let beside = feeds.zip(snapshots);
         match read(path, exchange, serve::table(values), beside, &mut faults) {
             Some(config) if faults.is_empty() => Ok(config),
-            _ => Err(ConfigError { path: path.into(), faults }),
+            _ => Err(ConfigError { path: path.into(), faults }.with_included_files(text)),
         }
     }
 }
@@ -382,8 +382,8 @@ fn read(
     let back_office = back_office::read(&mut s);
     let regulation = regulation::read(&mut s);
     let allowed = "must be a list of addresses or networks such as [\"10.0.0.7\", \"10.1.0.0/16\"]";
-    let [allow, block, proxies] =
-        ["allow", "block", "proxies"].map(|key| s.list(key, allowed, parse_network));
+    let allow = s.some_or_absent("allow", allowed, parse_network);
+    let [block, proxies] = ["block", "proxies"].map(|key| s.list(key, allowed, parse_network));
     let allowed =
         "must be a list of sites without a path such as [\"https://news.example\"], or [\"*\"]";
     let origins = s.list("origins", allowed, origin);
@@ -697,10 +697,16 @@ mod tests {
 
     #[test]
     fn addresses_and_networks_may_be_ipv6() {
-        let text = "[serve]\npublic = '[::]:0'\nallow = []\nblock = ['2001:db8::/32']";
+        let text = "[serve]\npublic = '[::]:0'\nblock = ['2001:db8::/32']";
         let config = parse(text).unwrap();
         assert_eq!((config.public.to_string().as_str(), config.allow.len()), ("[::]:0", 0));
         assert!(config.block[0].contains(&"2001:db8::1".parse::<std::net::IpAddr>().unwrap()));
+    }
+
+    #[test]
+    fn an_empty_list_of_allowed_networks_is_refused() {
+        let told = parse("[serve]\nallow = []").err().unwrap().to_string();
+        assert!(told.contains("serve.allow = []: must be a list of addresses"), "{told}");
     }
 
     /// The package's file, as it comes and with all that it shows.

@@ -70,6 +70,41 @@ fn included(path: &Path, values: &mut Table) -> Result<Vec<PathBuf>, ConfigError
     })
 }
 
+impl ConfigError {
+    /// Names the included file in each fault whose key stands there. `text` is that of the including file.
+    pub fn with_included_files(mut self, text: &str) -> ConfigError {
+        let all = values_of(&self.path, text).map(Value::Table);
+        let files = own_values(&self.path, text).and_then(|mut own| included(&self.path, &mut own));
+        let (Ok(all), Ok(files)) = (all, files) else { return self };
+        for file in files {
+            let Ok(part) = read_text(&file).and_then(|text| own_values(&file, &text)) else {
+                continue;
+            };
+            let part = Value::Table(part);
+            for fault in self.faults.iter_mut().filter(|fault| is_from(&part, &all, &fault.key)) {
+                fault.key = format!("in {}: {}", file.display(), fault.key);
+            }
+        }
+        self
+    }
+}
+
+/// True if `all` has `key` from `part`. A key is such as `gateway.key` or `session[2].key`.
+fn is_from(part: &Value, all: &Value, key: &str) -> bool {
+    let (first, rest) = key.split_once('.').unwrap_or((key, ""));
+    let (name, index) = first.split_once('[').unwrap_or((first, ""));
+    let (Value::Table(part), Value::Table(all)) = (part, all) else { return false };
+    let index = index.trim_end_matches(']').parse::<usize>();
+    match (part.get(name), all.get(name), index) {
+        (Some(Value::Array(own)), Some(Value::Array(all)), Ok(index)) => {
+            all.get(index).is_some_and(|item| own.contains(item))
+        }
+        (Some(own), Some(all), _) if rest.is_empty() => own == all,
+        (Some(own), Some(all), _) => is_from(own, all, rest),
+        _ => false,
+    }
+}
+
 fn beside(path: &Path, name: &Value) -> Option<PathBuf> {
     directory(path.parent()?, name.as_str()?)
 }
@@ -174,7 +209,8 @@ impl Config {
 
     /// Checks a text; `path` is named in faults, and anchors relative paths.
     pub fn parse(path: &Path, text: &str) -> Result<Config, ConfigError> {
-        Config::of_values(path, values_of(path, text)?)
+        let config = Config::of_values(path, values_of(path, text)?);
+        config.map_err(|error| error.with_included_files(text))
     }
 
     /// Keys are secrets: the file must not be readable by others (session.md, Words), except that

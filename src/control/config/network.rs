@@ -3,13 +3,16 @@
 use ipnet::{IpNet, Ipv4Net};
 use std::net::IpAddr;
 
+/// The bits before an IPv4 address in IPv6's form: `::ffff:0:0/96`.
+const MAPPED_PREFIX_BITS: u8 = 96;
+
 /// Reads `ADDRESS/PREFIX`, or an address alone. `None` for any other text.
 pub fn parse_network(text: &str) -> Option<IpNet> {
     // `ipnet` alone would take `010.0.0.0/8`, which other programs read as octal.
     let address: IpAddr = text.split('/').next()?.parse().ok()?;
     let network = if text.contains('/') { text.parse().ok()? } else { IpNet::from(address) };
     // Clients count as IPv4 where they can, so `::ffff:10.0.0.7` would have none.
-    match (address.to_canonical(), network.prefix_len().checked_sub(96)) {
+    match (address.to_canonical(), network.prefix_len().checked_sub(MAPPED_PREFIX_BITS)) {
         (address @ IpAddr::V4(_), Some(prefix)) => IpNet::new(address, prefix).ok(),
         _ => Some(network),
     }

@@ -334,14 +334,23 @@ impl Section {
     pub(super) fn networks(&mut self, key: &'static str) -> Vec<Ipv4Net> {
         let allowed = "must be a list of IPv4 addresses or networks such as [\"10.0.0.7\", \
                        \"10.1.0.0/16\"]; [\"0.0.0.0/0\"] = any";
-        match self.table.get(key) {
-            None => self.fault(key, None, format!("is missing; {allowed}")),
-            Some(Value::Array(items)) if items.is_empty() => {
-                self.fault(key, Some("[]".into()), allowed)
-            }
-            Some(_) => {}
+        if !self.has(key) {
+            self.fault(key, None, format!("is missing; {allowed}"));
         }
-        self.list(key, allowed, parse_ipv4_network)
+        self.some_or_absent(key, allowed, parse_ipv4_network)
+    }
+
+    /// As [`Section::list`], for a list whose absence means "any". So an empty one is a fault.
+    pub fn some_or_absent<T>(
+        &mut self,
+        key: &'static str,
+        allowed: &str,
+        read: impl Fn(&str) -> Option<T>,
+    ) -> Vec<T> {
+        if matches!(self.table.get(key), Some(Value::Array(items)) if items.is_empty()) {
+            self.fault(key, Some("[]".into()), allowed);
+        }
+        self.list(key, allowed, read)
     }
 
     /// The same; none when the key is absent.

@@ -94,6 +94,23 @@ fn a_file_as_editors_save_it() {
 }
 
 #[test]
+fn a_fault_names_the_included_file_that_has_its_key() {
+    use std::os::unix::fs::PermissionsExt;
+    let home = tempfile::tempdir().unwrap();
+    let (path, secrets) = (home.path().join("x.toml"), home.path().join("secrets.toml"));
+    std::fs::write(&secrets, "[gateway]\nkey = 'short'\n[[session]]\nuser = 'LATE'").unwrap();
+    std::fs::set_permissions(&secrets, std::fs::Permissions::from_mode(0o600)).unwrap();
+    let text = format!("include = ['secrets.toml']\n{GOOD}")
+        .must_replace("test_keys = true", "test_keys = true\ncolour = 1");
+    let told = Config::parse(&path, &text).err().unwrap().to_string();
+    let is_named = |key: &str| {
+        let line = told.lines().find(|line| line.contains(key)).expect(&told);
+        line.contains(&format!("in {}: ", secrets.display()))
+    };
+    assert_eq!(["gateway.key", "].key", "venue.colour"].map(is_named), [true, true, false]);
+}
+
+#[test]
 fn hours_of_a_day() {
     let hours = |keys: &str| {
         let text = GOOD.must_replace("test_keys = true", &format!("test_keys = true\n{keys}"));
