@@ -8,11 +8,24 @@ use rialto_base::types::parse_hex;
 use rialto_net::facing;
 use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4, ToSocketAddrs};
 
+/// So many hexadecimal digits in a row may be a part of a key.
+const KEY_LIKE_DIGITS: usize = 16;
+
+/// A wrong value for an error, which must not repeat a key that was pasted into the wrong place.
+fn quoted(text: &str) -> String {
+    let mut runs = text.split(|c: char| !c.is_ascii_hexdigit());
+    match runs.any(|digits| digits.len() >= KEY_LIKE_DIGITS) {
+        true => "what looks like a key".into(),
+        false => format!("{text:?}"),
+    }
+}
+
 fn address(name: &str, text: &str) -> Result<SocketAddrV4, Error> {
     let ipv4 = |address| if let SocketAddr::V4(address) = address { Some(address) } else { None };
     let found = text.trim().to_socket_addrs().ok().and_then(|mut all| all.find_map(ipv4));
     found.ok_or_else(|| {
-        Error::Invalid(format!("{name}: {text:?} is no IPv4 host and port, such as 127.0.0.1:9001"))
+        let what = quoted(text);
+        Error::Invalid(format!("{name}: {what} is no IPv4 host and port, such as 127.0.0.1:9001"))
     })
 }
 
@@ -89,7 +102,7 @@ pub fn feed(
 
 /// An IPv4 address of this host, if the setting `name` has a text.
 pub fn own_address(name: &str, text: Option<&str>) -> Result<Option<Ipv4Addr>, Error> {
-    let wrong = |text| Error::Invalid(format!("{name}: {text:?} is no IPv4 address"));
+    let wrong = |text| Error::Invalid(format!("{name}: {} is no IPv4 address", quoted(text)));
     text.map(|text| text.parse().map_err(|_| wrong(text))).transpose()
 }
 
@@ -100,7 +113,8 @@ pub fn sources(list: &str) -> Result<Vec<Ipv4Addr>, Error> {
     let source = |text: &str| {
         text.trim().parse().ok().filter(is_of_host).ok_or_else(|| {
             Error::Invalid(format!(
-                "sources: {text:?} is no IPv4 address of a host, such as 10.1.0.1"
+                "sources: {} is no IPv4 address of a host, such as 10.1.0.1",
+                quoted(text)
             ))
         })
     };
@@ -118,4 +132,19 @@ pub fn snapshots(text: &str) -> Result<SnapshotServer, Error> {
     };
     let (user, password) = login.ok_or_else(wrong)?;
     Ok(SnapshotServer::new(address("snapshots", at)?.into()).with_login(user, password))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_error_repeats_a_wrong_address_but_not_a_key() {
+        let key = "5a".repeat(32);
+        let told = |gateways| session(gateways, "ALFA01", &key).err().unwrap().to_string();
+        assert!(told("10.0.0.7").contains("\"10.0.0.7\""));
+        for told in [told(&key), sources(&key).unwrap_err().to_string()] {
+            assert!(told.contains("what looks like a key") && !told.contains("5a5a"), "{told}");
+        }
+    }
 }
