@@ -1,10 +1,11 @@
 //! Load: sends order flow to a running venue through the client library, and measures what comes of it.
 //!
-//! `rialto load`, the demo and `rialto-bench day` share this driver. Its memory does not grow with the length of a
-//! run. Must not know anything of the venue that a broker and a subscriber cannot see.
+//! `rialto load`, the demo and the benchmarks share this driver. Its memory does not grow with the length of a run. It must not know
+//! anything of the venue that a broker and a subscriber cannot see. [`launch`] starts the venues of the demo and the benchmarks.
 
 pub mod fill;
 pub mod flow;
+pub mod launch;
 
 mod chart;
 mod driver;

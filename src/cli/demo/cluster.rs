@@ -4,12 +4,12 @@
 //! that a person would use. It works in a thread of its own, so that the brokers go on. Must not know orders.
 
 use super::Arguments;
-use super::exchange::{Exchange, Signal, rialto};
 use super::plan::Plan;
 use crate::cli::interrupt::Interrupt;
 use anyhow::{Context, bail, ensure};
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::Nanos;
+use rialto_load::launch::Process;
 use serde_json::Value;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -89,7 +89,7 @@ pub fn check(a: &Arguments) -> anyhow::Result<()> {
 /// Runs `trade` while the operator does what `--crash` asks for. Returns the kills.
 pub fn operate(
     a: &Arguments,
-    (plan, nodes): (&Plan, &mut [Exchange]),
+    (plan, nodes): (&Plan, &mut [Process]),
     (clock, interrupt): (SystemClock, &Interrupt),
     trade: impl FnOnce(&Progress) -> anyhow::Result<()>,
 ) -> anyhow::Result<Vec<Kill>> {
@@ -111,7 +111,7 @@ pub fn operate(
 /// Waits until every node has applied all that is committed now. Returns the index of the leader.
 pub fn settle(
     a: &Arguments,
-    (plan, nodes): (&Plan, &mut [Exchange]),
+    (plan, nodes): (&Plan, &mut [Process]),
     (clock, interrupt): (SystemClock, &Interrupt),
 ) -> anyhow::Result<usize> {
     let progress = &Progress::default();
@@ -121,7 +121,7 @@ pub fn settle(
 struct Operator<'a> {
     a: &'a Arguments,
     plan: &'a Plan,
-    nodes: &'a mut [Exchange],
+    nodes: &'a mut [Process],
     clock: SystemClock,
     interrupt: &'a Interrupt,
     progress: &'a Progress,
@@ -151,11 +151,7 @@ impl Operator<'_> {
         let node = self.wait_for_all()?;
         let index = node as usize - 1;
         let before = self.clock.now();
-        // A killed process answers nothing from the signal on, but needs a while to release its memory.
-        match self.a.signal {
-            Signal::Kill => self.nodes[index].kill()?,
-            Signal::Term => self.nodes[index].stop(Signal::Term)?,
-        }
+        self.a.signal.end(&mut self.nodes[index])?;
         let times = [before, self.clock.now()];
         if self.a.failover == Failover::Manual {
             let promoted = self.cluster(&["promote"])?;
@@ -167,12 +163,12 @@ impl Operator<'_> {
         let other = |status: &Value| leader(status).filter(|&leader| leader != node);
         let next_leader = self.wait_for("another leader", other)?;
         if lost_memory {
-            let hot = &self.plan.nodes[index].hot;
+            let hot = &self.plan.site.nodes[index].hot;
             std::fs::remove_dir_all(hot)
                 .with_context(|| format!("cannot remove {}", hot.display()))?;
         }
         self.nodes[index].restart()?;
-        self.nodes[index].wait_ready(self.interrupt)?;
+        self.nodes[index].wait_ready(|| self.interrupt.check())?;
         self.wait_for_all()?;
         Ok(Kill { node, times, lost_memory, next_leader })
     }
@@ -216,8 +212,8 @@ impl Operator<'_> {
 
     /// Runs `rialto cluster`. The file of any node will do, also of one that is down.
     fn cluster(&self, arguments: &[&str]) -> anyhow::Result<std::process::Output> {
-        let mut command = rialto()?;
-        command.arg("cluster").args(arguments).arg("--config").arg(&self.plan.nodes[0].config);
+        let words = [&["cluster"], arguments].concat();
+        let mut command = self.plan.site.command(0, &super::own_program()?, &words);
         command.output().context("cannot run `rialto cluster`")
     }
 

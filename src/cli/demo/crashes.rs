@@ -1,16 +1,36 @@
 //! `rialto demo --crash N`: the exchange ends while orders flow, and starts again.
 //!
-//! Consumes the time; ends and restarts the [`Exchange`] when it is due, and notices when it has ended by itself. Must
+//! Consumes the time; ends and restarts the exchange when it is due, and notices when it has ended by itself. Must
 //! not know orders.
 
 use super::Arguments;
-use super::exchange::{Exchange, Signal};
 use crate::cli::interrupt::Interrupt;
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::Nanos;
+use rialto_load::LoadError;
+use rialto_load::launch::Process;
 
 /// Pause between two looks at the exchange's process while orders flow.
 const LOOK_NS: u64 = 100_000_000;
+
+/// How the exchange is ended.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, clap::ValueEnum)]
+pub(super) enum Signal {
+    /// SIGTERM: the exchange stops in good order.
+    Term,
+    /// SIGKILL: the exchange is killed.
+    Kill,
+}
+
+impl Signal {
+    /// Returns when `exchange` answers nothing any more. After a kill it needs a while to release its memory.
+    pub(super) fn end(self, exchange: &mut Process) -> Result<(), LoadError> {
+        match self {
+            Signal::Term => exchange.stop(),
+            Signal::Kill => exchange.kill(),
+        }
+    }
+}
 
 /// When the exchange is ended and started again.
 pub(super) struct Crashes {
@@ -38,7 +58,7 @@ impl Crashes {
     pub(super) fn step(
         &mut self,
         clock: &SystemClock,
-        exchange: &mut Exchange,
+        exchange: &mut Process,
     ) -> anyhow::Result<()> {
         self.interrupt.check()?;
         let now = clock.now();
@@ -49,7 +69,7 @@ impl Crashes {
         if self.left == 0 || now < self.next {
             return Ok(());
         }
-        exchange.stop(self.signal)?;
+        self.signal.end(exchange)?;
         exchange.restart()?;
         self.left -= 1;
         self.next = clock.now().plus(self.gap_ns);
@@ -57,9 +77,9 @@ impl Crashes {
     }
 
     /// A flow that ended early still gets its crashes.
-    pub(super) fn finish(&mut self, exchange: &mut Exchange) -> anyhow::Result<()> {
+    pub(super) fn finish(&mut self, exchange: &mut Process) -> anyhow::Result<()> {
         while self.left > 0 {
-            exchange.stop(self.signal)?;
+            self.signal.end(exchange)?;
             exchange.restart()?;
             self.left -= 1;
         }

@@ -3,7 +3,6 @@
 //! The exchange follows its own hours. Each scene waits for the state that the feed says, so no scene depends on how long
 //! the one before took.
 
-use super::exchange::{Exchange, Signal};
 use super::floor::{Floor, LOCATE, LOSS_PPM};
 use super::plan::{BROKERS, Plan, user};
 use crate::cli::interrupt::Interrupt;
@@ -76,7 +75,7 @@ auction = "0.001"
 
 /// Plays the day. Returns its figures and what is wrong with it.
 pub fn run(plan: &Plan, interrupt: &Interrupt) -> anyhow::Result<(Value, Vec<String>)> {
-    let mut file = std::fs::OpenOptions::new().append(true).open(&plan.nodes[0].config)?;
+    let mut file = std::fs::OpenOptions::new().append(true).open(plan.config())?;
     file.write_all(tables(plan.day_seconds).as_bytes())
         .context("cannot write the configuration")?;
     say!(
@@ -84,9 +83,9 @@ pub fn run(plan: &Plan, interrupt: &Interrupt) -> anyhow::Result<(Value, Vec<Str
         plan.day_seconds
     );
     let mut floor = Floor::new(plan, interrupt)?;
-    let mut exchange = Exchange::start(plan, 0, interrupt)?;
+    let mut exchange = plan.start_exchange(0, interrupt)?;
     play(&mut floor)?;
-    exchange.stop(Signal::Term)?;
+    exchange.stop()?;
     judge(&floor, &exchange.day)
 }
 

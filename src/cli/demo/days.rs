@@ -93,7 +93,7 @@ pub fn judge(plan: &Plan, days: &[Day], viewed: &Viewed, path: &str) -> anyhow::
     check(!viewed.has_contradiction, "the viewer received contradicting feed messages".into());
     let mut rows: Vec<Value> = Vec::new();
     for (day, n) in days.iter().zip(1..) {
-        let evidence = evidence_files(&day_directory(&plan.dir, n));
+        let evidence = evidence_files(&day_directory(&plan.site.dir, n));
         let verdict = audit::compare(&day.dir, &evidence, None, false)?;
         for fault in verdict.faults.lines() {
             check(false, format!("day {n}: {fault}"));

@@ -70,7 +70,7 @@ pub fn driver<O: Observer>(
             ppm => AnyPort::Lossy(LossyPort::new(port, 1_000 + index as u64, ppm)),
         };
         let name = User::new(&user(index)).context("user name")?;
-        let config = BrokerConfig::relay(name, key(index), plan.gateways());
+        let config = BrokerConfig::relay(name, key(index), plan.site.gateways());
         anyhow::Ok((BrokerConfig { resend_max_ns: plan.resend_max_ns, ..config }, port))
     };
     let sessions = (0..BROKERS).map(session).collect::<Result<_, _>>()?;

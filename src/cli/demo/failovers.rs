@@ -4,14 +4,15 @@
 //! repeat it with `rialto audit` and `rialto replay --verify` on a directory that `--keep` has kept.
 
 use super::cluster::{Failover, Kill};
-use super::exchange::{Exchange, rialto};
 use super::report::Outcome;
 use crate::cli::audit::Verdict;
 use anyhow::{Context, ensure};
 use rialto_base::types::text::grouped;
+use rialto_load::launch::Process;
 use rialto_node::say;
 use serde_json::{Value, json};
 use std::path::Path;
+use std::process::Command;
 
 /// Longest outage that is accepted where no operator is needed, ms.
 const AUTO_OUTAGE_MS_MAX: u64 = 2_000;
@@ -19,7 +20,7 @@ const AUTO_OUTAGE_MS_MAX: u64 = 2_000;
 /// Adds the cluster's figures and faults to `outcome`. `leader` is an index in `nodes`.
 pub fn judge(
     failover: Failover,
-    (nodes, leader): (&[Exchange], usize),
+    (nodes, leader): (&[Process], usize),
     kills: &[Kill],
     audit: &Verdict,
     outcome: &mut Outcome,
@@ -71,9 +72,9 @@ pub fn write_kills(path: &Path, kills: &[Kill]) -> anyhow::Result<()> {
 }
 
 /// The figures of `rialto replay --verify` for each node: after command `at`, or at the end of its log.
-fn replay_all(nodes: &[Exchange], at: Option<u64>) -> anyhow::Result<Vec<Value>> {
-    let replay = |node: &Exchange| {
-        let mut command = rialto()?;
+fn replay_all(nodes: &[Process], at: Option<u64>) -> anyhow::Result<Vec<Value>> {
+    let replay = |node: &Process| {
+        let mut command = Command::new(super::own_program()?);
         command.arg("replay").arg(&node.day).args(["--verify", "--json"]);
         command.args(at.map(|at| format!("--at={at}")));
         let output = command.output().context("cannot run `rialto replay`")?;

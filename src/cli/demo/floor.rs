@@ -161,10 +161,10 @@ impl<'a> Floor<'a> {
         let socket = || UdpPort::bind(SocketAddrV4::new(plan.own, 0));
         let feed = |loss_ppm| {
             let [a, b] = [0, 1].map(|line| {
-                let port = UdpPort::join(plan.groups[line], plan.own);
+                let port = UdpPort::join(plan.site.groups[line], plan.own);
                 port.map(|port| AnyPort::Lossy(LossyPort::new(port, line as u64, loss_ppm)))
             });
-            let (repair, servers) = (AnyPort::Udp(socket()?), vec![plan.nodes[0].repair]);
+            let (repair, servers) = (AnyPort::Udp(socket()?), vec![plan.site.nodes[0].repair]);
             anyhow::Ok(FeedHandler::new(a?, b?, repair, servers, FeedOptions::default()))
         };
         let clock = SystemClock::new();

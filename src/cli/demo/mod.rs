@@ -9,7 +9,6 @@ mod crashes;
 mod day;
 mod days;
 mod desks;
-mod exchange;
 mod expect;
 mod failovers;
 mod floor;
@@ -24,12 +23,11 @@ mod viewer;
 use super::audit;
 use super::interrupt::Interrupt;
 use super::witness::evidence::day_directory;
-use anyhow::bail;
+use anyhow::{Context, bail};
 use clap::Args;
 use cluster::Failover;
-use crashes::Crashes;
+use crashes::{Crashes, Signal};
 use desks::Desks;
-use exchange::{Exchange, Signal};
 use market::Market;
 use plan::{Plan, evidence_files};
 use report::Outcome;
@@ -37,11 +35,12 @@ use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::text::{grouped, parse_money};
 use rialto_load::Pace;
 use rialto_load::flow::{BboReader, CommandReader, Synthetic, SyntheticOptions};
+use rialto_load::launch::{Network, Process};
 use rialto_net::xdp::PathWish;
 use rialto_node::say;
 use serde_json::Value;
 use std::path::{Path, PathBuf};
-use std::process::{Child, ExitCode};
+use std::process::ExitCode;
 use std::time::{Duration, SystemTime};
 use subscribers::Subscribers;
 use viewer::Viewer;
@@ -141,14 +140,9 @@ fn share(text: &str) -> Result<u32, String> {
     units.map(|u| u as u32 * 100).ok_or_else(|| "write a share from 0 to 0.5, such as 0.05".into())
 }
 
-/// Sends SIGTERM to a child.
-pub(super) fn terminate(child: &Child) -> std::io::Result<()> {
-    // SAFETY: kill takes plain integers; the child is ours and not waited for yet, so its pid has
-    // not been given to another process.
-    match unsafe { libc::kill(child.id() as libc::pid_t, libc::SIGTERM) } {
-        0 => Ok(()),
-        _ => Err(std::io::Error::last_os_error()),
-    }
+/// The file of this program.
+fn own_program() -> anyhow::Result<PathBuf> {
+    std::env::current_exe().context("cannot find this program's file")
 }
 
 /// A day of several lasts longer than its flow by this, seconds: logins, last answers.
@@ -184,7 +178,8 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
     // A browser is on no side of a wire of ours.
     let path = if a.serve || a.day { PathWish::Udp } else { a.path };
     let cluster = a.cluster.map(|nodes| (nodes, a.failover));
-    let plan = Plan::make((symbols, market), &a.durability, day_seconds, path, cluster)?;
+    let mut plan = Plan::make((symbols, market), &a.durability, day_seconds, path, cluster)?;
+    plan.site.is_kept = a.keep;
     let done = match a.days {
         _ if a.serve => serve::run(&plan, a.rate, a.seed, &interrupt).map(|()| ExitCode::SUCCESS),
         _ if a.day => {
@@ -194,9 +189,7 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
         _ => run_days(&a, &plan, &interrupt),
     };
     if a.keep {
-        say!("kept: {} and {}", plan.dir.display(), plan.hot.display());
-    } else {
-        plan.remove();
+        say!("kept: {} and {}", plan.site.dir.display(), plan.site.hot.display());
     }
     match (done, interrupt.signal()) {
         // Whatever failed did so because it was told to stop, here or in a child.
@@ -215,10 +208,10 @@ fn symbol_name(index: u16) -> String {
 }
 
 /// The way that the exchange's datagrams take, and why no better one.
-fn path_line(plan: &Plan, exchange: &Exchange) -> String {
-    match &plan.wire {
-        Some(_) => format!("path: {} over veth", exchange.path()),
-        None => format!("path: udp on loopback ({})", plan.why_loopback),
+fn path_line(plan: &Plan, exchange: &Process) -> String {
+    match &*plan.site.network {
+        Network::Loopback => format!("path: udp on loopback ({})", plan.why_loopback),
+        network => format!("path: {} over {network}", exchange.path()),
     }
 }
 
@@ -234,19 +227,19 @@ fn run_in(
     let clock = SystemClock::new();
     let mut subscribers = Subscribers::start(a, plan, clock)?;
     let viewer = &subscribers.viewer;
-    let mut nodes = Exchange::start_all(plan, a.loss, interrupt)?;
+    let mut nodes = plan.start_nodes(a.loss, interrupt)?;
     say!("{}", path_line(plan, &nodes[0]));
     match &nodes[..] {
         [exchange] => say!("exchange: {}", exchange.ready),
         nodes => nodes.iter().zip(1..).for_each(|(node, id)| say!("node {id}: {}", node.ready)),
     }
     let mut desks = desks::open(plan, clock, a.loss, a.data.is_some())?;
-    desks::open_files(&mut desks, &plan.dir)?;
+    desks::open_files(&mut desks, &plan.site.dir)?;
     desks::log_in(&mut desks, interrupt)?;
     say!(
         "brokers: 4 logged in; subscribers: 2 listening on {} and {}",
-        plan.groups[0],
-        plan.groups[1]
+        plan.site.groups[0],
+        plan.site.groups[1]
     );
 
     let begin = clock.now();
@@ -267,7 +260,7 @@ fn run_in(
         interrupt.check().map(|()| desks.unsettled() == 0)
     })?;
     let nanos = clock.now().since(begin);
-    nodes.iter_mut().try_for_each(Exchange::check)?;
+    nodes.iter_mut().try_for_each(Process::check)?;
 
     let leader = match plan.is_cluster() {
         true => cluster::settle(a, (plan, &mut nodes), (clock, interrupt))?,
@@ -277,14 +270,14 @@ fn run_in(
     desks::close_files(&mut desks)?;
     subscribers.end_before(feed_next)?;
     let viewed = subscribers.wait(interrupt)?;
-    let (_, status) = nodes[leader].status()?;
+    let status = nodes[leader].status()?;
     // The leader first: the others then have the time to apply its last command.
     for index in (leader..nodes.len()).chain(0..leader) {
-        nodes[index].stop(Signal::Term)?;
+        nodes[index].stop()?;
     }
-    let kills_file = plan.dir.join("kills");
+    let kills_file = plan.site.dir.join("kills");
     failovers::write_kills(&kills_file, &kills)?;
-    let evidence = evidence_files(&plan.dir);
+    let evidence = evidence_files(&plan.site.dir);
     let audit = audit::compare(&nodes[leader].day, &evidence, Some(&kills_file), false)?;
     let mut outcome = Outcome::judge(report::Evidence {
         desks: &desks,
@@ -344,18 +337,18 @@ fn run_days(a: &Arguments, plan: &Plan, interrupt: &Interrupt) -> anyhow::Result
     let clock = SystemClock::new();
     let subscribers = Subscribers::start(a, plan, clock)?;
     let viewer = &subscribers.viewer;
-    let mut exchange = Exchange::start(plan, a.loss, interrupt)?;
+    let mut exchange = plan.start_exchange(a.loss, interrupt)?;
     let mut desks = desks::open(plan, clock, a.loss, false)?;
     let mut crashes = Crashes::new(a, &clock, interrupt.clone());
     let mut days = Vec::new();
     for day in 0..a.days {
         if day > 0 {
-            exchange.wait_ready(interrupt)?;
+            exchange.wait_ready(|| interrupt.check())?;
         } else {
             say!("{}", path_line(plan, &exchange));
         }
         say!("exchange: day {}, {}", exchange.day_name(), exchange.ready);
-        desks::open_files(&mut desks, &day_directory(&plan.dir, day + 1))?;
+        desks::open_files(&mut desks, &day_directory(&plan.site.dir, day + 1))?;
         desks::log_in(&mut desks, interrupt)?;
         let seed = a.seed.wrapping_add(day);
         say!(
@@ -376,7 +369,7 @@ fn run_days(a: &Arguments, plan: &Plan, interrupt: &Interrupt) -> anyhow::Result
         say!("exchange: day {} is over", exchange.day_name());
     }
     let viewed = subscribers.wait(interrupt)?;
-    exchange.stop(Signal::Term)?;
+    exchange.stop()?;
     let outcome = days::judge(plan, &days, &viewed, exchange.path())?;
     outcome.print();
     conclude(a, &outcome.json, &outcome.faults)
@@ -405,7 +398,7 @@ fn oracle(path: &Path) -> anyhow::Result<Vec<expect::Quote>> {
 
 /// Waits until the exchange has published all that it will: two of its statuses that agree.
 fn settled_feed(
-    exchange: &Exchange,
+    exchange: &Process,
     desks: &mut Desks,
     interrupt: &Interrupt,
 ) -> anyhow::Result<u64> {
@@ -416,8 +409,9 @@ fn settled_feed(
             std::thread::sleep(Duration::from_millis(10));
             interrupt.check()?;
         }
-        let (written, status) = exchange.status()?;
-        let next = status.feed_next;
+        // The status is at least as late as this time.
+        let written = exchange.status_file().metadata()?.modified()?;
+        let next = exchange.status()?.feed_next;
         match last {
             // It has had no CPU since: the same words again say nothing.
             Some((before, _)) if before == written => {}

@@ -1,22 +1,21 @@
 //! `rialto demo --serve`: a market that goes on until somebody ends it, and `rialto-serve` that shows it.
 
 use super::super::serve::{MISSING, program};
-use super::exchange::{Exchange, Signal};
 use super::plan::{BROKERS, Plan};
 use super::{desks, history};
 use crate::cli::interrupt::Interrupt;
-use anyhow::{Context, bail};
+use anyhow::Context;
 use rialto_base::clock::SystemClock;
 use rialto_base::types::text::money;
 use rialto_base::types::*;
 use rialto_control::config::{Config, SERVE_PUBLIC, SERVE_TRADE};
 use rialto_load::Pace;
 use rialto_load::flow::{SymbolFlow, Synthetic, SyntheticOptions};
+use rialto_load::launch::{Process, free_ports};
 use rialto_node::say;
 use std::fmt::Write;
-use std::io::{BufRead, BufReader, ErrorKind};
-use std::net::{Ipv4Addr, TcpListener};
-use std::process::{Child, ChildStdout, Command, Stdio};
+use std::io::ErrorKind;
+use std::net::TcpListener;
 
 /// Symbols' names: the first ones are those of `rialto.toml`.
 const NAMES: [&str; 12] = [
@@ -73,8 +72,7 @@ pub fn run(plan: &Plan, rate: u64, seed: u64, interrupt: &Interrupt) -> anyhow::
         SyntheticOptions::random_symbols(seed, plan.symbols.len() as u16, rate, FLOW_SECONDS);
     // Built within seconds.
     options.resting = Some(300);
-    let mut text =
-        std::fs::read_to_string(&plan.nodes[0].config).context("the demo's configuration")?;
+    let mut text = std::fs::read_to_string(plan.config()).context("the demo's configuration")?;
     for (name, flow) in plan.symbols.iter().zip(&options.symbols) {
         // The price before the first day.
         let name = format!("name = \"{name}\"\n");
@@ -82,32 +80,31 @@ pub fn run(plan: &Plan, rate: u64, seed: u64, interrupt: &Interrupt) -> anyhow::
         let with = format!("{name}reference = \"{reference}\"\nband_percent = 30\n");
         text = text.replace(&name, &with);
     }
-    let [public, trade] = free_ports()?;
+    let [public, trade] = web_ports()?;
     let _ = write!(
         text,
         "\n[serve]\npublic = \"127.0.0.1:{public}\"\ntrade = \"127.0.0.1:{trade}\"\n{}",
         VISITOR.replace("SECRET", SECRET)
     );
-    std::fs::write(&plan.nodes[0].config, text).context("the demo's configuration")?;
+    std::fs::write(plan.config(), text).context("the demo's configuration")?;
     say!("rialto demo: {} symbols, {BROKERS} brokers, {rate} orders a second", plan.symbols.len());
     say!("history: the exchange trades {} past days and this morning", history::DAYS);
-    history::make(&Config::load(&plan.nodes[0].config)?, &mut options, interrupt)?;
+    history::make(&Config::load(plan.config())?, &mut options, interrupt)?;
     options.symbols.iter_mut().for_each(keep_near);
-    let mut exchange = Exchange::start(plan, 0, interrupt)?;
-    let mut services = Services::start(plan)?;
-    services.tell()?;
-    let [a, b] = plan.groups;
-    say!("feed with every order: {a} and {b}, repair {}", plan.nodes[0].repair);
-    say!("to see it: rialto feed --config {}", plan.nodes[0].config.display());
+    let mut exchange = plan.start_exchange(0, interrupt)?;
+    let mut services = start_services(plan, interrupt)?;
+    let [a, b] = plan.site.groups;
+    say!("feed with every order: {a} and {b}, repair {}", plan.site.nodes[0].repair);
+    say!("to see it: rialto feed --config {}", plan.config().display());
     say!("Ctrl-C ends it");
     let traded = trade_on(plan, options, (&mut exchange, &mut services), interrupt);
-    services.stop();
-    // After a Ctrl-C the exchange has its signal too.
-    let stopped = exchange.stop(Signal::Term);
+    // After a Ctrl-C both have their signal too.
+    let stopped = [services.stop(), exchange.stop()];
     if interrupt.signal().is_some() {
         return Ok(());
     }
-    traded.and(stopped)
+    traded?;
+    Ok(stopped.into_iter().collect::<Result<(), _>>()?)
 }
 
 /// Keeps the live flow within 1% of the last price. It moves by ticks whatever the price is: left alone, its first
@@ -117,83 +114,34 @@ fn keep_near(symbol: &mut SymbolFlow) {
     (symbol.lowest, symbol.highest) = (Price(symbol.start.0 - room), Price(symbol.start.0 + room));
 }
 
-/// The usual ports where they are free.
-fn free_ports() -> anyhow::Result<[u16; 2]> {
-    let bind = |port| TcpListener::bind((Ipv4Addr::LOCALHOST, port));
-    let usual = [SERVE_PUBLIC, SERVE_TRADE].map(|address| address.port());
-    let held = usual.map(|port| bind(port).or_else(|_| bind(0)));
-    let mut ports = [0; 2];
-    for (port, held) in ports.iter_mut().zip(&held) {
-        let held =
-            held.as_ref().map_err(|error| anyhow::anyhow!("no port on loopback: {error}"))?;
-        *port = held.local_addr()?.port();
-    }
-    Ok(ports)
+/// The usual ports of the services where they are free.
+fn web_ports() -> anyhow::Result<[u16; 2]> {
+    let spare = free_ports(2)?;
+    let choices = [(SERVE_PUBLIC, spare), (SERVE_TRADE, spare + 1)];
+    Ok(choices.map(|(usual, spare)| TcpListener::bind(usual).map_or(spare, |_| usual.port())))
 }
 
-/// The child that shows the market.
-struct Services {
-    child: Child,
-    out: Option<BufReader<ChildStdout>>,
-}
-
-impl Services {
-    fn start(plan: &Plan) -> anyhow::Result<Services> {
-        let mut command = Command::new(program());
-        command
-            .arg("--config")
-            .arg(&plan.nodes[0].config)
-            .stdin(Stdio::null())
-            .stdout(Stdio::piped());
-        let mut child = command.spawn().map_err(|error| match error.kind() {
-            ErrorKind::NotFound => anyhow::anyhow!(MISSING),
-            _ => anyhow::Error::from(error).context("rialto-serve cannot be started"),
-        })?;
-        let out = child.stdout.take().map(BufReader::new);
-        Ok(Services { child, out })
-    }
-
-    /// Passes on its lines until it is ready.
-    fn tell(&mut self) -> anyhow::Result<()> {
-        for line in self.out.as_mut().context("the services' output")?.lines() {
-            match line?.as_str() {
-                "ready" => return Ok(()),
-                line => {
-                    say!("{line}");
-                    if line.starts_with("trading: ") {
-                        say!("log in there with key demo and secret {SECRET}");
-                    }
-                }
-            }
-        }
-        bail!("rialto-serve ended before it was ready; its reason stands above")
-    }
-
-    fn check(&mut self) -> anyhow::Result<()> {
-        match self.child.try_wait()? {
-            None => Ok(()),
-            Some(status) => bail!("rialto-serve ended by itself: {status}"),
+/// Starts the child that shows the market, and passes on what it prints until it is ready.
+fn start_services(plan: &Plan, interrupt: &Interrupt) -> anyhow::Result<Process> {
+    let services = Process::spawn("rialto-serve", plan.site.command(0, &program(), &[]));
+    let mut services = services.map_err(|error| match error.kind() {
+        ErrorKind::NotFound => anyhow::anyhow!(MISSING),
+        _ => anyhow::Error::from(error).context("rialto-serve cannot be started"),
+    })?;
+    services.wait_ready(|| interrupt.check())?;
+    for line in &services.printed {
+        say!("{line}");
+        if line.starts_with("trading: ") {
+            say!("log in there with key demo and secret {SECRET}");
         }
     }
-
-    fn stop(&mut self) {
-        // It may have ended with the same signal as we.
-        let _ = super::terminate(&self.child);
-        let _ = self.child.wait();
-    }
-}
-
-impl Drop for Services {
-    fn drop(&mut self) {
-        let _ = self.child.kill();
-        let _ = self.child.wait();
-    }
+    Ok(services)
 }
 
 fn trade_on(
     plan: &Plan,
     mut options: SyntheticOptions,
-    (exchange, services): (&mut Exchange, &mut Services),
+    (exchange, services): (&mut Process, &mut Process),
     interrupt: &Interrupt,
 ) -> anyhow::Result<()> {
     let mut traders = desks::driver(plan, SystemClock::new(), 0, ())?;

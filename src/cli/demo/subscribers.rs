@@ -1,7 +1,6 @@
 //! The two subscribers of a demo: `rialto witness feed` in a process of its own, and the [`Viewer`]. Both record the feed for
 //! the audit.
 
-use super::exchange::rialto;
 use super::plan::{Plan, SUBSCRIBERS};
 use super::viewer::{Viewed, Viewer};
 use super::{Arguments, PATIENCE_NS};
@@ -9,7 +8,7 @@ use crate::cli::interrupt::Interrupt;
 use anyhow::{Context, ensure};
 use rialto_base::clock::{Clock, SystemClock};
 use std::io::{BufRead, BufReader, Write};
-use std::process::{Child, Stdio};
+use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
 /// Both, while they listen.
@@ -58,9 +57,9 @@ struct Process(Child);
 
 impl Process {
     fn start(a: &Arguments, plan: &Plan) -> anyhow::Result<Process> {
-        let mut command = rialto()?;
+        let mut command = Command::new(super::own_program()?);
         command.args(["witness", "feed", "--until-input", "--name", SUBSCRIBERS[0]]);
-        command.arg("--config").arg(&plan.nodes[0].config).arg("--out").arg(&plan.dir);
+        command.arg("--config").arg(plan.config()).arg("--out").arg(&plan.site.dir);
         command.arg(format!("--interface={}", plan.own)).arg(format!("--loss-ppm={}", a.loss));
         command.args(a.several_days().map(|days| format!("--days={days}")));
         command.stdin(Stdio::piped()).stdout(Stdio::piped());

@@ -89,16 +89,16 @@ impl Viewer {
     pub fn start(a: &Arguments, plan: &Plan, clock: SystemClock) -> anyhow::Result<Viewer> {
         let source = Source {
             ports: [
-                UdpPort::join(plan.groups[0], plan.own)?,
-                UdpPort::join(plan.groups[1], plan.own)?,
+                UdpPort::join(plan.site.groups[0], plan.own)?,
+                UdpPort::join(plan.site.groups[1], plan.own)?,
                 UdpPort::bind(SocketAddrV4::new(plan.own, 0))?,
             ],
-            repair_servers: plan.nodes.iter().map(|node| node.repair).collect(),
+            repair_servers: plan.site.repair_servers(),
             options: FeedOptions::default(),
             loss_ppm: a.loss,
             loss_seed: 71, // other losses than those of the first subscriber
         };
-        let files = Files::create(&plan.dir, SUBSCRIBERS[1], a.several_days())?;
+        let files = Files::create(&plan.site.dir, SUBSCRIBERS[1], a.several_days())?;
         let observed = a.data.is_some().then(Observed::default);
         let viewed = Viewed { observed, ..Viewed::default() };
         let shared = Arc::new(Shared { until: u64::MAX.into(), ..Shared::default() });
