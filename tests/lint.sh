@@ -33,9 +33,8 @@ mypy --strict --ignore-missing-imports --cache-dir "$TMPDIR/mypy" \
     tests/{cache,harness,runner} tests/booted/{image,guest,flow,appliance,trunk}.py
 
 cargo fmt --all --check
-# Some packages would change the features of shared crates, which the tests would then compile again. The suite `peers`
-# lints `rialto-peers`.
-cargo clippy --workspace --exclude=rialto-{interop,loom,model,c,python,peers} --all-targets \
+# Some packages would change the features of shared crates, which the tests would then compile again.
+cargo clippy --workspace --exclude=rialto-{interop,loom,model,c,python} --all-targets \
     --features rialto/planted-bugs,rialto-sim/planted-bugs -- -D warnings
 cargo clippy -p rialto --no-default-features -- -D warnings
 cargo clippy -p rialto-interop -p rialto-loom --all-targets -- -D warnings # with the client without AF_XDP

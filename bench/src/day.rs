@@ -3,12 +3,12 @@
 //! One thread sends (`day/sender.rs`). This one is the operator: it acts, kills, ends the day, and checks what is stored.
 
 mod cpu;
-pub mod nodes;
+mod nodes;
 mod sender;
 
+use crate::launch::{check_interrupt, program};
 use crate::runner::aim::{at_least, at_most};
 use crate::runner::{JsonArgs, joined, rounded, write_file};
-use crate::wire::{Place, check_interrupt, program};
 use clap::Args;
 use cpu::{Cost, Meter};
 use nodes::Nodes;
@@ -94,7 +94,6 @@ pub fn run(args: &DayArgs) -> Result<()> {
     let has_records = check_room(messages, voters)?;
     let own = [program("rialto")?, program("rialto-serve")?];
     let other = args.against.as_deref().map(programs_in).transpose()?;
-    let place = Place::around(())?;
     let without = if has_records {
         ""
     } else {
@@ -105,22 +104,21 @@ pub fn run(args: &DayArgs) -> Result<()> {
     );
     let trade_on = |programs: [PathBuf; 2]| {
         println!("{}:", programs[0].display());
-        place.clear()?;
-        let mut nodes = Nodes::start(&place, programs, voters, has_records)?;
+        let mut nodes = Nodes::start(programs, voters as usize, has_records)?;
         let traded = trade(args, kills, &mut nodes).and_then(|(sent, mut watched)| {
             let cost = catch_up(args, &nodes, &sent, &mut watched.cpu)?;
             print!("{}", cost.text(voters - 1));
             Ok(Traded { sent, watched, cost })
         });
-        traded.inspect_err(|_| eprint!("{}", nodes.log_tail())).map(|traded| (nodes, traded))
+        traded.inspect_err(|_| eprint!("{}", nodes.venue.log_tail())).map(|traded| (nodes, traded))
     };
     let against = match other.map(trade_on).transpose()? {
-        Some((mut nodes, traded)) => nodes.stop().map(|()| Some(traded.cost))?,
+        Some((mut nodes, traded)) => nodes.venue.stop().map(|()| Some(traded.cost))?,
         None => None,
     };
     let (mut nodes, traded) = trade_on(own)?;
     conclude(args, &mut nodes, &traded, against.as_ref())
-        .inspect_err(|_| eprint!("{}", nodes.log_tail()))
+        .inspect_err(|_| eprint!("{}", nodes.venue.log_tail()))
 }
 
 /// `rialto` and `rialto-serve` in `dir`.
@@ -189,7 +187,7 @@ fn operate(
             if killed < kills { kill_at(killed + 1).min(messages * 9 / 10) } else { u64::MAX },
             Relaxed,
         );
-        let (sent, statuses) = (progress.sent.load(Relaxed), nodes.statuses()?);
+        let (sent, statuses) = (progress.sent.load(Relaxed), nodes.venue.statuses()?);
         let unpacked = unpacked_bytes(&statuses);
         progress.unpacked_bytes.store(unpacked, Relaxed);
         progress.must_wait.store(unpacked > unpacked_max, Relaxed);
@@ -239,7 +237,7 @@ fn catch_up(args: &DayArgs, nodes: &Nodes, sent: &Sent, meter: &mut Meter) -> Re
         if clock.now().since(begun) > patience_ns(args) {
             return Err("the threads of the nodes and the services do not become idle".into());
         }
-        let statuses = nodes.statuses()?;
+        let statuses = nodes.venue.statuses()?;
         let is_idle =
             meter.look(&nodes.roots(&statuses)) < IDLE_NS && unpacked_bytes(&statuses) == 0;
         idle_seconds = if is_idle && cost.is_some() { idle_seconds + 1 } else { 0 };

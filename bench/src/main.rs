@@ -5,18 +5,17 @@
 
 mod auction;
 mod day;
-mod founded;
 mod host;
+mod http;
 mod join;
+mod launch;
 mod measure;
 mod overload;
 mod replay;
-mod peers;
 mod real;
 mod records;
 mod runner;
 mod scope;
-mod status;
 mod stream;
 #[cfg(test)]
 mod tests;
@@ -47,6 +46,7 @@ use clap::{Args, Parser, Subcommand};
 use rialto_features as _;
 
 use stream::generate::{Recipe, generate};
+use wire::presets;
 
 /// Measurements of rialto that anyone can repeat.
 #[derive(Parser)]
@@ -80,27 +80,22 @@ enum Command {
     /// Answers the TCP connection that `frames` uses
     #[command(hide = true)]
     FramesEcho(frames::EchoArgs),
-    /// Measures an order's round trip over a network link, and the minimum that this host allows;
+    /// Measures an order's round trip over a network link, and its highest rate, beside a bare echo;
     /// needs root
-    Wire(wire::WireArgs),
-    /// Tests whether a venue over AF_XDP sustains a rate for many seconds, or finds the highest
-    /// one; needs root
-    Sustain(wire::sustain::SustainArgs),
+    Wire(presets::WireArgs),
     /// Measures the slowest orders at the average rate of a day, beside a plain echo; needs root
-    Steady(wire::steady::SteadyArgs),
+    Steady(presets::ScheduleArgs),
     /// Measures how fast the venue empties a full receive queue, beside a plain echo; needs root
-    Burst(wire::burst::BurstArgs),
-    /// Measures when each of many subscribers, and the broker, hear of an order; needs root
-    Fairness(wire::fairness::FairnessArgs),
+    Burst(presets::BurstArgs),
     /// Lets two brokers on different receive queues race, and counts how often the earlier one wins;
     /// needs root
     Race(wire::race::RaceArgs),
     /// Measures orders without and with a thousand subscribers, of which some repair the same loss;
     /// needs root
     Subscribers(wire::subscribers::SubscribersArgs),
-    /// Measures what a cluster costs: round trip, highest rate and CPU time without a cluster, with
+    /// Measures what a cluster costs: round trip and highest rate without a cluster, with
     /// one voter and with three; as root also over AF_XDP
-    Cluster(wire::cluster::ClusterArgs),
+    Cluster(presets::ClusterArgs),
     /// Measures other firms' orders while a million orders are canceled, and an order with many
     /// matches
     Bounded(wire::bounded::BoundedArgs),
@@ -158,14 +153,12 @@ fn main() -> ExitCode {
         Command::Flood(args) => flood::run(&args),
         Command::Frames(args) => frames::run(&args),
         Command::FramesEcho(args) => frames::echo(&args),
-        Command::Wire(args) => wire::run(&args),
-        Command::Sustain(args) => wire::sustain::run(&args),
-        Command::Steady(args) => wire::steady::run(&args),
-        Command::Burst(args) => wire::burst::run(&args),
-        Command::Fairness(args) => wire::fairness::run(&args),
+        Command::Wire(args) => presets::wire(&args),
+        Command::Steady(args) => presets::steady(&args),
+        Command::Burst(args) => presets::burst(&args),
         Command::Race(args) => wire::race::run(&args),
         Command::Subscribers(args) => wire::subscribers::run(&args),
-        Command::Cluster(args) => wire::cluster::run(&args),
+        Command::Cluster(args) => presets::cluster(&args),
         Command::Auction(args) => auction::run(&args),
         Command::Abuse(args) => abuse::run(&args),
         Command::Bounded(args) => wire::bounded::run(&args),

@@ -10,17 +10,21 @@ mod firms;
 mod outcome;
 mod session;
 
-use crate::day::nodes::{Nodes, Shape, ip_of};
+use crate::launch::{Setting, Venue, program_or, take_cpu, until};
 use crate::runner::{JsonArgs, on_thread, write_file};
-use crate::wire::{Place, program, take_cpu};
 use clap::Args;
 use curve::Curve;
 use firms::{FIRMS, Firms, Offer, SESSIONS};
-use rialto_base::types::units::MS;
-use rialto_host::wire::{Bridge, Side};
+use rialto_base::types::units::{MINUTE, MS};
+use rialto_control::status::Status;
+use rialto_host::wire::Bridge;
+use rialto_load::launch::Network;
+use rialto_net::xdp::PathWish;
 use serde_json::json;
 use session::PEAKS;
 use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
 
 type Result<T> = std::result::Result<T, String>;
 
@@ -86,10 +90,7 @@ impl OverloadArgs {
 
 /// Runs the command. Err: a venue does not start, a message gets no answer, or a cancel is lost. An aim that is missed is no error.
 pub fn run(args: &OverloadArgs) -> Result<()> {
-    let program = match &args.program {
-        Some(path) => path.canonicalize().map_err(|e| format!("{}: {e}", path.display()))?,
-        None => program("rialto")?,
-    };
+    let program = program_or(args.program.as_deref(), "rialto")?;
     let is_wanted =
         |chosen: &Option<String>, value: &str| chosen.as_ref().is_none_or(|it| it == value);
     let bridge = match is_wanted(&args.path, "af_xdp").then(|| Bridge::new(4)) {
@@ -98,27 +99,16 @@ pub fn run(args: &OverloadArgs) -> Result<()> {
             made.inspect_err(|why| eprintln!("AF_XDP is not measured: {why}")).ok()
         }),
     };
-    let sockets = is_wanted(&args.path, "udp").then_some(None);
-    let site = Site { args, place: &Place::around(())?, program };
+    let sockets = is_wanted(&args.path, "udp").then_some(Network::Loopback);
     let packed = if args.packed { "datagrams are packed" } else { "one message in a datagram" };
     println!(
         "{SESSIONS} sessions of {FIRMS} firms; {packed}; wait_max_ms = {}; the venue has CPU {}. Rates are a second",
         args.wait_max_ms, args.server_cpu
     );
     let mut curves = Vec::new();
-    for bridge in sockets.into_iter().chain(bridge.as_ref().map(Some)) {
+    for network in sockets.into_iter().chain(bridge.map(Network::Bridge)).map(Arc::new) {
         for voters in [1, 3].into_iter().filter(|it| is_wanted(&args.voters, &it.to_string())) {
-            let curve = site.measure(Shape {
-                voters,
-                sessions: SESSIONS,
-                bridge,
-                wait_max_ms: args.wait_max_ms,
-                durability: args.durability.as_deref(),
-                line_bytes_per_second: None,
-                opening_seconds: 2,
-                // The packer begins when the first segment is full. On the venue's only CPU it would slow down just the later rows.
-                packs: false,
-            })?;
+            let curve = Site { args, program: &program, network: &network, voters }.measure()?;
             curve.print(args.wait_max_ms);
             curves.push(curve);
         }
@@ -143,19 +133,37 @@ pub fn run(args: &OverloadArgs) -> Result<()> {
 /// Where the venues run.
 struct Site<'a> {
     args: &'a OverloadArgs,
-    place: &'a Place<()>,
-    program: PathBuf,
+    program: &'a PathBuf,
+    network: &'a Arc<Network>,
+    voters: u64,
 }
 
 impl Site<'_> {
-    fn measure(&self, shape: Shape) -> Result<Curve> {
+    /// The venue, with `more` keys.
+    fn setting(&self, more: &str) -> Setting {
+        // The packer begins when the first segment is full. On the venue's only CPU it would slow down just the later rows.
+        let tables = format!(
+            "venue.trial_day_seconds = 86400\ngateway.wait_max_ms = {}\nstorage.pack = false\n\
+             auctions = {{ opening_seconds = 2, random_ms = 1000 }}\n{more}",
+            self.args.wait_max_ms
+        );
+        let is_local = matches!(**self.network, Network::Loopback);
+        Setting {
+            path: if is_local { PathWish::Udp } else { PathWish::AfXdp },
+            durability: self.args.durability.clone(),
+            tables,
+            ..Setting::founded(self.program.clone(), self.voters as usize, SESSIONS)
+        }
+    }
+
+    fn measure(&self) -> Result<Curve> {
         let (ns, wait_max_ms) = (self.args.seconds * 1_000 * MS, self.args.wait_max_ms);
         // Here the feed is the limit, so the venue keeps its whole CPU.
-        let slow = Shape { line_bytes_per_second: Some(SLOW_LINE), ..shape };
+        let slow = self.setting(&format!("feed.line_bytes_per_second = {SLOW_LINE}"));
         let slow_feed =
-            self.with_venue(slow, 1, |_, firms| firms.offer(iceberg_offer(wait_max_ms), 0, ns))?;
-        let slowdown = self.args.slowdown(shape.voters);
-        self.with_venue(shape, slowdown, |nodes, firms| {
+            self.with_venue(&slow, 1, |_, firms| firms.offer(iceberg_offer(wait_max_ms), 0, ns))?;
+        let slowdown = self.args.slowdown(self.voters);
+        self.with_venue(&self.setting(""), slowdown, |venue, firms| {
             let capacity = capacity(|rate| {
                 firms.await_calm()?;
                 Ok(1.0 - firms.typically_refused(Offer::equal(rate), ns / 2)? >= CARRIED)
@@ -164,7 +172,7 @@ impl Site<'_> {
             firms.await_calm()?;
             let bursts = firms.offer(Offer { burst_every_ns: half_wait_ns, ..half }, 0, ns)?;
             firms.await_calm()?;
-            let pause = firms.offer_with_pause(half, ns, nodes, half_wait_ns)?;
+            let pause = firms.offer_with_pause(half, ns, venue, half_wait_ns)?;
             firms.await_calm()?;
             // A queue stands for a while before the limit begins, and then has to drain.
             let warm_up_ns = (3 * wait_max_ms * MS).max(ns / 4);
@@ -176,7 +184,7 @@ impl Site<'_> {
             let greedy = firms.offer(greedy, warm_up_ns, ns)?;
             firms.ignore_allowances(FIRMS)?;
             let ignoring = firms.offer(Offer::equal(2.0 * capacity), warm_up_ns, ns)?;
-            let (voters, path) = (shape.voters, nodes.path().to_string());
+            let (voters, path) = (self.voters, venue.path().to_string());
             Ok(Curve {
                 voters,
                 path,
@@ -195,31 +203,35 @@ impl Site<'_> {
     /// Starts a venue, and runs `job` on the client's host and CPU, with all sessions logged in.
     fn with_venue<T: Send>(
         &self,
-        shape: Shape,
+        setting: &Setting,
         slowdown: u64,
-        job: impl FnOnce(&Nodes, &mut Firms) -> Result<T> + Send,
+        job: impl FnOnce(&Venue, &mut Firms) -> Result<T> + Send,
     ) -> Result<T> {
-        let Site { args, place, program } = self;
-        place.clear()?;
-        place.settle()?;
+        let Site { args, network, .. } = self;
         // The thread ends on the client's host, so the next venue needs another one.
         on_thread(|| {
             take_cpu(args.server_cpu, None)?;
-            let mut nodes = Nodes::without_services(place, program.clone(), shape)?;
-            take_cpu(args.client_cpu, None)?;
-            let measure = || {
-                let entered = shape.client().map(Side::enter).transpose();
-                entered.map_err(|e| format!("enter a network namespace: {e}"))?;
-                nodes.await_open()?;
-                let gateways = nodes.addresses().gateways;
-                let mut firms = Firms::log_in(ip_of(shape.client()), &gateways, args.packed)?;
-                brake::during(args.server_cpu, slowdown, || job(&nodes, &mut firms))
-            };
-            let done = measure().inspect_err(|_| eprint!("{}", nodes.log_tail()))?;
-            nodes.stop()?;
-            Ok(done)
+            Venue::during(network, setting, |venue| {
+                take_cpu(args.client_cpu, None)?;
+                network.enter_client_host()?;
+                await_open(venue)?;
+                let gateways = venue.site.gateways();
+                let mut firms = Firms::log_in(network.client_ip(), &gateways, args.packed)?;
+                brake::during(args.server_cpu, slowdown, || job(venue, &mut firms))
+            })
         })
     }
+}
+
+/// Waits until the opening auction is over.
+fn await_open(venue: &Venue) -> Result<()> {
+    until("the market to open", MINUTE, || {
+        let is_open = |status: &Status| status.phase.as_deref() == Some("open");
+        Ok(venue.statuses().is_ok_and(|all| all.iter().all(is_open)).then_some(()))
+    })?;
+    // Each symbol's auction comes at a random moment of the next second.
+    std::thread::sleep(Duration::from_millis(1_500));
+    Ok(())
 }
 
 /// The first firm offers five times the public messages that [`SLOW_LINE`] carries, and all others together a twentieth of them.

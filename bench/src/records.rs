@@ -59,7 +59,8 @@ struct Cost {
 }
 
 pub fn run(args: &RecordsArgs) -> std::result::Result<(), String> {
-    let program = args.program.clone().map_or_else(|| crate::wire::program("rialto-serve"), Ok)?;
+    let program =
+        args.program.clone().map_or_else(|| crate::launch::program("rialto-serve"), Ok)?;
     let root = args.dir.clone().unwrap_or_else(std::env::temp_dir);
     for commands in if args.quick { &[100_000][..] } else { &args.commands } {
         let place = || {

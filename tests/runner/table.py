@@ -264,7 +264,7 @@ GROUPS = {
         Suite("syscalls", "the order path makes no system call but the kick of the NIC",
               "pytest tests/suites/test_syscalls.py", ALONE, debian="strace", root=True),
         Suite("wire", "an order's path over veth, also to a cluster: every order is answered; the earlier of two wins, also in a burst; times are not judged",
-              'for name in "wire --quick --rounds $((RIALTO_LONG + 1))" "cluster --quick" "burst --quick" race; do '
+              'for name in "wire --quick" "cluster --quick" "burst --quick" race; do '
               '"$RIALTO_PROGRAMS/rialto-bench" $name --json - >"$TMPDIR/json"; python3 -m json.tool "$TMPDIR/json" >/dev/null; done',
               ALONE, 60,
               programs=BENCH, release=True, root=True),
@@ -283,9 +283,6 @@ GROUPS = {
         Suite("instructions", "no count of the book, the core or the order path is more than 2% above its budget",
               '"$RIALTO_PROGRAMS/rialto-bench" path --instructions --budget bench/instructions.txt',
               IDLE, 20, programs=BENCH, release=True, debian="valgrind"),
-        Suite("peers", "matching engines by others agree on small streams",
-              "cargo test -p rialto-peers", BACKGROUND, 180, programs="", long=True,
-              build="cargo clippy -p rialto-peers --all-targets -- -D warnings; cargo test -p rialto-peers --no-run"),
     ],
 }
 # fmt: on

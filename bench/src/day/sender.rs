@@ -1,7 +1,8 @@
 //! The brokers of a day: one session for each firm, and the synthetic flow with the real venue's unusual orders.
 
-use super::nodes::{Addresses, SESSIONS, key, user};
+use super::nodes::{Addresses, REPAIR_RATE, SESSIONS};
 use super::{DayArgs, PLAIN_BYTES, Result};
+use crate::launch::{check_interrupt, key, user};
 use crate::real::{self, Mix, Unusual};
 use rialto_base::clock::SystemClock;
 use rialto_base::types::units::SECOND;
@@ -167,7 +168,10 @@ fn connect(addresses: &Addresses) -> Result<Driver<Members>> {
         let port =
             UdpPort::bind(SocketAddrV4::new(Ipv4Addr::LOCALHOST, 0)).map_err(|e| e.to_string())?;
         let name = User::new(&user(index)).expect("a short name");
-        Ok((BrokerConfig::relay(name, key(index), addresses.gateways.clone()), AnyPort::Udp(port)))
+        Ok((
+            BrokerConfig::relay(name, key(&user(index)), addresses.gateways.clone()),
+            AnyPort::Udp(port),
+        ))
     };
     let accounts = |session| {
         let own =
@@ -188,7 +192,7 @@ fn connect(addresses: &Addresses) -> Result<Driver<Members>> {
     let mut driver = Driver::new(sessions, symbols, SystemClock::new(), members)?;
     let mut feed =
         FeedHandler::join(&addresses.feed, FeedOptions::default()).map_err(|e| e.to_string())?;
-    feed.set_repair_rate(addresses.repair_rate);
+    feed.set_repair_rate(REPAIR_RATE);
     driver.listen(feed);
     driver.shares_cpu = true;
     Ok(driver)
@@ -215,7 +219,7 @@ pub fn run(args: &DayArgs, addresses: &Addresses, progress: &Progress) -> Result
         (_, true) => Err("the venue has not answered for two minutes".to_string()),
     };
     let mut driver = connect(addresses)?;
-    driver.log_in(PATIENCE_NS, crate::wire::check_interrupt)?;
+    driver.log_in(PATIENCE_NS, check_interrupt)?;
     // One more in a hundred, in place of the cancels that are skipped.
     let rate = args.rate.unwrap_or(RATE);
     let seconds = (args.messages / 100 * 101 + 2 * CALL as u64).div_ceil(rate);

@@ -3,8 +3,8 @@
 //! So everything on that CPU becomes slower by the same factor: the kernel's work, an order, and a refusal.
 
 use super::Result;
+use crate::launch::take_cpu;
 use crate::runner::joined;
-use crate::wire::take_cpu;
 use rialto_base::clock::{Clock, SystemClock};
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::mpsc::channel;

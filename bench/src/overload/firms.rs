@@ -3,9 +3,8 @@
 use super::Result;
 use super::outcome::Outcome;
 use super::session::{PRICE, Session};
-use crate::day::nodes::Nodes;
+use crate::launch::{Venue, check_interrupt};
 use crate::real;
-use crate::wire::check_interrupt;
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::random::SplitMix64;
 use rialto_base::types::units::SECOND;
@@ -118,16 +117,16 @@ impl Firms {
         self.row(offer, warm_up_ns, |firms, outcome| firms.send(offer, ns, outcome))
     }
 
-    /// Offers messages while `nodes` stand still for `pause_ns`, and for `ns` afterwards.
+    /// Offers messages while the nodes of `venue` stand still for `pause_ns`, and for `ns` afterwards.
     pub(super) fn offer_with_pause(
         &mut self,
         offer: Offer,
         ns: u64,
-        nodes: &Nodes,
+        venue: &Venue,
         pause_ns: u64,
     ) -> Result<Outcome> {
         self.row(offer, pause_ns, |firms, outcome| {
-            nodes.paused(|| firms.send(offer, pause_ns, outcome))?;
+            venue.paused(|| firms.send(offer, pause_ns, outcome))?;
             firms.send(offer, ns, outcome)
         })
     }

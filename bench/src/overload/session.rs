@@ -5,7 +5,7 @@
 
 use super::Result;
 use super::outcome::Outcome;
-use crate::day::nodes::{key, user};
+use crate::launch::{key, user};
 use crate::real;
 use rialto_base::types::units::DAY;
 use rialto_base::types::*;
@@ -98,7 +98,7 @@ impl Session {
         let name = User::new(&user(number)).unwrap_or_default();
         let config = BrokerConfig {
             dead_time_ms: 15_000,
-            ..BrokerConfig::relay(name, key(number), gateways.into())
+            ..BrokerConfig::relay(name, key(&user(number)), gateways.into())
         };
         let port = UdpPort::bind(SocketAddrV4::new(local, 0)).map_err(|e| e.to_string())?;
         let port = Socket { port, drops_allowances: Cell::new(false) };

@@ -5,8 +5,8 @@ use std::fmt;
 /// One aim and the figure that was measured. It is displayed as one line.
 #[derive(Clone, Debug)]
 pub struct Verdict {
-    /// `None`: the run cannot judge it.
-    pub held: Option<bool>,
+    /// The figure meets the aim.
+    pub held: bool,
     /// The figure and the aim in words.
     pub text: String,
 }
@@ -14,19 +14,13 @@ pub struct Verdict {
 /// Held if `value` is known, and is `limit` or more.
 pub fn at_least(what: &str, value: f64, limit: f64) -> Verdict {
     let text = format!("{what} {} of at least {}", short(value), short(limit));
-    Verdict { held: Some(value >= limit), text }
+    Verdict { held: value >= limit, text }
 }
 
 /// Held if `value` is known, and is `limit` or less. The text ends with `unit`.
 pub fn at_most(what: &str, value: f64, limit: f64, unit: &str) -> Verdict {
     let text = format!("{what} {} of at most {}{unit}", short(value), short(limit));
-    Verdict { held: Some(value <= limit), text }
-}
-
-/// The texts of the aims that were missed.
-pub fn missed(verdicts: &[Verdict]) -> Vec<String> {
-    let missed = verdicts.iter().filter(|verdict| verdict.held == Some(false));
-    missed.map(|verdict| verdict.text.clone()).collect()
+    Verdict { held: value <= limit, text }
 }
 
 fn short(value: f64) -> String {
@@ -35,18 +29,9 @@ fn short(value: f64) -> String {
 }
 
 impl Verdict {
-    /// The same figure, of a run with too few samples to judge it.
-    pub fn unjudged(self) -> Verdict {
-        Verdict { held: None, ..self }
-    }
-
     /// The result without the figure.
     pub fn word(&self) -> &'static str {
-        match self.held {
-            Some(true) => "held",
-            Some(false) => "MISSED",
-            None => "not judged",
-        }
+        if self.held { "held" } else { "MISSED" }
     }
 }
 
@@ -71,12 +56,5 @@ mod tests {
             values.map(|x| at_least("x", x, 1.3).word()),
             ["MISSED", "held", "held", "MISSED"]
         );
-    }
-
-    #[test]
-    fn an_aim_that_is_not_judged_is_not_missed() {
-        let slow = at_most("p50:", 200.0, 1.5, " ns");
-        assert_eq!(slow.clone().unjudged().word(), "not judged");
-        assert_eq!(missed(&[slow.clone().unjudged(), slow]), ["p50: 200 of at most 1.50 ns"]);
     }
 }

@@ -5,7 +5,7 @@ use serde_json::Value;
 /// How a number is written.
 #[derive(Clone, Copy)]
 pub enum Format {
-    /// Nanoseconds, as [`time`] writes them.
+    /// Nanoseconds, in the unit that fits.
     Time,
     /// Without decimals.
     Whole,
@@ -32,7 +32,7 @@ impl Format {
 }
 
 /// "850 ns", "7.32 µs", "12 ms": three digits, none of them a trailing zero behind the point.
-pub fn time(ns: f64) -> String {
+fn time(ns: f64) -> String {
     if ns < 0.0 {
         return format!("-{}", time(-ns));
     }

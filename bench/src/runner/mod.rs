@@ -16,10 +16,10 @@ mod stats;
 mod table;
 mod thread;
 
-pub use format::{Format, time};
+pub use format::Format;
 pub use output::{JsonArgs, write_file};
 pub use record::Record;
-pub use rounds::{Rounds, Series, order};
+pub use rounds::{Rounds, Series};
 pub use stats::{Quantile, fastest, histogram, median, ratio, rounded};
 pub use table::table;
 pub use thread::{joined, on_thread};

@@ -59,7 +59,7 @@ impl Rounds {
 
 /// The indexes of so many rows, in the order of one round. Round 0 has them as they are. An odd round reverses the one
 /// before, and the next round begins one row later. So no row is always the first, or always follows the same one.
-pub fn order(rows: usize, round: usize) -> Vec<usize> {
+fn order(rows: usize, round: usize) -> Vec<usize> {
     let mut order = Vec::from_iter((0..rows).map(|turn| (turn + round / 2) % rows));
     if round % 2 == 1 {
         order.reverse();

@@ -19,11 +19,6 @@ pub enum Tried {
 }
 
 impl Tried {
-    /// For a measurement that does not watch its generator.
-    pub fn held_if(is_held: bool) -> Tried {
-        if is_held { Tried::Held } else { Tried::ServerFailed }
-    }
-
     /// The result in a few words.
     pub fn words(self) -> &'static str {
         match self {
@@ -50,12 +45,12 @@ pub struct Search {
 impl Search {
     /// Begins at a rough guess, orders a second.
     pub fn from_guess(rate: u64) -> Search {
-        Search::new(rate, 25)
-    }
-
-    /// Begins at the result of earlier searches, with a smaller first step.
-    pub fn near(rate: u64) -> Search {
-        Search::new(rate, 10)
+        Search {
+            next: Some(rate.clamp(RATE_MIN, RATE_MAX)),
+            step_percent: 25,
+            held: 0,
+            failed: None,
+        }
     }
 
     /// The highest rate that held, orders a second. It is also the last one that held.
@@ -66,10 +61,6 @@ impl Search {
     /// True if the next higher rate was not sent on time.
     pub fn is_limited_by_generator(&self) -> bool {
         matches!(self.failed, Some((_, Tried::GeneratorFailed)))
-    }
-
-    fn new(first: u64, step_percent: u64) -> Search {
-        Search { next: Some(first.clamp(RATE_MIN, RATE_MAX)), step_percent, held: 0, failed: None }
     }
 
     /// Takes what came of `rate`, which was [`Search::next`].
@@ -120,7 +111,7 @@ mod tests {
                 if is_held {
                     last_held[server] = Some(rate);
                 }
-                Ok(Tried::held_if(is_held))
+                Ok(if is_held { Tried::Held } else { Tried::ServerFailed })
             });
             assert_eq!(found.unwrap()[1].rate(), last_held[1]);
             let rate = last_held[1].unwrap_or(0);

@@ -58,8 +58,6 @@ pub struct CoreArgs {
 
 /// Err: the stream cannot be read, or a layer ends with other fills or books than it must.
 pub fn run(args: &CoreArgs) -> Result<(), String> {
-    // Before this thread pins itself, or the peers would be built on one core.
-    let peers = args.compare.find_peers()?;
     let pinned = host::pin(args.core);
     if args.core.is_some() && pinned.is_none() {
         return Err("--core: no such core, or the host does not allow pinning".into());
@@ -108,8 +106,7 @@ pub fn run(args: &CoreArgs) -> Result<(), String> {
     let mut records = Vec::new();
     if args.compare.rounds().is_some() {
         let (matching, core) = (wants(Scopes::Matching), wants(Scopes::Core));
-        records =
-            compare::run(&args.compare, &plan, real.as_ref(), (matching, core), peers, report)?;
+        records = compare::run(&args.compare, &plan, real.as_ref(), (matching, core), report)?;
     } else {
         if args.scope == Scopes::Yardstick {
             records.push(report(measure::run(args.compare.yardstick(&plan), args.reps)?));

@@ -1,11 +1,10 @@
-//! `core --rounds` and `--peers`: one throughput pass of each row in each round, compared with the yardstick.
+//! `core --rounds`: one throughput pass of each scope in each round, compared with the yardstick.
 //!
-//! Consumes scopes and peers; produces medians over the rounds. Must not know how a row gets its time.
+//! Consumes scopes; produces medians over the rounds. Must not know how a scope gets its time.
 
 use clap::Args;
 
 use crate::measure::{Engine, Measured, Prepared, Scope};
-use crate::peers::{self, Peer};
 use crate::runner::Format::{Decimals, Ratio};
 use crate::runner::{Record, Rounds, rounded};
 use crate::scope::core::Core;
@@ -14,20 +13,12 @@ use crate::scope::venue::Venue;
 use crate::scope::yardstick::{Options, Yardstick};
 use crate::stream::reference::Plan;
 
-/// Rounds of `--peers` without `--rounds`.
-const ROUNDS: usize = 3;
-/// A peer that takes this many times as long as the yardstick is stopped.
-const TOO_SLOW: f64 = 50.0;
-
 /// Flags for comparing rows.
 #[derive(Args)]
 pub struct CompareArgs {
     /// Interleaved rounds with the yardstick: one throughput pass of each scope in each, instead of --reps
     #[arg(long, value_name = "N", conflicts_with = "reps")]
     rounds: Option<usize>,
-    /// Matching engines of the crate registry on the same stream, in the same rounds; builds them first
-    #[arg(long, conflicts_with = "reps")]
-    peers: bool,
     /// Yardstick: load what coming commands need [default: true above 100,000 resting orders]
     #[arg(long, value_name = "BOOL")]
     look_ahead: Option<bool>,
@@ -39,12 +30,7 @@ pub struct CompareArgs {
 impl CompareArgs {
     /// Rounds to measure; `None` when rows are not to be compared.
     pub fn rounds(&self) -> Option<usize> {
-        self.rounds.or(self.peers.then_some(ROUNDS)).map(|rounds| rounds.max(1))
-    }
-
-    /// Builds the peers if they are wanted.
-    pub fn find_peers(&self) -> Result<Vec<Peer>, String> {
-        if self.peers { peers::find() } else { Ok(Vec::new()) }
+        self.rounds.map(|rounds| rounds.max(1))
     }
 
     /// The yardstick with the options of the command line.
@@ -66,7 +52,6 @@ pub fn run(
     plan: &Plan,
     real: Option<&Plan>,
     wanted: (bool, bool),
-    mut peers: Vec<Peer>,
     report: impl Fn(Measured) -> Record,
 ) -> Result<Vec<Record>, String> {
     let mut scopes: Vec<Box<dyn Scope + '_>> = vec![Box::new(args.yardstick(plan))];
@@ -80,27 +65,13 @@ pub fn run(
     } else if wanted.1 {
         scopes.push(Box::new(Prepared::new(plan, Core::fresh)));
     }
-    let file = if peers.is_empty() { None } else { Some(peers::stream_file(&plan.stream)?) };
-
-    // The first pass of all is the yardstick's.
-    let mut first_ns = None;
     let rounds = Rounds::new(args.rounds().unwrap_or(1));
-    let times = rounds.run(0..scopes.len() + peers.len(), |&mut row, _| {
-        if let Some(scope) = scopes.get_mut(row) {
-            let ns = scope.pass()?.wall_ns;
-            first_ns.get_or_insert(ns);
-            return Ok(ns);
-        }
-        let file = file.as_ref().expect("peers have a stream file");
-        let limit_ns = TOO_SLOW * first_ns.expect("the yardstick has run");
-        Ok(peers[row - scopes.len()].pass(file.path(), limit_ns).unwrap_or(f64::NAN))
-    })?;
+    let times = rounds.run(&mut scopes, |scope, _| Ok(scope.pass()?.wall_ns))?;
 
     let mut records = Vec::new();
     for scope in &mut scopes {
         records.push(report(scope.finish()?));
     }
-    records.extend(peers.iter().map(|peer| peer.record(&plan.expected.fills)));
     let compared =
         records.into_iter().enumerate().map(|(row, record)| {
             let ratio_to = |base: usize| rounded(times[row].ratio_to(&times[base], |ns| *ns), 2);

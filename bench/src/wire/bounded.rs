@@ -5,28 +5,27 @@
 
 mod longest;
 
-use rialto_client::Event;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::path::PathBuf;
-use std::process::Stdio;
 use std::time::Duration;
 
 use clap::Args;
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::*;
-use rialto_client::broker::{BrokerConfig, NewOrder, StartAt};
+use rialto_client::broker::{BrokerConfig, StartAt};
 use rialto_control::admin::{self, Sweep};
 use rialto_exchange::act::{Deed, Limit, Outcome as Acted, Target, Why};
-use rialto_net::UdpPort;
+use rialto_load::flow::{FlowCommand, FlowOp};
+use rialto_load::launch::{Network, fresh_status};
+use rialto_load::{Driver, Pace};
+use rialto_net::{AnyPort, UdpPort};
 
-use super::client::Outcome;
-use super::cluster::free_ports;
+use super::client::{Client, Pacing, Schedule};
 use super::flow::symbol;
-use super::login::{key, user};
-use super::place::{Cpus, Place, check_interrupt, take_cpu};
-use super::subscribers::Broker as Others;
-use super::venue::{Setting, Venue, configure_with};
-use super::venue_program;
+use super::outcome::Outcome;
+use super::stamps::Stamped;
+use crate::launch::{Cpus, OPERATOR, Pin, Setting, Venue, check_interrupt, key, operator_tables};
+use crate::launch::{program_or, take_cpu, user};
 use crate::runner::Format::Time;
 use crate::runner::Quantile::{Max, P50, P99};
 use crate::runner::{JsonArgs, Record, joined, median, table};
@@ -40,8 +39,8 @@ const LEVELS: u32 = 100;
 const ROUNDS: u32 = 10;
 /// Shares of an order at most.
 const QUANTITY_MAX: u32 = 999_999;
-const OPERATOR_KEY: [u8; 32] = [0xAD; 32];
-const TIMEOUT: Duration = Duration::from_secs(120);
+const TIMEOUT_NS: u64 = 120 * units::SECOND;
+const ANY_PORT: SocketAddrV4 = SocketAddrV4::new(Ipv4Addr::LOCALHOST, 0);
 
 #[derive(Args)]
 pub struct BoundedArgs {
@@ -54,12 +53,8 @@ pub struct BoundedArgs {
     /// Orders per second of the other firms
     #[arg(long, default_value_t = 10_000, value_name = "N", value_parser = clap::value_parser!(u64).range(10..=100_000))]
     rate: u64,
-    /// CPU of the server's thread
-    #[arg(long, default_value_t = 0, value_name = "N")]
-    server_cpu: usize,
-    /// CPU of the clients
-    #[arg(long, default_value_t = 1, value_name = "N")]
-    client_cpu: usize,
+    #[command(flatten)]
+    cpus: Cpus,
     /// The venue's binary [default: the one in the directory of this program]
     #[arg(long, value_name = "FILE")]
     venue: Option<PathBuf>,
@@ -69,27 +64,22 @@ pub struct BoundedArgs {
 
 /// Err: an order was not answered, or the venue canceled or matched another number of orders than it must.
 pub fn run(args: &BoundedArgs) -> Result<(), String> {
-    let place = Place::around(())?;
-    let first_port = free_ports(3)?;
-    let [gateway, admin] = [0, 2].map(|n| SocketAddrV4::new(Ipv4Addr::LOCALHOST, first_port + n));
-    let program = args.venue.clone().map_or_else(venue_program, Ok)?;
-    let cpus = Cpus { server: args.server_cpu, client: args.client_cpu, fifo: None };
-    let setting = Setting::plain(program, cpus, 4, gateway);
-    let tables = format!(
-        "\n[admin]\nlisten = \"{admin}\"\ntwo_people = false\n\n[[operator]]\nname = \"BENCH\"\nkey = \"{}\"\n",
-        "ad".repeat(32)
-    );
     let orders_max = args.orders + ROUNDS * args.matches_max + 10_000;
-    configure_with(&place.dir, &place.hot, Ipv4Addr::LOCALHOST, &setting, orders_max, &tables)?;
-    let mut venue = Venue::spawn(&place.dir, None, &setting, Stdio::inherit())?;
-    venue.wait_ready()?;
-    let conditions = crate::host::conditions(Some(args.client_cpu), 1);
-    take_cpu(args.client_cpu, None)?;
-    let operator = admin::Client::new(vec![admin], name("BENCH"), OPERATOR_KEY).map_err(text)?;
-    let mut site =
-        Site { status: venue.status.clone(), gateway, operator: operator.with_timeout(TIMEOUT) };
-    let (cancel, matches) = (site.cancel(args)?, site.matches(args)?);
-    venue.stop()?;
+    let tables = format!("capacity.orders_max = {orders_max}\n{}", operator_tables());
+    let program = program_or(args.venue.as_deref(), "rialto")?;
+    let setting = Setting { tables, ..Setting::plain(program, Pin::server(args.cpus), 4) };
+    let conditions = crate::host::conditions(Some(args.cpus.client), 1);
+    let (cancel, matches) = Venue::during(&Network::Loopback.into(), &setting, |venue| {
+        take_cpu(args.cpus.client, args.cpus.fifo)?;
+        let node = &venue.site.nodes[0];
+        let operator = admin::Client::new(vec![node.admin], name(OPERATOR), key(OPERATOR));
+        let mut site = Site {
+            status: venue.nodes[0].status_file(),
+            gateway: node.gateway,
+            operator: operator.map_err(text)?.with_timeout(Duration::from_nanos(TIMEOUT_NS)),
+        };
+        Ok((site.cancel(args)?, site.matches(args)?))
+    })?;
     let longest = longest::run(args.orders, args.matches_max)?;
     args.json.write(
         Record::default()
@@ -111,9 +101,10 @@ impl Site {
     /// The other firms' orders while the maker's are canceled, and for as long without that.
     fn cancel(&mut self, args: &BoundedArgs) -> Result<Record, String> {
         self.fill(args.orders)?;
-        let mut others =
-            Others::log_in(SocketAddrV4::new(Ipv4Addr::LOCALHOST, 0), self.gateway, 2)?;
-        others.trade(args.rate, 1, args.rate / 5)?;
+        let port = Stamped::connect(ANY_PORT, self.gateway, 10 * args.rate as usize)?;
+        let mut others = Client::log_in(port, self.gateway, 2, || {})?.paced(Pacing::Sleeps);
+        others.open_loop(Schedule::single(args.rate, args.rate / 5))?;
+        let mut second = || others.open_loop_at_the_wire(Schedule::single(args.rate, args.rate));
         let (mut during, mut without, mut seconds) = (Outcome::new(), Outcome::new(), 0);
         let (sweep, took_ns) = std::thread::scope(|scope| {
             let operator = scope.spawn(|| {
@@ -125,7 +116,7 @@ impl Site {
                 Ok::<_, String>((sweep, clock.now().since(begun)))
             });
             while !operator.is_finished() {
-                during.add(&others.trade(args.rate, 1, args.rate)?);
+                during.add(&second()?);
                 seconds += 1;
             }
             joined(operator)
@@ -135,7 +126,7 @@ impl Site {
             return Err(format!("not all {} orders were canceled: {sweep:?}", args.orders));
         }
         for _ in 0..seconds {
-            without.add(&others.trade(args.rate, 1, args.rate)?);
+            without.add(&second()?);
         }
         let cancel = Record::new("mass cancel of one firm")
             .count("orders", args.orders)
@@ -180,21 +171,13 @@ impl Site {
 
     /// The maker enters so many orders to sell one share. Returns when the archiver has them.
     fn fill(&mut self, orders: u32) -> Result<(), String> {
-        let (mut maker, mut left) = (Session::log_in(MAKER, self.gateway)?, orders);
-        maker.until(|broker, _| {
-            let order = |n| {
-                NewOrder::limit(Side::Sell, name(&symbol(MAKER)), Quantity(1), price(n % LEVELS))
-            };
-            while left > 0 && broker.send(&order(left)).is_ok() {
-                left -= 1;
-            }
-            left == 0 && broker.unsettled() == 0
-        })?;
+        let sell = |number: u32| row(FlowOp::New, number, Side::Sell, price(number % LEVELS), 1);
+        self.send(MAKER, (1..=orders).map(sell))?;
         let resting = self.resting()?;
         if resting != u64::from(orders) {
             return Err(format!("only {resting} of {orders} orders rest"));
         }
-        let events = || crate::status::anew(&self.status).map(|status| status.event_log);
+        let events = || fresh_status(&self.status).map(|status| status.event_log);
         let written = events()?.written;
         while events()?.archived < written {
             check_interrupt()?;
@@ -204,17 +187,38 @@ impl Site {
 
     /// The taker buys `quantity` at once, which must meet `matches` orders. Returns the time until its first report, ns.
     fn take(&mut self, quantity: u32, matches: u32) -> Result<u64, String> {
-        let (before, mut taker) = (self.resting()?, Session::log_in(TAKER, self.gateway)?);
-        let order =
-            NewOrder::immediate(Side::Buy, name(&symbol(TAKER)), Quantity(quantity), price(LEVELS));
-        taker.broker.send(&order).map_err(text)?;
-        let begun = taker.clock.now();
-        taker.until(|_, reported| reported)?;
-        let took_ns = taker.clock.now().since(begun);
+        let before = self.resting()?;
+        let took_ns =
+            self.send(TAKER, [row(FlowOp::Immediate, 1, Side::Buy, price(LEVELS), quantity)])?;
         match before - self.resting()? {
             met if met == u64::from(matches) => Ok(took_ns),
             met => Err(format!("an order met {met} orders, not {matches}")),
         }
+    }
+
+    /// Logs `session` in with the library, which repeats what is lost, and sends `flow`. Returns the longest wait for an answer, ns.
+    fn send(
+        &self,
+        session: u32,
+        flow: impl IntoIterator<Item = FlowCommand>,
+    ) -> Result<u64, String> {
+        let user = user(session);
+        let config = BrokerConfig::relay(name(&user), key(&user), vec![self.gateway]);
+        let port = AnyPort::Udp(UdpPort::bind(ANY_PORT).map_err(text)?);
+        let sessions = vec![(BrokerConfig { start_at: StartAt::Live, ..config }, port)];
+        let mut driver =
+            Driver::new(sessions, vec![name(&symbol(session))], SystemClock::new(), ())?;
+        driver.log_in(TIMEOUT_NS, check_interrupt)?;
+        let goes_on = |driver: &mut Driver<()>| match driver.timing().silent_ns() > TIMEOUT_NS {
+            true => Err("the venue does not answer".to_string()),
+            false => check_interrupt().map(|()| true),
+        };
+        driver.send_all(flow.into_iter(), Pace::Waiting(u64::MAX), goes_on)?;
+        // A sleep would count as a wait for the answer.
+        while driver.unsettled() > 0 && goes_on(&mut driver)? {
+            driver.poll();
+        }
+        Ok(driver.timing().latency.max())
     }
 
     /// Open orders of the maker.
@@ -238,41 +242,9 @@ impl Site {
     }
 }
 
-/// A session of the library's broker, which repeats what is lost.
-struct Session {
-    broker: rialto_client::Session<UdpPort>,
-    clock: SystemClock,
-}
-
-impl Session {
-    fn log_in(session: u32, gateway: SocketAddrV4) -> Result<Session, String> {
-        let config = BrokerConfig::relay(name(&user(session)), key(session), vec![gateway]);
-        let port = UdpPort::bind(SocketAddrV4::new(Ipv4Addr::LOCALHOST, 0)).map_err(text)?;
-        let broker =
-            rialto_client::Session::new(BrokerConfig { start_at: StartAt::Live, ..config }, port)
-                .map_err(text)?;
-        let mut session = Session { broker, clock: SystemClock::new() };
-        session.until(|broker, _| broker.is_bound())?;
-        Ok(session)
-    }
-
-    /// Polls until `step` returns true. Its second argument says whether a report has just come.
-    fn until(
-        &mut self,
-        mut step: impl FnMut(&mut rialto_client::Session<UdpPort>, bool) -> bool,
-    ) -> Result<(), String> {
-        let (begun, mut reported) = (self.clock.now(), false);
-        while !step(&mut self.broker, std::mem::take(&mut reported)) {
-            let now = self.clock.now();
-            self.broker.flush(now);
-            self.broker.poll(now, |event| reported |= matches!(event, Event::Report(_)));
-            check_interrupt()?;
-            if Duration::from_nanos(now.since(begun)) > TIMEOUT {
-                return Err("the venue does not answer".into());
-            }
-        }
-        Ok(())
-    }
+fn row(op: FlowOp, number: u32, side: Side, price: Price, shares: u32) -> FlowCommand {
+    let (order_id, quantity) = (number.into(), Quantity(shares));
+    FlowCommand { at_ns: 0, symbol: 0, op, order_id, side, price, quantity, expect_resting: None }
 }
 
 fn maker() -> Target {

@@ -9,11 +9,11 @@ use std::thread::Thread;
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::Nanos;
 
-use super::place::take_cpu;
+use crate::launch::take_cpu;
 use crate::runner::joined;
 
 /// Above all that `--fifo` can give a server.
-const PRIORITY: i32 = 99;
+const PRIORITY: u8 = 99;
 
 /// What the two threads tell each other.
 const FREE: u8 = 0;

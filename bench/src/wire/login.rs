@@ -1,19 +1,19 @@
 //! Sessions of the venue, logged in by hand over the client's port.
 //!
-//! The library's `Session` repeats what is not answered and keeps what it sent; here both would hide
-//! what is to be seen. Consumes a port, produces [`Seat`]s. Source: session.md, Login.
+//! Consumes a port; produces [`Seat`]s. Source: session.md, Login.
 
 use rialto_base::clock::Clock;
 use rialto_base::types::{SessionName, User};
 use rialto_base::wire::mold::{HEADER_BYTES, Header, LENGTH_BYTES, PacketBuilder};
 use rialto_base::wire::session::{
-    Accepted, Block, FLAG_PACKET_MAC, Login, PacketKeys, VERSION, hmac_sha256, packet_keys,
+    Accepted, Block, FLAG_PACKET_MAC, Login, PacketKeys, VERSION, packet_keys,
 };
 use rialto_net::Port;
 use std::net::SocketAddrV4;
 
-use super::client::Seat;
 use super::flow::Flow;
+use super::seat::Seat;
+use crate::launch::{key, user};
 
 /// Repeat an L after this long.
 const REPEAT_NS: u64 = 20_000_000;
@@ -21,21 +21,6 @@ const REPEAT_NS: u64 = 20_000_000;
 const REPEATS: usize = 1_000;
 /// Dead time asked for: the longest.
 const DEAD_TIME_MS: u16 = 15_000;
-
-/// User name of a session.
-pub fn user(session: u32) -> String {
-    format!("W{session:05}")
-}
-
-/// Key of a session.
-pub fn key(session: u32) -> [u8; 32] {
-    named_key(&user(session))
-}
-
-/// A key that is the same in each process of a benchmark, and that a venue accepts between two namespaces.
-pub fn named_key(name: &str) -> [u8; 32] {
-    hmac_sha256(&[0; 32], &[b"rialto-bench", name.as_bytes()])
-}
 
 /// Logs `sessions` in, with the packet MAC. `errand` is called while it waits.
 pub fn seats<P: Port>(
@@ -49,7 +34,12 @@ pub fn seats<P: Port>(
     for session in 0..sessions {
         let (accepted, keys) = log_in(port, gateway, clock, session, &mut errand)?;
         let flow = Flow::new(session, accepted.next_urn);
-        seats.push(Seat::new(accepted.token, accepted.applied + 1, flow).signing_with(keys));
+        seats.push(Seat {
+            token: accepted.token,
+            sequence: accepted.applied + 1,
+            flow,
+            keys: Some(keys),
+        });
     }
     Ok(seats)
 }
@@ -78,7 +68,7 @@ fn log_in<P: Port>(
         hmac: [0; 32],
     };
     for _ in 0..REPEATS {
-        let block = login.signed(&key(session), gateway.ip().octets(), gateway.port());
+        let block = login.signed(&key(&user), gateway.ip().octets(), gateway.port());
         port.send(gateway, |out| {
             let mut packet = PacketBuilder::new(out, SessionName::BLANK, 0);
             packet.push_bytes(&block);
@@ -108,7 +98,7 @@ fn log_in<P: Port>(
             port.flush();
         }
         if let Some(accepted) = accepted {
-            return Ok((accepted, packet_keys(&key(session), &client_nonce, &login.server_nonce)));
+            return Ok((accepted, packet_keys(&key(&user), &client_nonce, &login.server_nonce)));
         }
     }
     Err(format!("session {user} cannot log in at {gateway}"))

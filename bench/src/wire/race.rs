@@ -7,20 +7,19 @@ use af_xdp::packet::{Address, Template, UdpChecksum};
 use af_xdp::{Copying, HugePages, Interface, Socket, SocketConfig, Umem, UmemConfig};
 use clap::Args;
 use rialto_base::clock::{Clock, SystemClock};
-use rialto_base::wire::mold::PacketBuilder;
 use rialto_base::wire::ouch::{Accepted, Report};
-use rialto_host::wire::Wire;
+use rialto_load::launch::Site;
 use rialto_net::{Port, UdpPort};
 use std::error::Error;
 use std::net::SocketAddrV4;
 
-use super::args::CommonArgs;
-use super::client::{PATIENCE_NS, Seat, reports};
+use super::client::PATIENCE_NS;
 use super::flow::{Flow, Message};
 use super::login;
-use super::place::{Place, check_interrupt};
-use super::rows::{as_client, gateway, setting};
-use super::venue::{Setting, Venue};
+use super::presets::{LinkArgs, veth};
+use super::seat::{Seat, reports};
+use crate::launch::{Setting, Venue, check_interrupt};
+use crate::real::Rules;
 use crate::runner::Format::Percent;
 use crate::runner::{Record, table};
 
@@ -35,7 +34,7 @@ pub struct RaceArgs {
     #[arg(long, default_value_t = 10_000, value_parser = clap::value_parser!(u32).range(2..=100_000))]
     races: u32,
     #[command(flatten)]
-    common: CommonArgs,
+    link: LinkArgs,
 }
 
 /// The races in which one queue had the earlier order.
@@ -48,16 +47,15 @@ struct Score {
 }
 
 pub fn run(args: &RaceArgs) -> Result<(), String> {
-    let plan = args.common.plan(Vec::new())?;
-    let place = Place::around(Wire::with_queues(2).map_err(|e| format!("no veth pair: {e}"))?)?;
-    let venue = Venue::start(
-        &place,
-        &Setting { queues: 2, sessions: 4, ..setting(&place, &plan, plan.path) },
-    )?;
-    let scores =
-        as_client(&place, plan.cpus, || race(&place, args.races).map_err(|e| e.to_string()))?;
-    let path = venue.path.clone();
-    venue.stop()?;
+    let testbed = args.link.testbed(veth(2)?, Rules::Plain);
+    let setting =
+        Setting { tables: "network.queues = '0-1'".into(), ..args.link.setting(&testbed)? };
+    let (scores, path) =
+        Venue::during(&testbed.network, &Setting { sessions: 4, ..setting }, |venue| {
+            let site = &venue.site;
+            let scores = testbed.as_client(|| race(site, args.races).map_err(|e| e.to_string()))?;
+            Ok((scores, venue.path().to_string()))
+        })?;
     let queues = Vec::from_iter(scores.iter().enumerate().map(|(queue, score)| {
         Record::new(format!("earlier on queue {queue}"))
             .count("races", score.races)
@@ -66,7 +64,7 @@ pub fn run(args: &RaceArgs) -> Result<(), String> {
             .count("in_one_poll", score.in_one_poll)
     }));
     eprint!("{}", table(&path, &queues));
-    args.common.json.write(Record::default().field("path", path).field("queues", queues))?;
+    args.link.json.write(Record::default().field("path", path).field("queues", queues))?;
     match scores.iter().all(|score| 100 * score.won >= AIM_PERCENT * score.races) {
         true => Ok(()),
         false => {
@@ -75,11 +73,11 @@ pub fn run(args: &RaceArgs) -> Result<(), String> {
     }
 }
 
-fn race(place: &Place, races: u32) -> Result<[Score; 2], Box<dyn Error>> {
+fn race(site: &Site, races: u32) -> Result<[Score; 2], Box<dyn Error>> {
     let clock = SystemClock::new();
-    let mut port = UdpPort::bind(SocketAddrV4::new(place.client(), 0))?;
-    let mut seats = login::seats(&mut port, gateway(place), &clock, 4, || {})?;
-    let mut queues = Queues::open(place, port.local())?;
+    let mut port = UdpPort::bind(SocketAddrV4::new(site.network.client_ip(), 0))?;
+    let mut seats = login::seats(&mut port, site.nodes[0].gateway, &clock, 4, || {})?;
+    let mut queues = Queues::open(site, port.local())?;
     let mut scores = [Score::default(); 2];
     for race in 0..races as usize {
         check_interrupt()?;
@@ -130,9 +128,10 @@ struct Queues {
 }
 
 impl Queues {
-    fn open(place: &Place, source: SocketAddrV4) -> Result<Queues, Box<dyn Error>> {
-        let own = Interface::with_address(place.client())?;
-        let other = place.wire.exchange.run(|| Interface::with_address(place.server()))??;
+    fn open(site: &Site, source: SocketAddrV4) -> Result<Queues, Box<dyn Error>> {
+        let own = Interface::with_address(site.network.client_ip())?;
+        let host = site.network.node_host(0).ok_or("a race needs a link")?;
+        let other = host.run(|| Interface::with_address(host.ip))??;
         let config = SocketConfig {
             receive_frames: 1,
             transmit_frames: 64,
@@ -146,7 +145,7 @@ impl Queues {
             source_mac: own.mac,
             destination_mac: other.mac,
             source,
-            destination: gateway(place),
+            destination: site.nodes[0].gateway,
             vlan: None,
             ttl: 64,
             traffic_class: 0,
@@ -167,12 +166,7 @@ impl Queues {
     ) {
         let (tx, headers) = (&mut self.sockets[queue].tx, &self.headers);
         tx.send(|frame| {
-            let mut packet =
-                PacketBuilder::new(&mut frame[headers.payload_at()..], seat.token, seat.sequence);
-            (0..count).for_each(|_| next(&mut seat.flow).push(&mut packet));
-            seat.sequence += u64::from(packet.count());
-            let length = packet.finish();
-            let length = seat.seal(&mut frame[headers.payload_at()..], length);
+            let length = seat.write(&mut frame[headers.payload_at()..], count, next);
             headers.finish(frame, length).unwrap_or(0)
         });
         tx.kick();

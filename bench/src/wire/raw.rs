@@ -1,4 +1,4 @@
-//! Row c, the floor: AF_XDP and nothing else. What comes in is answered by frames of the sizes that
+//! The bare echo, the floor of a link: AF_XDP and nothing else. What comes in is answered by frames of the sizes that
 //! the venue would send, and no order is looked at further than that takes.
 //!
 //! Per poll, as the venue does: one feed packet for all orders, on both lines; reports of a session
@@ -13,8 +13,8 @@ use af_xdp::packet::{Address, Datagram, Parser, Template, UdpChecksum};
 use af_xdp::{Config, Filter, MacAddress, Mode, Tx, open};
 use rialto_base::wire::mold::{self, PAYLOAD_BYTES_MAX, PacketBuilder};
 
-use super::client::{name, session_of};
 use super::flow::IMMEDIATE;
+use super::seat::{name, session_of};
 
 /// Bytes of the messages that the venue answers with; a test holds them against its codecs.
 pub const ACCEPTED_BYTES: usize = 64;

@@ -14,23 +14,12 @@ use rialto_base::wire::ouch::Report;
 use rialto_base::wire::session::PACKET_TAG_BYTES;
 use rialto_net::{BURST, DATAGRAM_BYTES_MAX, Port};
 
-use super::client::{answer, session_of};
+use super::seat::{answer, session_of};
 use crate::host::set_option;
 use crate::runner::histogram;
 
 /// Room for the reports and the stamps of a second's pause.
 const BUFFER_BYTES: libc::c_int = 64 << 20;
-
-/// Has the kernel say when each datagram came (SO_TIMESTAMPNS, socket(7)): before it is queued for any CPU.
-pub fn stamp_arrivals(socket: RawFd) -> Result<(), String> {
-    set_option(&socket, libc::SOL_SOCKET, libc::SO_TIMESTAMPNS, &1)
-        .map_err(|e| format!("SO_TIMESTAMPNS: {e}"))
-}
-
-/// One datagram, without waiting: its length, and when it came by the kernel's wall clock.
-pub fn receive(socket: RawFd, buffer: &mut [u8]) -> Option<(usize, Option<Nanos>)> {
-    take(socket, buffer, 0).map(|taken| (taken.length, taken.time))
-}
 
 /// What one `recvmsg` gave.
 struct Taken {
@@ -132,11 +121,14 @@ impl Stamped {
         let Ok(SocketAddr::V4(local)) = socket.local_addr() else {
             return Err("the socket has no address".into());
         };
-        stamp_arrivals(socket.as_raw_fd())?;
         let departures = libc::SOF_TIMESTAMPING_TX_SOFTWARE
             | libc::SOF_TIMESTAMPING_OPT_ID
             | libc::SOF_TIMESTAMPING_OPT_TSONLY;
-        set_option(&socket, libc::SOL_SOCKET, libc::SO_TIMESTAMPING, &departures)
+        // An arrival is stamped before the datagram is queued for any CPU. Source: socket(7).
+        set_option(&socket, libc::SOL_SOCKET, libc::SO_TIMESTAMPNS, &1)
+            .and_then(|()| {
+                set_option(&socket, libc::SOL_SOCKET, libc::SO_TIMESTAMPING, &departures)
+            })
             .and_then(|()| {
                 let set = |name| set_option(&socket, libc::SOL_SOCKET, name, &BUFFER_BYTES);
                 set(libc::SO_RCVBUFFORCE).or_else(|_| set(libc::SO_RCVBUF))
@@ -216,11 +208,12 @@ fn orders_in(datagram: &[u8], mut each: impl FnMut(SessionName, u32, u8, &[u8]))
     }
 }
 
-impl Port for &mut Stamped {
+impl Port for Stamped {
     fn receive(&mut self, mut on_datagram: impl FnMut(&[u8], SocketAddrV4)) -> usize {
         let (mut buffer, mut received) = ([0; DATAGRAM_BYTES_MAX], 0);
         while received < BURST
-            && let Some((length, came)) = receive(self.socket.as_raw_fd(), &mut buffer)
+            && let Some(Taken { length, time: came, .. }) =
+                take(self.socket.as_raw_fd(), &mut buffer, 0)
         {
             let (came, is_stamped) = (came.unwrap_or_else(|| self.clock.wall()), came.is_some());
             orders_in(&buffer[..length], |name, urn, cancels, block| {
@@ -274,7 +267,7 @@ impl Port for &mut Stamped {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::wire::client::name;
+    use crate::wire::seat::name;
     use rialto_base::wire::mold::PacketBuilder;
     use std::time::Duration;
 
@@ -282,10 +275,10 @@ mod tests {
     fn a_pause_of_the_client_is_left_out_and_no_order_is() {
         let server = UdpSocket::bind("127.0.0.1:0").unwrap();
         let SocketAddr::V4(address) = server.local_addr().unwrap() else { unreachable!() };
-        let mut port = &mut Stamped::connect("127.0.0.1:0".parse().unwrap(), address, 8).unwrap();
+        let mut port = Stamped::connect("127.0.0.1:0".parse().unwrap(), address, 8).unwrap();
         let (clock, mut urn) = (SystemClock::new(), 0u32);
         // The longest that the order can have taken, if the server sends it back.
-        let mut order = |port: &mut &mut Stamped, is_answered: bool| {
+        let mut order = |port: &mut Stamped, is_answered: bool| {
             urn += 1;
             let before = clock.wall();
             port.send(address, |out| {

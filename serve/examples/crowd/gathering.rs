@@ -6,8 +6,7 @@ use crate::trader::{Trader, now};
 use anyhow::{Context, bail};
 use clap::Args;
 use std::fmt;
-use std::io::{Read, Write};
-use std::net::{Ipv4Addr, SocketAddr, TcpStream};
+use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::thread::JoinHandle;
@@ -167,15 +166,12 @@ async fn attend(shared: Arc<Shared>, sizes: Sizes) -> anyhow::Result<()> {
 
 /// The event that changed a symbol's book last, from the answer's ETag.
 fn changed(server: SocketAddr, name: &str) -> anyhow::Result<u64> {
-    let mut stream = TcpStream::connect(server)?;
-    stream.set_read_timeout(Some(Duration::from_secs(10)))?;
-    let path = format!("/v1/symbols/{name}/book?depth=1");
-    write!(stream, "GET {path} HTTP/1.1\r\nHost: crowd\r\nConnection: close\r\n\r\n")?;
-    let mut answer = String::new();
-    stream.read_to_string(&mut answer)?;
-    let tag = answer.lines().find_map(|line| line.strip_prefix("etag: W/"));
+    let request = ureq::get(format!("http://{server}/v1/symbols/{name}/book?depth=1")).config();
+    let answer =
+        request.proxy(None).timeout_global(Some(Duration::from_secs(10))).build().call()?;
+    let tag = answer.headers().get("etag").and_then(|tag| tag.to_str().ok()?.strip_prefix("W/"));
     let event = tag.and_then(|tag| tag.trim_matches('"').rsplit_once('.'));
-    event.with_context(|| format!("no ETag: {answer}"))?.1.parse().context("an event's number")
+    event.with_context(|| format!("no ETag: {answer:?}"))?.1.parse().context("an event's number")
 }
 
 /// What a gathering saw.

@@ -4,46 +4,28 @@ use crate::books::{Sample, Samples, rows};
 use crate::now;
 use anyhow::{Context, bail};
 use serde_json::Value;
-use std::io::{BufRead, BufReader, Read, Write};
-use std::net::{SocketAddr, TcpStream};
+use std::net::SocketAddr;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-/// A connection that stays open.
-pub struct Client {
-    stream: BufReader<TcpStream>,
+/// Keeps its connection open.
+struct Client {
+    agent: ureq::Agent,
+    server: SocketAddr,
 }
 
 impl Client {
-    pub fn new(server: SocketAddr) -> anyhow::Result<Client> {
-        let stream = TcpStream::connect_timeout(&server, Duration::from_secs(1))?;
-        stream.set_read_timeout(Some(Duration::from_secs(5)))?;
-        Ok(Client { stream: BufReader::new(stream) })
+    fn new(server: SocketAddr) -> Client {
+        let config = ureq::config::Config::builder().http_status_as_error(false).proxy(None);
+        Client { agent: config.timeout_global(Some(Duration::from_secs(5))).build().into(), server }
     }
 
     /// The JSON at `path`.
-    pub fn get(&mut self, path: &str) -> anyhow::Result<Value> {
-        let request = format!("GET {path} HTTP/1.1\r\nHost: witness\r\n\r\n");
-        self.stream.get_mut().write_all(request.as_bytes())?;
-        let (mut status, mut length) = (String::new(), 0);
-        self.stream.read_line(&mut status)?;
-        loop {
-            let mut line = String::new();
-            if self.stream.read_line(&mut line)? == 0 {
-                bail!("the connection ended");
-            }
-            if line.trim().is_empty() {
-                break;
-            }
-            if let Some(value) = line.to_ascii_lowercase().strip_prefix("content-length:") {
-                length = value.trim().parse()?;
-            }
-        }
-        let mut body = vec![0; length];
-        self.stream.read_exact(&mut body)?;
-        let body = String::from_utf8(body)?;
-        if !status.contains(" 200 ") {
-            bail!("{path}: {} {body}", status.trim());
+    fn get(&self, path: &str) -> anyhow::Result<Value> {
+        let mut answer = self.agent.get(format!("http://{}{path}", self.server)).call()?;
+        let body = answer.body_mut().read_to_string()?;
+        if answer.status() != 200 {
+            bail!("{path}: {} {body}", answer.status());
         }
         Ok(serde_json::from_str(&body)?)
     }
@@ -59,19 +41,15 @@ pub struct Asked {
 /// it tries again.
 pub fn ask(server: SocketAddr, names: &[String], stop: &AtomicBool) -> anyhow::Result<Asked> {
     let (mut samples, mut times) = (Samples::default(), Vec::new());
-    let mut client = None;
+    let client = Client::new(server);
     for name in names.iter().cycle() {
         if stop.load(Ordering::Acquire) {
             break;
         }
         std::thread::sleep(Duration::from_millis(20));
-        let Some(open) = &mut client else {
-            client = Client::new(server).ok();
-            continue;
-        };
         let mut timed = |path: &str| {
             let since = now();
-            let answer = open.get(path);
+            let answer = client.get(path);
             times.push((now() - since) / 1_000);
             answer
         };
@@ -85,7 +63,6 @@ pub fn ask(server: SocketAddr, names: &[String], stop: &AtomicBool) -> anyhow::R
         let Ok(answer) = both else {
             // That is no answer.
             times.pop();
-            client = None;
             continue;
         };
         samples.0.push(Sample {
@@ -104,7 +81,7 @@ pub fn ask(server: SocketAddr, names: &[String], stop: &AtomicBool) -> anyhow::R
 /// Compares the candles of a second and of a minute with the trades, page by page. The market must be at rest, and the
 /// server must still have all trades.
 pub fn check_candles(server: SocketAddr, names: &[String]) -> anyhow::Result<usize> {
-    let mut client = Client::new(server)?;
+    let client = Client::new(server);
     let mut compared = 0;
     for name in names {
         let mut trades = Vec::new();

@@ -7,33 +7,30 @@ mod protocol;
 mod tcp;
 
 use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4, TcpListener};
-use std::path::PathBuf;
-use std::process::{Command, Stdio};
+use std::path::{Path, PathBuf};
 
 use clap::{Args, value_parser};
-use rialto_base::clock::SystemClock;
 use rialto_control::config::Config;
 use rialto_host::aside::step_back;
+use rialto_load::launch::Network;
 use rialto_net::{Port, UdpPort};
 
-use super::client::{Client, Outcome, PATIENCE_NS, Seat, name};
-use super::cluster::{Yielding, free_ports};
-use super::place::{Cpus, Place, take_cpu};
-use super::venue::{CONFIG, Setting, Venue, configure_with};
-use super::{echo, flow::Flow, login, program, venue_program};
-use crate::runner::Quantile::{P50, P99, P999};
-use crate::runner::aim::at_most;
-use crate::runner::{Record, Rounds, median, on_thread, table};
+use super::client::{Client, Pacing, Schedule};
+use super::echo;
+use super::outcome::Figures;
+use crate::launch::{Cpus, Pin, Setting, Venue, program, program_or, take_cpu, user};
+use crate::runner::Format::Ratio;
+use crate::runner::Quantile::P50;
+use crate::runner::{Rounds, Series, median, on_thread, table};
 use {protocol::Protocol, tcp::Connections};
 
+const CPUS: Cpus = Cpus { server: 0, client: 1, fifo: None };
 /// Sessions of each row of round trips, and of each gateway under load.
 const PAIR: u32 = 2;
 const MANY: u32 = 100;
 /// The sessions behind the first pair, which trades over UDP.
 const LOGINS: [(&str, u32); 4] = [("ouch", PAIR), ("fix", PAIR), ("ouch", MANY), ("fix", MANY)];
 const ROWS: [&str; 4] = ["UDP", "TCP echo", "SoupBinTCP", "FIX"];
-/// A gateway's p50 is to be at most this multiple of the sum of UDP's and the echo's.
-const AIM: f64 = 1.7;
 
 #[derive(Args)]
 pub struct GatewaysArgs {
@@ -57,79 +54,61 @@ pub struct GatewaysArgs {
 /// Err: a login failed, or an order was refused or not answered. Times are not judged.
 pub fn run(args: &GatewaysArgs) -> Result<(), String> {
     // A measurement lowers the priority of its thread, and pins it.
-    let alone = |programs| on_thread(|| run_with(args, programs));
-    let own = alone((venue_program()?, program("rialto-serve")?))?;
+    let alone = |rialto, serve: PathBuf| on_thread(|| run_with(args, rialto, &serve));
+    let own = alone(program("rialto")?, program("rialto-serve")?)?;
     if let Some(other) = &args.against {
-        let other = std::path::absolute(other).map_err(|e| e.to_string())?;
+        let other = program_or(Some(other), "rialto")?;
         eprintln!("\n{}", other.display());
-        let other = alone((other.clone(), other.with_file_name("rialto-serve")))?;
+        let other = alone(other.clone(), other.with_file_name("rialto-serve"))?;
         eprintln!("FIX under load: {:.2} x the other's orders a second", own / other);
     }
     Ok(())
 }
 
 /// Returns the orders a second of FIX under load.
-fn run_with(args: &GatewaysArgs, (program, serve): (PathBuf, PathBuf)) -> Result<f64, String> {
-    let place = Place::around(())?;
-    let cpus = Cpus { server: 0, client: 1, fifo: None };
-    let gateway = SocketAddrV4::new(Ipv4Addr::LOCALHOST, free_ports(2)?);
-    let setting =
-        Setting { services: true, ..Setting::plain(program, cpus, 3 * PAIR + 2 * MANY, gateway) };
-    let mut serve = Command::new(serve);
+fn run_with(args: &GatewaysArgs, rialto: PathBuf, serve: &Path) -> Result<f64, String> {
     let mut tables = String::from("\n[serve]\nouch = \"127.0.0.1:0\"\nfix = \"127.0.0.1:0\"\n");
     if args.spin {
         tables += "gateway_spin = true\ngateway_threads = 1\n";
     }
     let protocols = LOGINS.into_iter().flat_map(|(name, count)| vec![name; count as usize]);
-    for (user, protocol) in (PAIR..).map(login::user).zip(protocols) {
+    for (user, protocol) in (PAIR..).map(user).zip(protocols) {
         tables += &format!("\n[[serve.login]]\nuser = \"{user}\"\nprotocol = \"{protocol}\"\n");
         tables += "password = \"\"\nallow = [\"127.0.0.1\"]\n";
     }
-    configure_with(&place.dir, &place.hot, Ipv4Addr::LOCALHOST, &setting, 400_000, &tables)?;
-    let mut venue = Venue::spawn(&place.dir, None, &setting, Stdio::inherit())?;
-    venue.wait_ready()?;
-    // It has two lines for each session, so it is shown only after a failure.
-    let log = place.dir.join("services.log");
-    let file = std::fs::File::create(&log).map_err(|e| format!("create {}: {e}", log.display()))?;
-    let mut services = Venue::run(serve.args(["--only", "gateways"]), &place.dir, file.into())?;
-    let yields = std::thread::available_parallelism().map_or(true, |cpus| cpus.get() < 4);
-    // The echo gets the CPUs and the priority that the services take. So does the client, or it would starve them.
-    step_back(&Config::load(&place.dir.join(CONFIG)).map_err(|e| e.to_string())?);
-    let measured = services.wait_ready().and_then(|()| measure(args, &setting, &services, yields));
-    let rate = measured
-        .inspect_err(|_| eprint!("{}", std::fs::read_to_string(&log).unwrap_or_default()))?;
-    services.stop().and(venue.stop()).map(|()| rate)
+    let plain = Setting::plain(rialto, Pin::server(CPUS), 3 * PAIR + 2 * MANY);
+    let setting = Setting { services_from: Some(PAIR), tables, ..plain };
+    Venue::during(&Network::Loopback.into(), &setting, |venue| {
+        venue.start_services(serve, "gateways")?;
+        let has_spare_cpus = std::thread::available_parallelism().is_ok_and(|cpus| cpus.get() >= 4);
+        // The echo gets the CPUs and the priority that the services take. So does the client, or it would starve them.
+        step_back(&Config::load(&venue.site.nodes[0].config).map_err(|e| e.to_string())?);
+        measure(args, venue, if has_spare_cpus { Pacing::Spins } else { Pacing::Yields })
+    })
 }
 
-/// With `yields` the client gives way whenever it has no work.
-fn measure(
-    args: &GatewaysArgs,
-    setting: &Setting,
-    serve: &Venue,
-    yields: bool,
-) -> Result<f64, String> {
+fn measure(args: &GatewaysArgs, venue: &Venue, pacing: Pacing) -> Result<f64, String> {
+    let printed = Vec::from_iter(venue.services.iter().flat_map(|serve| &serve.printed));
     let address = |label: &str| {
-        let found = serve.printed.iter().find_map(|line| line.strip_prefix(label)?.parse().ok());
+        let found = printed.iter().find_map(|line| line.strip_prefix(label)?.parse().ok());
         found.ok_or_else(|| format!("rialto-serve did not print {label:?} and an address"))
     };
     let (soup, fix) = (address("OUCH over SoupBinTCP: ")?, address("FIX: ")?);
     let echo = start_echo().map_err(|e| format!("TCP echo: {e}"))?;
-    take_cpu(setting.cpus.client, None)?;
-    let (clock, gateway) = (SystemClock::new(), setting.gateway);
+    take_cpu(CPUS.client, None)?;
+    let gateway = venue.site.nodes[0].gateway;
     let connect = |protocol, to, first: u32, count: u32| {
         let port = Connections::log_in(protocol, to, first..first + count);
-        let port = Yielding(port.map_err(|e| format!("log in at {to}: {e}"))?, yields);
-        let seats = (0..count).map(|n| Seat::new(name(n), 1, Flow::new(first + n, 1))).collect();
-        Ok::<_, String>(Client::new(port, gateway, SystemClock::new(), seats))
+        let port = port.map_err(|e| format!("log in at {to}: {e}"))?;
+        Ok::<_, String>(Client::without_login(port, gateway, first..first + count).paced(pacing))
     };
     let mut streams = [
         connect(Protocol::Echo, echo, 0, PAIR)?,
         connect(Protocol::Soup, soup, PAIR, PAIR)?,
         connect(Protocol::Fix, fix, 2 * PAIR, PAIR)?,
     ];
-    let mut port = UdpPort::bind(SocketAddrV4::new(*gateway.ip(), 0)).map_err(|e| e.to_string())?;
-    let seats = login::seats(&mut port, gateway, &clock, PAIR, || {})?;
-    let mut udp = Client::new(Yielding(port, yields), gateway, clock, seats);
+    let port = UdpPort::bind(SocketAddrV4::new(*gateway.ip(), 0)).map_err(|e| e.to_string())?;
+    let mut udp = Client::log_in(port, gateway, PAIR, || {})?.paced(pacing);
 
     let (rounds, orders) = if args.quick { (1, args.rate / 25) } else { (9, args.rate) };
     let outcomes =
@@ -138,14 +117,13 @@ fn measure(
             _ => trade(ROWS[row], &mut streams[row - 1], args.rate, orders),
         })?;
     drop(streams);
-    let records = ROWS.iter().zip(&outcomes).map(|(name, rounds)| record(name, rounds));
-    eprint!("{}", table(&format!("{PAIR} sessions"), &Vec::from_iter(records)));
     let p50 = |row: usize, round: usize| outcomes[row][round].ns(P50);
-    for row in [2, 3] {
+    let records = (0..ROWS.len()).map(|row| {
         let ratio = median((0..rounds).map(|n| p50(row, n) / (p50(0, n) + p50(1, n))));
-        let what = format!("p50 of {} / (UDP + TCP echo):", ROWS[row]);
-        eprintln!("{}", at_most(&what, ratio, AIM, ""));
-    }
+        let record = Figures::record(ROWS[row], &outcomes[row]);
+        record.column("p50 / (UDP + TCP echo)", Ratio, (row > 1).then_some(ratio))
+    });
+    eprint!("{}", table(&format!("{PAIR} sessions"), &Vec::from_iter(records)));
 
     let orders = if args.quick { args.load / 25 } else { args.load * 10 };
     let mut records = Vec::new();
@@ -154,8 +132,8 @@ fn measure(
         [(ROWS[2], Protocol::Soup, soup, 3 * PAIR), (ROWS[3], Protocol::Fix, fix, 3 * PAIR + MANY)]
     {
         let out = trade(name, &mut connect(protocol, to, first, MANY)?, args.load, orders)?;
-        rate = out.rate();
-        records.push(record(name, &[out]));
+        rate = out.rate;
+        records.push(Figures::record(name, &Series::from_iter([out])));
     }
     eprint!("\n{}", table(&format!("{MANY} sessions"), &records));
     eprintln!("every order was answered");
@@ -173,17 +151,10 @@ fn start_echo() -> std::io::Result<SocketAddr> {
 }
 
 /// Sends `count` orders at `rate` a second. Err: not all were accepted.
-fn trade(row: &str, by: &mut Client<impl Port>, rate: u64, count: u64) -> Result<Outcome, String> {
-    let out = by.open_loop(rate, 1, count, PATIENCE_NS)?;
-    match (out.unanswered, out.rejected) {
-        (0, 0) => Ok(out),
-        (lost, bad) => Err(format!("{row}: of {count} orders {lost} unanswered, {bad} rejected")),
+fn trade(row: &str, by: &mut Client<impl Port>, rate: u64, count: u64) -> Result<Figures, String> {
+    let outcome = by.open_loop(Schedule::single(rate, count))?;
+    match (outcome.unanswered, outcome.refused) {
+        (0, 0) => Ok(outcome.figures()),
+        (lost, bad) => Err(format!("{row}: of {count} orders {lost} unanswered, {bad} refused")),
     }
-}
-
-/// The figures of all rounds together.
-fn record(name: &str, rounds: &[Outcome]) -> Record {
-    let mut all = Outcome::new();
-    rounds.iter().for_each(|round| all.add(round));
-    all.details(name, &[P50, P99, P999])
 }

@@ -30,7 +30,7 @@ pub struct Session {
 impl Session {
     /// Session `number` of the venue, before its first login of the day.
     pub fn new(protocol: Protocol, number: u32) -> Session {
-        let (user, is_logged_in) = (crate::wire::login::user(number), protocol == Protocol::Echo);
+        let (user, is_logged_in) = (crate::launch::user(number), protocol == Protocol::Echo);
         Session { user, is_logged_in, protocol, clock: SystemClock::new(), number: 0 }
     }
 

@@ -14,7 +14,7 @@ use rialto_base::wire::mold::{self, PacketBuilder};
 use rialto_net::{DATAGRAM_BYTES_MAX, Port};
 
 use super::protocol::{Protocol, Session};
-use crate::wire::client::{name, session_of};
+use crate::wire::seat::{name, session_of};
 
 const NOWHERE: SocketAddrV4 = SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, 0);
 

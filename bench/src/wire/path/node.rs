@@ -10,6 +10,7 @@ use rialto_base::agent::{Agent, Runner, RunnerOptions};
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::{Nanos, Seq};
 use rialto_control::config::{AgentName, Config};
+use rialto_load::launch::{Network, Site};
 use rialto_net::AnyPort;
 use rialto_net::xdp::Nic;
 use rialto_node::topology::{
@@ -18,11 +19,9 @@ use rialto_node::topology::{
 use rialto_path::board::EngineStatus;
 use rialto_path::gateway::Entropy;
 use rialto_store::{Day, files};
-use tempfile::TempDir;
 
+use crate::launch::{Pin, Setting};
 use crate::real::Rules;
-use crate::wire::place::Cpus;
-use crate::wire::venue::{CONFIG, Setting, configure, repair_server};
 
 pub const SESSIONS: u32 = 8;
 /// Addresses for documentation (RFC 5737). They exist only on the cards.
@@ -67,29 +66,40 @@ impl Shape {
 
 /// A node's configuration and its directories.
 pub struct Home {
-    id: u8,
+    index: usize,
     pub config: Config,
-    /// The root of the hot tier.
-    pub hot: TempDir,
-    _data: TempDir,
+    site: Arc<Site>,
 }
 
 impl Home {
-    /// The venue of `wire`. `cluster`: the tables of a cluster's node.
-    pub fn new(id: u8, shape: Shape, cluster: Option<String>) -> Result<Home, String> {
-        let data = TempDir::new().map_err(|e| format!("make a temporary directory: {e}"))?;
-        let hot = TempDir::new_in("/dev/shm").or_else(|_| TempDir::new());
-        let hot = hot.map_err(|e| format!("make a temporary directory: {e}"))?;
-        let cpus = Cpus { server: 0, client: 0, fifo: None };
-        let plain = Setting::plain("rialto".into(), cpus, SESSIONS, gateway(id));
-        let setting = Setting { groups: LINES, rules: shape.rules, cluster, ..plain };
-        configure(data.path(), hot.path(), *CLIENT.ip(), &setting)?;
-        let mut config = Config::load(&data.path().join(CONFIG)).map_err(|e| e.to_string())?;
+    /// Of each node of the venue of `wire`.
+    pub fn all(shape: Shape) -> Result<Vec<Home>, String> {
+        let voters = if shape.is_cluster { 3 } else { 0 };
+        let gateways = Vec::from_iter((1..=voters.max(1)).map(gateway));
+        let site = Arc::new(Site::at("rialto-path", Network::Loopback.into(), &gateways, LINES)?);
+        let plain =
+            Setting::plain("rialto".into(), Pin { cpu: 0, fifo: None, yields: false }, SESSIONS);
+        let tables = if shape.is_cluster { "cluster.failover = 'manual'" } else { "" }.into();
+        Setting { rules: shape.rules, voters: voters.into(), tables, ..plain }
+            .configure(&site, *CLIENT.ip())?;
+        (0..gateways.len()).map(|index| Home::new(site.clone(), index, shape)).collect()
+    }
+
+    fn new(site: Arc<Site>, index: usize, shape: Shape) -> Result<Home, String> {
+        let node = &site.nodes[index];
+        std::fs::create_dir_all(&node.hot)
+            .map_err(|e| format!("create {}: {e}", node.hot.display()))?;
+        let mut config = Config::load(&node.config).map_err(|e| e.to_string())?;
         config.segment_bytes = shape.segment_bytes;
         config.capacities.orders_max = 50_000;
         config.hot_segments_max = 8;
         config.wait_max_ms = shape.wait_max_ms;
-        Ok(Home { id, config, hot, _data: data })
+        Ok(Home { index, config, site })
+    }
+
+    /// Its addresses and directories.
+    pub fn node(&self) -> &rialto_load::launch::Node {
+        &self.site.nodes[self.index]
     }
 
     /// Its card, which takes frames for the gateway, for repair and for `raft`, and the surroundings with the card's ports.
@@ -98,10 +108,10 @@ impl Home {
         raft: Option<SocketAddrV4>,
         clock: C,
     ) -> Result<(Nic, MemoryCard, Surroundings<C>), String> {
-        let (gateway, repair) = (gateway(self.id), repair_server(gateway(self.id)));
+        let (gateway, repair) = (self.node().gateway, self.node().repair);
         let destinations = Vec::from_iter([gateway, repair].into_iter().chain(raft));
         let (mut nic, card) =
-            Nic::in_memory(mac(self.id), &destinations, (*CLIENT.ip(), CLIENT_MAC))
+            Nic::in_memory(mac(self.index as u8 + 1), &destinations, (*CLIENT.ip(), CLIENT_MAC))
                 .map_err(of_card)?;
         let any = |port| AnyPort::Xdp(Box::new(port));
         let ports = Ports {
@@ -109,7 +119,7 @@ impl Home {
             feed: any(nic.multicast_sender(*gateway.ip(), 1).map_err(of_card)?),
             repair: any(nic.bind(repair).map_err(of_card)?),
         };
-        let (hot, entropy) = (self.hot.path().into(), Entropy::seeded(1));
+        let (hot, entropy) = (self.node().hot.clone(), Entropy::seeded(1));
         Ok((nic, card, Surroundings { clock, storage: files(), hot, ports, entropy }))
     }
 }
@@ -138,7 +148,7 @@ pub struct Node {
 impl Node {
     /// One machine. Each agent of its order path passes through `wrap`.
     pub fn alone(shape: Shape, wrap: &mut dyn FnMut(Stage) -> Stage) -> Result<Node, String> {
-        let (home, clock) = (Home::new(1, shape, None)?, SystemClock::new());
+        let (home, clock) = (Home::all(shape)?.remove(0), SystemClock::new());
         let (nic, card, surroundings) = home.plug_in(None, clock)?;
         let assembly = assemble_as_run(&home.config, surroundings).map_err(|e| e.to_string())?;
         Node::start(home, (nic, card), assembly, clock.monotonic_offset(), wrap)

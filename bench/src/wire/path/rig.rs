@@ -11,15 +11,15 @@ use af_xdp::packet::{Address, Parser, Template, UdpChecksum};
 use rialto_base::agent::Runner;
 use rialto_base::clock::{Clock, ManualClock, SystemClock};
 use rialto_base::types::Nanos;
-use rialto_base::wire::mold::{self, Packet, PacketBuilder};
+use rialto_base::wire::mold::{self, Packet};
 use rialto_net::Port;
 
 use super::node::{CLIENT, CLIENT_MAC, LINES, Node, SESSIONS, Shape, Stage, gateway, mac};
 use super::voters;
 use crate::real::Rules;
-use crate::wire::client::{Seat, answer, reports};
 use crate::wire::flow::{Flow, Message};
 use crate::wire::login::seats;
+use crate::wire::seat::{Seat, answer, reports};
 
 /// Datagrams of 25 orders that fill the book before a measurement.
 const RESTING_DATAGRAMS: usize = 160;
@@ -186,15 +186,7 @@ impl Rig {
     fn send(&mut self, packed: usize, next: fn(&mut Flow) -> Message) {
         let seat = &mut self.seats[self.turn % SESSIONS as usize];
         self.turn += 1;
-        self.link.send(GATEWAY, |out| {
-            let mut packet = PacketBuilder::new(&mut *out, seat.token, seat.sequence);
-            for _ in 0..packed {
-                next(&mut seat.flow).push(&mut packet);
-            }
-            let len = packet.finish();
-            seat.seal(out, len)
-        });
-        seat.sequence += packed as u64;
+        self.link.send(GATEWAY, |out| seat.write(out, packed, next));
         self.tally.sent += packed as u64;
     }
 }

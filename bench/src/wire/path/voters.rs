@@ -2,48 +2,17 @@
 //!
 //! Their clock is made up too, so elections and heartbeats come at the same orders in each run.
 
-use std::net::SocketAddrV4;
-
 use rialto_base::clock::{Clock, ManualClock};
-use rialto_base::types::hex;
 use rialto_net::{AnyPort, MemoryNetwork};
 use rialto_node::cluster::{Ports, Tuning};
 use rialto_node::topology::{Joined, Joining};
 use rialto_store::files;
 
 use super::node::{Home, Node, Shape, Stage, gateway, mac, of_card};
-use crate::wire::login::named_key;
-use crate::wire::venue::repair_server;
 
-const IDS: [u8; 3] = [1, 2, 3];
 const STEP_NS: u64 = 1_000_000;
 /// The first day begins within so many steps.
 const STEPS_MAX: usize = 30_000;
-
-fn raft(id: u8) -> SocketAddrV4 {
-    SocketAddrV4::new(*gateway(id).ip(), 9_003)
-}
-
-fn peer(id: u8) -> SocketAddrV4 {
-    SocketAddrV4::new(*gateway(id).ip(), 9_004)
-}
-
-/// The tables of node `id`.
-fn tables(id: u8) -> String {
-    let member = |id| {
-        let (raft, peer, gateway) = (raft(id), peer(id), gateway(id));
-        format!(
-            "\n[[cluster.member]]\nid = {id}\nraft = \"{raft}\"\npeer = \"{peer}\"\n\
-             gateway = \"{gateway}\"\nrepair = \"{}\"\n",
-            repair_server(gateway)
-        )
-    };
-    let members = String::from_iter(IDS.map(member));
-    format!(
-        "\n[cluster]\nnode = {id}\nkey = \"{}\"\nvoters = {IDS:?}\nfailover = \"manual\"\n{members}",
-        hex(&named_key("cluster"))
-    )
-}
 
 /// The voters with their first day, in the order of their ids. The first one is elected. Each agent of their order paths passes
 /// through `wrap`.
@@ -55,24 +24,24 @@ pub fn start(
     let network = MemoryNetwork::new();
     let bind = |address| network.bind(address).map(AnyPort::Memory).map_err(|e| e.to_string());
     let mut voters = Vec::new();
-    for id in IDS {
-        let home = Home::new(id, shape, Some(tables(id)))?;
-        let ports = Ports { raft: bind(raft(id))?, peer: bind(peer(id))? };
-        let files = (files(), home.hot.path());
+    for home in Home::all(shape)? {
+        let ports = Ports { raft: bind(home.node().raft)?, peer: bind(home.node().peer)? };
+        let files = (files(), home.node().hot.as_path());
         let joining = Joining::open(&home.config, clock.clone(), files, ports, Tuning::default());
         voters.push((home, joining.map_err(|e| e.to_string())?));
     }
     begin_day(&mut voters, clock)?;
 
-    let assemble = |(id, (home, mut joining)): (u8, (Home, Joining))| {
-        let (mut nic, card, surroundings) = home.plug_in(Some(raft(id)), clock.clone())?;
-        IDS.into_iter().for_each(|other| nic.know(*raft(other).ip(), mac(other)));
-        let port = nic.bind_as_adopted(raft(id)).map_err(of_card)?;
+    let assemble = |(home, mut joining): (Home, Joining)| {
+        let raft = home.node().raft;
+        let (mut nic, card, surroundings) = home.plug_in(Some(raft), clock.clone())?;
+        (1..=3).for_each(|other| nic.know(*gateway(other).ip(), mac(other)));
+        let port = nic.bind_as_adopted(raft).map_err(of_card)?;
         *joining.raft_port() = AnyPort::Xdp(Box::new(port));
         let assembly = joining.assemble(&home.config, surroundings).map_err(|e| e.to_string())?;
         Node::start(home, (nic, card), assembly, clock.monotonic_offset(), wrap)
     };
-    IDS.into_iter().zip(voters).map(assemble).collect()
+    voters.into_iter().map(assemble).collect()
 }
 
 /// Lets time pass until each voter has written the first day.

@@ -9,7 +9,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use super::Meeting;
-use crate::wire::rows::GROUPS;
+use rialto_load::launch::Site;
 
 /// Between two rounds over all sockets: a receive buffer of the kernel's default size holds some 90 full packets.
 const PAUSE: Duration = Duration::from_millis(5);
@@ -80,12 +80,12 @@ impl Line {
 /// Joins `count` subscribers on both lines in turn, and one more that never reads, if wanted. Follows the feed until
 /// the meeting is over.
 pub fn listen(
-    interface: Ipv4Addr,
+    site: &Site,
     count: u32,
     with_deaf: bool,
     meeting: &Meeting,
 ) -> Result<Heard, String> {
-    let joined = |number: u32| join(GROUPS[number as usize % 2], interface);
+    let joined = |number: u32| join(site.groups[number as usize % 2], site.network.client_ip());
     let mut all: Vec<(UdpSocket, Line)> = Vec::new();
     for number in 0..count {
         all.push((joined(number)?, Line::default()));

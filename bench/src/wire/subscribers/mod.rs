@@ -5,7 +5,6 @@
 //! measured. One subscriber never reads. Produces the orders' round trips with and without, the time until each
 //! repair was complete, and what the others missed. See the README beside this crate.
 
-mod broker;
 mod crowd;
 mod host;
 mod repair;
@@ -14,17 +13,19 @@ mod told;
 use clap::Args;
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::Nanos;
+use rialto_load::launch::Site;
 use std::net::SocketAddrV4;
 use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
 use std::time::Duration;
 
-use super::args::CommonArgs;
-use super::client::Outcome;
-use super::place::{Cpus, Place, check_interrupt, take_cpu};
-use super::rows::{Plan, as_client, gateway, setting};
-use super::venue::Venue;
+use super::client::{Client, Pacing, Schedule};
+use super::outcome::Figures;
+use super::presets::{LinkArgs, veth};
+use super::stamps::Stamped;
+use super::trial::Testbed;
+use crate::launch::{Cpus, Venue, check_interrupt, take_cpu};
+use crate::real::Rules;
 use crate::runner::{Rounds, Series, joined, on_thread};
-pub(super) use broker::Broker;
 use crowd::Heard;
 use repair::{Outage, Repaired};
 
@@ -67,7 +68,7 @@ pub struct SubscribersArgs {
     #[arg(long, conflicts_with_all = ["rounds", "seconds"])]
     quick: bool,
     #[command(flatten)]
-    common: CommonArgs,
+    link: LinkArgs,
 }
 
 /// What the subscribers of a round did.
@@ -78,8 +79,8 @@ struct Crowd {
 
 /// All rounds.
 struct Measured {
-    without: Series<Outcome>,
-    with: Series<Outcome>,
+    without: Series<Figures>,
+    with: Series<Figures>,
     crowds: Vec<Crowd>,
 }
 
@@ -130,44 +131,53 @@ pub fn run(args: &SubscribersArgs) -> Result<(), String> {
         );
     }
     let (rounds, seconds) = if args.quick { (2, 3) } else { (args.rounds, args.seconds) };
-    let plan = args.common.plan(Vec::new())?;
     host::allow_files(args.subscribers + repair::FILES_EACH * (args.repairing + 1))?;
-    let place = Place::make()?;
-    host::receive_on(&place.wire.clients, plan.cpus.client)?;
-    let venue = Venue::start(&place, &setting(&place, &plan, plan.path))?;
-    println!(
-        "{} orders/s over {}; {} subscribers, {} of them lose {} messages; {rounds} rounds of twice {seconds} s",
-        args.rate, venue.path, args.subscribers, args.repairing, args.messages
-    );
-    let measured = as_client(&place, Cpus { fifo: None, ..plan.cpus }, || {
-        let trade = || trade(&place, &plan, args, seconds);
-        let mut crowds = Vec::new();
-        let [without, with] =
-            Rounds::new(rounds as usize).run_each([false, true], |has_crowd, _| {
-                if !*has_crowd {
-                    return trade().inspect(|out| println!("{}", told::orders("without", out)));
-                }
-                let (out, crowd) = among_subscribers(&place, args, trade)?;
-                println!("{}", told::orders("with", &out));
-                println!("{}\n{}", told::repairs(&crowd.repaired), told::others(&crowd.heard));
-                crowds.push(crowd);
-                Ok(out)
-            })?;
-        Ok(Measured { without, with, crowds })
-    });
-    // What the venue says of its end is the cause of the client's trouble, if both have one.
-    let rounds = match (measured, venue.stop()) {
-        (Ok(rounds), Ok(())) => rounds,
-        (Err(error), Ok(())) | (Ok(_), Err(error)) => return Err(error),
-        (Err(client), Err(venue)) => return Err(format!("{venue}; {client}")),
-    };
-    args.common.json.write(told::report(args, plan.cpus.client, &rounds))?;
+    let (testbed, cpus) = (args.link.testbed(veth(1)?, Rules::Plain), args.link.cpus);
+    let setting = args.link.setting(&testbed)?;
+    // The subscribers' threads get the client's CPU, and no priority.
+    let testbed = Testbed { cpus: Some(Cpus { fifo: None, ..cpus }), ..testbed };
+    host::receive_on(testbed.network.client_host().expect("it is no loopback"), cpus.client)?;
+    let rounds = Venue::during(&testbed.network, &setting, |venue| {
+        println!(
+            "{} orders/s over {}; {} subscribers, {} of them lose {} messages; {rounds} rounds of twice {seconds} s",
+            args.rate,
+            venue.path(),
+            args.subscribers,
+            args.repairing,
+            args.messages
+        );
+        let site = &venue.site;
+        let trade = || trade(site, testbed.sessions, args, seconds);
+        testbed.as_client(|| measure(site, args, Rounds::new(rounds as usize), trade))
+    })?;
+    args.link.json.write(told::report(args, cpus.client, &rounds))?;
     check(&rounds, if args.quick { u64::MAX } else { REPAIR_MAX_NS })
+}
+
+/// Has `trade` done without the subscribers and among them, in turns.
+fn measure(
+    site: &Site,
+    args: &SubscribersArgs,
+    rounds: Rounds,
+    trade: impl Fn() -> Result<Figures, String>,
+) -> Result<Measured, String> {
+    let mut crowds = Vec::new();
+    let [without, with] = rounds.run_each([false, true], |has_crowd, _| {
+        if !*has_crowd {
+            return trade().inspect(|figures| println!("{}", told::orders("without", *figures)));
+        }
+        let (figures, crowd) = among_subscribers(site, args, &trade)?;
+        println!("{}", told::orders("with", figures));
+        println!("{}\n{}", told::repairs(&crowd.repaired), told::others(&crowd.heard));
+        crowds.push(crowd);
+        Ok(figures)
+    })?;
+    Ok(Measured { without, with, crowds })
 }
 
 /// Err: an order has no answer or was refused, or a repair was wrong, not done, or took more than `repair_max_ns`.
 fn check(rounds: &Measured, repair_max_ns: u64) -> Result<(), String> {
-    let lost: u64 = rounds.without.iter().chain(rounds.with.iter()).map(Outcome::lost).sum();
+    let lost: u64 = rounds.without.iter().chain(rounds.with.iter()).map(|round| round.lost).sum();
     let repaired = || rounds.crowds.iter().flat_map(|crowd| &crowd.repaired);
     let late = repaired().filter(|one| one.after_ns.is_none_or(|ns| ns > repair_max_ns)).count();
     let wrong = repaired().filter(|one| one.after_ns.is_some() && !one.is_right).count();
@@ -180,58 +190,54 @@ fn check(rounds: &Measured, repair_max_ns: u64) -> Result<(), String> {
     }
 }
 
-/// The orders of half a round: those whose messages some subscribers lose, then those that are measured.
+/// The orders of half a round: those whose messages some subscribers lose, then those that are measured. A broker would have a host of
+/// its own, so the times are the kernel's: the subscribers' threads are not in them.
 fn trade(
-    place: &Place,
-    plan: &Plan,
+    site: &Site,
+    sessions: u32,
     args: &SubscribersArgs,
     seconds: u64,
-) -> Result<Outcome, String> {
+) -> Result<Figures, String> {
     on_thread(|| {
         // It sleeps between two orders, so a high priority takes nothing from anybody for long. Without the
         // permission, the subscribers' threads delay it.
-        let _ = take_cpu(plan.cpus.client, Some(1));
+        let _ = take_cpu(args.link.cpus.client, Some(1));
+        let (local, gateway) =
+            (SocketAddrV4::new(site.network.client_ip(), 0), site.nodes[0].gateway);
+        let orders = args.rate * seconds;
+        let port = Stamped::connect(local, gateway, (args.messages + orders) as usize)?;
         // Anew each time: sessions end while nobody sends.
-        let mut broker = Broker::log_in(
-            SocketAddrV4::new(place.client(), broker::PORT),
-            gateway(place),
-            plan.sessions,
-        )?;
+        let mut client = Client::log_in(port, gateway, sessions, || {})?.paced(Pacing::Sleeps);
         // Each order makes one message, or is half of a pair that makes two.
-        let lost = broker.trade(LOST_RATE, LOST_PACKED, args.messages)?;
-        let mut out = broker.trade(args.rate, 1, args.rate * seconds)?;
-        out.unanswered += lost.unanswered;
-        out.rejected += lost.rejected;
-        out.not_applied += lost.not_applied;
-        Ok(out)
+        let to_lose =
+            Schedule { packed: LOST_PACKED, ..Schedule::single(LOST_RATE, args.messages) };
+        let before = client.open_loop(to_lose)?;
+        let measured = client.open_loop_at_the_wire(Schedule::single(args.rate, orders))?;
+        Ok(Figures { lost: before.lost() + measured.lost(), ..measured.figures() })
     })
 }
 
 /// Joins all subscribers, has `trade` done, and waits until they have what they can get.
 fn among_subscribers(
-    place: &Place,
+    site: &Site,
     args: &SubscribersArgs,
-    trade: impl FnOnce() -> Result<Outcome, String>,
-) -> Result<(Outcome, Crowd), String> {
+    trade: impl FnOnce() -> Result<Figures, String>,
+) -> Result<(Figures, Crowd), String> {
     let (meeting, outage) = (Meeting::default(), Outage::new(args.messages));
-    let (ip, server) = (place.client(), gateway(place));
     let listening = args.subscribers - args.repairing - 1;
     std::thread::scope(|scope| {
         let repairing = scope.spawn(|| {
-            stop_after_error(
-                &meeting,
-                repair::follow(ip, server, args.repairing, &outage, &meeting),
-            )
+            stop_after_error(&meeting, repair::follow(site, args.repairing, &outage, &meeting))
         });
         let mut threads = Vec::new();
         for thread in 0..THREADS {
             let count = listening / THREADS + u32::from(thread < listening % THREADS);
             let meeting = &meeting;
             threads.push(scope.spawn(move || {
-                stop_after_error(meeting, crowd::listen(ip, count, thread == 0, meeting))
+                stop_after_error(meeting, crowd::listen(site, count, thread == 0, meeting))
             }));
         }
-        let traded: Result<Outcome, String> = (|| {
+        let traded: Result<Figures, String> = (|| {
             let ready = || meeting.ready.load(Ordering::Relaxed) == args.subscribers;
             if !meeting.wait(CROWD_PATIENCE_NS, ready)? {
                 return Err("subscribers have joined, and do not hear the feed".into());

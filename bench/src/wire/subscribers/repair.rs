@@ -7,16 +7,15 @@ use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::Nanos;
 use rialto_base::wire::mold::Header;
 use rialto_client::subscriber::{FeedHandler, FeedListener, FeedOptions};
+use rialto_load::launch::Site;
 use rialto_net::{Port, UdpPort};
 use std::hash::{DefaultHasher, Hasher};
-use std::net::{Ipv4Addr, SocketAddrV4};
+use std::net::SocketAddrV4;
 use std::os::fd::RawFd;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use super::{Meeting, between};
-use crate::wire::rows::GROUPS;
-use crate::wire::venue::repair_server;
 
 /// Sockets of such a subscriber: both lines, and requests.
 pub const FILES_EACH: u32 = 3;
@@ -136,12 +135,8 @@ struct Subscriber<'a> {
 }
 
 impl<'a> Subscriber<'a> {
-    fn join(
-        interface: Ipv4Addr,
-        server: SocketAddrV4,
-        outage: &'a Outage,
-        fails: bool,
-    ) -> std::io::Result<Subscriber<'a>> {
+    fn join(site: &Site, outage: &'a Outage, fails: bool) -> std::io::Result<Subscriber<'a>> {
+        let interface = site.network.client_ip();
         let line = |group| {
             let port = UdpPort::join(group, interface)?;
             Ok::<_, std::io::Error>(FailingPort { port, outage: fails.then_some(outage) })
@@ -149,8 +144,8 @@ impl<'a> Subscriber<'a> {
         let port = UdpPort::bind(SocketAddrV4::new(interface, 0))?;
         let requests = FailingPort { port, outage: None };
         let options = FeedOptions { from: 0, ..FeedOptions::default() };
-        let (a, b) = (line(GROUPS[0])?, line(GROUPS[1])?);
-        let feed = FeedHandler::new(a, b, requests, vec![server], options);
+        let (a, b) = (line(site.groups[0])?, line(site.groups[1])?);
+        let feed = FeedHandler::new(a, b, requests, site.repair_servers(), options);
         let contents = Contents { outage, next: 0, digest: DefaultHasher::new(), complete: None };
         Ok(Subscriber { feed, contents })
     }
@@ -168,16 +163,14 @@ impl<'a> Subscriber<'a> {
 
 /// Joins `count` of them and the reference, and follows the feed until the meeting is over.
 pub fn follow(
-    interface: Ipv4Addr,
-    gateway: SocketAddrV4,
+    site: &Site,
     count: u32,
     outage: &Outage,
     meeting: &Meeting,
 ) -> Result<Vec<Repaired>, String> {
     let clock = SystemClock::new();
     let join = |fails| {
-        Subscriber::join(interface, repair_server(gateway), outage, fails)
-            .map_err(|error| format!("a subscriber: {error}"))
+        Subscriber::join(site, outage, fails).map_err(|error| format!("a subscriber: {error}"))
     };
     let mut reference = join(false)?;
     let mut all: Vec<Subscriber<'_>> = (0..count).map(|_| join(true)).collect::<Result<_, _>>()?;

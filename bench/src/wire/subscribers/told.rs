@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use super::crowd::Heard;
 use super::repair::Repaired;
-use super::{Measured, Outcome, SubscribersArgs};
+use super::{Figures, Measured, SubscribersArgs};
 use crate::runner::Format::{Ratio, Time};
 use crate::runner::Quantile::{self, P50, P99, P999};
 use crate::runner::{Record, Series, median, ratio, table};
@@ -12,12 +12,8 @@ use crate::runner::{Record, Series, median, ratio, table};
 const QUANTILES: [Quantile; 3] = [P50, P99, P999];
 
 /// The orders of half a round.
-pub fn orders(name: &str, out: &Outcome) -> Record {
-    out.summary(name).count("refused", out.rejected + out.not_applied).quantiles(
-        &QUANTILES,
-        Time,
-        |q| out.ns(q),
-    )
+pub fn orders(name: &str, figures: Figures) -> Record {
+    Figures::record(name, &Series::from_iter([figures]))
 }
 
 /// How many repairs were complete and right, and how long the complete ones took.
@@ -43,7 +39,7 @@ pub fn others(heard: &Heard) -> Record {
 /// Prints the medians over the rounds, and returns all figures. The client ran on `cpu`.
 pub fn report(args: &SubscribersArgs, cpu: usize, measured: &Measured) -> Record {
     let Measured { without, with, crowds } = measured;
-    let ns = |rounds: &Series<Outcome>, quantile| rounds.median(|out| out.ns(quantile));
+    let ns = |rounds: &Series<Figures>, quantile| rounds.median(|out| out.ns(quantile));
     let medians = [("without subscribers", without), ("with them", with)]
         .map(|(name, rounds)| Record::new(name).quantiles(&QUANTILES, Time, |q| ns(rounds, q)));
     // The ratio of the medians, not the median of the rounds' ratios.
@@ -64,8 +60,8 @@ pub fn report(args: &SubscribersArgs, cpu: usize, measured: &Measured) -> Record
     };
     let rounds = crowds.iter().enumerate().map(|(round, crowd)| {
         Record::default()
-            .field("without", orders("without", &without[round]))
-            .field("with", orders("with", &with[round]))
+            .field("without", orders("without", without[round]))
+            .field("with", orders("with", with[round]))
             .field("repaired", Value::from_iter(crowd.repaired.iter().map(repaired)))
             .field("others", others(&crowd.heard))
     });

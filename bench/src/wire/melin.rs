@@ -4,17 +4,16 @@
 //! used.
 
 use std::fs::File;
-use std::io::{Read, Write};
-use std::net::TcpStream;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
-use std::time::Duration;
 
+use rialto_base::types::units::MINUTE;
 use serde_json::Value;
 
-use super::peer::Answered;
-use crate::wire::place::check_interrupt;
-use crate::wire::venue::die_with_parent;
+use super::outcome::Figures;
+use super::trial::Load;
+use crate::http;
+use crate::launch::{die_with_parent, until};
 
 const PROGRAMS: [&str; 3] = ["melin-server", "melin-bench", "melin-keygen"];
 /// No pinning, no spinning, no limit of an account's orders, and an answer when two nodes have the order in memory.
@@ -25,13 +24,12 @@ const CLIENTS: &str = "--key bench.key --clients 4 --window 4096 --bench-threads
 /// The leader's address for its replicas, and that of its health.
 const REPLICATION: &str = "127.0.0.1:9877";
 const HEALTH: &str = "127.0.0.1:9878";
-/// Looks at its health, 100 ms apart, until both replicas are level.
-const LOOKS_MAX: u32 = 600;
 
 /// Its benchmark panics with this word when an answer takes longer than its histogram reaches, as in a long overload.
 const TOO_LATE: &str = "ValueOutOfRange";
 
 /// Where its programs are.
+#[derive(Clone)]
 pub struct Melin(PathBuf);
 
 /// Processes that end with this value.
@@ -83,16 +81,19 @@ impl Melin {
         }
     }
 
-    /// Starts three new nodes in the empty `dir`, and offers them `rate` orders a second for `ms`. It uses fixed ports of
-    /// loopback, so the caller needs a network namespace of its own.
-    pub fn trial(&self, dir: &Path, rate: u64, ms: u64) -> Result<Answered, String> {
+    /// Starts three new nodes in the empty `dir`, and offers them a schedule. It uses fixed ports of loopback, so
+    /// the caller must [`isolate`] itself.
+    pub fn trial(&self, dir: &Path, load: Load) -> Result<Figures, String> {
+        let Load::Schedule { rate, ms, .. } = load else {
+            return Err(format!("its client cannot offer {load}"));
+        };
         let _nodes = self.start(dir)?;
         let words = format!(
             "--addr 127.0.0.1:9876 {CLIENTS} --target-rate {rate} --warmup-duration 1s --duration {ms}ms \
              --cooldown-duration 100ms --json result.json"
         );
         match self.run("melin-bench", &words, dir) {
-            Err(said) if said.contains(TOO_LATE) => return Ok(Answered::UNKNOWN),
+            Err(said) if said.contains(TOO_LATE) => return Ok(Figures::UNKNOWN),
             ended => ended?,
         };
         let text = std::fs::read_to_string(dir.join("result.json"))
@@ -126,40 +127,55 @@ impl Melin {
             command.stdout(log.try_clone().map_err(io)?).stderr(log.try_clone().map_err(io)?);
             nodes.0.push(command.spawn().map_err(|e| format!("start melin-server: {e}"))?);
         }
-        for _ in 0..LOOKS_MAX {
-            check_interrupt()?;
-            if is_ready().unwrap_or(false) {
-                return Ok(nodes);
-            }
-            std::thread::sleep(Duration::from_millis(100));
-        }
-        let log = std::fs::read_to_string(dir.join("log")).map_err(io)?;
-        Err(format!(
-            "the peer's leader has no two replicas after {} s. Its log:\n{log}",
-            LOOKS_MAX / 10
-        ))
+        let ready = until("its two replicas", MINUTE, || Ok(is_ready().then_some(())));
+        let log = || std::fs::read_to_string(dir.join("log")).unwrap_or_default();
+        ready.map(|()| nodes).map_err(|why| format!("{why}. Its log:\n{}", log()))
     }
 }
 
 /// True when the leader trades, and both replicas have all of its journal.
-fn is_ready() -> std::io::Result<bool> {
-    let (mut stream, mut metrics) = (TcpStream::connect(HEALTH)?, String::new());
-    stream.set_read_timeout(Some(Duration::from_secs(2)))?;
-    stream.write_all(b"GET /metrics HTTP/1.1\r\n\r\n")?;
-    stream.read_to_string(&mut metrics)?;
+fn is_ready() -> bool {
+    let metrics = http::get(&format!("http://{HEALTH}/metrics")).unwrap_or_default();
     let wanted =
         ["melin_trading_active 1", "melin_replicas_connected 2", "melin_replication_lag 0"];
-    Ok(wanted.iter().all(|wanted| metrics.lines().any(|line| line == *wanted)))
+    wanted.iter().all(|wanted| metrics.lines().any(|line| line == *wanted))
 }
 
 /// Reads the JSON of `melin-bench`.
-fn answered(text: &str) -> Option<Answered> {
+fn answered(text: &str) -> Option<Figures> {
     let result: Value = serde_json::from_str(text).ok()?;
     let ns = |key: &str| Some(result["latency"][key].as_f64()? * 1e3);
-    Some(Answered {
-        rate: result["throughput_ops"].as_f64()?,
-        lost: 0,
-        p50: ns("p50_us")?,
-        p99: ns("p99_us")?,
+    let latency = [ns("p50_us")?, ns("p99_us")?, f64::NAN, f64::NAN];
+    Some(Figures { rate: result["throughput_ops"].as_f64()?, latency, ..Figures::UNKNOWN })
+}
+
+/// Moves this process, which has one thread, into a network namespace with only loopback. Without root it also needs a user
+/// namespace.
+pub fn isolate() -> std::io::Result<()> {
+    let done = |result: libc::c_int| {
+        if result < 0 { Err(std::io::Error::last_os_error()) } else { Ok(()) }
+    };
+    // SAFETY: these calls take and return plain integers.
+    let (user, group, is_alone) =
+        unsafe { (libc::geteuid(), libc::getegid(), libc::unshare(libc::CLONE_NEWNET) == 0) };
+    if !is_alone {
+        // SAFETY: as above.
+        done(unsafe { libc::unshare(libc::CLONE_NEWUSER | libc::CLONE_NEWNET) })?;
+        std::fs::write("/proc/self/setgroups", "deny")?;
+        std::fs::write("/proc/self/uid_map", format!("{user} {user} 1"))?;
+        std::fs::write("/proc/self/gid_map", format!("{group} {group} 1"))?;
+    }
+    let socket = std::net::UdpSocket::bind("0.0.0.0:0")?;
+    // SAFETY: zero is a valid value of this C structure.
+    let mut request: libc::ifreq = unsafe { std::mem::zeroed() };
+    request.ifr_name[..2].copy_from_slice(&b"lo".map(|letter| letter as libc::c_char));
+    request.ifr_ifru.ifru_flags = libc::IFF_UP as libc::c_short;
+    // SAFETY: the kernel reads the request, which outlives the call.
+    done(unsafe {
+        libc::ioctl(
+            std::os::fd::AsRawFd::as_raw_fd(&socket),
+            libc::SIOCSIFFLAGS as _,
+            &raw const request,
+        )
     })
 }
