@@ -159,14 +159,9 @@ fn a_day_without_room_leaves_nothing_behind() {
 fn the_empty_end_of_a_segment_needs_no_room() {
     let home = tempfile::tempdir().unwrap();
     let day = stored(home.path());
-    let mut state = 1_u32;
-    // xorshift32 (Marsaglia 2003): cannot be compressed.
-    let noise = (0..1 << 20).map(|_| {
-        state ^= state << 13;
-        state ^= state >> 17;
-        state ^= state << 5;
-        state as u8
-    });
+    let mut random = rialto_base::random::SplitMix64::new(1);
+    // It cannot be compressed.
+    let noise = (0..1 << 20).map(|_| random.draw() as u8);
     let path = day.dir.join("event-0000000000.seg");
     fs::write(&path, noise.collect::<Vec<u8>>()).unwrap();
     let bytes = || expected(&day).unwrap().iter().map(|(_, bytes)| bytes).sum::<u64>();

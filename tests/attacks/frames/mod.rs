@@ -12,13 +12,13 @@ mod mutants;
 mod wire;
 
 use crate::mutate::mutants::Random;
-use crate::status;
 use af_xdp::{Filter, Program, TestSocket, Verdict};
 use beside::Seen;
 use clap::Args;
 use model::{Model, frame_max};
 use mutants::{Attacker, KINDS, Seed};
 use rialto_control::status::Status;
+use rialto_load::launch::fresh_status;
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::path::PathBuf;
@@ -256,7 +256,7 @@ fn attack<'scope, 'env>(
     let lost_on_wire =
         || interface_number(&args.interface, "statistics/tx_dropped").map_err(text("statistics"));
 
-    let counters = || status::anew(&args.status);
+    let counters = || fresh_status(&args.status).map_err(String::from);
 
     // Nothing passes between the reading and the first frame that is heard: else both again.
     let (mut listener, before) = loop {

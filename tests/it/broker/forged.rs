@@ -45,11 +45,8 @@ fn forged_and_broken_datagrams_change_nothing() {
     bench.enter();
     bench.step();
     bench.events.clear();
-    let mut state = 1u64;
-    let mut random = move || {
-        state = state.wrapping_mul(6364136223846793005).wrapping_add(1442695040888963407);
-        (state >> 33) as usize
-    };
+    let mut numbers = rialto_base::random::SplitMix64::new(1);
+    let mut random = move || (numbers.draw() >> 33) as usize;
     // From strangers: even a perfect report.
     let mut packet = PacketBuilder::new([0; 1400], bench.fake.name, 3);
     packet.push_bytes(&bench.fake.reports[1]);

@@ -112,13 +112,8 @@ fn noise_from_everywhere_changes_nothing() {
     let next = venue.inbound.next_seq();
     let mut noise = venue.network.bind(SocketAddrV4::new(Ipv4Addr::new(10, 9, 9, 9), 1)).unwrap();
     let good = client.packet(1, &[&buy(1, 1_000)]);
-    let mut state = 1u64;
-    let mut random = || {
-        state ^= state << 13;
-        state ^= state >> 7;
-        state ^= state << 17;
-        state
-    };
+    let mut numbers = rialto_base::random::SplitMix64::new(1);
+    let mut random = || numbers.draw();
     for round in 0..2_000 {
         let len = random() as usize % 200;
         let from_good = round % 2 == 0;
