@@ -106,10 +106,9 @@ impl Standing {
         let path = day.dir.join(data_dir::STATUS);
         let at =
             || format!("cannot read {}: the venue has not been ready on this day", path.display());
-        let text = std::fs::read_to_string(&path).with_context(at)?;
         let written =
             std::fs::metadata(&path).and_then(|found| found.modified()).with_context(at)?;
-        let status = serde_json::from_str(&text).with_context(|| path.display().to_string())?;
+        let status = Status::read(&path).with_context(|| path.display().to_string())?;
         // A clock that was set back: as good as new.
         Ok(Standing { status, age: written.elapsed().unwrap_or_default() })
     }
