@@ -5,6 +5,7 @@
 mod cpu;
 mod nodes;
 mod sender;
+mod tenths;
 
 use crate::launch::{check_interrupt, program};
 use crate::runner::aim::{at_least, at_most};
@@ -21,6 +22,7 @@ use serde_json::json;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
+use tenths::Tenths;
 
 type Result<T> = std::result::Result<T, String>;
 
@@ -69,7 +71,6 @@ pub struct DayArgs {
 }
 
 /// What the operator has seen while orders flowed.
-#[derive(Default)]
 struct Watched {
     /// The most own memory of all processes in the first tenth, and in the whole day, bytes. One look would not do: a
     /// shadow that is started again has none for a moment.
@@ -79,6 +80,7 @@ struct Watched {
     /// How long each killed node took to be ready again, ms.
     starts_ms: Vec<u64>,
     cpu: Meter,
+    tenths: Tenths,
 }
 
 /// A day after its closing auction.
@@ -107,7 +109,8 @@ pub fn run(args: &DayArgs) -> Result<()> {
         let mut nodes = Nodes::start(programs, voters as usize, has_records)?;
         let traded = trade(args, kills, &mut nodes).and_then(|(sent, mut watched)| {
             let cost = catch_up(args, &nodes, &sent, &mut watched.cpu)?;
-            print!("{}", cost.text(voters - 1));
+            watched.tenths.look(&watched.cpu, args.messages);
+            print!("{}\n{}", cost.text(voters - 1), watched.tenths.text());
             Ok(Traded { sent, watched, cost })
         });
         traded.inspect_err(|_| eprint!("{}", nodes.venue.log_tail())).map(|traded| (nodes, traded))
@@ -169,7 +172,14 @@ fn operate(
     progress: &Progress,
     has_ended: impl Fn() -> bool,
 ) -> Result<Watched> {
-    let (messages, mut watched) = (args.messages, Watched::default());
+    let messages = args.messages;
+    let mut watched = Watched {
+        memory: (0, 0),
+        unsaved_max: 0,
+        starts_ms: Vec::new(),
+        cpu: Meter::default(),
+        tenths: Tenths::of(messages),
+    };
     let unpacked_max = args.rate.map_or(WAITING_BYTES_UNPACED, |_| WAITING_BYTES_MAX);
     // The kills keep out of the first and the last tenth, which are compared.
     let kill_at = |done: u64| {
@@ -194,6 +204,7 @@ fn operate(
         // The wait for the opening auction is not counted: it takes as long for any number of messages.
         if progress.is_open.load(Relaxed) {
             watched.cpu.look(&nodes.roots(&statuses));
+            watched.tenths.look(&watched.cpu, sent);
         }
         progress
             .is_open
@@ -289,6 +300,7 @@ fn conclude(
     let Traded { sent: Sent { figures, tenths, auctions, .. }, watched, cost } = traded;
     let clock = SystemClock::new();
     let mut cpu = cost.json();
+    cpu["tenths"] = watched.tenths.json();
     if let Some(against) = against {
         let [all, leader] = cost.ratios(against).map(|ratio| rounded(ratio, 3));
         println!(

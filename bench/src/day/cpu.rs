@@ -72,10 +72,20 @@ impl Meter {
         busiest_ns
     }
 
-    fn add(&mut self, role: Role, row: String, ns: u64) {
+    pub(super) fn add(&mut self, role: Role, row: String, ns: u64) {
         if self.has_looked {
             *self.used_ns.entry((role, row)).or_default() += ns;
         }
+    }
+
+    /// What was counted so far on all nodes together, and in the services, by the name of the thread; ns.
+    pub fn by_thread(&self) -> BTreeMap<String, u64> {
+        let mut sums = BTreeMap::new();
+        for ((role, name), ns) in &self.used_ns {
+            let prefix = if *role == Role::Services { "services: " } else { "" };
+            *sums.entry(format!("{prefix}{name}")).or_default() += ns;
+        }
+        sums
     }
 
     /// What was counted so far, divided by `messages`. `sender_ns` is the time of the benchmark's own sender.

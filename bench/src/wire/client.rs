@@ -6,8 +6,8 @@
 
 use std::net::SocketAddrV4;
 use std::ops::Range;
-use std::time::Duration;
 
+use rialto_base::agent::{PARK_NS_MAX, Parking, set_timer_slack};
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::Nanos;
 use rialto_base::types::units::{MS, SECOND, US};
@@ -43,6 +43,8 @@ pub enum Pacing {
     Yields,
     /// On a schedule it sleeps until the next order is due. So it also finds answers only then.
     Sleeps,
+    /// It waits in the kernel until an answer comes, or the next order is due.
+    Waits,
 }
 
 /// Orders that leave on time, whatever the answers do.
@@ -70,6 +72,7 @@ pub struct Client<P> {
     server: SocketAddrV4,
     clock: SystemClock,
     pacing: Pacing,
+    parking: Parking,
     seats: Vec<Seat>,
     turn: usize,
     open: Open,
@@ -152,6 +155,7 @@ impl<P: Port> Client<P> {
             server,
             clock: SystemClock::new(),
             pacing: Pacing::Spins,
+            parking: Parking::new(&[]),
             seats,
             turn: 0,
             open: Open { due, count: 0, outcome: Outcome::new() },
@@ -165,9 +169,11 @@ impl<P: Port> Client<P> {
         self
     }
 
-    /// The same with another way to wait.
+    /// The same with another way to wait, on the calling thread.
     pub fn paced(self, pacing: Pacing) -> Client<P> {
-        Client { pacing, ..self }
+        set_timer_slack(PARK_NS_MAX);
+        let wakes = self.port.poll_fd().filter(|_| pacing == Pacing::Waits);
+        Client { pacing, parking: Parking::new(wakes.as_slice()), ..self }
     }
 
     pub fn port(&mut self) -> &mut P {
@@ -223,8 +229,14 @@ impl<P: Port> Client<P> {
     #[inline]
     fn await_open(&mut self, count_max: u64, since: Nanos, patience_ns: u64) {
         while self.open.count > count_max {
-            if self.poll() == 0 && self.clock.now().since(since) > patience_ns {
+            if self.poll() > 0 {
+                continue;
+            }
+            if self.clock.now().since(since) > patience_ns {
                 return self.open.give_up(self.clock.now());
+            }
+            if self.pacing == Pacing::Waits {
+                self.parking.wait(PARK_NS_MAX);
             }
         }
     }
@@ -265,16 +277,16 @@ impl<P: Port> Client<P> {
             if sent == datagrams && (self.open.count == 0 || is_silent) {
                 return Ok(self.take_outcome(start));
             }
-            if self.pacing == Pacing::Sleeps {
+            if matches!(self.pacing, Pacing::Sleeps | Pacing::Waits) {
                 self.sleep_until(if sent < datagrams { next } else { now.plus(LOOK_NS) });
             }
         }
     }
 
-    fn sleep_until(&self, due: Nanos) {
+    fn sleep_until(&mut self, due: Nanos) {
         let left_ns = due.since(self.clock.now());
         if left_ns >= SLEEP_NS_MIN {
-            std::thread::sleep(Duration::from_nanos(left_ns));
+            self.parking.wait(left_ns);
         }
     }
 

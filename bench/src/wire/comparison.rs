@@ -56,8 +56,9 @@ pub struct Compared {
 impl Comparison {
     /// Measures, and prints the figures. Err: a server does not start or answer.
     pub fn run(&self) -> Result<Compared, String> {
-        let runs = Rounds::new(self.rounds)
-            .run(&self.rows, |row, _| self.testbed.run(row, &self.loads))?;
+        let rows = if self.loads.is_empty() { &[] } else { &self.rows[..] };
+        let runs =
+            Rounds::new(self.rounds).run(rows, |row, _| self.testbed.run(row, &self.loads))?;
         println!("\nover {}; medians of the rounds, and of their ratios", self.testbed.network);
         let mut times = Vec::new();
         for (index, load) in self.loads.iter().enumerate() {

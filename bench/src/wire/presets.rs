@@ -39,9 +39,6 @@ pub struct LinkArgs {
     /// Sessions that share the orders, in pairs
     #[arg(long, default_value_t = 20, value_parser = value_parser!(u32).range(2..=250))]
     sessions: u32,
-    /// The venue's durability
-    #[arg(long, default_value = "memory", value_parser = ["memory", "disk"])]
-    durability: String,
     /// The venue's binary [default: the one in the directory of this program, which cargo run builds first]
     #[arg(long, value_name = "FILE")]
     venue: Option<PathBuf>,
@@ -56,7 +53,7 @@ pub struct CompareArgs {
     /// Only check in one short round that every order is answered
     #[arg(long, conflicts_with = "rounds")]
     quick: bool,
-    /// Rules of the venue, and the orders that go with them [default: plain; for burst and with --peer, venue]
+    /// Rules of the venue, and the orders that go with them [default: plain; for burst and with --peer or --disk, venue]
     #[arg(long, value_enum)]
     rules: Option<Rules>,
     /// Program of another release, to measure in turn with the last row
@@ -72,10 +69,10 @@ pub struct ScheduleArgs {
     /// Orders a second [default: for wire several, for steady and with --peer 43000, for cluster 10000]
     #[arg(long, value_name = "N", value_parser = value_parser!(u64).range(100..=100_000_000))]
     rate: Option<u64>,
-    /// Orders in a datagram of --rate, and while the highest rate is searched [default: 1; for the search with --peer 25]
+    /// Orders in a datagram of --rate, and while the highest rate is searched [default: 1; for the search with --peer or --disk 25]
     #[arg(long, value_name = "N", value_parser = value_parser!(u8).range(1..=28))]
     packed: Option<u8>,
-    /// Length of each measurement [default: 1; for steady 20, with --peer 10]
+    /// Length of each measurement [default: 1; for steady 20, with --peer 10, with --disk 3]
     #[arg(long, value_parser = value_parser!(u64).range(1..=3_600))]
     seconds: Option<u64>,
     #[command(flatten)]
@@ -108,6 +105,9 @@ pub struct ClusterArgs {
     /// Measure three voters in turn with the exchange Melin 0.15.0, whose programs are in DIR. Nothing is pinned
     #[arg(long, value_name = "DIR", conflicts_with_all = ["voters", "server", "client", "fifo", "path"])]
     peer: Option<PathBuf>,
+    /// Measure the level disk, with the settings of `rialto init`, in turn with an echo that syncs. Nothing is pinned
+    #[arg(long, conflicts_with_all = ["peer", "voters", "server", "client", "fifo", "path"])]
+    disk: bool,
     #[command(flatten)]
     schedule: ScheduleArgs,
 }
@@ -136,7 +136,6 @@ impl LinkArgs {
         let program = program_or(self.venue.as_deref(), "rialto")?;
         let is_local = matches!(*testbed.network, Network::Loopback);
         Ok(Setting {
-            durability: Some(self.durability.clone()),
             path: if is_local { PathWish::Udp } else { self.path },
             rules: testbed.rules,
             ..Setting::plain(program, Pin::server(self.cpus), testbed.sessions)
@@ -180,7 +179,6 @@ impl CompareArgs {
         let Comparison { testbed, rounds, .. } = &comparisons[0];
         let mut conditions = crate::host::conditions(testbed.cpus.map(|cpus| cpus.client), *rounds);
         conditions["real_venue"] = (testbed.rules == Rules::Venue).into();
-        conditions["durability"] = self.link.durability.as_str().into();
         let results = Record::default().field("comparisons", records);
         self.link.json.write(results.field("conditions", conditions))?;
         if losses.is_empty() { Ok(()) } else { Err(losses.join("; ")) }
@@ -212,6 +210,11 @@ fn row(name: &str, server: Server, port: ClientPort) -> Row {
 
 fn floor(name: &str, server: Server, port: ClientPort) -> Row {
     Row { is_floor: true, ..row(name, server, port) }
+}
+
+/// A venue whose client leaves the CPUs to it between orders.
+fn waiting_row(name: &str, venue: Setting) -> Row {
+    Row { pacing: Pacing::Waits, ..row(name, Server::Venue(venue), ClientPort::Socket) }
 }
 
 /// The round trip with and without AF_XDP, from one order in flight to the peak of a day.
@@ -279,9 +282,12 @@ pub fn burst(BurstArgs { bursts, compare: args }: &BurstArgs) -> Result<(), Stri
 }
 
 /// What replication costs: on loopback, and for root also with AF_XDP on a bridge.
-pub fn cluster(ClusterArgs { voters, peer, schedule }: &ClusterArgs) -> Result<(), String> {
+pub fn cluster(ClusterArgs { voters, peer, disk, schedule }: &ClusterArgs) -> Result<(), String> {
     if let Some(dir) = peer {
         return beside_peer(schedule, Melin::find(dir)?);
+    }
+    if *disk {
+        return at_level_disk(schedule);
     }
     let (args, ms) = (&schedule.compare, schedule.ms(1));
     let bridge = Bridge::new(4).inspect_err(|why| eprintln!("AF_XDP is not measured: {why}"));
@@ -324,6 +330,33 @@ fn voter_pins(cpus: Cpus) -> [Pin; 3] {
     [leader, second, third]
 }
 
+/// What the default level costs: the round trip beside one sync, and the rate beside that of the level `memory`.
+fn at_level_disk(schedule: &ScheduleArgs) -> Result<(), String> {
+    let (args, ms) = (&schedule.compare, schedule.ms(3));
+    let testbed = Testbed { cpus: None, ..args.testbed(Network::Loopback, Rules::Venue) };
+    let memory = Setting { is_founded: true, pins: Vec::new(), ..args.link.setting(&testbed)? };
+    let alone = Setting { durability: Some("disk".into()), ..memory.clone() };
+    let cluster = Setting { voters: 3, tables: CLUSTER_TABLES.into(), ..alone.clone() };
+    let rows = vec![
+        Row {
+            pacing: Pacing::Waits,
+            ..floor("syncing echo", Server::SyncingEcho, ClientPort::Socket)
+        },
+        waiting_row("3 voters", cluster),
+        waiting_row("one machine", alone.clone()),
+    ];
+    let loads =
+        vec![schedule.rate.map_or(Load::OneInFlight { ms }, |rate| schedule.load(rate, ms))];
+    let times = args.of(testbed.clone(), rows, loads)?;
+    let rows = vec![
+        Row { is_floor: true, ..waiting_row("level memory", memory) },
+        waiting_row("level disk", alone),
+    ];
+    let rates =
+        Comparison { search: schedule.search(PACKED, ms), ..args.of(testbed, rows, Vec::new())? };
+    args.run(&[times, rates][..if args.quick { 1 } else { 2 }])
+}
+
 /// Three voters in turn with three nodes of another exchange. All share this host's CPUs.
 fn beside_peer(schedule: &ScheduleArgs, peer: Melin) -> Result<(), String> {
     melin::isolate().map_err(|e| {
@@ -338,9 +371,13 @@ fn beside_peer(schedule: &ScheduleArgs, peer: Melin) -> Result<(), String> {
         tables: CLUSTER_TABLES.into(),
         ..args.link.setting(&testbed)?
     };
+    let packing =
+        Setting { tables: format!("{CLUSTER_TABLES}[storage]\npack = true\n"), ..venue.clone() };
+    // The peer's client sleeps while it waits, too.
     let rows = vec![
         floor("Melin", Server::Melin(peer), ClientPort::Socket),
-        Row { pacing: Pacing::Yields, ..row("rialto", Server::Venue(venue), ClientPort::Socket) },
+        waiting_row("rialto, packing", packing),
+        waiting_row("rialto", venue),
     ];
     // The peer's client also writes all that is due at once.
     let (loads, search) = (vec![schedule.load(AVERAGE_RATE, ms)], schedule.search(PACKED, ms));

@@ -46,6 +46,8 @@ const SILENCE_NS: u64 = 100 * MS;
 pub enum Server {
     /// A thread that spins on a socket, and sends each datagram back.
     SocketEcho,
+    /// The same, when it has written and synced as many bytes as the venue's command log takes.
+    SyncingEcho,
     /// A thread that answers over AF_XDP with frames of the venue's sizes, after so many frames at most.
     BareEcho { poll_frames: usize },
     /// rialto.
@@ -159,7 +161,11 @@ impl Testbed {
     pub fn run(&self, row: &Row, loads: &[Load]) -> Result<Run, String> {
         let run = match &row.server {
             Server::SocketEcho => self.with_echo(row, loads, |site, stop, ready| {
-                echo::spinning(site.nodes[0].gateway, stop, || ready(Path::Udp))
+                echo::spinning(site.nodes[0].gateway, None, stop, || ready(Path::Udp))
+            }),
+            Server::SyncingEcho => self.with_echo(row, loads, |site, stop, ready| {
+                let journal = Some(echo::Journal::create(&site.dir)?);
+                echo::spinning(site.nodes[0].gateway, journal, stop, || ready(Path::Udp))
             }),
             Server::BareEcho { poll_frames } => self.with_echo(row, loads, |site, stop, ready| {
                 raw::serve(&self.floor(site, *poll_frames), stop, |mode| ready(path_of(mode)))

@@ -12,7 +12,7 @@ mod stages;
 
 pub use gate::Gate;
 pub use idle::IdleStrategy;
-pub use park::{PARK_NS_MAX, Parking};
+pub use park::{PARK_NS_MAX, Parking, set_timer_slack};
 pub use runner::*;
 pub use scheduling::{Scheduling, schedule, scheduled};
 pub use stages::{Duty, Stages};

@@ -50,7 +50,7 @@ impl Parking {
 /// Who parks longer is not waited for: it wakes up along with whatever else wakes the CPU, within
 /// three quarters of its park, and most often costs the CPU's owner no interruption of its own. A refusal
 /// only costs those microseconds, so it is not reported.
-pub(super) fn set_timer_slack(park_ns_max: u64) {
+pub fn set_timer_slack(park_ns_max: u64) {
     let slack_ns = if park_ns_max <= PARK_NS_MAX { 1_000 } else { park_ns_max / 4 * 3 };
     // SAFETY: PR_SET_TIMERSLACK takes one integer and touches no memory of ours (prctl(2)).
     unsafe {
