@@ -231,7 +231,7 @@ fn raft_memory_bytes(config: &Config) -> u64 {
 }
 
 /// Whether a thread never sleeps and has a SCHED_FIFO priority: it may keep even the kernel's tasks off its CPU.
-pub fn spins_with_priority(config: &Config) -> bool {
+fn spins_with_priority(config: &Config) -> bool {
     let spins = |thread: &ThreadConfig| thread.idle == Idle::Spin && thread.priority.is_some();
     config.host.realtime != Realtime::Off && config.threads.iter().any(spins)
 }

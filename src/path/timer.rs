@@ -444,6 +444,11 @@ impl Agent for Timer {
         }
         done
     }
+
+    fn deadline(&self) -> Option<Nanos> {
+        let runs = self.status.halted_before().is_none();
+        runs.then(|| self.next_tick.min(self.board.hours_until()))
+    }
 }
 
 #[cfg(test)]

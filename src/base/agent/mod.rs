@@ -3,18 +3,22 @@
 //! An agent does a bounded piece of work per duty cycle and says how much. A runner owns one thread,
 //! reads the clock once per cycle and spins over its agents. Must not know what agents do.
 
+mod bell;
 mod gate;
 mod idle;
 mod park;
 mod runner;
 mod scheduling;
+mod sleep;
 mod stages;
 
+pub use bell::Bell;
 pub use gate::Gate;
 pub use idle::IdleStrategy;
 pub use park::{PARK_NS_MAX, Parking, set_timer_slack};
 pub use runner::*;
 pub use scheduling::{Scheduling, schedule, scheduled};
+pub use sleep::Wakeup;
 pub use stages::{Duty, Stages};
 
 use crate::types::Nanos;
@@ -35,5 +39,11 @@ pub trait Agent {
     /// sleeps for half a millisecond at most. Asked only before a sleep.
     fn is_held_up(&self) -> bool {
         false
+    }
+
+    /// When the agent has work next, if it knows that and must be on time. Its thread sleeps no longer, or for half a millisecond.
+    /// Asked only before a sleep.
+    fn deadline(&self) -> Option<Nanos> {
+        None
     }
 }

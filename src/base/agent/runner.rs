@@ -13,8 +13,11 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::mpsc;
 use std::thread::JoinHandle;
 
-use super::park::{HELD_UP_PARK_NS, PARK_NS_MAX, Parking, set_timer_slack};
-use super::{Agent, Duty, Gate, IdleStrategy, Scheduling, Stages, schedule, scheduled};
+use super::park::{HELD_UP_PARK_NS, PARK_NS_MAX, set_timer_slack};
+use super::sleep::{Lull, Sleep};
+use super::{
+    Agent, Bell, Duty, Gate, IdleStrategy, Scheduling, Stages, Wakeup, schedule, scheduled,
+};
 use crate::clock::{Clock, Stopwatch, SystemClock};
 use crate::types::Nanos;
 
@@ -37,9 +40,13 @@ pub struct RunnerOptions {
     pub stop: Arc<AtomicBool>,
     /// Descriptors that end a park when readable: `Port::poll_fd` of every port received on.
     pub park_fds: Vec<RawFd>,
-    /// Longest park, ns; 200 us when an agent waits for the archiver. Each wake-up takes some
-    /// microseconds of a CPU that is shared, so a thread that may be late should sleep on.
+    /// Longest park, ns, unless a `wakeup` allows more. Each wake-up takes some microseconds of a CPU that is shared, so a
+    /// thread that may be late should sleep on.
     pub park_ns_max: u64,
+    /// How other threads wake this one.
+    pub wakeup: Option<Wakeup>,
+    /// Rung after each cycle with work.
+    pub wakes: Vec<Bell>,
     /// A busy cycle longer than this counts as an overrun, ns.
     pub cycle_budget_ns: u64,
     /// Scheduling class; what the kernel refuses is told by [`RunnerHandle::scheduling`].
@@ -60,6 +67,8 @@ impl RunnerOptions {
             stop,
             park_fds: Vec::new(),
             park_ns_max: PARK_NS_MAX,
+            wakeup: None,
+            wakes: Vec::new(),
             cycle_budget_ns: CYCLE_BUDGET_NS,
             scheduling: Scheduling::Inherited,
             gate: None,
@@ -148,14 +157,14 @@ pub struct Runner {
     watch: Stopwatch,
     /// For each agent: the stopwatch's ticks behind it if it has worked in this cycle, else 0.
     ends: Box<[u64]>,
-    parking: Parking,
+    sleep: Sleep,
     /// Index of the agent that runs now: tells whose panic it was.
     current: usize,
     /// Start of the last cycle when it was busy; its end is the next reading of the clock.
     busy_since: Option<Nanos>,
     idle_since: Option<Nanos>,
-    /// An agent was held up at the last park.
-    was_held_up: bool,
+    /// When the bell was last answered.
+    rung_at: Nanos,
     next_housekeeping: Nanos,
     /// A park ends when housekeeping is due.
     wakes_for_housekeeping: bool,
@@ -176,12 +185,12 @@ impl Runner {
             counters: Arc::new(RunnerCounters::default()),
             stages,
             watch: Stopwatch::new(options.clock),
-            parking: Parking::new(&options.park_fds),
+            sleep: Sleep::new(&options),
             options,
             current: 0,
             busy_since: None,
             idle_since: None,
-            was_held_up: false,
+            rung_at: Nanos(0),
             next_housekeeping: Nanos(0),
             wakes_for_housekeeping: true,
         }
@@ -199,7 +208,7 @@ impl Runner {
         self
     }
 
-    /// Lets a park last for all of [`RunnerOptions::park_ns_max`], also beyond [`HOUSEKEEPING_INTERVAL_NS`]. Housekeeping then
+    /// Lets a park last as long as the options allow, also beyond [`HOUSEKEEPING_INTERVAL_NS`]. Housekeeping then
     /// waits for the next cycle. For threads that nobody waits for: on a virtual machine each wake-up costs 10 to 20 us.
     pub fn with_whole_parks(mut self) -> Runner {
         self.wakes_for_housekeeping = false;
@@ -276,6 +285,8 @@ impl Runner {
                 let now = self.options.clock.now();
                 if self.step(now) == 0 {
                     self.idle(now);
+                } else {
+                    self.options.wakes.iter().for_each(Bell::ring);
                 }
             }
         }));
@@ -380,29 +391,30 @@ impl Runner {
                 if now.since(since) < spin_ns {
                     std::hint::spin_loop();
                 } else {
-                    add(&self.counters.parks, 1);
-                    self.park(now);
+                    self.park(since, now);
                 }
             }
         }
     }
 
     #[inline(never)]
-    fn park(&mut self, now: Nanos) {
-        let usual_ns = self.options.park_ns_max;
-        let is_held_up = self.agents.iter().any(|agent| agent.is_held_up());
-        let park_ns = if is_held_up { usual_ns.min(HELD_UP_PARK_NS) } else { usual_ns };
-        // The slack of a patient thread would make a short park long.
-        if std::mem::replace(&mut self.was_held_up, is_held_up) != is_held_up
-            && usual_ns > PARK_NS_MAX
-        {
-            set_timer_slack(park_ns);
+    fn park(&mut self, idle_since: Nanos, now: Nanos) {
+        let deadline = self.agents.iter().filter_map(|agent| agent.deadline()).min();
+        let mut limit_ns = deadline.map_or(u64::MAX, |at| at.since(now).max(HELD_UP_PARK_NS));
+        if self.wakes_for_housekeeping {
+            limit_ns = limit_ns.min(self.next_housekeeping.since(now));
         }
-        let until_housekeeping = self.next_housekeeping.since(now);
-        self.parking.wait(match self.wakes_for_housekeeping {
-            true => park_ns.min(until_housekeeping),
-            false => park_ns,
-        });
+        let lull = Lull {
+            idle_ns: now.since(idle_since.max(self.rung_at)),
+            limit_ns,
+            is_held_up: self.agents.iter().any(|agent| agent.is_held_up()),
+        };
+        if self.sleep.answers(&lull) {
+            self.rung_at = now;
+        } else {
+            add(&self.counters.parks, 1);
+            self.sleep.park(&lull);
+        }
     }
 }
 

@@ -209,6 +209,44 @@ fn housekeeping_does_not_end_a_whole_park() {
 }
 
 #[test]
+fn a_cycle_with_work_wakes_the_thread_that_waits_for_it() {
+    /// Has work whenever the count is even, or odd, and adds one.
+    struct Player(Arc<AtomicU64>, u64, Arc<AtomicBool>);
+
+    impl Agent for Player {
+        fn name(&self) -> &'static str {
+            "player"
+        }
+
+        fn duty_cycle(&mut self, _now: Nanos) -> usize {
+            let Player(count, parity, stop) = self;
+            let has_turn = count.load(Ordering::Acquire) % 2 == *parity;
+            if has_turn && count.fetch_add(1, Ordering::AcqRel) == 2_000 {
+                stop.store(true, Ordering::Relaxed);
+            }
+            has_turn.into()
+        }
+    }
+
+    let (options, stop) = options(IdleStrategy::Park { spin_ns: 0 });
+    let (count, bells) = (Arc::<AtomicU64>::default(), [0, 1].map(|_| Bell::new().unwrap()));
+    let hour_ns = 3_600_000_000_000;
+    let handles = [0, 1].map(|own| {
+        let bell = bells[own].clone();
+        let options = RunnerOptions {
+            park_ns_max: hour_ns,
+            wakeup: Some(Wakeup { bell, is_urgent: true, idle_park_ns_max: hour_ns }),
+            wakes: vec![bells[1 - own].clone()],
+            ..options.clone()
+        };
+        let player = Box::new(Player(count.clone(), own as u64, stop.clone()));
+        Runner::new("player", vec![player], options).with_whole_parks().start().unwrap()
+    });
+    assert_eq!(join_all(handles.into()), Ok(()));
+    assert!(get(&count) > 2_000);
+}
+
+#[test]
 fn a_core_is_pinned_or_the_handle_says_no() {
     let Some(&core) = available_cores().first() else {
         crate::testing::skipped("this host does not list its cores");

@@ -3,8 +3,8 @@
 //! Consumes the readiness of descriptors, by epoll(7); produces a mark for the port and a ring of its bell. Must not
 //! read from the sockets: their ports do.
 
-use super::bell::Bell;
 use crate::udp::kernel_receive_drops;
+use rialto_base::agent::Bell;
 use std::os::fd::{AsFd, AsRawFd, BorrowedFd, OwnedFd, RawFd};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -45,13 +45,6 @@ pub(super) fn tell_ready(epoll: BorrowedFd<'_>, kernel: &[Beside]) {
             beside.tell();
         }
     }
-}
-
-#[cfg(test)]
-pub(super) fn is_readable(fd: RawFd) -> bool {
-    let mut poll = libc::pollfd { fd, events: libc::POLLIN, revents: 0 };
-    // SAFETY: one entry, which lives through the call; a timeout of 0 does not wait.
-    unsafe { libc::poll(&raw mut poll, 1, 0) == 1 && poll.revents & libc::POLLIN != 0 }
 }
 
 /// A descriptor that is readable when one of `fds` is ready for `how` (EPOLLIN ...); each comes with

@@ -4,10 +4,10 @@
 //! know what is in a frame.
 
 use super::XdpError;
-use super::bell::Bell;
 use super::beside::Beside;
 use crate::port::{Arrival, CYCLE_DATAGRAMS};
 use af_xdp::Frame;
+use rialto_base::agent::Bell;
 use rialto_base::lane::{Receiver, Sender, lane};
 use std::net::SocketAddrV4;
 

@@ -9,7 +9,6 @@
 //! it, or the thread of another port is to be woken, or the errand has no CPU.
 
 mod attachment;
-mod bell;
 mod beside;
 mod client;
 mod counters;

@@ -26,7 +26,6 @@ use rialto_control::admin;
 use rialto_control::config::{AgentName, Config, DayTimes};
 use rialto_exchange::command::kind;
 use rialto_exchange::genesis::{Genesis, Link, SealFormat};
-use rialto_host::needs::spins_with_priority;
 use rialto_net::AnyPort;
 use rialto_path::board::{EngineStatus, SessionBoard};
 use rialto_path::engine::Engine;
@@ -388,10 +387,7 @@ pub(super) fn assemble_late<C: Clock + Clone + Send + 'static>(
     // The start commits events too, and the services must not tell those before the publisher does.
     recovered.day.control().begin_publishing();
     let (node, links) = Node::start(recovered, gateway_ring_slots(config, &limits), &mut times)?;
-    let Node { day, genesis, mut inbound, engine, mut archiver, preparer, status } = node;
-    if spins_with_priority(config) {
-        archiver.keep_copies();
-    }
+    let Node { day, genesis, mut inbound, engine, archiver, preparer, status } = node;
 
     if let Some(minutes) = passed_minutes.filter(|_| !status.day_ended()) {
         return Err(StartError::EndPassed { day: day.dir().to_path_buf(), minutes });

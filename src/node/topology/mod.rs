@@ -26,6 +26,7 @@ mod switch;
 #[cfg(test)]
 mod tests;
 mod threads;
+mod waiting;
 mod way;
 
 pub use assemble::{
@@ -75,6 +76,7 @@ use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use threads::{Running, Threads};
+use waiting::Waiting;
 
 /// A running venue.
 pub struct Venue {
@@ -259,6 +261,8 @@ impl Venue {
         let writer = capture::writer(config, capture)?;
         let usable = usable_cores(config.threads.iter().filter_map(|thread| thread.cpu));
         let mut placement = Placement::of(config, &usable, &isolated(&Live::host()));
+        let waiting = Waiting::of(config, &placement.sleeps)
+            .map_err(|cause| StartError::Host { what: "cannot make an eventfd", cause })?;
         let memory_locked = lock(config, &mut placement.notes)?;
         placement.notes.extend(near.refusal());
         placement.notes.extend(restored.into_iter().flatten());
@@ -278,12 +282,15 @@ impl Venue {
         let sealer = threads.start_file_writers(config, &mut assembly)?;
         let cluster = assembly.cluster.take().map(|parts| threads.start_peer(parts)).transpose()?;
         let admin = assembly.admin.take().zip(admin_port);
-        let admin = admin.map(|(service, port)| threads.start_admin(service, port)).transpose()?;
+        let wakes = Waiting::of_order_path(&waiting);
+        let admin =
+            admin.map(|(service, port)| threads.start_admin(service, port, wakes)).transpose()?;
         threads.start_network(writer, &mut duties, &mut assembly)?;
-        for (thread, &scheduling) in config.threads.iter().zip(&placement.scheduling) {
+        let manners = placement.scheduling.iter().copied().zip(waiting);
+        for (thread, manner) in config.threads.iter().zip(manners) {
             // With locked memory this thread makes the pages of the new one's stack.
             let _near = thread.cpu.and(near_node).map(NearMemory::on);
-            threads.start_configured(config, thread, scheduling, &mut duties, &mut assembly)?;
+            threads.start_configured(config, thread, manner, &mut duties, &mut assembly)?;
         }
         // This thread comes down first: soon somebody spins before everybody else, and the filter
         // lets nobody change his class.

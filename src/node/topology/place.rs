@@ -5,8 +5,8 @@
 //! starves whatever else has to run on its CPU, the kernel's own threads included; on a CPU that is not
 //! isolated it gets that class only where the configuration insists.
 
-use rialto_base::agent::{IdleStrategy, PARK_NS_MAX, Scheduling, schedule, scheduled};
-use rialto_control::config::{AgentName, Config, Durability, Idle, Realtime, ThreadConfig};
+use rialto_base::agent::{Scheduling, schedule, scheduled};
+use rialto_control::config::{Config, Idle, Realtime, ThreadConfig};
 use rialto_host::cpus;
 use std::io;
 
@@ -14,6 +14,8 @@ use std::io;
 pub(super) struct Placement {
     /// One for each table.
     pub(super) scheduling: Vec<Scheduling>,
+    /// For each table: its thread sleeps when it has no work.
+    pub(super) sleeps: Vec<bool>,
     /// What falls short, a sentence each.
     pub(super) notes: Vec<String>,
 }
@@ -23,57 +25,10 @@ pub(super) fn thread_name(thread: &ThreadConfig) -> String {
     format!("rialto-{}", thread.agents.first().map_or("idle", |agent| agent.thread_text()))
 }
 
-/// How a thread waits for work.
-pub(super) struct Waiting {
-    pub(super) idle: IdleStrategy,
-    /// Longest park, ns.
-    pub(super) park_ns: u64,
-}
-
-/// Sleeps at once, as whoever waits for it has time: each wake-up, and each microsecond of spinning,
-/// is taken from somebody's CPU.
-pub(super) const PATIENT: IdleStrategy = IdleStrategy::Park { spin_ns: 0 };
-
-/// The preparer makes a segment while the one before it is filled: 19 ms at the peak with the
-/// smallest there is (1 MiB). The errand is woken by its descriptors.
-pub(super) const COLD_PARK_NS: u64 = 10_000_000;
-/// Threads whose work may wait, or that a descriptor wakes. With its slack such a park takes up to 88 ms, and the end of the
-/// process waits for it.
-pub(super) const LONG_PARK_NS: u64 = 50_000_000;
-/// Archiver and repair: what they are late by is seen, in what a power cut takes and in what can be repaired.
-const PATIENT_PARK_NS: u64 = 5_000_000;
-/// Group commits: orders wait for the archiver, and the order path for its mark.
-const DISK_PARK_NS: u64 = 200_000;
-
-impl Waiting {
-    /// Of a `[[thread]]`. The retransmitter is woken by its descriptor; who asks for reports of long ago
-    /// waits for the resender's next look.
-    pub(super) fn of(thread: &ThreadConfig, durability: Durability) -> Waiting {
-        use AgentName::{Archiver, Resender, Retransmitter};
-        let all_of = |some: &[AgentName]| thread.agents.iter().all(|agent| some.contains(agent));
-        let disk = durability == Durability::Disk;
-        let archives = all_of(&[Archiver]);
-        let patient = archives || all_of(&[Resender, Retransmitter]);
-        let park_ns = match (patient, disk) {
-            (true, false) => PATIENT_PARK_NS,
-            (true, true) if !archives => PATIENT_PARK_NS,
-            (_, true) => DISK_PARK_NS,
-            (false, false) => PARK_NS_MAX,
-        };
-        let idle = match thread.idle {
-            Idle::Spin => IdleStrategy::Spin,
-            Idle::Yield => IdleStrategy::Yield,
-            Idle::Park if patient => PATIENT,
-            Idle::Park => IdleStrategy::PARK,
-        };
-        Waiting { idle, park_ns }
-    }
-}
-
 impl Placement {
     /// Of `config` where the process may use the CPUs `present`, of which `isolated` are.
     pub(super) fn of(config: &Config, present: &[usize], isolated: &[usize]) -> Placement {
-        let mut notes = Vec::new();
+        let (mut notes, mut sleepers) = (Vec::new(), Vec::new());
         let mut place = |thread: &ThreadConfig| {
             let name = thread_name(thread);
             let alone = thread.cpu.is_some_and(|cpu| isolated.contains(&cpu));
@@ -81,6 +36,7 @@ impl Placement {
             // Without a CPU of its own none spins: the runner parks it.
             let put_to_sleep = missing.is_some() && thread.idle == Idle::Spin;
             let sleeps = thread.idle == Idle::Park || put_to_sleep;
+            sleepers.push(sleeps);
             if let Some(cpu) = missing {
                 notes.push(format!(
                     "{name} is not pinned to a CPU{}: this process cannot use CPU {cpu}, only {}",
@@ -109,7 +65,7 @@ impl Placement {
             }
         };
         let scheduling = config.threads.iter().map(&mut place).collect();
-        Placement { scheduling, notes }
+        Placement { scheduling, sleeps: sleepers, notes }
     }
 
     /// Highest priority of any thread.

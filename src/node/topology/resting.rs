@@ -36,4 +36,8 @@ impl Agent for Resting {
     fn housekeeping(&mut self, now: Nanos) {
         self.agent.housekeeping(now);
     }
+
+    fn deadline(&self) -> Option<Nanos> {
+        self.agent.deadline()
+    }
 }

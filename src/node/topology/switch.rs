@@ -148,6 +148,10 @@ impl<A: Standby> Agent for Switched<A> {
     fn is_held_up(&self) -> bool {
         self.switch.is_on() && self.agent.is_held_up()
     }
+
+    fn deadline(&self) -> Option<Nanos> {
+        self.agent.deadline().filter(|_| self.switch.is_on())
+    }
 }
 
 impl<P: Port, K: Commands> Standby for Ingress<P, K> {

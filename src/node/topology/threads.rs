@@ -5,16 +5,17 @@
 use super::budgets::budget_ns;
 use super::capture::Recorder;
 use super::cards::{At, CardDuties};
-use super::place::{COLD_PARK_NS, LONG_PARK_NS, PATIENT, Waiting, thread_name};
+use super::place::thread_name;
 use super::resting::Resting;
+use super::waiting::{COLD_PARK_NS, LONG_PARK_NS, PATIENT, Waiting, archive_commits};
 use super::{Assembly, ClusterParts};
 use crate::StartError;
 use crate::cluster::Shared;
 use crate::day::identities::Carrier;
-use rialto_base::agent::{Agent, Gate, Runner, RunnerHandle, RunnerOptions, Scheduling};
+use rialto_base::agent::{Agent, Bell, Gate, Runner, RunnerHandle, RunnerOptions, Scheduling};
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_control::admin::{Service, Summary};
-use rialto_control::config::{AgentName, Config, Durability, ThreadConfig};
+use rialto_control::config::{AgentName, Config, ThreadConfig};
 use rialto_host::aside::give_way;
 use rialto_net::capture::{CycleStart, Writer};
 use rialto_net::{Port, UdpPort};
@@ -81,7 +82,8 @@ impl Threads {
         agents: Agents,
         options: RunnerOptions,
     ) -> Result<(), StartError> {
-        let is_long = options.park_ns_max >= LONG_PARK_NS;
+        let idle_park_ns = options.wakeup.as_ref().map(|wakeup| wakeup.idle_park_ns_max);
+        let is_long = idle_park_ns.unwrap_or(options.park_ns_max) >= LONG_PARK_NS;
         let runner = Runner::new(name, agents, options).with_budgets(budget_ns);
         let handle = if is_long { runner.with_whole_parks() } else { runner }.start();
         let failed = |cause| StartError::Host { what: "cannot start a thread", cause };
@@ -109,7 +111,7 @@ impl Threads {
             self.spawn("rialto-sealer", vec![Box::new(sealer.clone())], self.rare())?;
         }
         if let Some(marker) = assembly.marker.take() {
-            self.spawn("rialto-marker", vec![Box::new(marker)], self.cold())?;
+            self.spawn("rialto-marker", vec![Box::new(marker)], self.rare())?;
         }
         if let Some(snapshotter) = assembly.snapshotter.take() {
             // Not at a low priority: a node that is elected waits until its engine is back.
@@ -136,12 +138,15 @@ impl Threads {
         Ok(shared)
     }
 
+    /// `wakes`: the threads that its acts go to.
     pub(super) fn start_admin(
         &mut self,
         service: Service,
         port: UdpPort,
+        wakes: Vec<Bell>,
     ) -> Result<Summary, StartError> {
-        let options = RunnerOptions { park_fds: Vec::from_iter(port.poll_fd()), ..self.rare() };
+        let options =
+            RunnerOptions { park_fds: Vec::from_iter(port.poll_fd()), wakes, ..self.rare() };
         let server = service.at(port);
         let summary = server.summary();
         self.spawn("rialto-admin", vec![Box::new(server)], options)?;
@@ -173,15 +178,16 @@ impl Threads {
         &mut self,
         config: &Config,
         thread: &ThreadConfig,
-        scheduling: Scheduling,
+        (scheduling, waiting): (Scheduling, Waiting),
         duties: &mut CardDuties,
         assembly: &mut Assembly,
     ) -> Result<(), StartError> {
-        let waiting = Waiting::of(thread, config.durability);
         let mut options = RunnerOptions {
             core: thread.cpu,
             idle: waiting.idle,
             park_ns_max: waiting.park_ns,
+            wakeup: waiting.wakeup,
+            wakes: waiting.wakes,
             cycle_budget_ns: thread.cycle_budget_ns,
             scheduling,
             stages: config.observe.stages,
@@ -196,9 +202,8 @@ impl Threads {
         placed.extend(duties.take(At::Start, &thread.agents));
         for found in assembly.take(&thread.agents) {
             options.park_fds.extend(found.poll_fd);
-            // Nobody waits for the archive at level `memory`: it writes in pieces, and rests between them.
-            let rests =
-                found.name == AgentName::Archiver && config.durability == Durability::Memory;
+            // Where nobody waits for the archive, it works in pieces, and rests between them.
+            let rests = found.name == AgentName::Archiver && !archive_commits(config);
             placed.push(if rests { Box::new(Resting::new(found.agent)) } else { found.agent });
             placed.extend(duties.take(At::After, &[found.name]));
         }

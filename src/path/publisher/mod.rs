@@ -508,4 +508,8 @@ impl<P: Port> Agent for Publisher<P> {
     fn is_held_up(&self) -> bool {
         self.progress.is_pending()
     }
+
+    fn deadline(&self) -> Option<Nanos> {
+        (!self.ended).then(|| self.heartbeat.due())
+    }
 }

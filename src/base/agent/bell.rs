@@ -1,10 +1,7 @@
-//! Wakes the thread of a port when frames have come for it, or something waits in the kernel's socket
-//! beside it: eventfd(2) beside the lane.
+//! Wakes a thread for work that the kernel knows nothing of, such as records in a log or frames in a lane: an eventfd(2).
 //!
-//! The receiving duty stands on the thread of the first port. The others' threads sleep, and nothing
-//! that the kernel knows of tells them. Any number may ring. A bell costs the ringer one system call for
-//! the first frames after the sleeper has looked, and nothing until he looks again: whoever floods that
-//! port costs the order path no more than a call for each time that its thread wakes.
+//! Any number may ring. The first ring after the sleeper has answered costs one system call, and the others none. So a flood
+//! costs the ringer one call for each time that the sleeper wakes.
 
 use std::io;
 use std::os::fd::{AsRawFd, FromRawFd, OwnedFd, RawFd};
@@ -13,14 +10,15 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 /// One of its ends; all are the same.
 #[derive(Clone)]
-pub(super) struct Bell {
+pub struct Bell {
     fd: Arc<OwnedFd>,
     /// Rung, and not looked at since.
     rung: Arc<AtomicBool>,
 }
 
 impl Bell {
-    pub(super) fn new() -> io::Result<Bell> {
+    /// Err: the host gives no descriptor.
+    pub fn new() -> io::Result<Bell> {
         // SAFETY: integers only.
         let fd = unsafe { libc::eventfd(0, libc::EFD_CLOEXEC | libc::EFD_NONBLOCK) };
         if fd < 0 {
@@ -32,27 +30,24 @@ impl Bell {
     }
 
     /// Readable while it rings.
-    pub(super) fn fd(&self) -> RawFd {
+    pub fn fd(&self) -> RawFd {
         self.fd.as_raw_fd()
     }
 
-    /// Behind the frames that it rings for.
+    /// Call it when the work can be seen.
     #[inline]
-    pub(super) fn ring(&self) {
+    pub fn ring(&self) {
         if !self.rung.swap(true, Ordering::AcqRel) {
             self.write();
         }
     }
 
-    /// Before the frames are looked for. Reads the descriptor first: rung in between, it is the swap
-    /// that makes the frames of that ringer visible, as he writes no second time. A ringer who has not
-    /// written yet is left to be answered next time: else his writing would be read by nobody, and the
-    /// descriptor stay readable.
+    /// Call it before looking for the work. False: nobody has rung, or the ringer has not written yet. That ring is answered next
+    /// time: otherwise nobody would read what it writes, and the descriptor would stay readable.
     #[inline]
-    pub(super) fn answer(&self) {
-        if self.rung.load(Ordering::Acquire) && self.read() {
-            self.rung.swap(false, Ordering::AcqRel);
-        }
+    pub fn answer(&self) -> bool {
+        // The swap comes last. It makes the work of a ringer visible who has found the bell rung, and so does not write.
+        self.rung.load(Ordering::Acquire) && self.read() && self.rung.swap(false, Ordering::AcqRel)
     }
 
     #[cold]
@@ -76,7 +71,9 @@ mod tests {
     use super::*;
 
     fn rings(bell: &Bell) -> bool {
-        super::super::beside::is_readable(bell.fd())
+        let mut poll = libc::pollfd { fd: bell.fd(), events: libc::POLLIN, revents: 0 };
+        // SAFETY: one entry, which lives through the call.
+        unsafe { libc::poll(&raw mut poll, 1, 0) == 1 }
     }
 
     #[test]
@@ -113,7 +110,7 @@ mod tests {
     fn nobody_sleeps_through_it() {
         const COUNT: u64 = 20_000;
         let bell = Bell::new().unwrap();
-        let (mut sender, mut receiver) = rialto_base::lane::lane(COUNT as usize);
+        let (mut sender, mut receiver) = crate::lane::lane(COUNT as usize);
         let ringer = bell.clone();
         let thread = std::thread::spawn(move || {
             for i in 0..COUNT {
