@@ -7,7 +7,7 @@
 use super::confirmed::ConfirmedFile;
 use super::record::{HEADER_BYTES, KIND_PAD};
 use super::recovery::source;
-use super::segment::{Segment, file_name};
+use super::segment::{SEGMENT_HEADER_BYTES, Segment, file_name};
 use super::target::{Failure, Target};
 use super::{ArchiverOptions, Control, Damage, Log, LogIndex, Mark, StorageFile, StoreError};
 use rialto_base::limits::Limit;
@@ -19,7 +19,7 @@ use std::sync::Arc;
 /// A group that fills this share of the hot tier is written at once: its room is for slow disks, not for waiting.
 const GROUP_SHARE: u64 = 8;
 
-/// A log that is behind is written in so many pieces at most, however much it is.
+/// A log that is behind is checked in so many pieces at most, however much it is.
 const PIECES: u64 = 8;
 
 /// A group of `log` is so many times as long as one of commands: events get fewer turns.
@@ -41,15 +41,18 @@ pub(super) struct ArchivedLog {
     /// The confirmed file found no room; tried again from here on.
     pub(super) confirm_again_at: Nanos,
     pub(super) sync: SyncCall,
-    /// See [`super::Archiver::keep_copies`].
-    pub(super) keeps_copies: bool,
+    /// When records last went to the archive.
+    pub(super) grouped_at: Nanos,
+    /// The confirmed file follows so long after its last write, or after the last group.
+    confirm_wait_ns: u64,
+    last_group_wait_ns: u64,
     /// A group is written when its first record has waited so long, or when it has so many bytes.
     group_wait_ns: u64,
     group_bytes: u64,
     seq: u64,
-    /// Written of the group so far: a large one is written in pieces, and synced behind the last.
-    written: Option<Written>,
-    /// Checked and written in one go, bytes, and more where the log is far behind.
+    /// Checked of the group so far: a large one is checked in pieces, and written behind the last.
+    checked: Option<Checked>,
+    /// Checked in one go, bytes, and more where the log is far behind.
     piece_bytes: u64,
     source: Option<Arc<Segment>>,
     target: Option<Target>,
@@ -60,9 +63,9 @@ pub(super) struct ArchivedLog {
     pub(super) confirmed: ConfirmedFile,
 }
 
-/// A group's records that are in the file, and not yet synced.
+/// A group's records that are checked, and not yet in the file.
 #[derive(Clone, Copy)]
-struct Written {
+struct Checked {
     /// Offset in the segment behind the last.
     end: usize,
     /// Its number.
@@ -105,7 +108,7 @@ impl ArchivedLog {
             ),
             position: log.options.normal(state.position),
             seq: state.seq,
-            written: None,
+            checked: None,
             piece_bytes: waits.piece_bytes,
             source: None,
             target: None,
@@ -118,7 +121,12 @@ impl ArchivedLog {
             waits: false,
             look_ahead_at: Nanos(0),
             sync: |file| file.sync_data(),
-            keeps_copies: false,
+            grouped_at: Nanos(0),
+            confirm_wait_ns: waits.confirm_wait_ns,
+            last_group_wait_ns: match log.options.log {
+                LogIndex::Command => waits.last_group_wait_ns,
+                LogIndex::Event => waits.confirm_wait_ns,
+            },
         }))
     }
 
@@ -129,7 +137,7 @@ impl ArchivedLog {
         }
         let since = *self.pending_since.get_or_insert(now);
         wanted
-            || self.written.is_some()
+            || self.checked.is_some()
             || self.is_group(target)
             || now.since(since) >= self.group_wait_ns
     }
@@ -139,14 +147,14 @@ impl ArchivedLog {
         target.saturating_sub(self.position) >= self.group_bytes
     }
 
-    /// True when more than two groups wait up to `target`, of a log that is written in pieces. Where orders wait for the
+    /// True when more than two groups wait up to `target`, of a log that is checked in pieces. Where orders wait for the
     /// disk, a cycle has one sync.
     pub(super) fn is_behind(&self, target: u64) -> bool {
         self.piece_bytes < u64::MAX && target.saturating_sub(self.position) > 2 * self.group_bytes
     }
 
-    /// Writes the next group, at most up to `target`, or a piece of it; behind the last piece syncs it and moves the
-    /// archived mark. Returns the records written (a pad is one). One sync, when the file was made ahead.
+    /// Checks the next group, at most up to `target`, or a piece of it. Behind the last piece it writes the group, syncs it and
+    /// moves the archived mark. Returns the records checked (a pad is one). One sync, when the file was made ahead.
     pub(super) fn group(&mut self, control: &Control, target: u64) -> Result<usize, Failure> {
         let options = Arc::clone(&self.log.options);
         let (index, start) = options.split(self.position);
@@ -162,7 +170,7 @@ impl ArchivedLog {
 
         let segment_end = options.segment_bytes as usize;
         // After an error the whole group is written again: the same bytes at the same place.
-        let from = self.written.take().unwrap_or(Written { end: start, seq: self.seq });
+        let from = self.checked.take().unwrap_or(Checked { end: start, seq: self.seq });
         let piece = self.piece_bytes.max((target - self.position) / PIECES);
         let (mut end, mut seq, mut records) = (from.end, from.seq, 0);
         let mut copy_end = end;
@@ -190,30 +198,23 @@ impl ArchivedLog {
         if end == start {
             return Ok(0);
         }
-
-        let (position, last, keeps_copies) = (self.position, self.seq, self.keeps_copies);
-        let sync: SyncCall = if planted::is(Bug::NoSync) { |_| Ok(()) } else { self.sync };
-        let copied =
-            copy_end - from.end - 32 * usize::from(planted::is(Bug::ShortWrite) && records > 0);
-        let target = self.target(index)?;
-        if from.end == start {
-            target.mark(&options, position, last).map_err(Failure::Later)?;
-        }
-        let io = |operation, error| StoreError::io(operation, target.path(), error);
-        target
-            .file
-            .write_all_at(segment.published(from.end, copied), from.end as u64)
-            .map_err(|e| Failure::Later(io("write", e)))?;
         if goes_on(end) {
-            self.written = Some(Written { end, seq });
+            self.checked = Some(Checked { end, seq });
             return Ok(records);
         }
+
+        let (position, last) = (self.position, self.seq);
+        let sync: SyncCall = if planted::is(Bug::NoSync) { |_| Ok(()) } else { self.sync };
+        let copied = copy_end - start - 32 * usize::from(planted::is(Bug::ShortWrite));
+        let target = self.target(index)?;
+        target.mark(&options, position, last).map_err(Failure::Later)?;
+        let io = |operation, error| StoreError::io(operation, target.path(), error);
+        // Readers have the hot tier, so they need no copy in the page cache.
+        target
+            .file
+            .write_uncached(segment.published(start, copied), start as u64)
+            .map_err(|e| Failure::Later(io("write", e)))?;
         sync(&*target.file).map_err(|e| Failure::Final(io("sync", e)))?;
-        // Readers have the hot tier. A page that was just freed is the next one that the kernel hands out, and a copy
-        // into that takes a quarter of the time that one into untouched memory takes.
-        if !keeps_copies {
-            target.file.forget_copy(start as u64, (end - start) as u64);
-        }
 
         self.seq = seq;
         self.position = options.normal(index * options.segment_bytes + end as u64);
@@ -294,6 +295,27 @@ impl ArchivedLog {
         Ok(true)
     }
 
+    /// Writes and syncs so many zeros behind the log's end `written`, if fewer than half of them are there. True if it did.
+    /// An error is for good.
+    pub(super) fn write_zeros(&mut self, written: u64, bytes: u64) -> Result<bool, StoreError> {
+        let (index, end) = self.log.options.split(written);
+        let Some(target) = self.target.as_mut().filter(|target| target.index == index) else {
+            return Ok(false);
+        };
+        // Before the end the file may have records that an earlier run has acknowledged. Behind it recovery has left zeros.
+        let from = target.zeros_end.max((end as u64).next_multiple_of(SEGMENT_HEADER_BYTES as u64));
+        let to = self.log.options.segment_bytes.min(from + bytes);
+        if from >= to || from - end as u64 >= bytes / 2 {
+            return Ok(false);
+        }
+        target.zeros_end = to;
+        // Through the page cache, or each first command in a block would have to read it. If the disk takes none, the next
+        // group says so.
+        let _ = target.file.write_all_at(&vec![0; (to - from) as usize], from);
+        (self.sync)(&*target.file).map_err(|e| StoreError::io("sync", target.path(), e))?;
+        Ok(true)
+    }
+
     /// True when the next group has a file to go to.
     pub(super) fn has_file(&self) -> bool {
         let index = self.log.options.split(self.position).0;
@@ -301,8 +323,22 @@ impl ArchivedLog {
         ready || self.target.as_ref().is_some_and(|t| t.index == index)
     }
 
+    /// When the waiting group, or the confirmed file, must be written.
+    pub(super) fn deadline(&self) -> Option<Nanos> {
+        let group =
+            self.pending_since.map(|since| since.plus(self.group_wait_ns).max(self.retry_at));
+        let confirm = self.confirm_due().map(|at| at.max(self.confirm_again_at));
+        group.into_iter().chain(confirm).min()
+    }
+
+    /// When the confirmed file has waited for long enough; `None` if it says all.
+    pub(super) fn confirm_due(&self) -> Option<Nanos> {
+        let after_last_group = self.grouped_at.plus(self.last_group_wait_ns);
+        self.is_ahead().then(|| self.confirmed_at.plus(self.confirm_wait_ns).min(after_last_group))
+    }
+
     /// True when the confirmed file says less than the archive has.
-    pub(super) fn is_ahead(&self) -> bool {
+    fn is_ahead(&self) -> bool {
         self.position != self.confirmed.state().position && self.seq > 0
     }
 

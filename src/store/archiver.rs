@@ -36,8 +36,13 @@ pub struct ArchiverOptions {
     /// The confirmed file follows the archived mark this often, or later when commands wait. Between, a
     /// crash of the machine finds records on disk for which only the group marks vouch. Nanoseconds.
     pub confirm_wait_ns: u64,
-    /// A group is checked and written in pieces of so many bytes, one in each cycle; more when the archive is behind.
+    /// The same for commands, once no group has followed the last one for so long: no mark vouches for that one. Nanoseconds.
+    pub last_group_wait_ns: u64,
+    /// A group is checked in pieces of so many bytes, one in each cycle; more when the archive is behind.
     pub piece_bytes: u64,
+    /// So many zeros at a time are written ahead of the commands. A block that is only allocated costs its first sync a second
+    /// write, of the file system's own records.
+    pub zeros_ahead_bytes: u64,
 }
 
 impl ArchiverOptions {
@@ -46,22 +51,32 @@ impl ArchiverOptions {
         command_wait_ns: 0,
         event_wait_ns: 2_000_000,
         confirm_wait_ns: 5_000_000,
+        last_group_wait_ns: 5_000_000,
         piece_bytes: u64::MAX,
+        zeros_ahead_bytes: 0,
     };
 
-    /// `AT_ONCE` under `Disk`, where orders wait for it. Under `Memory` as few syncs as the promise
-    /// allows: each costs interrupts and wake-ups of threads, on CPUs that a small host shares with the
-    /// order path. A group that has grown large goes before its time, so that the hot tier never waits. A piece of
-    /// 64 KiB takes 30 to 80 us of a CPU, which the order path may want.
+    /// As few syncs as the promise allows. Under `Disk` an order may have to wait for each. Under `Memory` each costs
+    /// interrupts and wake-ups of threads, on CPUs that a small host shares with the order path. A group that has grown large
+    /// goes before its time, so that the hot tier never waits. A piece of 256 KiB takes 30 to 80 us of a CPU, which the order
+    /// path may want.
     pub fn for_policy(policy: CommitPolicy) -> ArchiverOptions {
+        let memory = ArchiverOptions {
+            command_wait_ns: 20_000_000,
+            event_wait_ns: 50_000_000,
+            confirm_wait_ns: 100_000_000,
+            last_group_wait_ns: 100_000_000,
+            piece_bytes: 256 << 10,
+            zeros_ahead_bytes: 0,
+        };
         match policy {
-            CommitPolicy::Memory => ArchiverOptions {
-                command_wait_ns: 20_000_000,
-                event_wait_ns: 50_000_000,
-                confirm_wait_ns: 100_000_000,
-                piece_bytes: 64 << 10,
+            CommitPolicy::Memory => memory,
+            CommitPolicy::Disk => ArchiverOptions {
+                event_wait_ns: 20_000_000,
+                confirm_wait_ns: memory.confirm_wait_ns,
+                zeros_ahead_bytes: 512 << 10,
+                ..ArchiverOptions::AT_ONCE
             },
-            CommitPolicy::Disk => ArchiverOptions::AT_ONCE,
         }
     }
 }
@@ -72,7 +87,7 @@ pub struct Archiver {
     /// Command log, event log; none without an archive.
     logs: Vec<ArchivedLog>,
     preparer: Option<Preparer>,
-    confirm_wait_ns: u64,
+    zeros_ahead_bytes: u64,
     /// Where the event log may be archived to: events never outrun the commands that explain them.
     explained: u64,
     /// Where it may be archived to once the commands are archived to the second.
@@ -91,10 +106,17 @@ enum Aside {
     Events,
     Confirm(usize),
     LookAhead(usize),
+    Zeros,
 }
 
-const ASIDES: [Aside; 5] =
-    [Aside::Events, Aside::Confirm(0), Aside::LookAhead(0), Aside::Confirm(1), Aside::LookAhead(1)];
+const ASIDES: [Aside; 6] = [
+    Aside::Events,
+    Aside::Zeros,
+    Aside::Confirm(0),
+    Aside::LookAhead(0),
+    Aside::Confirm(1),
+    Aside::LookAhead(1),
+];
 
 impl Archiver {
     pub(super) fn new(
@@ -111,7 +133,7 @@ impl Archiver {
             control,
             logs: archived,
             preparer,
-            confirm_wait_ns: options.confirm_wait_ns,
+            zeros_ahead_bytes: options.zeros_ahead_bytes,
             explained: 0,
             explained_next: None,
             commands_in_a_row: 0,
@@ -126,12 +148,6 @@ impl Archiver {
     /// seconds for an fdatasync cannot delay it.
     pub fn take_preparer(&mut self) -> Option<Preparer> {
         self.preparer.take()
-    }
-
-    /// Leaves the system's copy of what is archived in memory. For hosts where a thread may keep a CPU for itself for
-    /// good: the archiver would wait for that CPU, and the venue for the archiver.
-    pub fn keep_copies(&mut self) {
-        self.logs.iter_mut().for_each(|log| log.keeps_copies = true);
     }
 
     /// Archives and confirms everything written so far, waiting as long as it takes; of the event log what
@@ -185,6 +201,7 @@ impl Archiver {
         let log = &mut self.logs[at];
         match log.group(&self.control, target) {
             Ok(records) => {
+                log.grouped_at = now;
                 if log.waits {
                     log.waits = false;
                     tracing::info!(
@@ -251,6 +268,7 @@ impl Archiver {
             let at = (self.turn + tried) % ASIDES.len();
             let done = match ASIDES[at] {
                 Aside::Events => self.archive_events(now),
+                Aside::Zeros => usize::from(self.write_zeros()),
                 Aside::Confirm(log) => self.confirm(log, now),
                 Aside::LookAhead(log) => usize::from(self.look_ahead(log, now)),
             };
@@ -275,6 +293,15 @@ impl Archiver {
     /// A file made ahead; true when something was done.
     fn look_ahead(&mut self, at: usize, now: Nanos) -> bool {
         self.logs[at].look_ahead(now, RETRY_NS).unwrap_or_else(|error| {
+            self.fail(&error);
+            true
+        })
+    }
+
+    /// Zeros ahead of the commands; true when some were written.
+    fn write_zeros(&mut self) -> bool {
+        let written = self.control.written(LogIndex::Command).position;
+        self.logs[0].write_zeros(written, self.zeros_ahead_bytes).unwrap_or_else(|error| {
             self.fail(&error);
             true
         })
@@ -321,9 +348,8 @@ impl Archiver {
     fn confirm(&mut self, at: usize, now: Nanos) -> usize {
         let hurried = self.is_hurried();
         let log = &mut self.logs[at];
-        let waited = now.since(log.confirmed_at) >= self.confirm_wait_ns;
-        let due = waited || hurried || log.would_free_segment();
-        if !log.is_ahead() || !due || now < log.confirm_again_at {
+        let is_due = |at| now >= at || hurried || log.would_free_segment();
+        if !log.confirm_due().is_some_and(is_due) || now < log.confirm_again_at {
             return 0;
         }
         log.confirmed_at = now;
@@ -357,6 +383,11 @@ impl Agent for Archiver {
             done += more;
         }
         prepared + done
+    }
+
+    fn deadline(&self) -> Option<Nanos> {
+        let logs = self.logs.iter().filter(|_| self.control.archive_failed().is_none());
+        logs.filter_map(ArchivedLog::deadline).min()
     }
 }
 

@@ -41,6 +41,8 @@ impl From<Failure> for StoreError {
 pub(super) struct Target {
     pub(super) index: u64,
     pub(super) file: Box<dyn StorageFile>,
+    /// Offset behind the zeros that were written ahead of the records.
+    pub(super) zeros_end: u64,
     path: PathBuf,
     /// Positions that the two marks name, 0 = none.
     marks: [u64; 2],
@@ -87,7 +89,7 @@ impl Target {
             file.allocate(0, wanted).map_err(|e| StoreError::io("allocate", &path, e))?;
         }
         let marks = read_marks(&*file, options, index).map_err(read)?;
-        Ok(Some(Target { index, file, path, marks }))
+        Ok(Some(Target { index, file, zeros_end: 0, path, marks }))
     }
 
     /// Makes the file under another name, allocated, headed and synced, so that whoever finds it by
@@ -114,7 +116,7 @@ impl Target {
             let _ = options.storage.unlink(&draft);
             return Err(error);
         }
-        Ok(Target { index, file, path, marks: [0; 2] })
+        Ok(Target { index, file, zeros_end: 0, path, marks: [0; 2] })
     }
 
     /// Gives a draft its name, durably. A failed sync of the directory is final, as that of a file is:

@@ -2,10 +2,12 @@
 //!
 //! Consumes and produces what [`Storage`] says, by plain system calls. Keeps nothing.
 
-use super::{FileSystem, Mapping, OpenMode, Storage, StorageFile};
+use super::{FileSystem, Mapping, OpenMode, PAGE_BYTES, Storage, StorageFile};
 use crate::Medium;
 use memmap2::MmapOptions;
-use rustix::fs::{FlockOperation, FsWord, StatFs, flock, fstatfs};
+use rustix::fs::{
+    FlockOperation, FsWord, OFlags, StatFs, fcntl_getfl, fcntl_setfl, flock, fstatfs,
+};
 use rustix::io::Errno;
 use std::ffi::OsString;
 use std::fs::{self, File, OpenOptions};
@@ -21,6 +23,9 @@ const HUGETLBFS_MAGIC: FsWord = 0x9584_58F6;
 const TMPFS_MAGIC: FsWord = 0x0102_1994;
 /// Signal for news of a descriptor. Source: asm-generic/fcntl.h.
 const F_SETSIG: libc::c_int = 10;
+
+/// Fewer bytes are written faster through the page cache: a direct write waits for the disk once more than the sync does.
+const DIRECT_BYTES_MIN: usize = 64 << 10;
 
 /// The host's files.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -208,6 +213,17 @@ fn allocate_by_writing(file: &dyn StorageFile, offset: u64, bytes: u64) -> io::R
 /// A file of the host, or a directory to lock.
 struct HostFile(File);
 
+impl HostFile {
+    /// Writes with O_DIRECT. Nobody else may use this descriptor meanwhile.
+    fn write_directly(&self, bytes: &[u8], offset: u64) -> io::Result<()> {
+        let flags = fcntl_getfl(&self.0)?;
+        fcntl_setfl(&self.0, flags | OFlags::DIRECT)?;
+        let written = self.0.write_all_at(bytes, offset);
+        fcntl_setfl(&self.0, flags)?;
+        written
+    }
+}
+
 impl StorageFile for HostFile {
     fn len(&self) -> io::Result<u64> {
         Ok(self.0.metadata()?.len())
@@ -255,6 +271,26 @@ impl StorageFile for HostFile {
 
     fn write_all_at(&self, bytes: &[u8], offset: u64) -> io::Result<()> {
         self.0.write_all_at(bytes, offset)
+    }
+
+    /// Whole pages go past the page cache. The parts of pages at both ends go through it, so no other byte of the file is written.
+    fn write_uncached(&self, bytes: &[u8], offset: u64) -> io::Result<()> {
+        let head_bytes = (offset.next_multiple_of(PAGE_BYTES as u64) - offset) as usize;
+        let (head, rest) = bytes.split_at(head_bytes.min(bytes.len()));
+        let (pages, tail) = rest.split_at(rest.len() / PAGE_BYTES * PAGE_BYTES);
+        let pages_at = offset + head.len() as u64;
+        if pages.len() < DIRECT_BYTES_MIN {
+            return self.write_all_at(bytes, offset);
+        }
+        match self.write_directly(pages, pages_at) {
+            // The file system has no O_DIRECT, or wants another alignment.
+            Err(error) if error.kind() == io::ErrorKind::InvalidInput => {
+                self.write_all_at(bytes, offset)
+            }
+            written => written
+                .and_then(|()| self.write_all_at(head, offset))
+                .and_then(|()| self.write_all_at(tail, pages_at + pages.len() as u64)),
+        }
     }
 
     fn sync_data(&self) -> io::Result<()> {
@@ -389,6 +425,33 @@ mod tests {
         let map = file.map(3 * 4096, true).unwrap();
         map.touch(100, 3_000).unwrap();
         assert_eq!(map.touch(4_000, 100).unwrap_err().raw_os_error(), Some(libc::ENOSPC));
+    }
+
+    /// In memory that is not aligned as the file is, O_DIRECT is refused as by a file system without it.
+    #[test]
+    fn an_uncached_write_changes_its_own_bytes_and_no_others() {
+        let source = HostFile(tempfile::tempfile().unwrap());
+        let content = Vec::from_iter((0..300_000u32).map(|at| (at % 251) as u8 + 1));
+        source.write_all_at(&content, 0).unwrap();
+        let map = source.map(content.len(), false).unwrap();
+        // SAFETY: the mapping has so many bytes, and nobody writes them.
+        let pages = unsafe { std::slice::from_raw_parts(map.base(), content.len()) };
+        for (from, offset, len) in [
+            (4_096, 4_096, 128 << 10),
+            (4_128, 4_128, 200_000),
+            (4_129, 4_128, 200_000),
+            (4_128, 4_128, 96),
+            (8_000, 8_000, 0),
+        ] {
+            let file = HostFile(tempfile::tempfile().unwrap());
+            let mut wanted = vec![0xFF; content.len()];
+            file.write_all_at(&wanted, 0).unwrap();
+            file.write_uncached(&pages[from..from + len], offset as u64).unwrap();
+            wanted[offset..offset + len].copy_from_slice(&content[from..from + len]);
+            let mut found = vec![0; wanted.len()];
+            file.read_exact_at(&mut found, 0).unwrap();
+            assert!(found == wanted, "{len} bytes at {offset}");
+        }
     }
 
     #[test]

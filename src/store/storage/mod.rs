@@ -162,6 +162,11 @@ pub trait StorageFile: Send + Sync {
     fn read_at(&self, into: &mut [u8], offset: u64) -> io::Result<usize>;
     /// Writes all of it. An error may leave a part written.
     fn write_all_at(&self, bytes: &[u8], offset: u64) -> io::Result<()>;
+    /// The same for many bytes that nobody will read soon: where it can, the system makes no copy of them in memory. They are
+    /// durable only after a sync, too.
+    fn write_uncached(&self, bytes: &[u8], offset: u64) -> io::Result<()> {
+        self.write_all_at(bytes, offset)
+    }
     /// Makes bytes and length durable. After an error nobody knows what is, and a second call would
     /// not tell.
     fn sync_data(&self) -> io::Result<()>;

@@ -97,6 +97,35 @@ fn level_memory_waits_for_more_but_not_with_a_full_group() {
     assert_eq!(store.cycles(72), [2, last], "events that fill a group, and what explains them");
 }
 
+/// As at one order in flight: the disk is free after each commit, and what it takes up then delays the next order.
+#[test]
+fn at_level_disk_a_commit_takes_one_sync_and_seldom_meets_another() {
+    let (storage, spec) = simulated(1, 1 << 20);
+    let day = Day::open(&spec, Nanos(1)).unwrap();
+    let mut writers = LogIndex::ALL.map(|log| {
+        let recovered = day.log(log).recover().unwrap();
+        day.log(log).writer(&recovered).unwrap()
+    });
+    let mut archiver = day.archiver(ArchiverOptions::for_policy(CommitPolicy::Disk)).unwrap();
+    let (control, mut now) = (day.control(), Nanos(1_000_000_000));
+    while archiver.duty_cycle(now) > 0 {}
+    let before = storage.counts().syncs;
+    for seq in 1..=1_000 {
+        now = now.plus(200_000);
+        writers.iter_mut().for_each(|writer| _ = append(writer, seq).unwrap());
+        CommitPolicy::Memory.advance(control, LogIndex::Event);
+        while archiver.duty_cycle(now) > 0 {}
+        assert_eq!(control.archived(LOG).seq.0, seq);
+    }
+    let others = storage.counts().syncs - before - 1_000;
+    assert!(others <= 25, "{others}");
+    // No mark vouches for the last group.
+    assert!(control.confirmed(LOG) < control.archived(LOG).position);
+    assert!(archiver.deadline().is_some_and(|at| at <= now.plus(5_000_000)));
+    while archiver.duty_cycle(now.plus(5_000_000)) > 0 {}
+    assert_eq!(control.confirmed(LOG), control.archived(LOG).position);
+}
+
 #[test]
 fn events_of_a_command_that_is_not_done_wait_unless_they_fill_the_tier() {
     let dir = scratch();

@@ -239,7 +239,8 @@ fn random_lives(hot: &str) {
                 let mut event_writer = day.log(LogIndex::Event).writer(&events).unwrap();
                 // Whole groups or pieces of them; new segments as the tier allows, or archived ones at once.
                 let piece_bytes = if seed % 2 == 0 { u64::MAX } else { 600 };
-                let options = ArchiverOptions { piece_bytes, ..AT_ONCE };
+                let zeros_ahead_bytes = seed % 3 * 4_096;
+                let options = ArchiverOptions { piece_bytes, zeros_ahead_bytes, ..AT_ONCE };
                 let mut archiver = day.archiver(options).unwrap();
                 let preparer = archiver.take_preparer().unwrap();
                 let mut preparer = if seed % 3 == 0 { preparer.with_rests() } else { preparer };
