@@ -32,7 +32,7 @@ pub trait Agent {
     /// `now` was read once for this cycle.
     fn duty_cycle(&mut self, now: Nanos) -> usize;
 
-    /// Rare work: heartbeats' bookkeeping, metrics. Called about every 10 ms, off the hot path.
+    /// Rare work: heartbeats' bookkeeping, metrics. Called about every 10 ms while the thread is awake, off the hot path.
     fn housekeeping(&mut self, _now: Nanos) {}
 
     /// True while the agent has work that waits for something that wakes no thread, such as a rate or a link. Its thread then

@@ -21,7 +21,7 @@ use super::{
 use crate::clock::{Clock, Stopwatch, SystemClock};
 use crate::types::Nanos;
 
-/// Housekeeping is called about this often.
+/// Housekeeping is called about this often. It ends no park: on a virtual machine each wake-up costs 10 to 35 us.
 pub const HOUSEKEEPING_INTERVAL_NS: u64 = 10_000_000;
 
 /// Default budget of one cycle: a quarter of the 200 us that a broker would notice.
@@ -40,9 +40,11 @@ pub struct RunnerOptions {
     pub stop: Arc<AtomicBool>,
     /// Descriptors that end a park when readable: `Port::poll_fd` of every port received on.
     pub park_fds: Vec<RawFd>,
-    /// Longest park, ns, unless a `wakeup` allows more. Each wake-up takes some microseconds of a CPU that is shared, so a
+    /// Longest park while there is work now and then, ns. Each wake-up takes some microseconds of a CPU that is shared, so a
     /// thread that may be late should sleep on.
     pub park_ns_max: u64,
+    /// A park may also take as long as the thread has been idle, up to this, ns.
+    pub idle_park_ns_max: u64,
     /// How other threads wake this one.
     pub wakeup: Option<Wakeup>,
     /// Rung after each cycle with work.
@@ -67,6 +69,7 @@ impl RunnerOptions {
             stop,
             park_fds: Vec::new(),
             park_ns_max: PARK_NS_MAX,
+            idle_park_ns_max: 0,
             wakeup: None,
             wakes: Vec::new(),
             cycle_budget_ns: CYCLE_BUDGET_NS,
@@ -166,8 +169,6 @@ pub struct Runner {
     /// When the bell was last answered.
     rung_at: Nanos,
     next_housekeeping: Nanos,
-    /// A park ends when housekeeping is due.
-    wakes_for_housekeeping: bool,
 }
 
 impl Runner {
@@ -192,7 +193,6 @@ impl Runner {
             idle_since: None,
             rung_at: Nanos(0),
             next_housekeeping: Nanos(0),
-            wakes_for_housekeeping: true,
         }
     }
 
@@ -205,13 +205,6 @@ impl Runner {
     pub fn with_budgets(mut self, budget_ns: impl Fn(&'static str) -> u64) -> Runner {
         let agents = self.agents.iter().map(|agent| agent.name());
         self.stages = Stages::new(agents.map(|agent| (agent, budget_ns(agent))));
-        self
-    }
-
-    /// Lets a park last as long as the options allow, also beyond [`HOUSEKEEPING_INTERVAL_NS`]. Housekeeping then
-    /// waits for the next cycle. For threads that nobody waits for: on a virtual machine each wake-up costs 10 to 20 us.
-    pub fn with_whole_parks(mut self) -> Runner {
-        self.wakes_for_housekeeping = false;
         self
     }
 
@@ -400,13 +393,9 @@ impl Runner {
     #[inline(never)]
     fn park(&mut self, idle_since: Nanos, now: Nanos) {
         let deadline = self.agents.iter().filter_map(|agent| agent.deadline()).min();
-        let mut limit_ns = deadline.map_or(u64::MAX, |at| at.since(now).max(HELD_UP_PARK_NS));
-        if self.wakes_for_housekeeping {
-            limit_ns = limit_ns.min(self.next_housekeeping.since(now));
-        }
         let lull = Lull {
             idle_ns: now.since(idle_since.max(self.rung_at)),
-            limit_ns,
+            limit_ns: deadline.map_or(u64::MAX, |at| at.since(now).max(HELD_UP_PARK_NS)),
             is_held_up: self.agents.iter().any(|agent| agent.is_held_up()),
         };
         if self.sleep.answers(&lull) {

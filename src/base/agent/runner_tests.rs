@@ -190,13 +190,13 @@ fn a_parked_runner_wakes_when_its_descriptor_is_readable() {
 }
 
 #[test]
-fn housekeeping_does_not_end_a_whole_park() {
+fn housekeeping_does_not_end_a_park() {
     let (ours, mut theirs) = std::os::unix::net::UnixStream::pair().unwrap();
     let (mut options, stop) = options(IdleStrategy::Park { spin_ns: 0 });
     options.park_fds = vec![std::os::fd::AsRawFd::as_raw_fd(&ours)];
     options.park_ns_max = 3_600_000_000_000;
     let idle = Box::new(Busy::new(0, 0, AtEnd::Idle));
-    let handle = Runner::new("rare", vec![idle], options).with_whole_parks().start().unwrap();
+    let handle = Runner::new("rare", vec![idle], options).start().unwrap();
     let counters = handle.counters();
     while get(&counters.parks) == 0 {
         std::thread::yield_now();
@@ -230,17 +230,16 @@ fn a_cycle_with_work_wakes_the_thread_that_waits_for_it() {
 
     let (options, stop) = options(IdleStrategy::Park { spin_ns: 0 });
     let (count, bells) = (Arc::<AtomicU64>::default(), [0, 1].map(|_| Bell::new().unwrap()));
-    let hour_ns = 3_600_000_000_000;
     let handles = [0, 1].map(|own| {
         let bell = bells[own].clone();
         let options = RunnerOptions {
-            park_ns_max: hour_ns,
-            wakeup: Some(Wakeup { bell, is_urgent: true, idle_park_ns_max: hour_ns }),
+            park_ns_max: 3_600_000_000_000,
+            wakeup: Some(Wakeup { bell, is_urgent: true }),
             wakes: vec![bells[1 - own].clone()],
             ..options.clone()
         };
         let player = Box::new(Player(count.clone(), own as u64, stop.clone()));
-        Runner::new("player", vec![player], options).with_whole_parks().start().unwrap()
+        Runner::new("player", vec![player], options).start().unwrap()
     });
     assert_eq!(join_all(handles.into()), Ok(()));
     assert!(get(&count) > 2_000);

@@ -13,13 +13,12 @@ pub struct Wakeup {
     /// Orders wait for the thread, so the bell ends each park. Otherwise it ends only those that are longer than
     /// [`RunnerOptions::park_ns_max`]: under load it then costs the ringer no system call.
     pub is_urgent: bool,
-    /// A park may take half of the time for which the thread has been idle, up to this, ns.
-    pub idle_park_ns_max: u64,
 }
 
 /// The parks of one thread.
 pub(super) struct Sleep {
     usual_ns: u64,
+    longest_ns: u64,
     wakeup: Option<Wakeup>,
     /// On the thread's own descriptors; and on those and the bell.
     deaf: Parking,
@@ -42,6 +41,7 @@ impl Sleep {
         let bell = options.wakeup.as_ref().map(|wakeup| wakeup.bell.fd());
         Sleep {
             usual_ns: options.park_ns_max,
+            longest_ns: options.idle_park_ns_max,
             wakeup: options.wakeup.clone(),
             deaf: Parking::new(&options.park_fds),
             listening: Parking::new(&[&options.park_fds, bell.as_slice()].concat()),
@@ -51,10 +51,9 @@ impl Sleep {
 
     /// The length of the next park, ns, and the bell if it must end that park.
     fn plan(&self, lull: &Lull) -> (u64, Option<&Bell>) {
-        let park_ns = match &self.wakeup {
-            _ if lull.is_held_up => self.usual_ns.min(HELD_UP_PARK_NS),
-            Some(wakeup) => (lull.idle_ns / 2).min(wakeup.idle_park_ns_max).max(self.usual_ns),
-            None => self.usual_ns,
+        let park_ns = match lull.is_held_up {
+            true => self.usual_ns.min(HELD_UP_PARK_NS),
+            false => lull.idle_ns.min(self.longest_ns).max(self.usual_ns),
         };
         let park_ns = park_ns.min(lull.limit_ns);
         let wakeup = self.wakeup.as_ref().filter(|it| it.is_urgent || park_ns > self.usual_ns);
@@ -87,46 +86,42 @@ mod tests {
     use crate::types::units::{MS, SECOND};
     use std::sync::Arc;
 
-    fn sleep(is_urgent: Option<bool>) -> Sleep {
-        let wakeup = is_urgent.map(|is_urgent| Wakeup {
-            bell: Bell::new().unwrap(),
-            is_urgent,
-            idle_park_ns_max: 50 * MS,
-        });
+    fn sleep(is_urgent: bool) -> Sleep {
+        let wakeup = Some(Wakeup { bell: Bell::new().unwrap(), is_urgent });
         let options = RunnerOptions::new(SystemClock::new(), Arc::default());
-        Sleep::new(&RunnerOptions { park_ns_max: 5 * MS, wakeup, ..options })
+        Sleep::new(&RunnerOptions {
+            park_ns_max: 5 * MS,
+            idle_park_ns_max: 50 * MS,
+            wakeup,
+            ..options
+        })
     }
 
     #[test]
-    fn a_park_is_long_only_if_the_bell_ends_it() {
+    fn parks_grow_with_the_idle_time_and_the_bell_ends_each_long_one() {
         for (is_urgent, idle_ms, limit_ms, park_ms, listens) in [
-            (None, 1_000, 99, 5, false),
-            (Some(false), 10, 99, 5, false),
-            (Some(false), 12, 99, 6, true),
-            (Some(false), 1_000, 99, 50, true),
-            (Some(false), 1_000, 4, 4, false),
-            (Some(true), 0, 99, 5, true),
+            (false, 5, 99, 5, false),
+            (false, 6, 99, 6, true),
+            (false, 1_000, 99, 50, true),
+            (false, 1_000, 4, 4, false),
+            (true, 0, 99, 5, true),
         ] {
             let lull = Lull { idle_ns: idle_ms * MS, limit_ns: limit_ms * MS, is_held_up: false };
             let sleep = sleep(is_urgent);
             let (park_ns, bell) = sleep.plan(&lull);
-            assert_eq!(
-                (park_ns, bell.is_some()),
-                (park_ms * MS, listens),
-                "{is_urgent:?} {idle_ms}"
-            );
+            assert_eq!((park_ns, bell.is_some()), (park_ms * MS, listens), "{is_urgent} {idle_ms}");
         }
     }
 
     #[test]
     fn a_thread_that_is_held_up_parks_briefly_however_long_it_has_been_idle() {
         let lull = Lull { idle_ns: SECOND, limit_ns: SECOND, is_held_up: true };
-        assert_eq!(sleep(Some(true)).plan(&lull).0, HELD_UP_PARK_NS);
+        assert_eq!(sleep(true).plan(&lull).0, HELD_UP_PARK_NS);
     }
 
     #[test]
     fn a_ring_before_the_park_gives_the_agents_one_more_look() {
-        let sleep = sleep(Some(true));
+        let sleep = sleep(true);
         sleep.wakeup.as_ref().unwrap().bell.ring();
         let lull = Lull { idle_ns: 0, limit_ns: 0, is_held_up: false };
         assert_eq!([sleep.answers(&lull), sleep.answers(&lull)], [true, false]);

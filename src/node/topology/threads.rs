@@ -7,7 +7,9 @@ use super::capture::Recorder;
 use super::cards::{At, CardDuties};
 use super::place::thread_name;
 use super::resting::Resting;
-use super::waiting::{COLD_PARK_NS, LONG_PARK_NS, PATIENT, Waiting, archive_commits};
+use super::waiting::{
+    COLD_PARK_NS, LONG_PARK_NS, PATIENT, Waiting, archive_commits, idle_preparer_park_ns,
+};
 use super::{Assembly, ClusterParts};
 use crate::StartError;
 use crate::cluster::Shared;
@@ -20,7 +22,7 @@ use rialto_host::aside::give_way;
 use rialto_net::capture::{CycleStart, Writer};
 use rialto_net::{Port, UdpPort};
 use rialto_replay::chain::SharedSealer;
-use rialto_store::Packer;
+use rialto_store::{LogIndex, Packer};
 use std::os::fd::RawFd;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -82,10 +84,7 @@ impl Threads {
         agents: Agents,
         options: RunnerOptions,
     ) -> Result<(), StartError> {
-        let idle_park_ns = options.wakeup.as_ref().map(|wakeup| wakeup.idle_park_ns_max);
-        let is_long = idle_park_ns.unwrap_or(options.park_ns_max) >= LONG_PARK_NS;
-        let runner = Runner::new(name, agents, options).with_budgets(budget_ns);
-        let handle = if is_long { runner.with_whole_parks() } else { runner }.start();
+        let handle = Runner::new(name, agents, options).with_budgets(budget_ns).start();
         let failed = |cause| StartError::Host { what: "cannot start a thread", cause };
         self.handles.push(handle.map_err(failed)?);
         Ok(())
@@ -97,7 +96,10 @@ impl Threads {
         assembly.counters.push(preparer.counters());
         // A new page costs a page fault, so those that the logs need first are made before anybody trades.
         while preparer.duty_cycle(self.clock.now()) > 0 {}
-        self.spawn("rialto-preparer", vec![Box::new(preparer.with_rests())], self.cold())
+        let segment_bytes = assembly.day.log(LogIndex::Event).options().segment_bytes;
+        let options =
+            RunnerOptions { idle_park_ns_max: idle_preparer_park_ns(segment_bytes), ..self.cold() };
+        self.spawn("rialto-preparer", vec![Box::new(preparer.with_rests())], options)
     }
 
     /// Those that make the day's other files. Returns the sealer, which the day's end needs.
@@ -186,6 +188,7 @@ impl Threads {
             core: thread.cpu,
             idle: waiting.idle,
             park_ns_max: waiting.park_ns,
+            idle_park_ns_max: waiting.idle_park_ns,
             wakeup: waiting.wakeup,
             wakes: waiting.wakes,
             cycle_budget_ns: thread.cycle_budget_ns,

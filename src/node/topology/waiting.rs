@@ -3,7 +3,7 @@
 //! Consumes the `[[thread]]` tables; produces their parks and bells. A thread that spins needs no bell. It makes a system call
 //! for another thread only if an order waits for that one.
 
-use rialto_base::agent::{Bell, HOUSEKEEPING_INTERVAL_NS, IdleStrategy, PARK_NS_MAX, Wakeup};
+use rialto_base::agent::{Bell, IdleStrategy, PARK_NS_MAX, Wakeup};
 use rialto_control::config::{AgentName, Config, Durability, Idle, ThreadConfig};
 use std::io;
 
@@ -19,6 +19,14 @@ pub(super) const COLD_PARK_NS: u64 = 10_000_000;
 pub(super) const LONG_PARK_NS: u64 = 50_000_000;
 /// Archiver and repair: what they are late by is seen, in what a power cut takes and in what can be repaired.
 const PATIENT_PARK_NS: u64 = 5_000_000;
+
+/// An idle order path: the timer looks at the sessions this often.
+const IDLE_PATH_PARK_NS: u64 = 20_000_000;
+
+/// The preparer's longest park with two segments ready, ns: half the time in which a million orders a second fill one.
+pub(super) fn idle_preparer_park_ns(segment_bytes: u64) -> u64 {
+    (3 * segment_bytes).min(LONG_PARK_NS)
+}
 
 /// Who waits for a thread.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -55,6 +63,8 @@ pub(super) struct Waiting {
     pub(super) idle: IdleStrategy,
     /// Longest park while there is work now and then, ns.
     pub(super) park_ns: u64,
+    /// And after a long time without any.
+    pub(super) idle_park_ns: u64,
     pub(super) wakeup: Option<Wakeup>,
     /// The bells of other threads, for which it makes work.
     pub(super) wakes: Vec<Bell>,
@@ -68,12 +78,12 @@ impl Waiting {
             roles.iter().zip(sleeps).all(|(role, sleeps)| *role != Role::OrderPath || *sleeps);
         let mut all = Vec::new();
         for ((thread, role), &sleeps) in config.threads.iter().zip(roles).zip(sleeps) {
-            let (idle, park_ns, idle_park_ns_max) = match role {
+            let (idle, park_ns, idle_park_ns) = match role {
                 // Raft counts time in ticks, which must not be late.
                 Role::OrderPath if config.cluster.is_some() => {
                     (IdleStrategy::PARK, PARK_NS_MAX, PARK_NS_MAX)
                 }
-                Role::OrderPath => (IdleStrategy::PARK, PARK_NS_MAX, HOUSEKEEPING_INTERVAL_NS),
+                Role::OrderPath => (IdleStrategy::PARK, PARK_NS_MAX, IDLE_PATH_PARK_NS),
                 Role::Commits | Role::Background => (PATIENT, PATIENT_PARK_NS, LONG_PARK_NS),
             };
             let idle = match thread.idle {
@@ -83,8 +93,9 @@ impl Waiting {
             };
             let is_urgent = role != Role::Background;
             let bell = (sleeps && (is_urgent || path_sleeps)).then(Bell::new).transpose()?;
-            let wakeup = bell.map(|bell| Wakeup { bell, is_urgent, idle_park_ns_max });
-            all.push(Waiting { role, idle, park_ns, wakeup, wakes: Vec::new() });
+            let wakeup = bell.map(|bell| Wakeup { bell, is_urgent });
+            let idle_park_ns = if wakeup.is_some() { idle_park_ns } else { park_ns };
+            all.push(Waiting { role, idle, park_ns, idle_park_ns, wakeup, wakes: Vec::new() });
         }
         for own in 0..all.len() {
             let others = all.iter().enumerate().filter(|(other, _)| *other != own);
