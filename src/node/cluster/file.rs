@@ -347,6 +347,7 @@ impl RaftFile {
         let file: Arc<dyn StorageFile> = storage.open(&draft, OpenMode::Secret)?.into();
         file.allocate(0, whole)?;
         let map = file.map(whole as usize, true)?;
+        map.use_single_pages();
         map.touch(0, bytes)?;
         let state = State { magic: MAGIC, boot: storage.boot(), ..state };
         let memory = content.as_ref().map(Survivor::memory).unwrap_or_default();

@@ -455,6 +455,28 @@ mod tests {
     }
 
     #[test]
+    fn a_store_into_single_pages_makes_one_page_dirty() {
+        let dirtied_bytes = || {
+            let text = fs::read_to_string("/proc/thread-self/io").ok()?;
+            text.lines().find_map(|line| line.strip_prefix("write_bytes: ")?.parse::<u64>().ok())
+        };
+        let (file, bytes) = (HostFile(tempfile::tempfile().unwrap()), 10 << 20);
+        file.allocate(0, bytes as u64).unwrap();
+        let map = file.map(bytes, true).unwrap();
+        map.use_single_pages();
+        map.touch(0, bytes).unwrap();
+        file.sync_data().unwrap();
+        let before = dirtied_bytes();
+        for mib in 0..10 {
+            // SAFETY: inside the writable mapping, which nobody else has.
+            unsafe { map.base().add(mib << 20).write_volatile(1) };
+        }
+        // The largest pages have 64 KiB. A kernel without this account, or a file in memory, shows none.
+        let dirtied = dirtied_bytes().unwrap_or(0) - before.unwrap_or(0);
+        assert!(dirtied <= 10 * (64 << 10), "{dirtied}");
+    }
+
+    #[test]
     fn a_mapping_has_whole_pages_of_its_file_system() {
         let on = |medium| FileSystem { medium, block_bytes: 2 << 20, free_bytes: None };
         assert_eq!(mapped_bytes(on(Medium::HugePages), 4096), 2 << 20);

@@ -260,6 +260,13 @@ impl Mapping {
         }
     }
 
+    /// Has the kernel make single pages from now on, without reading ahead. It would join up to 2 MiB into one folio, and a
+    /// store through a mapping makes a whole folio dirty: the next sync would write all of it. Source: mm/filemap.c.
+    pub fn use_single_pages(&self) {
+        // SAFETY: advice about the whole mapping, whose content stays. A refusal only costs time.
+        unsafe { libc::madvise(self.base().cast(), self.len, libc::MADV_RANDOM) };
+    }
+
     /// Has the kernel make the pages of these bytes now, so that whoever writes there meets no page fault. The mapping
     /// is writable. ENOSPC: the disk has no room for them, not even where the file was allocated (ext4 may need a block
     /// for its tree). A store would end the process then (SIGBUS).
