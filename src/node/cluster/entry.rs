@@ -133,11 +133,19 @@ pub(super) enum Entry<'a> {
 impl<'a> Entry<'a> {
     /// `None` if the bytes are no entry. O(commands).
     pub fn decode(bytes: &'a [u8]) -> Option<Entry<'a>> {
+        Entry::decode_head(bytes).filter(|entry| match entry {
+            Entry::Commands(batch) | Entry::Genesis(batch) => batch.is_whole(),
+            _ => true,
+        })
+    }
+
+    /// The same for bytes that [`Entry::decode`] has taken before. It does not look at their commands. O(1).
+    pub fn decode_head(bytes: &'a [u8]) -> Option<Entry<'a>> {
         let Some((&kind, body)) = bytes.split_first() else { return Some(Entry::Empty) };
         match kind {
             _ if bytes.len() > ENTRY_BYTES_MAX => None,
-            COMMANDS => Batch::decode(body).map(Entry::Commands),
-            GENESIS => Batch::decode(body).map(Entry::Genesis),
+            COMMANDS => Batch::of(body).map(Entry::Commands),
+            GENESIS => Batch::of(body).map(Entry::Genesis),
             OPEN => DayHead::checked(body).map(Entry::Open),
             CLOSE => Place::get(body).filter(|end| !end.is_open()).map(Entry::Close),
             VOTERS => {
@@ -176,14 +184,15 @@ pub(super) struct Batch<'a> {
 }
 
 impl<'a> Batch<'a> {
-    fn decode(bytes: &'a [u8]) -> Option<Batch<'a>> {
+    fn of(bytes: &'a [u8]) -> Option<Batch<'a>> {
         let head = BatchHead::get(bytes).filter(|head| head.after.seq.0 < 1 << 62)?;
-        let commands = &bytes[BatchHead::SIZE..];
-        let mut rest = commands;
-        for _ in 0..head.count {
-            next_command(&mut rest)?;
-        }
-        rest.is_empty().then_some(Batch { head, commands })
+        Some(Batch { head, commands: &bytes[BatchHead::SIZE..] })
+    }
+
+    /// True if it has as many commands as its head says, and nothing else.
+    fn is_whole(&self) -> bool {
+        let mut rest = self.commands;
+        (0..self.head.count).all(|_| next_command(&mut rest).is_some()) && rest.is_empty()
     }
 
     /// Number, stamp and payload of each command. `term` is that of the entry.

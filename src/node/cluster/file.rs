@@ -459,7 +459,7 @@ impl RaftFile {
     #[inline(always)]
     pub fn entry_after(&self, point: &Point) -> (Entry<'_>, Point) {
         let (term, bytes) = self.slot(point.index + 1);
-        let entry = Entry::decode(bytes).expect("entries are checked when they arrive");
+        let entry = Entry::decode_head(bytes).expect("entries are checked when they arrive");
         (entry, point.after(term, &entry, self.state.group.origin))
     }
 
