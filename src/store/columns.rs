@@ -8,8 +8,10 @@
 //! a multiple of 16.
 
 use super::record::{HEADER_BYTES, Header, KIND_PAD, RECORD_ALIGN, checksum};
+use super::segment::READ_AHEAD_BYTES;
 use super::tile::{SIDE, Tile, transpose};
 use rialto_base::limits::{Limit, Limits};
+use rialto_base::table::soon_at;
 use std::collections::BTreeMap;
 
 /// The bytes of a record before this offset have no column: length, checksum and number.
@@ -73,6 +75,9 @@ impl Splitter {
         while let Some(header) = header(&bytes[end..])
             && header.seq.wrapping_sub(first.seq) == order.len() as u64
         {
+            (0..3).for_each(|line| {
+                soon_at(bytes.as_ptr().wrapping_add(end + READ_AHEAD_BYTES + 64 * line))
+            });
             let shape = (header.kind, header.len);
             let guess = &mut guesses[(usize::from(shape.0) * 37 + shape.1 as usize / 4) % 256];
             if groups.get(usize::from(*guess)).is_none_or(|(known, _)| *known != shape) {

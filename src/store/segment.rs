@@ -22,6 +22,10 @@ const VERSION: u32 = 1;
 /// Bytes of the segment header that carry something; the rest is zero.
 const HEADER_USED: usize = 48;
 
+/// Whoever checks records reads them long after they were written, and asks for those so far ahead. The processor's own
+/// prefetch ends at each page.
+pub(super) const READ_AHEAD_BYTES: usize = 2_048;
+
 /// File name of segment `index`.
 pub(super) fn file_name(log: LogIndex, index: u64) -> String {
     format!("{}-{index:010}.seg", log.name())
@@ -222,6 +226,7 @@ impl Segment {
         };
         header.check_length(self.bytes - offset)?;
         if check && !planted::is(Bug::NoChecksum) {
+            self.soon(offset + READ_AHEAD_BYTES);
             let covered = self.published(offset + Header::SEQ, header.checked_bytes());
             if checksum(covered) != header.checksum {
                 return Err(Damage::Checksum);
