@@ -19,10 +19,10 @@ const ARRIVAL: Duration = Duration::from_micros(200);
 const QUIET: Duration = Duration::from_millis(5);
 
 /// Sends `count` bursts of so many `orders` to the server on `cpu`. The outcome has one latency for each burst. Err: an order was
-/// dropped, refused or overtaken.
+/// dropped or refused, or was overtaken in a server that `sequences`.
 pub fn offer(
     client: &mut Client<Stamped>,
-    cpu: usize,
+    (cpu, sequences): (usize, bool),
     orders: usize,
     count: usize,
 ) -> Result<Outcome, String> {
@@ -45,7 +45,7 @@ pub fn offer(
     let answers = answers.ok_or("an order has no answer")?;
     let mut outcome = Outcome { sent: answers.len() as u64, ..Outcome::new() };
     for (burst, released) in answers.chunks(orders).zip(releases) {
-        if !is_in_order(burst) {
+        if sequences && !is_in_order(burst) {
             return Err(format!("in a burst of {orders}, an order was overtaken"));
         }
         let ns = drain_ns(burst, released)?;

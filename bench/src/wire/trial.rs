@@ -321,7 +321,7 @@ impl Target<'_> {
                 uninterrupted(|| client.open_loop_at_the_wire(load.schedule(rate, packed)))
             }
             (Load::Bursts { orders, count }, Some(cpus)) if cpus.server != cpus.client => {
-                bursts::offer(client, cpus.server, orders, count)
+                bursts::offer(client, (cpus.server, self.status_file.is_some()), orders, count)
             }
             (Load::Bursts { .. }, _) => Err("--server-cpu and --client-cpu must differ".into()),
             (Load::OneInFlight { .. }, _) => load.offer(client),
