@@ -47,7 +47,7 @@ const STARVED_COMMANDS: u64 = 1_000_000;
 /// Exit code of a shadow that SIGTERM ended (128 + 15) before the day's last snapshot.
 const STOPPED: u8 = 143;
 /// Nothing to do: look again after this.
-const IDLE: Duration = Duration::from_millis(50);
+const IDLE: Duration = Duration::from_millis(100);
 
 pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
     let stop = Arc::new(AtomicBool::new(false));
