@@ -195,7 +195,8 @@ impl<P: Port> Session<P> {
     }
 
     /// From the next login on: while another program is logged in as this user, the exchange refuses with `BoundElsewhere`, instead
-    /// of ending that program's login. A lost login of this program counts as another's until the session timeout.
+    /// of ending that program's login. A lost login of this program counts as another's until the session timeout, unless the
+    /// exchange has just sent a heartbeat for it.
     pub fn give_way(&mut self) {
         self.protocol.give_way();
     }

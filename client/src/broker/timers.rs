@@ -56,8 +56,8 @@ impl Protocol {
                 let bit = 1 << (self.gateway % 64);
                 let attempt = attempt.patient(self.far & bit != 0);
                 self.unanswered &= !bit;
-                let gives_way = self.renewal.is_some_and(|renewal| renewal.gives_way(now));
-                self.phase = Phase::Login(match self.gives_way || gives_way {
+                let gives_way = self.renewal.map_or(self.gives_way, |own| own.gives_way(now));
+                self.phase = Phase::Login(match gives_way {
                     true => attempt.giving_way(),
                     false => attempt,
                 });

@@ -5,7 +5,7 @@ use super::{is_gone, sequences};
 use rialto::broker::*;
 use rialto::client::Event;
 use rialto::net::MemoryNetwork;
-use rialto::wire::session::RefusedCode;
+use rialto::wire::session::{Block, FLAG_GIVE_WAY, RefusedCode};
 use rialto_base::types::units::MS;
 
 const NODES: [&str; 3] = [GATEWAYS[0], GATEWAYS[1], "10.0.0.3:9001"];
@@ -189,6 +189,26 @@ fn after_an_outage_longer_than_the_session_timeout_a_k_starts_the_login() {
         bench.run(1);
         assert_applied_once(&bench, 3);
     }
+}
+
+#[test]
+fn a_session_that_gives_way_does_not_wait_for_its_own_binding() {
+    /// Whether the last login gave way.
+    fn gave_way(bench: &Bench) -> bool {
+        let flags = |(_, raw): &(usize, Vec<u8>)| match Block::read(raw.get(22..)?)? {
+            Block::Login(login) => Some(login.flags),
+            _ => None,
+        };
+        bench.fake.received.iter().rev().find_map(flags).unwrap() & FLAG_GIVE_WAY != 0
+    }
+    let mut bench = bound(BrokerConfig { dead_time_ms: 1_000, ..config() });
+    bench.broker.give_way();
+    lose_leader(&mut bench);
+    bench.run(3_000);
+    assert!(gave_way(&bench), "nothing says whose binding it would end");
+    elect(&mut bench, 2, 6);
+    bench.run_until(10, |b| b.broker.is_bound());
+    assert!(!gave_way(&bench));
 }
 
 #[test]
