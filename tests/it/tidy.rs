@@ -23,7 +23,7 @@ const LAYERS: &[(&str, Rows)] = &[
             ("sync", &[]),
             ("ring", &["types", "sync"]),
             ("lane", &["sync"]),
-            ("agent", &["types", "clock", "counters", "lane"]),
+            ("agent", &["types", "clock", "counters"]),
             ("table", &[]),
             ("random", &[]),
             ("limits", &[]),

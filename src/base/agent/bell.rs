@@ -68,6 +68,8 @@ impl Bell {
 
 #[cfg(test)]
 mod tests {
+    use std::sync::atomic::AtomicU64;
+
     use super::*;
 
     fn rings(bell: &Bell) -> bool {
@@ -105,16 +107,16 @@ mod tests {
         assert!(rings(&bell));
     }
 
-    /// What was pushed before a ring is seen by whoever sleeps only on the descriptor.
+    /// What was stored before a ring is seen by whoever sleeps only on the descriptor.
     #[test]
     fn nobody_sleeps_through_it() {
         const COUNT: u64 = 20_000;
         let bell = Bell::new().unwrap();
-        let (mut sender, mut receiver) = crate::lane::lane(COUNT as usize);
-        let ringer = bell.clone();
+        let work = Arc::new(AtomicU64::new(0));
+        let (ringer, done) = (bell.clone(), Arc::clone(&work));
         let thread = std::thread::spawn(move || {
-            for i in 0..COUNT {
-                assert!(sender.push(i).is_ok());
+            for i in 1..=COUNT {
+                done.store(i, Ordering::Release);
                 ringer.ring();
                 if i % 7 == 0 {
                     std::thread::yield_now();
@@ -128,9 +130,7 @@ mod tests {
             let woken = unsafe { libc::poll(&raw mut poll, 1, 10_000) };
             assert_eq!(woken, 1, "asleep after {seen} of {COUNT}");
             bell.answer();
-            while receiver.pop().is_some() {
-                seen += 1;
-            }
+            seen = work.load(Ordering::Acquire);
         }
         thread.join().unwrap();
     }
