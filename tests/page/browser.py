@@ -90,4 +90,6 @@ def order(shown: Page, side: str, shares: int, price: str) -> None:
     shown.keyboard.press("Enter")
     shown.keyboard.type(price)
     shown.keyboard.press("Enter")
+    # A host that stands still for 3 s is a lost connection, and the page sends nothing until that is back.
+    shown.locator("#send:not(.closed)").wait_for()
     shown.keyboard.press("Enter")
