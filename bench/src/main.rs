@@ -5,6 +5,7 @@
 
 mod auction;
 mod day;
+mod failover;
 mod host;
 mod http;
 mod join;
@@ -96,6 +97,8 @@ enum Command {
     /// Measures what a cluster costs: round trip and highest rate without a cluster, with
     /// one voter and with three; as root also over AF_XDP
     Cluster(presets::ClusterArgs),
+    /// Measures how long brokers and subscribers wait when a leader is killed, hands over, freezes or is upgraded
+    Failover(failover::FailoverArgs),
     /// Measures other firms' orders while a million orders are canceled, and an order with many
     /// matches
     Bounded(wire::bounded::BoundedArgs),
@@ -159,6 +162,7 @@ fn main() -> ExitCode {
         Command::Race(args) => wire::race::run(&args),
         Command::Subscribers(args) => wire::subscribers::run(&args),
         Command::Cluster(args) => presets::cluster(&args),
+        Command::Failover(args) => failover::run(&args),
         Command::Auction(args) => auction::run(&args),
         Command::Abuse(args) => abuse::run(&args),
         Command::Bounded(args) => wire::bounded::run(&args),

@@ -7,7 +7,8 @@ use std::fmt::Write;
 use std::ops::RangeInclusive;
 
 use rialto_base::random::SplitMix64;
-use rialto_base::types::Quantity;
+use rialto_base::types::{Price, Quantity};
+use rialto_load::flow::SymbolFlow;
 
 /// Symbols.
 pub const SYMBOLS: u32 = 100;
@@ -19,6 +20,15 @@ pub const ACCOUNTS: u32 = 2_000;
 pub const PEAK: Quantity = Quantity(25);
 /// The sizes of an iceberg: more than one peak, and at most the 50 that the exchange allows.
 pub const ICEBERG_SHARES: RangeInclusive<u32> = PEAK.0 + 1..=50 * PEAK.0;
+/// All symbols open at 200.00, and stay within 4% of that: inside the collars and the moving band.
+pub const FLOW: SymbolFlow = SymbolFlow {
+    start: Price(2_000_000),
+    tick: Price(100),
+    lowest: Price(1_920_000),
+    highest: Price(2_080_000),
+    lot: Quantity(1),
+    weight: 1,
+};
 /// One new order in so many is unusual.
 const UNUSUAL_ONE_IN: u64 = 20;
 

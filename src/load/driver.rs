@@ -14,7 +14,7 @@ use rialto_client::subscriber::FeedHandler;
 use rialto_client::{Error, Order};
 use rialto_client::{Event, Session, Update};
 use rialto_net::xdp::Errand;
-use rialto_net::{AnyPort, UdpPort};
+use rialto_net::{AnyPort, Port, UdpPort};
 use std::collections::{BTreeMap, VecDeque};
 
 /// Why a run cannot go on. The text says what to do.
@@ -119,7 +119,7 @@ pub(super) struct Books {
 }
 
 /// Sends a flow over some sessions of one venue. An order's number in the flow chooses its session.
-pub struct Driver<O> {
+pub struct Driver<O, P = AnyPort> {
     /// The caller's part.
     pub observer: O,
     /// True if the venue needs this CPU too: without work the driver then always sleeps, which adds some 100 us.
@@ -127,7 +127,7 @@ pub struct Driver<O> {
     pub(super) clock: SystemClock,
     pub(super) books: Books,
     pub(super) feed: Option<FeedHandler<UdpPort>>,
-    brokers: Vec<Session<AnyPort>>,
+    brokers: Vec<Session<P>>,
     users: Vec<User>,
     seats: Vec<Seat>,
     symbols: Vec<Symbol>,
@@ -135,14 +135,14 @@ pub struct Driver<O> {
     errand: Option<(Errand, Nanos)>,
 }
 
-impl<O: Observer> Driver<O> {
+impl<O: Observer, P: Port> Driver<O, P> {
     /// The sessions must be relays. `symbols`: by their index in the flow. Nothing is sent before the first poll. Err: a session's settings are wrong.
     pub fn new(
-        sessions: Vec<(BrokerConfig, AnyPort)>,
+        sessions: Vec<(BrokerConfig, P)>,
         symbols: Vec<Symbol>,
         clock: SystemClock,
         observer: O,
-    ) -> Result<Driver<O>, LoadError> {
+    ) -> Result<Driver<O, P>, LoadError> {
         let users = sessions.iter().map(|(config, _)| config.user).collect();
         let seats = sessions.iter().map(|_| Seat::default()).collect();
         let brokers = sessions.into_iter().map(|(config, port)| {
@@ -178,7 +178,7 @@ impl<O: Observer> Driver<O> {
     }
 
     /// The sessions, in the order in which they were given.
-    pub fn brokers(&mut self) -> &mut [Session<AnyPort>] {
+    pub fn brokers(&mut self) -> &mut [Session<P>] {
         &mut self.brokers
     }
 
@@ -333,7 +333,7 @@ impl<O: Observer> Driver<O> {
     }
 }
 
-fn is_locked_out(session: &Session<AnyPort>) -> bool {
+fn is_locked_out(session: &Session<impl Port>) -> bool {
     matches!(session.refusal(), Some((_, RefusedCode::NotAuthorised)))
 }
 

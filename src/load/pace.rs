@@ -11,6 +11,7 @@ use rialto_base::types::{Nanos, Quantity};
 use rialto_base::wire::ouch;
 use rialto_client::Session;
 use rialto_client::broker::State;
+use rialto_net::Port;
 use std::time::Duration;
 
 /// Rows between two polls at most.
@@ -46,7 +47,7 @@ pub enum Pace {
     Waiting(u64),
 }
 
-impl<O: Observer> Driver<O> {
+impl<O: Observer, P: Port> Driver<O, P> {
     /// Polls until `is_done`, or for `limit_ns`. Returns whether it is.
     pub fn wait<E>(
         &mut self,

@@ -111,16 +111,7 @@ impl Nodes {
 
     /// Runs `rialto WORDS` on the first node, and returns what it prints.
     fn command(&self, words: &str) -> Result<String> {
-        let list = Vec::from_iter(words.split(' '));
-        let output = self.venue.site.command(0, &self.setting.program, &list).output();
-        let output = output.map_err(|e| e.to_string())?;
-        let [out, errors] = [&output.stdout, &output.stderr]
-            .map(|bytes| String::from_utf8_lossy(bytes).trim().to_string());
-        if output.status.success() {
-            Ok(out)
-        } else {
-            Err(format!("rialto {words}: {out} {}", errors.lines().last().unwrap_or("")))
-        }
+        self.venue.output(&self.setting.program, words)
     }
 
     pub fn admin(&self, act: &str) -> Result<()> {

@@ -3,7 +3,7 @@
 use super::nodes::{Addresses, REPAIR_RATE, SESSIONS};
 use super::{DayArgs, PLAIN_BYTES, Result};
 use crate::launch::{check_interrupt, key, user};
-use crate::real::{self, Mix, Unusual};
+use crate::real::{self, FLOW, Mix, Unusual};
 use rialto_base::clock::SystemClock;
 use rialto_base::types::units::SECOND;
 use rialto_base::types::*;
@@ -11,7 +11,7 @@ use rialto_base::wire::ouch::{Cross, GoodTill, Instructions, Report};
 use rialto_client::broker::{BrokerConfig, NewOrder, TimeInForce};
 use rialto_client::subscriber::{FeedHandler, FeedOptions};
 use rialto_client::{Event, Update};
-use rialto_load::flow::{FlowCommand, FlowOp, SymbolFlow, Synthetic, SyntheticOptions};
+use rialto_load::flow::{FlowCommand, FlowOp, Synthetic, SyntheticOptions};
 use rialto_load::{Driver, Figures, Observer, Pace, day_shape};
 use rialto_net::{AnyPort, UdpPort};
 use std::net::{Ipv4Addr, SocketAddrV4};
@@ -27,15 +27,6 @@ const WAITING: u64 = 4_000;
 const CALL: usize = 20_000;
 /// The end of an order that has one.
 const LIFETIME: GoodTill = GoodTill::Seconds(2);
-/// All symbols open at 200.00, and stay within 4% of that: inside the collars and the moving band.
-const FLOW: SymbolFlow = SymbolFlow {
-    start: Price(2_000_000),
-    tick: Price(100),
-    lowest: Price(1_920_000),
-    highest: Price(2_080_000),
-    lot: Quantity(1),
-    weight: 1,
-};
 
 /// What sender and operator tell each other.
 #[derive(Default)]

@@ -14,6 +14,7 @@ pub use program::{program, program_or};
 pub use setting::{OPERATOR, Pin, Setting, key, operator_tables, user};
 
 use std::fs::File;
+use std::ops::Range;
 use std::path::Path;
 use std::process::Command;
 use std::sync::{Arc, LazyLock};
@@ -92,6 +93,27 @@ impl Venue {
         Ok(())
     }
 
+    /// Stops the node with this index, and starts `program` in its place. Returns when that is ready.
+    pub fn replace_node(&mut self, index: usize, program: &Path) -> Result<(), String> {
+        self.nodes[index].stop()?;
+        let command = self.command(index, program, &["run"])?;
+        self.nodes[index] = Process::start_nodes([command], check_interrupt)?.remove(0);
+        Ok(())
+    }
+
+    /// Runs `program` with `words` on the first node's configuration, and returns what it prints.
+    pub fn output(&self, program: &Path, words: &str) -> Result<String, String> {
+        let list = Vec::from_iter(words.split(' '));
+        let output = self.site.command(0, program, &list).output().map_err(|e| e.to_string())?;
+        let [out, errors] = [&output.stdout, &output.stderr]
+            .map(|bytes| String::from_utf8_lossy(bytes).trim().to_string());
+        if output.status.success() {
+            Ok(out)
+        } else {
+            Err(format!("rialto {words}: {out} {}", errors.lines().last().unwrap_or("")))
+        }
+    }
+
     /// Starts these of the services, such as "public,feeds". Returns when they are ready.
     pub fn start_services(&mut self, program: &Path, only: &str) -> Result<(), String> {
         let command = self.command(self.nodes.len() - 1, program, &["--only", only])?;
@@ -135,8 +157,6 @@ impl Venue {
     /// Waits until each shadow gives way to other threads. Before that a shadow touches all its memory, at the priority of the
     /// threads that prepare and archive the logs. A client on their CPU leaves too little for both.
     pub fn await_shadows(&self) -> Result<(), String> {
-        // SAFETY: the call only reads a process's priority.
-        let is_starting = |pid| unsafe { libc::getpriority(libc::PRIO_PROCESS, pid) } == 0;
         self.nodes.iter().try_for_each(|node| {
             until("the shadow to start", MINUTE, || {
                 let status = rialto_load::launch::fresh_status(&node.status_file())?;
@@ -147,7 +167,16 @@ impl Venue {
 
     /// Runs `job` while all nodes stand still, as when their host pauses.
     pub fn paused<T>(&self, job: impl FnOnce() -> Result<T, String>) -> Result<T, String> {
-        let pids = Vec::from_iter(self.statuses()?.iter().map(|status| status.pid));
+        self.with_frozen(0..self.nodes.len(), job)
+    }
+
+    /// Runs `job` while the nodes with these indexes stand still.
+    pub fn with_frozen<T>(
+        &self,
+        nodes: Range<usize>,
+        job: impl FnOnce() -> Result<T, String>,
+    ) -> Result<T, String> {
+        let pids = Vec::from_iter(self.statuses()?[nodes].iter().map(|status| status.pid));
         let signal_all = |signal| {
             for &pid in &pids {
                 // SAFETY: plain integers. The process is ours: the child of a node that serves its day.
@@ -170,6 +199,12 @@ impl Venue {
         self.services.take().map(|mut services| services.stop()).transpose()?;
         self.stop_nodes()
     }
+}
+
+/// True for a shadow that does not give way to other threads yet.
+pub fn is_starting(shadow: u32) -> bool {
+    // SAFETY: the call only reads a process's priority.
+    unsafe { libc::getpriority(libc::PRIO_PROCESS, shadow) == 0 }
 }
 
 /// Looks every 100 ms until `find` finds something.
