@@ -7,5 +7,6 @@ pub(crate) mod upstream;
 pub mod records;
 pub mod follow;
 pub mod hours;
+mod renames;
 pub mod subscribers;
 pub mod node;

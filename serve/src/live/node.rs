@@ -4,6 +4,7 @@
 //! written means that the node does not lead. Two hosts can be active together for up to a second. That is safe: the
 //! exchange accepts orders from the last login of a session only, and both hosts send the same messages.
 
+use super::renames::Renames;
 use super::subscribers::PublishedSubscribers;
 use crate::config::{Active, Config};
 use rialto_base::clock::{Clock, SystemClock};
@@ -18,11 +19,10 @@ use std::sync::atomic::{AtomicBool, AtomicU8, AtomicU64, Ordering};
 use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard};
 use std::thread::JoinHandle;
 use std::time::{Duration, SystemTime};
+use tokio::sync::Notify;
 
-/// Pause between two looks at the file, which the node writes every 200 ms.
-const LOOK: Duration = Duration::from_millis(25);
-/// The same beside one machine, whose next day may be a cluster's.
-const LOOK_ALONE: Duration = Duration::from_millis(200);
+/// Longest time between two looks at the file, which the node writes every 200 ms and when the leader changes.
+const LOOK: Duration = Duration::from_millis(100);
 /// A file that has not changed for so long is of a node that is dead or frozen.
 pub const STALE_NS: u64 = 1_000_000_000;
 
@@ -57,6 +57,8 @@ pub struct Node {
     is_configured: bool,
     clock: SystemClock,
     seen: RwLock<Seen>,
+    /// Notified of each new content of the file.
+    has_news: Notify,
     /// See [`Node::set_api_keys`]; 0 in a process that takes no orders over HTTP.
     api_keys: AtomicU64,
     /// See [`Node::offer`].
@@ -97,6 +99,7 @@ impl Node {
             is_configured: is_cluster,
             clock: SystemClock::new(),
             seen,
+            has_news: Notify::new(),
             api_keys: 0.into(),
             offered: 0.into(),
             logins: (Logins::Untried as u8).into(),
@@ -187,6 +190,18 @@ impl Node {
         }
     }
 
+    /// Returns when the services are active, or when they are not.
+    pub async fn until_active_is(&self, wanted: bool) {
+        loop {
+            let news = self.has_news.notified();
+            if self.turn().is_some() == wanted {
+                return;
+            }
+            // A file becomes stale without news.
+            let _ = tokio::time::timeout(LOOK, news).await;
+        }
+    }
+
     /// The time of day since which no other host of the cluster has been active; `None` if that is not known, or if this one is
     /// not active. An election does not change it if this node wins at once, as it normally does when a day begins.
     pub fn alone_since(&self) -> Option<Nanos> {
@@ -208,6 +223,7 @@ impl Node {
             led = Some((turn, since.unwrap_or_else(|| self.clock.wall().plus(STALE_NS))));
         }
         *seen = Seen { is_cluster, cluster, led };
+        self.has_news.notify_waiters();
     }
 }
 
@@ -221,9 +237,9 @@ pub fn start(
     let node = Arc::new(Node { subscribers: published.list.clone(), ..node });
     let mut watcher = Watcher::new(node.clone(), &config.exchange.data);
     let thread = std::thread::Builder::new().name("node".into()).spawn(move || {
-        let mut was_active = watcher.node.turn().is_some();
+        let (mut was_active, renames) = (watcher.node.turn().is_some(), Renames::new());
         while !stop.load(Ordering::Acquire) {
-            std::thread::sleep(if watcher.node.is_cluster() { LOOK } else { LOOK_ALONE });
+            renames.wait(watcher.file.as_ref().and_then(|(path, _)| path.parent()), LOOK);
             watcher.look();
             published.look();
             match (was_active, watcher.node.turn().is_some()) {

@@ -26,8 +26,6 @@ use tokio::sync::watch;
 const LOGIN: Duration = Duration::from_secs(10);
 /// A [`Gate`] lets four times as many connections wait.
 const PLACES: u32 = 256;
-/// Pause between two looks at whether this host serves.
-const LOOK: Duration = Duration::from_millis(20);
 /// All that a client is told of its credentials.
 const WRONG: &str = "user or SenderCompID, password or address is wrong";
 
@@ -69,7 +67,7 @@ pub(super) fn start(
             loop {
                 tokio::select! {
                     biased;
-                    () = until_serving_is(false, &shared) => {}
+                    () = shared.node.until_active_is(false) => {}
                     () = accept(protocol, socket, &tls, &gate, &shared) => {}
                 }
                 socket = listen_again(address, &shared).await;
@@ -80,12 +78,6 @@ pub(super) fn start(
     std::thread::Builder::new().name("gateway logins".into()).spawn(run)
 }
 
-async fn until_serving_is(wanted: bool, shared: &Shared) {
-    while shared.node.turn().is_some() != wanted {
-        tokio::time::sleep(LOOK).await;
-    }
-}
-
 /// Returns when this host serves. Until then the port is bound, so that the kernel gives it to nobody else.
 async fn listen_again(address: SocketAddr, shared: &Shared) -> TcpListener {
     loop {
@@ -93,7 +85,7 @@ async fn listen_again(address: SocketAddr, shared: &Shared) -> TcpListener {
         let bound = bound.and_then(|socket| {
             socket.set_reuseaddr(true).and_then(|()| socket.bind(address)).map(|()| socket)
         });
-        until_serving_is(true, shared).await;
+        shared.node.until_active_is(true).await;
         match bound.and_then(|socket| socket.listen(4 * PLACES)) {
             Ok(listener) => return listener,
             Err(error) => tracing::error!("{address}: cannot listen, trying again: {error}"),
