@@ -101,6 +101,7 @@ bugs! {
         TrustsDisk: "disk: a data directory that has gone back to an earlier state is believed",
         MarkStandsStill: "disk: the mark of a directory is renewed only at a start and at a stop",
         TrustsHeartbeats: "health: a leader is well while its heartbeats are answered, and timers are fixed",
+        NoticeOfAnyRun: "cluster: a follower takes the notice of an earlier run for that of its leader",
     }
     /// Those that the model of the cluster must find, beside `VoteAfterLoss` and `TrustsDisk`.
     MODEL {
@@ -111,6 +112,7 @@ bugs! {
         GenerationsOf040: "cluster: a forced generation wins only against one of its own number",
         TrustsEmptyDisk: "cluster: a generation begins by itself although a voter has lost its days",
         QuietForEver: "cluster: a leader proposes binding commands while its day has the file `quiet`",
+        NoticeAfterLoss: "cluster: a notice makes a voter ask for votes although it has forgotten entries",
     }
     /// Those that a test must find.
     TESTED {

@@ -32,6 +32,7 @@ mod run;
 mod serve;
 mod shadow;
 mod today;
+mod watcher;
 mod witness;
 mod void;
 
@@ -81,6 +82,8 @@ enum Command {
     #[command(hide = true)]
     Keeper(keeper::Arguments),
     #[command(hide = true)]
+    Watcher(watcher::Arguments),
+    #[command(hide = true)]
     Witness(witness::Arguments),
     #[command(hide = true)]
     Fill(fill::Arguments),
@@ -121,6 +124,7 @@ pub fn run(arguments: Arguments) -> anyhow::Result<ExitCode> {
         Command::Witness(a) => witness::run(a),
         Command::Shadow(a) => shadow::run(a),
         Command::Keeper(a) => keeper::run(a),
+        Command::Watcher(a) => watcher::run(a),
         Command::Fill(a) => fill::run(a),
     }
 }

@@ -323,6 +323,14 @@ groups:
           summary: Node {{ $labels.node }} is more than a second behind, or is a copy that does not answer
           description: >-
             What it lacks is lost if it has to become the exchange. Look at `rialto cluster status`, then at its network and disk.
+      - alert: RialtoWatcherLost
+        expr: rialto_cluster_watcher_up == 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: The node's watcher does not run
+          description: >-
+            If this node dies while it leads, the market waits for an election timeout. Restart the node when the service level is full.
       - alert: RialtoClocksDiffer
         expr: max by (job) (rialto_cluster_member_clock_offset_seconds) > 0.25
         for: 1m

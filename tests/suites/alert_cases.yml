@@ -120,7 +120,7 @@ tests:
       - expr: count by (instance) (ALERTS{alertstate="firing",alertname="RialtoLineDown"})
         eval_time: 115s
         exp_samples: [{ labels: '{instance="a"}', value: 1 }, { labels: '{instance="b"}', value: 1 }]
-  - name: voter 3 and copy 4 are lost, copy 5 is behind, a clock is wrong, host b is cut off; later nobody leads
+  - name: voter 3 and copy 4 are lost, copy 5 is behind, a clock is wrong, host b is cut off and has no watcher; later nobody leads
     interval: 5s
     input_series:
       - { series: 'rialto_cluster_level{job="rialto",instance="a",level="no-leader"}', values: "0x19 1x4" }
@@ -133,6 +133,8 @@ tests:
       - { series: 'rialto_cluster_member_up{job="rialto",instance="b",node="2",kind="voter"}', values: "0x24" }
       - { series: 'rialto_cluster_member_lag_seconds{job="rialto",instance="a",node="5",kind="copy"}', values: "2x24" }
       - { series: 'rialto_cluster_member_clock_offset_seconds{job="rialto",instance="a",node="2"}', values: "0.3x24" }
+      - { series: 'rialto_cluster_watcher_up{job="rialto",instance="a"}', values: "1x24" }
+      - { series: 'rialto_cluster_watcher_up{job="rialto",instance="b"}', values: "0x24" }
     promql_expr_test:
       - expr: count by (alertname, node) (ALERTS{alertstate="firing",alertname!="RialtoMetricsMissing"})
         eval_time: 90s
@@ -140,6 +142,7 @@ tests:
           - { labels: '{alertname="RialtoVoterLost",node="3"}', value: 1 }
           - { labels: '{alertname="RialtoNodeBehind",node="4"}', value: 1 }
           - { labels: '{alertname="RialtoNodeBehind",node="5"}', value: 1 }
+          - { labels: '{alertname="RialtoWatcherLost"}', value: 1 }
           - { labels: '{alertname="RialtoClocksDiffer"}', value: 1 }
       - expr: count(ALERTS{alertstate="firing",alertname="RialtoNoLeader"})
         eval_time: 110s

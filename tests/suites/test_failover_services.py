@@ -224,7 +224,7 @@ def check_a_follower(cluster, apis, leader):
         metrics = answer.read().decode()
     rules = (REPOSITORY / "sysconfig/prometheus/rialto.rules.yml").read_text()
     for name in re.findall(r"rialto_cluster_\w+", rules):
-        assert f"\n{name}{{" in metrics, name
+        assert re.search(rf"\n{name}[{{ ]", metrics), name
     assert f"\nrialto_cluster_leader {leader}.0\n" in metrics and "\nrialto_services_active 0.0\n" in metrics
 
 

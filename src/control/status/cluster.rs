@@ -72,6 +72,9 @@ pub struct Node {
     pub members: Vec<Member>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pulse: Option<Pulse>,
+    /// The process that announces this node's death; `None` if it does not run.
+    #[serde(default)]
+    pub watcher_pid: Option<u32>,
 }
 
 /// How the services of this host tell the node that they run: a datagram with the token, a blank, and a digest of their API keys.

@@ -5,6 +5,7 @@ use super::entry::Entry;
 use super::fetch::{Answer, Ask};
 use super::link::{Form, Head, Kind, put};
 use super::message;
+use super::notice::{Death, FeedPosition};
 use super::report::{Instruction, Report};
 
 pub use super::link::BODY_BYTES_MAX;
@@ -40,6 +41,8 @@ pub fn recode(bytes: &[u8], out: &mut [u8], mut found: impl FnMut(&'static str))
         Kind::Report => ("report", put(Report::get(body)?, out)),
         Kind::Query => ("query", 0),
         Kind::Instruction => ("instruction", put(Instruction::get(body)?, out)),
+        Kind::Notice => ("notice", put(Death::get(body)?, out)),
+        Kind::FeedPosition => ("feed position", put(FeedPosition::get(body)?, out)),
     };
     found(name);
     Some(Head::SIZE + len)

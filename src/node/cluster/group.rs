@@ -198,6 +198,12 @@ impl State {
         self.joined != 0 && log >= self.floor()
     }
 
+    /// True if the node, whose log ends at `last`, may ask for votes without a pre-vote: after a notice, or in a hand-over.
+    /// Its own vote counts like any other.
+    pub fn may_campaign(&self, last: (u64, u64)) -> bool {
+        self.may_vote_for(last) || self.joined != 0 && planted::is(Bug::NoticeAfterLoss)
+    }
+
     /// The entry that left node `own` as the only voter, if its log has that entry: the log ends at `last_index`. Nobody is left
     /// to tell the node that the entry is committed. It is that very entry, because both of two voters store what is committed.
     pub fn last_removal(&self, own: u8, last_index: u64) -> Option<u64> {

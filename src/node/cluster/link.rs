@@ -85,9 +85,13 @@ pub enum Kind {
     Query,
     /// The console gives an instruction.
     Instruction,
+    /// A leader has died.
+    Notice,
+    /// How far the feed of a leader has left that hands over.
+    FeedPosition,
 }
-field!(Kind: Raft, Ask, Answer, Report, Query, Instruction);
-const KINDS: usize = Kind::Instruction as usize + 1;
+field!(Kind: Raft, Ask, Answer, Report, Query, Instruction, Notice, FeedPosition);
+const KINDS: usize = Kind::FeedPosition as usize + 1;
 
 layout! {
     /// What precedes every body. In clear it ends after `origin`.
@@ -235,14 +239,30 @@ impl Link {
         fill: impl FnOnce(&mut [u8]) -> usize,
     ) {
         let head = Head { also_to: second.0, ..self.next_head(Form::Encrypted, first.0, kind) };
-        let len = write(head, &mut self.buffer[Envelope::SIZE..], fill);
-        let len = self.cipher.seal(&mut self.buffer[..], len);
+        let len = self.seal_in_buffer(head, fill);
         for (_, address) in [first, second] {
             self.port.send(address, |out| {
                 out[..len].copy_from_slice(&self.buffer[..len]);
                 len
             });
         }
+    }
+
+    /// Encrypts a datagram for node `to`, and leaves it to somebody else to send it.
+    pub fn seal_for_later(
+        &mut self,
+        to: u8,
+        kind: Kind,
+        fill: impl FnOnce(&mut [u8]) -> usize,
+    ) -> &[u8] {
+        let len = self.seal_in_buffer(self.next_head(Form::Encrypted, to, kind), fill);
+        &self.buffer[..len]
+    }
+
+    #[inline]
+    fn seal_in_buffer(&mut self, head: Head, fill: impl FnOnce(&mut [u8]) -> usize) -> usize {
+        let len = write(head, &mut self.buffer[Envelope::SIZE..], fill);
+        self.cipher.seal(&mut self.buffer[..], len)
     }
 
     /// Queues the report for a console, in the form of its query.

@@ -14,6 +14,7 @@ use super::link::{Kind, Link, RaftCounters, Refusal};
 use super::log::DayLog;
 use super::message;
 use super::node::Tuning;
+use super::notice::{Death, FeedPosition, Watcher};
 use super::place::{Place, day_name};
 use super::quiet::{Quiet, QuietFile};
 use super::report::Report;
@@ -92,6 +93,7 @@ pub struct Member {
     report: Report,
     others: Vec<Report>,
     ticks: tick::Ticks,
+    watcher: Option<Watcher>,
     counters: Arc<RaftCounters>,
 }
 
@@ -131,6 +133,7 @@ impl Member {
             report,
             others: Vec::new(),
             ticks: tick::Ticks::new(tuning, random),
+            watcher: None,
             counters: Arc::default(),
         };
         member.publish(now);
@@ -140,6 +143,11 @@ impl Member {
     /// What it shares with the peer and the supervisor.
     pub fn shared(&self) -> &Arc<Shared> {
         &self.shared
+    }
+
+    /// From the first tick of its day on, `watcher` has the notice of this node's death.
+    pub fn set_watcher(&mut self, watcher: Watcher) {
+        self.watcher = Some(watcher);
     }
 
     /// Its counters.
@@ -257,7 +265,7 @@ impl Member {
     /// Switches the front on or off, as Raft and the engine now permit.
     #[inline]
     fn switch_front(&mut self) {
-        if !self.voter.leads() || self.ticks.leaves {
+        if !self.voter.leads() || self.ticks.leaves && self.ticks.hand_over.is_none() {
             self.opening.clear();
             return self.silence();
         }
@@ -277,6 +285,7 @@ impl Member {
             (day.switch)(Some(term));
             self.shared.term.store(term, Ordering::Relaxed);
             self.shared.turn.fetch_add(1, Ordering::Release);
+            self.publish_at_once();
         }
     }
 
@@ -396,6 +405,22 @@ impl Member {
                     }
                     answer => fetcher.take(answer, head.from, log, now),
                 },
+                Kind::Notice => {
+                    let Death { term } = Death::get(body).ok_or(Refusal::Malformed)?;
+                    if head.origin == origin
+                        && let Some(term) = voter.take_notice(head.from, term, log)
+                    {
+                        shared.noticed.store(term, Ordering::Relaxed);
+                    }
+                }
+                Kind::FeedPosition => {
+                    let position = FeedPosition::get(body).ok_or(Refusal::Malformed)?;
+                    if head.origin == origin
+                        && let Some(released) = shared.released_if_silent(position.place)
+                    {
+                        released.follow_to_hand_over(position.released);
+                    }
+                }
                 _ => return Err(Refusal::Malformed),
             }
             Ok(())
@@ -424,7 +449,10 @@ impl Member {
             }
         }
         self.tick_if_due(now)?;
-        let sent = self.voter.flush(&mut self.link, &self.config, &self.log, self.ticks.may_ask)?;
+        if let Some(hand_over) = self.ticks.hand_over {
+            self.continue_hand_over(hand_over);
+        }
+        let sent = self.voter.flush(&mut self.link, &self.config, &self.log)?;
         // The followers must not wait for what this node applies.
         self.link.port.flush();
         let state = self.log.place.state;
@@ -439,7 +467,7 @@ impl Member {
         {
             self.told.0 = committed;
             self.voter.ping();
-            self.voter.flush(&mut self.link, &self.config, &self.log, self.ticks.may_ask)?;
+            self.voter.flush(&mut self.link, &self.config, &self.log)?;
             self.link.port.flush();
         }
         if self.ticks.fetches {
@@ -487,6 +515,7 @@ impl Agent for Member {
         self.link.now = now;
         if self.shared.stop().is_some() {
             self.silence();
+            self.watcher = None;
             return std::mem::take(&mut self.own) + self.link.port.receive(|_, _| {});
         }
         self.cycle(now).unwrap_or_else(|error| {

@@ -192,6 +192,9 @@ pub fn open(
     let now = keeper.read().steady;
     let shared = Arc::new(Shared {
         board: Board { is_incomplete, ..Board::default() }.into(),
+        leader_changed: Default::default(),
+        has_news: false.into(),
+        peer_bell: Default::default(),
         settings: settings.clone().into(),
         stop: Default::default(),
         closed: Default::default(),
@@ -199,6 +202,8 @@ pub fn open(
         term: 0.into(),
         closing_turn: 0.into(),
         leaves: false.into(),
+        noticed: 0.into(),
+        released: Default::default(),
         storage: storage.clone(),
         data: data.into(),
         quiet: Default::default(),

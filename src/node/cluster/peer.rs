@@ -63,8 +63,6 @@ pub struct Peer {
     identity: Identity,
     is_incomplete: bool,
     engine: Option<Arc<EngineStatus>>,
-    /// How far the day's feed has left, here or on the leader, with a place in that day.
-    released: Option<(Place, Released)>,
     keeper: Timekeeper,
     day_clock: Option<DayClock>,
     paths: BTreeMap<u8, Path>,
@@ -100,7 +98,6 @@ impl Peer {
             shared,
             identity,
             engine: None,
-            released: None,
             day_clock: None,
             paths: BTreeMap::new(),
             hashes: Hashes::default(),
@@ -127,8 +124,8 @@ impl Peer {
         clock: DayClock,
         ingress: Arc<dyn CounterSet>,
     ) {
-        (self.ingress, self.released) = (Some(ingress), Some(released));
-        self.day_clock = Some(clock);
+        self.shared.released.get_or_init(|| released);
+        (self.ingress, self.day_clock) = (Some(ingress), Some(clock));
         engine.want_ticks();
         (self.server.today, self.engine) = (Some((commands, voids)), Some(engine));
     }
@@ -190,7 +187,7 @@ impl Peer {
             api_keys: board.services.unwrap_or(0),
             services_stopped: (board.services == Some(0)).into(),
             market: self.settings.market,
-            released: self.released_at(board.partial.place).map_or(0, Released::get),
+            released: self.shared.released_at(board.partial.place).map_or(0, Released::get),
             ..board.partial
         };
         if now.since(board.reported) > fresh_ns {
@@ -221,8 +218,12 @@ impl Peer {
         own.round_trip_ms = voters.map(|voter| voter.round_trip_ms).max().unwrap_or(0);
         self.judge_clocks(&mut own, &others);
         let mut board = self.shared.lock();
+        let served = board.served_term();
         board.whole = own;
         board.others.clone_from(&others);
+        if board.served_term() != served {
+            self.shared.leader_changed.notify_all();
+        }
         drop(board);
 
         self.exchanges = self.exchanges.wrapping_add(1);
@@ -305,17 +306,9 @@ impl Peer {
         }
     }
 
-    /// How far the feed has left, if `place` is in the attached day. A report can be older than that day.
-    fn released_at(&self, place: Place) -> Option<&Released> {
-        let (own, released) = self.released.as_ref()?;
-        ((own.day, own.log) == (place.day, place.log)).then_some(released)
-    }
-
     /// Takes over how far the feed has left, unless this node serves or `other` has another day.
     fn follow_feed(&self, other: &Report) {
-        let is_silent = self.shared.turn.load(Ordering::Acquire).is_multiple_of(2);
-        if let Some(released) = self.released_at(other.place)
-            && is_silent
+        if let Some(released) = self.shared.released_if_silent(other.place)
             && other.group.origin == self.report.group.origin
         {
             released.follow(other.released);
@@ -436,7 +429,8 @@ impl Agent for Peer {
         }
         self.link.now = now;
         let interval_ns = REPORT_NS_MAX.min(self.settings.cluster.election_ms * MS / REPORTS);
-        if self.reported.is_none_or(|at| now < at || now.since(at) >= interval_ns) {
+        let has_news = self.shared.has_news.swap(false, Ordering::Acquire);
+        if has_news || self.reported.is_none_or(|at| now < at || now.since(at) >= interval_ns) {
             self.reported = Some(now);
             self.exchange(now);
         }

@@ -3,18 +3,21 @@
 //! The sequencer's thread only tries the lock, once or twice in a tick. It never waits for it.
 
 use super::file;
-use super::place::{DayState, day_name};
+use super::place::{DayState, Place, day_name};
 use super::quiet::QuietFile;
 use super::report::{Instruction, Report};
 use super::settings::{Edit, Settings};
+use rialto_base::agent::Bell;
 use rialto_base::types::{Nanos, Seq};
 use rialto_control::config::{ClusterConfig, Config};
 use rialto_control::status::cluster::Protocols;
+use rialto_path::publisher::Released;
 use rialto_store::{Storage, StorageFile, data_dir, original};
 use std::io;
 use std::path::PathBuf;
-use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
+use std::sync::{Arc, Condvar, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::time::Duration;
 
 /// Why a node's process must end.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
@@ -100,9 +103,22 @@ pub(super) struct Board {
     pub instruction: Option<Instruction>,
 }
 
+impl Board {
+    /// The highest term in which a node serves.
+    pub fn served_term(&self) -> Option<u64> {
+        let all = self.others.iter().chain([&self.whole]);
+        all.filter(|report| report.serves()).map(|report| report.term).max()
+    }
+}
+
 /// See the module's head.
 pub struct Shared {
     pub(super) board: Mutex<Board>,
+    /// Notified when [`Board::served_term`] changes.
+    pub(super) leader_changed: Condvar,
+    /// The member's report has news that must not wait for the peer's next exchange; and what wakes the peer's thread.
+    pub(super) has_news: AtomicBool,
+    pub(super) peer_bell: OnceLock<Bell>,
     pub(super) settings: Mutex<Settings>,
     pub(super) stop: OnceLock<Stop>,
     pub(super) closed: OnceLock<DayState>,
@@ -114,6 +130,10 @@ pub struct Shared {
     pub(super) closing_turn: AtomicU32,
     /// The process is about to stop.
     pub(super) leaves: AtomicBool,
+    /// See [`Shared::noticed_term`]; 0 = none.
+    pub(super) noticed: AtomicU64,
+    /// How far the day's feed has left, here or on the leader, with a place in that day.
+    pub(super) released: OnceLock<(Place, Released)>,
     pub(super) storage: Arc<dyn Storage>,
     pub(super) data: PathBuf,
     /// The file `quiet`, once the node has a day.
@@ -162,6 +182,40 @@ impl Shared {
     pub fn reports(&self) -> Vec<Report> {
         let board = self.lock();
         [board.whole].into_iter().chain(board.others.iter().copied()).collect()
+    }
+
+    /// Waits for up to `limit` while the leader is that of the term `known`, which it then updates. True if it has changed.
+    pub fn await_leader_change(&self, known: &mut Option<u64>, limit: Duration) -> bool {
+        let is_same = |board: &mut Board| board.served_term() == *known;
+        let waited = self.leader_changed.wait_timeout_while(self.lock(), limit, is_same);
+        let now = waited.unwrap_or_else(PoisonError::into_inner).0.served_term();
+        std::mem::replace(known, now) != now
+    }
+
+    /// `bell` wakes the peer's thread.
+    pub fn set_peer_bell(&self, bell: Bell) {
+        self.peer_bell.get_or_init(|| bell);
+    }
+
+    pub(super) fn hurry_peer(&self) {
+        self.has_news.store(true, Ordering::Release);
+        self.peer_bell.get().into_iter().for_each(Bell::ring);
+    }
+
+    /// The last term that this node has ended because of a watcher's notice.
+    pub fn noticed_term(&self) -> Option<u64> {
+        Some(self.noticed.load(Ordering::Relaxed)).filter(|term| *term != 0)
+    }
+
+    /// How far the feed has left, if `place` is in the node's open day. A datagram can be older than that day.
+    pub(super) fn released_at(&self, place: Place) -> Option<&Released> {
+        let (own, released) = self.released.get()?;
+        ((own.day, own.log) == (place.day, place.log)).then_some(released)
+    }
+
+    /// The same while the front is silent, so that the number is another node's to move.
+    pub(super) fn released_if_silent(&self, place: Place) -> Option<&Released> {
+        self.released_at(place).filter(|_| self.serving_turn().is_none())
     }
 
     /// Why the process must end. The node then takes no further part in the cluster.

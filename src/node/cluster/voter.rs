@@ -9,7 +9,7 @@ use super::log::DayLog;
 use super::message::{self, EntryPool};
 use super::place::Place;
 use raft::eraftpb::{ConfChange, ConfChangeType, Message, MessageType};
-use raft::{ProgressState, RaftLog, RawNode, SnapshotStatus, StateRole};
+use raft::{CAMPAIGN_TRANSFER, ProgressState, RaftLog, RawNode, SnapshotStatus, StateRole};
 use rialto_base::limits::{Limit, Limits};
 use rialto_base::planted::{self, Bug};
 use rialto_control::config::ClusterConfig;
@@ -36,6 +36,8 @@ pub(super) struct Voter {
     /// A snapshot that waits until the log has the commands up to its place.
     snapshot: Option<(Message, Place)>,
     ticks: u64,
+    /// It may ask for votes, as of the last tick.
+    may_ask: bool,
     /// The last leader has asked for votes, and has an older log than this node.
     pub outlives_leader: bool,
     /// Heartbeats in a row that commit entries which this node does not have.
@@ -56,6 +58,7 @@ impl Voter {
             own,
             snapshot: None,
             ticks: 0,
+            may_ask: false,
             outlives_leader: false,
             beyond_log: 0,
             is_contradicted: false,
@@ -142,6 +145,12 @@ impl Voter {
             .is_some_and(|p| p.state == ProgressState::Replicate || p.matched == self.last().1)
     }
 
+    /// Of a leader: true if voter `id` has confirmed all that is committed.
+    pub fn is_level(&self, id: u8) -> bool {
+        let raft = self.raft();
+        raft.prs().get(id.into()).is_some_and(|voter| voter.matched >= raft.raft_log.committed)
+    }
+
     /// The place that the log must reach before this node can continue with entries.
     pub fn wanted(&self) -> Place {
         let applied = self.file().applied.place;
@@ -169,7 +178,7 @@ impl Voter {
         if let room @ 1.. = self.file().room_after(message.index + 1) {
             message.entries.truncate(room as usize);
         }
-        let (last, floor) = (self.last(), self.state().floor());
+        let last = self.last();
         let end = message.index + message.entries.len() as u64;
         self.outlives_leader |= message.msg_type == MessageType::MsgRequestPreVote
             && message.from == u64::from(self.state().leader)
@@ -179,7 +188,7 @@ impl Voter {
             MessageType::MsgRequestVote | MessageType::MsgRequestPreVote => {
                 !self.state().may_vote_for((message.log_term, message.index))
             }
-            MessageType::MsgTimeoutNow => last < floor || !self.fits_election(),
+            MessageType::MsgTimeoutNow => !self.state().may_campaign(last) || !self.fits_election(),
             // The leader remembers more of this node than it has. Raft would panic.
             MessageType::MsgHeartbeat => {
                 self.beyond_log = if message.commit > last.1 { self.beyond_log + 1 } else { 0 };
@@ -206,9 +215,37 @@ impl Voter {
             }
             _ => false,
         };
-        if !is_dropped {
-            // As in `step`.
-            let _ = self.node_mut().step(message);
+        if is_dropped {
+            return;
+        }
+        // A leader can die between its appends to two followers. If its successor is the one that lacks the last, this one leads.
+        let outruns_successor = message.msg_type == MessageType::MsgRequestVote
+            && message.context == CAMPAIGN_TRANSFER
+            && message.term > self.raft().term
+            && (message.log_term, message.index) < last;
+        // As in `step`.
+        let _ = self.node_mut().step(message);
+        if outruns_successor {
+            self.campaign_at_once(log);
+        }
+    }
+
+    /// Takes the notice that node `from`, the leader of `term`, has died. Returns this node's term if it now asks for votes in the next one.
+    #[cold]
+    pub fn take_notice(&mut self, from: u8, term: u64, log: &DayLog) -> Option<u64> {
+        let (own_term, leader) = (self.raft().term, self.raft().leader_id);
+        if (own_term, leader) == (term, from.into()) || planted::is(Bug::NoticeOfAnyRun) {
+            self.campaign_at_once(log);
+        }
+        (self.raft().term > own_term).then_some(own_term)
+    }
+
+    /// Asks for votes as the successor in a hand-over does: without a pre-vote, and although the others still hear a leader.
+    #[cold]
+    fn campaign_at_once(&mut self, log: &DayLog) {
+        if self.may_ask {
+            let (msg_type, term) = (MessageType::MsgTimeoutNow, self.raft().term);
+            self.step_guarded(Message { msg_type, term, ..Message::default() }, log);
         }
     }
 
@@ -271,6 +308,11 @@ impl Voter {
         }
     }
 
+    /// What the last tick was told.
+    pub fn may_ask(&self) -> bool {
+        self.may_ask
+    }
+
     /// True if the ring has room for the first entry of a new leader.
     pub fn fits_election(&self) -> bool {
         self.file().room_after(self.last().1) > 0
@@ -278,7 +320,7 @@ impl Voter {
 
     /// One tick. Without a heartbeat for `timeout` ticks the node asks for votes, if it `may_ask`.
     pub fn tick(&mut self, timeout: usize, may_ask: bool) {
-        self.ticks += 1;
+        (self.ticks, self.may_ask) = (self.ticks + 1, may_ask);
         let (repeats, voters) =
             (self.ticks.is_multiple_of(SNAPSHOT_TICKS), self.file().applied.voters);
         // A single voter wins without a message that could be held back.
@@ -328,21 +370,20 @@ impl Voter {
         proposed.expect("a leader takes proposals");
     }
 
-    /// Stores what Raft has changed and sends its messages; returns how many. Requests for votes leave only if the
-    /// node `may_ask`. The caller flushes the port. Err: the disk does not take the Raft file.
+    /// Stores what Raft has changed and sends its messages; returns how many. Requests for pre-votes leave only if the
+    /// node may ask. The caller flushes the port. Err: the disk does not take the Raft file.
     #[inline]
     pub fn flush(
         &mut self,
         link: &mut Link,
         config: &ClusterConfig,
         log: &DayLog,
-        may_ask: bool,
     ) -> io::Result<usize> {
         if self.snapshot.is_some() {
             self.take_snapshot(log);
         }
         // Not through Raft's `Ready`: that copies each new entry, and reads each committed one back from the file.
-        let raft = &mut self.node_mut().raft;
+        let (may_ask, raft) = (self.may_ask, &mut self.node_mut().raft);
         let is_stored = is_stored(raft);
         if is_stored && raft.msgs.is_empty() {
             return Ok(0);

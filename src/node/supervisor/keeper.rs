@@ -8,7 +8,7 @@
 //! cluster `edit` and its JSON.
 
 use crate::cluster::Edit;
-use crate::supervisor::child::{die_with, orphaned};
+use crate::supervisor::child::{self, die_with, orphaned};
 use crate::supervisor::staff;
 use crate::supervisor::watched::Watched;
 use crate::voice;
@@ -25,8 +25,6 @@ use std::os::fd::AsRawFd;
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, ChildStdin, ChildStdout, Command, ExitCode, Stdio};
-use std::sync::Arc;
-use std::sync::atomic::AtomicBool;
 use std::sync::mpsc::{RecvTimeoutError, channel};
 use std::time::Duration;
 
@@ -43,12 +41,7 @@ const LOOK: Duration = Duration::from_millis(200);
 pub fn run(parent: u32, config: Option<PathBuf>, is_node: bool) -> anyhow::Result<ExitCode> {
     die_with(Some(parent));
     sandbox::drop_capabilities(); // what is left of them harms nobody
-    // A terminal's Ctrl-C and a service manager's SIGTERM are for the venue: the end of the input says
-    // when to go.
-    for signal in [signal_hook::consts::SIGTERM, signal_hook::consts::SIGINT] {
-        let unread = Arc::new(AtomicBool::new(false));
-        signal_hook::flag::register(signal, unread).context("cannot handle signals")?;
-    }
+    child::ignore_stop_signals()?;
     voice::begin();
     let (tx, lines) = channel();
     std::thread::spawn(move || {
@@ -244,12 +237,7 @@ impl Drop for Shadows {
 }
 
 fn spawn(watched: Option<&Config>) -> anyhow::Result<(Child, ChildStdin, ChildStdout)> {
-    // An upgrade may have replaced the file since the venue's parent was started.
-    let own = Some(std::env::current_exe()?).filter(|file| file.exists());
-    let mut child = Command::new(own.unwrap_or("/proc/self/exe".into()))
-        .arg0("rialto")
-        .arg("keeper")
-        .args(["--parent", &std::process::id().to_string()])
+    let mut child = child::command("keeper")?
         .args(watched.into_iter().flat_map(|config| [Path::new("--config"), &config.path]))
         .args(watched.and_then(|config| config.cluster.as_ref()).map(|_| "--node"))
         .stdin(Stdio::piped())

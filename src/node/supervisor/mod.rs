@@ -1,7 +1,8 @@
 //! The supervisor: the main thread of `rialto run`. It opens a day, watches it while it trades, and closes it.
 //!
 //! `opening` waits for the day and starts it; `node` first joins a cluster. Five times a second the supervisor then writes the
-//! `status`, raises `alarms`, and has the `recorder` note the agents' times. The [`keeper`] runs the shadow. A day's process gives
+//! `status`, raises `alarms`, and has the `recorder` note the agents' times. The [`keeper`] runs the shadow, and the [`watcher`]
+//! announces a node's death. A day's process gives
 //! up its privileges, so `parent` starts a new process for each day, and `link` keeps the XDP program between them.
 //!
 //! No order waits for this thread.
@@ -24,6 +25,7 @@ mod subscribers;
 mod telling;
 mod waiting;
 mod watched;
+pub mod watcher;
 
 use super::voice;
 use crate::day::{Next, next_day};
@@ -53,6 +55,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use telling::tell;
+use watcher::WatcherProcess;
 
 /// How to run a venue.
 #[derive(Debug)]
@@ -155,11 +158,12 @@ pub fn run(options: Options) -> anyhow::Result<ExitCode> {
                 .ok()
         }),
         sandbox: Sandbox::new(config.host.sandbox, Vec::new()),
+        watcher: WatcherProcess::default(),
         cpus,
     };
     loop {
-        let Some(venue) = open(&options, &mut config, first, &mut run.sandbox, &mut link, &stop)?
-        else {
+        let around = (&mut run.sandbox, &mut run.watcher);
+        let Some(venue) = open(&options, &mut config, first, around, &mut link, &stop)? else {
             return Ok(ExitCode::SUCCESS);
         };
         first = false;
@@ -223,6 +227,7 @@ struct Run {
     shadows: Shadows,
     services: Option<services::Services>,
     sandbox: Sandbox,
+    watcher: WatcherProcess,
     cpus: usize,
 }
 
@@ -264,13 +269,14 @@ fn serve(
     let mut subscribers = subscribers::Publisher::default();
     subscribers.look(config, &venue);
     // Whoever waits for "ready" finds a status of this life.
-    let first = status(
+    let mut first = status(
         config,
         &venue,
         &scheduling,
         (&run.sandbox, &run.shadows, &run.disk),
         (State::Running, clock.wall()),
     );
+    first.cluster.iter_mut().for_each(|row| row.watcher_pid = run.watcher.look());
     run.alarms.status(write_status(&file, &first));
     let mut minutes = Recorder::new(&venue, clock.now());
     tell(config, &venue, &run.sandbox);
@@ -305,6 +311,7 @@ fn serve(
             row.pulse = Some(services.pulse.clone());
             services.look(shared);
         }
+        now.cluster.iter_mut().for_each(|row| row.watcher_pid = run.watcher.look());
         run.alarms.status(write_status(&file, &now));
         run.alarms.look(&venue);
         subscribers.look(config, &venue);

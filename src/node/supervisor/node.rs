@@ -167,6 +167,7 @@ pub(super) fn row(shared: &Shared) -> cluster::Node {
         level,
         members,
         pulse: None,
+        watcher_pid: None,
     }
 }
 
@@ -176,6 +177,9 @@ pub(super) struct Node {
     edit: Option<Edit>,
     /// It could not commit at the last look.
     is_stalled: bool,
+    /// The term of the leader, and the last term that a notice has ended.
+    served: Option<u64>,
+    noticed: Option<u64>,
     /// The last line about the node's role.
     role: String,
     /// Looks in a row that found no leader.
@@ -190,6 +194,8 @@ impl Node {
             shared,
             edit: None,
             is_stalled: false,
+            served: None,
+            noticed: None,
             role: String::new(),
             leaderless: 0,
             faults: BTreeMap::new(),
@@ -212,17 +218,18 @@ impl Node {
         }
     }
 
-    /// Waits for one `STATUS_INTERVAL`, or until the day `is_done`; true in that case.
+    /// Waits for one `STATUS_INTERVAL`, or until the leader changes or the day `is_done`. True if the day's log has ended.
     pub(super) fn watch(&mut self, stop: &AtomicBool, mut is_done: impl FnMut() -> bool) -> bool {
         self.tell("");
         for _ in 0..LOOKS {
-            std::thread::sleep(STATUS_INTERVAL / LOOKS);
+            let has_news =
+                self.shared.await_leader_change(&mut self.served, STATUS_INTERVAL / LOOKS);
             if stop.load(Ordering::Acquire) {
                 self.shared.prepare_to_stop();
                 std::thread::sleep(STOP_DELAY);
                 break;
             }
-            if is_done() {
+            if is_done() || has_news {
                 break;
             }
         }
@@ -269,6 +276,11 @@ impl Node {
                 "cluster: this leader cannot commit, although the voters answer it. Check the path's MTU and their \
                  disks. It gives way with failover = \"auto\", or at `rialto cluster promote`"
             );
+        }
+        if let Some(term) = self.shared.noticed_term()
+            && self.noticed.replace(term) != Some(term)
+        {
+            say!("{prefix}notice: the leader of term {term} has ended, says its watcher");
         }
         let (id, leader) = (own.id, view.leader.map(|leader| (leader.id, leader.term)));
         let role = match (own.role, leader) {

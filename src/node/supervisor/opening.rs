@@ -4,6 +4,7 @@ use super::link::KeptLink;
 use super::waiting::{
     LOOK, RETRY, Reader, not_as_it_is, not_now, open_night, publish_hours, time_left,
 };
+use super::watcher::WatcherProcess;
 use super::{Options, STATUS_INTERVAL, load, node, room};
 use crate::StartError;
 use crate::day::{Next, admission, last_day, next_day, rehearse, timekeeper};
@@ -26,7 +27,7 @@ pub(super) fn open(
     options: &Options,
     config: &mut Config,
     first: bool,
-    sandbox: &mut Sandbox,
+    (sandbox, watcher): (&mut Sandbox, &mut WatcherProcess),
     link: &mut KeptLink,
     stop: &AtomicBool,
 ) -> anyhow::Result<Option<Venue>> {
@@ -120,7 +121,10 @@ pub(super) fn open(
         }
         leave_order_path(config);
         is_unwatched = joins;
-        let joined = match joins.then(|| node::join(options, config, stop, &mut tell)).transpose() {
+        let mut joined = match joins
+            .then(|| node::join(options, config, stop, &mut tell))
+            .transpose()
+        {
             Ok(Some(None)) => continue,
             Ok(joined) => joined.flatten(),
             Err(error) if room::is_the_cause(&error, config) => {
@@ -142,6 +146,9 @@ pub(super) fn open(
         }
         let clock =
             joined.as_ref().map_or(clock, |node| SystemClock::near(node.keeper.read().time));
+        if let Some(node) = &mut joined {
+            *watcher = WatcherProcess::start(config, node);
+        }
         let started = Venue::start_joined(config, clock, sandbox, &mut link.links, joined);
         link.save();
         match started {

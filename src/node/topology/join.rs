@@ -8,7 +8,7 @@ use super::assemble::{LatePorts, assemble_late};
 use super::{Assembly, Surroundings, Switch};
 use crate::StartError;
 use crate::cluster::home::{Force, Mark};
-use crate::cluster::{self, DayHead, GENESIS_BYTES_MAX, Member, Peer, Shared, Tuning};
+use crate::cluster::{self, DayHead, GENESIS_BYTES_MAX, Member, Peer, Shared, Tuning, Watcher};
 use crate::day::genesis::DayBefore;
 use crate::day::{self, DayPlan, calendar, genesis};
 use crate::timekeeper::Timekeeper;
@@ -126,6 +126,16 @@ impl Joining {
     /// What the node's agents share with its supervisor.
     pub fn shared(&self) -> &Arc<Shared> {
         self.member.shared()
+    }
+
+    /// [`Member::set_watcher`].
+    pub fn set_watcher(&mut self, watcher: Watcher) {
+        self.member.set_watcher(watcher);
+    }
+
+    /// The name of the node's newest day.
+    pub fn day_name(&self) -> String {
+        cluster::day_name(self.member.place().day)
     }
 
     /// One cycle of both agents. Err: the next day cannot be made or written. The node goes on, and a later step tries

@@ -14,7 +14,9 @@ use super::{Assembly, ClusterParts};
 use crate::StartError;
 use crate::cluster::Shared;
 use crate::day::identities::Carrier;
-use rialto_base::agent::{Agent, Bell, Gate, Runner, RunnerHandle, RunnerOptions, Scheduling};
+use rialto_base::agent::{
+    Agent, Bell, Gate, Runner, RunnerHandle, RunnerOptions, Scheduling, Wakeup,
+};
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_control::admin::{Service, Summary};
 use rialto_control::config::{AgentName, Config, ThreadConfig};
@@ -135,7 +137,11 @@ impl Threads {
     pub(super) fn start_peer(&mut self, parts: ClusterParts) -> Result<Arc<Shared>, StartError> {
         let ClusterParts { peer, shared, raft_fd } = parts;
         self.raft_fd = raft_fd;
-        let options = RunnerOptions { park_fds: Vec::from_iter(peer.poll_fd()), ..self.cold() };
+        let bell = Bell::new()
+            .map_err(|cause| StartError::Host { what: "cannot make an eventfd", cause })?;
+        shared.set_peer_bell(bell.clone());
+        let (park_fds, wakeup) = (Vec::from_iter(peer.poll_fd()), Wakeup { bell, is_urgent: true });
+        let options = RunnerOptions { park_fds, wakeup: Some(wakeup), ..self.cold() };
         self.spawn("rialto-peer", vec![Box::new(peer)], options)?;
         Ok(shared)
     }

@@ -24,6 +24,8 @@ pub struct Released {
     left: Inner,
     end: Arc<End>,
     wait: Arc<Wait>,
+    /// See [`Released::follow_to_hand_over`].
+    handed_over: Arc<AtomicU64>,
 }
 
 /// What a start knows of how far the feed has left.
@@ -62,13 +64,17 @@ enum Inner {
 impl Released {
     /// Shared within this process only.
     pub fn in_memory() -> Released {
-        Released { left: Inner::Memory(Arc::default()), end: Arc::default(), wait: Arc::default() }
+        Released::new(Inner::Memory(Arc::default()))
     }
 
     /// Counter `index` of the control page: also seen by other processes, and kept over a restart
     /// as long as the page is.
     pub fn in_page(control: Arc<Control>, index: usize) -> Released {
-        Released { left: Inner::Page(control, index), end: Arc::default(), wait: Arc::default() }
+        Released::new(Inner::Page(control, index))
+    }
+
+    fn new(left: Inner) -> Released {
+        Released { left, end: Arc::default(), wait: Arc::default(), handed_over: Arc::default() }
     }
 
     #[inline]
@@ -170,6 +176,17 @@ impl Released {
     /// may be ahead of this node's event log. A lower number than before changes nothing.
     pub fn follow(&self, feed_number: u64) {
         self.cell().fetch_max(feed_number, Ordering::AcqRel);
+    }
+
+    /// The same from a leader that hands over. Its host lives on and sends what it has taken, so a take-over does not repeat that.
+    pub fn follow_to_hand_over(&self, feed_number: u64) {
+        self.follow(feed_number);
+        self.handed_over.fetch_max(feed_number, Ordering::AcqRel);
+    }
+
+    /// The last message that no take-over needs to repeat; 0 = none.
+    pub(super) fn handed_over(&self) -> u64 {
+        self.handed_over.load(Ordering::Acquire)
     }
 
     /// The feed has left up to `place`; an earlier place than before (sent again) changes nothing.

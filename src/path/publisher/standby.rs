@@ -108,13 +108,14 @@ impl<P: Port> Publisher<P> {
         Ok((RECORDS_PER_CYCLE, whole))
     }
 
-    /// A turn begins: sends the messages in memory again, about 30 packets a line. The next cycles send what follows
-    /// them, and a heartbeat or the end of session.
+    /// A turn begins: sends the messages in memory again, about 30 packets a line, but none that a leader has handed over.
+    /// The next cycles send what follows them, and a heartbeat or the end of session.
     pub fn take_over(&mut self, now: Nanos) {
-        let Publisher { lines, packet, packets, counters, recent, config, .. } = self;
+        let Publisher { lines, packet, packets, counters, recent, config, released, .. } = self;
         let recent = &recent.get_or_insert_with(|| Recent::new(&config.limits)).messages;
         // A packet that an earlier turn left open is dropped here. Its messages are among the recent ones.
-        let first = packet.next() - recent.len() as u64;
+        let oldest = packet.next() - recent.len() as u64;
+        let first = (released.handed_over() + 1).clamp(oldest, packet.next());
         let before = *packets;
         let mut send = |bytes: &[u8]| {
             *packets += 1;
@@ -122,7 +123,7 @@ impl<P: Port> Publisher<P> {
             lines.send(bytes, Seq(0));
         };
         packet.restart(first);
-        for (command, message) in recent.iter() {
+        for (command, message) in recent.range((first - oldest) as usize..) {
             packet.push(*command, message.size(), |out| _ = message.encode(out), &mut send);
         }
         packet.flush(&mut send);

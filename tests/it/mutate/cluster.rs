@@ -13,11 +13,12 @@ use rialto_node::cluster::{Role, Verb};
 use std::collections::BTreeMap;
 
 /// Offsets in a datagram's head (cluster.md).
+const KIND: usize = 1;
 const FROM: usize = 2;
 const NUMBER: usize = 4;
 const BODY: usize = 22;
-/// Ten messages of Raft, six entries, six answers, and ask, report, query and instruction.
-const KINDS: usize = 26;
+/// Ten messages of Raft, six entries, six answers, and ask, report, query, instruction, notice and feed position.
+const KINDS: usize = 28;
 /// Mutants for the node between two moments in which time passes.
 const ROUND: u64 = 2_048;
 const REASONS: [&str; 3] = ["wrong_mac", "old_number", "malformed"];
@@ -52,7 +53,12 @@ pub fn run(seed: u64, count: u64) -> Tally {
         text[BODY] = letter;
         Heard { text, bytes: Vec::new(), ..*day }
     });
-    heard.extend(others);
+    // Only a watcher sends a notice. Its kind is the one before, and its body is shorter.
+    let position = by_kind(heard.iter())["feed position"][0];
+    let mut text = position.text.clone();
+    text[KIND] -= 1;
+    let notice = Heard { text, bytes: Vec::new(), ..*position };
+    heard.extend(others.into_iter().chain([notice]));
     through_decoders(&heard, &mut random, count, &mut tally);
     tally
 }

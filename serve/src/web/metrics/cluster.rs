@@ -35,6 +35,11 @@ pub fn families(node: &Node) -> Vec<Family> {
         ),
         gauge("rialto_cluster_term", "Raft's term; it rises with each election", node.term),
         gauge("rialto_cluster_generation", "It rises with each force", node.generation.into()),
+        gauge(
+            "rialto_cluster_watcher_up",
+            "1 while the process runs that announces this node's death",
+            node.watcher_pid.is_some().into(),
+        ),
         by_member("rialto_cluster_member_up", "1 while this node hears the member", |member| {
             flag(member.role != "unreachable")
         }),

@@ -99,6 +99,7 @@ fn a_cluster_in_numbers() {
         "rialto_cluster_role{role=\"follower\"} 1.0",
         "rialto_cluster_leader 1.0",
         "rialto_cluster_term 7.0",
+        "rialto_cluster_watcher_up 0.0",
         "rialto_cluster_member_up{node=\"3\",kind=\"voter\"} 0.0",
         "rialto_cluster_member_may_lead{node=\"1\",kind=\"voter\"} 1.0",
         "rialto_cluster_member_lag_seconds{node=\"4\",kind=\"copy\"} 1.5",

@@ -4,6 +4,7 @@
 mod health;
 mod quiet_hours;
 mod reporting;
+mod succession;
 
 use super::Member;
 use crate::cluster::entry::{self, VoterChange};
@@ -26,12 +27,11 @@ const PATIENCE_MS: u64 = 1_000;
 /// What a member counts in ticks. Ticks that the thread has missed are not made up for, so a pause is no timeout.
 #[derive(Default)]
 pub(super) struct Ticks {
-    /// The node may ask for votes.
-    pub may_ask: bool,
     /// The node fetches.
     pub fetches: bool,
     /// The process is about to stop.
     pub leaves: bool,
+    pub hand_over: Option<succession::HandOver>,
     same_timeouts: bool,
     health: health::Health,
     /// The version of the settings that the member has.
@@ -115,9 +115,12 @@ impl Member {
         self.voter.make_room(&self.log)?;
         self.follow_quiet_hours(now);
         self.publish(now);
+        self.renew_notice();
         self.review_log();
         self.elect(instruction);
-        if self.voter.leads() && self.voter.raft().lead_transferee.is_none() {
+        let hands_over =
+            self.ticks.hand_over.is_some() || self.voter.raft().lead_transferee.is_some();
+        if self.voter.leads() && !hands_over {
             self.lead(instruction);
         }
         Ok(())
@@ -264,7 +267,6 @@ impl Member {
         let is_leaving = ticks.leaves || self.log.open.is_some() && !self.log.place.is_open();
         let may_ask =
             is_fit && is_wanted && !is_leaving && self.is_settled() && self.voter.fits_election();
-        self.ticks.may_ask = may_ask;
         if may_ask && promoted == Some(true) && !has_leader && !is_candidate {
             self.voter.campaign();
         }
@@ -316,10 +318,7 @@ impl Member {
             _ => voters.iter().filter(|id| gives_up || is_better(*id)).find(can_lead),
         };
         if let Some(id) = successor {
-            self.silence();
-            self.opening.clear();
-            self.ticks.handed_over = Some(self.ticks.ms);
-            return self.voter.hand_over(id);
+            return self.begin_hand_over(id);
         }
         if !self.voter.has_room() || !self.opening.is_empty() {
             return;

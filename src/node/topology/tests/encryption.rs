@@ -127,7 +127,7 @@ fn no_datagram_of_raft_of_a_fetch_or_of_a_console_shows_an_order() {
             with_order.extend(has(&text, ID.as_bytes()).then_some(text[1]));
         }
     });
-    assert_eq!((all.len(), with_order), (6, [RAFT, ANSWER].into()));
+    assert_eq!((all.len(), with_order), (7, [RAFT, ANSWER].into()));
 }
 
 #[test]

@@ -11,6 +11,7 @@ mod joined;
 mod loan;
 mod opening;
 mod quiet;
+mod succession;
 #[cfg(debug_assertions)] // it needs the poisoned order
 mod void;
 #[allow(dead_code)] // other tests use the rest

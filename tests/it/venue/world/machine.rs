@@ -90,6 +90,8 @@ pub struct NodeControls {
     pub snapshotter_stands: bool,
     /// Its clock, if that is not the world's.
     pub wrong_clock: Option<ManualClock>,
+    /// What its watcher has to send. That is left to the test.
+    pub notice: std::sync::Arc<std::sync::Mutex<Option<cluster::Notice>>>,
 }
 
 /// Starts and ends of the process.
@@ -136,9 +138,10 @@ impl Machine {
         let own = self.config.cluster.as_ref().expect("the settings of a node").own();
         let ports = cluster::Ports { raft: self.bind(own.raft), peer: self.bind(own.peer) };
         let files = (self.files(), self.hot());
-        self.joining = Some(
-            Joining::open(&self.config, clock.clone(), files, ports, self.node.tuning).unwrap(),
-        );
+        let joining = Joining::open(&self.config, clock.clone(), files, ports, self.node.tuning);
+        let kept = self.node.notice.clone();
+        let watcher = move |notice: Option<&_>| *kept.lock().unwrap() = notice.copied();
+        self.joining.insert(joining.unwrap()).set_watcher(Box::new(watcher));
     }
 
     /// SIGKILL, between two cycles.

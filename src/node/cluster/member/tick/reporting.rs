@@ -9,6 +9,13 @@ use rialto_exchange::command::Mode;
 use rialto_store::LogIndex;
 
 impl Member {
+    /// When the front is switched: the other nodes and the services learn of it without waiting for a tick.
+    #[cold]
+    pub(in crate::cluster::member) fn publish_at_once(&mut self) {
+        self.publish(self.link.now);
+        self.shared.hurry_peer();
+    }
+
     /// Makes the node's report, and gives it to the peer.
     pub(in crate::cluster::member) fn publish(&mut self, now: Nanos) {
         let (raft, state, place) = (self.voter.raft(), self.voter.state(), self.log.place);
@@ -34,7 +41,7 @@ impl Member {
             role: match raft.state {
                 _ if known.role != Role::Follower => known.role,
                 StateRole::Leader => Role::Leader,
-                StateRole::Candidate | StateRole::PreCandidate if self.ticks.may_ask => {
+                StateRole::Candidate | StateRole::PreCandidate if self.voter.may_ask() => {
                     Role::Candidate
                 }
                 _ => Role::Follower,
