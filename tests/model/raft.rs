@@ -130,15 +130,27 @@ impl Node {
         }
     }
 
-    /// True for a voter that may ask for votes: it lacks no entry, and has applied each change of voters that is committed.
-    pub fn may_ask(&self) -> bool {
+    /// What Raft asks of a candidate: it is a voter, and has applied each change of voters that is committed.
+    fn is_promotable(&self) -> bool {
         let committed =
             self.entries.iter().take_while(|entry| entry.point.index <= self.state.commit);
+        self.applied.voters.has(self.id)
+            && committed.last().is_none_or(|entry| entry.point.voters.index <= self.applied.index)
+    }
+
+    /// True for a voter that may ask for votes when it hears no leader: it lacks no entry.
+    pub fn may_ask(&self) -> bool {
         self.state.joined != 0
             && !matches!(self.office, Office::Leader { .. })
-            && self.applied.voters.has(self.id)
-            && committed.last().is_none_or(|entry| entry.point.voters.index <= self.applied.index)
+            && self.is_promotable()
             && self.report().forgotten == 0
+    }
+
+    /// True for a follower that takes a hand-over or a notice.
+    pub fn may_campaign_at_once(&self) -> bool {
+        self.office == Office::Follower
+            && self.is_promotable()
+            && self.state.may_campaign(self.log())
     }
 
     /// Its answer when `candidate` asks whether it would get the vote of the next term.
@@ -169,7 +181,7 @@ impl Node {
     /// Of a leader: appends an entry, after which the log ends at `place` and the cluster has `voters`.
     pub fn propose(&mut self, body: Body, place: Place, voters: Voters) {
         assert!(
-            self.log() >= self.state.floor(),
+            self.state.may_campaign(self.log()),
             "a voter that has forgotten entries does not lead"
         );
         self.state.last += 1;

@@ -12,6 +12,9 @@ pub struct Limits {
     pub commands: u8,
     /// Each takes a term. Those of an only voter are not counted.
     pub elections: u8,
+    /// A voter asks for votes without a pre-vote, whatever the leader does: after a hand-over or a notice, be it true, false,
+    /// late or doubled. Each takes a term.
+    pub notices: u8,
     pub day_ends: u8,
     /// A node drops its applied entries, so that another one needs a snapshot.
     pub full_rings: u8,
@@ -34,6 +37,7 @@ impl Limits {
     pub const NONE: Limits = Limits {
         commands: 0,
         elections: 0,
+        notices: 0,
         day_ends: 0,
         full_rings: 0,
         changes_of_voters: 0,
@@ -54,6 +58,7 @@ impl fmt::Display for Limits {
         let all = [
             ("commands", self.commands),
             ("elections", self.elections),
+            ("notices", self.notices),
             ("day ends", self.day_ends),
             ("full rings", self.full_rings),
             ("changes of voters", self.changes_of_voters),
@@ -146,6 +151,10 @@ fn leads_after_loss(world: &World) -> bool {
     world.running().any(|node| node.serves() && node.draws > 1 && node.id > 1)
 }
 
+fn leads_by_last_notice(world: &World) -> bool {
+    world.left.notices == 0 && world.node(3).serves() && world.node(3).state.term > 2
+}
+
 fn serves_later_generation(world: &World) -> bool {
     world
         .running()
@@ -197,6 +206,20 @@ pub const SCENARIOS: &[Scenario] = &[
         name: "late-datagrams",
         learns_files_from_reports: true,
         limits: Limits { commands: 1, elections: 1, power_cuts: 1, late_datagrams: 1, ..NONE },
+        ..THREE_VOTERS
+    },
+    Scenario {
+        name: "notices",
+        limits: Limits { commands: 1, notices: 2, power_cuts: 1, ..NONE },
+        recovers: true,
+        aim: ("the second notice has made a leader", leads_by_last_notice),
+        ..THREE_VOTERS
+    },
+    Scenario {
+        name: "notice-new-voter",
+        copies: 1,
+        limits: Limits { commands: 1, notices: 1, changes_of_voters: 2, ..NONE },
+        aim: ("the copy leads", |world| world.node(4).serves()),
         ..THREE_VOTERS
     },
     Scenario {
@@ -340,4 +363,5 @@ pub const SWITCHED_OFF: &[(Bug, &str)] = &[
     (Bug::TrustsDisk, "disk-snapshot"),
     (Bug::TrustsEmptyDisk, "night"),
     (Bug::QuietForEver, "quiet-day"),
+    (Bug::NoticeAfterLoss, "notices"),
 ];

@@ -52,6 +52,8 @@ pub enum Step {
         to: u8,
     },
     Campaigns(u8),
+    /// The same without a pre-vote.
+    TakesNotice(u8),
     Votes {
         voter: u8,
         candidate: u8,
@@ -261,6 +263,7 @@ impl World {
             }
             let alone = [
                 Step::Campaigns,
+                Step::TakesNotice,
                 Step::WritesDay,
                 Step::DropsEntries,
                 Step::TakesCommand,
@@ -299,6 +302,9 @@ impl World {
             }
             Step::ReportIsDelayed { .. } => left.late_datagrams > 0,
             Step::Campaigns(node) => runs(node) && self.node(node).may_ask(),
+            Step::TakesNotice(node) => {
+                left.notices > 0 && runs(node) && self.node(node).may_campaign_at_once()
+            }
             Step::Votes { voter, candidate, answer } => {
                 // A vote that is lost is one that is late for ever.
                 answer != Fate::IsLost
@@ -372,6 +378,10 @@ impl World {
                 self.late = Some((to, Late::Report(Arc::new(self.node(from).report_to(to)))));
             }
             Step::Campaigns(node) => self.campaign(node)?,
+            Step::TakesNotice(node) => {
+                spend(&mut self.left.notices)?;
+                self.change(node, Node::campaign);
+            }
             Step::Votes { voter, candidate, answer } => {
                 self.ask((candidate, voter), answer, |voter, candidate| voter.vote(candidate))?
             }

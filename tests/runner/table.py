@@ -42,7 +42,7 @@ MODEL = "cargo build -p rialto-model --profile model"
 SOME_BUGS = "SkipDedupe ForgetHold NoSync AppliedTooFar FeedChangesAtRestart ReportBeforeFeed ReceiptAtPoll"
 SOME_CLUSTER_BUGS = (
     "AppendBeforeCommit ConfirmBeforeStore ConfirmBeforeSync VoteAfterLoss ServeEarly EntryTwice HiddenOnFeed "
-    "SameIncarnation OlderGeneration MarkWhileSilent"
+    "SameIncarnation OlderGeneration MarkWhileSilent NoticeOfAnyRun"
 )
 
 
@@ -99,7 +99,7 @@ GROUPS = {
               "python3 tests/sim.py cluster", IDLE, 150, programs="rialto-sim"),
         Suite("fresh", "2,000 new seeds of one machine and of a cluster; prints those that fail for tests/seeds.txt",
               "nice -n 19 python3 tests/sim.py fresh", BACKGROUND, 1000, programs="rialto-sim", long=True, random=True),
-        Suite("sim_planted", "the simulator finds ten planted bugs of the cluster, and eight of one machine; a venue shows that of keys",
+        Suite("sim_planted", "the simulator finds eleven planted bugs of the cluster, and eight of one machine; a venue shows that of keys",
               f"for bugs in '--cluster --bugs {SOME_CLUSTER_BUGS}' '--bugs {SOME_BUGS}' '--bugs LinkIgnored --first 24'; do "
               "nice -n 19 target/planted/debug/rialto-sim --jobs 2 $bugs; done; "
               'RIALTO_PROGRAMS="$PWD/target/planted/debug" pytest tests/suites/test_planted.py', BACKGROUND, 100,
@@ -184,6 +184,8 @@ GROUPS = {
         Suite("failover", "elections without an operator, full disks, force, sites, a new key: what is lost, and what is not",
               "pytest tests/suites/test_failover*.py", ALONE, 200, programs=SERVICES, debian="nftables faketime curl strace",
               root=True),
+        Suite("gaps", "`rialto-bench failover` with a few faults of each kind: nothing is lost or doubled",
+              '"$RIALTO_PROGRAMS/rialto-bench" failover --kills 5 --hand-overs 5 --freezes 2', ALONE, 80, programs=BENCH, release=True),
         Suite("week", "five days of three voters from `init`, with their services: machines that are off, replaced or out of disk, power cuts, restores, changes for tomorrow; 2 seeds (--long: and 10 new ones)",
               "pytest tests/suites/week/test_week.py", seconds=240, programs=SERVICES, debian="faketime openssl", root=True),
         Suite("drills", "full, frozen and lost disks, two exchanges on one directory, a crashed shadow",

@@ -6,6 +6,7 @@
 //! | `ledger`, `watch` | the one history that everybody must agree with, and the comparison of each node with it |
 //! | `faults`, `strikes` | episodes that aim at roles, and how they are made |
 //! | `trust`, `copies` | wrong clocks and bad lines; data directories that go back |
+//! | `notices` | what the nodes' watchers send |
 //! | `operator`, `force` | promotions, changes of voters, `force` |
 //! | `recovery` | what must happen after the faults end |
 
@@ -14,6 +15,7 @@ mod copies;
 mod faults;
 mod force;
 mod ledger;
+mod notices;
 mod operator;
 mod recovery;
 mod strikes;
@@ -101,6 +103,7 @@ pub(super) struct Cluster {
     episodes: Episodes,
     faults_end: u64,
     lasting: trust::Lasting,
+    notices: notices::Notices,
     /// Faults that are drawn, with their times.
     agenda: Vec<(u64, Fault)>,
     /// Until when nothing passes from one host to another.
@@ -150,6 +153,7 @@ impl Cluster {
             episodes: Episodes::new(nodes),
             faults_end: plan.start + plan.run_ns,
             lasting: trust::Lasting::Ahead,
+            notices: Default::default(),
             agenda: Vec::new(),
             cuts: BTreeMap::new(),
             look_at: plan.start,
@@ -284,6 +288,7 @@ impl World<'_, Cluster> {
     fn look(&mut self) -> Checked {
         self.force_if_needed()?;
         self.note_roles();
+        self.keep_notices();
         if let Some(public) = self.cast.ledger.public() {
             self.cast.office.borrow_mut().busts.clone_from(&public.busts);
         }

@@ -462,6 +462,9 @@ impl Machine<'_> {
         let Exchange { threads, day, status, supervisor, shared, sealer, .. } = exchange;
         let control = day.control().clone();
         let saves = shared.clone().filter(|_| !end);
+        if let Some(notice) = self.node.as_ref().and_then(|node| node.notice()).filter(|_| end) {
+            self.violate("a day change causes a notice", format!("for term {}", notice.term));
+        }
         let result = catch_unwind(AssertUnwindSafe(move || {
             drop(threads);
             let closed =

@@ -15,11 +15,11 @@ use rialto_control::config::{Config, MemberConfig};
 use rialto_net::AnyPort;
 use rialto_node::StartError;
 use rialto_node::cluster::home::Force;
-use rialto_node::cluster::{self, Report, Shared, Stop, Tuning};
+use rialto_node::cluster::{self, Notice, Report, Shared, Stop, Tuning};
 use rialto_node::topology::{Joined, Joining};
 use rialto_store::StoreError;
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 
 /// How the process of a node has ended.
 pub(super) enum End {
@@ -49,6 +49,8 @@ pub(super) struct Node {
     pub frozen_until: u64,
     /// The cast takes it.
     pub end: Option<End>,
+    /// What the watcher of its last process has to send.
+    notice: Arc<Mutex<Option<Notice>>>,
 }
 
 impl Node {
@@ -74,6 +76,7 @@ impl Node {
             joining: None,
             frozen_until: 0,
             end: None,
+            notice: Arc::default(),
         }
     }
 
@@ -89,6 +92,16 @@ impl Node {
         self.clock = self.clock.clone().ahead_by(exchange.facts.clock_ahead_ns);
         exchange.clock = self.clock.clone();
         exchange.freeze(None, ready + self.dice.magnitude(MS, 200 * MS));
+    }
+
+    /// The notice that its watcher has.
+    pub(super) fn notice(&self) -> Option<Notice> {
+        *self.notice.lock().expect("nothing panics with it")
+    }
+
+    /// The same for a process that has ended. Its watcher ends too.
+    pub(super) fn take_notice(&mut self) -> Option<Notice> {
+        self.notice.lock().expect("nothing panics with it").take()
     }
 
     /// The process is dead.
@@ -204,7 +217,11 @@ impl Machine<'_> {
                     |machine: &mut Self| Some(machine.as_node().joining.as_ref()?.keeper.read());
                 let Some(reading) = self.guarded(read).flatten() else { return 0 };
                 let node = self.as_node();
-                let joining = *node.joining.take().expect("it has just taken a step");
+                let mut joining = *node.joining.take().expect("it has just taken a step");
+                let kept = node.notice.clone();
+                joining.set_watcher(Box::new(move |notice| {
+                    *kept.lock().expect("nothing panics with it") = notice.copied();
+                }));
                 node.clock = node.clock.anchored(reading.time);
                 let clock = node.clock.clone();
                 self.open_day(clock.clone(), clock.now(), Some(joining));

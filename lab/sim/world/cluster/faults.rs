@@ -29,6 +29,8 @@ pub(super) enum Fault {
     Line { node: u8, line: Option<Line> },
     /// The operator gives this instruction, whatever the state of the cluster.
     Instruction(Instruction),
+    /// A watcher sends this one of the notices that were made so far.
+    Notice { index: usize },
 }
 
 /// When a process dies.

@@ -21,6 +21,7 @@ impl World<'_, Cluster> {
         let faults =
             cast.episodes.draw(choice, cast.leader, &Vec::from_iter(cast.group.voters.iter()));
         cast.agenda.extend(faults.into_iter().map(|(delay, fault)| (self.now + delay, fault)));
+        self.draw_false_notice(choice);
     }
 
     pub(super) fn make_faults(&mut self) {
@@ -38,7 +39,7 @@ impl World<'_, Cluster> {
 
     fn make(&mut self, fault: Fault) {
         let ns = |time: std::time::Duration| time.as_nanos() as u64;
-        if !matches!(fault, Fault::Instruction(_)) {
+        if !matches!(fault, Fault::Instruction(_) | Fault::Notice { .. }) {
             self.note(format!("{fault:?}"));
         }
         match fault {
@@ -85,6 +86,7 @@ impl World<'_, Cluster> {
             Fault::Clock { node, seconds } => self.set_clock(node, seconds),
             Fault::Line { node, line } => self.set_line(node, line),
             Fault::Instruction(instruction) => self.instruct(instruction),
+            Fault::Notice { index } => self.send_notice(index),
         }
     }
 
@@ -159,6 +161,7 @@ impl World<'_, Cluster> {
 
     pub(super) fn lose(&mut self, index: usize, how: &str, loss: Loss, down_ns: u64) {
         let id = index as u8 + 1;
+        self.announce_end(index, loss == Loss::Nothing);
         let (machine, cast) = (&mut self.machines[index], &mut self.cast);
         (cast.members[index].watch, cast.members[index].role) = (None, String::new());
         machine.lose(loss, down_ns);

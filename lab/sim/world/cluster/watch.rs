@@ -44,6 +44,7 @@ impl World<'_, Cluster> {
         } else if has_news {
             self.compare_logs(index)?;
             self.compare_datagrams(index)?;
+            self.check_notices(index)?;
         }
         let Some(end) = end else { return Ok(()) };
         self.cast.members[index].watch = None;
