@@ -162,9 +162,17 @@ fn conclude(struck: &[Struck], heard: &Heard, sync_ns: Option<f64>) -> Result<Va
         let (fault, same) = (same[0].fault, Vec::from_iter(same));
         let answers = Gaps::of(&heard.answers, &same);
         let repeated = median(same.iter().map(|it| heard.feed.repeated(&it.during) as f64));
+        let changes = same.iter().filter_map(|it| heard.answers.change_ns(&it.during));
+        let change_ns = median(changes.map(|ns| ns as f64));
         let record =
             Record::new(fault.name()).field("fault", fault.name()).count("times", same.len());
-        let record = Gaps::of(&heard.feed, &same).add_to(answers.add_to(record, "answers"), "feed");
+        let record = answers.add_to(record, "answers").figure(
+            "change_p50_ns",
+            "at the change",
+            Format::Time,
+            change_ns,
+        );
+        let record = Gaps::of(&heard.feed, &same).add_to(record, "feed");
         records.push(record.figure("feed_repeats_p50", "feed repeats", Format::Whole, repeated));
         if let Some((_, aim_ms)) = AIMS_MS.iter().find(|(aimed, _)| *aimed == fault) {
             let (what, cost_ns) =
