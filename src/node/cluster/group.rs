@@ -439,6 +439,10 @@ fn follow(
         return None;
     }
     let is_founder = newer.founders.as_chunks().0.contains(&state.id.to_le_bytes());
+    // Only a voter of the new generation is remembered there. So its disk has gone back to the time before it joined.
+    if is_founder && members().any(|node| node.remembered != 0) {
+        return Some(Change::WentBack(state.emptied(newer, random)));
+    }
     if is_founder && newer.voters.index == 0 && newer.start.reaches(&own.place) {
         return Some(Change::Restart(state.founding(newer)));
     }

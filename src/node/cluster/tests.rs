@@ -526,6 +526,17 @@ fn no_series_of_generations_overtakes_a_forced_one() {
 }
 
 #[test]
+fn a_founder_votes_at_once_only_the_first_time_that_it_joins() {
+    let (old, ended) = (group(&[1, 2, 3]), Place { state: DayState::Ended, ..place(5) });
+    let mut founded = old.next(10, old.voters, ended);
+    founded.founders[..8].copy_from_slice(&77u64.to_le_bytes());
+    let two = Report { id: 2, group: founded, place: ended, ..Report::default() };
+    assert!(matches!(hears(old, ended, two), Some(Change::Restart(first)) if first.joined != 0));
+    let again = hears(old, ended, Report { remembered: 9, ..two });
+    assert!(matches!(again, Some(Change::WentBack(lost)) if lost.joined == 0 && lost.id != 77));
+}
+
+#[test]
 fn a_node_that_missed_a_force_joins_only_a_generation_that_has_its_log() {
     let old = group(&[1, 2, 3]);
     // The generation that accepted the loss is over.
