@@ -216,10 +216,11 @@ pub const SCENARIOS: &[Scenario] = &[
         ..THREE_VOTERS
     },
     Scenario {
-        name: "notice-new-voter",
-        copies: 1,
+        name: "notice-voters",
         limits: Limits { commands: 1, notices: 1, changes_of_voters: 2, ..NONE },
-        aim: ("the copy leads", |world| world.node(4).serves()),
+        aim: ("a notice has made a leader of two voters", |world| {
+            world.node(2).serves() && world.node(2).applied.voters.count() == 2
+        }),
         ..THREE_VOTERS
     },
     Scenario {
