@@ -6,7 +6,7 @@ from datetime import datetime
 from typing import Self
 from zoneinfo import ZoneInfo
 
-from harness import Api, Venue, config
+from harness import Api, Venue, config, until
 from market import BUYERS, NAMES, SELLERS, text, units
 
 # It is about noon in one of them at any time, so that no day ends while the suite runs.
@@ -63,14 +63,12 @@ class Crowd(Trader, threading.Thread):
         threading.Thread.__init__(self, daemon=True)
         Trader.__init__(self, url, "crowd")
         self.random = random.Random(seed)
-        self.built = threading.Event()
         self.lean = 0.0
 
     def run(self) -> None:
         names = [row.split() for row in NAMES.split(",")]
         for name, last, _ in names:
             self.fill(name, units(last))
-        self.built.set()
         others = [name for name, _, _ in names if name not in (BUSY, STILL)]
         while not self.ended.wait(0.02):
             if self.random.random() < 0.03:
@@ -115,6 +113,8 @@ class Exchange:
         self.public, self.address = (self.node.services.url(name) + "/" for name in ("market data", "trading"))
         self.crowd = Crowd(self.address)
         self.crowd.start()
+        # The crowd first builds all books, which takes long on a busy host.
+        until("the crowd trades", lambda: self.crowd.ask("GET", f"/v1/symbols/{BUSY}/trades").get("trades"))
         return self
 
     def __exit__(self, *failure: object) -> None:

@@ -19,7 +19,6 @@ def ask(exchange: Exchange, path: str) -> dict:
 
 def an_order_lives(browser: Browser, exchange: Exchange) -> None:
     """Placed, seen in the book, traded, changed, canceled; exchange and services are killed in between."""
-    exchange.crowd.built.wait(60)
     with page(browser, exchange.address) as shown:
         shown.get_by_role("option", name=re.compile(STILL)).click()
         expect(shown.locator(".chart .nothing")).to_have_text(f"No trades of {STILL} yet today.")
