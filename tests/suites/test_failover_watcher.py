@@ -8,7 +8,7 @@ import pytest
 from harness import LOOPBACK, Cluster, Host, config, until
 from harness.process import has_ended
 
-NOTICE = re.compile(r"notice: the leader of term (\d+) has ended")
+NOTICE = re.compile(r"notice: node \d, the leader of term (\d+), has ended")
 
 
 def three_voters(**venue):
@@ -69,6 +69,16 @@ def test_a_day_change_and_a_stop_cause_no_notice():
         until("no process is left", lambda: all(map(has_ended, family)))
 
 
+def test_a_leader_that_is_told_to_stop_writes_that_it_follows_before_it_ends():
+    with three_voters() as cluster:
+        cluster.start()
+        node, _ = whole(cluster)
+        node.process.signal(signal.SIGTERM)
+        node.process.wait(0)
+        assert re.search(r"leads: .*follows: .*stopped: ", node.process.output(), re.DOTALL)
+        node.start()
+
+
 def test_without_its_watcher_a_leader_says_so_and_is_replaced_after_the_timeout():
     with three_voters() as cluster:
         cluster.start()
@@ -77,6 +87,7 @@ def test_without_its_watcher_a_leader_says_so_and_is_replaced_after_the_timeout(
         os.kill(status["cluster"]["watcher_pid"], signal.SIGKILL)
         node.process.expect(r"ERROR.* cluster: the watcher has died")
         until("the status has no watcher", lambda: node.status()["cluster"]["watcher_pid"] is None)
+        until("the cluster's status names it", lambda: "it has no watcher" in str(cluster.member(status["cluster"]["id"])))
         assert whole(cluster) == (node, term)
         node.kill()
         until("another leader", lambda: cluster.status()["leader"] not in (None, status["cluster"]["id"]))

@@ -237,7 +237,7 @@ pub fn start(
     let node = Arc::new(Node { subscribers: published.list.clone(), ..node });
     let mut watcher = Watcher::new(node.clone(), &config.exchange.data);
     let thread = std::thread::Builder::new().name("node".into()).spawn(move || {
-        let (mut was_active, renames) = (watcher.node.turn().is_some(), Renames::new());
+        let (mut was_active, mut renames) = (watcher.node.turn().is_some(), Renames::new());
         while !stop.load(Ordering::Acquire) {
             renames.wait(watcher.file.as_ref().and_then(|(path, _)| path.parent()), LOOK);
             watcher.look();

@@ -18,7 +18,7 @@ use super::notice::{Death, FeedPosition, Watcher};
 use super::place::{Place, day_name};
 use super::quiet::{Quiet, QuietFile};
 use super::report::Report;
-use super::shared::{Shared, Stop};
+use super::shared::{Noticed, Shared, Stop};
 use super::voter::{Voter, WINDOW_MAX};
 use rialto_base::agent::Agent;
 use rialto_base::counters::{CounterSet, ReceiptBoard};
@@ -410,7 +410,7 @@ impl Member {
                     if head.origin == origin
                         && let Some(term) = voter.take_notice(head.from, term, log)
                     {
-                        shared.noticed.store(term, Ordering::Relaxed);
+                        shared.lock().noticed = Some(Noticed { node: head.from, term });
                     }
                 }
                 Kind::FeedPosition => {

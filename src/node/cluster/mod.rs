@@ -91,4 +91,4 @@ pub use peer::Peer;
 pub use place::{DayState, Place, day_name, day_number};
 pub use report::{Instruction, Level, Report, Role, Verb};
 pub use settings::Edit;
-pub use shared::{Shared, Stop};
+pub use shared::{Noticed, Shared, Stop};

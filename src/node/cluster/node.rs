@@ -202,7 +202,6 @@ pub fn open(
         term: 0.into(),
         closing_turn: 0.into(),
         leaves: false.into(),
-        noticed: 0.into(),
         released: Default::default(),
         storage: storage.clone(),
         data: data.into(),

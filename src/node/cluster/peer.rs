@@ -186,6 +186,7 @@ impl Peer {
             narrow,
             api_keys: board.services.unwrap_or(0),
             services_stopped: (board.services == Some(0)).into(),
+            watcher_lost: board.is_watcher_lost.into(),
             market: self.settings.market,
             released: self.shared.released_at(board.partial.place).map_or(0, Released::get),
             ..board.partial

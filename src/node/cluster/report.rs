@@ -46,7 +46,7 @@ field!(Level: NoLeader, Halted, CancelsOnly, NoSpare, Full);
 
 layout! {
     /// The state of a node. Flags are 0 or 1.
-    pub struct Report: 478 {
+    pub struct Report: 479, first 478 {
         /// The node.
         0 id: u8,
         /// What it does.
@@ -191,6 +191,8 @@ layout! {
         476 protocols: u8,
         /// Those of other voters that its host does not have.
         477 lacks: u8,
+        /// Its watcher has died, or could not be started.
+        478 watcher_lost: u8,
     }
 }
 field!(Report);

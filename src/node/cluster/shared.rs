@@ -15,7 +15,7 @@ use rialto_path::publisher::Released;
 use rialto_store::{Storage, StorageFile, data_dir, original};
 use std::io;
 use std::path::PathBuf;
-use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
@@ -77,6 +77,15 @@ impl Stop {
     }
 }
 
+/// A watcher's notice that a node has followed.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Noticed {
+    /// The leader that has died.
+    pub node: u8,
+    /// The term that the notice has ended.
+    pub term: u64,
+}
+
 /// The part behind the lock.
 #[derive(Default)]
 pub(super) struct Board {
@@ -95,6 +104,10 @@ pub(super) struct Board {
     pub services: Option<u64>,
     /// From the supervisor: the protocols over which this host takes orders if it leads. `None` while that is not known.
     pub protocols: Option<Protocols>,
+    /// From the supervisor: the node's watcher has died, or could not be started.
+    pub is_watcher_lost: bool,
+    /// From the member: the last notice that it has followed.
+    pub noticed: Option<Noticed>,
     /// From the peer: the report with all its fields.
     pub whole: Report,
     /// From the peer: recent reports of the other nodes.
@@ -130,8 +143,6 @@ pub struct Shared {
     pub(super) closing_turn: AtomicU32,
     /// The process is about to stop.
     pub(super) leaves: AtomicBool,
-    /// See [`Shared::noticed_term`]; 0 = none.
-    pub(super) noticed: AtomicU64,
     /// How far the day's feed has left, here or on the leader, with a place in that day.
     pub(super) released: OnceLock<(Place, Released)>,
     pub(super) storage: Arc<dyn Storage>,
@@ -202,9 +213,14 @@ impl Shared {
         self.peer_bell.get().into_iter().for_each(Bell::ring);
     }
 
-    /// The last term that this node has ended because of a watcher's notice.
-    pub fn noticed_term(&self) -> Option<u64> {
-        Some(self.noticed.load(Ordering::Relaxed)).filter(|term| *term != 0)
+    /// The last notice because of which this node has asked for votes.
+    pub fn noticed(&self) -> Option<Noticed> {
+        self.lock().noticed
+    }
+
+    /// The node's watcher has died, or could not be started.
+    pub fn set_watcher_lost(&self, is_lost: bool) {
+        self.lock().is_watcher_lost = is_lost;
     }
 
     /// How far the feed has left, if `place` is in the node's open day. A datagram can be older than that day.

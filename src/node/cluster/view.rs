@@ -225,6 +225,9 @@ impl<'a> View<'a> {
         if report.clock_error_ms > 0 {
             faults.push("its clock is wrong".into());
         }
+        if report.watcher_lost != 0 {
+            faults.push("it has no watcher, so its death would cost a timeout. Restart it".into());
+        }
         let digests = |node: &Report| [node.market, node.api_keys];
         let names = [
             "the market in its file (symbols, rules, fees, accounts) differs",

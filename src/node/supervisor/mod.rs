@@ -2,8 +2,8 @@
 //!
 //! `opening` waits for the day and starts it; `node` first joins a cluster. Five times a second the supervisor then writes the
 //! `status`, raises `alarms`, and has the `recorder` note the agents' times. The [`keeper`] runs the shadow, and the [`watcher`]
-//! announces a node's death. A day's process gives
-//! up its privileges, so `parent` starts a new process for each day, and `link` keeps the XDP program between them.
+//! announces a node's death. A day's process drops its privileges, so `parent` starts a new process for each day, and `link`
+//! keeps the XDP program between them.
 //!
 //! No order waits for this thread.
 
@@ -162,8 +162,7 @@ pub fn run(options: Options) -> anyhow::Result<ExitCode> {
         cpus,
     };
     loop {
-        let around = (&mut run.sandbox, &mut run.watcher);
-        let Some(venue) = open(&options, &mut config, first, around, &mut link, &stop)? else {
+        let Some(venue) = open(&options, &mut config, first, &mut run, &mut link, &stop)? else {
             return Ok(ExitCode::SUCCESS);
         };
         first = false;
@@ -276,20 +275,24 @@ fn serve(
         (&run.sandbox, &run.shadows, &run.disk),
         (State::Running, clock.wall()),
     );
-    first.cluster.iter_mut().for_each(|row| row.watcher_pid = run.watcher.look());
+    run.watcher.report(&venue, &mut first);
     run.alarms.status(write_status(&file, &first));
     let mut minutes = Recorder::new(&venue, clock.now());
     tell(config, &venue, &run.sandbox);
     let mut supervisor = venue.supervisor.clone();
     let (mut over, mut ended, mut memory_gone) = (false, false, false);
-    let goes_on = |alarms: &Alarms| {
-        !stop.load(Ordering::Acquire) && venue.is_running() && !alarms.must_stop()
+    let goes_on = |node: &mut Option<node::Node>, alarms: &Alarms| {
+        let is_wanted = match node {
+            Some(node) => node.runs_on(stop, clock.now()),
+            None => !stop.load(Ordering::Acquire),
+        };
+        is_wanted && venue.is_running() && !alarms.must_stop()
     };
     let started = clock.wall();
     let mut node = venue.cluster.clone().map(node::Node::new);
     // With the operators that the file has now.
     let mut edited = config.clone();
-    while goes_on(&run.alarms) && !ended && !memory_gone && !supervisor.must_leave() {
+    while goes_on(&mut node, &run.alarms) && !ended && !memory_gone && !supervisor.must_leave() {
         if begins(&mut over, venue.status.day_over().is_some()) {
             say!(
                 "over: day {} has ended; the venue still answers replay and repair requests for \
@@ -311,7 +314,7 @@ fn serve(
             row.pulse = Some(services.pulse.clone());
             services.look(shared);
         }
-        now.cluster.iter_mut().for_each(|row| row.watcher_pid = run.watcher.look());
+        run.watcher.report(&venue, &mut now);
         run.alarms.status(write_status(&file, &now));
         run.alarms.look(&venue);
         subscribers.look(config, &venue);
@@ -335,7 +338,7 @@ fn serve(
         ended = match &mut node {
             Some(node) => {
                 node.reload((&edited, has_new_staff), run.shadows.edit.as_ref());
-                node.watch(stop, || supervisor.is_done(clock.now()))
+                node.watch(stop, &clock, || supervisor.is_done(clock.now()))
             }
             None => {
                 std::thread::sleep(STATUS_INTERVAL);

@@ -3,7 +3,7 @@
 use super::waiting::{LOOK, Reader, not_as_it_is, not_now, open_night, publish_hours, time_left};
 use super::{Options, STATUS_INTERVAL};
 use crate::cluster::view::View;
-use crate::cluster::{Edit, Report, Role, Shared};
+use crate::cluster::{Edit, Noticed, Report, Role, Shared};
 use crate::day::rehearse;
 use crate::topology::{Joined, Joining};
 use crate::{StartError, say};
@@ -23,8 +23,9 @@ use std::time::Duration;
 
 /// The sleep of a node without a day that has no work.
 const PAUSE: Duration = Duration::from_millis(2);
-/// A node runs on for so long after SIGTERM. Nodes that are stopped together then end with the same command.
-const STOP_DELAY: Duration = Duration::from_millis(150);
+/// A node runs on for so long after SIGTERM. A leader hands over meanwhile, and nodes that are stopped together end with the same
+/// command.
+const STOP_DELAY_NS: u64 = 150_000_000;
 /// Looks at the node in one `STATUS_INTERVAL`.
 const LOOKS: u32 = 10;
 /// An election that takes more intervals than these is reported.
@@ -177,9 +178,11 @@ pub(super) struct Node {
     edit: Option<Edit>,
     /// It could not commit at the last look.
     is_stalled: bool,
-    /// The term of the leader, and the last term that a notice has ended.
+    /// The term of the leader.
     served: Option<u64>,
-    noticed: Option<u64>,
+    noticed: Option<Noticed>,
+    /// When the process was told to stop.
+    stopping_since: Option<Nanos>,
     /// The last line about the node's role.
     role: String,
     /// Looks in a row that found no leader.
@@ -196,6 +199,7 @@ impl Node {
             is_stalled: false,
             served: None,
             noticed: None,
+            stopping_since: None,
             role: String::new(),
             leaderless: 0,
             faults: BTreeMap::new(),
@@ -218,18 +222,28 @@ impl Node {
         }
     }
 
-    /// Waits for one `STATUS_INTERVAL`, or until the leader changes or the day `is_done`. True if the day's log has ended.
-    pub(super) fn watch(&mut self, stop: &AtomicBool, mut is_done: impl FnMut() -> bool) -> bool {
+    /// False once the node has had [`STOP_DELAY_NS`] since `stop` was set. The first call after that signal makes a leader hand over.
+    pub(super) fn runs_on(&mut self, stop: &AtomicBool, now: Nanos) -> bool {
+        if !stop.load(Ordering::Acquire) {
+            return true;
+        }
+        self.shared.prepare_to_stop();
+        now.since(*self.stopping_since.get_or_insert(now)) < STOP_DELAY_NS
+    }
+
+    /// Waits for one `STATUS_INTERVAL`, or until the leader changes, the day `is_done` or the node must stop. True if the day's log
+    /// has ended.
+    pub(super) fn watch(
+        &mut self,
+        stop: &AtomicBool,
+        clock: &dyn Clock,
+        mut is_done: impl FnMut() -> bool,
+    ) -> bool {
         self.tell("");
         for _ in 0..LOOKS {
             let has_news =
                 self.shared.await_leader_change(&mut self.served, STATUS_INTERVAL / LOOKS);
-            if stop.load(Ordering::Acquire) {
-                self.shared.prepare_to_stop();
-                std::thread::sleep(STOP_DELAY);
-                break;
-            }
-            if is_done() || has_news {
+            if !self.runs_on(stop, clock.now()) || is_done() || has_news {
                 break;
             }
         }
@@ -277,10 +291,10 @@ impl Node {
                  disks. It gives way with failover = \"auto\", or at `rialto cluster promote`"
             );
         }
-        if let Some(term) = self.shared.noticed_term()
-            && self.noticed.replace(term) != Some(term)
+        if let Some(noticed @ Noticed { node, term }) = self.shared.noticed()
+            && self.noticed.replace(noticed) != Some(noticed)
         {
-            say!("{prefix}notice: the leader of term {term} has ended, says its watcher");
+            say!("{prefix}notice: node {node}, the leader of term {term}, has ended, says its watcher");
         }
         let (id, leader) = (own.id, view.leader.map(|leader| (leader.id, leader.term)));
         let role = match (own.role, leader) {

@@ -5,7 +5,7 @@ use super::waiting::{
     LOOK, RETRY, Reader, not_as_it_is, not_now, open_night, publish_hours, time_left,
 };
 use super::watcher::WatcherProcess;
-use super::{Options, STATUS_INTERVAL, load, node, room};
+use super::{Options, Run, STATUS_INTERVAL, load, node, room};
 use crate::StartError;
 use crate::day::{Next, admission, last_day, next_day, rehearse, timekeeper};
 use crate::say;
@@ -15,7 +15,6 @@ use rialto_base::types::Nanos;
 use rialto_control::config::Config;
 use rialto_control::config::spoken as hours;
 use rialto_host::aside::leave_order_path;
-use rialto_host::sandbox::Sandbox;
 use rialto_store::{FileStorage, files};
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -27,7 +26,7 @@ pub(super) fn open(
     options: &Options,
     config: &mut Config,
     first: bool,
-    (sandbox, watcher): (&mut Sandbox, &mut WatcherProcess),
+    run: &mut Run,
     link: &mut KeptLink,
     stop: &AtomicBool,
 ) -> anyhow::Result<Option<Venue>> {
@@ -147,9 +146,9 @@ pub(super) fn open(
         let clock =
             joined.as_ref().map_or(clock, |node| SystemClock::near(node.keeper.read().time));
         if let Some(node) = &mut joined {
-            *watcher = WatcherProcess::start(config, node);
+            run.watcher = WatcherProcess::start(config, node);
         }
-        let started = Venue::start_joined(config, clock, sandbox, &mut link.links, joined);
+        let started = Venue::start_joined(config, clock, &mut run.sandbox, &mut link.links, joined);
         link.save();
         match started {
             Ok(venue) => {

@@ -7,7 +7,7 @@ mod lifeline;
 
 use super::child;
 use super::status::write_status;
-use crate::topology::Joining;
+use crate::topology::{Joining, Venue};
 use anyhow::Context;
 use lifeline::{End, Lifeline};
 use rialto_control::config::Config;
@@ -55,7 +55,11 @@ pub fn run(lifeline: RawFd, from: Ipv4Addr, status: &Path, node: u32) -> anyhow:
 
 /// The node's end of it.
 #[derive(Default)]
-pub(super) struct WatcherProcess(Option<Child>);
+pub(super) struct WatcherProcess {
+    child: Option<Child>,
+    /// It could not be started, or has died.
+    is_lost: bool,
+}
 
 impl WatcherProcess {
     /// Starts the watcher of a node that has an open day. Without one the node runs too.
@@ -63,24 +67,29 @@ impl WatcherProcess {
         let started = spawn(config, node).inspect_err(|error| {
             tracing::error!("cluster: the watcher cannot be started: {error}. {WITHOUT}");
         });
-        WatcherProcess(started.ok())
+        WatcherProcess { is_lost: started.is_err(), child: started.ok() }
     }
 
-    /// Its process id while it runs. Raises an alarm when it has died.
-    pub fn look(&mut self) -> Option<u32> {
-        let ended = self.0.as_mut()?.try_wait().ok().flatten();
-        if let Some(status) = ended.filter(|status| !status.success()) {
-            tracing::error!("cluster: the watcher has died ({status}). {WITHOUT}");
+    /// Tells `status` and the other nodes whether it runs. Raises an alarm when it has died.
+    pub fn report(&mut self, venue: &Venue, status: &mut Status) {
+        if let Some(end) = self.child.as_mut().and_then(|child| child.try_wait().ok().flatten()) {
+            self.child = None;
+            self.is_lost = !end.success();
+            if self.is_lost {
+                tracing::error!("cluster: the watcher has died ({end}). {WITHOUT}");
+            }
         }
-        self.0.take_if(|_| ended.is_some());
-        self.0.as_ref().map(Child::id)
+        if let (Some(node), Some(row)) = (&venue.cluster, &mut status.cluster) {
+            node.set_watcher_lost(self.is_lost);
+            row.watcher_pid = self.child.as_ref().map(Child::id);
+        }
     }
 }
 
 impl Drop for WatcherProcess {
     fn drop(&mut self) {
         // It ends by itself when its day has. The next day's replaces it only later.
-        self.0.iter_mut().for_each(|child| _ = child.try_wait());
+        self.child.iter_mut().for_each(|child| _ = child.try_wait());
     }
 }
 

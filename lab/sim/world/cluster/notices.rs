@@ -6,7 +6,7 @@ use crate::Dice;
 use crate::plan::cluster::host;
 use rialto_base::types::units::MS;
 use rialto_net::Port;
-use rialto_node::cluster::Notice;
+use rialto_node::cluster::{Notice, Noticed};
 use std::collections::BTreeSet;
 use std::net::SocketAddrV4;
 
@@ -82,7 +82,7 @@ impl World<'_, Cluster> {
 
     /// A notice ends no other term than its own.
     pub(super) fn check_notices(&mut self, index: usize) -> Checked {
-        let Some(term) = self.machines[index].shared().and_then(|it| it.noticed_term()) else {
+        let Some(Noticed { term, .. }) = self.machines[index].shared().and_then(|it| it.noticed()) else {
             return Ok(());
         };
         let Notices { sent, followed, .. } = &mut self.cast.notices;

@@ -28,11 +28,12 @@ impl Member {
     #[cold]
     pub(in crate::cluster::member) fn continue_hand_over(&mut self, hand_over: HandOver) {
         let HandOver { to, since } = hand_over;
-        let waits = self.draft.is_some()
-            && !self.voter.is_level(to)
-            && self.ticks.ms - since < LEVEL_MS_MAX;
-        self.ticks.hand_over.take_if(|_| !waits || !self.voter.leads());
-        if waits || !self.voter.leads() {
+        let is_behind = self.draft.is_some() && !self.voter.is_level(to);
+        if self.voter.leads() && is_behind && self.ticks.ms - since < LEVEL_MS_MAX {
+            return;
+        }
+        self.ticks.hand_over = None;
+        if !self.voter.leads() {
             return;
         }
         self.silence();
@@ -60,9 +61,10 @@ impl Member {
         if self.day.is_none() || self.watcher.is_none() {
             return;
         }
-        let heir = self.heir().and_then(|id| self.config.member(id)).map(|it| (it.id, it.raft));
+        let successor = self.successor_at_death().and_then(|id| self.config.member(id));
+        let successor = successor.map(|member| (member.id, member.raft));
         let term = self.voter.raft().term;
-        let notice = heir.map(|(id, to)| {
+        let notice = successor.map(|(id, to)| {
             let datagram =
                 self.link.seal_for_later(id, Kind::Notice, |out| put(Death { term }, out));
             Notice { term, to, datagram: datagram.try_into().expect("a notice has one length") }
@@ -71,7 +73,7 @@ impl Member {
     }
 
     /// The follower that is to lead if this leader dies. Only the leader chooses, so the followers cannot split the vote.
-    fn heir(&self) -> Option<u8> {
+    fn successor_at_death(&self) -> Option<u8> {
         let voters = self.voter.file().applied.voters;
         let is_replaced = self.config.failover == Failover::Auto
             && self.voter.leads()
