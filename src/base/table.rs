@@ -4,11 +4,14 @@
 //! therefore lie in pages of 2 MiB where the kernel has any. [`soon`] asks for the memory of an item while
 //! earlier work is still going on. Must not know what the items are.
 
+mod sparse;
+
+pub use sparse::SparseTable;
+
 use std::alloc::{Layout, alloc, dealloc, handle_alloc_error};
 use std::io;
 use std::ops::{Deref, DerefMut};
 use std::ptr::NonNull;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 /// A large page.
@@ -55,8 +58,7 @@ pub fn soon_at<T>(address: *const T) {
 pub struct Table<T: Copy> {
     first: NonNull<T>,
     len: usize,
-    /// Shared by the tables that were made together.
-    _memory: Arc<Memory>,
+    _memory: Memory,
 }
 
 // SAFETY: a table owns its items as a `Vec` does; the memory behind it is only kept and freed.
@@ -67,24 +69,11 @@ unsafe impl<T: Copy + Sync> Sync for Table<T> {}
 impl<T: Copy> Table<T> {
     /// `len` times `value`; every page is written to, so none is touched for the first time later. Allocates.
     pub fn new(len: usize, value: T) -> Table<T> {
-        Table::several(&[len], value).pop().expect("one table was asked for")
-    }
-
-    /// Tables of these lengths next to each other, so that small ones lie in large pages too.
-    pub fn several(lengths: &[usize], value: T) -> Vec<Table<T>> {
-        let count: usize = lengths.iter().sum();
-        let layout = Layout::array::<T>(count).expect("a table that memory could hold");
-        let memory = Arc::new(Memory::new(layout));
-        let mut first = memory.base.cast::<T>();
-        // SAFETY: the memory has room for `count` items and is aligned for them; nobody else knows it yet.
-        (0..count).for_each(|at| unsafe { first.add(at).write(value) });
-        let mut tables = Vec::with_capacity(lengths.len());
-        for &len in lengths {
-            tables.push(Table { first, len, _memory: Arc::clone(&memory) });
-            // SAFETY: the lengths add up to `count`, so this is at most one behind the last item.
-            first = unsafe { first.add(len) };
-        }
-        tables
+        let memory = Memory::new(Layout::array::<T>(len).expect("a table that memory could hold"));
+        let first = memory.base.cast::<T>();
+        // SAFETY: the memory has room for `len` items and is aligned for them; nobody else knows it yet.
+        (0..len).for_each(|at| unsafe { first.add(at).write(value) });
+        Table { first, len, _memory: memory }
     }
 }
 
@@ -106,7 +95,7 @@ impl<T: Copy> DerefMut for Table<T> {
     }
 }
 
-/// Memory of tables that were made together.
+/// Memory of one or several tables.
 struct Memory {
     base: NonNull<u8>,
     /// What was mapped for it; `None` = it came from the allocator.
@@ -135,6 +124,26 @@ impl Memory {
         let base = unsafe { alloc(layout) };
         let base = NonNull::new(base).unwrap_or_else(|| handle_alloc_error(layout));
         Memory { base, mapped: None, layout }
+    }
+
+    /// Of which only the first `dense_bytes` lie in large pages. The rest is taken in small ones, when it is first written to.
+    /// Pages that the host has reserved are of no use to others, so they serve for all of it.
+    fn sparse(layout: Layout, dense_bytes: usize) -> Memory {
+        let dense_bytes = dense_bytes.next_multiple_of(LARGE_PAGE_BYTES);
+        let bytes = layout.size().next_multiple_of(LARGE_PAGE_BYTES);
+        if dense_bytes < bytes
+            && layout.size() >= LARGE_PAGE_BYTES
+            && !RESERVED.load(Ordering::Relaxed)
+            && let Some((base, bytes)) = map_large(bytes)
+        {
+            // SAFETY: the end of the mapping just made. The advice changes no content.
+            unsafe {
+                let rest = base.add(dense_bytes).as_ptr().cast();
+                libc::madvise(rest, bytes - dense_bytes, libc::MADV_NOHUGEPAGE);
+            }
+            return Memory { base, mapped: Some(bytes), layout };
+        }
+        Memory::new(layout)
     }
 }
 
@@ -214,23 +223,12 @@ mod tests {
         }
     }
 
-    #[test]
-    fn tables_made_together_are_apart_and_outlive_each_other() {
-        #[repr(align(64))]
-        #[derive(Clone, Copy, PartialEq, Debug)]
-        struct Line(u16);
-        let mut tables = Table::several(&[3, 0, 50_000, 1], Line(1));
-        let mut last = tables.pop().unwrap();
-        last[0] = Line(9);
-        tables[2].fill(Line(5));
-        assert!(tables[0].iter().all(|&line| line == Line(1)));
-        drop(tables);
-        assert_eq!(last[..], [Line(9)]);
-        assert_eq!(last.as_ptr().align_offset(64), 0);
-    }
+    /// Held by tests that depend on [`use_reserved_pages`].
+    pub(super) static SETTING: std::sync::Mutex<()> = std::sync::Mutex::new(());
 
     #[test]
     fn without_reserved_pages_a_table_lies_in_others() {
+        let _alone = SETTING.lock();
         use_reserved_pages(true);
         let table = Table::new(3 * LARGE_PAGE_BYTES, 1u8);
         use_reserved_pages(false);

@@ -54,8 +54,8 @@ pub(super) struct Symbols {
 }
 
 impl Symbols {
-    /// What counts of `capacity.price_pages_max`. A book takes memory only for the pages that its prices have. The default
-    /// `price_max` has tens of thousands, so a generous value would take hundreds of MB for each symbol.
+    /// What counts of `capacity.price_pages_max`. A book can take memory only for the pages that its prices have. The default
+    /// `price_max` has tens of thousands, so a generous value could take hundreds of MB for each symbol.
     pub(super) fn price_pages(&self, written: u32) -> u32 {
         written.min(self.pages_expected.max(PAGES_GRANTED))
     }

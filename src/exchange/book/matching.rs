@@ -5,12 +5,11 @@
 //! matches, maker by maker. Must not know who owns an order; the owner's fields travel untouched.
 
 use super::arena::{Arena, Order, kind};
-use super::order_book::{Match, OrderBook};
+use super::order_book::{Match, OrderBook, Pages};
 use super::price_level::Page;
 use crate::genesis::{SymbolSpec, ladders};
 use crate::ticks::TickRange;
 use crate::view::{LevelView, OrderView};
-use rialto_base::table::Table;
 use rialto_base::types::*;
 
 /// Why a bare order was not taken.
@@ -50,6 +49,10 @@ pub struct Submission {
     pub rests: bool,
 }
 
+/// The price pages of all books that are touched at the start, so that no order waits for a page fault. With calls, that is 19 pages
+/// for each of 100 symbols.
+const TOUCHED_BYTES: usize = 32 << 20;
+
 /// Books of all symbols.
 pub struct Books {
     /// Every order.
@@ -63,7 +66,7 @@ pub struct Books {
 
 impl Books {
     /// Empty books for `symbols` (locate = index + 1), an arena of `slots` orders and
-    /// `price_pages_max` pages of 512 ticks per symbol. Allocates and touches everything.
+    /// `price_pages_max` pages of 512 ticks per symbol. Allocates everything, and touches all but the later pages.
     pub fn new(symbols: &[SymbolSpec], slots: u32, price_pages_max: u32) -> Books {
         Books::with_ranges(symbols, &[], slots, price_pages_max)
     }
@@ -88,27 +91,20 @@ impl Books {
     ) -> Books {
         let pages = ladders(symbols, ranges).zip(symbols).map(|(ladder, s)| {
             OrderBook::pages_of(&ladder, s.price_min, s.price_max, price_pages_max)
-                << u8::from(may_cross)
         });
-        // Next to each other: those of one symbol alone would be too few for large pages of memory.
-        let pages = Table::several(&pages.collect::<Vec<_>>(), Page::EMPTY);
+        let pages = Pages::several(&Vec::from_iter(pages), may_cross, TOUCHED_BYTES, Page::EMPTY);
         let books = ladders(symbols, ranges).zip(symbols).zip(pages).map(|((ladder, s), pages)| {
-            OrderBook::with_pages(
-                ladder,
-                (s.price_min, s.price_max),
-                price_pages_max,
-                pages,
-                may_cross,
-            )
+            OrderBook::with_pages(ladder, (s.price_min, s.price_max), price_pages_max, pages)
         });
         let books = books.collect();
         Books { arena: Arena::new(slots), books, spare: Vec::new(), open_orders: 0, references: 0 }
     }
 
-    /// Takes the memory of `count` more books with `pages` pages each.
+    /// Allocates `count` more books with `pages` pages each.
     pub(crate) fn reserve(&mut self, count: u16, pages: u32, may_cross: bool) {
         self.books.reserve_exact(count.into());
-        self.spare = (0..count).map(|_| OrderBook::spare(pages, may_cross)).collect();
+        let pools = Pages::several(&vec![pages as usize; count.into()], may_cross, 0, Page::EMPTY);
+        self.spare = pools.into_iter().map(OrderBook::spare).collect();
     }
 
     /// Makes a reserved book that of the next locate. Does not allocate.

@@ -5,7 +5,8 @@
 //! size, so a price far away costs one page, and a market that walks takes pages where it goes and
 //! leaves the empty ones behind: nothing is ever re-centred or copied. The last pages of the pool
 //! are kept for prices near the best, so that far prices cannot use up what the market needs. Every
-//! operation is O(1). In a day with calls a price may have both sides, so each page has a twin for the offers. Must not know sessions, accounts or events.
+//! operation is O(1). A page takes memory from its first use on. In a day with calls a price may have both sides, so each page
+//! has a twin for the offers. Must not know sessions, accounts or events.
 
 use super::arena::{Arena, NONE, Order};
 use super::page_map::{PageMap, WORD_BYTES};
@@ -13,7 +14,7 @@ use super::price_level::{Level, PAGE_LEVELS, Page};
 use crate::ticks::{LEVELS_MAX, Ladder};
 use crate::view::LevelView;
 use rialto_base::planted::{self, Bug};
-use rialto_base::table::Table;
+use rialto_base::table::SparseTable;
 use rialto_base::types::*;
 use std::hint::select_unpredictable;
 
@@ -26,6 +27,9 @@ const RESERVE_FROM: usize = 16;
 const NEAR_PAGES: u32 = 2;
 
 const NO_PAGE: u16 = u16::MAX;
+
+/// The pages of one book: by their place in the pool, and by side.
+pub(crate) type Pages = SparseTable<Page>;
 
 fn are_near(level: u32, other: u32) -> bool {
     (level / PAGE_LEVELS).abs_diff(other / PAGE_LEVELS) <= NEAR_PAGES
@@ -54,9 +58,8 @@ pub struct OrderBook {
     level_min: u32,
     level_max: u32,
     table: Vec<u16>,
-    pages: Table<Page>,
-    /// By side: how far behind a page of the pool its levels stand.
-    twin: [usize; 2],
+    pages: Pages,
+    /// The last one is taken first. Those that `pages` does not have yet come first, in descending order.
     free: Vec<u16>,
     /// Pages that the pool counts beyond those of the band: they exist only as a number.
     spare: usize,
@@ -70,7 +73,7 @@ pub fn pages_needed(ladder: &Ladder, low: Price, high: Price) -> usize {
 }
 
 impl OrderBook {
-    /// Memory of a book, bytes; parameters of [`OrderBook::with_ladder`].
+    /// Memory of a book that uses all its pages, bytes; parameters of [`OrderBook::with_ladder`].
     pub(crate) fn bytes(
         ladder: &Ladder,
         price_min: Price,
@@ -100,8 +103,8 @@ impl OrderBook {
         pages_max: u32,
     ) -> OrderBook {
         let pages = OrderBook::pages_of(&ladder, price_min, price_max, pages_max);
-        let pages = Table::new(pages, Page::EMPTY);
-        OrderBook::with_pages(ladder, (price_min, price_max), pages_max, pages, false)
+        let pages = Pages::several(&[pages], false, usize::MAX, Page::EMPTY).remove(0);
+        OrderBook::with_pages(ladder, (price_min, price_max), pages_max, pages)
     }
 
     /// Pages that a book needs, parameters of [`OrderBook::with_ladder`]: those beyond the band's could never be
@@ -117,15 +120,14 @@ impl OrderBook {
         pages_max.min(page(price_max) + 1 - page(price_min)) as usize
     }
 
-    /// As [`OrderBook::with_ladder`], in `pages` empty pages ([`OrderBook::pages_of`]). `may_cross`: twice as many.
+    /// As [`OrderBook::with_ladder`], in a pool of empty `pages` ([`OrderBook::pages_of`]). With twins, the book may cross.
     pub(crate) fn with_pages(
         ladder: Ladder,
         (price_min, price_max): (Price, Price),
         pages_max: u32,
-        pages: Table<Page>,
-        may_cross: bool,
+        pages: Pages,
     ) -> OrderBook {
-        let pool = pages.len() >> u8::from(may_cross);
+        let pool = pages.capacity();
         let (level_min, level_max) = (ladder.floor(price_min), ladder.floor(price_max));
         let first_page = level_min / PAGE_LEVELS;
         let band = level_max / PAGE_LEVELS - first_page + 1;
@@ -138,22 +140,15 @@ impl OrderBook {
             table: vec![NO_PAGE; band as usize],
             free: (0..pool as u16).rev().collect(),
             spare: pages_max as usize - pool,
-            twin: [0, pages.len() - pool],
             pages,
             map: [PageMap::new(band), PageMap::new(band)],
         }
     }
 
-    /// A book that [`OrderBook::narrow`] can give any prices, with a pool of `pages` pages.
-    pub(crate) fn spare(pages: u32, may_cross: bool) -> OrderBook {
-        let all = Table::new((pages as usize) << u8::from(may_cross), Page::EMPTY);
-        OrderBook::with_pages(
-            Ladder::new(1, &[]),
-            (Price(0), Price(LEVELS_MAX)),
-            pages,
-            all,
-            may_cross,
-        )
+    /// A book that [`OrderBook::narrow`] can give any prices, with a pool of `pages`.
+    pub(crate) fn spare(pages: Pages) -> OrderBook {
+        let prices = (Price(0), Price(LEVELS_MAX));
+        OrderBook::with_pages(Ladder::new(1, &[]), prices, pages.capacity() as u32, pages)
     }
 
     /// Makes a spare book that of the multiples of `tick` in `price_min..=price_max`. Does not allocate.
@@ -253,16 +248,16 @@ impl OrderBook {
 
     /// For each page that has an order, the slot of its best bid, or without bids of its best offer. O(pages of the pool).
     pub(crate) fn firsts_of_pages(&self) -> impl Iterator<Item = u32> + '_ {
-        (0..self.pool()).filter_map(|at| {
+        (0..self.pages.rows()).filter_map(|at| {
             [Side::Buy, Side::Sell].into_iter().find_map(|side| {
-                let page = &self.pages[at + self.twin[side.index()]];
+                let page = &self.pages[(at, side.index())];
                 Some(page.level(page.best(side)?).head)
             })
         })
     }
 
     fn pool(&self) -> usize {
-        self.pages.len() - self.twin[1]
+        self.pages.capacity()
     }
 
     /// True when the pool would give a page for `level`.
@@ -298,9 +293,9 @@ impl OrderBook {
         let number = self.page_number(level);
         let at = &mut self.table[number as usize];
         if *at == NO_PAGE {
-            *at = self.free.pop().expect("has_room was asked");
+            *at = take_page(&mut self.free, &mut self.pages);
         }
-        let page = &mut self.pages[(*at as usize).wrapping_add(self.twin[side.index()])];
+        let page = &mut self.pages[(*at as usize, side.index())];
         let map = &mut self.map[side.index()];
         for shares in [page.block_mut(side, level), map.shares_mut(number)] {
             *shares = shares.wrapping_add(open.0.into()); // 2^32 orders would not overflow it
@@ -465,8 +460,9 @@ impl OrderBook {
 
     #[inline(always)]
     fn page(&self, side: Side, level: u32) -> Option<&Page> {
-        let at = *self.table.get(self.page_number(level) as usize).filter(|&&at| at != NO_PAGE)?;
-        self.pages.get(at as usize + self.twin[side.index()])
+        // No pool has the row `NO_PAGE`.
+        let at = *self.table.get(self.page_number(level) as usize)?;
+        self.pages.get(at as usize, side.index())
     }
 
     /// Lets `change` take shares off a level that has orders, and return how many. Then updates totals, bitmaps, best
@@ -474,8 +470,7 @@ impl OrderBook {
     #[inline(always)]
     fn take_off(&mut self, side: Side, level: u32, change: impl FnOnce(&mut Level) -> Quantity) {
         let number = self.page_number(level);
-        let at = (self.table[number as usize] as usize).wrapping_add(self.twin[side.index()]);
-        let page = &mut self.pages[at];
+        let page = &mut self.pages[(self.table[number as usize] as usize, side.index())];
         let shares = change(page.level_mut(level)).0 as u64;
         debug_assert!(page.level(level).head != NONE || page.level(level).quantity == 0);
         *page.block_mut(side, level) -= shares;
@@ -494,16 +489,20 @@ impl OrderBook {
     fn page_emptied(&mut self, side: Side, number: u32) {
         self.map[side.index()].clear(number);
         let at = self.table[number as usize];
-        if self.twin.iter().all(|twin| self.pages[at as usize + twin].is_empty()) {
+        if self.is_unused(at) {
             self.table[number as usize] = NO_PAGE;
             self.free.push(at);
         }
         self.best[side.index()] = self.find_best(side);
     }
 
+    fn is_unused(&self, at: u16) -> bool {
+        (0..2).all(|column| self.pages[(at as usize, column)].is_empty())
+    }
+
     fn find_best(&self, side: Side) -> u32 {
         let Some(number) = self.map[side.index()].best(side) else { return NONE };
-        let page = &self.pages[self.table[number as usize] as usize + self.twin[side.index()]];
+        let page = &self.pages[(self.table[number as usize] as usize, side.index())];
         let offset = page.best(side).expect("page in the map has orders");
         (number + self.first_page) * PAGE_LEVELS + offset
     }
@@ -515,13 +514,13 @@ impl OrderBook {
         let mut pages_in_use = 0;
         let mut best = [NONE; 2];
         let mut shares = [0; 2];
-        let twins = &self.twin[..if self.twin[1] == 0 { 1 } else { 2 }];
+        let last_twin = usize::from(self.pages.is_paired());
+        let twin_of = |side: Side| side.index().min(last_twin);
         let used = self.table.iter().enumerate().filter(|&(_, &at)| at != NO_PAGE);
-        for ((number, &at), &twin) in used.flat_map(|page| twins.iter().map(move |t| (page, t))) {
+        for ((number, &at), twin) in used.flat_map(|page| (0..=last_twin).map(move |t| (page, t))) {
             pages_in_use += usize::from(twin == 0);
-            let page = &self.pages[at as usize + twin];
-            let is_used = twins.iter().any(|twin| !self.pages[at as usize + twin].is_empty());
-            assert!(is_used, "empty page {number} was not freed");
+            let page = &self.pages[(at as usize, twin)];
+            assert!(!self.is_unused(at), "empty page {number} was not freed");
             let mut totals = [0u64; 2];
             let mut marked = Page::EMPTY;
             for offset in 0..PAGE_LEVELS {
@@ -537,11 +536,7 @@ impl OrderBook {
                     assert_eq!(order.previous, previous, "queue link");
                     assert!(order.open.0 > 0, "order without open shares rests");
                     assert!(order.rank() >= reference, "queue out of time order");
-                    assert_eq!(
-                        self.twin[order.side.index()],
-                        twin,
-                        "order in the other side's page"
-                    );
+                    assert_eq!(twin_of(order.side), twin, "order in the other side's page");
                     reference = order.rank();
                     previous = slot;
                     quantity += order.open.0 as u64;
@@ -562,8 +557,7 @@ impl OrderBook {
                 shares[side.index()] += totals[side.index()];
             }
             assert!(page.same_marks(&marked), "bitmaps of a page");
-            for side in [Side::Buy, Side::Sell].into_iter().filter(|s| self.twin[s.index()] == twin)
-            {
+            for side in [Side::Buy, Side::Sell].into_iter().filter(|side| twin_of(*side) == twin) {
                 let mapped = self.map[side.index()].contains(number as u32);
                 assert_eq!(mapped, page.best(side).is_some(), "map of pages");
             }
@@ -573,9 +567,19 @@ impl OrderBook {
         for side in [Side::Buy, Side::Sell] {
             assert_eq!(self.map[side.index()].shares(), shares[side.index()], "shares of a side");
         }
-        assert!(self.twin[1] != 0 || !self.is_crossed(), "book is crossed");
+        assert!(self.pages.is_paired() || !self.is_crossed(), "book is crossed");
         orders
     }
+}
+
+/// The place of a free page. One that was never used costs up to six page faults.
+#[inline(never)]
+fn take_page(free: &mut Vec<u16>, pages: &mut Pages) -> u16 {
+    let at = free.pop().expect("has_room was asked");
+    if usize::from(at) == pages.rows() {
+        pages.push(Page::EMPTY);
+    }
+    at
 }
 
 /// Matches up to `quantity` shares against the orders of one level, oldest first; returns the shares traded.

@@ -1,4 +1,4 @@
-//! Memory that the exchange's tables take, from the very types that they are made of.
+//! Memory that the exchange's tables take at most, from the very types that they are made of.
 //!
 //! Consumes the sizes of a day; produces bytes, for `config check` and doctor. Tables of names, a few
 //! bytes for each, are left out. Must not build the tables: nobody may need the memory to
