@@ -5,6 +5,7 @@
 //! Control page.
 //! How a mark's two words are stored and loaded: `publish`.
 
+use super::futex;
 use super::publish::MarkCell;
 use super::segment::sync_dir;
 use super::{LogIndex, LogOptions, Mapping, OpenMode, Storage, StoreError};
@@ -12,7 +13,9 @@ use rialto_base::types::{Nanos, Seq};
 use std::io;
 use std::mem::offset_of;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
 
 const MAGIC: u64 = u64::from_le_bytes(*b"RIALTOCP");
 const VERSION: u64 = 1;
@@ -96,6 +99,8 @@ struct PublishingCell {
     /// `started` of the writing process that moves `published`. A process of an earlier release leaves both as they are.
     started: AtomicU64,
     first_message: AtomicU64,
+    /// `started` of the writing process that wakes those who wait for `published`.
+    waking_started: AtomicU64,
 }
 
 const _: () = {
@@ -345,6 +350,28 @@ impl Control {
         if event.0 > published.load(Ordering::Relaxed) {
             published.store(event.0, Ordering::Release);
         }
+    }
+
+    /// Returns what wakes those who [wait](Control::await_published) for the published mark. A call costs a system call if the mark
+    /// has moved since the last one. Call it at least every 10 ms while the mark moves. Panics when opened read-only.
+    pub fn waker(self: &Arc<Control>) -> impl Fn() + Send + Sync + use<> {
+        self.page_mut().publishing.waking_started.store(self.started().0, Ordering::Release);
+        let (control, woken) = (Arc::clone(self), AtomicU64::new(0));
+        move || {
+            let mark = &control.page().publishing.published;
+            let published = mark.load(Ordering::Relaxed);
+            if woken.swap(published, Ordering::Relaxed) != published {
+                futex::wake_all(mark);
+            }
+        }
+    }
+
+    /// Sleeps while the published mark is `seen`, for `limit` at most. It may return early. False, at once, if the writing process
+    /// has no [`Control::waker`].
+    pub fn await_published(&self, seen: Seq, limit: Duration) -> bool {
+        let cell = &self.page().publishing;
+        let is_woken = cell.waking_started.load(Ordering::Acquire) == self.started().0;
+        is_woken && futex::wait(&cell.published, seen.0, limit)
     }
 
     /// The message with which the feed begins, as long as this page counts none that has left. `None`: no start has set it.

@@ -16,6 +16,7 @@ use rialto_base::limits::{Limit, Limits};
 use rialto_base::types::Seq;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::time::Duration;
 
 /// How far a follower reads while a day is served.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -233,6 +234,12 @@ impl Follower {
     #[inline]
     pub fn published(&self) -> Option<Seq> {
         self.day.as_ref()?.published()
+    }
+
+    /// Sleeps while [`Follower::published`] is `seen`, for `limit` at most. False, at once, if nobody would end the sleep earlier.
+    pub fn await_published(&self, seen: Seq, limit: Duration) -> bool {
+        let page = self.day().and_then(DayView::control);
+        page.is_some_and(|page| page.await_published(seen, limit))
     }
 
     /// Looks at the day's files again, unless an exchange still writes them. [`Follower::next`] does so by itself. A program that

@@ -17,6 +17,7 @@ mod draft;
 mod ended;
 mod error;
 mod follower;
+mod futex;
 mod hot;
 pub mod original;
 mod packed;

@@ -54,6 +54,9 @@ pub trait Service {
     /// How long the thread sleeps when there is nothing to do, in a busy market.
     const IDLE: Duration = Duration::from_millis(1);
 
+    /// How long [`Service::work`] can wait in a quiet market. The exchange ends that sleep when it has published an event.
+    const WORK_INTERVAL: Duration = pause::QUIET;
+
     /// The driver asks the kernel whether the exchange still lives only after so long without an event, ns.
     const QUIET_NS: u64 = 0;
 
@@ -99,6 +102,12 @@ pub trait Service {
     /// False while an event of this time has to wait. Asked before each event.
     fn is_due(&self, _time: Nanos) -> bool {
         true
+    }
+
+    /// True while a client waits for the next event. The thread then wakes for each one, also in a busy market. Whoever begins to
+    /// wait must [unpark](std::thread::Thread::unpark) it.
+    fn is_awaited(&self) -> bool {
+        false
     }
 
     /// The service's other work, after each batch. True when there was any.
@@ -220,16 +229,32 @@ impl<S: Service> Driver<S> {
         let seq = |place: &Option<Bookmark>| place.as_ref().map(|place| place.seq);
         while !stop.load(Ordering::Acquire) {
             let (now, before) = (clock.now(), seq(&self.place));
+            let seen = self.follower.published();
             let has_more = self.poll(now);
             if has_more || seq(&self.place) != before {
                 pause.worked(now);
             }
             if !has_more {
-                std::thread::sleep(self.feed_pause().unwrap_or_else(|| pause.length(S::IDLE, now)));
+                self.sleep(seen, pause.is_busy(now));
             }
         }
         self.service.stop();
         self.save_last();
+    }
+
+    /// `seen`: the feed's mark before the log was last read.
+    fn sleep(&self, seen: Option<Seq>, is_busy: bool) {
+        let is_awaited = seen.is_some() && self.service.is_awaited();
+        let short = self.feed_pause().or(is_busy.then_some(S::IDLE));
+        // In a busy market, events are cheaper in batches.
+        if (is_awaited || !is_busy)
+            && let Some(seen) = seen
+            && self.follower.await_published(seen, short.unwrap_or(S::WORK_INTERVAL))
+        {
+            return;
+        }
+        let longest = if is_awaited { pause::AWAITED } else { pause::QUIET };
+        std::thread::park_timeout(short.unwrap_or(longest).min(longest));
     }
 
     /// While an event waits for its public message: how long the thread may sleep.

@@ -27,6 +27,7 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, PoisonError};
 use std::thread::JoinHandle;
+use std::time::Duration;
 
 /// Events applied under one lock, unless a single command has more: at 2 million a second some 60 us.
 const BATCH: usize = 128;
@@ -44,6 +45,7 @@ pub fn start(
     stop: Arc<AtomicBool>,
 ) -> std::io::Result<JoinHandle<()>> {
     driver::spawn(name, data.clone(), own.clone(), stop, move || {
+        live.reader.get_or_init(std::thread::current);
         Some(Following { delay_ns, ..Following::new(live.clone(), &data, &own) })
     })
 }
@@ -110,6 +112,8 @@ impl Following {
 }
 
 impl Service for Following {
+    const WORK_INTERVAL: Duration = Duration::from_millis(50);
+
     fn begin_day(
         &mut self,
         place: &Bookmark,
@@ -164,6 +168,10 @@ impl Service for Following {
 
     fn is_due(&self, time: Nanos) -> bool {
         self.delay_ns == 0 || self.clock.now().since(time) >= self.delay_ns
+    }
+
+    fn is_awaited(&self) -> bool {
+        self.delay_ns == 0 && self.live.is_awaited()
     }
 
     /// Every 200 ms: where the exchange stands and how far behind we are.

@@ -49,6 +49,8 @@ pub struct RunnerOptions {
     pub wakeup: Option<Wakeup>,
     /// Rung after each cycle with work.
     pub wakes: Vec<Bell>,
+    /// Wakes those for whom no order may wait. Called before each park, and with housekeeping.
+    pub wakes_later: Option<Arc<dyn Fn() + Send + Sync>>,
     /// A busy cycle longer than this counts as an overrun, ns.
     pub cycle_budget_ns: u64,
     /// Scheduling class; what the kernel refuses is told by [`RunnerHandle::scheduling`].
@@ -72,6 +74,7 @@ impl RunnerOptions {
             idle_park_ns_max: 0,
             wakeup: None,
             wakes: Vec::new(),
+            wakes_later: None,
             cycle_budget_ns: CYCLE_BUDGET_NS,
             scheduling: Scheduling::Inherited,
             gate: None,
@@ -368,6 +371,7 @@ impl Runner {
             self.current = index;
             agent.housekeeping(now);
         }
+        self.options.wakes_later.iter().for_each(|wake| wake());
         self.next_housekeeping = now.plus(HOUSEKEEPING_INTERVAL_NS);
         let took = self.options.clock.now().since(begun);
         raise(&self.counters.longest_housekeeping_ns, took);
@@ -401,6 +405,7 @@ impl Runner {
         if self.sleep.answers(&lull) {
             self.rung_at = now;
         } else {
+            self.options.wakes_later.iter().for_each(|wake| wake());
             add(&self.counters.parks, 1);
             self.sleep.park(&lull);
         }

@@ -294,7 +294,9 @@ impl Node {
         if let Some(noticed @ Noticed { node, term }) = self.shared.noticed()
             && self.noticed.replace(noticed) != Some(noticed)
         {
-            say!("{prefix}notice: node {node}, the leader of term {term}, has ended, says its watcher");
+            say!(
+                "{prefix}notice: node {node}, the leader of term {term}, has ended, says its watcher"
+            );
         }
         let (id, leader) = (own.id, view.leader.map(|leader| (leader.id, leader.term)));
         let role = match (own.role, leader) {

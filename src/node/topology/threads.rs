@@ -202,6 +202,9 @@ impl Threads {
             stages: config.observe.stages,
             ..self.cold()
         };
+        if waiting.wakes_services {
+            options.wakes_later = Some(Arc::new(assembly.day.control().waker()));
+        }
         let mut placed = Agents::new();
         if self.recorder.is_some() {
             placed.push(Box::new(CycleStart));

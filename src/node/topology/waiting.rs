@@ -68,6 +68,8 @@ pub(super) struct Waiting {
     pub(super) wakeup: Option<Wakeup>,
     /// The bells of other threads, for which it makes work.
     pub(super) wakes: Vec<Bell>,
+    /// It wakes the services when the feed has left.
+    pub(super) wakes_services: bool,
 }
 
 impl Waiting {
@@ -95,7 +97,9 @@ impl Waiting {
             let bell = (sleeps && (is_urgent || path_sleeps)).then(Bell::new).transpose()?;
             let wakeup = bell.map(|bell| Wakeup { bell, is_urgent });
             let idle_park_ns = if wakeup.is_some() { idle_park_ns } else { park_ns };
-            all.push(Waiting { role, idle, park_ns, idle_park_ns, wakeup, wakes: Vec::new() });
+            let wakes_services = sleeps && thread.agents.contains(&AgentName::Publisher);
+            let wakes = Vec::new();
+            all.push(Waiting { role, idle, park_ns, idle_park_ns, wakeup, wakes, wakes_services });
         }
         for own in 0..all.len() {
             let others = all.iter().enumerate().filter(|(other, _)| *other != own);

@@ -6,8 +6,10 @@ use rialto_base::types::Nanos;
 use rialto_base::types::units::SECOND;
 use std::time::Duration;
 
-/// The pause in a quiet market.
-const QUIET: Duration = Duration::from_millis(10);
+/// The pause in a quiet market, if the exchange does not end it.
+pub const QUIET: Duration = Duration::from_millis(10);
+/// The same while a client waits for an event.
+pub const AWAITED: Duration = Duration::from_micros(250);
 /// So many turns with work within a second make a market busy. Without orders there are fewer: the exchange's clock event,
 /// and a heartbeat of each feed.
 const BUSY_TURNS: usize = 8;
@@ -26,10 +28,9 @@ impl Pause {
         self.oldest = (self.oldest + 1) % BUSY_TURNS;
     }
 
-    /// The pause at `now`, of a service whose pause in a busy market is `busy`.
-    pub fn length(&self, busy: Duration, now: Nanos) -> Duration {
-        let is_busy = self.worked[self.oldest].is_some_and(|oldest| now.since(oldest) < SECOND);
-        if is_busy { busy } else { busy.max(QUIET) }
+    /// True if the market is busy at `now`.
+    pub fn is_busy(&self, now: Nanos) -> bool {
+        self.worked[self.oldest].is_some_and(|oldest| now.since(oldest) < SECOND)
     }
 }
 
@@ -38,14 +39,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn orders_shorten_the_pause_and_heartbeats_do_not() {
-        let (mut pause, busy) = (Pause::default(), Duration::from_micros(250));
-        let mut after = |ms: u64| {
+    fn orders_make_the_market_busy_and_heartbeats_do_not() {
+        let mut pause = Pause::default();
+        let mut is_busy_after = |ms: u64| {
             pause.worked(Nanos(ms * 1_000_000));
-            pause.length(busy, Nanos(ms * 1_000_000))
+            pause.is_busy(Nanos(ms * 1_000_000))
         };
-        assert!((0..5_000).step_by(250).all(|ms| after(ms) == QUIET));
-        assert_eq!((5_000..5_008).map(&mut after).last(), Some(busy));
-        assert_eq!(after(7_000), QUIET);
+        assert!(!(0..5_000).step_by(250).any(&mut is_busy_after));
+        assert_eq!((5_000..5_008).map(&mut is_busy_after).last(), Some(true));
+        assert!(!is_busy_after(7_000));
     }
 }

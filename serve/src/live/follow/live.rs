@@ -8,7 +8,8 @@ use crate::live::records::Records;
 use crate::live::records::accounts::Watch;
 use rialto_base::types::*;
 use rialto_control::config::{self, Config, Table};
-use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard};
+use std::sync::{Arc, OnceLock, PoisonError, RwLock, RwLockReadGuard};
+use std::thread::Thread;
 use tokio::sync::watch;
 
 /// What is known now. Shared by all services.
@@ -20,6 +21,8 @@ pub struct Live {
     records: RwLock<Option<Records>>,
     pub(super) standing: RwLock<Standing>,
     news: watch::Sender<Seq>,
+    /// The thread that reads the log.
+    pub(super) reader: OnceLock<Thread>,
 }
 
 impl Default for Live {
@@ -38,6 +41,7 @@ impl Live {
             records: RwLock::new(None),
             standing: RwLock::default(),
             news: watch::Sender::new(Seq(0)),
+            reader: OnceLock::new(),
         }
     }
 
@@ -86,9 +90,16 @@ impl Live {
     }
 
     /// Tells whenever events were applied, with the number of the newest one. A new day starts with a smaller
-    /// number.
+    /// number. While a receiver exists, each event is applied at once, which costs more than a batch.
     pub fn news(&self) -> watch::Receiver<Seq> {
-        self.news.subscribe()
+        let news = self.news.subscribe();
+        self.reader.get().into_iter().for_each(Thread::unpark);
+        news
+    }
+
+    /// True while somebody has [`Live::news`].
+    pub(super) fn is_awaited(&self) -> bool {
+        self.news.receiver_count() > 0
     }
 
     fn records(&self) -> RwLockReadGuard<'_, Option<Records>> {

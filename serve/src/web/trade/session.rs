@@ -178,7 +178,10 @@ impl<P: Port> Session<P> {
 
     /// How long to wait for a request when there was nothing to do.
     fn pause(&self) -> Duration {
+        // After a start, reading the day can take minutes.
+        let awaits_day = self.upstream.state() == State::Bound && self.live.read(|_| ()).is_none();
         let is_opening = self.active.is_some()
+            && !awaits_day
             && self.upstream.state() != State::Stopped
             && !self.desk.state().open
             && !self.is_between_days(self.upstream.clock().now());
