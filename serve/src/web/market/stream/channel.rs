@@ -48,13 +48,18 @@ impl Channel {
         }
     }
 
-    /// It has a message in every so many of the hub's rounds.
+    /// While it keeps changing, it has a message in every so many of the hub's ticks.
     pub fn period(self) -> u64 {
         match self {
             Channel::Book(_) | Channel::Top(..) | Channel::Trades(_) | Channel::Candles(..) => 1,
             Channel::Statistics => 5,
             Channel::Status => 10,
         }
+    }
+
+    /// Messages that it can have at once, after it has been quiet for as many periods.
+    pub fn burst(self) -> u64 {
+        if self.period() == 1 { 10 } else { 1 }
     }
 
     /// The same for somebody who may see `level`.

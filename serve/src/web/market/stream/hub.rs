@@ -7,14 +7,18 @@ use crate::web::http::Problem;
 use crate::web::market::MarketData;
 use axum::extract::ws::Utf8Bytes;
 use axum::http::StatusCode;
+use rialto_base::types::Seq;
 use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::Duration;
-use tokio::time::{MissedTickBehavior, interval};
+use tokio::sync::{Notify, watch};
+use tokio::time::{Instant, MissedTickBehavior, interval, sleep_until};
 
-/// Pause between two rounds of messages.
+/// Each tick has a round of messages. News and subscriptions cause further ones.
 const TICK: Duration = Duration::from_millis(100);
+/// After a round, no further one comes for so many times as long as it took. So with many clients only the ticks are left.
+const REST_FACTOR: u32 = 20;
 /// How long it waits after a panic: the same clients may cause the next one.
 const AFTER_PANIC: Duration = Duration::from_secs(5);
 /// Channels of a connection at most.
@@ -26,14 +30,20 @@ type Subscriptions = BTreeMap<Channel, Subscription>;
 #[derive(Clone, Default, Debug)]
 struct Subscription {
     known: Option<Known>,
-    /// Round of the last message; `None` = there was none since it was subscribed.
-    told: Option<u64>,
+    /// The first of the channel's periods that no message has used; `None` = there was none since it was subscribed.
+    unused: Option<u64>,
 }
 
 impl Subscription {
-    /// All are due at the same rounds, so that they share messages; who was not ready then, at the next one.
-    fn is_due(&self, channel: Channel, round: u64) -> bool {
-        self.told.is_none_or(|told| round / channel.period() > told / channel.period())
+    /// Each period allows one message, and a few may be sent ahead. On a busy channel all are due at the same ticks, so that they
+    /// share messages; who was not ready then, at the next one.
+    fn is_due(&self, channel: Channel, tick: u64) -> bool {
+        self.unused.is_none_or(|unused| unused < tick / channel.period() + channel.burst())
+    }
+
+    fn note_message(&mut self, channel: Channel, tick: u64, known: Known) {
+        self.unused = Some(self.unused.unwrap_or(0).max(tick / channel.period()) + 1);
+        self.known = Some(known);
     }
 }
 
@@ -42,6 +52,7 @@ pub struct Client {
     /// What it is to be sent.
     pub outbox: Arc<Outbox>,
     subscriptions: Mutex<Subscriptions>,
+    subscribed: Arc<Notify>,
 }
 
 impl Client {
@@ -68,7 +79,8 @@ impl Client {
                     let status = StatusCode::TOO_MANY_REQUESTS;
                     return Err(Problem::new(status, "too_many_channels", detail));
                 }
-                subscriptions.insert(channel, Subscription { known, told: None });
+                subscriptions.insert(channel, Subscription { known, unused: None });
+                self.subscribed.notify_one();
             }
         }
         Ok(())
@@ -79,6 +91,8 @@ impl Client {
 #[derive(Default)]
 pub struct Hub {
     clients: Mutex<Vec<Weak<Client>>>,
+    /// A client waits for the first message of a channel.
+    subscribed: Arc<Notify>,
 }
 
 /// What one round makes: the same for all who know the same.
@@ -88,27 +102,52 @@ impl Hub {
     /// Starts its task, which ends with the runtime.
     pub fn start(data: MarketData) -> Arc<Hub> {
         let hub = Arc::new(Hub::default());
-        let of_task = hub.clone();
-        tokio::spawn(async move {
-            let mut ticks = interval(TICK);
-            ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-            let (mut day, mut number) = (None, 0u64);
-            loop {
-                ticks.tick().await;
-                let round = AssertUnwindSafe(|| of_task.round(&data, &mut day, number));
-                if catch_unwind(round).is_err() {
-                    tracing::error!("the streams stopped (error above): they continue in 5 s");
-                    tokio::time::sleep(AFTER_PANIC).await;
-                }
-                number += 1;
-            }
-        });
+        tokio::spawn(hub.clone().run(data));
         hub
+    }
+
+    async fn run(self: Arc<Hub>, data: MarketData) {
+        let mut ticks = interval(TICK);
+        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let (mut day, mut tick) = (None, 0u64);
+        let (mut news, mut rested) = (None, Instant::now());
+        loop {
+            tokio::select! {
+                biased;
+                _ = ticks.tick() => tick += 1,
+                () = self.await_reason(&mut news, rested) => {}
+            }
+            if self.clients().is_empty() {
+                news = None;
+            } else {
+                news.get_or_insert_with(|| data.live.news()).mark_unchanged();
+            }
+            let began = Instant::now();
+            if catch_unwind(AssertUnwindSafe(|| self.round(&data, &mut day, tick))).is_err() {
+                tracing::error!("the streams stopped (error above): they continue in 5 s");
+                tokio::time::sleep(AFTER_PANIC).await;
+                continue;
+            }
+            rested = began + began.elapsed() * REST_FACTOR;
+        }
+    }
+
+    /// Waits for news or a subscription, and until the hub has `rested`.
+    async fn await_reason(&self, news: &mut Option<watch::Receiver<Seq>>, rested: Instant) {
+        tokio::select! {
+            Some(Ok(())) = async { Some(news.as_mut()?.changed().await) } => {}
+            () = self.subscribed.notified() => {}
+        }
+        // Also a timer that has expired would wait for the next millisecond.
+        if Instant::now() < rested {
+            sleep_until(rested).await;
+        }
     }
 
     /// A new client without channels. It is forgotten when the last copy is dropped.
     pub fn connect(&self, outbox: Arc<Outbox>) -> Arc<Client> {
-        let client = Arc::new(Client { outbox, subscriptions: Mutex::default() });
+        let subscribed = self.subscribed.clone();
+        let client = Arc::new(Client { outbox, subscriptions: Mutex::default(), subscribed });
         self.clients().push(Arc::downgrade(&client));
         client
     }
@@ -117,7 +156,7 @@ impl Hub {
         self.clients.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// One round. `day`: that of the round before, if somebody was there.
+    /// One round during the tick of this `number`. `day`: that of the round before, if somebody was there.
     fn round(&self, data: &MarketData, day: &mut Option<String>, number: u64) {
         let mut clients = self.clients();
         clients.retain(|client| client.strong_count() > 0);
@@ -149,7 +188,7 @@ impl Hub {
         for client in &ready {
             for (channel, subscription) in &*client.subscriptions() {
                 if subscription.is_due(*channel, number) {
-                    let first = subscription.told.is_none();
+                    let first = subscription.unused.is_none();
                     made.insert((*channel, first, subscription.known.clone()), None);
                 }
             }
@@ -165,10 +204,10 @@ impl Hub {
                     texts.push(messages::error(&channel_failed(*channel)));
                     return false;
                 }
-                let key = (*channel, subscription.told.is_none(), subscription.known.clone());
+                let key = (*channel, subscription.unused.is_none(), subscription.known.clone());
                 if let Some(Some((known, new))) = made.get(&key) {
                     texts.extend(new.iter().cloned());
-                    *subscription = Subscription { known: Some(known.clone()), told: Some(number) };
+                    subscription.note_message(*channel, number, known.clone());
                 }
                 true
             });

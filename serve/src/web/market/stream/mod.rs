@@ -1,6 +1,6 @@
 //! `/v1/stream`: one WebSocket, many channels.
 //!
-//! Ten times a second the hub makes the messages of all channels that somebody has, each once, and gives
+//! When there is news, the hub makes the messages of all channels that somebody has, each once, and gives
 //! them to every client that has taken its last ones. Who reads slowly gets fewer updates, each up to the
 //! moment at which it was made; so nobody gets an old book, and nobody waits for a slow one.
 

@@ -116,6 +116,24 @@ impl Kept {
 }
 
 #[test]
+fn a_quiet_channel_has_ten_messages_at_once_and_a_busy_one_a_message_in_each_tick() {
+    let mut market = Market::new();
+    let (client, mut kept) = (market.connect(Channel::Book(alph())), Kept::default());
+    let messages = [0, 1, 2, 6, 100].map(|tick| {
+        let rounds = (0..30).map(|_| {
+            market.rounds = tick;
+            market.round(50);
+            read(&client).iter().inspect(|message| kept.take(message)).count()
+        });
+        rounds.sum::<usize>()
+    });
+    assert_eq!(messages, [10, 1, 1, 4, 10]);
+    market.round(0);
+    read(&client).iter().for_each(|message| kept.take(message));
+    assert_eq!(kept.rows(), market.book());
+}
+
+#[test]
 fn halts_and_added_symbols_are_news_and_other_acts_are_not() {
     let mut market = Market { day: Day::with_room(3, &[]), ..Market::new() };
     market.begin("2026-03-06");
