@@ -23,7 +23,7 @@ const PIECE_BYTES: usize = 1 << 20;
 const MAGIC: &str = "rialto-serve state";
 /// Version of all states; a file of another version is not used. Raise it when the layout or the meaning of a state
 /// changes.
-const VERSION: &str = "16";
+const VERSION: &str = "17";
 
 /// A state as bytes.
 pub fn encode(state: &impl Serialize) -> Vec<u8> {

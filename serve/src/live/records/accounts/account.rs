@@ -1,5 +1,6 @@
 //! One account that is watched: balances, orders, executions, and what changed last.
 
+use super::orders::{Orders, Slot};
 use super::{CHANGES_KEPT, DONE_OF_OTHERS_KEPT, EXECUTIONS_KEPT, SCANNED_MAX};
 use super::{Ledger, Order, OrderId, OrderKey};
 use rialto_base::types::*;
@@ -8,7 +9,7 @@ use rialto_exchange::genesis::Limits;
 use rialto_exchange::roster;
 use rialto_replay::tracker::{Fill, long_text};
 use serde::{Deserialize, Serialize};
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, VecDeque};
 
 /// One side of a match.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -214,19 +215,17 @@ pub struct Account {
     pub order_gaps: Gaps,
     /// Executions that are not kept any more.
     pub execution_gaps: Gaps,
-    /// By the number of the event that made them.
-    pub(super) orders: BTreeMap<Seq, Order>,
-    pub(super) open: BTreeSet<Seq>,
+    pub(super) orders: Orders,
     /// Orders that services entered.
     pub(super) service_orders: usize,
     /// One of those was carried into this day, and has had another client order id before.
     pub has_former_ids: bool,
-    done_of_others: VecDeque<Seq>,
+    done_of_others: VecDeque<Slot>,
     executions: VecDeque<Execution>,
     /// Twice as many as the day has acts at most.
     busts: Vec<Bust>,
     /// Number of the change, and which order.
-    changes: VecDeque<(Seq, Seq)>,
+    changes: VecDeque<(Seq, Slot)>,
     /// Changes through this number are not kept any more.
     forgotten: [Seq; 2],
 }
@@ -249,8 +248,7 @@ impl Account {
             ledger,
             order_gaps: Gaps::default(),
             execution_gaps: Gaps::default(),
-            orders: BTreeMap::new(),
-            open: BTreeSet::new(),
+            orders: Orders::default(),
             service_orders: 0,
             has_former_ids: false,
             done_of_others: VecDeque::new(),
@@ -263,53 +261,31 @@ impl Account {
 
     /// How many orders it has open. O(1).
     pub fn open_count(&self) -> usize {
-        self.open.len()
+        self.orders.open_count()
     }
 
     /// Its open orders, oldest first.
     pub fn open_orders(&self) -> impl Iterator<Item = &Order> {
-        self.open.iter().filter_map(|seq| self.orders.get(seq))
+        self.orders.range(Orders::ALL, true)
     }
 
     /// A page of its orders. O(rows looked at).
     pub fn orders(&self, which: Which, filter: &Filter) -> Page<Order> {
-        let end = filter.before.unwrap_or(Seq(u64::MAX)).min(self.first_since(filter.end));
+        let end = filter.before.unwrap_or(Seq(u64::MAX)).min(self.orders.first_since(filter.end));
         let is_past = |time: Nanos| time < filter.start;
         let wanted = |order: &Order| which != Which::Done || !order.is_open();
-        if which == Which::Open {
-            let open = self.open.range(..end).rev().filter_map(|seq| self.orders.get(seq));
-            return page_of(open, filter, place_of, is_past, wanted);
-        }
-        let rows = self.orders.range(..end).rev().map(|(_, order)| order);
+        let rows = self.orders.range(Seq(0)..end, which == Which::Open).rev();
         page_of(rows, filter, place_of, is_past, wanted)
     }
 
     /// The same, oldest first. `after` is the last page's `next`; that of the filter does not count.
     pub fn orders_after(&self, which: Which, after: Option<Seq>, filter: &Filter) -> Page<Order> {
         let behind = after.map_or(Seq(0), |after| Seq(after.0.saturating_add(1)));
-        let start = behind.max(self.first_since(filter.start));
+        let start = behind.max(self.orders.first_since(filter.start));
         let is_past = |time: Nanos| time >= filter.end;
         let wanted = |order: &Order| which != Which::Done || !order.is_open();
-        if which == Which::Open {
-            let open = self.open.range(start..).filter_map(|seq| self.orders.get(seq));
-            return page_of(open, filter, place_of, is_past, wanted);
-        }
-        let rows = self.orders.range(start..).map(|(_, order)| order);
+        let rows = self.orders.range(start..Orders::ALL.end, which == Which::Open);
         page_of(rows, filter, place_of, is_past, wanted)
-    }
-
-    /// Number of the first order that was created at `time` or later; behind all where there is none.
-    /// O(log events x log orders).
-    fn first_since(&self, time: Nanos) -> Seq {
-        let (mut low, mut high) = (0, self.orders.last_key_value().map_or(0, |(seq, _)| seq.0 + 1));
-        while low < high {
-            let middle = low + (high - low) / 2;
-            match self.orders.range(Seq(middle)..).next() {
-                Some((seq, order)) if order.created < time => low = seq.0 + 1,
-                _ => high = middle,
-            }
-        }
-        Seq(low)
     }
 
     /// A page of its executions. O(rows looked at).
@@ -336,8 +312,8 @@ impl Account {
             return Err(TooLate);
         }
         let from = self.changes.partition_point(|(seq, _)| *seq <= after);
-        let changed = self.changes.range(from..).filter_map(|(seq, created)| {
-            self.orders.get(created).filter(|order| order.changed_seq == *seq).copied()
+        let changed = self.changes.range(from..).filter_map(|(seq, slot)| {
+            self.orders.get(*slot).filter(|order| order.changed_seq == *seq).copied()
         });
         Ok(changed.collect())
     }
@@ -364,7 +340,7 @@ impl Account {
     /// The oldest order that is still kept of those that count the execution of a bust. O(orders).
     pub(super) fn heir_of(&self, bust: &Bust) -> Option<OrderKey> {
         let execution = self.execution_of(bust)?;
-        let mut later = self.orders.range(execution.seq..).map(|(_, order)| order);
+        let mut later = self.orders.range(execution.seq..Orders::ALL.end, false);
         later.find(|order| order.chain == execution.chain).map(|order| order.key)
     }
 
@@ -394,25 +370,25 @@ impl Account {
         self.executions.push_back(execution);
     }
 
-    /// `created` changed by the event `seq`.
-    pub(super) fn note_change(&mut self, seq: Seq, created: Seq) {
+    /// The order in `slot` changed by the event `seq`.
+    pub(super) fn note_change(&mut self, seq: Seq, slot: Slot) {
         if self.changes.len() == CHANGES_KEPT
             && let Some((oldest, _)) = self.changes.pop_front()
         {
             self.forgotten[0] = oldest;
         }
-        self.changes.push_back((seq, created));
+        self.changes.push_back((seq, slot));
     }
 
     /// An order that another program entered is done; returns one that is kept no longer.
-    pub(super) fn note_done_of_others(&mut self, created: Seq) -> Option<Order> {
-        self.done_of_others.push_back(created);
+    pub(super) fn note_done_of_others(&mut self, slot: Slot) -> Option<OrderKey> {
+        self.done_of_others.push_back(slot);
         if self.done_of_others.len() <= DONE_OF_OTHERS_KEPT {
             return None;
         }
-        let oldest = self.orders.remove(&self.done_of_others.pop_front()?)?;
-        self.order_gaps.note(place_of(&oldest));
-        Some(oldest)
+        let oldest = self.orders.remove(self.done_of_others.pop_front()?)?;
+        self.order_gaps.note(place_of(oldest));
+        Some(oldest.key)
     }
 }
 

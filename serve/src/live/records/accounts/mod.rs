@@ -9,6 +9,7 @@ mod account;
 mod acts;
 mod basis;
 mod ledger;
+mod orders;
 #[cfg(test)]
 pub(crate) mod tests;
 
@@ -19,6 +20,7 @@ pub use rialto_exchange::identity::{DayCode, NoOrderId, OrderId, OrderKey};
 pub use rialto_replay::tracker::{Kind, Lifetime, Order, Reason, Status, Terms};
 
 use crate::live::notes;
+use orders::Slot;
 use rialto_base::types::*;
 use rialto_exchange::act::Record;
 use rialto_exchange::event::*;
@@ -80,8 +82,8 @@ pub struct Accounts {
     timers: BTreeMap<(SessionSlot, AccountName), Option<Nanos>>,
     /// Sessions that have disabled their own order entry.
     disabled: BTreeSet<SessionSlot>,
-    /// Where an order is: account and number.
-    places: BTreeMap<OrderKey, (usize, Seq)>,
+    #[serde(skip)]
+    places: Places,
     /// First order of each client order id that a service sent.
     by_client: BTreeMap<ClOrdId, OrderKey>,
     /// Today's carried orders by their first id, and by their last one of the day before.
@@ -90,6 +92,17 @@ pub struct Accounts {
     carried_texts: BTreeMap<(AccountName, String), OrderKey>,
     #[serde(serialize_with = "save_preface")]
     pub(super) steps: Steps,
+}
+
+#[expect(clippy::disallowed_types, reason = "nothing iterates over it")]
+type Places = std::collections::HashMap<OrderKey, Place>;
+
+/// Where an order is.
+#[derive(Clone, Copy)]
+struct Place {
+    /// Index in [`Accounts::accounts`].
+    account: usize,
+    slot: Slot,
 }
 
 fn save_preface<S: serde::Serializer>(steps: &Steps, serializer: S) -> Result<S::Ok, S::Error> {
@@ -102,7 +115,6 @@ type SavedAccounts = (
     BTreeMap<SessionSlot, ServiceSession>,
     BTreeMap<(SessionSlot, AccountName), Option<Nanos>>,
     BTreeSet<SessionSlot>,
-    BTreeMap<OrderKey, (usize, Seq)>,
     BTreeMap<ClOrdId, OrderKey>,
     BTreeMap<OrderId, OrderKey>,
     BTreeMap<(AccountName, String), OrderKey>,
@@ -122,7 +134,7 @@ impl Accounts {
             services: BTreeMap::new(),
             timers: BTreeMap::new(),
             disabled: BTreeSet::new(),
-            places: BTreeMap::new(),
+            places: Places::new(),
             by_client: BTreeMap::new(),
             carried: BTreeMap::new(),
             carried_texts: BTreeMap::new(),
@@ -135,7 +147,7 @@ impl Accounts {
         accounts
     }
 
-    /// Applies the day's next event. O(log orders); orders of other accounts cost one look.
+    /// Applies the day's next event. O(log symbols); orders of other accounts cost one look.
     pub fn apply(&mut self, seq: Seq, time: Nanos, event: &Event) {
         let Event { head, body } = event;
         let session = head.session;
@@ -223,9 +235,9 @@ impl Accounts {
 
     /// An order, when it belongs to the account `name`: nobody gets to see another one's.
     pub fn order(&self, name: AccountName, key: OrderKey) -> Option<&Order> {
-        let (account, created) = self.place(key)?;
-        let account = &self.accounts[account];
-        account.orders.get(&created).filter(|_| account.name == name)
+        let place = self.place(key)?;
+        let account = &self.accounts[place.account];
+        account.orders.get(place.slot).filter(|_| account.name == name)
     }
 
     /// The order that a service sent with this client order id, when it belongs to the account `name`.
@@ -257,23 +269,18 @@ impl Accounts {
     /// sessions were watched then.
     pub(super) fn restored(mut self, saved: SavedAccounts, acts: &[Record]) -> Option<Accounts> {
         acts.iter().filter(|act| act.is_done()).for_each(|act| self.follow_roster(&act.deed));
-        let (
-            accounts,
-            services,
-            timers,
-            disabled,
-            places,
-            by_client,
-            carried,
-            carried_texts,
-            preface,
-        ) = saved;
+        let (accounts, services, timers, disabled, by_client, carried, carried_texts, preface) =
+            saved;
         self.steps.preface = preface;
         let name = |account: &Account| account.name;
         let fits = accounts.iter().map(name).eq(self.accounts.iter().map(name))
             && services.keys().eq(self.services.keys())
-            && places.values().all(|(account, _)| *account < accounts.len());
-        fits.then_some(Accounts {
+            && accounts.iter().all(|account| account.orders.is_sound());
+        let places = accounts.iter().enumerate().flat_map(|(account, of)| {
+            of.orders.slots().map(move |(slot, order)| (order.key, Place { account, slot }))
+        });
+        let places = fits.then(|| places.collect())?;
+        Some(Accounts {
             accounts,
             services,
             timers,
@@ -286,34 +293,33 @@ impl Accounts {
         })
     }
 
-    fn place(&self, key: OrderKey) -> Option<(usize, Seq)> {
+    fn place(&self, key: OrderKey) -> Option<Place> {
         self.places.get(&key).copied()
     }
 
     /// Takes an event that makes or changes the order `key`, if its account is watched.
     fn follow(&mut self, at: (Seq, Nanos), key: OrderKey, event: &Event) -> Option<()> {
-        let index = match &event.body {
-            EventBody::Accepted(m) => *self.slots.get(&m.account)?,
-            EventBody::Rejected(m) => self.sender_of(key.session, m.account)?,
-            _ => self.place(key)?.0,
+        let entered_for = match &event.body {
+            EventBody::Accepted(m) => Some(*self.slots.get(&m.account)?),
+            EventBody::Rejected(m) => Some(self.sender_of(key.session, m.account)?),
+            _ => None,
         };
-        match (self.steps.step(at, event)?, &event.body) {
-            (Step::Entered(mut order), _) => {
-                order.locate = self.locate(order.terms.symbol).unwrap_or_default();
-                self.add(index, order);
-            }
-            (step @ Step::Executed(fill), EventBody::Executed(m)) => {
-                let order = self.change(key, |order| _ = order.apply(at, &step))?;
-                let account = &mut self.accounts[index];
-                let position = Some(account.ledger.trade(m));
-                account.note_execution(Execution { position, ..Execution::new(&order, &fill) });
-            }
-            (step, _) => {
-                let mut new = None;
-                self.change(key, |order| new = order.apply(at, &step));
-                self.add(index, new?);
-            }
+        if let Some(account) = entered_for {
+            let Step::Entered(mut order) = self.steps.step(at, event)? else { return None };
+            order.locate = self.locate(order.terms.symbol).unwrap_or_default();
+            self.add(account, &order);
+            return Some(());
         }
+        let (place, mut new) = (self.place(key)?, None);
+        let step = self.steps.step(at, event)?;
+        self.change(place, |order| new = order.apply(at, &step));
+        if let (Step::Executed(fill), EventBody::Executed(m)) = (&step, &event.body) {
+            let account = &mut self.accounts[place.account];
+            let execution = Execution::new(account.orders.get(place.slot)?, fill);
+            let position = Some(account.ledger.trade(m));
+            account.note_execution(Execution { position, ..execution });
+        }
+        self.add(place.account, new.as_ref()?);
         Some(())
     }
 
@@ -325,61 +331,62 @@ impl Accounts {
         self.accounts.iter().position(own)
     }
 
-    /// Changes an order, and with it what it holds. Returns it.
-    fn change(&mut self, key: OrderKey, change: impl FnOnce(&mut Order)) -> Option<Order> {
-        let (index, created) = self.place(key)?;
-        let account = &mut self.accounts[index];
-        let order = account.orders.get_mut(&created)?;
-        let held = |order: &Order| held(&self.genesis, account.firm, order.limit);
+    /// Changes an order, and with it what it holds.
+    fn change(&mut self, place: Place, change: impl FnOnce(&mut Order)) {
+        let account = &mut self.accounts[place.account];
+        let Some(order) = account.orders.get_mut(place.slot) else { return };
+        let (firm, was_open) = (account.firm, order.is_open());
+        let held = |order: &Order| held(&self.genesis, firm, order.limit);
         account.ledger.hold(order, held(order), -1);
         change(order);
         account.ledger.hold(order, held(order), 1);
-        let order = *order;
-        account.note_change(order.changed_seq, created);
-        if !order.is_open() {
-            account.open.remove(&created);
-            self.note_done(index, &order);
+        let (seq, key, has_ended) = (order.changed_seq, order.key, was_open && !order.is_open());
+        account.note_change(seq, place.slot);
+        if has_ended {
+            account.orders.close(place.slot);
+            self.note_done(place, key);
         }
-        Some(order)
     }
 
     /// Takes a new order of the account `index`.
-    fn add(&mut self, index: usize, order: Order) {
-        let (seq, key, account) = (order.created_seq, order.key, &mut self.accounts[index]);
-        account.ledger.hold(&order, held(&self.genesis, account.firm, order.limit), 1);
-        account.open.extend(order.terms.lifetime.is_some_and(Lifetime::rests).then_some(seq));
-        self.places.insert(key, (index, seq));
-        account.orders.insert(seq, order);
-        account.note_change(seq, seq);
+    fn add(&mut self, index: usize, order: &Order) {
+        let (key, account) = (order.key, &mut self.accounts[index]);
+        account.ledger.hold(order, held(&self.genesis, account.firm, order.limit), 1);
+        let rests = order.is_open() && order.terms.lifetime.is_some_and(Lifetime::rests);
+        let place = Place { account: index, slot: account.orders.add(order, rests) };
+        self.places.insert(key, place);
+        account.note_change(order.created_seq, place.slot);
         let is_service = self.services.contains_key(&key.session);
         if let Some((first, last)) = order.first.zip(order.continues) {
             self.carried.extend([(first, key), (last, key)]);
             let text = (account.name, order.client_id.as_str().into());
             self.carried_texts.extend(is_service.then_some((text, key)));
             account.has_former_ids |=
-                is_service && self.steps.identity(&order).is_some_and(|it| it.has_former_ids);
+                is_service && self.steps.identity(order).is_some_and(|it| it.has_former_ids);
         }
         account.service_orders += usize::from(is_service);
         if is_service && !order.cl_ord_id.is_blank() {
             self.by_client.entry(order.cl_ord_id).or_insert(key);
         }
         if !order.is_open() {
-            self.note_done(index, &order);
+            self.note_done(place, key);
         }
     }
 
     /// Of the orders of other programs that have ended, only the newest stay.
-    fn note_done(&mut self, index: usize, order: &Order) {
-        if !self.services.contains_key(&order.key.session)
-            && let Some(oldest) = self.accounts[index].note_done_of_others(order.created_seq)
+    fn note_done(&mut self, place: Place, key: OrderKey) {
+        if !self.services.contains_key(&key.session)
+            && let Some(oldest) = self.accounts[place.account].note_done_of_others(place.slot)
         {
-            self.places.remove(&oldest.key);
+            self.places.remove(&oldest);
         }
     }
 
     /// Conditions of an order that exists give a stop that enters a new limit.
     fn limited(&mut self, m: &Conditioned) {
-        self.change(OrderKey { session: m.session, urn: m.urn }, |order| order.limit = m.limit);
+        if let Some(place) = self.place(OrderKey { session: m.session, urn: m.urn }) {
+            self.change(place, |order| order.limit = m.limit);
+        }
     }
 
     fn busted(&mut self, seq: Seq, time: Nanos, session: SessionSlot, m: &Broken) {
@@ -395,7 +402,7 @@ impl Accounts {
         let is_kept = self.places.contains_key(&order);
         let mut next = if is_kept { Some(order) } else { account.heir_of(&bust) };
         while let Some(order) =
-            next.and_then(|key| account.orders.get_mut(&self.places.get(&key)?.1))
+            next.and_then(|key| account.orders.get_mut(self.places.get(&key)?.slot))
         {
             order.bust(price, shares);
             next = order.replaced_by.map(|urn| OrderKey { session, urn });
