@@ -258,49 +258,37 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
         list::print(&own, &logged, &numbers, output);
         return Ok(ExitCode::SUCCESS);
     }
-    // Orders need no history; everything else is about orders of before.
-    let start_at = match a.verb {
-        Verb::Buy(_) | Verb::Sell(_) | Verb::Disable(_) | Verb::Enable(_) => StartAt::Live,
-        _ => StartAt::Rebuild,
-    };
-    let tail = config.as_ref().and_then(details::Tail::open);
-    let config = BrokerConfig {
-        start_at,
+    let tail = || config.as_ref().and_then(details::Tail::open);
+    let settings = BrokerConfig {
         packet_mac: a.mac,
         cancel_on_disconnect: false,
         keep_unsettled: true,
-        ..BrokerConfig::new(user, key, gateways.clone())
+        ..BrokerConfig::new(user, key, gateways)
     };
-    let mut connection = rialto_client::Session::open(config)?;
-    if !a.take_over {
-        connection.give_way();
-    }
-    let mut session =
-        Session::start(connection, Duration::from_millis(a.timeout_ms), output, tail)?;
-    if let Some((gateway, why)) = session.log_in(&gateways)? {
-        let instead = match a.verb {
-            Verb::List => {
-                "On the exchange's host `list` needs no login: name the venue's configuration with --config"
-            }
-            _ => {
-                "Nothing was sent. Use another user of the firm. A program that was killed keeps its login for 5 s"
-            }
+    let log_in = |start_at| log_in(&a, BrokerConfig { start_at, ..settings.clone() }, tail());
+    // To read the day's reports can take seconds. A cancel leaves first, and they are read only if it has no effect.
+    if let Verb::Cancel { which, keep: 0, symbol, side, .. } = a.verb {
+        let Some(mut session) = log_in(StartAt::Live)? else { return Ok(REFUSED.into()) };
+        let code = match which {
+            Which::One(urn) => session.cancel_at_once(urn),
+            Which::All => session.mass_cancel(OrderFilter { account, symbol, side }),
         };
-        match why {
-            RefusedCode::BoundElsewhere => eprintln!(
-                "rialto: another program is logged in as {user} at {gateway}. {instead}. To end its login \
-                 and log in here, use --take-over"
-            ),
-            _ => eprintln!("rialto: login at {gateway} refused: {}", refusal_text(why)),
+        session.log_off();
+        if let Some(code) = code? {
+            return Ok(code);
         }
-        return Ok(ExitCode::from(REFUSED));
     }
+    let start_at = match a.verb {
+        Verb::Buy(_) | Verb::Sell(_) | Verb::Disable(_) | Verb::Enable(_) => StartAt::Live,
+        Verb::Cancel { .. } | Verb::Replace { .. } | Verb::List => StartAt::Rebuild,
+    };
+    let Some(mut session) = log_in(start_at)? else { return Ok(REFUSED.into()) };
     let code = match a.verb {
         Verb::Buy(order) => session.enter(Side::Buy, &order, account),
         Verb::Sell(order) => session.enter(Side::Sell, &order, account),
         Verb::Cancel { which: Which::One(urn), keep, .. } => session.cancel(urn, keep),
         Verb::Cancel { which: Which::All, symbol, side, .. } => {
-            session.cancel_all(OrderFilter { account, symbol, side })
+            session.cancel_each(OrderFilter { account, symbol, side })
         }
         Verb::Disable(_) => session.switch_entry(account, false),
         Verb::Enable(_) => session.switch_entry(account, true),
@@ -316,6 +304,38 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
     };
     session.log_off();
     code
+}
+
+/// `None`: the login was refused, and the user has been told why.
+fn log_in(
+    a: &Arguments,
+    config: BrokerConfig,
+    tail: Option<details::Tail>,
+) -> anyhow::Result<Option<Session>> {
+    let (user, gateways) = (config.user, config.gateways.clone());
+    let mut connection = rialto_client::Session::open(config)?;
+    if !a.take_over {
+        connection.give_way();
+    }
+    let (timeout, output) = (Duration::from_millis(a.timeout_ms), Output { json: a.json });
+    let mut session = Session::start(connection, timeout, output, tail)?;
+    let Some((gateway, why)) = session.log_in(&gateways)? else { return Ok(Some(session)) };
+    let instead = match a.verb {
+        Verb::List => {
+            "On the exchange's host `list` needs no login: name the venue's configuration with --config"
+        }
+        _ => {
+            "Nothing was sent. Use another user of the firm. A program that was killed keeps its login for 5 s"
+        }
+    };
+    match why {
+        RefusedCode::BoundElsewhere => eprintln!(
+            "rialto: another program is logged in as {user} at {gateway}. {instead}. To end its login \
+             and log in here, use --take-over"
+        ),
+        _ => eprintln!("rialto: login at {gateway} refused: {}", refusal_text(why)),
+    }
+    Ok(None)
 }
 
 /// Why these options do not go together.

@@ -32,49 +32,45 @@ pub(super) enum Fate {
 }
 
 impl Fate {
-    /// Takes over what a report changed; `order` is its order afterwards. One that is not among `fates` is none of ours.
+    /// Takes over what a report changed; `order` is its order afterwards. A known order that is not among `fates` was not
+    /// asked for. A login that has not read the day's reports knows no order.
     pub(super) fn note(fates: &mut BTreeMap<Urn, Fate>, report: &Report, order: Option<OwnOrder>) {
         let (urn, fate) = match (report, order.map(|order| order.state)) {
-            (Report::Canceled(m), Some(OrderState::Canceled)) => {
-                let asked = m.reason == CancelReason::User as u8;
-                (m.urn, if asked { Fate::Canceled } else { Fate::Gone })
+            (Report::Canceled(m), Some(OrderState::Canceled) | None)
+                if m.reason == CancelReason::User as u8 =>
+            {
+                (m.urn, Fate::Canceled)
             }
+            (Report::Canceled(m), Some(OrderState::Canceled)) => (m.urn, Fate::Gone),
             (Report::Executed(m), Some(OrderState::Filled)) => (m.urn, Fate::Gone),
             (Report::CancelRefused(m), _) => (m.urn, Fate::Refused),
             _ => return,
         };
-        if let Some(known) = fates.get_mut(&urn) {
-            *known = fate;
+        if order.is_none() || fates.contains_key(&urn) {
+            fates.insert(urn, fate);
         }
     }
 }
 
 impl Session {
-    /// Cancels the open orders that `filter` names, and says how many were canceled.
-    pub(super) fn cancel_all(&mut self, filter: OrderFilter) -> anyhow::Result<ExitCode> {
-        // Only the exchange knows the account of an order that names none.
+    /// Cancels the open orders that `filter` names, and says how many were canceled. `None`: the exchange has not taken the
+    /// request, and [`Session::cancel_each`] can do its work.
+    pub(super) fn mass_cancel(&mut self, filter: OrderFilter) -> anyhow::Result<Option<ExitCode>> {
+        let applied = self.broker.request(|session| session.cancel_all(&filter));
+        match self.await_done(applied) {
+            Ok(Progress::Done) => Ok(Some(self.sum_up(filter))),
+            // Only the exchange knows the account of an order that names none.
+            Err(Error::Rejected(_) | Error::NotApplied(_)) if filter.account.is_none() => Ok(None),
+            answer => self.conclude(answer).map(Some),
+        }
+    }
+
+    /// The same with a cancel for each order. It needs the day's reports.
+    pub(super) fn cancel_each(&mut self, filter: OrderFilter) -> anyhow::Result<ExitCode> {
         let wanted = |order: &&OwnOrder| filter.admits(order.symbol, Some(order.side));
         self.fates = self.broker.session(|session| {
             session.orders().live().filter(wanted).map(|order| (order.urn, Fate::Open)).collect()
         });
-        if self.fates.is_empty() {
-            let side = filter.side.map_or(String::new(), |side| format!(" {}", side_text(side)));
-            let place = filter.symbol.map_or(String::new(), |symbol| format!(" in {symbol}"));
-            return Ok(self.sum_up(Some(format!("no open{side} order{place}"))));
-        }
-        let applied = self.broker.request(|session| session.cancel_all(&filter));
-        match self.await_done(applied) {
-            // What is left belongs to other accounts.
-            Ok(Progress::Done) => self.fates.retain(|_, fate| *fate != Fate::Open),
-            Err(Error::Rejected(_) | Error::NotApplied(_)) if filter.account.is_none() => {
-                self.cancel_each()?
-            }
-            answer => return self.conclude(answer),
-        }
-        Ok(self.sum_up(None))
-    }
-
-    fn cancel_each(&mut self) -> anyhow::Result<()> {
         for _ in 0..ROUNDS {
             let open: Vec<Urn> = self.with(Fate::Open).collect();
             if open.is_empty() {
@@ -89,17 +85,22 @@ impl Session {
             }
             self.await_window(|window| window.unsettled() == 0 && window.is_caught_up())?;
         }
-        Ok(())
+        Ok(self.sum_up(filter))
     }
 
-    /// Prints the fates, in the words of `text` if there is one; the exit code.
-    fn sum_up(&self, text: Option<String>) -> ExitCode {
+    /// Prints the fates of the orders that `filter` has named; the exit code.
+    fn sum_up(&self, filter: OrderFilter) -> ExitCode {
         let [canceled, gone, refused, open] =
             [Fate::Canceled, Fate::Gone, Fate::Refused, Fate::Open]
                 .map(|fate| self.with(fate).count() as u64);
-        let text = text.unwrap_or_else(|| {
+        let text = if self.fates.is_empty() {
+            let side = filter.side.map_or(String::new(), |side| format!(" {}", side_text(side)));
+            let place = filter.symbol.map_or(String::new(), |symbol| format!(" in {symbol}"));
+            let owner = filter.account.map_or(String::new(), |name| format!(" of account {name}"));
+            format!("no open{side} order{place}{owner}")
+        } else {
             format!("{} canceled, {gone} already gone", counted(canceled, "order"))
-        });
+        };
         let fields = json!({ "type": "cancel_all", "canceled": canceled, "gone": gone, "still_open": refused + open });
         self.output.line(&text, fields);
         for (count, why) in [
@@ -118,7 +119,7 @@ impl Session {
     }
 
     /// Prints reports until the connection's messages are as `is_done` wants them.
-    fn await_window(
+    pub(super) fn await_window(
         &mut self,
         is_done: fn(&rialto_client::Session<UdpPort>) -> bool,
     ) -> anyhow::Result<()> {
@@ -183,12 +184,17 @@ mod tests {
             canceled(3, 10, b'Z'),
             Report::CancelRefused(refused),
             canceled(6, 10, b'U'), // not asked for
+            canceled(7, 10, b'U'), // from before the login
+            canceled(8, 4, b'Q'),  // the same, and it may still be open
         ];
         for report in &reports {
             let order = own.apply(report).order;
             Fate::note(&mut fates, report, order);
         }
         let found: Vec<Fate> = fates.into_values().collect();
-        assert_eq!(found, [Fate::Canceled, Fate::Gone, Fate::Gone, Fate::Refused, Fate::Open]);
+        assert_eq!(
+            found,
+            [Fate::Canceled, Fate::Gone, Fate::Gone, Fate::Refused, Fate::Open, Fate::Canceled]
+        );
     }
 }

@@ -6,6 +6,7 @@ use super::session::{Session, Stop};
 use anyhow::bail;
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::*;
+use rialto_base::wire::ouch::Cancel;
 use rialto_client::Error;
 use rialto_client::blocking::Ticket;
 use rialto_client::broker::{OrderState, OwnOrder};
@@ -15,6 +16,20 @@ use std::process::ExitCode;
 const AFTER_NS: u64 = 20_000_000;
 
 impl Session {
+    /// Cancels all of an order, without the day's reports. `None`: that had no effect, and [`Session::cancel`] can say why.
+    pub(super) fn cancel_at_once(&mut self, urn: Urn) -> anyhow::Result<Option<ExitCode>> {
+        match self.broker.request(|session| session.send(Cancel::new(urn, Quantity(0)))) {
+            Ok(_) => self.await_window(|window| window.is_caught_up())?,
+            Err(Error::NotApplied(_)) => return Ok(None),
+            Err(error) => return self.explain(error).map(Some),
+        }
+        Ok(match self.fates.get(&urn) {
+            Some(Fate::Canceled) => Some(ExitCode::SUCCESS),
+            Some(Fate::Refused) => Some(REFUSED.into()),
+            _ => None,
+        })
+    }
+
     /// Cancels an order down to `keep` open shares.
     pub(super) fn cancel(&mut self, urn: Urn, keep: u32) -> anyhow::Result<ExitCode> {
         let Some(ticket) = self.open_order(urn)? else { return Ok(REFUSED.into()) };
