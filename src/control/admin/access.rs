@@ -41,8 +41,9 @@ counters! {
 
 /// Tokens a second, and at once. Datagrams: a full journal is read in 6 s.
 const DATAGRAMS: (u64, u64) = (2_000, 1_000);
-/// Acts: each one is a command that orders wait behind.
-const ACTS: (u64, u64) = (100, 200);
+/// Acts: each one is a command that orders wait behind, for some microseconds. A file of acts waits for each answer, so the disk
+/// sets its pace.
+const ACTS: (u64, u64) = (1_000, 200);
 /// Answers that a stranger can cause: to repeated datagrams, and denials.
 const UNPROVEN: (u64, u64) = (200, 200);
 
