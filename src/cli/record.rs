@@ -7,6 +7,10 @@ use rialto_base::types::{Alpha, Price, ShortMark, Side};
 use rialto_exchange::act::{FirmName, Operator, Outcome, Record, Why};
 use rialto_exchange::event::{Acted, Barred};
 use rialto_exchange::layout::{Fields, Value};
+use std::fmt::{self, Write};
+
+/// Room for nearly any line, so that it is allocated once.
+const LINE_BYTES: usize = 512;
 
 /// Bytes that are letters of OUCH or ITCH.
 const LETTERS: [&str; 10] = [
@@ -24,7 +28,8 @@ const LETTERS: [&str; 10] = [
 
 /// The name of the record, then each field with its value: `Cancel urn 7 quantity 0`.
 pub fn plain(Fields { name, values }: Fields) -> String {
-    let mut line = name.to_string();
+    let mut line = String::with_capacity(LINE_BYTES);
+    line += name;
     // Scripts read these lines, so a field of a later release stands only in the records that use it.
     let is_shown = |(field, value): &(&str, Value)| match (name, *field, value) {
         (_, "zero" | "marks" | "mark" | "group" | "keep_old", _) => false,
@@ -45,14 +50,15 @@ pub fn plain(Fields { name, values }: Fields) -> String {
         _ => None,
     });
     for (field, value) in values.into_iter().filter(is_shown) {
-        let text = match value {
-            Value::Number(n) => number(name, field, n),
-            Value::Text(text) => format!("{text:?}"),
-            Value::Bytes(bytes) => format!("{bytes:?}"),
-            Value::Side(Side::Buy) => "Buy".into(),
-            Value::Side(Side::Sell) => "Sell".into(),
+        line.extend([" ", field, " "]);
+        // A string takes all that it is given.
+        let _ = match value {
+            Value::Number(n) => write_number(&mut line, name, field, n),
+            Value::Text(text) => write!(line, "{text:?}"),
+            Value::Bytes(bytes) => write!(line, "{bytes:?}"),
+            Value::Side(Side::Buy) => line.write_str("Buy"),
+            Value::Side(Side::Sell) => line.write_str("Sell"),
         };
-        line += &format!(" {field} {text}");
     }
     line.extend(mark.map(|mark| format!(" mark {}", mark.word())));
     line.extend(group.map(|group| format!(" self_match_group {group:?}")));
@@ -92,27 +98,26 @@ pub fn act_text(Record { acted, deed, why, .. }: &Record) -> String {
     format!("act {}: {deed}{}, {}", acted.number.0, why_text(*why), outcome_text(acted))
 }
 
-fn number(record: &str, field: &str, n: i128) -> String {
+fn write_number(line: &mut String, record: &str, field: &str, n: i128) -> fmt::Result {
     let letter = u8::try_from(n).ok().filter(u8::is_ascii_graphic);
     match (field, u64::try_from(n), letter) {
-        ("price", ..) if n == Price::MARKET.0.into() => "market".into(),
-        ("price" | "stop" | "limit" | "reference" | "upper" | "lower", Ok(price), _) => {
-            money(price)
-        }
+        ("price", ..) if n == Price::MARKET.0.into() => line.write_str("market"),
         (
-            "cash" | "cash_held" | "tick" | "tick_from" | "tick_to" | "price_min" | "price_max"
-            | "trade_min" | "trade_max",
+            "price" | "stop" | "limit" | "reference" | "upper" | "lower" | "cash" | "cash_held"
+            | "tick" | "tick_from" | "tick_to" | "price_min" | "price_max" | "trade_min"
+            | "trade_max",
             Ok(amount),
             _,
-        ) => money(amount),
+        ) => line.write_str(&money(amount)),
         ("barred", Ok(byte), _) => match Barred::from_byte(byte as u8) {
-            Some(barred) => format!("{:?}", barred.text()),
-            None => n.to_string(),
+            Some(barred) => write!(line, "{:?}", barred.text()),
+            None => write!(line, "{n}"),
         },
-        ("reason", ..) if record == "Rejected" => format!("0x{n:04X}"),
+        ("reason", ..) if record == "Rejected" => write!(line, "0x{n:04X}"),
         (_, _, Some(letter)) if field == "reason" || LETTERS.contains(&field) => {
-            char::from(letter).to_string()
+            line.write_char(letter.into())
         }
-        _ => n.to_string(),
+        (_, Ok(small), _) => write!(line, "{small}"),
+        _ => write!(line, "{n}"),
     }
 }
