@@ -82,7 +82,8 @@ impl World<'_, Cluster> {
 
     /// A notice ends no other term than its own.
     pub(super) fn check_notices(&mut self, index: usize) -> Checked {
-        let Some(Noticed { term, .. }) = self.machines[index].shared().and_then(|it| it.noticed()) else {
+        let Some(Noticed { term, .. }) = self.machines[index].shared().and_then(|it| it.noticed())
+        else {
             return Ok(());
         };
         let Notices { sent, followed, .. } = &mut self.cast.notices;
