@@ -57,6 +57,7 @@ ignore = {ignored:?}
 [venue]
 name = {name:?}
 zone = {zone:?}
+durability = "disk"       # acknowledged orders survive a power cut
 {hours}
 # calendar = "days.csv"   # date,open,close. Without it, every day is a trading day
 

@@ -38,7 +38,7 @@ class Week:
         self.day, self.events = 0, Counter[str]()
         self.is_in_memory = seed % 2 == 0
         if self.is_in_memory:
-            site.edit_all("rialto.toml", r"\[venue\]\n", '[venue]\ndurability = "memory"\n')
+            site.edit_all("rialto.toml", 'durability = "disk"', 'durability = "memory"')
         self.off: tuple[Machine, int] | None = None
         """A machine that is off, and the day on which it is booted."""
         self.full: Machine | None = None
