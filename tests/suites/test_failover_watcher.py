@@ -87,7 +87,8 @@ def test_without_its_watcher_a_leader_says_so_and_is_replaced_after_the_timeout(
         os.kill(status["cluster"]["watcher_pid"], signal.SIGKILL)
         node.process.expect(r"ERROR.* cluster: the watcher has died")
         until("the status has no watcher", lambda: node.status()["cluster"]["watcher_pid"] is None)
-        until("the cluster's status names it", lambda: "it has no watcher" in str(cluster.member(status["cluster"]["id"])))
+        note = "it has no watcher, so its death would cost a timeout. Restart it"
+        until("the cluster names it", lambda: note in cluster.member(status["cluster"]["id"])["notes"])
         assert whole(cluster) == (node, term)
         node.kill()
         until("another leader", lambda: cluster.status()["leader"] not in (None, status["cluster"]["id"]))
