@@ -85,7 +85,8 @@ fn a_refused_replace_says_why_and_cancel_all_counts() {
     assert!(code == 0 && said.ends_with("\n2 orders canceled, 0 already gone\n"), "{said}");
     let (code, said) = order(dir, "cancel all");
     assert!(code == 0 && said.ends_with("\n1 order canceled, 0 already gone\n"), "{said}");
-    assert_eq!(order(dir, "cancel all"), (0, "no open order\n".into()));
+    let (code, said) = order(dir, "cancel all");
+    assert!(code == 0 && said.ends_with("orders of this session\nno open order\n"), "{said}");
     for wrong in ["cancel 1 --symbol ALPH", "cancel all --keep 1", "cancel none"] {
         assert_eq!(order(dir, wrong).0, 2, "{wrong}");
     }
