@@ -168,9 +168,9 @@ pub(crate) mod tests {
     /// Fails when the state of a fixed day has other bytes than it had when [`VERSION`] was set.
     pub(crate) fn assert_layout(service: &str, state: &[u8]) {
         let known = [
-            ("16", "records", 0x65be4a5a),
-            ("16", "books", 0x37096d7b),
-            ("16", "feeds", 0x3828202a),
+            ("17", "records", 0x6e8d4abe),
+            ("17", "books", 0x37096d7b),
+            ("17", "feeds", 0x3828202a),
         ];
         let sum = crc32c::crc32c(state);
         assert!(
