@@ -39,7 +39,7 @@ struct Outlet {
     pace: Option<Pace>,
     /// Number of the next held packet that it gets.
     next: u64,
-    /// Place of the last held packet that it got.
+    /// Place of the last packet that it got. It is true only while it lacks one.
     given: Place,
     /// Its datagrams in the host, at the last look.
     unsent: usize,
@@ -168,8 +168,8 @@ impl<P: Port> Lines<P> {
             return self.hold(bytes, whole);
         }
         self.credit -= 1;
-        if bytes.len() >= self.next_long_bytes {
-            self.await_departures();
+        if self.credit == 0 || bytes.len() >= self.next_long_bytes {
+            self.end_credit(bytes, whole);
         }
         let fill = |out: &mut [u8]| {
             out[..bytes.len()].copy_from_slice(bytes);
@@ -205,14 +205,18 @@ impl<P: Port> Lines<P> {
         }
     }
 
+    /// This packet is the last that goes to the ports before the next look at their links, which is in this cycle.
     #[cold]
     #[inline(never)]
-    fn await_departures(&mut self) {
-        // So the next look is in this cycle.
+    fn end_credit(&mut self, bytes: &[u8], whole: Seq) {
         self.credit = 0;
-        self.next_long_bytes = self.long_bytes;
-        self.port_a.await_departures();
-        self.port_b.iter_mut().for_each(P::await_departures);
+        let place = place_of(bytes, whole);
+        self.outlets.iter_mut().for_each(|outlet| outlet.given = place);
+        if bytes.len() >= self.next_long_bytes {
+            self.next_long_bytes = self.long_bytes;
+            self.port_a.await_departures();
+            self.port_b.iter_mut().for_each(P::await_departures);
+        }
     }
 
     #[cold]
@@ -225,9 +229,7 @@ impl<P: Port> Lines<P> {
             self.ports().for_each(|port| self.skip_to(port, second));
             self.held.forget_before(second);
         }
-        let Header { sequence, count, .. } = Header::read(bytes).expect("a packet of ours");
-        let messages = if count == END_OF_SESSION { 0 } else { u64::from(count) };
-        self.held.push(bytes, Place { event: whole, message: sequence + messages - 1 });
+        self.held.push(bytes, place_of(bytes, whole));
     }
 
     /// True if the publisher may make the packets of another cycle.
@@ -509,6 +511,13 @@ impl<P: Port> Lines<P> {
     }
 }
 
+/// Where the feed is when this packet has left.
+fn place_of(packet: &[u8], whole: Seq) -> Place {
+    let Header { sequence, count, .. } = Header::read(packet).expect("a packet of ours");
+    let messages = if count == END_OF_SESSION { 0 } else { u64::from(count) };
+    Place { event: whole, message: sequence + messages - 1 }
+}
+
 /// What is counted of one line.
 #[derive(Clone, Copy)]
 pub(super) struct LineFigures {
@@ -588,6 +597,25 @@ mod tests {
                 end_cycle(&mut lines);
             }
             assert_eq!(lines.port_a.awaited, [true, true, true, true, false, false]);
+        }
+    }
+
+    #[test]
+    fn a_line_that_lacks_a_held_packet_has_got_all_that_went_before_it() {
+        for bytes in [100, 1_400] {
+            let mut lines = Lines::new(Link::default(), [GROUP; 2]);
+            assert!(lines.backlogs_in_step(Nanos(1)).is_some());
+            let mut number = 0;
+            while lines.holds_nothing() {
+                number += 1;
+                let mut packet = vec![0; bytes];
+                packet[10..18].copy_from_slice(&u64::to_be_bytes(number));
+                packet[19] = 1;
+                lines.send(&packet, Seq(number));
+            }
+            let place = |number| Place { event: Seq(number), message: number };
+            let given = lines.states(place(number)).map(|line| line.given);
+            assert_eq!(given, [place(number - 1); 2], "packets of {bytes} bytes");
         }
     }
 }
