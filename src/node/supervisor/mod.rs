@@ -283,7 +283,10 @@ fn serve(
     let (mut over, mut ended, mut memory_gone) = (false, false, false);
     let goes_on = |node: &mut Option<node::Node>, alarms: &Alarms| {
         let is_wanted = match node {
-            Some(node) => node.runs_on(stop, clock.now()),
+            Some(node) => {
+                node.heed(stop, clock.now());
+                !node.must_stop(clock.now())
+            }
             None => !stop.load(Ordering::Acquire),
         };
         is_wanted && venue.is_running() && !alarms.must_stop()

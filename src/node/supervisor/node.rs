@@ -222,13 +222,17 @@ impl Node {
         }
     }
 
-    /// False once the node has had [`STOP_DELAY_NS`] since `stop` was set. The first call after that signal makes a leader hand over.
-    pub(super) fn runs_on(&mut self, stop: &AtomicBool, now: Nanos) -> bool {
-        if !stop.load(Ordering::Acquire) {
-            return true;
+    /// Once `stop` is set, a leader hands over, and the node has [`STOP_DELAY_NS`] left.
+    pub(super) fn heed(&mut self, stop: &AtomicBool, now: Nanos) {
+        if stop.load(Ordering::Acquire) {
+            self.shared.prepare_to_stop();
+            self.stopping_since.get_or_insert(now);
         }
-        self.shared.prepare_to_stop();
-        now.since(*self.stopping_since.get_or_insert(now)) < STOP_DELAY_NS
+    }
+
+    /// True when the time that [`Node::heed`] has left is over.
+    pub(super) fn must_stop(&self, now: Nanos) -> bool {
+        self.stopping_since.is_some_and(|since| now.since(since) >= STOP_DELAY_NS)
     }
 
     /// Waits for one `STATUS_INTERVAL`, or until the leader changes, the day `is_done` or the node must stop. True if the day's log
@@ -243,7 +247,8 @@ impl Node {
         for _ in 0..LOOKS {
             let has_news =
                 self.shared.await_leader_change(&mut self.served, STATUS_INTERVAL / LOOKS);
-            if !self.runs_on(stop, clock.now()) || is_done() || has_news {
+            self.heed(stop, clock.now());
+            if self.must_stop(clock.now()) || is_done() || has_news {
                 break;
             }
         }
