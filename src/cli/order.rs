@@ -265,10 +265,13 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
         keep_unsettled: true,
         ..BrokerConfig::new(user, key, gateways)
     };
-    let log_in = |start_at| log_in(&a, BrokerConfig { start_at, ..settings.clone() }, tail());
+    let log_in = |start_at, so_far| {
+        log_in(&a, BrokerConfig { start_at, ..settings.clone() }, tail(), so_far)
+    };
+    let mut so_far = "Nothing was sent";
     // To read the day's reports can take seconds. A cancel leaves first, and they are read only if it has no effect.
     if let Verb::Cancel { which, keep: 0, symbol, side, .. } = a.verb {
-        let Some(mut session) = log_in(StartAt::Live)? else { return Ok(REFUSED.into()) };
+        let Some(mut session) = log_in(StartAt::Live, so_far)? else { return Ok(REFUSED.into()) };
         let code = match which {
             Which::One(urn) => session.cancel_at_once(urn),
             Which::All => session.mass_cancel(OrderFilter { account, symbol, side }),
@@ -277,12 +280,13 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
         if let Some(code) = code? {
             return Ok(code);
         }
+        so_far = "Nothing was canceled";
     }
     let start_at = match a.verb {
         Verb::Buy(_) | Verb::Sell(_) | Verb::Disable(_) | Verb::Enable(_) => StartAt::Live,
         Verb::Cancel { .. } | Verb::Replace { .. } | Verb::List => StartAt::Rebuild,
     };
-    let Some(mut session) = log_in(start_at)? else { return Ok(REFUSED.into()) };
+    let Some(mut session) = log_in(start_at, so_far)? else { return Ok(REFUSED.into()) };
     let code = match a.verb {
         Verb::Buy(order) => session.enter(Side::Buy, &order, account),
         Verb::Sell(order) => session.enter(Side::Sell, &order, account),
@@ -306,11 +310,12 @@ pub fn run(a: Arguments) -> anyhow::Result<ExitCode> {
     code
 }
 
-/// `None`: the login was refused, and the user has been told why.
+/// `None`: the login was refused, and the user has been told why, and what has happened `so_far`.
 fn log_in(
     a: &Arguments,
     config: BrokerConfig,
     tail: Option<details::Tail>,
+    so_far: &str,
 ) -> anyhow::Result<Option<Session>> {
     let (user, gateways) = (config.user, config.gateways.clone());
     let mut connection = rialto_client::Session::open(config)?;
@@ -324,9 +329,9 @@ fn log_in(
         Verb::List => {
             "On the exchange's host `list` needs no login: name the venue's configuration with --config"
         }
-        _ => {
-            "Nothing was sent. Use another user of the firm. A program that was killed keeps its login for 5 s"
-        }
+        _ => &format!(
+            "{so_far}. Use another user of the firm. A program that was killed keeps its login for 5 s"
+        ),
     };
     match why {
         RefusedCode::BoundElsewhere => eprintln!(
