@@ -214,8 +214,10 @@ impl Name {
     pub const UNKNOWN: Name = Name(*b"?\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0", 1);
 
     /// Printable ASCII.
+    #[inline]
     pub fn as_str(&self) -> &str {
-        str::from_utf8(&self.0[..usize::from(self.1)]).unwrap_or_default()
+        // SAFETY: only this module makes names, and it writes nothing but ASCII.
+        unsafe { str::from_utf8_unchecked(&self.0[..usize::from(self.1)]) }
     }
 }
 
@@ -226,8 +228,10 @@ impl<const N: usize> From<Alpha<N>> for Name {
         const { assert!(N <= 20) };
         if padded != [0; N] {
             let length = padded.iter().rposition(|byte| *byte != b' ').map_or(0, |last| last + 1);
-            for (to, byte) in name.0.iter_mut().zip(&padded[..length]) {
-                *to = if (b' '..=b'~').contains(byte) { *byte } else { b'?' };
+            // Over all N bytes, so that it needs no branch.
+            for (at, (to, byte)) in name.0.iter_mut().zip(padded).enumerate() {
+                let shown = if (b' '..=b'~').contains(&byte) { byte } else { b'?' };
+                *to = if at < length { shown } else { 0 };
             }
             name.1 = length as u8;
         }
