@@ -16,7 +16,7 @@ use crate::live::events::{self, Entry, Item};
 use crate::live::records::market::Trade;
 use crate::past::history::costs::{self, CostsOfDay};
 use crate::past::history::lacking;
-use crate::past::history::{Parquet, actions, closes, index};
+use crate::past::history::{Parquet, accounts, actions, closes, index};
 use anyhow::{Context, bail, ensure};
 use rialto_base::clock::{Clock, SystemClock};
 use rialto_base::types::*;
@@ -52,7 +52,7 @@ const PARTS: [(&str, &[&str], &[&str]); 2] = [
     (
         "private",
         &[orders::FILE, costs::FILE],
-        &[actions::FILE, closes::FILE, ids::ACCOUNTS, lacking::FILE],
+        &[accounts::index::FILE, actions::FILE, closes::FILE, ids::ACCOUNTS, lacking::FILE],
     ),
 ];
 
@@ -239,7 +239,7 @@ impl Days {
         }
         let figures = tape.finish()?;
         mbo.finish()?;
-        orders.finish()?;
+        orders.finish(&costs.roster)?;
         ids::write([&public.path, &private.path], day, &stored.genesis().register, &costs.roster)?;
         costs.write(&private.path)?;
         lacking::Start::of(&stored, times.0).write(&private.path)?;

@@ -13,6 +13,7 @@ pub mod dbn;
 pub mod download;
 pub mod ids;
 pub mod live;
+mod order_index;
 pub mod orders;
 pub mod routes;
 pub mod summary;

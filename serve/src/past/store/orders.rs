@@ -1,5 +1,6 @@
 //! The orders of a past day with all that happened to them, as Parquet: one row for each event. Private data.
 
+use super::order_index::OrderIndex;
 use super::table::Table;
 use crate::common::columns::{Name, Row, columns, letter, reject_code, some};
 use rialto_base::types::text::date_text;
@@ -119,9 +120,10 @@ columns!(OrderRow<'_>, "orders" by "symbol, seq", |it|
     }
 );
 
-/// The file.
+/// The file, and its index.
 pub struct Orders {
     table: Table,
+    index: OrderIndex,
     day: DayCode,
     tracker: Tracker,
     /// Firm and user of each session so far.
@@ -129,10 +131,11 @@ pub struct Orders {
 }
 
 impl Orders {
-    /// Makes the file in `dir`.
+    /// Makes both in `dir`.
     pub fn create(dir: &Path, day: &str, stored: &StoredGenesis) -> anyhow::Result<Orders> {
         Ok(Orders {
             table: Table::create(dir, day, &OrderRow::TABLE)?,
+            index: OrderIndex::create(dir)?,
             day: DayCode::new(day, stored.genesis().incarnation),
             tracker: Tracker::new(day, stored),
             senders: Vec::new(),
@@ -147,7 +150,9 @@ impl Orders {
         event: &Event,
         roster: &Roster,
     ) -> anyhow::Result<()> {
-        let order = self.tracker.take(seq, time, event)?.map(|change| change.order);
+        let change = self.tracker.take(seq, time, event)?;
+        self.index.take(event, change, roster)?;
+        let order = change.map(|change| change.order);
         let (urn, account, locate) = match (&event.body, order) {
             (_, Some(order)) => (order.key.urn, order.account, order.locate),
             (EventBody::Broken(e), _) => (e.urn, e.account, e.locate),
@@ -220,8 +225,9 @@ impl Orders {
         })
     }
 
-    /// Completes the file.
-    pub fn finish(self) -> anyhow::Result<()> {
+    /// Completes both. `roster`: as the day has left it.
+    pub fn finish(self, roster: &Roster) -> anyhow::Result<()> {
+        self.index.finish(self.tracker.open(), roster)?;
         self.table.finish()
     }
 }

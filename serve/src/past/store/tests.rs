@@ -230,7 +230,7 @@ fn files_have_what_the_events_add_up_to() {
         orders.take(*seq, *time, event, day.exchange.roster()).unwrap();
     }
     summary::write(dir.path(), &tape.finish().unwrap()).unwrap();
-    orders.finish().unwrap();
+    orders.finish(day.exchange.roster()).unwrap();
     let expected = trades(&day.log);
     let tape = rows(&dir.path().join("trades.parquet"));
     assert_eq!(tape.len(), expected.len());

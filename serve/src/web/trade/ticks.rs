@@ -43,7 +43,7 @@ impl Trading {
         ticks: Ticks<impl Hash>,
     ) -> Result<Listed<'_, S::Row>, Problem> {
         let mut hasher = DefaultHasher::new();
-        (ticks.list, query.newest_first, <S::Row as Row>::IS_ORDER).hash(&mut hasher);
+        (ticks.list, query.newest_first, std::any::TypeId::of::<S::Row>()).hash(&mut hasher);
         let list = hasher.finish();
         let ends = || self.ends.0.lock().unwrap_or_else(PoisonError::into_inner);
         let last = ends().get(&caller.key).and_then(|lists| lists.get(&list).copied());

@@ -1,11 +1,13 @@
-//! Orders and executions of one account on past days, from `orders.parquet`.
+//! Orders and executions of one account on past days, from each day's index.
 //!
-//! Rows become the values of `records::accounts` by the same steps as today's events, so a past day gives the answers that
-//! it gave while it was open. All methods block, and do a bounded amount of work.
+//! Its rows are made by the same steps as today's, so a past day gives the answers that it gave while it was open. All methods
+//! block, and do a bounded amount of work.
 
-mod index;
+pub mod index;
+mod merge;
 mod owner;
 mod query;
+mod rebuilt;
 mod rows;
 #[cfg(test)]
 mod tests;
@@ -18,47 +20,53 @@ use crate::common::digests::Checked;
 use crate::common::values::Day;
 use crate::live::records::accounts::{Order, OrderKey, Status};
 use crate::web::http::Problem;
+use anyhow::Context;
 use axum::http::StatusCode;
-use index::Index;
+use index::{Index, Source, Stored};
+use rebuilt::{Progress, Rebuilt};
 use rialto_base::types::*;
-use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::time::SystemTime;
 
-/// Name of the file, among a day's private ones.
+/// Name of the file with each event of each order, among a day's private ones.
 pub const FILE: &str = "orders.parquet";
 /// Rows that one request decodes.
 const ROWS_MAX: usize = 500_000;
-/// To read a row group costs at least as much as so many rows.
-const ROWS_OF_GROUP_MIN: usize = 1_000;
-/// Orders that all indexes hold together, some 400 bytes each.
-const WEIGHT_MAX: usize = 1_000_000;
 
-/// The private files of past days, with the indexes that were used last.
+/// The private files of past days.
 #[derive(Debug, Default)]
 pub struct PastAccounts {
     /// The exchange's data directory.
     exchange: PathBuf,
     days: PathBuf,
-    /// By day, account and firm: an account can move to another firm.
-    indexes: Mutex<BTreeMap<(Day, AccountName, String), Kept>>,
+    rebuilt: Rebuilt,
 }
 
-#[derive(Debug)]
-struct Kept {
-    index: Arc<Index>,
-    /// Of the file: a day's files can be made again.
-    written: SystemTime,
-    /// Deadline of the last request for it.
-    used: Nanos,
+/// The file from which a day is read.
+enum DayFile {
+    Index(Stored),
+    /// With the time when it was written.
+    Parquet(Parquet, SystemTime),
+}
+
+impl DayFile {
+    /// False when it has no row of the query's times.
+    fn has_times<T>(&self, query: &Query<T>) -> bool {
+        match self {
+            DayFile::Index(stored) => stored.times().is_some_and(|times| query.has_times(times)),
+            DayFile::Parquet(file, _) => (0..file.groups()).any(|group| {
+                let times = file.range(group, "time");
+                times.is_none_or(|ns| query.has_times(&(Nanos(*ns.start())..=Nanos(*ns.end()))))
+            }),
+        }
+    }
 }
 
 impl PastAccounts {
     /// Of the exchange's data directory and the services' own.
     pub fn new(exchange: &Path, own: &Path) -> PastAccounts {
         let days = own.join("private/days");
-        PastAccounts { exchange: exchange.into(), days, indexes: Mutex::default() }
+        PastAccounts { exchange: exchange.into(), days, rebuilt: Rebuilt::default() }
     }
 
     /// Continues `page` with the rows of `days`: oldest first, each with whether it has files. Fails when a day that is
@@ -70,57 +78,29 @@ impl PastAccounts {
         query: &Query<T>,
         page: &mut Gathered<T>,
     ) -> Result<(), Problem> {
-        let (deadline, mut decoded) = (Deadline::new(), 0);
+        let (deadline, mut budget) = (Deadline::new(), ROWS_MAX);
         for &(day, has_files) in in_order(days, query).filter(|(day, _)| query.has_day(*day)) {
             if !has_files && query.span.begins_long_after(day) {
                 continue;
             }
-            let opened = if has_files { self.open(day) } else { Err(not_ready(day)) };
-            let (file, written) = match opened {
-                Ok(Some(opened)) => opened,
-                Ok(None) => continue,
+            let file = match self.open(day, has_files) {
+                Ok(Some(file)) if file.has_times(query) => file,
+                Ok(_) => continue,
                 Err(problem) if page.rows.len() < query.limit => return Err(problem),
                 Err(problem) => {
                     page.stop(query, problem);
                     break;
                 }
             };
-            if !(0..file.groups()).any(|group| {
-                let times = file.range(group, "time");
-                times.is_none_or(|ns| query.has_times(&(Nanos(*ns.start())..=Nanos(*ns.end()))))
-            }) {
-                continue;
-            }
-            let index = match self.index(day, (&file, written), owner, &deadline) {
-                Ok(index) => index,
+            match self.index(day, file, owner, &deadline) {
+                Ok(None) => {}
+                Ok(Some(index)) => merge::gather((day, &index), query, page, &mut budget)
+                    .map_err(unreadable(day))?,
                 Err(problem) if page.reached == query.behind => return Err(problem),
-                Err(problem) => {
-                    page.stop(query, problem);
-                    break;
-                }
-            };
-            for part in in_order(&index.parts, query) {
-                let symbols = if T::IS_ORDER { &part.ordered } else { &part.traded };
-                if !query
-                    .symbol_on(day)
-                    .map_or(!symbols.is_empty(), |symbol| symbols.contains(&symbol))
-                    || !query.has_seqs(day, &part.seqs)
-                    || !query.has_times(&part.times)
-                {
-                    continue;
-                }
-                if decoded >= ROWS_MAX {
-                    page.stop(query, too_many_rows());
-                    return Ok(());
-                }
-                decoded += part.rows.max(ROWS_OF_GROUP_MIN);
-                let rows = T::among(index.read(part, &file, owner).map_err(unreadable(day))?);
-                page.take(query, day, in_order(&rows, query).copied());
-                if page.more.is_some() {
-                    return Ok(());
-                }
-                let seq = if query.newest_first { *part.seqs.start() } else { *part.seqs.end() };
-                page.reached = Some(Cursor { day, seq });
+                Err(problem) => page.stop(query, problem),
+            }
+            if page.more.is_some() {
+                break;
             }
         }
         Ok(())
@@ -128,15 +108,10 @@ impl PastAccounts {
 
     /// An order as it ended. `None` = the owner has no such order, or the day has no file.
     pub fn order(&self, day: Day, owner: &Owner, key: OrderKey) -> Result<Option<Order>, Problem> {
-        let Some((file, written)) = self.open(day)? else { return Ok(None) };
-        let index = self.index(day, (&file, written), owner, &Deadline::new())?;
-        for part in index.parts.iter().filter(|part| part.may_have(key)) {
-            let (orders, _) = index.read(part, &file, owner).map_err(unreadable(day))?;
-            if let Some(order) = orders.into_iter().find(|order| order.key == key) {
-                return Ok(Some(order));
-            }
-        }
-        Ok(None)
+        let Some(index) = self.index_of((day, true), owner, &Deadline::new())? else {
+            return Ok(None);
+        };
+        index.order(key).map_err(unreadable(day))
     }
 
     /// The newest order that has this client order id, or the last one that changes made of it on its day. `days`: as for
@@ -149,23 +124,18 @@ impl PastAccounts {
     ) -> Result<Option<(Day, Order)>, Problem> {
         let deadline = Deadline::new();
         for &(day, has_files) in days.iter().rev() {
-            let opened = if has_files { self.open(day)? } else { return Err(not_ready(day)) };
-            let Some((file, written)) = opened else { continue };
-            let index = self.index(day, (&file, written), owner, &deadline)?;
-            for part in index.parts.iter().rev().filter(|part| part.may_have_client(id)) {
-                let (orders, _) = index.read(part, &file, owner).map_err(unreadable(day))?;
-                let Some(mut order) = orders.into_iter().rfind(|order| order.client_id == *id)
-                else {
-                    continue;
-                };
-                // A change may have given its order another id. A very long chain ends at an order with `replaced_by`.
-                while let Some(urn) = order.replaced_by.filter(|_| !deadline.has_passed())
-                    && let Some(next) = self.order(day, owner, OrderKey { urn, ..order.key })?
-                {
-                    order = next;
-                }
-                return Ok(Some((day, order)));
+            let Some(index) = self.index_of((day, has_files), owner, &deadline)? else { continue };
+            let Some(mut order) = index.order_of_client(id).map_err(unreadable(day))? else {
+                continue;
+            };
+            // A change may have given its order another id. A very long chain ends at an order with `replaced_by`.
+            while let Some(urn) = order.replaced_by.filter(|_| !deadline.has_passed())
+                && let Some(next) =
+                    index.order(OrderKey { urn, ..order.key }).map_err(unreadable(day))?
+            {
+                order = next;
             }
+            return Ok(Some((day, order)));
         }
         Ok(None)
     }
@@ -180,13 +150,8 @@ impl PastAccounts {
     ) -> Result<(Day, Order), Problem> {
         let (deadline, first) = (Deadline::new(), last.0);
         for &(day, has_files) in days.iter().filter(|(day, _)| *day > first) {
-            let opened = if has_files { self.open(day)? } else { return Err(not_ready(day)) };
-            let Some((file, written)) = opened else { break };
-            let Some(next) =
-                self.index(day, (&file, written), owner, &deadline)?.continuation(&last.1)
-            else {
-                break;
-            };
+            let Some(index) = self.index_of((day, has_files), owner, &deadline)? else { break };
+            let Some(next) = index.continuation(&last.1).map_err(unreadable(day))? else { break };
             last = (day, next);
             if next.status != Status::Carried {
                 break;
@@ -195,56 +160,71 @@ impl PastAccounts {
         Ok(last)
     }
 
-    /// With the time when it was written. `None` = the operator has removed it, with its list of digests.
-    fn open(&self, day: Day) -> Result<Option<(Parquet, SystemTime)>, Problem> {
-        let path = self.days.join(day.to_string()).join(FILE);
-        let open = || match Checked::open(&path) {
+    /// `None` = the operator has removed the day's files, with their list of digests.
+    fn open(&self, day: Day, has_files: bool) -> Result<Option<DayFile>, Problem> {
+        if !has_files {
+            return Err(not_ready(day));
+        }
+        let dir = self.days.join(day.to_string());
+        let checked = |name| match Checked::open(&dir.join(name)) {
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(None),
-            file => anyhow::Ok(Some((Parquet::open(&path)?, file?.about().modified()?))),
+            file => file.map(Some),
+        };
+        let open = || {
+            if let Some(file) = checked(index::FILE)?
+                && let Some(stored) = Stored::open(Source::File(file))?
+            {
+                return Ok(Some(DayFile::Index(stored)));
+            }
+            let Some(file) = checked(FILE)? else { return Ok(None) };
+            let written = file.about().modified()?;
+            anyhow::Ok(Some(DayFile::Parquet(Parquet::open(&dir.join(FILE))?, written)))
         };
         open().map_err(unreadable(day))
     }
 
-    /// The complete index. What is made of it by `deadline` is kept in any case.
+    /// `None` = the day's files are gone, or the account did not exist.
+    fn index_of(
+        &self,
+        (day, has_files): (Day, bool),
+        owner: &Owner,
+        deadline: &Deadline,
+    ) -> Result<Option<Index>, Problem> {
+        self.open(day, has_files)?.map_or(Ok(None), |file| self.index(day, file, owner, deadline))
+    }
+
+    /// The owner's rows in `file`. `None` = the account did not exist.
     fn index(
         &self,
         day: Day,
-        (file, written): (&Parquet, SystemTime),
+        file: DayFile,
         owner: &Owner,
         deadline: &Deadline,
-    ) -> Result<Arc<Index>, Problem> {
-        let indexes = || self.indexes.lock().unwrap_or_else(PoisonError::into_inner);
-        let key = (day, owner.account, owner.firm.clone());
-        let known = indexes().get_mut(&key).filter(|kept| kept.written == written).map(|kept| {
-            kept.used = deadline.at;
-            kept.index.clone()
-        });
-        let mut index =
-            known.unwrap_or_else(|| Arc::new(Index::new(owner.called_on(day, &self.exchange))));
-        let is_due = |index: &Index| !index.is_complete(file) && index.weight() <= WEIGHT_MAX;
-        if is_due(&index) {
-            // So that it is not copied.
-            indexes().remove(&key);
-            while is_due(&index) && !deadline.has_passed() {
-                Arc::make_mut(&mut index).advance(file, owner).map_err(unreadable(day))?;
+    ) -> Result<Option<Index>, Problem> {
+        let Some(called) = owner.called_on(day, &self.exchange) else { return Ok(None) };
+        let stored = match file {
+            DayFile::Index(stored) => Ok(stored),
+            DayFile::Parquet(file, written) => {
+                let progress =
+                    self.rebuilt.advance(day, (&file, written), (owner, called), deadline);
+                let bytes = complete(day, progress.map_err(unreadable(day))?)?;
+                Stored::open(Source::Memory(bytes)).and_then(|own| own.context("it is no index"))
             }
-            let mut indexes = indexes();
-            let others: usize = indexes.values().map(|kept| kept.index.weight()).sum();
-            let mut weight = others + index.weight();
-            while weight > WEIGHT_MAX
-                && let Some((oldest, _)) = indexes.iter().min_by_key(|(_, kept)| kept.used)
-            {
-                let oldest = oldest.clone();
-                weight -= indexes.remove(&oldest).map_or(0, |kept| kept.index.weight());
-            }
-            indexes.insert(key, Kept { index: index.clone(), written, used: deadline.at });
-        }
-        if index.is_complete(file) {
-            Ok(index)
-        } else if is_due(&index) {
+        };
+        let index = stored.and_then(|stored| stored.of(called.holder(owner), &owner.services));
+        index.map(Some).map_err(unreadable(day))
+    }
+}
+
+/// The bytes of a rebuilt index, or the refusal.
+fn complete(day: Day, progress: Progress) -> Result<axum::body::Bytes, Problem> {
+    match progress {
+        Progress::Complete(bytes) => Ok(bytes),
+        Progress::Begun => {
             let detail = format!("your orders of {day} are being read: ask again");
             Err(Problem::new(StatusCode::SERVICE_UNAVAILABLE, "day_being_read", detail))
-        } else {
+        }
+        Progress::TooLarge => {
             let detail = format!(
                 "your account has too many orders on {day} for this route: ask for other days, or for your firm's statement"
             );

@@ -1,5 +1,6 @@
 //! Whose rows are read, and what the files of a past day call that account.
 
+use super::index::Holder;
 use crate::common::values::Day;
 use crate::past::history::lacking::Lacking;
 use crate::past::history::{History, actions};
@@ -16,6 +17,13 @@ use std::sync::Arc;
 pub(super) struct Called {
     pub account: AccountNumber,
     pub firm: FirmName,
+}
+
+impl Called {
+    /// What the day's index calls them.
+    pub fn holder(self, owner: &Owner) -> Holder {
+        Holder { account: owner.account, firm: self.firm }
+    }
 }
 
 /// An account as it is today. It gets the rows of its letters, from the days on which it belonged to its present firm, also under

@@ -1,5 +1,6 @@
 //! A request for a list of an account, and the page that it gathers from today's records and from past days.
 
+use super::index::{Index, Part};
 use crate::common::values::Day;
 use crate::live::records::accounts::{Execution, Order};
 use crate::live::records::companies::Company;
@@ -35,9 +36,6 @@ impl fmt::Display for Cursor {
 
 /// An order or an execution.
 pub trait Row: Copy + Send + Sync + 'static {
-    /// Which of the two.
-    const IS_ORDER: bool;
-
     /// The event by which it is listed.
     fn at(&self) -> (Seq, Nanos);
 
@@ -47,13 +45,14 @@ pub trait Row: Copy + Send + Sync + 'static {
     /// Shows it under another ticker.
     fn set_symbol(&mut self, symbol: Symbol);
 
-    /// The rows of this kind.
-    fn among(both: (Vec<Order>, Vec<Execution>)) -> Vec<Self>;
+    /// Those with rows of this kind.
+    fn parts(index: &Index) -> impl Iterator<Item = &Part>;
+
+    /// The rows of one of them.
+    fn read(index: &Index, part: &Part) -> anyhow::Result<Vec<Self>>;
 }
 
 impl Row for Order {
-    const IS_ORDER: bool = true;
-
     fn at(&self) -> (Seq, Nanos) {
         (self.created_seq, self.created)
     }
@@ -66,14 +65,16 @@ impl Row for Order {
         self.terms.symbol = symbol;
     }
 
-    fn among((orders, _): (Vec<Order>, Vec<Execution>)) -> Vec<Order> {
-        orders
+    fn parts(index: &Index) -> impl Iterator<Item = &Part> {
+        index.order_parts()
+    }
+
+    fn read(index: &Index, part: &Part) -> anyhow::Result<Vec<Order>> {
+        index.orders(part)
     }
 }
 
 impl Row for Execution {
-    const IS_ORDER: bool = false;
-
     fn at(&self) -> (Seq, Nanos) {
         (self.seq, self.time)
     }
@@ -86,8 +87,12 @@ impl Row for Execution {
         self.symbol = symbol;
     }
 
-    fn among((_, executions): (Vec<Order>, Vec<Execution>)) -> Vec<Execution> {
-        executions
+    fn parts(index: &Index) -> impl Iterator<Item = &Part> {
+        index.execution_parts()
+    }
+
+    fn read(index: &Index, part: &Part) -> anyhow::Result<Vec<Execution>> {
+        index.executions(part)
     }
 }
 
@@ -148,6 +153,24 @@ impl<T> Query<T> {
     pub fn has_times(&self, times: &RangeInclusive<Nanos>) -> bool {
         times.start().0 < self.span.times.end && times.end().0 >= self.span.times.start
     }
+
+    /// False when no row of this part of `day` is wanted.
+    pub(super) fn has_part(&self, day: Day, part: &Part) -> bool {
+        self.has_seqs(day, &part.seqs)
+            && self.has_times(&part.times)
+            && self.symbol_on(day).is_none_or(|symbol| part.may_have(symbol))
+    }
+}
+
+impl<T: Row> Query<T> {
+    /// True when this row of `day` is wanted.
+    pub fn has_row(&self, day: Day, row: &T) -> bool {
+        let (seq, time) = row.at();
+        self.has_seqs(day, &(seq..=seq))
+            && self.has_times(&(time..=time))
+            && self.symbol_on(day).is_none_or(|symbol| symbol == row.symbol())
+            && (self.wanted)(day, row)
+    }
 }
 
 /// Why a page is not the end of its list.
@@ -178,20 +201,14 @@ impl<T: Row> Gathered<T> {
 
     /// Takes those that are wanted of the next rows, until one has no room.
     pub fn take(&mut self, query: &Query<T>, day: Day, rows: impl IntoIterator<Item = T>) {
-        for row in rows {
+        for row in rows.into_iter().filter(|row| query.has_row(day, row)) {
             let (seq, time) = row.at();
-            if query.has_seqs(day, &(seq..=seq))
-                && query.has_times(&(time..=time))
-                && query.symbol_on(day).is_none_or(|symbol| symbol == row.symbol())
-                && (query.wanted)(day, &row)
-            {
-                if self.rows.len() == query.limit {
-                    self.more = Some(More::Full(Some(time)));
-                    return;
-                }
-                self.rows.push((day, row));
-                self.reached = Some(Cursor { day, seq });
+            if self.rows.len() == query.limit {
+                self.more = Some(More::Full(Some(time)));
+                return;
             }
+            self.rows.push((day, row));
+            self.reached = Some(Cursor { day, seq });
         }
     }
 

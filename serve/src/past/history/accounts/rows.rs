@@ -1,6 +1,7 @@
 //! The rows of one account in a row group of `orders.parquet`, and what they do to its orders.
 
 use super::super::Parquet;
+use super::index::{Holder, Writer};
 use super::owner::{Called, Owner};
 use crate::live::records::accounts::*;
 use anyhow::{Context, bail};
@@ -17,9 +18,9 @@ use std::sync::LazyLock;
 
 /// One event.
 pub(super) struct Row {
-    pub at: (Seq, Nanos),
+    at: (Seq, Nanos),
     /// The same for all orders of a replace chain.
-    pub chain: u64,
+    chain: u64,
     /// `Err` = it busts this match.
     step: Result<Step, MatchNumber>,
 }
@@ -28,24 +29,34 @@ pub(super) struct Row {
 pub(super) type Open = BTreeMap<u64, Order>;
 
 impl Row {
-    /// The match that it busts.
-    pub fn busts(&self) -> Option<MatchNumber> {
-        self.step.as_ref().err().copied()
-    }
-
-    /// Applies the event. `changed` gets each order that it makes or changes.
-    pub fn apply(&self, open: &mut Open, mut changed: impl FnMut(&Order)) -> Option<Execution> {
-        let step = self.step.as_ref().ok()?;
-        let mut order =
-            if let Step::Entered(new) = step { *new } else { open.remove(&self.chain)? };
+    /// Applies the event, and gives `index` its execution or bust, and the order that it ends.
+    pub fn apply(
+        &self,
+        open: &mut Open,
+        holder: Holder,
+        index: &mut Writer<Vec<u8>>,
+    ) -> anyhow::Result<()> {
+        let step = match &self.step {
+            Ok(step) => step,
+            Err(number) => {
+                index.bust(holder, *number);
+                return Ok(());
+            }
+        };
+        let order =
+            if let Step::Entered(new) = step { Some(*new) } else { open.remove(&self.chain) };
+        let Some(mut order) = order else { return Ok(()) };
         if let Some(new) = order.apply(self.at, step) {
-            changed(&std::mem::replace(&mut order, new));
+            index.order(holder, &std::mem::replace(&mut order, new))?;
         }
-        changed(&order);
-        if order.is_open() {
-            open.insert(self.chain, order);
+        if let Step::Executed(fill) = step {
+            index.execution(holder, &Execution::new(&order, fill))?;
         }
-        if let Step::Executed(fill) = step { Some(Execution::new(&order, fill)) } else { None }
+        if !order.is_open() {
+            return index.order(holder, &order);
+        }
+        open.insert(self.chain, order);
+        Ok(())
     }
 }
 

@@ -13,8 +13,10 @@ use ::parquet::file::writer::SerializedFileWriter;
 use ::parquet::schema::types::Type;
 use rialto_exchange::event::Event;
 use rialto_exchange::genesis::{Genesis, StoredGenesis};
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Debug;
 use std::fs::File;
+use std::sync::Arc;
 
 const DAY: &str = "2026-12-23";
 /// That of [`RandomDay`].
@@ -44,12 +46,13 @@ fn write(dir: &Path, day: &str, genesis: &Genesis, log: &[(Seq, Nanos, Event)]) 
         costs.take(event, &Default::default());
         orders.take(*seq, *time, event, &costs.roster).unwrap();
     }
-    orders.finish().and(costs.write(dir)).unwrap();
+    orders.finish(&costs.roster).and(costs.write(dir)).unwrap();
 }
 
-/// Writes the file again with its first `columns`, in row groups of 200 rows.
+/// As an earlier release has left the day: without an index, and with the first `columns`. Row groups have 200 rows.
 fn regroup(data: &Path, columns: usize) {
     let path = data.join("private/days").join(DAY).join(FILE);
+    std::fs::remove_file(path.with_file_name(index::FILE)).unwrap();
     let footer = SerializedFileReader::new(File::open(&path).unwrap()).unwrap();
     let fields = footer.metadata().file_metadata().schema().get_fields();
     let fields: Vec<_> = fields.iter().take(columns).cloned().collect();
@@ -140,11 +143,7 @@ fn a_past_day_has_conditions_fees_busts_and_short_marks() {
     let (random, data) = (RandomDay::of_all_kinds(1, Vec::new()), tempfile::tempdir().unwrap());
     let (dir, genesis) = (data.path().join("private/days").join(DAY), random.records.genesis());
     std::fs::create_dir_all(&dir).unwrap();
-    let store = |columns| {
-        write(&dir, RANDOM_DAY, genesis, &random.log);
-        regroup(data.path(), columns);
-    };
-    store(usize::MAX);
+    write(&dir, RANDOM_DAY, genesis, &random.log);
     let (account, firm) = (genesis.accounts[0].name, genesis.firms[0].text());
     let own = of_genesis(account, firm, genesis.clone());
     let (past, account) = (
@@ -172,8 +171,14 @@ fn a_past_day_has_conditions_fees_busts_and_short_marks() {
         assert!(executions.iter().any(|row| (row.side, row.short) == (Side::Sell, mark)));
     }
 
+    regroup(data.path(), usize::MAX);
+    assert!(
+        listed::<Order>(&past, &own) == orders && listed::<Execution>(&past, &own) == executions
+    );
+
     std::fs::remove_dir_all(&dir).and_then(|()| std::fs::create_dir(&dir)).unwrap();
-    store(COLUMNS_OF_0_3);
+    write(&dir, RANDOM_DAY, genesis, &random.log);
+    regroup(data.path(), COLUMNS_OF_0_3);
     let mut unmarked = orders;
     unmarked.iter_mut().for_each(|order| order.terms.short = None);
     assert!(listed::<Order>(&PastAccounts::new(data.path(), data.path()), &own) == unmarked);
@@ -182,8 +187,39 @@ fn a_past_day_has_conditions_fees_busts_and_short_marks() {
 #[test]
 fn a_past_day_has_the_orders_and_executions_that_its_records_had() {
     let (pair, data) = stored();
+    agrees_with_records(&pair, data.path());
     regroup(data.path(), usize::MAX);
-    let (past, own) = (PastAccounts::new(data.path(), data.path()), owner(&pair, "A1", "ALFA"));
+    agrees_with_records(&pair, data.path());
+}
+
+#[test]
+fn an_index_of_another_layout_is_not_used() {
+    let (pair, data) = stored();
+    let path = data.path().join("private/days").join(DAY).join(index::FILE);
+    std::fs::write(path, b"whatever comes before orders 9").unwrap();
+    agrees_with_records(&pair, data.path());
+}
+
+#[test]
+fn the_digest_that_a_service_sends_is_no_client_order_id() {
+    let (pair, data) = stored();
+    let sessions_with_ids = |services: &[&str]| {
+        let services = services.iter().map(|user| User::new(user).unwrap()).collect();
+        let own = Owner { services, ..owner(&pair, "A1", "ALFA") };
+        let past = PastAccounts::new(data.path(), data.path());
+        let orders = listed::<Order>(&past, &own).into_iter().map(|of| (of.key, of.cl_ord_id));
+        let executions = listed::<Execution>(&past, &own).into_iter();
+        let ids = orders.chain(executions.map(|of| (of.order, of.cl_ord_id)));
+        BTreeSet::from_iter(ids.filter(|(_, id)| !id.is_blank()).map(|(key, _)| key.session.0))
+    };
+    assert_eq!(sessions_with_ids(&[]), [0, 1].into());
+    assert_eq!(sessions_with_ids(&["ALFA02"]), [0].into());
+    regroup(data.path(), usize::MAX);
+    assert_eq!(sessions_with_ids(&["ALFA02"]), [0].into());
+}
+
+fn agrees_with_records(pair: &Pair, data: &Path) {
+    let (past, own) = (PastAccounts::new(data, data), owner(pair, "A1", "ALFA"));
     let account = pair.accounts.account(own.account).unwrap();
     let (orders, expected) = (listed::<Order>(&past, &own), ended(account));
     assert_eq!(orders.len(), expected.len());
@@ -195,7 +231,7 @@ fn a_past_day_has_the_orders_and_executions_that_its_records_had() {
     let executions = account.executions(&ALL).rows.into_iter();
     let executions = executions.map(|row| Execution { locate: Locate(0), position: None, ..row });
     assert!(listed::<Execution>(&past, &own).into_iter().eq(executions));
-    let other = owner(&pair, "B1", "BRVO");
+    let other = owner(pair, "B1", "BRVO");
     for order in expected.iter().step_by(50) {
         assert_eq!(past.order(day(), &own, order.key).unwrap(), Some(*order));
         assert!(!matches!(past.order(day(), &other, order.key), Ok(Some(_))));
