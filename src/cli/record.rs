@@ -2,7 +2,8 @@
 //!
 //! Consumes the fields of a command or an event; produces one line. Must not decode.
 
-use rialto_base::types::text::money;
+use core::fmt::NumBuffer;
+use rialto_base::types::text::Decimal;
 use rialto_base::types::{Alpha, Price, ShortMark, Side};
 use rialto_exchange::act::{FirmName, Operator, Outcome, Record, Why};
 use rialto_exchange::event::{Acted, Barred};
@@ -50,7 +51,9 @@ pub fn plain(Fields { name, values }: Fields) -> String {
         _ => None,
     });
     for (field, value) in values.into_iter().filter(is_shown) {
-        line.extend([" ", field, " "]);
+        line.push(' ');
+        line.push_str(field);
+        line.push(' ');
         // A string takes all that it is given.
         let _ = match value {
             Value::Number(n) => write_number(&mut line, name, field, n),
@@ -108,7 +111,7 @@ fn write_number(line: &mut String, record: &str, field: &str, n: i128) -> fmt::R
             | "trade_max",
             Ok(amount),
             _,
-        ) => line.write_str(&money(amount)),
+        ) => write!(line, "{}", Decimal(amount)),
         ("barred", Ok(byte), _) => match Barred::from_byte(byte as u8) {
             Some(barred) => write!(line, "{:?}", barred.text()),
             None => write!(line, "{n}"),
@@ -117,7 +120,7 @@ fn write_number(line: &mut String, record: &str, field: &str, n: i128) -> fmt::R
         (_, _, Some(letter)) if field == "reason" || LETTERS.contains(&field) => {
             line.write_char(letter.into())
         }
-        (_, Ok(small), _) => write!(line, "{small}"),
+        (_, Ok(small), _) => line.write_str(small.format_into(&mut NumBuffer::new())),
         _ => write!(line, "{n}"),
     }
 }
