@@ -8,6 +8,7 @@ mod day;
 mod failover;
 mod host;
 mod http;
+mod interfaces;
 mod join;
 mod launch;
 mod measure;
@@ -70,6 +71,8 @@ enum Command {
     Replay(replay::ReplayArgs),
     /// Times the report and the files of days with 3 and 30 million commands, beside a bare reading of the log
     Records(records::RecordsArgs),
+    /// Times each feature through each interface, on a small and a large input, beside its floor; the worst first
+    Interfaces(interfaces::InterfacesArgs),
     /// Writes a stream file
     Stream(StreamArgs),
     /// Sends mutated datagrams through every decoder and a whole venue; fails if one breaks a rule
@@ -151,6 +154,7 @@ fn main() -> ExitCode {
         Command::Path(args) => wire::path::run(&args),
         Command::Replay(args) => replay::run(&args),
         Command::Records(args) => records::run(&args),
+        Command::Interfaces(args) => interfaces::run(&args),
         Command::Stream(args) => write_stream(&args),
         Command::Mutate(args) => mutate::run(&args),
         Command::Flood(args) => flood::run(&args),

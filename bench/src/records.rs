@@ -213,6 +213,21 @@ fn configuration() -> Result<String> {
     Ok(text)
 }
 
+/// The time of a bare reading of the events of `day`.
+pub fn reading(day: &Path) -> Result<Duration> {
+    Ok(read(day)?.0.clock)
+}
+
+/// Time and memory of one service of the venue in `place`, until it has finished `day`.
+pub fn service(
+    program: &Path,
+    place: &Path,
+    name: &str,
+    day: &str,
+) -> Result<(Duration, Option<u64>)> {
+    serve(program, place, name, day).map(|cost| (cost.clock, cost.memory))
+}
+
 /// Checks and decodes each event, as the services do. Returns the cost, the events, and the executions among them.
 fn read(day: &Path) -> Result<(Cost, u64, u64)> {
     let clock = SystemClock::new();

@@ -280,6 +280,8 @@ GROUPS = {
               '"$RIALTO_PROGRAMS/rialto-bench" subscribers --quick', ALONE, 40, programs=BENCH, release=True, root=True),
         Suite("steady", "every order is answered at 43,000 a second, beside an echo",
               '"$RIALTO_PROGRAMS/rialto-bench" steady --quick', ALONE, 60, programs=BENCH, release=True, root=True, long=True),
+        Suite("interfaces", "each row of `rialto-bench interfaces` can be measured, on small inputs; times are not judged",
+              '"$RIALTO_PROGRAMS/rialto-bench" interfaces --quick --seed 1', seconds=60, programs=f"{SERVICES} rialto-bench"),
         Suite("core", "matching and core against the totals of the benchmark's workload",
               "pytest tests/suites/test_core.py", IDLE, 20, programs=BENCH, release=True),
         Suite("instructions", "no count of the book, the core or the order path is more than 2% above its budget",

@@ -17,7 +17,7 @@ static INTERRUPTED: LazyLock<Arc<AtomicBool>> = LazyLock::new(|| {
 });
 
 /// From now on the two signals do not end the process. Whoever waits must call [`check_interrupt`].
-pub(super) fn watch() {
+pub fn watch_interrupt() {
     LazyLock::force(&INTERRUPTED);
 }
 

@@ -9,7 +9,7 @@ mod program;
 mod setting;
 
 pub use cpus::{Cpus, take_cpu, uninterrupted};
-pub use interrupt::{check_interrupt, die_with_parent};
+pub use interrupt::{check_interrupt, die_with_parent, watch_interrupt};
 pub use program::{program, program_or};
 pub use setting::{OPERATOR, Pin, Setting, key, operator_tables, user};
 
@@ -40,7 +40,7 @@ pub struct Venue {
 
 /// Addresses and empty directories for `nodes` nodes, once the kernel has released the memory of the venue before.
 pub fn new_site(network: &Arc<Network>, nodes: usize) -> Result<Site, String> {
-    interrupt::watch();
+    watch_interrupt();
     await_release()?;
     let site = Site::new("rialto-bench", network.clone(), nodes)?;
     if site.is_degraded() {

@@ -6,6 +6,9 @@
 mod protocol;
 mod tcp;
 
+pub use protocol::{Protocol, Session};
+pub use tcp::Connection;
+
 use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4, TcpListener};
 use std::path::{Path, PathBuf};
 
@@ -22,7 +25,7 @@ use crate::launch::{Cpus, Pin, Setting, Venue, program, program_or, take_cpu, us
 use crate::runner::Format::Ratio;
 use crate::runner::Quantile::P50;
 use crate::runner::{Rounds, Series, median, on_thread, table};
-use {protocol::Protocol, tcp::Connections};
+use tcp::Connections;
 
 const CPUS: Cpus = Cpus { server: 0, client: 1, fifo: None };
 /// Sessions of each row of round trips, and of each gateway under load.
@@ -94,7 +97,7 @@ fn measure(args: &GatewaysArgs, venue: &Venue, pacing: Pacing) -> Result<f64, St
         found.ok_or_else(|| format!("rialto-serve did not print {label:?} and an address"))
     };
     let (soup, fix) = (address("OUCH over SoupBinTCP: ")?, address("FIX: ")?);
-    let echo = start_echo().map_err(|e| format!("TCP echo: {e}"))?;
+    let echo = start_echo(PAIR).map_err(|e| format!("TCP echo: {e}"))?;
     take_cpu(CPUS.client, None)?;
     let gateway = venue.site.nodes[0].gateway;
     let connect = |protocol, to, first: u32, count: u32| {
@@ -140,10 +143,10 @@ fn measure(args: &GatewaysArgs, venue: &Venue, pacing: Pacing) -> Result<f64, St
     Ok(rate)
 }
 
-/// Listens for the connections of one row, and gives each a thread. The client finds out if one fails.
-fn start_echo() -> std::io::Result<SocketAddr> {
+/// Listens for so many connections, and gives each a thread. The client finds out if one fails.
+pub fn start_echo(connections: u32) -> std::io::Result<SocketAddr> {
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
-    for _ in 0..PAIR {
+    for _ in 0..connections {
         let listener = listener.try_clone()?;
         std::thread::spawn(move || echo::stream(listener.accept()?.0));
     }

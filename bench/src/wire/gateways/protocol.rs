@@ -17,9 +17,10 @@ pub enum Protocol {
     Fix,
 }
 
-/// One client's side of the protocol. Its login has no password.
+/// One client's side of the protocol.
 pub struct Session {
     pub user: String,
+    password: String,
     pub is_logged_in: bool,
     protocol: Protocol,
     clock: SystemClock,
@@ -28,21 +29,31 @@ pub struct Session {
 }
 
 impl Session {
-    /// Session `number` of the venue, before its first login of the day.
-    pub fn new(protocol: Protocol, number: u32) -> Session {
-        let (user, is_logged_in) = (crate::launch::user(number), protocol == Protocol::Echo);
-        Session { user, is_logged_in, protocol, clock: SystemClock::new(), number: 0 }
+    /// Before its first login of the day. `password` is empty if it has none.
+    pub fn new(protocol: Protocol, user: &str, password: &str) -> Session {
+        let (user, password) = (user.into(), password.into());
+        let is_logged_in = protocol == Protocol::Echo;
+        Session { user, password, is_logged_in, protocol, clock: SystemClock::new(), number: 0 }
     }
 
     /// What it sends first.
     pub fn login(&mut self) -> Vec<u8> {
-        let (user, mut out) = (Alpha::new(&self.user).unwrap_or_default(), Vec::new());
-        let login =
-            LoginRequest { user, password: Alpha::BLANK, session: Alpha::BLANK, sequence: 0 };
+        let mut out = Vec::new();
         match self.protocol {
             Protocol::Echo => {}
-            Protocol::Soup => soup(Packet::LoginRequest(login), &mut out),
-            Protocol::Fix => self.fix('A', format_args!("98=0\x01108=300\x01141=Y"), &mut out),
+            Protocol::Soup => {
+                let user = Alpha::new(&self.user).unwrap_or_default();
+                let password = Alpha::new(&self.password).unwrap_or_default();
+                let login = LoginRequest { user, password, session: Alpha::BLANK, sequence: 0 };
+                soup(Packet::LoginRequest(login), &mut out);
+            }
+            Protocol::Fix => {
+                let password = match self.password.as_str() {
+                    "" => String::new(),
+                    password => format!("\x01554={password}"),
+                };
+                self.fix('A', format_args!("98=0\x01108=300\x01141=Y{password}"), &mut out);
+            }
         }
         out
     }

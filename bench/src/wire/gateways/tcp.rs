@@ -14,11 +14,13 @@ use rialto_base::wire::mold::{self, PacketBuilder};
 use rialto_net::{DATAGRAM_BYTES_MAX, Port};
 
 use super::protocol::{Protocol, Session};
+use crate::launch::user;
 use crate::wire::seat::{name, session_of};
 
 const NOWHERE: SocketAddrV4 = SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, 0);
 
-struct Connection {
+/// One session's.
+pub struct Connection {
     stream: TcpStream,
     session: Session,
     /// The beginning of a message.
@@ -27,8 +29,18 @@ struct Connection {
 }
 
 impl Connection {
-    fn log_in(protocol: Protocol, to: SocketAddr, number: u32) -> io::Result<Connection> {
-        let (mut stream, mut session) = (TcpStream::connect(to)?, Session::new(protocol, number));
+    /// Tries for 10 s, each time with a new `session`: logins are refused until the gateways have read the day's log.
+    pub fn log_in(session: impl Fn() -> Session, to: SocketAddr) -> io::Result<Connection> {
+        (0..200).fold(Connection::try_login(session(), to), |tried, _| {
+            tried.or_else(|_| {
+                std::thread::sleep(Duration::from_millis(50));
+                Connection::try_login(session(), to)
+            })
+        })
+    }
+
+    fn try_login(mut session: Session, to: SocketAddr) -> io::Result<Connection> {
+        let mut stream = TcpStream::connect(to)?;
         stream.set_nodelay(true)?;
         stream.set_read_timeout(Some(Duration::from_secs(20)))?;
         stream.write_all(&session.login())?;
@@ -36,7 +48,18 @@ impl Connection {
         while !new.session.is_logged_in {
             new.read(&mut [0; 256], |_| {})?;
         }
-        new.stream.set_nonblocking(true).map(|()| new)
+        Ok(new)
+    }
+
+    /// Sends the OUCH message `block`, and waits for a report with the letter `answer`.
+    pub fn round_trip(&mut self, block: &[u8], answer: u8) -> io::Result<()> {
+        self.session.write(block, &mut self.unsent);
+        self.stream.write_all(&std::mem::take(&mut self.unsent))?;
+        let mut is_answered = false;
+        while !is_answered {
+            self.read(&mut [0; 1_024], |report| is_answered |= report.first() == Some(&answer))?;
+        }
+        Ok(())
     }
 
     /// One `read` into `buffer`, and the reports that are whole with it.
@@ -66,15 +89,8 @@ impl Connections {
     pub fn log_in(protocol: Protocol, to: SocketAddr, sessions: Range<u32>) -> io::Result<Self> {
         let (mut all, mut polled) = (Vec::new(), Vec::new());
         for (seat, number) in (0..).zip(sessions) {
-            let mut tried = Connection::log_in(protocol, to, number);
-            // Logins are refused until the gateways have read the day's log.
-            for _ in 0..200 {
-                tried = tried.or_else(|_| {
-                    std::thread::sleep(Duration::from_millis(50));
-                    Connection::log_in(protocol, to, number)
-                });
-            }
-            let connection = tried?;
+            let connection = Connection::log_in(|| Session::new(protocol, &user(number), ""), to)?;
+            connection.stream.set_nonblocking(true)?;
             let fd = connection.stream.as_raw_fd();
             polled.push(libc::pollfd { fd, events: libc::POLLIN, revents: 0 });
             all.push((name(seat), connection));
