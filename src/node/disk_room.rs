@@ -295,7 +295,7 @@ mod tests {
             Watch::of(&Config::load(&path).unwrap()).services_percent
         };
         assert_eq!([percent(""), percent("[serve]\ndata = \"/proc/serve\"")], [0, 0]);
-        assert_eq!([percent("[serve]\n[storage]\npack = false"), percent("[serve]")], [73, 600]);
+        assert_eq!([percent("[serve]\n[storage]\npack = false"), percent("[serve]")], [84, 685]);
     }
 
     #[test]

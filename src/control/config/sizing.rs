@@ -20,7 +20,7 @@ const NEW_PER_1000: u64 = 540;
 /// Bytes for each message in the packed command log and event log: a third more than `rialto-bench day` measures.
 const PACKED_BYTES: [u64; 2] = [10, 25];
 /// The same for the report, and for the trades and the day's files, as `rialto-bench records` measures them.
-const SERVICES_BYTES: u64 = 210;
+const SERVICES_BYTES: u64 = 240;
 
 /// Figures in bytes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
