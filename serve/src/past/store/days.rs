@@ -118,7 +118,7 @@ impl Days {
                 if !stop.load(Ordering::Acquire)
                     && dir.is_dir()
                     && !dir.join(digests::LIST).exists()
-                    && let Err(error) = list(&dir, needed, further)
+                    && let Err(error) = list_again(&dir, needed, further)
                 {
                     tracing::warn!("store: {} gets no list of digests: {error}", dir.display());
                 }
@@ -187,6 +187,7 @@ impl Days {
                 return true;
             }
             let read = digests::check(dir, || !stop.load(Ordering::Acquire));
+            let read = read.inspect_err(|error| tracing::warn!("store: {error}"));
             matches!(read, Ok(true)).then(|| digests::note_checked(dir)).is_some()
         };
         noted == log_line(view.log(LogIndex::Event).options().log_id)
@@ -272,6 +273,14 @@ impl Days {
 /// Writes the list of digests of those of these files that `dir` has.
 fn list(dir: &Path, needed: &[&str], further: &[&str]) -> std::io::Result<()> {
     digests::write(dir, &[needed, further].concat()).map(|()| digests::note_checked(dir))
+}
+
+/// The same for files that have lost their list. Their index of orders goes: only that list could show its damage.
+fn list_again(dir: &Path, needed: &[&str], further: &[&str]) -> std::io::Result<()> {
+    match std::fs::remove_file(dir.join(accounts::index::FILE)) {
+        Err(error) if error.kind() != std::io::ErrorKind::NotFound => Err(error),
+        _ => list(dir, needed, further),
+    }
 }
 
 /// Gives `each` the events up to the day's end. `dir`: where it writes.

@@ -11,7 +11,7 @@ use std::fs::File;
 use std::io::BufWriter;
 use std::path::Path;
 
-/// The file.
+/// The index of a day whose files are being made.
 pub(super) struct OrderIndex(Writer<BufWriter<File>>);
 
 impl OrderIndex {

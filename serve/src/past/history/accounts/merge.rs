@@ -1,5 +1,5 @@
-//! Continues a page with the rows of one day's index. Its parts overlap, so a row is taken when no unread part can have an
-//! earlier one.
+//! Continues a page with the rows of one day's index. Its parts overlap, so a row waits until no unread part can have one that
+//! stands before it in the list.
 
 use super::index::{Index, Part};
 use super::query::{Cursor, Gathered, Query, Row, too_many_rows};
@@ -7,7 +7,7 @@ use crate::common::values::Day;
 use rialto_base::types::Seq;
 use std::collections::BTreeMap;
 
-/// `budget`: rows that the request may still decode. It goes on beyond that until it has passed its cursor.
+/// `budget`: rows that the request may still decode. A request exceeds its budget until it has passed its cursor, so that the next one gets on.
 pub(super) fn gather<T: Row>(
     (day, index): (Day, &Index),
     query: &Query<T>,

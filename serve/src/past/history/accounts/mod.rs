@@ -16,7 +16,7 @@ pub use owner::Owner;
 pub use query::{Cursor, Gathered, More, Query, Row, too_many_rows};
 
 use super::{Deadline, Parquet, not_ready, unreadable};
-use crate::common::digests::Checked;
+use crate::common::digests::{self, Checked};
 use crate::common::values::Day;
 use crate::live::records::accounts::{Order, OrderKey, Status};
 use crate::web::http::Problem;
@@ -171,7 +171,10 @@ impl PastAccounts {
             file => file.map(Some),
         };
         let open = || {
-            if let Some(file) = checked(index::FILE)?
+            // The Parquet file has the same rows, so an index is used only while nothing speaks against it.
+            if dir.join(digests::LIST).exists()
+                && !digests::is_marked(&dir)
+                && let Ok(Some(file)) = checked(index::FILE)
                 && let Some(stored) = Stored::open(Source::File(file))?
             {
                 return Ok(Some(DayFile::Index(stored)));
@@ -208,7 +211,8 @@ impl PastAccounts {
                 let progress =
                     self.rebuilt.advance(day, (&file, written), (owner, called), deadline);
                 let bytes = complete(day, progress.map_err(unreadable(day))?)?;
-                Stored::open(Source::Memory(bytes)).and_then(|own| own.context("it is no index"))
+                Stored::open(Source::Memory(bytes))
+                    .and_then(|own| own.context("the rebuilt index has another layout"))
             }
         };
         let index = stored.and_then(|stored| stored.of(called.holder(owner), &owner.services));

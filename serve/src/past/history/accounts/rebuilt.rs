@@ -10,11 +10,11 @@ use crate::common::values::Day;
 use crate::live::records::accounts::Order;
 use axum::body::Bytes;
 use rialto_base::types::*;
-use std::collections::btree_map::{BTreeMap, Entry};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::SystemTime;
 
-/// Memory of all indexes together. An order takes some 40 bytes, and some 500 while it is open.
+/// Memory of all indexes together. An order takes 40 to 80 bytes, and some 500 while it is open.
 const BYTES_MAX: usize = 400 << 20;
 
 /// How far an index is.
@@ -22,7 +22,7 @@ pub(super) enum Progress {
     Complete(Bytes),
     /// The next request goes on with it.
     Begun,
-    /// It would take more than all may have.
+    /// It alone needs more than [`BYTES_MAX`].
     TooLarge,
 }
 
@@ -31,14 +31,21 @@ pub(super) enum Progress {
 pub(super) struct Rebuilt(Mutex<BTreeMap<(Day, Holder), Kept>>);
 
 struct Kept {
-    state: State,
+    /// Requests for the same index take turns.
+    state: Arc<Mutex<State>>,
+    /// Its memory after the last request.
+    bytes: usize,
     /// Of the file: a day's files can be made again.
     written: SystemTime,
     /// Deadline of the last request for it.
     used: Nanos,
 }
 
+#[derive(Default)]
 enum State {
+    /// Also after an error.
+    #[default]
+    New,
     Reading(Box<Reading>),
     Complete(Bytes),
     TooLarge,
@@ -47,7 +54,7 @@ enum State {
 struct Reading {
     /// Row groups that were read.
     groups: usize,
-    /// After them.
+    /// The orders that these have left open.
     open: Open,
     writer: Writer<Vec<u8>>,
 }
@@ -62,37 +69,52 @@ impl Rebuilt {
         deadline: &Deadline,
     ) -> anyhow::Result<Progress> {
         let key = (day, called.holder(owner));
-        let known = match self.all().entry(key) {
-            Entry::Occupied(mut entry) if entry.get().written == written => {
-                entry.get_mut().used = deadline.at;
-                if let State::Complete(bytes) = &entry.get().state {
-                    return Ok(Progress::Complete(bytes.clone()));
-                }
-                Some(entry.remove().state)
+        let shared = self.find(key, written, deadline);
+        let mut state = shared.lock().unwrap_or_else(PoisonError::into_inner);
+        let progress = loop {
+            *state = match std::mem::take(&mut *state) {
+                State::New => State::Reading(Reading::new()?),
+                State::Reading(reading) => reading.read_group(file, (owner, called))?,
+                done => done,
+            };
+            match &*state {
+                State::Complete(bytes) => break Progress::Complete(bytes.clone()),
+                State::TooLarge => break Progress::TooLarge,
+                _ if deadline.has_passed() => break Progress::Begun,
+                _ => {}
             }
-            _ => None,
         };
-        let mut state = known.map_or_else(State::new, Ok)?;
-        while let State::Reading(reading) = state {
-            state = reading.read_group(file, (owner, called))?;
-            if deadline.has_passed() {
-                break;
-            }
-        }
-        let progress = match &state {
-            State::Reading(_) => Progress::Begun,
-            State::Complete(bytes) => Progress::Complete(bytes.clone()),
-            State::TooLarge => Progress::TooLarge,
-        };
-        let mut all = self.all();
-        let mut bytes = state.bytes() + all.values().map(|kept| kept.state.bytes()).sum::<usize>();
-        while bytes > BYTES_MAX
-            && let Some((&oldest, _)) = all.iter().min_by_key(|(_, kept)| kept.used)
-        {
-            bytes -= all.remove(&oldest).map_or(0, |kept| kept.state.bytes());
-        }
-        all.insert(key, Kept { state, written, used: deadline.at });
+        self.note_size(key, state.bytes());
         Ok(progress)
+    }
+
+    fn find(
+        &self,
+        key: (Day, Holder),
+        written: SystemTime,
+        deadline: &Deadline,
+    ) -> Arc<Mutex<State>> {
+        let new = || Kept { state: Arc::default(), bytes: 0, written, used: deadline.at };
+        let mut all = self.all();
+        let kept = all.entry(key).or_insert_with(new);
+        if kept.written != written {
+            *kept = new();
+        }
+        kept.used = deadline.at;
+        kept.state.clone()
+    }
+
+    /// Drops the other indexes that were unused for longest, until all fit.
+    fn note_size(&self, key: (Day, Holder), bytes: usize) {
+        let mut all = self.all();
+        all.entry(key).and_modify(|kept| kept.bytes = bytes);
+        let mut total: usize = all.values().map(|kept| kept.bytes).sum();
+        while total > BYTES_MAX
+            && let Some((&oldest, _)) =
+                all.iter().filter(|(other, _)| **other != key).min_by_key(|(_, kept)| kept.used)
+        {
+            total -= all.remove(&oldest).map_or(0, |kept| kept.bytes);
+        }
     }
 
     fn all(&self) -> MutexGuard<'_, BTreeMap<(Day, Holder), Kept>> {
@@ -107,22 +129,21 @@ impl std::fmt::Debug for Rebuilt {
 }
 
 impl State {
-    fn new() -> anyhow::Result<State> {
-        let writer = Writer::new(Vec::new())?;
-        Ok(State::Reading(Box::new(Reading { groups: 0, open: Open::new(), writer })))
-    }
-
     fn bytes(&self) -> usize {
         size_of::<Kept>()
             + match self {
                 State::Reading(reading) => reading.bytes(),
                 State::Complete(bytes) => bytes.len(),
-                State::TooLarge => 0,
+                State::New | State::TooLarge => 0,
             }
     }
 }
 
 impl Reading {
+    fn new() -> anyhow::Result<Box<Reading>> {
+        Ok(Box::new(Reading { groups: 0, open: Open::new(), writer: Writer::new(Vec::new())? }))
+    }
+
     fn bytes(&self) -> usize {
         self.writer.bytes() + self.open.len() * size_of::<Order>()
     }
@@ -139,7 +160,7 @@ impl Reading {
                 order.end_day();
                 self.writer.order(holder, &order)?;
             }
-            // The rows have no client order ids of services.
+            // An index needs the users to hide the digests of services, which `rows` has done already.
             let index = self.writer.finish(Vec::new())?;
             return Ok(State::Complete(index.into_boxed_slice().into()));
         }

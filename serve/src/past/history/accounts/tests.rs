@@ -47,12 +47,14 @@ fn write(dir: &Path, day: &str, genesis: &Genesis, log: &[(Seq, Nanos, Event)]) 
         orders.take(*seq, *time, event, &costs.roster).unwrap();
     }
     orders.finish(&costs.roster).and(costs.write(dir)).unwrap();
+    digests::write(dir, &[FILE, index::FILE, crate::past::history::costs::FILE]).unwrap();
 }
 
 /// As an earlier release has left the day: without an index, and with the first `columns`. Row groups have 200 rows.
 fn regroup(data: &Path, columns: usize) {
     let path = data.join("private/days").join(DAY).join(FILE);
     std::fs::remove_file(path.with_file_name(index::FILE)).unwrap();
+    digests::forget(path.parent().unwrap()).unwrap();
     let footer = SerializedFileReader::new(File::open(&path).unwrap()).unwrap();
     let fields = footer.metadata().file_metadata().schema().get_fields();
     let fields: Vec<_> = fields.iter().take(columns).cloned().collect();
@@ -193,10 +195,20 @@ fn a_past_day_has_the_orders_and_executions_that_its_records_had() {
 }
 
 #[test]
-fn an_index_of_another_layout_is_not_used() {
+fn an_index_is_not_used_if_it_is_damaged_unchecked_or_of_another_layout() {
     let (pair, data) = stored();
-    let path = data.path().join("private/days").join(DAY).join(index::FILE);
-    std::fs::write(path, b"whatever comes before orders 9").unwrap();
+    let dir = data.path().join("private/days").join(DAY);
+    let mut bytes = std::fs::read(dir.join(index::FILE)).unwrap();
+    bytes[..1_000].fill(b'X');
+    std::fs::write(dir.join(index::FILE), bytes).unwrap();
+    agrees_with_records(&pair, data.path());
+    assert!(digests::is_marked(&dir));
+
+    digests::forget(&dir).unwrap();
+    agrees_with_records(&pair, data.path());
+
+    std::fs::write(dir.join(index::FILE), b"whatever comes before orders 9").unwrap();
+    digests::write(&dir, &[FILE, index::FILE]).unwrap();
     agrees_with_records(&pair, data.path());
 }
 

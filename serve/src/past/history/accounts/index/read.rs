@@ -114,12 +114,12 @@ pub struct Index {
 }
 
 impl Index {
-    /// In no order.
+    /// The parts with orders, unsorted.
     pub fn order_parts(&self) -> impl Iterator<Item = &Part> {
         self.orders.iter().map(|(part, _)| part)
     }
 
-    /// The same.
+    /// The parts with executions, unsorted.
     pub fn execution_parts(&self) -> impl Iterator<Item = &Part> {
         self.executions.iter().map(|(part, _)| part)
     }

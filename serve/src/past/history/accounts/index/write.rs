@@ -32,7 +32,7 @@ struct Keys {
     continues: Option<OrderRef>,
 }
 
-/// See the module's head.
+/// Collects the rows of all holders, and writes them in [sections](super).
 pub struct Writer<W> {
     out: Output<W>,
     waiting_max: usize,
@@ -95,7 +95,8 @@ impl<W: Write> Writer<W> {
 
     /// Bytes that it has written, or holds.
     pub fn bytes(&self) -> usize {
-        self.out.at as usize + self.encoded.len() + self.orders.len() * size_of::<Waiting<Keys>>()
+        let waiting = size_of_val(&self.orders[..]) + size_of_val(&self.executions[..]);
+        self.out.at as usize + self.encoded.len() + waiting
     }
 
     /// Completes the index. `users`: of each session, by its slot.
