@@ -1,10 +1,10 @@
 //! The index of a past day: each account's orders as they ended, and its executions, so that a page reads little but its own rows.
 //!
-//! The writer collects rows of all accounts until its memory is full. It then sorts them, and writes a [`Section`] for each
+//! The writer collects rows of all accounts until its memory is full. It then sorts them, and writes a `Section` for each
 //! account, whose rows lie in [`Part`]s. An order is written when it ends, and listed by its begin. So the parts of one section
 //! follow each other, but those of different sections overlap.
 //!
-//! All values are in postcard's format. The file ends with the [`Head`], the place where that begins, and [`MAGIC`].
+//! All values are in postcard's format. The file ends with the `Head`, the place where that begins, and `MAGIC`.
 
 mod read;
 #[cfg(test)]
