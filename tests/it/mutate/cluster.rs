@@ -93,12 +93,22 @@ fn through_decoders(heard: &[Heard], random: &mut Random, count: u64, tally: &mu
         let [sample, other] = [(); 2].map(|()| &draw(random, &kinds).text[..]);
         sample.clone_into(&mut bytes);
         mutate_some(random, &mut bytes, other, &mut made);
+        let mut last = "";
         let mut note = |name| *rows.entry(name).or_default() += 1;
-        match recode(&bytes, &mut again, &mut note) {
-            // A later release may add fields at the end.
-            Some(len) => assert!(bytes.starts_with(&again[..len]), "not as read: {bytes:02x?}"),
-            None => note("refused"),
+        let recoded = recode(&bytes, &mut again, |name| {
+            last = name;
+            note(name);
+        });
+        let Some(len) = recoded else {
+            note("refused");
+            continue;
+        };
+        // The last release's report lacks its last byte, which reads as 0.
+        if last == "report" && len == bytes.len() + 1 {
+            bytes.push(0);
         }
+        // A later release may add fields at the end.
+        assert!(bytes.starts_with(&again[..len]), "not as read: {bytes:02x?}");
     }
     rows.iter().for_each(|(name, count)| tally.add(&format!("decoder {name}"), *count));
     for (name, made) in MUTATIONS.iter().zip(made) {
