@@ -164,12 +164,12 @@ impl<P: Port> Lines<P> {
     /// Queues or holds a packet. With it, all messages up to event `whole` are sent.
     #[inline(never)]
     pub(super) fn send(&mut self, bytes: &[u8], whole: Seq) {
-        if self.credit == 0 {
-            return self.hold(bytes, whole);
-        }
-        self.credit -= 1;
-        if self.credit == 0 || bytes.len() >= self.next_long_bytes {
+        if self.credit > 1 && bytes.len() < self.next_long_bytes {
+            self.credit -= 1;
+        } else if self.credit > 0 {
             self.end_credit(bytes, whole);
+        } else {
+            return self.hold(bytes, whole);
         }
         let fill = |out: &mut [u8]| {
             out[..bytes.len()].copy_from_slice(bytes);
