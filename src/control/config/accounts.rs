@@ -125,9 +125,9 @@ pub(super) fn read_accounts(
     doubts.extend(dotted_shares(&tables));
     for (i, table) in tables.into_iter().enumerate() {
         let mut s = Section::new(format!("account[{i}]"), table);
-        let (is_made, allowed) =
-            (s.has("number") && !s.has("name"), format!("must be {}", AccountNumbers::FORM));
-        let number = s.optional("number", &allowed, AccountNumbers::parse);
+        let is_made = s.has("number") && !s.has("name");
+        let allowed = format_args!("must be {}", AccountNumbers::FORM);
+        let number = s.optional("number", allowed, AccountNumbers::parse);
         let account = match is_made {
             true => number
                 .and_then(|number| AccountNumbers::free_name(number, |name| used.contains(&name))),

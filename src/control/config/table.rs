@@ -49,7 +49,7 @@ pub struct Section {
 impl Section {
     /// `path`: the dotted key of the table, empty for the whole file.
     pub fn new(path: impl Into<String>, table: Table) -> Section {
-        Section { path: path.into(), table, faults: Vec::new(), known: Vec::new() }
+        Section { path: path.into(), table, faults: Vec::new(), known: Vec::with_capacity(16) }
     }
 
     pub(super) fn key(&self, key: &str) -> String {
@@ -62,9 +62,9 @@ impl Section {
     }
 
     /// Notes a fault of `key`.
-    pub fn fault(&mut self, key: &str, value: Option<String>, allowed: impl Into<String>) {
+    pub fn fault(&mut self, key: &str, value: Option<String>, allowed: impl Display) {
         let key = self.key(key);
-        self.faults.push(Fault { key, value, allowed: allowed.into() });
+        self.faults.push(Fault { key, value, allowed: allowed.to_string() });
     }
 
     /// Takes a value out unchecked, and counts the key as known.
@@ -87,7 +87,7 @@ impl Section {
     pub fn optional<T>(
         &mut self,
         key: &'static str,
-        allowed: &str,
+        allowed: impl Display,
         read: impl FnOnce(&str) -> Option<T>,
     ) -> Option<T> {
         self.text_with(key, Some(None), allowed, |text| read(text).map(Some))?
@@ -98,7 +98,7 @@ impl Section {
         &mut self,
         key: &'static str,
         default: Option<T>,
-        allowed: &str,
+        allowed: impl Display,
         read: impl FnOnce(&str) -> Option<T>,
     ) -> Option<T> {
         match self.take(key) {
@@ -169,8 +169,20 @@ impl Section {
         range: RangeInclusive<u64>,
         unit: &str,
     ) -> Option<u64> {
-        let allowed =
-            format!("must be a whole number of {unit}, {} to {}", range.start(), range.end());
+        let (least, most) = (range.start(), range.end());
+        let allowed = format_args!("must be a whole number of {unit}, {least} to {most}");
+        self.decimal_in(key, default, &range, 0, &allowed)
+    }
+
+    /// A number in units of 10^-`decimals`. `allowed` is put into words only for a fault: a table has a million cells.
+    fn decimal_in(
+        &mut self,
+        key: &'static str,
+        default: Option<u64>,
+        range: &RangeInclusive<u64>,
+        decimals: u8,
+        allowed: &dyn Display,
+    ) -> Option<u64> {
         match self.take(key) {
             None if default.is_some() => default,
             None => {
@@ -178,7 +190,7 @@ impl Section {
                 None
             }
             Some(value) => {
-                let read = decimal(&value, 0).filter(|n| range.contains(n));
+                let read = decimal(&value, decimals).filter(|n| range.contains(n));
                 if read.is_none() {
                     self.fault(key, Some(value.to_string()), allowed);
                 }
@@ -235,25 +247,11 @@ impl Section {
         default: Option<u64>,
         range: RangeInclusive<u64>,
     ) -> Option<u64> {
-        let allowed = format!(
-            "must be an amount with at most 4 decimals, {} to {}",
-            money_text(*range.start()),
-            money_text(*range.end())
-        );
-        match self.take(key) {
-            None if default.is_some() => default,
-            None => {
-                self.fault(key, None, format!("is missing; {allowed}"));
-                None
-            }
-            Some(value) => {
-                let read = decimal(&value, 4).filter(|n| range.contains(n));
-                if read.is_none() {
-                    self.fault(key, Some(value.to_string()), allowed);
-                }
-                read
-            }
-        }
+        let allowed = std::fmt::from_fn(|f| {
+            let (least, most) = (money_text(*range.start()), money_text(*range.end()));
+            write!(f, "must be an amount with at most 4 decimals, {least} to {most}")
+        });
+        self.decimal_in(key, default, &range, 4, &allowed)
     }
 
     /// A percentage, in 1/10,000 %; 0 when absent. `most` is a whole percentage in the same unit.
@@ -274,8 +272,8 @@ impl Section {
         default: Option<Alpha<N>>,
         what: &str,
     ) -> Option<Alpha<N>> {
-        let allowed = format!("must be {what}: 1 to {N} characters of A-Z and 0-9");
-        self.text_with(key, default, &allowed, name)
+        let allowed = format_args!("must be {what}: 1 to {N} characters of A-Z and 0-9");
+        self.text_with(key, default, allowed, name)
     }
 
     /// An address and port; `default` when absent (`None` = the key is required). `check` says what else is wrong
@@ -463,9 +461,8 @@ impl Section {
 
     /// Hands over the faults, with one for every key that nobody asked for.
     pub fn finish(mut self, faults: &mut Vec<Fault>) {
-        let left: Vec<String> = self.table.keys().cloned().collect();
-        let known = self.known.join(", ");
-        for key in left {
+        for key in std::mem::take(&mut self.table).into_keys() {
+            let known = self.known.join(", ");
             self.fault(&key, None, format!("is not a key here; the known keys are: {known}"));
         }
         faults.append(&mut self.faults);
