@@ -71,7 +71,7 @@ struct Findings {
 }
 
 pub fn run(a: Arguments, config: &Path, json: bool) -> anyhow::Result<ExitCode> {
-    let all = find(&crate::cli::today::load(config)?.data, &a)?;
+    let all = find(&crate::cli::today::load_for_acts(config)?.data, &a)?;
     if json {
         say!("{:#}", serde_json::to_value(&all)?);
     } else if all.found.is_empty() {

@@ -11,6 +11,11 @@ pub(super) fn load(path: &Path) -> Result<Config, ConfigError> {
     if practice::is_built_in(path) { practice::load(path) } else { load_file(path) }
 }
 
+/// The same for `rialto admin`, which asks the venue for symbols and members. A halt must not wait until 50,000 accounts are read.
+pub(super) fn load_for_acts(path: &Path) -> Result<Config, ConfigError> {
+    Config::load_for_acts(path).map_or_else(|| load(path), Ok)
+}
+
 /// Reads the file at `path`. Errors in the tables and in the calendar are printed as a warning, once for the process, and the
 /// configuration is then [partial](Config::is_partial). Err: any other error.
 pub(super) fn load_file(path: &Path) -> Result<Config, ConfigError> {

@@ -24,7 +24,7 @@ fn tape(console: &mut Console) -> anyhow::Result<(Tape, Venue)> {
         return Err(Error::Refused(Refusal::NotAllowed).into());
     }
     let needs = "a bust reads the day's logs: use a host of the venue with --config, or the operator's page";
-    let data = crate::cli::today::load(&console.config).context(needs)?.data;
+    let data = crate::cli::today::load_for_acts(&console.config).context(needs)?.data;
     let day = newest_days(&*files(), &data).context(needs)?.0.context(needs)?;
     let view = DayView::open(&day.dir).context(needs)?;
     Ok((Tape::new(view, venue.day, console.client.history(Seq(0), usize::MAX)?)?, venue))

@@ -111,7 +111,7 @@ pub fn stored_history(
     let dir = if Path::new(day).is_dir() {
         day.into()
     } else {
-        crate::cli::today::load(config)?.data.join(day)
+        crate::cli::today::load_for_acts(config)?.data.join(day)
     };
     let view = DayView::open(&dir).with_context(|| {
         format!("{} cannot be read as a day's directory; `rialto days` lists them", dir.display())

@@ -233,7 +233,7 @@ fn connect(common: &Common) -> anyhow::Result<(Client, Option<Config>)> {
     if let (Some(name), Some(key), false) = (name, key, common.address.is_empty()) {
         return Ok((Client::new(common.address.clone(), name, key)?, None));
     }
-    let config = crate::cli::today::load(&common.config).map_err(|error| {
+    let config = crate::cli::today::load_for_acts(&common.config).map_err(|error| {
         let error = with_causes(&error.into());
         anyhow::anyhow!(
             "{error}\nWithout the configuration, give --address, --operator and --key-file"

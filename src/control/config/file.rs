@@ -3,7 +3,7 @@
 //! Consumes a file or its text; produces a [`Config`]. Must not know keys, except those that name files:
 //! [`Config::of_values`] checks them.
 
-use super::read::{Purpose, read_partly};
+use super::read::{FOR_THE_NEXT_DAY, Purpose, read_partly};
 use super::table::directory;
 use super::value::{self, Table, Value};
 use super::{Config, ConfigError, Fault};
@@ -205,6 +205,17 @@ impl Config {
             config.is_partial = true;
             Some(config)
         })
+    }
+
+    /// How the venue is reached, and who its operators are. It is [partial](Config::is_partial): it has no symbols, members
+    /// or calendar, so its time does not grow with their tables. `None` if the rest has an error, which [`Config::load`] names.
+    pub fn load_for_acts(path: &Path) -> Option<Config> {
+        let mut values = values_of(path, &read_text(path).ok()?).ok()?;
+        values.retain(|key, _| !FOR_THE_NEXT_DAY.contains(&key.as_str()));
+        if let Some(Value::Table(venue)) = values.get_mut("venue") {
+            venue.remove("calendar");
+        }
+        read_partly(path, values, Purpose::Exchange).0?.for_open_day()
     }
 
     /// Checks a text; `path` is named in faults, and anchors relative paths.

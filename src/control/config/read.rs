@@ -62,7 +62,7 @@ pub(super) fn read(path: &Path, values: Table, purpose: Purpose) -> Result<Confi
 }
 
 /// Tables that only the next day reads. An open day needs the keys of sessions too: one with a fault cannot log in.
-const FOR_THE_NEXT_DAY: [&str; 7] =
+pub(super) const FOR_THE_NEXT_DAY: [&str; 7] =
     ["symbol", "firm", "account", "session", "fees", "breakers", "tables"];
 
 /// All faults, and the configuration unless one of them is outside [`FOR_THE_NEXT_DAY`].

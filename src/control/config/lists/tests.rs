@@ -42,6 +42,22 @@ fn load(changed: &[(&str, &[u8])]) -> (Result<Config, String>, Option<Config>) {
 }
 
 #[test]
+fn acts_need_no_table_and_no_calendar_but_keep_the_keys_secret() {
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join("rialto.toml");
+    let main = MAIN.replace("include = [\"secrets.toml\"]", "venue.calendar = \"none.csv\"");
+    std::fs::write(&path, main).unwrap();
+    let with_mode = |mode| {
+        std::fs::set_permissions(&path, PermissionsExt::from_mode(mode)).unwrap();
+        Config::load_for_acts(&path)
+    };
+    let config = with_mode(0o600).unwrap();
+    assert!(config.is_partial() && config.accounts.is_empty());
+    assert_eq!(config.gateway.listen.port(), 9001);
+    assert!(with_mode(0o644).is_none());
+}
+
+#[test]
 fn a_firm_has_a_weight_that_counts_only_with_a_limit_on_waiting() {
     let firms = ("f.csv", b"firm,weight\nALFA,3\nBRVO,1\nCHRL,\n".as_slice());
     let config = load(&[firms]).0.unwrap();
