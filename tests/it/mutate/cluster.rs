@@ -9,7 +9,7 @@ use super::{MUTATIONS, Random, Tally, mutate_some};
 use crate::venue::world::{CLUSTER_KEY, host};
 use rialto_net::{BURST, DATAGRAM_BYTES_MAX, Taps};
 use rialto_node::cluster::codecs::{BODY_BYTES_MAX, Keyring, recode};
-use rialto_node::cluster::{Role, Verb};
+use rialto_node::cluster::{Report, Role, Verb};
 use std::collections::BTreeMap;
 
 /// Offsets in a datagram's head (cluster.md).
@@ -103,9 +103,9 @@ fn through_decoders(heard: &[Heard], random: &mut Random, count: u64, tally: &mu
             note("refused");
             continue;
         };
-        // The last release's report lacks its last byte, which reads as 0.
-        if last == "report" && len == bytes.len() + 1 {
-            bytes.push(0);
+        // An earlier release's report lacks the later fields, which read as 0.
+        if last == "report" && (BODY + Report::FIRST..len).contains(&bytes.len()) {
+            bytes.resize(len, 0);
         }
         // A later release may add fields at the end.
         assert!(bytes.starts_with(&again[..len]), "not as read: {bytes:02x?}");
