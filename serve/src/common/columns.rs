@@ -216,8 +216,7 @@ impl Name {
     /// Printable ASCII.
     #[inline]
     pub fn as_str(&self) -> &str {
-        // SAFETY: only this module makes names, and it writes nothing but ASCII.
-        unsafe { str::from_utf8_unchecked(&self.0[..usize::from(self.1)]) }
+        str::from_utf8(&self.0[..usize::from(self.1)]).expect("a name is ASCII")
     }
 }
 

@@ -4,7 +4,7 @@ use super::{Kind, Lifetime};
 use rialto_base::types::*;
 use rialto_exchange::act::Prevention;
 use rialto_exchange::command::FLAG_POST_ONLY;
-use rialto_exchange::event::{Barred, CanceledBy};
+use rialto_exchange::event::{Barred, CanceledBy, Executed};
 use rialto_exchange::identity::{OrderId, OrderKey};
 use serde::{Deserialize, Serialize};
 
@@ -85,6 +85,14 @@ pub struct Fill {
     pub liquidity: u8,
     /// In 1/10,000.
     pub fee: i64,
+}
+
+impl From<&Executed> for Fill {
+    #[inline]
+    fn from(executed: &Executed) -> Fill {
+        let &Executed { match_number, price, quantity, leaves, liquidity, fee, .. } = executed;
+        Fill { match_number, price, shares: quantity, leaves, liquidity, fee }
+    }
 }
 
 /// What one event does to an order.

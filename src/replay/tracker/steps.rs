@@ -3,7 +3,7 @@
 //! The log says an order in up to four events: the client's whole id, the name of a key, conditions, and the answer. A
 //! carried order has its identity in Genesis. This is the one place that joins them. It keeps no order.
 
-use super::{Conditions, Fill, Kind, Order, Step, Terms, long_text};
+use super::{Conditions, Kind, Order, Step, Terms, long_text};
 use rialto_base::types::*;
 use rialto_exchange::event::*;
 use rialto_exchange::identity::{DayCode, Identities, Identity, OrderId, OrderKey};
@@ -109,22 +109,7 @@ impl Steps {
             EventBody::Rejected(m) if m.is_order() => Step::Entered(self.rejected(at, session, m)),
             EventBody::Replaced(m) => Step::Replaced(self.accepted(at, session, &as_accepted(m))),
             EventBody::Restated(m) if m.reason == b'T' => Step::Triggered,
-            &EventBody::Executed(Executed {
-                match_number,
-                price,
-                quantity,
-                leaves,
-                liquidity,
-                fee,
-                ..
-            }) => Step::Executed(Fill {
-                match_number,
-                price,
-                shares: quantity,
-                leaves,
-                liquidity,
-                fee,
-            }),
+            EventBody::Executed(m) => Step::Executed(m.into()),
             &EventBody::Canceled(Canceled { leaves, reason, by, refused, .. }) => {
                 Step::Canceled { leaves, reason, by, refused }
             }

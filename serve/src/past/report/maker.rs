@@ -162,8 +162,6 @@ impl Names<'_> {
     }
 
     fn firm_of(&self, slot: SessionSlot) -> Name {
-        let session = self.0.sessions.get(usize::from(slot.0));
-        let firm = session.and_then(|session| self.0.firms.get(usize::from(session.spec.firm)));
-        firm.map(|firm| firm.name.into()).unwrap_or_default()
+        self.0.firm_name_of(slot).map(Name::from).unwrap_or_default()
     }
 }

@@ -4,9 +4,9 @@ use crate::live::records::accounts::Execution;
 use crate::past::history::accounts::index::{FILE, Holder, Writer};
 use anyhow::Context;
 use rialto_base::types::*;
-use rialto_exchange::event::{Event, EventBody, Executed};
+use rialto_exchange::event::{Event, EventBody};
 use rialto_exchange::roster::Roster;
-use rialto_replay::tracker::{Change, Fill, Order};
+use rialto_replay::tracker::{Change, Order};
 use std::fs::File;
 use std::io::BufWriter;
 use std::path::Path;
@@ -41,10 +41,8 @@ impl OrderIndex {
             _ => letters(roster, order.account),
         };
         let holder = holder(roster, session, account);
-        if let &EventBody::Executed(e) = &event.body {
-            let Executed { match_number, price, quantity: shares, leaves, liquidity, fee, .. } = e;
-            let fill = Fill { match_number, price, shares, leaves, liquidity, fee };
-            self.0.execution(holder, &Execution::new(order, &fill))?;
+        if let EventBody::Executed(e) = &event.body {
+            self.0.execution(holder, &Execution::new(order, &e.into()))?;
         }
         let mut ended = replaced.into_iter().chain([order]).filter(|order| !order.is_open());
         ended.try_for_each(|order| self.0.order(holder, order))
@@ -71,7 +69,5 @@ fn letters(roster: &Roster, account: AccountSlot) -> AccountName {
 }
 
 fn holder(roster: &Roster, session: SessionSlot, account: AccountName) -> Holder {
-    let session = roster.sessions.get(usize::from(session.0));
-    let firm = session.and_then(|session| roster.firms.get(usize::from(session.spec.firm)));
-    Holder { account, firm: firm.map_or(Alpha::BLANK, |firm| firm.name) }
+    Holder { account, firm: roster.firm_name_of(session).unwrap_or(Alpha::BLANK) }
 }

@@ -273,6 +273,13 @@ impl Roster {
         self.accounts.get(usize::from(slot.0)).map(|account| self.numbers.shown(account.name))
     }
 
+    /// The name of the firm that has the session in this slot.
+    #[inline]
+    pub fn firm_name_of(&self, slot: SessionSlot) -> Option<FirmName> {
+        let session = self.sessions.get(usize::from(slot.0))?;
+        self.firms.get(usize::from(session.spec.firm)).map(|firm| firm.name)
+    }
+
     /// The locate of a symbol. O(1), like the other names.
     #[inline(always)]
     pub fn locate(&self, symbol: Symbol) -> Option<Locate> {
