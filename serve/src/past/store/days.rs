@@ -429,6 +429,27 @@ mod tests {
     }
 
     #[test]
+    fn files_that_have_lost_their_list_get_one_without_the_index_of_orders() {
+        let home = tempfile::tempdir().unwrap();
+        store(home.path(), 11, 400);
+        let data = home.path().join("serve");
+        std::fs::create_dir(&data).unwrap();
+        let private = data.join("private/days").join(DAY);
+        let health = Arc::new(Health::new("files of past days"));
+        let (days, stop) =
+            (Days { exchange: home.path().join("data"), data, health }, false.into());
+        days.make_all(&mut Done::default(), &stop).unwrap();
+        days.index_all(&stop);
+        assert!(private.join(accounts::index::FILE).exists());
+
+        std::fs::remove_file(private.join(digests::LIST)).unwrap();
+        days.index_all(&stop);
+        let list = std::fs::read_to_string(private.join(digests::LIST)).unwrap();
+        assert!(list.contains("orders.parquet") && !list.contains(accounts::index::FILE), "{list}");
+        assert!(!private.join(accounts::index::FILE).exists());
+    }
+
+    #[test]
     fn the_files_have_what_acts_have_added() {
         let home = tempfile::tempdir().unwrap();
         store_acts(home.path(), DAY);

@@ -195,6 +195,19 @@ fn a_past_day_has_the_orders_and_executions_that_its_records_had() {
 }
 
 #[test]
+fn requests_that_meet_at_one_rebuilt_index_get_the_same_rows() {
+    let (pair, data) = stored();
+    regroup(data.path(), usize::MAX);
+    let (past, own) = (PastAccounts::new(data.path(), data.path()), owner(&pair, "A1", "ALFA"));
+    let expected = ended(pair.accounts.account(own.account).unwrap());
+    std::thread::scope(|scope| {
+        for _ in 0..4 {
+            scope.spawn(|| assert!(listed::<Order>(&past, &own) == expected));
+        }
+    });
+}
+
+#[test]
 fn an_index_is_not_used_if_it_is_damaged_unchecked_or_of_another_layout() {
     let (pair, data) = stored();
     let dir = data.path().join("private/days").join(DAY);
