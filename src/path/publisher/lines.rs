@@ -166,9 +166,7 @@ impl<P: Port> Lines<P> {
     pub(super) fn send(&mut self, bytes: &[u8], whole: Seq) {
         if self.credit > 1 && bytes.len() < self.next_long_bytes {
             self.credit -= 1;
-        } else if self.credit > 0 {
-            self.end_credit(bytes, whole);
-        } else {
+        } else if !self.end_credit(bytes, whole) {
             return self.hold(bytes, whole);
         }
         let fill = |out: &mut [u8]| {
@@ -206,10 +204,13 @@ impl<P: Port> Lines<P> {
     }
 
     /// This packet is the last that goes to the ports before the next look at their links, which is in this cycle.
+    /// False if there was no credit for it.
     #[cold]
     #[inline(never)]
-    fn end_credit(&mut self, bytes: &[u8], whole: Seq) {
-        self.credit = 0;
+    fn end_credit(&mut self, bytes: &[u8], whole: Seq) -> bool {
+        if std::mem::take(&mut self.credit) == 0 {
+            return false;
+        }
         let place = place_of(bytes, whole);
         self.outlets.iter_mut().for_each(|outlet| outlet.given = place);
         if bytes.len() >= self.next_long_bytes {
@@ -217,6 +218,7 @@ impl<P: Port> Lines<P> {
             self.port_a.await_departures();
             self.port_b.iter_mut().for_each(P::await_departures);
         }
+        true
     }
 
     #[cold]
@@ -512,6 +514,7 @@ impl<P: Port> Lines<P> {
 }
 
 /// Where the feed is when this packet has left.
+#[inline(always)]
 fn place_of(packet: &[u8], whole: Seq) -> Place {
     let Header { sequence, count, .. } = Header::read(packet).expect("a packet of ours");
     let messages = if count == END_OF_SESSION { 0 } else { u64::from(count) };
