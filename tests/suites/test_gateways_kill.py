@@ -184,7 +184,7 @@ def check_fix(brokers, log, day):
     reports = {kind: [r for r in fix.reports.values() if r[150] == kind] for kind in "0458F"}
     orders = [id for id, kind in brokers.requests.items() if kind == "D"]
     # A Logon with a reset may have reached another host, which this client does not know. Its own host then takes over.
-    assert all(report[58].endswith("stale") for report in reports["8"])
+    assert [report for report in reports["8"] if not report[58].endswith("stale")] == []
     orders = [id for id in orders if id not in {report[11] for report in reports["8"]}]
     assert sorted(report[11] for report in reports["0"]) == sorted(orders)
     assert kinds["Accepted"] == len(orders)
