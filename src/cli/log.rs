@@ -61,8 +61,8 @@ pub struct Arguments {
     /// is a line with shares and fees below 0
     #[arg(long, conflicts_with_all = ["log", "no_ticks"])]
     trades: bool,
-    /// Print CSV with a header line; times are UTC
-    #[arg(long, requires = "trades")]
+    /// Print the trades as CSV with a header line; times are UTC
+    #[arg(long, requires = "trades", conflicts_with_all = ["log", "no_ticks"])]
     csv: bool,
 }
 
