@@ -126,15 +126,19 @@ impl<'a> Server<'a> {
     }
 }
 
-/// An error with its causes, in one line. Without the server's DETAIL, which may show a row.
+/// The class of SQLSTATE for syntax and access rules. Source: PostgreSQL, appendix A.
+const SCHEMA_ERRORS: &str = "42";
+
+/// An error with its causes, in one line. The server's DETAIL may show a row, so it comes only with an error of the schema.
 pub fn explain(error: &anyhow::Error) -> String {
     let words = error.chain().filter_map(|cause| {
         if let Some(said) = cause.downcast_ref::<tokio_postgres::error::DbError>() {
             let is_pool = [SqlState::UNDEFINED_PSTATEMENT, SqlState::DUPLICATE_PSTATEMENT].contains(said.code());
             let pool = "A pool in transaction mode does that: use session mode (pgbouncer: pool_mode), or no pool";
             let hint = if is_pool { Some(pool) } else { said.hint() };
-            let hint = hint.map(|hint| format!(". {hint}")).unwrap_or_default();
-            return Some(format!("{}{hint}", said.message()));
+            let detail = said.detail().filter(|_| said.code().code().starts_with(SCHEMA_ERRORS));
+            let parts = [Some(said.message()), detail, hint].into_iter().flatten();
+            return Some(Vec::from_iter(parts.map(|part| part.trim_end_matches('.'))).join(". "));
         }
         let wrapper = cause.downcast_ref::<tokio_postgres::Error>();
         wrapper.is_none_or(|error| error.as_db_error().is_none()).then(|| cause.to_string())

@@ -306,7 +306,10 @@ pub async fn commit_files(
         let sql = "SELECT FROM pg_class WHERE oid = $1::text::regclass AND relreplident = 'd'";
         let lacks = table != FILES[0] && transaction.execute(sql, &[&part]).await? == 1;
         let first = if lacks { identify(&part) } else { String::new() };
-        transaction.batch_execute(&format!("{first} DELETE FROM {part}")).await?;
+        // The server may refuse a DELETE from a published table, even from an empty one.
+        let has_rows = transaction.execute(&format!("SELECT FROM {part} LIMIT 1"), &[]).await? == 1;
+        let delete = if has_rows { format!("DELETE FROM {part}") } else { String::new() };
+        transaction.batch_execute(&format!("{first} {delete}")).await?;
         let sql = format!("COPY {part} (\"{columns}\") FROM STDIN CSV");
         let mut sink = pin!(transaction.copy_in::<_, Bytes>(&sql).await.with_context(name)?);
         while let bytes @ [_, ..] = file.fill_buf().with_context(name)? {
