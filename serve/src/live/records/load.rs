@@ -3,6 +3,7 @@
 //! Consumes all events of a day. Each message that the exchange takes, also one that it refuses or that changes nothing, causes
 //! an event for its session with a higher `applied` than before. Must not know what a message says.
 
+use crate::live::notes;
 use rialto_base::types::Nanos;
 use rialto_base::types::Seq;
 use rialto_base::types::units::SECOND;
@@ -57,6 +58,7 @@ pub struct Load {
     applied: Vec<u64>,
     /// The command that was counted last. A message behind a gap moves `applied` twice.
     counted: Seq,
+    notes: notes::Answers,
     /// Members' messages.
     pub inputs: Traffic,
     /// Those, and the venue's reports and feed messages.
@@ -66,7 +68,8 @@ pub struct Load {
 impl Load {
     /// Takes the next event. O(1).
     pub fn apply(&mut self, time: Nanos, event: &Event) {
-        let inputs = u64::from(self.is_first_of_message(event));
+        let is_note = self.notes.is_to_note(event);
+        let inputs = u64::from(self.is_first_of_message(event) && !is_note);
         self.inputs.add(time, inputs);
         self.total.add(
             time,

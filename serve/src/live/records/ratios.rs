@@ -3,6 +3,7 @@
 //! Consumes all events of a day. docs/reports.md says what counts: change both. Memory: 24 bytes for each slot of an order that
 //! the exchange has used, and a row for each firm and symbol that had an order.
 
+use crate::live::notes;
 use rialto_base::types::*;
 use rialto_exchange::command::FLAG_POST_ONLY;
 use rialto_exchange::event::{Canceled, CanceledBy, Event, EventBody};
@@ -97,6 +98,7 @@ pub struct Ratios {
     carried: OrderRef,
     /// By session: the symbol of its last event about an order.
     last_symbols: Vec<Option<Locate>>,
+    notes: notes::Answers,
 }
 
 impl Ratios {
@@ -108,11 +110,15 @@ impl Ratios {
             orders,
             carried: OrderRef(0),
             last_symbols: vec![None; genesis.sessions_max()],
+            notes: notes::Answers::default(),
         }
     }
 
     /// Takes the next event. O(log pairs).
     pub fn apply(&mut self, event: &Event, roster: &Roster) {
+        if self.notes.is_to_note(event) {
+            return;
+        }
         let slot = usize::from(event.head.session.0);
         let counted = self.count(event, roster);
         let (Some((locate, more)), Some(session)) = (counted, roster.sessions.get(slot)) else {

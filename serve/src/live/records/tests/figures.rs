@@ -182,6 +182,31 @@ fn either_ratio_is_a_breach_and_so_are_many_orders_without_a_transaction() {
 }
 
 #[test]
+fn a_note_of_a_service_is_no_message_of_the_member() {
+    for (key, messages) in [("fix 1 2 3", 0), ("api-key", 1)] {
+        let mut day = Day::new(1);
+        day.apply(&Command::Phase(Phase::Open));
+        let order = day.order_in_first(OWN, b'B', 10);
+        day.send(OWN, MessageBody::Enter(order));
+        day.send(OWN, MessageBody::Cancel(Cancel { urn: Urn(0), quantity: Quantity(0) }));
+        let (_, time, answer) = day.log.pop().unwrap();
+        let (session, text) = (answer.head.session, LongText::new(key).unwrap());
+        let name = rialto_exchange::event::KeyName { urn: Urn(0), session, zero: [0; 2], text };
+        let head = rialto_exchange::event::EventHead {
+            session: rialto_exchange::event::NO_SESSION,
+            ..answer.head
+        };
+        let mut records = Records::new("2026-03-06", day.exchange.genesis().clone(), &[].into());
+        let events = day.log.iter().map(|(.., event)| *event);
+        for (event, seq) in events.chain([Event { head, body: name.into() }, answer]).zip(1..) {
+            records.apply(Seq(seq), time, &event);
+        }
+        let orders = records.ratios.all().map(|(_, counts)| counts.orders).sum::<u64>();
+        assert_eq!([orders, records.load.inputs.messages()], [1 + messages; 2], "{key}");
+    }
+}
+
+#[test]
 fn each_message_counts_once_whatever_becomes_of_it() {
     let day = Day::of_all_kinds(1, Vec::new());
     let sent: u64 = day.next_block.iter().map(|next| next - 1).sum();
