@@ -151,6 +151,10 @@ pub fn problem(records: &Records, wish: &Wish, reason: u16, barred: Option<Barre
         }
         (Some(barred), _) => barred.text().into(),
         (None, Some(halt)) => format!("{}: {halt}", reject_text(reason)),
+        (None, None) if reason == RejectCode::OVERLOADED.0 => {
+            "the venue was overloaded, and has rejected the order. Its client order id is used up: send it again with a new id"
+                .into()
+        }
         (None, None) => rejection(&records.accounts, wish, reason),
     };
     Problem::new(StatusCode::UNPROCESSABLE_ENTITY, code_of_cause(reason, barred), why)
