@@ -407,6 +407,7 @@
   <field number='335' name='TradSesReqID' type='STRING'/>
   <field number='336' name='TradingSessionID' type='STRING'/>
   <field number='340' name='TradSesStatus' type='INT'>
+   <value enum='1' description='HALTED'/>
    <value enum='2' description='OPEN'/>
    <value enum='3' description='CLOSED'/>
    <value enum='4' description='PRE_OPEN'/>

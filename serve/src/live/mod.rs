@@ -4,6 +4,7 @@ pub mod events;
 pub mod driver;
 pub(crate) mod notes;
 pub(crate) mod upstream;
+pub mod states;
 pub mod records;
 pub mod follow;
 pub mod hours;

@@ -661,6 +661,16 @@ def test_a_type_that_the_page_does_not_have_is_rejected(alfa):
     alfa.expect("j 372=V 380=3")
 
 
+def test_a_halt_of_the_market_halts_the_trading_session(version):
+    with running(with_logins(["ALPH"])) as node, Engine(node, "ALFAFX", version) as alfa:
+        alfa.send("g 335=DAY 263=1")
+        alfa.expect("h 340=2")
+        node.rialto("admin", "halt", "--market", "--why", "test")
+        alfa.expect("h 340=1 325=Y")
+        node.rialto("admin", "resume", "--market")
+        alfa.expect("h 340=2 325=Y")
+
+
 def test_the_drop_copy_has_orders_over_udp_and_cannot_trade(venue):
     venue.offer(10)
     venue.node.rialto("order", "buy", venue.copy.symbol, 30, "10.00", "--tif", "ioc", "--id", "UDP", "--user", "ALFA01")

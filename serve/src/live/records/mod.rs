@@ -15,8 +15,11 @@ pub mod tally;
 #[cfg(test)]
 pub(crate) mod tests;
 
+pub use crate::live::states::TradingState;
+
 use crate::common::values::Day;
 use crate::disk::saved::{decode, encode};
+use crate::live::states::{Hours, States};
 use accounts::{Accounts, Watch};
 use acts::Acts;
 use companies::{Companies, Company};
@@ -28,25 +31,10 @@ use rialto_exchange::act::{Deed, Journal};
 use rialto_exchange::event::{Event, EventBody};
 use rialto_exchange::genesis::{Genesis, NameHistory, Register};
 use rialto_exchange::roster::Roster;
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use tally::Tally;
-
-/// Where the market stands, as everybody hears it.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub enum MarketState {
-    /// Not open yet, or closed for the day.
-    Closed,
-    /// Orders trade.
-    Open,
-    /// Orders can be canceled, and nothing else.
-    CancelsOnly,
-    /// Every symbol is halted. [`Records::takes_cancels`] says whether orders can be canceled.
-    Halted,
-    /// Orders are collected for auctions, and no symbol trades.
-    Call,
-}
 
 /// The state of one day after its event number [`Records::seq`].
 #[derive(Serialize)]
@@ -59,10 +47,8 @@ pub struct Records {
     companies: Arc<Companies>,
     seq: Seq,
     time: Nanos,
-    open: bool,
-    over: bool,
-    state: MarketState,
-    /// When it became so.
+    states: States,
+    /// When the market took its state.
     since: Option<Nanos>,
     /// Books, trades, candles, statistics.
     pub market: Market,
@@ -97,9 +83,7 @@ impl Records {
             genesis,
             seq: Seq(0),
             time: Nanos(0),
-            open: false,
-            over: false,
-            state: MarketState::Closed,
+            states: States::default(),
             since: None,
         }
     }
@@ -157,16 +141,14 @@ impl Records {
     /// other accounts.
     pub fn restored(self, state: &[u8]) -> Option<Records> {
         // The fields of `Records`, in their order.
-        let (seq, time, open, over, state, since, market, accounts, tally, acts, load, ratios) =
+        let (seq, time, states, since, market, accounts, tally, acts, load, ratios) =
             decode(state)?;
         let acts = self.acts.restored(acts)?;
         let accounts = self.accounts.restored(accounts, acts.journal.records())?;
         let mut records = Records {
             seq,
             time,
-            open,
-            over,
-            state,
+            states,
             since,
             market,
             accounts,
@@ -188,18 +170,10 @@ impl Records {
     /// O(log levels).
     pub fn apply(&mut self, seq: Seq, time: Nanos, event: &Event) {
         (self.seq, self.time) = (seq, time);
-        if let EventBody::System(system) = &event.body {
-            match system.code {
-                b'Q' => self.open = true,
-                b'M' => self.open = false,
-                b'C' => {
-                    self.over = true;
-                    if self.genesis.core_version < 6 {
-                        self.market.end_holds(seq);
-                    }
-                }
-                _ => {}
-            }
+        if matches!(&event.body, EventBody::System(system) if system.code == b'C')
+            && self.genesis.core_version < 6
+        {
+            self.market.end_holds(seq);
         }
         // The exchange also starts and ends a price test by itself. That has no record.
         if let EventBody::Enacted(enacted) = &event.body
@@ -222,32 +196,15 @@ impl Records {
             }
             _ => self.tally.apply(time, event),
         }
-        self.market.apply(seq, time, event, self.accounts.roster());
+        let before = self.states.market();
+        if let Some(affected) = self.states.apply(event, self.accounts.roster()) {
+            self.market.follow_states(seq, affected, &self.states);
+            self.since = if self.states.market() == before { self.since } else { Some(time) };
+        }
+        self.market.apply(seq, time, event, self.accounts.roster(), &self.states);
         self.accounts.apply(seq, time, event);
         self.load.apply(time, event);
         self.ratios.apply(event, self.accounts.roster());
-        let changes_states = match &event.body {
-            EventBody::Enacted(e) => matches!(e.deed.open(), Some(Deed::NextAuction { .. })),
-            body => matches!(body, EventBody::System(_) | EventBody::TradingAction(_)),
-        };
-        if changes_states {
-            self.judge(time);
-        }
-    }
-
-    /// Whether orders trade from now on. O(symbols), for events that are rare.
-    fn judge(&mut self, time: Nanos) {
-        let state = match (self.open, self.market.common_state()) {
-            (false, Some(b'H')) if self.market.is_halted_by_operators() => MarketState::Closed,
-            (_, Some(b'H')) => MarketState::Halted,
-            (true, Some(b'P')) => MarketState::CancelsOnly,
-            _ if !self.over && self.market.is_in_call() => MarketState::Call,
-            (true, _) => MarketState::Open,
-            (false, _) => MarketState::Closed,
-        };
-        if state != self.state {
-            (self.state, self.since) = (state, Some(time));
-        }
     }
 
     /// Passes over a record of a kind that this release does not know.
@@ -308,17 +265,17 @@ impl Records {
 
     /// True when the day has ended and nothing will be added.
     pub fn is_over(&self) -> bool {
-        self.over
+        self.states.hours() == Hours::Over
     }
 
     /// Whether orders trade now.
-    pub fn state(&self) -> MarketState {
-        self.state
+    pub fn state(&self) -> TradingState {
+        self.states.market()
     }
 
-    /// False while the exchange has halted itself. During an operator's halt orders can be canceled. O(symbols).
+    /// False while the exchange has halted itself. During an operator's halt orders can be canceled.
     pub fn takes_cancels(&self) -> bool {
-        self.state != MarketState::Halted || self.market.is_halted_by_operators()
+        self.states.takes_cancels()
     }
 
     /// When the market took this state; `None` = it had it when the day began.

@@ -278,9 +278,9 @@ impl Day {
 fn records_say_what_the_exchange_says() {
     for seed in 0..6 {
         let mut day = Day::new(seed);
-        assert_eq!(day.records.state(), MarketState::Closed);
+        assert_eq!(day.records.state(), TradingState::Closed);
         day.apply(&Command::Phase(Phase::Open));
-        assert_eq!(day.records.state(), MarketState::Open);
+        assert_eq!(day.records.state(), TradingState::Open);
         for _ in 0..3_000 {
             day.step();
             day.check_books();
@@ -294,13 +294,13 @@ fn records_say_what_the_exchange_says() {
         );
         day.check_trades();
         day.apply(&Command::Mode(Mode::CancelOnly));
-        assert_eq!(day.records.state(), MarketState::CancelsOnly);
+        assert_eq!(day.records.state(), TradingState::CancelsOnly);
         assert_eq!(day.records.state_since(), Some(Nanos(day.time)));
         day.apply(&Command::Mode(Mode::Halt));
-        assert_eq!(day.records.state(), MarketState::Halted);
+        assert_eq!(day.records.state(), TradingState::Halted);
         day.apply(&Command::Mode(Mode::Normal));
         day.apply(&Command::Phase(Phase::Closed));
-        assert_eq!(day.records.state(), MarketState::Closed);
+        assert_eq!(day.records.state(), TradingState::Closed);
         day.apply(&Command::EndOfDay);
         while day.exchange.continue_wanted() {
             day.apply(&Command::Continue);

@@ -270,6 +270,7 @@ fn shares(of_level: u64) -> Quantity {
 
 fn say_candle(due: &Due<'_>, names: &[Symbol], midnight: Nanos, say: &mut impl Say) {
     let Due { locate, seconds, candle, is_final } = *due;
+    let candle = candle.around_close();
     let message = candle::Message::Candle(candle::Candle {
         locate,
         seconds,

@@ -1,6 +1,7 @@
 //! What all logins share of a day: its names, and the state of the market and of each symbol. Made from events alone.
 
 use super::fix::Date;
+use crate::live::states::{Hours, States};
 use rialto_base::types::*;
 use rialto_exchange::act::Packed;
 use rialto_exchange::event::{Event, EventBody};
@@ -16,13 +17,11 @@ use std::collections::BTreeMap;
 pub struct Changes {
     /// The deeds that took effect, packed.
     deeds: Vec<u8>,
-    /// By locate - 1: the letter and the reason of the feed's last trading action.
-    pub states: Vec<(u8, Alpha<4>)>,
-    /// The code of the feed's last system event.
-    pub phase: u8,
+    /// Of the market and of each symbol.
+    pub states: States,
     /// The time of the day's first event.
     pub began: Nanos,
-    /// Counts the changes of `states` and `phase`.
+    /// Counts the changes of `states`.
     pub count: u64,
 }
 
@@ -55,7 +54,7 @@ impl Venue {
         for deed in changes.deeds.as_chunks().0 {
             roster.apply(&Packed(*deed).open()?);
         }
-        let is_over = changes.phase == b'C';
+        let is_over = changes.states.hours() == Hours::Over;
         let renamed = genesis.register.history.renamed_today().into_iter();
         let renamed = renamed.map(|(_, [old, new])| (old, new)).collect();
         Some(Venue {
@@ -84,16 +83,11 @@ impl Venue {
                 if m.code == b'O' {
                     changes.began = time;
                 }
-                (changes.phase, self.is_over) = (m.code, m.code == b'C');
-                changes.count += 1;
-            }
-            EventBody::TradingAction(m) => {
-                changes.states.resize(self.roster.symbols.len(), (b'T', Alpha::BLANK));
-                changes.states[usize::from(m.locate.0) - 1] = (m.state, m.reason);
-                changes.count += 1;
+                self.is_over = m.code == b'C';
             }
             _ => {}
         }
+        changes.count += u64::from(changes.states.apply(event, &self.roster).is_some());
     }
 
     /// A number that grows from day to day: 32 times the days since 1970, and the incarnation.

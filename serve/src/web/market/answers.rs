@@ -2,7 +2,7 @@
 
 use super::figures::SymbolState;
 use crate::common::values::{Day, Money, Time};
-use crate::live::records::MarketState;
+use crate::live::records::TradingState;
 use crate::live::records::market::{Book, Call, Candle, Cross, Halt, Level, Trade};
 use rialto_base::types::{Price, Side};
 use rialto_control::admin::short_test_text;
@@ -157,7 +157,7 @@ pub struct SymbolInfo {
     pub protection_percent: Option<String>,
     /// Price steps.
     pub ticks: Vec<Tick>,
-    /// `open`, `call`, `halted` or `cancels only`.
+    /// `open`, `call`, `halted`, `cancels only` or `closed`.
     pub state: &'static str,
     /// While an operator has halted the symbol, or else the whole market; else null.
     pub halt: Option<HaltInfo>,
@@ -232,7 +232,7 @@ pub struct OneStatistics {
 pub struct SymbolStatistics {
     /// Name.
     pub symbol: String,
-    /// `open`, `call`, `halted` or `cancels only`.
+    /// `open`, `call`, `halted`, `cancels only` or `closed`.
     pub state: &'static str,
     /// While an operator has halted the symbol, or else the whole market; else null.
     pub halt: Option<HaltInfo>,
@@ -464,24 +464,14 @@ pub fn side_text(side: Side) -> &'static str {
     }
 }
 
-/// The market's state in words.
-pub fn market_text(state: MarketState) -> &'static str {
+/// The state of the market or of a symbol in words.
+pub fn state_text(state: TradingState) -> &'static str {
     match state {
-        MarketState::Closed => "closed",
-        MarketState::Open => "open",
-        MarketState::CancelsOnly => "cancels only",
-        MarketState::Halted => "halted",
-        MarketState::Call => "call",
-    }
-}
-
-/// A symbol's ITCH state in words.
-pub fn state_text(state: u8) -> &'static str {
-    match state {
-        b'H' => "halted",
-        b'P' => "cancels only",
-        b'Q' => "call",
-        _ => "open",
+        TradingState::Closed => "closed",
+        TradingState::Open => "open",
+        TradingState::CancelsOnly => "cancels only",
+        TradingState::Halted => "halted",
+        TradingState::Call => "call",
     }
 }
 
@@ -510,6 +500,7 @@ impl TradeInfo {
 
 impl From<&Candle> for CandleInfo {
     fn from(candle: &Candle) -> CandleInfo {
+        let candle = candle.around_close();
         CandleInfo {
             start: Time(candle.start),
             open: candle.open.into(),
@@ -538,10 +529,30 @@ impl SymbolInfo {
             protection: Money(spec.protection_max().into()),
             protection_percent: None,
             ticks: if ticks.is_empty() { one() } else { ticks },
-            state: state_text(state.itch),
+            state: state_text(state.trading),
             halt: state.halt.map(HaltInfo::from),
             held: state.held,
             short_test: short_test_text(state.short_test),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::live::records::market::Resolution;
+    use crate::live::records::tests::Day as RandomDay;
+
+    #[test]
+    fn the_official_close_lies_within_the_daily_candle() {
+        let mut widened = 0;
+        for (day, cents) in RandomDay::with_corrected_closes() {
+            let traded =
+                day.records.market.symbols()[0].candles.of(Resolution::DAY).last().unwrap();
+            let CandleInfo { low, close, high, .. } = traded.into();
+            assert!(low.0 <= close.0 && close.0 <= high.0 && close.0 == u64::from(cents) * 100);
+            widened += u32::from(!(traded.low..=traded.high).contains(&traded.close));
+        }
+        assert!(widened > 0);
     }
 }

@@ -2,6 +2,7 @@
 
 use super::answers::{CallInfo, HaltInfo, SymbolStatistics, state_text};
 use crate::common::values::{Money, Time};
+use crate::live::records::TradingState;
 use crate::live::records::market::{Auctions, Halt, Level, Statistics, SymbolRecords};
 use rialto_base::types::{Notional, Price, Side, Symbol};
 use rialto_control::admin::short_test_text;
@@ -11,7 +12,7 @@ use rialto_exchange::act::ShortTest;
 #[derive(Clone, Debug)]
 pub struct SymbolState {
     /// As [`SymbolRecords::state`].
-    pub itch: u8,
+    pub trading: TradingState,
     /// Its own halt, or else that of the market.
     pub halt: Option<Halt>,
     /// An operator holds it in a call.
@@ -25,7 +26,7 @@ pub struct SymbolState {
 impl From<&SymbolRecords> for SymbolState {
     fn from(symbol: &SymbolRecords) -> SymbolState {
         SymbolState {
-            itch: symbol.state,
+            trading: symbol.state,
             halt: symbol.halt.clone(),
             held: symbol.held,
             has_band: symbol.has_band,
@@ -66,7 +67,7 @@ impl From<Figures> for SymbolStatistics {
         let change = s.last.zip(s.previous_close);
         SymbolStatistics {
             symbol: figures.symbol.text(),
-            state: state_text(figures.state.itch),
+            state: state_text(figures.state.trading),
             halt: figures.state.halt.map(HaltInfo::from),
             held: figures.state.held,
             short_test: short_test_text(figures.state.short_test),

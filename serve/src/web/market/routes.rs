@@ -9,7 +9,7 @@ use crate::config::DataLevel;
 use crate::live::follow::ExchangeState;
 use crate::live::records::companies::Company;
 use crate::live::records::market::{RESOLUTIONS, Resolution, SymbolRecords};
-use crate::live::records::{MarketState, Records};
+use crate::live::records::{Records, TradingState};
 use crate::web::entitlements::Viewer;
 use crate::web::http::{NoParams, Problem, Strict};
 use axum::extract::{Extension, Path, State};
@@ -36,21 +36,21 @@ impl MarketData {
         });
         let (day, seq, time, (state, since), (halt, level, cancels, lists)) = match day {
             Some((day, seq, time, state, acts)) => (Some(day), seq, Some(Time(time)), state, acts),
-            None => (None, 0, None, (MarketState::Closed, None), Default::default()),
+            None => (None, 0, None, (TradingState::Closed, None), Default::default()),
         };
         let (listed, announced) = lists;
         // A day that was given up ends without an event that closes the market.
         let state =
-            if standing.exchange == ExchangeState::Ended { MarketState::Closed } else { state };
+            if standing.exchange == ExchangeState::Ended { TradingState::Closed } else { state };
         let serves = standing.exchange == ExchangeState::Running;
-        let is_interrupted = !serves && state != MarketState::Closed;
+        let is_interrupted = !serves && state != TradingState::Closed;
         Status {
             exchange: standing.exchange.text(),
-            market: if is_interrupted { "interrupted" } else { market_text(state) },
+            market: if is_interrupted { "interrupted" } else { state_text(state) },
             since: since.filter(|_| serves).map(Time),
             halt: halt.map(HaltInfo::from),
             breaker_level: (level > 0).then_some(level),
-            cancels: (serves && state == MarketState::Halted).then_some(cancels),
+            cancels: (serves && state == TradingState::Halted).then_some(cancels),
             symbols_seq: listed.0,
             next_day_seq: announced.0,
             day,

@@ -6,7 +6,7 @@ use super::trends::Trends;
 use crate::common::values::{Money, Time};
 use crate::live::follow::Live;
 use crate::live::records::market::Call;
-use crate::live::records::{MarketState, Records};
+use crate::live::records::{Records, TradingState};
 use rialto_base::types::*;
 use rialto_client::broker::reject_text;
 use rialto_control::admin::{Outstanding, ShareTransfer, short_test_text};
@@ -102,8 +102,7 @@ pub fn all(live: &Live, data: &Path, trends: &Trends, wanted: Wanted, now: Nanos
 
 /// How a symbol trades.
 struct Trading {
-    /// As ITCH has it.
-    state: u8,
+    state: TradingState,
     held: bool,
     last: Option<Price>,
     previous_close: Option<Price>,
@@ -114,7 +113,7 @@ struct Trading {
 /// What is copied under the lock of the records.
 struct Day {
     name: Arc<str>,
-    market: MarketState,
+    market: TradingState,
     unserved_ns: Option<u64>,
     roster: Arc<Roster>,
     /// By locate - 1.
@@ -191,11 +190,11 @@ impl Day {
         json!({
             "day": &*self.name,
             "market": match self.market {
-                MarketState::Closed => "closed",
-                MarketState::Open => "open",
-                MarketState::CancelsOnly => "cancels only",
-                MarketState::Halted => "halted",
-                MarketState::Call => "call",
+                TradingState::Closed => "closed",
+                TradingState::Open => "open",
+                TradingState::CancelsOnly => "cancels only",
+                TradingState::Halted => "halted",
+                TradingState::Call => "call",
             },
             "breaker": self.breaker,
             "unserved_ms": self.unserved_ns.map(|ns| ns / 1_000_000),
@@ -296,12 +295,12 @@ impl Day {
                     "name": listing.spec.symbol.text(),
                     "company": self.genesis.register.companies.get(&listing.spec.symbol),
                     "state": match state {
-                        b'H' => "halted",
-                        b'P' => "cancels only",
-                        b'Q' if call.is_some_and(|call| call.collars.is_some()) => "pause",
-                        b'Q' => "call",
-                        _ if self.market == MarketState::Closed => "closed",
-                        _ => "trading",
+                        TradingState::Halted => "halted",
+                        TradingState::CancelsOnly => "cancels only",
+                        TradingState::Call if call.is_some_and(|call| call.collars.is_some()) => "pause",
+                        TradingState::Call => "call",
+                        TradingState::Closed => "closed",
+                        TradingState::Open => "trading",
                     },
                     "halted": listing.halt.is_some(),
                     "held": held,

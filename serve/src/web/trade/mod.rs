@@ -73,6 +73,7 @@ use reasons::halt_reason;
 use refusals::no_account;
 use rialto_base::clock::SystemClock;
 use rialto_base::types::*;
+use rialto_control::config::Currency;
 use rialto_store::data_dir;
 use rustix::fs::{FlockOperation, flock};
 use statements::{Statements, statement_routes};
@@ -89,6 +90,7 @@ pub struct Trading {
     /// Where the last pages of stock clients ended.
     ends: ticks::Ends,
     clock: SystemClock,
+    currency: Currency,
     keys: Keys,
     firms: Firms,
     ids: ClientIds,
@@ -130,6 +132,7 @@ pub fn start(
         history: History::new(config),
         ends: ticks::Ends::default(),
         clock: SystemClock::new(),
+        currency: config.exchange.currency,
         keys: Keys::new(&config.keys).following(live.clone()),
         firms,
         ids: ClientIds::new(data),
@@ -182,6 +185,7 @@ impl Trading {
             history: Arc::default(),
             ends: ticks::Ends::default(),
             clock: SystemClock::new(),
+            currency: Currency::USD,
             keys: Keys::new(keys),
             firms: Firms::default(),
             ids: ClientIds::new(dir),

@@ -125,10 +125,10 @@ impl Auctions {
         }
     }
 
-    /// The feed has said the next time of the symbol's timetable. Without one the symbol has closed, unless it `is_held`.
-    pub(super) fn plan(&mut self, seq: Seq, next: Option<Nanos>, is_held: bool) {
+    /// The feed has said the next time of the symbol's timetable. With `is_over` the symbol has closed.
+    pub(super) fn plan(&mut self, seq: Seq, next: Option<Nanos>, is_over: bool) {
         (self.has_timetable, self.next, self.changed) = (true, next, seq);
-        self.is_over = next.is_none() && !is_held;
+        self.is_over = is_over;
         if self.is_over {
             (self.call, self.is_closed, self.closing) = (None, true, self.last_match);
         } else {

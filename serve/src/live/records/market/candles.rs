@@ -61,9 +61,9 @@ pub struct Candle {
     pub start: Nanos,
     /// First price.
     pub open: Price,
-    /// Highest.
+    /// Highest price of a trade. Users get [`Candle::around_close`].
     pub high: Price,
-    /// Lowest.
+    /// Lowest price of a trade.
     pub low: Price,
     /// Last. That of the day's candle is the price of record, which an operator may have set outside `low` and `high`.
     pub close: Price,
@@ -101,6 +101,11 @@ impl Candle {
             turnover: trade.price.times(trade.quantity),
             changed: trade.seq,
         }
+    }
+
+    /// With a low and a high that include its close, as charts and checks of data expect.
+    pub fn around_close(self) -> Candle {
+        Candle { high: self.high.max(self.close), low: self.low.min(self.close), ..self }
     }
 
     /// Takes the next trade.

@@ -1,6 +1,7 @@
 //! A symbol for clients that know one price step for each symbol.
 
 use super::SymbolRecords;
+use crate::live::states::TradingState;
 use rialto_base::types::{Price, Side};
 use rialto_exchange::genesis::SymbolSpec;
 use rialto_exchange::ticks::TickRange;
@@ -14,8 +15,8 @@ const BLIND_TICK_MAX: u32 = 1_000;
 pub struct Listing {
     /// Its name and rules.
     pub spec: SymbolSpec,
-    /// As ITCH has it.
-    pub state: u8,
+    /// Whether it trades now.
+    pub state: TradingState,
     /// A step that is valid near the present price.
     pub tick: u32,
 }

@@ -24,6 +24,7 @@ pub use ring::Ring;
 pub use statistics::Statistics;
 pub use trades::Trade;
 
+use crate::live::states::{Affected, States, TradingState};
 use busts::MatchTimes;
 use rialto_base::types::*;
 use rialto_exchange::act::{Deed, Limit, Record, ShortTest, Target};
@@ -39,9 +40,6 @@ pub const TRADES_KEPT: usize = 10_000;
 pub const TOUCHED_KEPT: usize = 16_384;
 /// Symbols that get rings of full length; of more, each has its share, so that memory stays bounded.
 const FULL_RINGS: usize = 400;
-
-/// ITCH reason of a pause by the moving band. A call begins with it.
-const PAUSE: Alpha<4> = Alpha(*b"LUDP");
 
 /// A halt by an operator, or by a circuit breaker.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -70,8 +68,10 @@ pub struct SymbolRecords {
     pub spec: SymbolSpec,
     /// The ends of `spec` are those of a band around a reference price.
     pub has_band: bool,
-    /// Trading state as ITCH has it: `T` trading, `Q` in a call, `P` cancels only, `H` halted.
-    pub state: u8,
+    /// Whether it trades now.
+    pub state: TradingState,
+    /// As [`States::letter`].
+    pub letter: u8,
     /// Its own halt, or else that of the market.
     pub halt: Option<Halt>,
     /// An operator holds it in a call. Before core version 6, that ends with the day.
@@ -137,8 +137,6 @@ pub struct Market {
     open: Vec<u32>,
     match_times: MatchTimes,
     corrections: CloseCorrections,
-    /// The symbol of a hold after which the feed has not said a next auction yet.
-    last_hold: Option<Locate>,
     /// The highest level of the circuit breakers that the day has reached, and no repair has taken back; 0 = none.
     pub breaker_level: u8,
     /// True while `halt` is that of a circuit breaker: it may end without an act.
@@ -168,7 +166,6 @@ impl Market {
             open: vec![0; genesis.sessions_max()],
             match_times: MatchTimes::default(),
             corrections: CloseCorrections::new(genesis),
-            last_hold: None,
             breaker_level: 0,
             breaker_halts: false,
             halt: None,
@@ -194,7 +191,8 @@ impl Market {
         self.symbols.push(SymbolRecords {
             spec,
             has_band: listing.band > 0,
-            state: b'T',
+            state: TradingState::Closed,
+            letter: b'T',
             halt: self.halt.clone(),
             held: false,
             short_test: ShortTest::Off,
@@ -251,7 +249,7 @@ impl Market {
         let Some(locate) = roster.locate(name) else { return };
         let listing = roster.listing(locate);
         let Some(symbol) = self.symbol_mut(locate) else { return };
-        let held = listing.is_held(symbol.state);
+        let held = listing.is_held(symbol.letter);
         if (symbol.held, symbol.short_test) != (held, listing.short_test) {
             symbol.held = held;
             symbol.short_test = listing.short_test;
@@ -286,11 +284,6 @@ impl Market {
         Some(self.symbol(locate)?.halt.as_ref()?.code)
     }
 
-    /// True when operators or a circuit breaker have halted every symbol, at once or one by one. O(symbols).
-    pub(super) fn is_halted_by_operators(&self) -> bool {
-        self.symbols.iter().all(|symbol| symbol.halt.is_some())
-    }
-
     /// A symbol by name. O(log symbols).
     pub fn locate(&self, name: &str) -> Option<Locate> {
         self.by_name.get(&Symbol::new(name)?).copied()
@@ -311,20 +304,33 @@ impl Market {
         &self.open
     }
 
-    /// The ITCH state that all symbols have, if it is the same.
-    pub fn common_state(&self) -> Option<u8> {
-        let first = self.symbols.first()?.state;
-        self.symbols.iter().all(|symbol| symbol.state == first).then_some(first)
+    /// Gives these symbols their states.
+    pub(super) fn follow_states(&mut self, seq: Seq, affected: Affected, states: &States) {
+        let locates = match affected {
+            Affected::One(locate) => locate.0..=locate.0,
+            Affected::All => 1..=self.symbols.len() as u16,
+        };
+        for locate in locates.map(Locate) {
+            let (state, letter) = (states.symbol(locate), states.letter(locate));
+            if let Some(symbol) = self.symbol_mut(locate)
+                && (symbol.state, symbol.letter) != (state, letter)
+            {
+                symbol.state = state;
+                symbol.letter = letter;
+                symbol.stated = seq;
+            }
+        }
     }
 
-    /// True when some symbols are in a call, and all others are halted. Those with a timetable do not count. O(symbols).
-    pub(super) fn is_in_call(&self) -> bool {
-        let continuous = self.symbols.iter().filter(|symbol| !symbol.auctions.has_timetable);
-        let mut states = continuous.map(|symbol| symbol.state);
-        states.clone().all(|state| state != b'T') && states.any(|state| state == b'Q')
-    }
-
-    pub(super) fn apply(&mut self, seq: Seq, time: Nanos, event: &Event, roster: &Roster) {
+    /// `roster` and `states` have the event already.
+    pub(super) fn apply(
+        &mut self,
+        seq: Seq,
+        time: Nanos,
+        event: &Event,
+        roster: &Roster,
+        states: &States,
+    ) {
         let Market { orders, symbols, open, .. } = self;
         orders.apply(event, |change| {
             let index = usize::from(change.locate.0).checked_sub(1);
@@ -353,7 +359,7 @@ impl Market {
             EventBody::Crossed(e) => follow_call(e.locate),
             EventBody::TradingAction(e) => {
                 follow_call(e.locate);
-                self.set_state(seq, e, roster);
+                self.follow_action(seq, e, roster);
                 self.follow_measures(seq, e.symbol, roster);
             }
             EventBody::BreakerReached(e) => self.reach_breaker(seq, time, e.level, roster),
@@ -384,12 +390,9 @@ impl Market {
                     symbol.auctions.set_price(seq, price);
                     symbol.follow_close(seq, reference);
                 }
-                Some(Deed::Hold { symbol }) => self.last_hold = roster.locate(symbol),
-                Some(Deed::Uncross { .. }) => self.last_hold = None,
                 Some(Deed::NextAuction { at, locate, .. }) => {
-                    let follows_hold = std::mem::take(&mut self.last_hold) == Some(locate);
                     let Some(symbol) = self.symbol_mut(locate) else { return };
-                    symbol.auctions.plan(seq, (at.0 > 0).then_some(at), follows_hold);
+                    symbol.auctions.plan(seq, (at.0 > 0).then_some(at), states.has_ended(locate));
                 }
                 _ => {}
             },
@@ -403,7 +406,7 @@ impl Market {
         }
     }
 
-    fn set_state(&mut self, seq: Seq, action: &TradingAction, roster: &Roster) {
+    fn follow_action(&mut self, seq: Seq, action: &TradingAction, roster: &Roster) {
         let is_by_breaker = |code: Alpha<4>| code.0.starts_with(b"MWC");
         let has_own = roster.symbols.get(usize::from(action.locate.0).wrapping_sub(1));
         let has_own = has_own.is_some_and(|listing| listing.halt.is_some());
@@ -411,8 +414,7 @@ impl Market {
             self.set_halt(seq, Target::Market, None, roster);
         }
         if let Some(symbol) = self.symbol_mut(action.locate) {
-            let is_paused = action.state == b'P' && action.reason == PAUSE;
-            (symbol.state, symbol.stated) = (if is_paused { b'Q' } else { action.state }, seq);
+            symbol.stated = seq;
         }
     }
 

@@ -165,7 +165,7 @@ impl Day {
     fn halt_of(&self, symbol: &str) -> Option<&str> {
         let market = &self.records.market;
         let symbol = market.symbol(market.locate(symbol).unwrap()).unwrap();
-        assert_eq!(symbol.state == b'H', symbol.halt.is_some());
+        assert_eq!(symbol.state == TradingState::Halted, symbol.halt.is_some());
         symbol.halt.as_ref().map(|halt| &*halt.why)
     }
 }
@@ -248,12 +248,12 @@ fn a_halt_has_its_reason_and_is_no_outage() {
     let all = ["ALPH", "BETA", "NEWC"].map(|symbol| day.halt_of(symbol));
     assert_eq!(all, ["since yesterday", "fire", "fire"].map(Some));
     assert_eq!(day.records.market.halt, Some(Halt { since, code: name("O1"), why: "fire".into() }));
-    assert!(day.records.state() == MarketState::Halted && day.records.takes_cancels());
+    assert!(day.records.state() == TradingState::Halted && day.records.takes_cancels());
     assert_eq!(day.records.tally.unserved_ns(since.plus(1_000)), 0);
     day.done(Deed::Resume { target: alph });
     assert_eq!(day.halt_of("ALPH"), Some("fire"));
     day.done(Deed::Resume { target: Target::Market });
-    assert_eq!((day.halt_of("ALPH"), day.records.state()), (None, MarketState::Open));
+    assert_eq!((day.halt_of("ALPH"), day.records.state()), (None, TradingState::Open));
 
     day.apply(&Command::Mode(Mode::Halt));
     assert!(!day.records.takes_cancels());
@@ -261,7 +261,7 @@ fn a_halt_has_its_reason_and_is_no_outage() {
     day.apply(&Command::Mode(Mode::Normal));
     day.done(halt(Target::Market, ""));
     day.done(Deed::Close {});
-    assert_eq!(day.records.state(), MarketState::Closed);
+    assert_eq!(day.records.state(), TradingState::Closed);
 }
 
 #[test]

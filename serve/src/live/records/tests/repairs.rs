@@ -179,7 +179,7 @@ fn a_level_that_is_taken_back_lowers_or_ends_the_halt_and_begins_none() {
         day.set_price(900);
         assert_eq!(state(&day), (1, (!has_ended).then(|| "MWC1".into())));
         day.set_price(1_000);
-        assert_eq!((state(&day), day.first_symbol().state), ((0, None), b'T'));
+        assert_eq!((state(&day), day.first_symbol().state), ((0, None), TradingState::Open));
     }
 }
 

@@ -75,10 +75,10 @@ impl Day {
     pub(crate) fn of_all_kinds(seed: u64, carried: Vec<Carried>) -> Day {
         let mut day = Day::offering_all(seed, carried);
         for (phase, steps, state) in [
-            (Phase::OpeningCall, 250, Some(MarketState::Call)),
+            (Phase::OpeningCall, 250, Some(TradingState::Call)),
             (Phase::Open, 1_200, None),
-            (Phase::ClosingCall, 100, Some(MarketState::Call)),
-            (Phase::Closed, 0, Some(MarketState::Closed)),
+            (Phase::ClosingCall, 100, Some(TradingState::Call)),
+            (Phase::Closed, 0, Some(TradingState::Closed)),
         ] {
             day.apply(&Command::Phase(phase));
             for _ in 0..steps {
@@ -237,7 +237,7 @@ impl Day {
         assert_eq!(open, self.exchange.open_orders() as usize);
         for (symbol, locate) in self.records.market.symbols().iter().zip((1..).map(Locate)) {
             assert_eq!(symbol.auctions.call.is_some(), self.exchange.call(locate).is_some());
-            assert_eq!(symbol.state == b'Q', self.exchange.call(locate).is_some());
+            assert_eq!(symbol.letter == b'Q', self.exchange.call(locate).is_some());
             assert_eq!(symbol.auctions.last_match, self.exchange.last_price(locate));
         }
     }
@@ -407,14 +407,14 @@ fn a_breaker_halts_the_market_for_its_time_and_yields_to_an_operator() {
     day.apply(&Command::Phase(Phase::Open));
     let halt = |day: &Day| day.records.market.halt.as_ref().map(|halt| halt.code.text());
     day.act(Deed::Breaker { level: 1 }, "");
-    assert_eq!((day.records.state(), halt(&day)), (MarketState::Halted, Some("MWC1".into())));
+    assert_eq!((day.records.state(), halt(&day)), (TradingState::Halted, Some("MWC1".into())));
     assert!(day.records.takes_cancels());
     (0..31).for_each(|_| day.tick());
-    assert_eq!((day.records.state(), halt(&day)), (MarketState::Call, None));
+    assert_eq!((day.records.state(), halt(&day)), (TradingState::Call, None));
     day.act(Deed::Breaker { level: 2 }, "");
     day.act(acts::halt(Target::Market, "T1"), "");
     (0..60).for_each(|_| day.tick());
-    let is_halted = day.records.state() == MarketState::Halted;
+    let is_halted = day.records.state() == TradingState::Halted;
     assert_eq!((halt(&day).is_some(), day.records.market.breaker_level), (is_halted, 2));
 }
 

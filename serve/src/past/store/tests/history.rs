@@ -95,7 +95,8 @@ fn make_old(dir: &Path) {
 fn in_memory(genesis: &Genesis, trades: &[(Locate, Trade)]) -> SymbolRecords {
     let mut symbol = SymbolRecords {
         spec: genesis.symbols[0],
-        state: b'T',
+        state: Default::default(),
+        letter: b'T',
         halt: None,
         held: false,
         has_band: false,

@@ -85,7 +85,7 @@ const FIELDS: &[(u32, &str, &str, &str)] = &[
     (326, "SecurityTradingStatus", "INT", "2=TRADING_HALT 5=PRICE_INDICATION 17=READY_TO_TRADE 18=NOT_AVAILABLE_FOR_TRADING"),
     (335, "TradSesReqID", "STRING", ""),
     (336, "TradingSessionID", "STRING", ""),
-    (340, "TradSesStatus", "INT", "2=OPEN 3=CLOSED 4=PRE_OPEN"),
+    (340, "TradSesStatus", "INT", "1=HALTED 2=OPEN 3=CLOSED 4=PRE_OPEN"),
     (369, "LastMsgSeqNumProcessed", "SEQNUM", ""),
     (371, "RefTagID", "INT", ""),
     (372, "RefMsgType", "STRING", ""),

@@ -2,6 +2,7 @@
 
 use super::Version;
 use super::message::{Body, Message};
+use crate::live::states::{Hours, TradingState};
 use crate::protocols::gateways::venue::Venue;
 use rialto_base::types::*;
 use std::collections::BTreeMap;
@@ -37,23 +38,22 @@ impl Subject {
     fn parts(self, venue: &Venue) -> Vec<Subject> {
         match self {
             Subject::AllSymbols => {
-                (1..=venue.changes.states.len() as u16).map(Locate).map(Subject::Symbol).collect()
+                (1..=venue.roster.symbols.len() as u16).map(Locate).map(Subject::Symbol).collect()
             }
             one => vec![one],
         }
     }
 
     fn status(self, venue: &Venue) -> Status {
-        let market = match venue.changes.phase {
-            b'Q' => 2,
-            b'M' | b'E' | b'C' => 3,
-            _ => 4,
+        let states = &venue.changes.states;
+        let Subject::Symbol(locate) = self else {
+            return (session_status(states.market(), states.hours()), Alpha::BLANK);
         };
-        let Subject::Symbol(locate) = self else { return (market, Alpha::BLANK) };
-        match venue.changes.states.get(usize::from(locate.0) - 1).copied().unwrap_or_default() {
-            (b'H' | b'P', reason) => (2, reason),
-            (b'Q', reason) => (5, reason),
-            _ => (if market == 2 { 17 } else { 18 }, Alpha::BLANK),
+        match states.symbol(locate) {
+            TradingState::Halted | TradingState::CancelsOnly => (2, states.reason(locate)),
+            TradingState::Call => (5, states.reason(locate)),
+            TradingState::Open => (17, Alpha::BLANK),
+            TradingState::Closed => (18, Alpha::BLANK),
         }
     }
 
@@ -68,6 +68,16 @@ impl Subject {
             _ => Body::new('h').with(335, id).with(336, SESSION).with(340, status),
         };
         body.with(325, if is_unsolicited { 'Y' } else { 'N' })
+    }
+}
+
+/// TradSesStatus. A call within the market's hours takes orders, so the session is open.
+fn session_status(market: TradingState, hours: Hours) -> u8 {
+    match (market, hours) {
+        (_, Hours::After | Hours::Over) => 3,
+        (TradingState::Halted | TradingState::CancelsOnly, _) => 1,
+        (_, Hours::Open) => 2,
+        (_, Hours::Before) => 4,
     }
 }
 

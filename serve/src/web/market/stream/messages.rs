@@ -320,7 +320,8 @@ mod tests {
     fn what_is_left_out_has_a_sign() {
         let mut symbol = SymbolRecords {
             spec: crate::live::records::tests::Day::new(1).exchange.genesis().symbols[0],
-            state: b'T',
+            state: Default::default(),
+            letter: b'T',
             halt: None,
             held: false,
             has_band: false,

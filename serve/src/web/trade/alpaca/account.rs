@@ -66,7 +66,7 @@ pub async fn account(
             "id": uuid(Named::Account, &name),
             "account_number": records.roster().numbers.shown(account.name).text(),
             "status": if entry.verified { "ACTIVE" } else { "APPROVAL_PENDING" },
-            "currency": "USD",
+            "currency": trading.currency.to_string(),
             "cash": Money(cash),
             "buying_power": Money(free.0),
             "regt_buying_power": Money(free.0),

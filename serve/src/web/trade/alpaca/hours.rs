@@ -3,7 +3,7 @@
 use super::super::Trading;
 use crate::common::values::Time;
 use crate::live::follow::ExchangeState;
-use crate::live::records::MarketState;
+use crate::live::records::TradingState;
 use crate::web::http::{Params, Problem};
 use axum::Json;
 use axum::extract::State;
@@ -51,7 +51,7 @@ pub async fn clock(State(trading): State<Arc<Trading>>) -> Result<Json<Value>, P
     })?;
     Ok(Json(json!({
         "timestamp": Time(now),
-        "is_open": runs && state == Some(MarketState::Open),
+        "is_open": runs && state == Some(TradingState::Open),
         "next_open": Time(open),
         "next_close": Time(close),
     })))

@@ -52,7 +52,7 @@ fn asset_json(
         "symbol": name,
         "name": name,
         "status": "active",
-        "tradable": state == b'T',
+        "tradable": state.is_tradable(),
         "halt_reason": halt,
         "marginable": false,
         "shortable": false,
@@ -120,6 +120,7 @@ pub struct Bar {
 
 impl From<&Candle> for Bar {
     fn from(candle: &Candle) -> Bar {
+        let candle = candle.around_close();
         let [o, h, l, c] = [candle.open, candle.high, candle.low, candle.close]
             .map(|price| Number(price.0.into()));
         let volume = candle.volume.max(1);
@@ -148,6 +149,7 @@ pub async fn bars(
     State(trading): State<Arc<Trading>>,
     Strict(mut window): Strict<Window>,
 ) -> Result<Json<Page<Bar>>, Problem> {
+    window.check_prices(trading.currency)?;
     let length = timeframe(window.timeframe.as_deref().unwrap_or_default())?;
     if !matches!(length, Length::Seconds(_)) {
         window.start = window.start.map(When::midnight_as_date);
@@ -216,6 +218,7 @@ pub async fn trades(
     State(trading): State<Arc<Trading>>,
     Strict(window): Strict<Window>,
 ) -> Result<Json<Page<TradeRow>>, Problem> {
+    window.check_prices(trading.currency)?;
     if window.timeframe.is_some() {
         return Err(Problem::bad_request("trades have no timeframe"));
     }
@@ -274,7 +277,7 @@ fn latest<T>(
     Symbols { symbols, currency, .. }: &Symbols,
     look: impl Fn(&Records, &SymbolRecords) -> Option<T>,
 ) -> Result<BTreeMap<String, T>, Problem> {
-    check_currency(currency.as_deref())?;
+    check_currency(currency.as_deref(), trading.currency)?;
     let names = names(symbols)?.into_iter();
     let found = names.map(|name| {
         let value = trading.of_symbol(name, &look)?.flatten();

@@ -3,6 +3,7 @@
 use crate::common::values::{Day, When};
 use crate::past::history::{Found, Span};
 use crate::web::http::Problem;
+use rialto_control::config::Currency;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
@@ -37,10 +38,12 @@ pub fn names(symbols: &str) -> Result<Vec<&str>, Problem> {
 }
 
 /// Refuses prices in another currency: there are no rates here.
-pub fn check_currency(currency: Option<&str>) -> Result<(), Problem> {
-    match currency {
-        None | Some("USD") => Ok(()),
-        Some(_) => Err(Problem::bad_request("currency must be USD: prices are not converted")),
+pub fn check_currency(asked: Option<&str>, own: Currency) -> Result<(), Problem> {
+    match asked.is_none_or(|asked| asked == own.to_string()) {
+        true => Ok(()),
+        false => {
+            Err(Problem::bad_request(format!("currency must be {own}: prices are not converted")))
+        }
     }
 }
 
@@ -56,11 +59,10 @@ pub struct Window {
     sort: Option<String>,
     page_token: Option<String>,
     currency: Option<String>,
-    // These change nothing: there is one feed, prices are as they were traded, and a ticker means the company that had it last.
+    adjustment: Option<String>,
+    // These change nothing: there is one feed, and a ticker means the company that had it last.
     #[serde(rename = "feed")]
     _feed: Option<String>,
-    #[serde(rename = "adjustment")]
-    _adjustment: Option<String>,
     #[serde(rename = "asof")]
     _asof: Option<String>,
 }
@@ -98,6 +100,15 @@ impl Window {
         Span::through(self.start, self.end).on(first, Day::LAST)
     }
 
+    /// Refuses prices other than those that were traded. `currency`: the venue's.
+    pub fn check_prices(&self, currency: Currency) -> Result<(), Problem> {
+        if self.adjustment.as_deref().is_some_and(|adjustment| adjustment != "raw") {
+            let detail = "adjustment must be raw: prices are not adjusted for splits or dividends";
+            return Err(Problem::bad_request(detail));
+        }
+        check_currency(self.currency.as_deref(), currency)
+    }
+
     /// A page with the key `key`, one symbol after the other. `find` gives the rows of a symbol, `None` for an unknown one:
     /// that is left out, as Alpaca does. A token is `SYMBOL:PLACE`; without a place, the symbol's list begins.
     pub async fn page<T, R, F: Future<Output = Result<Option<Found<T>>, Problem>>>(
@@ -107,7 +118,6 @@ impl Window {
         place: impl Fn(Day, &T) -> String,
         row: impl Fn(Day, &T) -> R,
     ) -> Result<Page<R>, Problem> {
-        check_currency(self.currency.as_deref())?;
         let newest_first = is_newest_first(self.sort.as_deref(), false)?;
         let mut room = self.limit.unwrap_or(ROWS);
         if !(1..=ROWS_MAX).contains(&room) {
@@ -171,5 +181,21 @@ mod tests {
         }
         // 100 symbols, 100 more, and the last ones with two rows and with one.
         assert_eq!((seen, pages), (vec![7, 8, 9], 4));
+    }
+
+    #[test]
+    fn only_the_prices_that_were_traded_are_given() {
+        let euro = Currency::parse("EUR").unwrap();
+        for (adjustment, currency, is_given) in [
+            (None, None, true),
+            (Some("raw"), Some("EUR"), true),
+            (Some("split"), None, false),
+            (Some("all"), None, false),
+            (None, Some("USD"), false),
+        ] {
+            let [adjustment, currency] = [adjustment, currency].map(|text| text.map(String::from));
+            let window = Window { adjustment, currency, ..Window::default() };
+            assert_eq!(window.check_prices(euro).is_ok(), is_given, "{window:?}");
+        }
     }
 }

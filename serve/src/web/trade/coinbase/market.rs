@@ -4,9 +4,9 @@ use super::super::Trading;
 use super::products::company;
 use super::words::{CURRENCY, asset, locate, number, product};
 use crate::common::values::Time;
-use crate::live::records::Records;
 use crate::live::records::companies::Company;
 use crate::live::records::market::{Level, Listing, Statistics, SymbolRecords};
+use crate::live::records::{Records, TradingState};
 use crate::web::http::{NoParams, Problem, Strict};
 use axum::Json;
 use axum::extract::{Path, State};
@@ -68,8 +68,8 @@ pub async fn products(State(trading): State<Arc<Trading>>) -> Answer {
             "margin_enabled": false,
             "post_only": false,
             "limit_only": false,
-            "cancel_only": state == b'P',
-            "trading_disabled": state != b'T',
+            "cancel_only": state == TradingState::CancelsOnly,
+            "trading_disabled": !state.is_tradable(),
             "status": "online",
             "status_message": halt.unwrap_or_default(),
         })

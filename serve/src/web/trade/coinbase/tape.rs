@@ -52,6 +52,7 @@ pub async fn candles(
     let found = trading.history.candles(query, recent).await?;
     let next = found.last_of_more().map(|(_, last)| Time(last.start).to_string());
     Ok(page(&found, newest_first, next, |_, candle| {
+        let candle = candle.around_close();
         let prices = [candle.low, candle.high, candle.open, candle.close];
         let [low, high, open, close] = prices.map(|price| number(price.0.into()));
         json!([candle.start.0 / 1_000_000_000, low, high, open, close, candle.volume.to_string()])
