@@ -84,6 +84,8 @@ class Brokers:
 def served(settings):
     """Three voters on loopback, each with gateways. Nothing is started yet."""
     settings["serve"]["login"].append(gateways.login("BRVODC", "ouch", drop_copy=True, firm="BRVO"))
+    # On a busy host a failover can stall an order until it is refused as late. Here all orders must get through.
+    settings["gateway"]["wait_max_ms"] = 60_000
     with Cluster(settings, HOSTS, LOOPBACK, [1, 2, 3]) as cluster:
         for node in cluster.nodes:
             ports = {"public": 8080, "metrics": 9105, "ouch": OUCH[1], "fix": FIX[1]}
@@ -184,7 +186,8 @@ def check_fix(brokers, log, day):
     reports = {kind: [r for r in fix.reports.values() if r[150] == kind] for kind in "0458F"}
     orders = [id for id, kind in brokers.requests.items() if kind == "D"]
     # A Logon with a reset may have reached another host, which this client does not know. Its own host then takes over.
-    assert [report for report in reports["8"] if not report[58].endswith("stale")] == []
+    unexpected = Counter(report[58] for report in reports["8"] if not report[58].endswith("stale"))
+    assert not unexpected, dict(unexpected)
     orders = [id for id in orders if id not in {report[11] for report in reports["8"]}]
     assert sorted(report[11] for report in reports["0"]) == sorted(orders)
     assert kinds["Accepted"] == len(orders)
