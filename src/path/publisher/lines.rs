@@ -214,11 +214,18 @@ impl<P: Port> Lines<P> {
         let place = place_of(bytes, whole);
         self.outlets.iter_mut().for_each(|outlet| outlet.given = place);
         if bytes.len() >= self.next_long_bytes {
-            self.next_long_bytes = self.long_bytes;
-            self.port_a.await_departures();
-            self.port_b.iter_mut().for_each(P::await_departures);
+            self.await_departures();
         }
         true
+    }
+
+    /// The next packet is long, so it has left only when its link has carried it.
+    #[cold]
+    #[inline(never)]
+    fn await_departures(&mut self) {
+        self.next_long_bytes = self.long_bytes;
+        self.port_a.await_departures();
+        self.port_b.iter_mut().for_each(P::await_departures);
     }
 
     #[cold]
