@@ -9,6 +9,7 @@ use super::segment::{SEGMENT_HEADER_BYTES, sync_dir};
 use super::{OpenMode, Storage, StorageFile, StoreError};
 use rialto_base::limits::{Bound, Limit, Limits};
 use std::io;
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 use zstd::bulk::{Compressor, Decompressor};
 
@@ -87,6 +88,17 @@ impl PlainFile {
         if self.blocks.is_some() { Form::Packed } else { Form::Plain }
     }
 
+    /// The bytes that are unpacked together with the one at `offset`. Of a plain file: all.
+    pub(super) fn block_around(&self, offset: u64) -> Range<u64> {
+        match &self.blocks {
+            Some((index, _)) if offset < self.len => {
+                let block = block_at(index, offset);
+                block.plain_at..block.plain_at + block.plain_len as u64
+            }
+            _ => 0..self.len,
+        }
+    }
+
     /// Reads some bytes from `offset` on; 0 = the end. `InvalidData`: the block is damaged. Unpacking a block takes
     /// about 0.2 ms, and the last one is kept.
     pub fn read_at(&mut self, into: &mut [u8], offset: u64) -> io::Result<usize> {
@@ -97,7 +109,7 @@ impl PlainFile {
             if offset >= self.len {
                 return Ok(0);
             }
-            let block = index[index.partition_point(|block| block.plain_at <= offset) - 1];
+            let block = block_at(index, offset);
             let mut stored = vec![0; block.len];
             self.file.read_exact_at(&mut stored, block.at)?;
             self.cached_at = block.plain_at;
@@ -114,6 +126,10 @@ impl io::Read for PlainFile {
     fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
         self.read_at(into, self.at).inspect(|&len| self.at += len as u64)
     }
+}
+
+fn block_at(index: &[Block], offset: u64) -> Block {
+    index[index.partition_point(|block| block.plain_at <= offset) - 1]
 }
 
 fn damaged(what: &str) -> io::Error {

@@ -151,6 +151,15 @@ impl Window {
         &self.piece[..self.filled][offset - self.start..][..len]
     }
 
+    /// Start and length of what is read for a record that is looked up. Links lead backwards, so the record before is often
+    /// in it. It lies within one block of a packed file: a walk along links then unpacks each block once.
+    fn piece_around(&self, offset: usize) -> (usize, usize) {
+        let page = offset / PIECE_BYTES_MIN * PIECE_BYTES_MIN;
+        let block = self.file.block_around(offset as u64);
+        let start = page.max(block.start as usize);
+        (start, (page + PIECE_BYTES_MIN).min(block.end as usize).saturating_sub(start))
+    }
+
     /// Reads a piece that has these bytes; zeros stand for what the file has lost since it was opened.
     fn load(&mut self, offset: usize, len: usize) -> Result<(), StoreError> {
         if self.has(offset, len) {
@@ -160,8 +169,7 @@ impl Window {
         let in_a_row = self.filled > 0 && (self.start..=end).contains(&offset);
         let (start, wanted) = match in_a_row {
             true => (offset, self.piece_bytes.cut(self.filled * 2)),
-            // Links lead backwards: the record before is often near.
-            false => (offset / PIECE_BYTES_MIN * PIECE_BYTES_MIN, PIECE_BYTES_MIN),
+            false => self.piece_around(offset),
         };
         let wanted = wanted.max(offset - start + len).min(self.bytes - start);
         if self.piece.len() < wanted {

@@ -156,6 +156,27 @@ fn replay_has_the_same_bytes_from_memory_and_from_the_log() {
 }
 
 #[test]
+fn requests_that_crossed_a_slow_answer_do_not_get_it_again() {
+    let (mut venue, mut client) = logged_in(genesis);
+    let mut live = Vec::new();
+    for _ in 0..3 {
+        venue.clock.advance(100 * MS);
+        live.extend(exchange(&mut venue, &mut client, &vec![b"Q".to_vec(); 300]));
+    }
+    // The resender stands still meanwhile.
+    for (from, count) in [(2, 5), (2, 5), (2, 2), (2, 8)] {
+        client.request(from, count);
+        venue.cycle();
+    }
+    venue.run(MS);
+    assert_eq!(blocks(&mut client), live[..8]);
+    assert_eq!(venue.resender.counters().reports.get(), 8);
+    client.request(7, 3);
+    venue.run(MS);
+    assert_eq!(blocks(&mut client), live[5..8], "the answer may have been lost");
+}
+
+#[test]
 fn older_days_answer_as_before() {
     let first: fn(usize) -> Genesis = |sessions| Genesis { core_version: 1, ..genesis(sessions) };
     let second: fn(usize) -> Genesis = |sessions| Genesis { core_version: 2, ..genesis(sessions) };

@@ -23,7 +23,8 @@ use rialto_base::wire::ouch::REPORT_BYTES_MAX;
 use rialto_base::wire::session::{FLAG_PACKET_MAC, packet_keys};
 use rialto_exchange::event::{Event, EventHead, NO_SESSION};
 use rialto_net::Port;
-use rialto_store::{ReadError, Reader};
+use rialto_store::{ReadError, Reader, Record};
+use std::ops::Range;
 use std::sync::Arc;
 
 counters! {
@@ -33,7 +34,7 @@ counters! {
         requests: "requests taken",
         reports: "reports sent again from the event log",
         packets: "datagrams sent",
-        stale: "requests dropped: another login by then, or not indexed yet",
+        stale: "requests dropped: another login by then, not indexed yet, or answered while they waited",
         read_errors: "requests or cycles given up because the event log could not be read",
         broken_links: "requests given up because a link did not lead to the previous report",
     }
@@ -45,6 +46,8 @@ pub struct Resender<P: Port> {
     follower: Reader,
     fetcher: Reader,
     requests: Consumer,
+    /// How many of them it has taken.
+    taken: u64,
     board: Arc<SessionBoard>,
     sessions: Vec<Index>,
     meter: Meter,
@@ -57,16 +60,53 @@ pub struct Resender<P: Port> {
     /// A request waits until the last answer has left the host.
     is_held_up: bool,
     midnight: Nanos,
-    /// Positions of the reports wanted, last first: reused by every request.
-    found: Vec<u64>,
+    /// The reports wanted, last first: reused by every request.
+    found: Vec<Report>,
     counters: Arc<ResenderCounters>,
 }
 
+#[derive(Default)]
 struct Index {
     /// Position of report (i + 1) * stride.
     noted: Vec<u64>,
     /// Latest report and its position.
     last: (u64, u64),
+    answered: Answered,
+}
+
+/// A session's last answer. A client repeats a request whose answer is late. If the repeats were answered too, each slow
+/// answer would delay the next ones, and cause more repeats.
+#[derive(Default)]
+struct Answered {
+    generation: u32,
+    reports: Range<u64>,
+    /// The requests up to this one were waiting when it was sent.
+    crossed: u64,
+}
+
+impl Answered {
+    /// What is left of `ask`, the resender's request with number `request`.
+    fn rest_of(&self, ask: &ReplayAsk, request: u64) -> Range<u64> {
+        let has_crossed = request <= self.crossed && ask.generation == self.generation;
+        let is_sent = has_crossed && self.reports.contains(&ask.from);
+        let from = if is_sent { self.reports.end } else { ask.from };
+        from..ask.from.saturating_add(ask.count.into())
+    }
+}
+
+/// A report as it is sent.
+struct Report {
+    len: usize,
+    bytes: [u8; REPORT_BYTES_MAX],
+}
+
+impl Report {
+    fn of(record: &Record<'_>, midnight: Nanos) -> Option<Report> {
+        let event = Event::decode(record.kind, record.payload)?;
+        let mut bytes = [0; REPORT_BYTES_MAX];
+        let len = write_report(&event, record.time.since(midnight), &mut bytes)?;
+        Some(Report { len, bytes })
+    }
 }
 
 impl<P: Port> Resender<P> {
@@ -80,12 +120,13 @@ impl<P: Port> Resender<P> {
         requests: Consumer,
         board: Arc<SessionBoard>,
     ) -> Resender<P> {
-        let sessions = config.sessions.iter().map(|_| Index { noted: Vec::new(), last: (0, 0) });
+        let sessions = config.sessions.iter().map(|_| Index::default());
         Resender {
             port,
             follower,
             fetcher,
             requests,
+            taken: 0,
             sessions: sessions.collect(),
             meter: Meter::new(board.sessions()),
             board,
@@ -155,10 +196,10 @@ impl<P: Port> Resender<P> {
         // With its length field a report takes 15 bytes or more, only the day's first and last take 12: more than
         // this cannot be sent anyway.
         let fit = (packets * (self.packet_bytes / 14)) as u64;
-        let last = session.last.0;
-        let end = last.min(ask.from.saturating_add(fit.min(ask.count as u64)).saturating_sub(1));
+        let Range { start: from, end } = session.answered.rest_of(ask, self.taken);
+        let end = session.last.0.min(end.min(from.saturating_add(fit)).saturating_sub(1));
         let open = binding.bound || binding.served;
-        if !open || binding.generation != ask.generation || ask.from == 0 || end < ask.from {
+        if !open || binding.generation != ask.generation || from == 0 || end < from {
             self.counters.stale.add(1);
             return Ok(());
         }
@@ -168,7 +209,7 @@ impl<P: Port> Resender<P> {
             .and_then(|i| session.noted.get(i).map(|&p| ((i as u64 + 1) * stride, p)))
             .inspect(|_| self.stride.count())
             .unwrap_or(session.last);
-        if !self.collect(ask.session, start, ask.from, end)? {
+        if !self.collect(ask.session, start, from, end)? {
             self.counters.broken_links.add(1);
             return Ok(());
         }
@@ -182,21 +223,14 @@ impl<P: Port> Resender<P> {
             )
             .server
         });
-        let mut number = ask.from;
+        let crossed = self.taken + self.requests.len() as u64;
+        let mut number = from;
         let mut buffer = [0; PAYLOAD_BYTES_MAX];
         let mut packet = PacketBuilder::new(&mut buffer[..self.packet_bytes], session.name, number);
         for _ in 0..packets {
-            while let Some(&position) = self.found.last() {
-                self.fetcher.seek(position);
-                let Some(record) = self.fetcher.next()? else { break };
-                let timestamp = record.time.since(self.midnight);
-                let event = Event::decode(record.kind, record.payload);
-                let Some(event) = event else { break };
-                let mut bytes = [0; REPORT_BYTES_MAX];
-                let Some(len) = write_report(&event, timestamp, &mut bytes) else { break };
-                if !packet.push_bytes(&bytes[..len]) {
-                    break;
-                }
+            while let Some(report) = self.found.last()
+                && packet.push_bytes(&report.bytes[..report.len])
+            {
                 number += 1;
                 self.found.pop();
             }
@@ -212,11 +246,13 @@ impl<P: Port> Resender<P> {
             self.counters.packets.add(1);
             packet.restart(session.name, number);
         }
+        self.sessions[slot].answered =
+            Answered { generation: ask.generation, reports: from..number, crossed };
         Ok(())
     }
 
     /// Goes back from `start` (number and position of a report at or above `end`) to `from`, and
-    /// leaves the positions of `from ..= end` in `found`, last first. False: a link is broken.
+    /// leaves the reports `from ..= end` in `found`, last first. False: a link is broken.
     fn collect(
         &mut self,
         slot: SessionSlot,
@@ -227,16 +263,23 @@ impl<P: Port> Resender<P> {
         self.found.clear();
         let (mut number, mut position) = start;
         loop {
+            self.fetcher.seek(position);
+            let Some(record) = self.fetcher.next()? else { return Ok(false) };
+            let Some(head) = EventHead::get(record.payload) else { return Ok(false) };
+            if head.session != slot || head.report != number {
+                return Ok(false);
+            }
             if number <= end {
-                self.found.push(position);
+                match Report::of(&record, self.midnight) {
+                    Some(report) => self.found.push(report),
+                    // The answer ends before an event that gives no report.
+                    None => self.found.clear(),
+                }
             }
             if number == from {
                 return Ok(true);
             }
-            self.fetcher.seek(position);
-            let Some(record) = self.fetcher.next()? else { return Ok(false) };
-            let Some(head) = EventHead::get(record.payload) else { return Ok(false) };
-            if head.session != slot || head.report != number || head.previous == 0 {
+            if head.previous == 0 {
                 return Ok(false);
             }
             number -= 1;
@@ -263,6 +306,7 @@ impl<P: Port> Agent for Resender<P> {
         if !self.is_held_up
             && let Some(Ask::Replay(ask)) = asks::pop(&mut self.requests)
         {
+            self.taken += 1;
             self.counters.requests.add(1);
             if self.answer(&ask).is_err() {
                 self.counters.read_errors.add(1);

@@ -75,6 +75,30 @@ fn full_segments_are_packed_and_read_as_before() {
 }
 
 #[test]
+fn a_record_that_is_looked_up_needs_no_block_but_its_own() {
+    use rialto_base::limits::{Limit, Limits};
+    let limits = Limits::PRODUCT.with(Limit::PackedBlockBytes, 3_000);
+    let storage = Arc::new(MemoryStorage::new(1, Path::new("/memory")).with_limits(&limits));
+    let spec = DaySpec { storage: storage.clone(), ..simulated(1, SEGMENT_BYTES).1 };
+    let mut store = Fixture::open(&spec).unwrap();
+    let positions: Vec<u64> = (1..=400).map(|seq| write(&mut store, seq)).collect();
+    pack_all(&mut Packer::new(&store.day, || {}));
+    let path = segment(&store, 0);
+    let index_at = u64::from_le_bytes(storage.look(&path).unwrap()[16..24].try_into().unwrap());
+    storage.damage(&path, index_at / 2, 1);
+    let mut file = PlainFile::open(&*storage, &path).unwrap();
+    let mut unreadable = 0;
+    for &position in positions.iter().take_while(|&&position| position < SEGMENT_BYTES) {
+        let is_sound = file.read_at(&mut [0], position).is_ok();
+        let mut reader = on_disk(&store).reader().unwrap();
+        reader.seek(position);
+        assert_eq!(reader.next().is_ok(), is_sound, "at {position}");
+        unreadable += usize::from(!is_sound);
+    }
+    assert!(unreadable > 0);
+}
+
+#[test]
 fn whole_records_are_packed_from_memory_and_all_else_from_the_disk() {
     let (storage, _, store, positions) = archived(1, 200);
     let (path, at) = (segment(&store, 0), positions[20] + 20);
