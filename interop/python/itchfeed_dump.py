@@ -94,6 +94,13 @@ FIELDS = {
     ],
     b"V": [("level1", "level1_price"), ("level2", "level2_price"), ("level3", "level3_price")],
     b"W": [("level", "breached_level")],
+    b"Y": [("symbol", "stock"), ("action", "reg_sho_action")],
+    b"K": [
+        ("symbol", "stock"),
+        ("seconds", "ipo_release_time"),
+        ("qualifier", "ipo_release_qualifier"),
+        ("price", "ipo_price"),
+    ],
 }
 
 

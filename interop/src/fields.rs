@@ -31,7 +31,7 @@ fn head(kind: char, p: &Prefix) -> Fields {
 }
 
 /// Names of the fields behind the prefix, for the messages that change no book.
-const NOTICES: [(char, &[&str]); 7] = [
+const NOTICES: [(char, &[&str]); 9] = [
     ('P', &["order_ref", "side", "quantity", "symbol", "price", "match_number"]),
     ('Q', &["shares", "symbol", "price", "match_number", "cross"]),
     ('B', &["match_number"]),
@@ -52,6 +52,8 @@ const NOTICES: [(char, &[&str]); 7] = [
     ('J', &["symbol", "reference", "upper", "lower", "extension"]),
     ('V', &["level1", "level2", "level3"]),
     ('W', &["level"]),
+    ('Y', &["symbol", "action"]),
+    ('K', &["symbol", "seconds", "qualifier", "price"]),
 ];
 
 /// Adds the values of a message that changes no book, in the order of the wire, to its `head`.
@@ -189,6 +191,10 @@ pub fn of_itch(message: &FeedMessage) -> Fields {
         }
         FeedMessage::BreakerLevels(m) => of('V', &[&m.levels[0], &m.levels[1], &m.levels[2]]),
         FeedMessage::BreakerReached(m) => of('W', &[&letter(m.level)]),
+        FeedMessage::ShortTest(m) => of('Y', &[&text(&m.symbol), &letter(m.action)]),
+        FeedMessage::NextAuction(m) => {
+            of('K', &[&text(&m.symbol), &m.seconds, &letter(m.qualifier), &m.price.0])
+        }
         other => vec![("not compared", format!("{other:?}"))],
     }
 }

@@ -309,6 +309,28 @@ impl itch5::MessageHandler for Collector {
         });
         self.push(fields::notice(head!('W', m), &[&level]))
     }
+
+    fn on_reg_sho_restriction(
+        &mut self,
+        m: &itch5::messages::RegSHORestriction,
+    ) -> ControlFlow<()> {
+        let head = fields::prefix('Y', m.locate_code(), m.tracking_number(), m.timestamp().to_u64());
+        let action = itch5_letter!(m.reg_sho_action(), RegShoAction {
+            NoPriceTest = '0', RestrictionInEffectIntradayDrop = '1', RestrictionRemainsInEffect = '2',
+        });
+        self.push(fields::notice(head, &[&m.stock().as_str(), &action]))
+    }
+
+    fn on_quoting_period_update(
+        &mut self,
+        m: &itch5::messages::QuotingPeriodUpdate,
+    ) -> ControlFlow<()> {
+        let qualifier = itch5_letter!(m.ipo_quotation_release_qualifier(), IpoQuotationReleaseQualifier {
+            Anticipated = 'A', CanceledPostponed = 'C',
+        });
+        let (seconds, price) = (m.ipo_quotation_release_time(), m.ipo_price().into_u32());
+        self.push(fields::notice(head!('K', m), &[&m.stock().as_str(), &seconds, &qualifier, &price]))
+    }
 }
 
 fn itch5_cross(cross: itch5::messages::CrossType) -> String {
@@ -464,7 +486,8 @@ fn itchy_notice(head: Fields, body: &itchy::Body) -> Fields {
         CrossType::Opening => 'O',
         CrossType::Closing => 'C',
         CrossType::IpoOrHalted => 'H',
-        _ => '?',
+        CrossType::Intraday => 'I',
+        CrossType::ExtendedTradingClose => 'A',
     };
     match body {
         Body::NonCrossTrade(m) => {
@@ -503,6 +526,11 @@ fn itchy_notice(head: Fields, body: &itchy::Body) -> Fields {
         Body::Breach(LevelBreached::L1) => of(&[&1]),
         Body::Breach(LevelBreached::L2) => of(&[&2]),
         Body::Breach(LevelBreached::L3) => of(&[&3]),
+        Body::RegShoRestriction { stock, action } => of(&[stock, &(*action as u8)]),
+        Body::IpoQuotingPeriod(m) => {
+            let is_anticipated = m.release_qualifier == itchy::IpoReleaseQualifier::Anticipated;
+            of(&[&m.stock, &m.release_time, &if is_anticipated { 'A' } else { 'C' }, &m.price.raw()])
+        }
         other => vec![("unexpected", format!("{other:?}"))],
     }
 }

@@ -198,6 +198,9 @@ impl Naive {
         self.breaker.halts &= since.is_some_and(|since| !self.is_halt_over(since));
         (self.breaker.level, self.breaker.since) = (level, since.unwrap_or(0));
         self.say(BreakerReached { level, zero: [0; 7] });
+        if level == 0 && self.rules.has_standard_letters() {
+            self.say_breaker_levels();
+        }
         if halted {
             self.announce_halt(Target::Market);
         }

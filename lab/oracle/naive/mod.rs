@@ -590,8 +590,8 @@ impl Naive {
             | E::Crossed(_)
             | E::Imbalance(_)
             | E::Collars(_)
-            | E::BreakerLevels(_)
-            | E::BreakerReached(_) => (false, true),
+            | E::BreakerLevels(_) => (false, true),
+            E::BreakerReached(e) => (false, e.level > 0 || !self.rules.has_standard_letters()),
             E::Enacted(_) => (false, public),
             E::Accepted(e) => (true, e.on_book == 1),
             E::Canceled(e) => (true, e.was_resting == 1),

@@ -25,7 +25,8 @@ impl Naive {
     /// Tells the feed the price of record.
     pub(super) fn say_price(&mut self, locate: Locate) {
         let (symbol, price) = (self.symbol(locate), Price(self.priced(locate).1));
-        let deed = Deed::PriceOfRecord { symbol, price, locate }.pack();
+        let is_standard = self.rules.has_standard_letters();
+        let deed = Deed::PriceOfRecord { symbol, price, locate, is_standard }.pack();
         self.emit(NO_SESSION, Enacted { deed }.into(), true);
     }
 

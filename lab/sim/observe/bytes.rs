@@ -322,13 +322,16 @@ pub fn message(event: &Event, since: u64) -> Option<Vec<u8>> {
         EventBody::BreakerLevels(m) => {
             start(b'V', Locate(0)).u64(m.first).u64(m.second).u64(m.third)
         }
-        EventBody::BreakerReached(m) => start(b'W', Locate(0)).u8(b'0' + m.level),
+        EventBody::BreakerReached(m) if event.head.feed != 0 => {
+            start(b'W', Locate(0)).u8(b'0' + m.level)
+        }
         EventBody::Enacted(m) if event.head.feed != 0 => match m.deed.open()? {
             Deed::ShortTest { symbol, test, locate } => {
                 start(b'Y', locate).text(symbol).u8(b'0' + test as u8)
             }
-            Deed::PriceOfRecord { symbol, price, locate } => {
-                start(b'Q', locate).u64(0).text(symbol).u32(price.0).u64(0).u8(b'P')
+            Deed::PriceOfRecord { symbol, price, locate, is_standard } => {
+                let cross = if is_standard { b'A' } else { b'P' };
+                start(b'Q', locate).u64(0).text(symbol).u32(price.0).u64(0).u8(cross)
             }
             Deed::NextAuction { symbol, seconds, locate, .. } => {
                 let qualifier = if seconds == 0 { b'C' } else { b'A' };

@@ -52,7 +52,7 @@ pub(super) fn set_price<S: EventSink>(
     state.market.note_price(locate, right);
     move_band(state, out, locate, right.1);
     if out.rules.repairs_reach() {
-        out.public(state.market.price_of_record(locate));
+        out.public(state.market.price_of_record(locate, state.rules));
         short_test::follow_price(state, out, locate, wrong);
         breakers::follow_repair(state, out, locate, |kept| kept == wrong && wrong.1.0 > 0, right);
     }
@@ -71,7 +71,7 @@ pub(super) fn follow_bust<S: EventSink>(
     move_band(state, out, locate, state.market.price(locate));
     if out.rules.repairs_reach() {
         if state.market.symbol(locate).last != before {
-            out.public(state.market.price_of_record(locate));
+            out.public(state.market.price_of_record(locate, state.rules));
         }
         short_test::follow_bust(state, out, locate, busted);
         breakers::follow_repair(state, out, locate, |kept| kept.0 == busted.0, standing);

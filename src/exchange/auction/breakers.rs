@@ -269,7 +269,14 @@ pub(crate) fn judge_levels<S: EventSink>(state: &mut State, out: &mut Output<'_,
         let ends = cause.map_or(Nanos(0), |cause| halt_end(state, cause.time));
         let level = level as u8;
         state.market.breaker = Breaker { ends, level, halts: halts && out.time() < ends };
-        out.public(BreakerReached { level, zero: [0; 7] });
+        let reached = BreakerReached { level, zero: [0; 7] };
+        if level == 0 && state.rules.has_standard_letters() {
+            // ITCH has no level 0. Saying the levels again tells that none is reached.
+            out.note(reached);
+            say_levels(state, out);
+        } else {
+            out.public(reached);
+        }
         if halts {
             calls::follow_market_halt(state, out);
         }

@@ -18,6 +18,7 @@ use crate::command::{Mode, Phase};
 use crate::event::{Enacted, TradingAction};
 use crate::genesis::{Genesis, SymbolSpec};
 use crate::roster::Roster;
+use crate::rules::Rules;
 use rialto_base::types::*;
 
 /// Where the day stands.
@@ -217,9 +218,10 @@ impl Market {
     }
 
     /// What the feed says of the price of record of a symbol of ours.
-    pub(crate) fn price_of_record(&self, locate: Locate) -> Enacted {
+    pub(crate) fn price_of_record(&self, locate: Locate, rules: Rules) -> Enacted {
         let SymbolRow { spec: SymbolSpec { symbol, .. }, last: price, .. } = *self.symbol(locate);
-        Enacted { deed: Deed::PriceOfRecord { symbol, price, locate }.pack() }
+        let is_standard = rules.has_standard_letters();
+        Enacted { deed: Deed::PriceOfRecord { symbol, price, locate, is_standard }.pack() }
     }
 
     /// Of a symbol of ours.

@@ -218,7 +218,7 @@ fn next_match<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, locate: 
     let has_price = std::mem::take(&mut state.market.auction_has_price[usize::from(locate.0) - 1]);
     let is_of_record = has_price && state.market.symbol(locate).last == price;
     if volume > 0 && out.rules.knows_self_matches() && !is_of_record {
-        out.public(state.market.price_of_record(locate));
+        out.public(state.market.price_of_record(locate, state.rules));
     } else if volume > 0 {
         bands::restart(state, locate, price);
         if cross != b'C' {

@@ -290,6 +290,27 @@ impl Rules {
         self.at_least(7) && !planted::is(Bug::SweptOrderTrades)
     }
 
+    /// The feed has only letters of ITCH 5.0. Before, a price of record had the cross `P`, and a repair could leave the breakers' level `0`.
+    pub fn has_standard_letters(self) -> bool {
+        self.at_least(7)
+    }
+
+    /// The quantity of a replace or a cancel includes the shares that the prevention `decrement` has taken, as in OUCH 5.0.
+    /// Before, it included only executed shares.
+    pub fn counts_prevented_shares(self) -> bool {
+        self.at_least(7)
+    }
+
+    /// A market stop that starts the price test is tested as a market order. Before, what was left of it could rest.
+    pub fn tests_stops_as_market(self) -> bool {
+        self.at_least(7)
+    }
+
+    /// When a bust leaves the price test with matches of one price, a repair goes by that price. Before, the busted one counted too.
+    pub fn falls_forget_busts(self) -> bool {
+        self.at_least(7)
+    }
+
     /// False when a day that has issued so many references has no further one. From version 4 on every reference fits
     /// the 63 bits that databases have for it.
     #[inline(always)]

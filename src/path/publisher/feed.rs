@@ -177,14 +177,17 @@ pub(super) fn rare(event: &Event, time: Nanos, midnight: Nanos) -> Option<FeedMe
                 symbol,
                 action: b'0' + test as u8,
             }),
-            Deed::PriceOfRecord { symbol, price, locate } => {
+            Deed::PriceOfRecord { symbol, price, locate, is_standard } => {
                 FeedMessage::CrossTrade(itch::CrossTrade {
                     prefix: prefix(locate),
                     shares: 0,
                     symbol,
                     price,
                     match_number: MatchNumber(0),
-                    cross: itch::CrossTrade::PRICE_OF_RECORD,
+                    cross: match is_standard {
+                        true => itch::CrossTrade::PRICE_OF_RECORD,
+                        false => itch::CrossTrade::PRICE_OF_RECORD_BEFORE_7,
+                    },
                 })
             }
             Deed::NextAuction { symbol, at, seconds, locate } => {
@@ -448,6 +451,11 @@ mod tests {
         let levels = BreakerLevels { first: 3, second: 2, third: 1 };
         assert_eq!(said(levels), bytes("56", "0000", &format!("{:016x}{:016x}{:016x}", 3, 2, 1)));
         assert_eq!(said(BreakerReached { level: 2, zero: [0; 7] }), bytes("57", "0000", "32"));
+        for (is_standard, cross) in [(true, "41"), (false, "50")] {
+            let deed = Deed::PriceOfRecord { symbol: aapl, price, locate, is_standard }.pack();
+            let body = format!("{:016x}{symbol}0000000a{:016x}{cross}", 0, 0);
+            assert_eq!(said(Enacted { deed }), bytes("51", "0001", &body));
+        }
     }
 
     #[test]

@@ -113,6 +113,9 @@ impl Books {
             | FeedMessage::ShortTest(_) => {
                 let mut bytes = vec![0; message.size()];
                 message.encode(&mut bytes);
+                if matches!(message, FeedMessage::BreakerLevels(_)) {
+                    self.notices.remove(&(Locate(0), b'W'));
+                }
                 self.notices.insert((message.prefix().locate, bytes[0]), bytes);
             }
             FeedMessage::CrossTrade(m) if m.is_auction() => {

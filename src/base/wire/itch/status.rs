@@ -107,7 +107,7 @@ codec! {
 }
 
 message! {
-    /// The values of the index at which the whole market halts (V).
+    /// The values of the index at which the whole market halts (V). None of them is reached now.
     pub struct BreakerLevels(b'V'): 35 {
         /// Locate 0, tracking, time.
         1 prefix: Prefix,

@@ -36,18 +36,20 @@ message! {
         27 price: Price,
         /// A number that none of its matches has; 0 without shares.
         31 match_number: MatchNumber,
-        /// `O` opening, `H` re-opening, `C` closing, `P` no auction.
+        /// `O` opening, `H` re-opening, `C` closing, `A` no auction.
         39 cross: u8,
     }
 }
 
 impl CrossTrade {
     /// As `cross`: no auction has run, and nothing has traded. `price` is the symbol's price of record from now on; 0 = it has none.
-    pub const PRICE_OF_RECORD: u8 = b'P';
+    pub const PRICE_OF_RECORD: u8 = b'A';
+    /// The same in days of core versions 5 and 6. ITCH 5.0 lacks this letter.
+    pub const PRICE_OF_RECORD_BEFORE_7: u8 = b'P';
 
     /// True when it ends an auction.
     pub fn is_auction(&self) -> bool {
-        self.cross != CrossTrade::PRICE_OF_RECORD
+        !matches!(self.cross, CrossTrade::PRICE_OF_RECORD | CrossTrade::PRICE_OF_RECORD_BEFORE_7)
     }
 }
 

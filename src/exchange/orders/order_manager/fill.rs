@@ -210,7 +210,7 @@ fn against_order<S: EventSink>(
     }
     if is_self_match {
         if state.market.symbol(locate).last != price {
-            out.public(state.market.price_of_record(locate));
+            out.public(state.market.price_of_record(locate, state.rules));
         }
         return leaves;
     }

@@ -32,7 +32,7 @@
 //! | Withdrawn | - | X (leaves > 0) or D |
 //! | Traded | - | E; P of a hidden order; in an auction C |
 //! | Crossed, Imbalance, Collars | - | Q, I, J |
-//! | BreakerLevels, BreakerReached | - | V, W |
+//! | BreakerLevels, BreakerReached | - | V, W; from core version 7 on no W for level 0 |
 //! | Broken | B | B for the buyer's |
 //!
 //! The reports of an order that is not plain on the feed (`trading.md`) have no feed number. Public data must be made of

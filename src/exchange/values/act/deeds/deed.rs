@@ -369,6 +369,8 @@ deeds! {
         price: Price,
         /// Of the symbol.
         locate: Locate,
+        /// The feed says it with a cross type of the standard. From core version 7 on.
+        is_standard: bool,
     }
     /// Tells the feed when a symbol with a timetable has its next auction. Only the exchange says this deed, without a record.
     /// As an act it is unreadable.
