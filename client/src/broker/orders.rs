@@ -37,7 +37,7 @@ pub struct OwnOrder {
     pub price: Price,
     /// Open shares.
     pub open: Quantity,
-    /// Shares executed in the whole replace chain: what `total` of replace and cancel counts from.
+    /// Shares executed in the whole replace chain.
     pub executed: Quantity,
     /// Cash of those executions.
     pub notional: Notional,
@@ -120,6 +120,8 @@ struct Entry {
     accepted: u64,
     /// The new reference of the last replace that was sent for it.
     replacement: Option<Urn>,
+    /// Shares that self-match prevention has taken off its replace chain.
+    prevented: Quantity,
 }
 
 /// Ended orders that stay in the list at least, so that a short list is not compacted at every order.
@@ -171,6 +173,12 @@ impl OwnOrders {
         self.orders[self.find(urn)?].replacement
     }
 
+    /// The quantity of a replace or a cancel that leaves `open` shares of a live order, if `executed` shares have traded.
+    pub(crate) fn quantity_for(&self, urn: Urn, executed: Quantity, open: u32) -> Quantity {
+        let prevented = self.find(urn).map_or(0, |at| self.orders[at].prevented.0);
+        Quantity(executed.0.saturating_add(prevented).saturating_add(open))
+    }
+
     /// Applies the next report. A session does that itself: this is for reports from a log. Every execution of the day is kept
     /// for a bust, in 40 bytes. Amortised O(log orders).
     pub fn apply(&mut self, report: &Report) -> Effect {
@@ -178,7 +186,7 @@ impl OwnOrders {
             Report::Accepted(m) => Some(self.on_accepted(m)),
             Report::Replaced(m) => self.on_replaced(m),
             Report::Executed(m) => return self.on_executed(m).unwrap_or_default(),
-            Report::Canceled(m) => self.reduce(m.urn, m.decrement, OrderState::Canceled).copied(),
+            Report::Canceled(m) => self.on_canceled(m),
             Report::Broken(m) => {
                 return Effect { order: self.get(m.urn).copied(), execution: self.on_broken(m) };
             }
@@ -207,8 +215,18 @@ impl OwnOrders {
             state: OrderState::Live,
         };
         let instructions = m.instructions();
-        self.insert(Entry { order, instructions, accepted: m.timestamp, replacement: None });
+        let (accepted, prevented) = (m.timestamp, Quantity(0));
+        self.insert(Entry { order, instructions, accepted, replacement: None, prevented });
         order
+    }
+
+    fn on_canceled(&mut self, m: &ouch::Canceled) -> Option<OwnOrder> {
+        if m.reason == CancelCode::SELF_MATCH.0
+            && let Some(entry) = self.entry_mut(m.urn)
+        {
+            entry.prevented.0 = entry.prevented.0.saturating_add(m.decrement.0);
+        }
+        self.reduce(m.urn, m.decrement, OrderState::Canceled).copied()
     }
 
     fn on_replaced(&mut self, m: &ouch::Replaced) -> Option<OwnOrder> {

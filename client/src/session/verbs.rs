@@ -45,7 +45,7 @@ impl<P: Port> Session<P> {
         price: Price,
     ) -> Result<Sent, Error> {
         let cl_ord_id = self.open_order(urn)?.cl_ord_id;
-        let total = Quantity(executed.0.saturating_add(open));
+        let total = self.orders().quantity_for(urn, executed, open);
         let replace = Replace { cl_ord_id, ..Replace::new(urn, total, price) };
         let sent = self.protocol.take(replace.with(&self.orders().instructions(urn)).into())?;
         self.positions.own.note_replace(urn, sent.urn);
@@ -91,8 +91,9 @@ impl<P: Port> Session<P> {
         if let Some(new) = self.unanswered_replacement(urn) {
             self.protocol.take_cancel(Cancel::new(new, Quantity(0)).into())?;
         }
-        let total = if keep == 0 { 0 } else { executed.0.saturating_add(keep) };
-        let sent = self.protocol.take_cancel(Cancel::new(urn, Quantity(total)).into())?;
+        let total =
+            if keep == 0 { Quantity(0) } else { self.orders().quantity_for(urn, executed, keep) };
+        let sent = self.protocol.take_cancel(Cancel::new(urn, total).into())?;
         if keep > 0 {
             self.reduction = Some(sent.sequence);
         }

@@ -353,6 +353,10 @@ impl Naive {
                 }
                 Prevention::Decrement => {
                     let quantity = maker.open.min(taker.open);
+                    if self.rules.counts_prevented_shares() {
+                        self.orders.get_mut(&maker_ref).expect("it rests").prevented += quantity;
+                        taker.prevented += quantity;
+                    }
                     self.reduce(maker_ref, quantity, PREVENTED);
                     taker.open -= quantity;
                     if self.rules.reduction_ends_rebate() {

@@ -75,6 +75,8 @@ struct Order {
     open: u32,
     /// Executed so far, in this order and in those that it replaced.
     executed: u32,
+    /// What `decrement` has taken from them, in a day in which that counts.
+    prevented: u32,
     capacity: u8,
     cross: u8,
     /// Its flags, of which those for post-only and prevention count; 0 in a day without them.
@@ -106,6 +108,8 @@ struct Order {
     passed: bool,
     /// The price test forbids it.
     forbidden: bool,
+    /// It is a market stop that enters now.
+    enters_as_market: bool,
     /// The reason of the table that has no place for it, so that it only trades; or 0.
     lacks: u16,
     /// Orders that it has canceled on its way in, because they were pending cancel.

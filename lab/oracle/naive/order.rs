@@ -169,6 +169,7 @@ impl Naive {
             price: Price(m.price as u32),
             open: m.quantity.0,
             executed: 0,
+            prevented: 0,
             capacity: m.capacity,
             cross: m.cross,
             flags: if self.rules.acts() { m.flags } else { 0 },
@@ -477,7 +478,7 @@ impl Naive {
     pub(super) fn on_cancel(&mut self, slot: SessionSlot, m: &Cancel) {
         let Some(order_ref) = self.find(slot, m.urn) else { return };
         let order = self.orders[&order_ref];
-        let wanted = m.quantity.0.saturating_sub(order.executed);
+        let wanted = m.quantity.0.saturating_sub(order.executed + order.prevented);
         if wanted >= order.open {
             return;
         }
@@ -595,7 +596,7 @@ impl Naive {
         let are_short = [m.tif, old.tif].iter().all(|tif| [TIF_DAY, TIF_IOC].contains(tif));
         self.check_offered(m.tif == old.tif || are_short, 0x000F)?;
         let total = m.quantity.0;
-        let open = total.saturating_sub(old.executed);
+        let open = total.saturating_sub(old.executed + old.prevented);
         let lot = self.spec(old.locate).lot;
         let keeps_lot = open.is_multiple_of(lot)
             || (self.rules.sells_odd_lots() && open.abs_diff(old.open).is_multiple_of(lot))

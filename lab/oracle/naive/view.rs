@@ -277,6 +277,6 @@ fn view_of(order_ref: OrderRef, o: &Order) -> OrderView {
         side: o.side,
         price: o.price,
         open: Quantity(o.open),
-        executed: Quantity(o.executed),
+        used: Quantity(o.executed + o.prevented),
     }
 }

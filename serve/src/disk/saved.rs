@@ -23,7 +23,7 @@ const PIECE_BYTES: usize = 1 << 20;
 const MAGIC: &str = "rialto-serve state";
 /// Version of all states; a file of another version is not used. Raise it when the layout or the meaning of a state
 /// changes.
-const VERSION: &str = "18";
+const VERSION: &str = "19";
 
 /// A state as bytes.
 pub fn encode(state: &impl Serialize) -> Vec<u8> {
@@ -168,9 +168,9 @@ pub(crate) mod tests {
     /// Fails when the state of a fixed day has other bytes than it had when [`VERSION`] was set.
     pub(crate) fn assert_layout(service: &str, state: &[u8]) {
         let known = [
-            ("18", "records", 0xeedbe4d8),
-            ("18", "books", 0x37096d7b),
-            ("18", "feeds", 0x3828202a),
+            ("19", "records", 0xeedbe4d8),
+            ("19", "books", 0x37096d7b),
+            ("19", "feeds", 0x3828202a),
         ];
         let sum = crc32c::crc32c(state);
         assert!(

@@ -52,6 +52,13 @@ fn an_order_says_how_it_may_trade_and_why_it_did_not() {
     let immediate = new_order("/v1/orders", &json!({ "post_only": true, "time_in_force": "ioc" }));
     assert_eq!(host.ask("a", "POST /v1/orders", &immediate).0, 400);
     assert_eq!(host.ask("a", "GET /v1/executions", "").1["executions"], json!([]));
+    // The exchange counts the prevented shares in a change, and the API does not.
+    for (change, left) in [(r#"{"price":"9.50"}"#, 70), (r#"{"shares":50}"#, 50)] {
+        let (_, page) = host.insist("a2", "GET /v1/orders?status=open", "");
+        let route = format!("PATCH /v1/orders/{}", text(&page["orders"][0], "id"));
+        let (status, changed) = host.insist("a2", &route, change);
+        assert_eq!((status, &changed["open"]), (200, &json!(left)), "{changed}");
+    }
 }
 
 #[test]

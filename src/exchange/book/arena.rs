@@ -69,8 +69,8 @@ pub struct Order {
     pub side: Side,
     /// Capacity letter, echoed by a replace.
     pub capacity: u8,
-    /// Shares executed in the whole replace chain.
-    pub executed: Quantity,
+    /// Shares of the whole replace chain that were executed or, from core version 7 on, taken by the prevention `decrement`.
+    pub used: Quantity,
     /// Upper half of the order reference: count of references issued before and with it.
     pub reference: u32,
     /// Next younger order of the same session.
@@ -108,7 +108,7 @@ impl Order {
             locate,
             side,
             capacity: b'A',
-            executed: Quantity(0),
+            used: Quantity(0),
             reference: 0,
             session_next: NONE,
             session_previous: NONE,
@@ -181,7 +181,7 @@ impl Order {
             side: self.side,
             price: self.price,
             open: self.shares(),
-            executed: self.executed,
+            used: self.used,
         }
     }
 }

@@ -53,8 +53,8 @@ struct Incoming {
     cross: u8,
     /// Its flags, as far as they are [`FLAGS_OPTIONS`], [`OPTION_LARGE`] and [`OPTION_GROUPED`].
     options: u8,
-    /// Executed in the chain before it.
-    executed: Quantity,
+    /// As [`Order::used`], without its own executions.
+    used: Quantity,
     /// Orders that it has canceled because they were pending cancel.
     contacts: u16,
     terms: Terms,
@@ -78,7 +78,7 @@ impl Incoming {
             capacity: self.capacity,
             cross: self.cross,
             options: self.options,
-            executed: Quantity(self.executed.0 + quantity.0 - open.0),
+            used: Quantity(self.used.0 + quantity.0 - open.0),
             reference: self.reference,
             held,
             ..Order::new(locate, side, limit.price(), open)
@@ -335,7 +335,7 @@ fn accept<S: EventSink>(
         capacity: m.capacity,
         cross: m.cross,
         options,
-        executed: Quantity(0),
+        used: Quantity(0),
         contacts: 0,
         terms,
     }
@@ -609,7 +609,7 @@ fn accept_replace<S: EventSink>(
         capacity: old.capacity,
         cross: old.cross,
         options,
-        executed: old.executed,
+        used: old.used,
         contacts: 0,
         terms,
     }
@@ -625,7 +625,7 @@ pub(crate) fn cancel<S: EventSink>(
 ) {
     let Some(slot) = state.index.get(&state.books.arena, session, m.urn) else { return };
     let order = *state.books.arena.order(slot);
-    let mut keep = m.quantity.0.saturating_sub(order.executed.0);
+    let mut keep = m.quantity.0.saturating_sub(order.used.0);
     if keep >= order.shares().0 {
         return;
     }

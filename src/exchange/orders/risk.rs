@@ -425,7 +425,7 @@ pub(crate) fn accepts(side: Side, level: u32, resting: &Order) -> bool {
 #[inline(always)]
 pub(crate) fn open_after(old: &Order, m: &Replace) -> Quantity {
     Quantity(if m.quantity.0 < QUANTITY_END {
-        m.quantity.0.saturating_sub(old.executed.0)
+        m.quantity.0.saturating_sub(old.used.0)
     } else {
         0
     })

@@ -211,7 +211,7 @@ fn put_order(out: &mut Vec<u8>, state: &State, slot: u32) {
     rest.put_u32_le(order.reference);
     rest.put_u32_le(order.price.0);
     rest.put_u32_le(order.open.0);
-    rest.put_u32_le(order.executed.0);
+    rest.put_u32_le(order.used.0);
     rest.put_u32_le(order.urn.0);
     rest.put_u16_le(order.session.0);
     rest.put_u16_le(order.account.0);

@@ -353,7 +353,7 @@ fn read_order(
     let reference = bytes.try_get_u32_le()?;
     let price = Price(bytes.try_get_u32_le()?);
     let open = Quantity(bytes.try_get_u32_le()?);
-    let executed = Quantity(bytes.try_get_u32_le()?);
+    let used = Quantity(bytes.try_get_u32_le()?);
     let urn = Urn(bytes.try_get_u32_le()?);
     let session = SessionSlot(bytes.try_get_u16_le()?);
     let account = AccountSlot(bytes.try_get_u16_le()?);
@@ -376,12 +376,12 @@ fn read_order(
     let book = exchange.state.books.book(locate).ok_or(Inconsistent("symbol of an order"))?;
     let level = book.level_of(price).ok_or(Inconsistent("price of an order"))?;
     // Twice OUCH's largest quantity: adding an execution cannot overflow.
-    let shares_ok = open.0 > 0 && open.0.checked_add(executed.0).is_some_and(|s| s < 2_000_000);
+    let shares_ok = open.0 > 0 && open.0.checked_add(used.0).is_some_and(|s| s < 2_000_000);
     if firm != Some(row.firm) || !shares_ok || urn.0 == 0 || urn > row.last_urn {
         return Err(Inconsistent("an order"));
     }
     let mut order = Order::new(locate, side, price, open);
-    (order.level, order.executed, order.reference) = (level, executed, reference);
+    (order.level, order.used, order.reference) = (level, used, reference);
     (order.urn, order.session, order.account) = (urn, session, account);
     (order.capacity, order.cross, order.options) = (capacity, cross, options);
     order.held = exchange.state.held(account, price);

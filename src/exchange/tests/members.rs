@@ -35,9 +35,27 @@ fn each_prevention_has_its_result() {
         });
         assert_eq!(traded.collect::<Vec<_>>().join(" "), trades, "{orders}");
         let resting = case.exchange.books().resting();
-        assert!(resting.iter().all(|order| order.executed.0 == 0), "{orders}");
         let resting = resting.iter().map(|order| format!("{}:{}", order.urn.0, order.open.0));
         assert_eq!(resting.collect::<Vec<_>>().join(" "), left, "{orders}");
+    }
+}
+
+#[test]
+fn the_quantity_of_a_replace_or_a_cancel_includes_prevented_shares() {
+    // The order that stays has rested, or has come in.
+    for (first, second, urn) in [("B 100", "S 40", 1), ("S 40", "B 100", 2)] {
+        for (core_version, replaced, reduced) in [(7, 60, 10), (6, 100, 50)] {
+            let mut case = Case::open(&Genesis { core_version, ..fixture::genesis() });
+            let open = |case: &Case| case.exchange.open_views()[0].open.0;
+            case.run(&format!("0 O 1 {first} AAPL 20000"));
+            case.run(&format!("0 O 2 {second} AAPL 20000 self=decrement"));
+            assert_eq!(open(&case), 60);
+            case.restart();
+            case.run(&format!("0 U {urn} 3 100 19900"));
+            assert_eq!(open(&case), replaced);
+            case.run("0 X 3 50");
+            assert_eq!(open(&case), reduced);
+        }
     }
 }
 

@@ -34,8 +34,8 @@ pub struct OrderView {
     pub price: Price,
     /// Open shares.
     pub open: Quantity,
-    /// Shares executed in the whole replace chain.
-    pub executed: Quantity,
+    /// Shares of the whole replace chain that were executed or, from core version 7 on, taken by the prevention `decrement`.
+    pub used: Quantity,
 }
 
 /// An account.

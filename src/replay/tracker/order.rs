@@ -182,6 +182,8 @@ pub struct Order {
     pub busted_notional: Notional,
     /// Shares that cancels have taken off this very order.
     pub canceled: Quantity,
+    /// Shares that the prevention `decrement` has taken off its chain today.
+    pub prevented: Quantity,
     /// `refused` of its last cancel.
     pub refused: u16,
     /// What `executed` has cost.
@@ -253,6 +255,7 @@ impl Order {
             busted: Quantity(0),
             busted_notional: Notional(0),
             canceled: Quantity(0),
+            prevented: Quantity(0),
             refused: 0,
             notional: Notional(0),
             open: terms.shares,
@@ -286,6 +289,9 @@ impl Order {
                 // After a repair, and from `Carry` on, no replace was refused: the order itself does not fit any more.
                 let is_of_replace = refused != 0 && by < CanceledBy::Operator as u8;
                 (self.canceled_by, self.refused) = (by, refused);
+                if by == CanceledBy::Prevention as u8 && leaves.0 > 0 {
+                    self.prevented.0 += self.open.0.saturating_sub(leaves.0);
+                }
                 self.cancel(leaves, reason);
                 if is_of_replace {
                     self.reason = Some(Reason::ReplaceRefused(refused));
@@ -346,6 +352,7 @@ impl Order {
             executed_before: self.executed_before,
             busted_before: self.busted_before,
             notional_before: self.notional_before,
+            prevented: self.prevented,
             busted: self.busted,
             busted_notional: self.busted_notional,
             flags: self.flags,

@@ -5,6 +5,7 @@
 
 use super::Order;
 use rialto_base::types::*;
+use rialto_exchange::rules::Rules;
 
 /// The sums of an order over all its replaces and days, as far as the logs have them.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -36,6 +37,12 @@ impl Order {
             busted: self.busted.0.saturating_add(self.busted_before.0),
             notional: self.notional_before.map(|before| Notional(before.0.saturating_add(today))),
         }
+    }
+
+    /// The quantity of a replace or a cancel that leaves it with so many [`Order::shares`], in a day of `core_version`.
+    pub fn quantity_for(&self, shares: Quantity, core_version: u16) -> Quantity {
+        let counts = shares.0 > 0 && Rules::of(core_version).is_some_and(Rules::counts_prevented_shares);
+        Quantity(shares.0.saturating_add(if counts { self.prevented.0 } else { 0 }))
     }
 
     /// Notes the bust of an execution of today: its own, or that of an earlier order of its chain. It changes only [`Order::totals`].

@@ -554,12 +554,12 @@ fn replace(
 ) -> MessageBody {
     let (old_urn, order) = old_order(pair, source, session);
     let locate = order.map_or(Locate(1), |o| o.locate);
-    let executed = order.map_or(0, |o| o.executed.0);
+    let used = order.map_or(0, |o| o.used.0);
     let urn = new_urn(source, view);
     let total = match source.below(12) {
-        10 => executed,
+        10 => used,
         11 => source.below(30) as u32,
-        _ => executed.saturating_add(quantity(pair, source, locate)),
+        _ => used.saturating_add(quantity(pair, source, locate)),
     };
     let price = match order {
         Some(o) if source.below(4) == 3 => u64::from(o.price.0),
@@ -584,11 +584,11 @@ fn replace(
 
 fn cancel(pair: &Pair, source: &mut impl Source, session: SessionSlot) -> MessageBody {
     let (urn, order) = old_order(pair, source, session);
-    let executed = order.map_or(0, |o| o.executed.0);
+    let used = order.map_or(0, |o| o.used.0);
     let open = order.map_or(5, |o| o.open.0);
     let quantity = match source.below(6) {
-        3 => executed + source.below(u64::from(open) + 2) as u32,
-        4 => executed,
+        3 => used + source.below(u64::from(open) + 2) as u32,
+        4 => used,
         5 => source.below(30) as u32,
         _ => 0,
     };

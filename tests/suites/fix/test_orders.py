@@ -560,6 +560,17 @@ def test_self_match_prevention(alfa, instruction, reports):
         alfa.expect(f"8 {report}")
 
 
+def test_a_replace_after_a_decrement_has_its_order_qty(alfa):
+    alfa.enter("11=OLD 38=100 44=10.00")
+    alfa.enter("11=NEW 54=2 38=30 44=10.00 2964=4")
+    alfa.expect("8 11=OLD 150=D 38=70 151=70")
+    alfa.expect(f"8 11=NEW {CANCELED}")
+    alfa.send("G 11=MOVED 41=OLD 38=70 44=9.99")
+    alfa.expect(f"8 11=MOVED {REPLACED} 38=70 151=70")
+    alfa.send("G 11=FEWER 41=MOVED 38=50 44=9.99")
+    alfa.expect(f"8 11=FEWER {REPLACED} 38=50 151=50")
+
+
 def test_prevention_holds_within_a_group(alfa):
     alfa.enter("11=OLD 38=100 44=10.00 1=A002 2362=A")
     alfa.enter("11=SAME 54=2 38=30 44=10.00 2964=1 2362=A")

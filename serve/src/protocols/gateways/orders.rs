@@ -248,6 +248,13 @@ impl Orders {
         self.open.values().map(|open| &open.shown)
     }
 
+    /// The quantity of a replace or a cancel that gives `order` the OrderQty `wanted`. The exchange counts only today's executions.
+    pub fn quantity_for(&self, order: &Order, wanted: u32, core_version: u16) -> Quantity {
+        let shares = Quantity(wanted.saturating_sub(order.earlier));
+        let open = self.open.get(&(order.session, order.urn));
+        open.map_or(shares, |open| open.tracked.quantity_for(shares, core_version))
+    }
+
     /// An order by any name that the exchange has had for it. A drop copy forgets an order that ends without an execution.
     fn order(&mut self, key: Key) -> io::Result<Option<Order>> {
         match self.open.get(&key) {

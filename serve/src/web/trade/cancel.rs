@@ -92,7 +92,8 @@ impl Trading {
     ) -> Result<Order, Refusal> {
         let desk = self.own_desk(caller, &order)?;
         let (done, concluded) = oneshot::channel();
-        desk.send(caller.account, Ask::Cancel(order.key.urn, total, done))?;
+        let quantity = self.quantity_for(&order, total)?;
+        desk.send(caller.account, Ask::Cancel(order.key.urn, quantity, done))?;
         if !matches!(timeout_at(Instant::now() + PATIENCE, concluded).await, Ok(Ok(()))) {
             let detail = "outcome unknown: the exchange has not answered within a second. The order may still be in the \
                           market, and the cancel may still come. Ask for the order, or send the same request again";

@@ -75,11 +75,12 @@ impl Trading {
             Some(_) => Some(self.past_ids().await),
             None => None,
         };
+        let quantity = self.quantity_for(&old, total)?;
         let replace = Replace {
             cl_ord_id: id,
             origin,
             keeps_old: origin.is_some(),
-            ..Replace::new(old.key.urn, total, price)
+            ..Replace::new(old.key.urn, quantity, price)
         };
         let ask = Ask::Replace(replace.with(&instructions));
         let known = desk.begin(account, id, terms, ask, past)?;
@@ -100,11 +101,19 @@ impl Trading {
             },
         };
         self.refuse_change(account, &old, &order)?;
-        let same = order.terms.price == price && order.terms.shares == total;
+        // Prevention may have taken shares while the change was under way.
+        let same = order.terms.price == price
+            && (total.0.saturating_sub(order.prevented.0.saturating_sub(old.prevented.0))..=total.0)
+                .contains(&order.terms.shares.0);
         if order.replaces != Some(old.key.urn) || !same {
             return Err(conflict().into());
         }
         Ok(order)
+    }
+
+    /// What the exchange must be told so that `order` has `shares`.
+    pub(super) fn quantity_for(&self, order: &Order, shares: Quantity) -> Result<Quantity, Problem> {
+        self.read(|records| order.quantity_for(shares, records.genesis().core_version))
     }
 
     /// The answer to a request whose id belongs to `known` already. If the same change made that one, `old` is an order
@@ -168,7 +177,8 @@ impl Trading {
         if !old.is_open() && new.terms.side.is_none() {
             return Err(self.done(&old));
         }
-        let open = Quantity(new.terms.shares.0.saturating_sub(old.executed.0));
+        let used = self.quantity_for(&old, old.shares)?.0 - old.shares.0 + old.executed.0;
+        let open = Quantity(new.terms.shares.0.saturating_sub(used));
         let wish = Wish { open, ..Wish::of(account, new) };
         Err(self.read(|records| reasons::problem(records, &wish, reason, new.barred()))?)
     }

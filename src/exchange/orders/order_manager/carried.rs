@@ -29,7 +29,7 @@ pub(crate) fn carried(state: &State, slot: u32) -> Carried {
     let again = Replace {
         old_urn: order.urn,
         urn: Urn(0),
-        quantity: Quantity(order.executed.0 + order.shares().0),
+        quantity: Quantity(order.used.0 + order.shares().0),
         tif: GOOD_TILL_CANCELED,
         display: if order.is(kind::HIDDEN) { b'N' } else { b'Y' },
         iso: b'N',

@@ -32,7 +32,7 @@ fn take<S: EventSink>(
     head: &Executed,
 ) -> Fill {
     let Executed { quantity, price, locate, match_number, .. } = *head;
-    state.books.arena.order_mut(slot).executed.0 += quantity.0;
+    state.books.arena.order_mut(slot).used.0 += quantity.0;
     let (is_hidden, is_gone) =
         (order.is(kind::HIDDEN) && !head.in_auction(), quantity == order.shares());
     let mut shown = quantity;

@@ -270,7 +270,7 @@ pub(crate) fn enter_stop<S: EventSink>(state: &mut State, out: &mut Output<'_, S
         lacks: None,
     };
     let terms = risk::test_short_sale(state, terms, if is_market { kind::MARKET } else { 0 });
-    let Order { reference, session, urn, capacity, cross, options, executed, .. } = order;
+    let Order { reference, session, urn, capacity, cross, options, used, .. } = order;
     if price != order.price {
         say_conditions(out, (session, urn, order.order_ref(slot)), (price, &shape, OrderRef(0)));
     }
@@ -283,7 +283,7 @@ pub(crate) fn enter_stop<S: EventSink>(state: &mut State, out: &mut Output<'_, S
         capacity,
         cross,
         options,
-        executed,
+        used,
         contacts: 0,
         terms,
     };

@@ -236,8 +236,12 @@ fn prevent<S: EventSink>(
         return (prevention == Prevention::Oldest).then_some(left);
     }
     let smaller = left.min(state.books.arena.order(slot).shares());
+    if out.rules.counts_prevented_shares() {
+        state.books.arena.order_mut(slot).used.0 += smaller.0;
+        incoming.used.0 += smaller.0;
+    }
     take_off_any(state, out, slot, smaller, PREVENTED);
-    // What rests of it later must not count these shares as executed.
+    // An iceberg's first peak depends on what it has executed.
     incoming.terms.quantity.0 -= smaller.0;
     incoming.options = reduced(state, incoming.options, incoming.terms.account, left.0 - smaller.0);
     if !planted::is(Bug::PreventionKeepsHold) {

@@ -72,6 +72,22 @@ fn a_cancel_follows_a_replace_that_has_no_answer() {
 }
 
 #[test]
+fn shares_that_prevention_has_taken_change_no_later_request() {
+    use rialto::wire::ouch::SelfMatch;
+    let (mut venue, mut session) = begin();
+    let price = Price(1_000_000);
+    let old = session.enter(&Order::buy(AAPL, 100).limit(price)).unwrap().urn;
+    session.enter(&Order::sell(AAPL, 40).limit(price).self_match(SelfMatch::Decrement)).unwrap();
+    settle(&mut venue, &mut session);
+    let new = session.reprice(old, Price(990_000)).unwrap().urn;
+    settle(&mut venue, &mut session);
+    assert_eq!(session.orders().get(new).unwrap().open.0, 60);
+    session.cancel(new, 50).unwrap();
+    settle(&mut venue, &mut session);
+    assert_eq!(session.orders().get(new).unwrap().open.0, 50);
+}
+
+#[test]
 fn an_order_is_not_changed_while_it_or_its_replace_has_no_answer() {
     let (mut venue, mut session) = begin();
     let is_refused = |session: &mut Session<MemoryPort>, urn| {

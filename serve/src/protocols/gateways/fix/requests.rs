@@ -252,7 +252,7 @@ impl Desk {
             false => match self
                 .check(asked, io)
                 .and_then(|()| check_unthrottled(message, history, io.wall))
-                .and_then(|()| self.translate(message, order.as_ref(), io))
+                .and_then(|()| self.translate(message, order.as_ref(), history, io))
             {
                 Ok(ouch) => match io.decide(ouch.request.letter()) {
                     None | Some(Admitted::Wait) => return Ok(Decision::Waits),
@@ -343,6 +343,7 @@ impl Desk {
         &self,
         message: &Message<'_>,
         order: Option<&Order>,
+        history: &History,
         io: &Io<'_>,
     ) -> Result<Ouch, Refusal> {
         let (urn, cl_ord_id) =
@@ -374,7 +375,10 @@ impl Desk {
             }
             (_, Some(order)) => {
                 descriptions::check(message, order.terms.symbol, &self.host, io)?;
-                Ok(replace(order, &terms::changed(message, order, self.scope(io))?, urn, cl_ord_id))
+                let wanted = terms::changed(message, order, self.scope(io))?;
+                let version = io.venue.genesis.core_version;
+                let total = history.today.quantity_for(order, wanted.quantity, version);
+                Ok(replace(order, &wanted, total.0, urn, cl_ord_id))
             }
         }
     }
@@ -432,15 +436,14 @@ fn open_orders(
     Ok(history.today.open_orders().filter(is_named).cloned().collect())
 }
 
-/// `total`: the shares that it has executed today, and those that stay open.
+/// `total`: its quantity as the exchange counts it.
 fn cancel(order: &Order, total: u32) -> Ouch {
     let cancel =
         Request::Cancel(ouch::Cancel { urn: order.urn, quantity: Quantity(total), origin: None });
     Ouch::new(cancel)
 }
 
-fn replace(order: &Order, wanted: &Order, urn: Urn, cl_ord_id: ClOrdId) -> Ouch {
-    let total = wanted.quantity.saturating_sub(order.earlier);
+fn replace(order: &Order, wanted: &Order, total: u32, urn: Urn, cl_ord_id: ClOrdId) -> Ouch {
     let only_reduces =
         (wanted.price, wanted.tif) == (order.price, order.tif) && wanted.quantity <= order.quantity;
     if only_reduces || wanted.quantity <= order.quantity - order.leaves {
