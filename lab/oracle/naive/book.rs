@@ -340,7 +340,8 @@ impl Naive {
                     self.execute(maker_ref, taker_ref, taker);
                     if self.rules.tests_at_once() {
                         self.start_short_test(locate);
-                        if !was_tested && self.test_short_sale(*taker).forbidden {
+                        let market = taker.market || taker.enters_as_market;
+                        if !was_tested && self.test_short_sale(Order { market, ..*taker }).forbidden {
                             return Some(Cause::by_terms(b'D'));
                         }
                     }

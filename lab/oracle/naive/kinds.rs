@@ -194,7 +194,8 @@ impl Naive {
         let entered = self.restate(order_ref, open, b'T');
         let order = Order { price, market, stop: 0, triggered: 0, was_stop: true, ..entered };
         let forbidden = self.test_short_sale(Order { market: stop.market, ..order }).forbidden;
-        self.work(order_ref, Order { forbidden, ..order }, false, false);
+        let enters_as_market = stop.market && self.rules.tests_stops_as_market();
+        self.work(order_ref, Order { forbidden, enters_as_market, ..order }, false, false);
     }
 
     /// The orders that the day would leave to the next one, by rank.

@@ -198,6 +198,7 @@ impl Naive {
             was_stop: false,
             passed: false,
             forbidden: false,
+            enters_as_market: false,
             lacks: 0,
             contacts: 0,
         })
@@ -466,7 +467,7 @@ impl Naive {
                 0 => order.open,
                 peak => order.open.min(peak - (order.executed - executed_before) % peak),
             };
-            self.rest(order_ref, order);
+            self.rest(order_ref, Order { enters_as_market: false, ..order });
             if !on_book {
                 self.say_rested(&order);
             }

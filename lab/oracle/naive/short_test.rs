@@ -15,8 +15,20 @@ pub(super) struct Fall {
     reference: u32,
     /// The price of each, also of those that are busted.
     prices: Vec<u32>,
-    busted: usize,
+    busted: Vec<u32>,
     before: ShortTest,
+}
+
+impl Fall {
+    /// The price of the matches that stand, if their variance is 0. Tests make up busts, whose prices no match had.
+    fn only_price(&self) -> Option<u32> {
+        let sum = |power| {
+            let of = |prices: &[u32]| prices.iter().map(|&it| i128::from(it).pow(power)).sum::<i128>();
+            of(&self.prices) - of(&self.busted)
+        };
+        let mean = u32::try_from(sum(1) / sum(0)).ok().filter(|&mean| mean > 0)?;
+        (1..=2).all(|power| sum(power) == i128::from(mean).pow(power) * sum(0)).then_some(mean)
+    }
 }
 
 impl Order {
@@ -82,7 +94,7 @@ impl Naive {
             && before != ShortTest::Started
             && !is_self_match
         {
-            let fall = Fall { first, reference, prices: vec![price], busted: 0, before };
+            let fall = Fall { first, reference, prices: vec![price], busted: Vec::new(), before };
             self.market_mut(locate).fall = Some(fall);
         }
     }
@@ -104,8 +116,16 @@ impl Naive {
 
     pub(super) fn bust_in_fall(&mut self, locate: Locate, busted: (u64, u32)) {
         match self.fall_with(locate, busted) {
-            Some(fall) if fall.busted + 1 == fall.prices.len() => self.undo_fall(locate),
-            Some(_) => self.market_mut(locate).fall.iter_mut().for_each(|fall| fall.busted += 1),
+            Some(fall) if fall.busted.len() + 1 == fall.prices.len() => self.undo_fall(locate),
+            Some(_) => {
+                let forgets = self.rules.falls_forget_busts();
+                let fall = self.market_mut(locate).fall.as_mut().expect("it has one");
+                fall.busted.push(busted.1);
+                if let Some(price) = fall.only_price().filter(|_| forgets) {
+                    fall.prices = vec![price; fall.prices.len() - fall.busted.len()];
+                    fall.busted.clear();
+                }
+            }
             None => {}
         }
     }
@@ -134,7 +154,7 @@ impl Naive {
             && self.has_fallen(reference, price)
         {
             self.market_mut(locate).fall =
-                Some(Fall { first, reference, prices: vec![price], busted: 0, before });
+                Some(Fall { first, reference, prices: vec![price], busted: Vec::new(), before });
             if !call.is_some_and(|call| matches!(call.stage, super::call::Stage::Matching { .. })) {
                 self.start_short_test(locate);
             }

@@ -242,6 +242,8 @@ impl Prices {
                 if self.is_sixth && reference.0 > 0 {
                     self.references.insert(locate, reference);
                     self.has_repair = true;
+                    // The match that asked for the test may not be far enough below this price.
+                    symbol.must_start = false;
                 }
             }
             Deed::Hold { .. } => symbol.is_held = true,

@@ -97,10 +97,13 @@ pub(crate) struct Shape {
     pub(crate) kind: u16,
     pub(crate) extra: Extra,
     pub(crate) group: Option<SelfMatchGroup>,
+    /// It is a market stop that enters. It may rest as a limit order, but not under the price test.
+    pub(crate) was_market: bool,
 }
 
 impl Shape {
-    pub(crate) const PLAIN: Shape = Shape { kind: 0, extra: Extra::NONE, group: None };
+    pub(crate) const PLAIN: Shape =
+        Shape { kind: 0, extra: Extra::NONE, group: None, was_market: false };
 
     pub(crate) fn is(&self, kinds: u16) -> bool {
         self.kind & kinds != 0

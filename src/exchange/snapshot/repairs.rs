@@ -6,7 +6,7 @@
 //! | 34 per symbol | [`Fall`]; whether its running auction has set a price; for buys and for sells, the key up to which stops are reached and not queued |
 //! | 9, and 12 per weight, three times | for each level of the breakers: when it was reached, whether by the index, and the match and price of each symbol |
 //! | 1, 4, and 69 each | the range of busts: whether it is booked, and each [`Part`] |
-//! | 20 per symbol | from core version 6 on: the lowest price of its fall; [`StaleLimits`] |
+//! | 20 per symbol | from core version 6 on: the lowest price of its fall; [`StaleLimits`]. From version 7 on 16 more between them: [`FallPrices::sums`] |
 //! | 12 per weight, four times | from core version 6 on: the witnesses of the index, the lowest one first |
 
 use super::RestoreError::{self, Inconsistent};
@@ -15,7 +15,7 @@ use crate::Exchange;
 use crate::acts::range;
 use crate::layout::put;
 use crate::state::State;
-use crate::state::market::{Fall, StaleLimits};
+use crate::state::market::{Fall, FallPrices, StaleLimits};
 use crate::state::unwinding::Part;
 use rialto_base::types::*;
 
@@ -42,7 +42,11 @@ pub(super) fn write(state: &State, out: &mut Vec<u8>) {
         return;
     }
     for at in 0..state.calls.len() {
-        put(out, state.market.fall_lows[at]);
+        let FallPrices { lowest, sums } = state.market.fall_prices[at];
+        put(out, lowest);
+        if state.rules.falls_forget_busts() {
+            sums.into_iter().for_each(|sum| put(out, sum));
+        }
         put(out, state.market.stale_limits[at]);
     }
     for &(source, price) in state.market.witnesses.all().flatten() {
@@ -55,11 +59,15 @@ pub(super) fn write(state: &State, out: &mut Vec<u8>) {
 fn read_later(bytes: &mut &[u8], state: &mut State) -> Result<bool, RestoreError> {
     let mut sound = true;
     for (at, locate) in state.locates().enumerate() {
-        let (lowest, stale): (Price, StaleLimits) = (get(bytes)?, get(bytes)?);
+        let lowest: Price = get(bytes)?;
+        let sums = if state.rules.falls_forget_busts() { [get(bytes)?, get(bytes)?] } else { [0; 2] };
+        let stale: StaleLimits = get(bytes)?;
+        sound &= lowest.0 > 0 || sums == [0; 2];
         let is_limit = |price: Price| price.0 == 0 || state.book(locate).level_of(price).is_some();
         sound &= (lowest.0 > 0) == (state.market.fall(locate).matches > 0);
         sound &= is_limit(stale.buy) && is_limit(stale.sell) && stale.high <= Price::MAX;
-        (state.market.fall_lows[at], state.market.stale_limits[at]) = (lowest, stale);
+        state.market.fall_prices[at] = FallPrices { lowest, sums };
+        state.market.stale_limits[at] = stale;
     }
     for price in state.market.witnesses.all_mut().flatten() {
         *price = (get(bytes)?, get(bytes)?);

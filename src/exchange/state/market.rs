@@ -10,7 +10,7 @@ mod stale;
 
 pub(crate) use band::{Breaker, Cause, PARTS, Priced, Window, Witnesses};
 pub(crate) use call::{Call, HELD, LAPSED, NO_END, Stage};
-pub(crate) use fall::Fall;
+pub(crate) use fall::{Fall, FallPrices};
 pub(crate) use stale::StaleLimits;
 
 use crate::act::deeds::{Deed, ShortTest, WHOLE};
@@ -88,8 +88,8 @@ pub(crate) struct Market {
     pub(crate) witnesses: Witnesses,
     /// By locate - 1.
     falls: Vec<Fall>,
-    /// By locate - 1: the lowest price that its fall has counted, or 0.
-    pub(crate) fall_lows: Vec<Price>,
+    /// By locate - 1.
+    pub(crate) fall_prices: Vec<FallPrices>,
     /// By locate - 1.
     pub(crate) stale_limits: Vec<StaleLimits>,
     /// By locate, from 0: the auction that runs has made a match that is no self-match. From core version 5 on.
@@ -116,7 +116,7 @@ impl Market {
             causes: std::array::from_fn(|_| Cause::none(weights)),
             witnesses: Witnesses::none(weights),
             falls: vec![Fall::NONE; genesis.symbols_max()],
-            fall_lows: vec![Price(0); genesis.symbols_max()],
+            fall_prices: vec![FallPrices::NONE; genesis.symbols_max()],
             stale_limits: vec![StaleLimits::NONE; genesis.symbols_max()],
             auction_has_price: vec![false; genesis.symbols_max()],
             starts_test: false,
@@ -233,7 +233,7 @@ impl Market {
     pub(crate) fn set_fall(&mut self, locate: Locate, fall: Fall) {
         self.falls[usize::from(locate.0) - 1] = fall;
         if fall.matches == 0 {
-            self.fall_lows[usize::from(locate.0) - 1] = Price(0);
+            self.fall_prices[usize::from(locate.0) - 1] = FallPrices::NONE;
         }
         self.refresh(locate);
     }

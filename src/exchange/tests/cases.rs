@@ -400,6 +400,7 @@ fn the_rule_book_is_right_about_the_price_test() {
         vec![Reference { locate: Locate(1), price: reference, configured: reference }];
     genesis.admin.standing.extend([Record::configured(Deed::short_test_percent(100_000))]);
     run_steps(&genesis, "| case | steps | trades | left | test today | test on the next day |");
+    run_steps(&repairing(), "| case | steps | trades | test today | left |");
 }
 
 /// Cross, second, volume and price of each auction with a match.

@@ -105,7 +105,7 @@ pub(crate) fn enter_carried<S: EventSink>(
     let Conditions { peak, stop, until: last_date } = conditions;
     let extra = Extra { peak, stop, last_date, ..Extra::NONE };
     let group = m.group().filter(|_| out.rules.has_groups());
-    let shape = Shape { kind: kind::LASTING, extra, group };
+    let shape = Shape { kind: kind::LASTING, extra, group, ..Shape::PLAIN };
     let incoming = accept(state, out, session, &m, (terms, &shape), Some(&conditions), earlier);
     state.wallet.accept(account, locate, quantity);
     let cause = Cause { refused, ..Cause::new(CancelReason::System, CanceledBy::Carry) };

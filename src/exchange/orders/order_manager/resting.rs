@@ -244,7 +244,8 @@ pub(crate) fn enter_stop<S: EventSink>(state: &mut State, out: &mut Output<'_, S
     let day = !is_market || (protects && has_page);
     let extra = Extra { stop: Price(0), triggered: 0, ..state.aside.extra(slot, &order) };
     let entered = order.kind & !(kind::STOP | kind::MARKET) | kind::ENTERED;
-    let shape = Shape { kind: entered, extra, group: state.group(slot, order.options) };
+    let was_market = is_market && state.rules.tests_stops_as_market();
+    let shape = Shape { kind: entered, extra, group: state.group(slot, order.options), was_market };
     state.wallet.release(&order, quantity, true);
     uncount(state, slot, &order, quantity);
     state.aside.remove(slot, &order);

@@ -80,8 +80,7 @@ fn count(
         matches => Fall { matches: matches + 1, price: Price(0), ..fall },
     };
     state.market.set_fall(locate, fall);
-    let lowest = &mut state.market.fall_lows[usize::from(locate.0) - 1];
-    *lowest = if lowest.0 == 0 { price } else { price.min(*lowest) };
+    state.market.fall_prices[usize::from(locate.0) - 1].add(price);
     is_due(state, locate)
 }
 
@@ -99,15 +98,16 @@ pub(super) fn start<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, lo
     change(state, out, locate, ShortTest::Started, fall);
 }
 
-/// [`start`], between two matches of an incoming order with these bits of [`kind`]. True if the test forbids what is left of it.
+/// [`start`], between two matches of an incoming order. True if the test forbids what is left of it.
 #[cold]
 #[inline(never)]
 pub(super) fn start_within<S: EventSink>(
     state: &mut State,
     out: &mut Output<'_, S>,
     terms: Terms,
-    kind: u16,
+    shape: &Shape,
 ) -> bool {
+    let kind = if shape.was_market { kind::MARKET } else { shape.kind };
     // An order that came under yesterday's test has passed it.
     let was_tested = is_on(state, terms.locate);
     start(state, out, terms.locate);
@@ -136,7 +136,13 @@ pub(crate) fn follow_bust<S: EventSink>(
     match state.market.fall(locate) {
         fall if !fall.has(busted) => {}
         Fall { matches: 1, .. } => take_back(state, out, locate),
-        fall => state.market.set_fall(locate, Fall { matches: fall.matches - 1, ..fall }),
+        fall => {
+            let (matches, prices) =
+                (fall.matches - 1, &mut state.market.fall_prices[usize::from(locate.0) - 1]);
+            let only = state.rules.falls_forget_busts().then(|| prices.remove(busted.1, matches));
+            let price = only.flatten().unwrap_or(fall.price);
+            state.market.set_fall(locate, Fall { matches, price, ..fall });
+        }
     }
 }
 
@@ -162,7 +168,8 @@ pub(crate) fn follow_reference<S: EventSink>(
     out: &mut Output<'_, S>,
     locate: Locate,
 ) {
-    if state.market.fall_lows[usize::from(locate.0) - 1] > state.market.test_threshold(locate) {
+    let lowest = state.market.fall_prices[usize::from(locate.0) - 1].lowest;
+    if lowest > state.market.test_threshold(locate) {
         take_back(state, out, locate);
     }
     let row = state.market.symbol(locate);

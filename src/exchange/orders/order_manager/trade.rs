@@ -152,7 +152,7 @@ fn meet<S: EventSink>(
         }
         if state.market.starts_test
             && out.rules.tests_at_once()
-            && short_test::start_within(state, out, incoming.terms, shape.kind)
+            && short_test::start_within(state, out, incoming.terms, shape)
         {
             return (left, End::Canceled(short_test::FORBIDDEN));
         }
