@@ -50,17 +50,19 @@ fn any_time_of_day(text: &str) -> Option<u32> {
     }
 }
 
-/// Holds the times of the table `[[symbol]]` number `index` against the venue's usual hours, and against each other.
+/// Holds the times of the table `[[symbol]]` number `index` against the venue's usual hours, and against each other. Returns
+/// a warning if some lie outside them: an operator who opens late or closes early must not have to edit each timetable.
 pub(super) fn check_times(
     (index, times): (usize, &[u32]),
     hours: &Hours,
     auctions: &Auctions,
     faults: &mut Vec<Fault>,
-) {
-    let mut fault = |time: u32, allowed: String| {
+) -> Option<Fault> {
+    let about = |time: u32, allowed: String| {
         let (key, value) = (format!("symbol[{index}].{KEY}"), format!("{:?}", clock_text(time)));
-        faults.push(Fault { key, value: Some(value), allowed });
+        Fault { key, value: Some(value), allowed }
     };
+    let mut fault = |time: u32, allowed: String| faults.push(about(time, allowed));
     let (first, last, limits) = match (hours.schedule, hours.day.end) {
         (Schedule::Daily { open, close }, _) => (open, close, "venue.open and venue.close"),
         (Schedule::Immediate, DayEnd::At(end)) => {
@@ -71,15 +73,21 @@ pub(super) fn check_times(
             (0, last, "with venue.trial_day_seconds, the times count from the start of each day")
         }
         (Schedule::Immediate, DayEnd::Never) => {
-            return fault(times[0], "needs days that end: set venue.close or venue.end".into());
+            fault(times[0], "needs days that end: set venue.close or venue.end".into());
+            return None;
         }
     };
     let since_first = |time: u32| (time + DAY_S - first) % DAY_S;
     let mut times = times.to_vec();
     times.sort_by_key(|&time| since_first(time));
+    let mut warning = None;
     for &time in times.iter().filter(|&&time| since_first(time) > since_first(last)) {
         let [first, last] = [first, last].map(clock_text);
-        fault(time, format!("must be between {first} and {last} ({limits})"));
+        let span = format!("between {first} and {last} ({limits})");
+        match hours.day.end {
+            DayEnd::After(_) => fault(time, format!("must be {span}")),
+            _ => warning = Some(about(time, format!("is not {span}, so it moves to one of these times"))),
+        }
     }
     if times[0] == hours.day.begin {
         fault(
@@ -100,21 +108,29 @@ pub(super) fn check_times(
             );
         }
     }
+    warning
 }
 
 impl Config {
-    /// The timetables of the trading date `days`, whose Genesis is made `now`. A time outside the hours that the calendar has for
-    /// this date moves to its opening or its close. O(times).
+    /// The timetables of the trading date `days`, whose Genesis is made `now`. A time outside this date's hours moves
+    /// to its opening or its close. If all are before the opening, the close gets an auction too, so that orders can come first. O(times).
     pub fn timetables(&self, days: u64, now: Nanos) -> Timetables {
         let times = self.open_day_times(days);
-        let at = |&seconds: &u32| match (self.day.end, times.market) {
-            (DayEnd::After(_), _) => now.plus(u64::from(seconds) * SECOND),
-            (_, None) => self.instant_in_day(days, seconds),
-            (_, Some((opens, closes))) => self.instant_in_day(days, seconds).max(opens).min(closes),
-        };
         let mut timetables = Timetables::default();
-        for symbol in &self.auction_times {
-            timetables.set(symbol.locate, symbol.seconds.iter().map(at));
+        for AuctionTimes { locate, seconds } in &self.auction_times {
+            let wanted = seconds.iter().map(|&seconds| self.instant_in_day(days, seconds));
+            match (self.day.end, times.market) {
+                (DayEnd::After(_), _) => {
+                    timetables.set(*locate, seconds.iter().map(|&it| now.plus(u64::from(it) * SECOND)))
+                }
+                (_, None) => {
+                    timetables.set(*locate, wanted.map(|at| times.ends.map_or(at, |ends| at.min(ends))))
+                }
+                (_, Some((opens, closes))) => {
+                    let last = wanted.clone().all(|at| at < opens).then_some(closes);
+                    timetables.set(*locate, wanted.map(|at| at.max(opens).min(closes)).chain(last));
+                }
+            }
         }
         timetables
     }
@@ -168,14 +184,22 @@ mod tests {
     }
 
     #[test]
+    fn the_times_move_with_a_late_opening_or_an_early_close() {
+        for (open, close, times, hours) in [
+            ("09:00", "13:00", r#"["10:00", "14:00", "16:00"]"#, vec![10, 13]),
+            ("11:00", "17:00", r#"["10:00", "14:00", "16:00"]"#, vec![11, 14, 16]),
+            ("11:00", "17:00", r#"["10:00"]"#, vec![11, 17]),
+        ] {
+            let config = parse(&format!("open = {open:?}\nclose = {close:?}"), times).unwrap();
+            assert_eq!(hours_of(&config), hours);
+            assert!(config.doubts().concat().contains("so it moves"), "{:?}", config.doubts());
+        }
+    }
+
+    #[test]
     fn a_time_that_cannot_be_kept_is_refused() {
         let daily = "open = \"09:00\"\nclose = \"17:00\"";
         for (hours, times, why) in [
-            (
-                daily,
-                r#"["17:01"]"#,
-                r#"symbol[0].auctions = "17:01": must be between 09:00 and 17:00"#,
-            ),
             (daily, r#"["10:00", "10:00"]"#, "is there twice"),
             (
                 daily,

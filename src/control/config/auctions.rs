@@ -32,6 +32,7 @@ pub(super) fn read_auctions(
     (hours, symbols): (Option<&Hours>, &Symbols),
     trading: &mut TradingConfig,
     faults: &mut Vec<Fault>,
+    doubts: &mut Vec<String>,
 ) {
     let (has_auctions, default) = (table.is_some(), Auctions::DEFAULT);
     let mut s = Section::new("auctions", table.unwrap_or_default());
@@ -51,9 +52,14 @@ pub(super) fn read_auctions(
     let auctions = Auctions { reopening_seconds, spread_ms, extensions_max };
     if let Some(hours) = hours.filter(|_| has_auctions) {
         check_calls(&mut s, hours, opening, closing);
+        let mut moved = Vec::new();
         for (index, times) in &symbols.timetables {
-            check_times((*index, &times.seconds), hours, &auctions, faults);
+            moved.extend(check_times((*index, &times.seconds), hours, &auctions, faults));
         }
+        doubts.extend(moved.first().map(|first| match moved.len() - 1 {
+            0 => first.to_string(),
+            more => format!("{first}. So do times of {more} more symbols"),
+        }));
     }
     trading.rules.auctions = has_auctions.then_some(auctions);
     (trading.opening_seconds, trading.closing_seconds) = (opening, closing);

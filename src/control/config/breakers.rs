@@ -17,6 +17,7 @@ pub(super) fn read_breakers(
     (hours, symbols): (Option<&Hours>, &Symbols),
     trading: &mut TradingConfig,
     faults: &mut Vec<Fault>,
+    doubts: &mut Vec<String>,
 ) {
     let mut s = Section::new("breakers", table);
     let percents = s.take("percents").map_or([70_000, 130_000, 200_000], |value| {
@@ -31,15 +32,12 @@ pub(super) fn read_breakers(
     let clock = "must be a time of day such as \"15:25\"";
     let until = s.optional("until", clock, |text| Some((time_of_day(text)?, format!("{text:?}"))));
     if let Some(((until, text), hours)) = until.clone().zip(hours) {
-        let after = |open: u32, time: u32| (time + DAY_S - open) % DAY_S;
         match (hours.schedule, hours.day.end) {
             (_, DayEnd::After(_)) => {
                 s.fault("until", Some(text), "cannot be combined with venue.trial_day_seconds")
             }
-            (Schedule::Daily { open, close }, _)
-                if after(open, until) > after(open + 1, close) + 1 =>
-            {
-                s.fault("until", Some(text), "must be between venue.open and venue.close")
+            (Schedule::Daily { open, close }, _) if !is_within(until, open, close) => {
+                doubts.push(format!("breakers.until = {text}: is not between venue.open and venue.close"))
             }
             _ => {}
         }
@@ -48,6 +46,12 @@ pub(super) fn read_breakers(
     trading.rules.breakers = Some(Breakers { percents, halt_seconds, until: Nanos(0), weights });
     trading.breakers_until = until.map(|(until, _)| until);
     s.finish(faults);
+}
+
+/// All are seconds after midnight, and the hours may span one.
+fn is_within(time: u32, open: u32, close: u32) -> bool {
+    let after = |from: u32, time: u32| (time + DAY_S - from) % DAY_S;
+    after(open, time) <= after(open + 1, close) + 1
 }
 
 fn levels(value: &Value) -> Option<[u32; 3]> {
@@ -89,7 +93,7 @@ impl Config {
         let Some(until) = self.trading.breakers_until else { return Nanos(0) };
         let times = self.open_day_times(days);
         match (self.schedule, times.market) {
-            (Schedule::Daily { close, .. }, Some((_, closes))) => {
+            (Schedule::Daily { open, close }, Some((_, closes))) if is_within(until, open, close) => {
                 let before = u64::from((close + DAY_S - until) % DAY_S);
                 Nanos(closes.0.saturating_sub(before * SECOND))
             }

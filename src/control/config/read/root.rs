@@ -239,14 +239,15 @@ fn read_members_and_rules(
     let mut trading = TradingConfig::default();
     let listed = (venue.map(|venue| &venue.hours), &symbols);
     read_orders(tables.orders, &mut trading.rules, faults);
-    read_auctions(tables.auctions, listed, &mut trading, faults);
+    let mut doubts = Vec::new();
+    read_auctions(tables.auctions, listed, &mut trading, faults, &mut doubts);
     if let Some(breakers) = tables.breakers {
-        read_breakers(breakers, listed, &mut trading, faults);
+        read_breakers(breakers, listed, &mut trading, faults, &mut doubts);
     }
     let mut standing = venue.map(|venue| venue.market.clone()).unwrap_or_default();
     let defaults = venue.map(|venue| venue.prevention).unwrap_or_default();
     let mut firms = read_firms(tables.firms, (&symbols.specs, defaults), &mut standing, faults);
-    let (mut names, mut doubts) = (Names::default(), Vec::new());
+    let mut names = Names::default();
     names.register.companies = std::mem::take(&mut symbols.companies);
     if let Some((firm, _)) = firms.weights.first().filter(|_| access.rules.wait_max_ms.is_none()) {
         doubts.push(format!(

@@ -159,7 +159,6 @@ fn every_fault_is_told_at_once() {
         "auctions.random_ms = 30001: must be",
         "auctions.closing_seconds = 23400: must be less than the 23400 s from the opening",
         "breakers.percents = [7, 7, 20]: must be three rising",
-        "breakers.until = \"16:01\": must be between",
         "breakers.weights = BETA = 1: needs a reference",
         "breakers.weights = NONE = 1: must be { SYMBOL = shares }",
         "fees.account = \"FEES\": must be the name of an [[account]]",
