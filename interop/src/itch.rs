@@ -314,7 +314,8 @@ impl itch5::MessageHandler for Collector {
         &mut self,
         m: &itch5::messages::RegSHORestriction,
     ) -> ControlFlow<()> {
-        let head = fields::prefix('Y', m.locate_code(), m.tracking_number(), m.timestamp().to_u64());
+        let head =
+            fields::prefix('Y', m.locate_code(), m.tracking_number(), m.timestamp().to_u64());
         let action = itch5_letter!(m.reg_sho_action(), RegShoAction {
             NoPriceTest = '0', RestrictionInEffectIntradayDrop = '1', RestrictionRemainsInEffect = '2',
         });
@@ -329,7 +330,10 @@ impl itch5::MessageHandler for Collector {
             Anticipated = 'A', CanceledPostponed = 'C',
         });
         let (seconds, price) = (m.ipo_quotation_release_time(), m.ipo_price().into_u32());
-        self.push(fields::notice(head!('K', m), &[&m.stock().as_str(), &seconds, &qualifier, &price]))
+        self.push(fields::notice(
+            head!('K', m),
+            &[&m.stock().as_str(), &seconds, &qualifier, &price],
+        ))
     }
 }
 
@@ -529,7 +533,12 @@ fn itchy_notice(head: Fields, body: &itchy::Body) -> Fields {
         Body::RegShoRestriction { stock, action } => of(&[stock, &(*action as u8)]),
         Body::IpoQuotingPeriod(m) => {
             let is_anticipated = m.release_qualifier == itchy::IpoReleaseQualifier::Anticipated;
-            of(&[&m.stock, &m.release_time, &if is_anticipated { 'A' } else { 'C' }, &m.price.raw()])
+            of(&[
+                &m.stock,
+                &m.release_time,
+                &if is_anticipated { 'A' } else { 'C' },
+                &m.price.raw(),
+            ])
         }
         other => vec![("unexpected", format!("{other:?}"))],
     }

@@ -169,6 +169,7 @@ groups:
         expr: >-
           rate(rialto_orders_total{what="rejected"}[1m]) > 1
           and rate(rialto_orders_total{what="rejected"}[1m]) > 10 * rate(rialto_orders_total{what="rejected"}[1h])
+          and rialto_orders_total{what="rejected"} offset 30m
         for: 1m
         labels: { severity: warning }
         annotations:
@@ -248,7 +249,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: The certificate for trading over HTTP ends within 14 days
-          description: Renew the files that serve.toml names, then run `systemctl restart rialto-serve`.
+          description: Renew the files that serve.toml names, then run `systemctl reload rialto-serve`.
   # The limits are in [serve.regulation].
   - name: rialto-regulation
     rules:

@@ -28,6 +28,12 @@ tests:
             exp_annotations:
               summary: Today the exchange did not serve for more than 8.64 seconds, the budget of a day (99.99%)
               description: Nothing to repair now. Find the cause in `journalctl -u rialto` before the next day.
+  - name: steady rejections in a new time series are no surge
+    interval: 5s
+    input_series:
+      - { series: 'rialto_orders_total{job="rialto",instance="a",what="rejected"}', values: "0+50x60" }
+    alert_rule_test:
+      - { eval_time: 2m, alertname: RialtoRejects }
   - name: a weekend, and the services gone with it
     interval: 5s
     input_series:

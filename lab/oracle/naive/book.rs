@@ -341,7 +341,8 @@ impl Naive {
                     if self.rules.tests_at_once() {
                         self.start_short_test(locate);
                         let market = taker.market || taker.enters_as_market;
-                        if !was_tested && self.test_short_sale(Order { market, ..*taker }).forbidden {
+                        if !was_tested && self.test_short_sale(Order { market, ..*taker }).forbidden
+                        {
                             return Some(Cause::by_terms(b'D'));
                         }
                     }

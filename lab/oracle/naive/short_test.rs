@@ -23,7 +23,8 @@ impl Fall {
     /// The price of the matches that stand, if their variance is 0. Tests make up busts, whose prices no match had.
     fn only_price(&self) -> Option<u32> {
         let sum = |power| {
-            let of = |prices: &[u32]| prices.iter().map(|&it| i128::from(it).pow(power)).sum::<i128>();
+            let of =
+                |prices: &[u32]| prices.iter().map(|&it| i128::from(it).pow(power)).sum::<i128>();
             of(&self.prices) - of(&self.busted)
         };
         let mean = u32::try_from(sum(1) / sum(0)).ok().filter(|&mean| mean > 0)?;

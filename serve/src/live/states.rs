@@ -37,7 +37,7 @@ impl TradingState {
 
 /// Where the day stands, by the feed's system events.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-pub enum Hours {
+pub enum DayPhase {
     /// The market has not opened yet.
     #[default]
     Before,
@@ -78,7 +78,7 @@ pub enum Affected {
 /// See the module's head.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct States {
-    hours: Hours,
+    phase: DayPhase,
     market: TradingState,
     /// Every symbol is halted, and neither an operator nor a breaker is the cause.
     has_halted_itself: bool,
@@ -89,7 +89,7 @@ pub struct States {
 }
 
 impl States {
-    /// Takes the next event, which `roster` has already. `None` if no state has changed; any other event costs O(symbols).
+    /// Takes the next event, which `roster` has already. `None` if it is of a kind that changes no state; any other costs O(symbols).
     pub fn apply(&mut self, event: &Event, roster: &Roster) -> Option<Affected> {
         let (affected, before) = (self.note(&event.body, roster)?, self.market);
         self.judge(roster);
@@ -99,11 +99,11 @@ impl States {
     fn note(&mut self, body: &EventBody, roster: &Roster) -> Option<Affected> {
         match body {
             EventBody::System(system) => {
-                self.hours = match system.code {
-                    b'Q' => Hours::Open,
-                    b'M' | b'E' => Hours::After,
-                    b'C' => Hours::Over,
-                    _ => self.hours,
+                self.phase = match system.code {
+                    b'Q' => DayPhase::Open,
+                    b'M' | b'E' => DayPhase::After,
+                    b'C' => DayPhase::Over,
+                    _ => self.phase,
                 };
                 return Some(Affected::All);
             }
@@ -143,7 +143,7 @@ impl States {
         let has_cause = |(said, listing): (&Said, &Listing)| {
             listing.halt.or(roster.halt).is_some() || said.reason.0.starts_with(b"MWC")
         };
-        let (is_open, is_halted) = (self.hours == Hours::Open, all_have(b'H'));
+        let (is_open, is_halted) = (self.phase == DayPhase::Open, all_have(b'H'));
         let has_halted_itself =
             is_halted && !self.symbols.iter().zip(&roster.symbols).all(has_cause);
         let continuous = self.symbols.iter().filter(|said| said.timetable == Timetable::None);
@@ -153,7 +153,7 @@ impl States {
             _ if has_halted_itself => TradingState::Halted,
             true if is_halted => TradingState::Halted,
             true if all_have(b'P') => TradingState::CancelsOnly,
-            _ if is_in_call && self.hours != Hours::Over => TradingState::Call,
+            _ if is_in_call && self.phase != DayPhase::Over => TradingState::Call,
             true => TradingState::Open,
             false => TradingState::Closed,
         };
@@ -161,8 +161,8 @@ impl States {
     }
 
     /// Where the day stands.
-    pub fn hours(&self) -> Hours {
-        self.hours
+    pub fn phase(&self) -> DayPhase {
+        self.phase
     }
 
     /// Of the whole market. Outside its hours an operator's halt leaves it closed.
@@ -178,15 +178,15 @@ impl States {
     /// Of a symbol. A halt shows also outside the market's hours, because it lasts into them.
     pub fn symbol(&self, locate: Locate) -> TradingState {
         let Some(said) = self.said(locate) else { return TradingState::Closed };
-        let awaits_opening = self.hours == Hours::Before && self.market != TradingState::Call;
+        let awaits_opening = self.phase == DayPhase::Before && self.market != TradingState::Call;
         match (said.letter, said.timetable) {
             (b'H', _) => TradingState::Halted,
             (b'P', _) => TradingState::CancelsOnly,
-            _ if self.hours == Hours::Over => TradingState::Closed,
+            _ if self.phase == DayPhase::Over => TradingState::Closed,
             (_, Timetable::Ended) => TradingState::Closed,
             (_, Timetable::Runs) if awaits_opening => TradingState::Closed,
             (b'Q', _) => TradingState::Call,
-            _ if self.hours == Hours::Open => TradingState::Open,
+            _ if self.phase == DayPhase::Open => TradingState::Open,
             _ => TradingState::Closed,
         }
     }
@@ -216,10 +216,10 @@ mod tests {
     use super::TradingState::*;
     use super::*;
 
-    fn states(hours: Hours, letters: &[u8; 2], timetable: Timetable) -> States {
+    fn states(phase: DayPhase, letters: &[u8; 2], timetable: Timetable) -> States {
         let said = |letter, timetable| Said { letter, reason: Alpha(*b"MWC1"), timetable };
         let symbols = vec![said(letters[0], Timetable::None), said(letters[1], timetable)];
-        let mut states = States { hours, symbols, ..States::default() };
+        let mut states = States { phase, symbols, ..States::default() };
         let day = crate::live::records::tests::Day::new(1);
         states.judge(day.records.roster());
         states
@@ -227,27 +227,27 @@ mod tests {
 
     #[test]
     fn the_market_and_a_symbol_have_the_state_in_which_they_treat_an_order() {
-        for (hours, letters, timetable, market, second) in [
-            (Hours::Before, b"TT", Timetable::None, Closed, Closed),
-            (Hours::Before, b"TQ", Timetable::Runs, Closed, Closed),
-            (Hours::Before, b"QQ", Timetable::Runs, Call, Call),
-            (Hours::Before, b"HH", Timetable::None, Closed, Halted),
-            (Hours::Open, b"TT", Timetable::None, Open, Open),
-            (Hours::Open, b"TQ", Timetable::None, Open, Call),
-            (Hours::Open, b"TQ", Timetable::Runs, Open, Call),
-            (Hours::Open, b"TQ", Timetable::Ended, Open, Closed),
-            (Hours::Open, b"TH", Timetable::Runs, Open, Halted),
-            (Hours::Open, b"QH", Timetable::None, Call, Halted),
-            (Hours::Open, b"HH", Timetable::None, Halted, Halted),
-            (Hours::Open, b"PP", Timetable::None, CancelsOnly, CancelsOnly),
-            (Hours::After, b"QQ", Timetable::None, Call, Call),
-            (Hours::After, b"TQ", Timetable::Runs, Closed, Call),
-            (Hours::After, b"TT", Timetable::None, Closed, Closed),
-            (Hours::Over, b"QQ", Timetable::None, Closed, Closed),
+        for (phase, letters, timetable, market, second) in [
+            (DayPhase::Before, b"TT", Timetable::None, Closed, Closed),
+            (DayPhase::Before, b"TQ", Timetable::Runs, Closed, Closed),
+            (DayPhase::Before, b"QQ", Timetable::Runs, Call, Call),
+            (DayPhase::Before, b"HH", Timetable::None, Closed, Halted),
+            (DayPhase::Open, b"TT", Timetable::None, Open, Open),
+            (DayPhase::Open, b"TQ", Timetable::None, Open, Call),
+            (DayPhase::Open, b"TQ", Timetable::Runs, Open, Call),
+            (DayPhase::Open, b"TQ", Timetable::Ended, Open, Closed),
+            (DayPhase::Open, b"TH", Timetable::Runs, Open, Halted),
+            (DayPhase::Open, b"QH", Timetable::None, Call, Halted),
+            (DayPhase::Open, b"HH", Timetable::None, Halted, Halted),
+            (DayPhase::Open, b"PP", Timetable::None, CancelsOnly, CancelsOnly),
+            (DayPhase::After, b"QQ", Timetable::None, Call, Call),
+            (DayPhase::After, b"TQ", Timetable::Runs, Closed, Call),
+            (DayPhase::After, b"TT", Timetable::None, Closed, Closed),
+            (DayPhase::Over, b"QQ", Timetable::None, Closed, Closed),
         ] {
-            let states = states(hours, letters, timetable);
+            let states = states(phase, letters, timetable);
             let found = (states.market(), states.symbol(Locate(2)));
-            assert_eq!(found, (market, second), "{hours:?} {letters:?} {timetable:?}");
+            assert_eq!(found, (market, second), "{phase:?} {letters:?} {timetable:?}");
         }
     }
 }

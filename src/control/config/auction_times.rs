@@ -86,7 +86,10 @@ pub(super) fn check_times(
         let span = format!("between {first} and {last} ({limits})");
         match hours.day.end {
             DayEnd::After(_) => fault(time, format!("must be {span}")),
-            _ => warning = Some(about(time, format!("is not {span}, so it moves to one of these times"))),
+            _ => {
+                warning =
+                    Some(about(time, format!("is not {span}, so it moves to one of these times")))
+            }
         }
     }
     if times[0] == hours.day.begin {
@@ -120,12 +123,10 @@ impl Config {
         for AuctionTimes { locate, seconds } in &self.auction_times {
             let wanted = seconds.iter().map(|&seconds| self.instant_in_day(days, seconds));
             match (self.day.end, times.market) {
-                (DayEnd::After(_), _) => {
-                    timetables.set(*locate, seconds.iter().map(|&it| now.plus(u64::from(it) * SECOND)))
-                }
-                (_, None) => {
-                    timetables.set(*locate, wanted.map(|at| times.ends.map_or(at, |ends| at.min(ends))))
-                }
+                (DayEnd::After(_), _) => timetables
+                    .set(*locate, seconds.iter().map(|&it| now.plus(u64::from(it) * SECOND))),
+                (_, None) => timetables
+                    .set(*locate, wanted.map(|at| times.ends.map_or(at, |ends| at.min(ends)))),
                 (_, Some((opens, closes))) => {
                     let last = wanted.clone().all(|at| at < opens).then_some(closes);
                     timetables.set(*locate, wanted.map(|at| at.max(opens).min(closes)).chain(last));

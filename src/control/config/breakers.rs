@@ -36,9 +36,9 @@ pub(super) fn read_breakers(
             (_, DayEnd::After(_)) => {
                 s.fault("until", Some(text), "cannot be combined with venue.trial_day_seconds")
             }
-            (Schedule::Daily { open, close }, _) if !is_within(until, open, close) => {
-                doubts.push(format!("breakers.until = {text}: is not between venue.open and venue.close"))
-            }
+            (Schedule::Daily { open, close }, _) if !is_within(until, open, close) => doubts.push(
+                format!("breakers.until = {text}: is not between venue.open and venue.close"),
+            ),
             _ => {}
         }
     }
@@ -93,7 +93,9 @@ impl Config {
         let Some(until) = self.trading.breakers_until else { return Nanos(0) };
         let times = self.open_day_times(days);
         match (self.schedule, times.market) {
-            (Schedule::Daily { open, close }, Some((_, closes))) if is_within(until, open, close) => {
+            (Schedule::Daily { open, close }, Some((_, closes)))
+                if is_within(until, open, close) =>
+            {
                 let before = u64::from((close + DAY_S - until) % DAY_S);
                 Nanos(closes.0.saturating_sub(before * SECOND))
             }

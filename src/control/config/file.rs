@@ -199,8 +199,7 @@ impl Config {
     pub fn load_for_commands(path: &Path) -> Option<Config> {
         Config::load_for_open_day(path).or_else(|| {
             let mut values = values_of(path, &read_text(path).ok()?).ok()?;
-            let Some(Value::Table(venue)) = values.get_mut("venue") else { return None };
-            venue.remove("calendar")?;
+            take_calendar(&mut values)?;
             let mut config = read_partly(path, values, Purpose::Exchange).0?.for_open_day()?;
             config.is_partial = true;
             Some(config)
@@ -212,9 +211,7 @@ impl Config {
     pub fn load_for_acts(path: &Path) -> Option<Config> {
         let mut values = values_of(path, &read_text(path).ok()?).ok()?;
         values.retain(|key, _| !FOR_THE_NEXT_DAY.contains(&key.as_str()));
-        if let Some(Value::Table(venue)) = values.get_mut("venue") {
-            venue.remove("calendar");
-        }
+        take_calendar(&mut values);
         read_partly(path, values, Purpose::Exchange).0?.for_open_day()
     }
 
@@ -236,6 +233,12 @@ impl Config {
     fn for_open_day(self) -> Option<Config> {
         self.without_published_sessions().if_keys_are_secret().ok()
     }
+}
+
+/// Removes the key `venue.calendar`, and returns its value.
+fn take_calendar(values: &mut Table) -> Option<Value> {
+    let Value::Table(venue) = values.get_mut("venue")? else { return None };
+    venue.remove("calendar")
 }
 
 /// Err if the file has one of the permissions `forbidden`.

@@ -427,11 +427,7 @@ pub(crate) fn accepts(side: Side, level: u32, resting: &Order) -> bool {
 /// The open shares that a replace asks for; 0 if it asks for none, or for a total that is too large.
 #[inline(always)]
 pub(crate) fn open_after(old: &Order, m: &Replace) -> Quantity {
-    Quantity(if m.quantity.0 < QUANTITY_END {
-        m.quantity.0.saturating_sub(old.used.0)
-    } else {
-        0
-    })
+    Quantity(if m.quantity.0 < QUANTITY_END { m.quantity.0.saturating_sub(old.used.0) } else { 0 })
 }
 
 /// Check 11: the account of an order, if it exists and belongs to the session's firm.

@@ -60,7 +60,8 @@ fn read_later(bytes: &mut &[u8], state: &mut State) -> Result<bool, RestoreError
     let mut sound = true;
     for (at, locate) in state.locates().enumerate() {
         let lowest: Price = get(bytes)?;
-        let sums = if state.rules.falls_forget_busts() { [get(bytes)?, get(bytes)?] } else { [0; 2] };
+        let sums =
+            if state.rules.falls_forget_busts() { [get(bytes)?, get(bytes)?] } else { [0; 2] };
         let stale: StaleLimits = get(bytes)?;
         sound &= lowest.0 > 0 || sums == [0; 2];
         let is_limit = |price: Price| price.0 == 0 || state.book(locate).level_of(price).is_some();

@@ -41,7 +41,8 @@ impl Order {
 
     /// The quantity of a replace or a cancel that leaves it with so many [`Order::shares`], in a day of `core_version`.
     pub fn quantity_for(&self, shares: Quantity, core_version: u16) -> Quantity {
-        let counts = shares.0 > 0 && Rules::of(core_version).is_some_and(Rules::counts_prevented_shares);
+        let counts =
+            shares.0 > 0 && Rules::of(core_version).is_some_and(Rules::counts_prevented_shares);
         Quantity(shares.0.saturating_add(if counts { self.prevented.0 } else { 0 }))
     }
 

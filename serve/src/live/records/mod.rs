@@ -19,7 +19,7 @@ pub use crate::live::states::TradingState;
 
 use crate::common::values::Day;
 use crate::disk::saved::{decode, encode};
-use crate::live::states::{Hours, States};
+use crate::live::states::{DayPhase, States};
 use accounts::{Accounts, Watch};
 use acts::Acts;
 use companies::{Companies, Company};
@@ -265,7 +265,7 @@ impl Records {
 
     /// True when the day has ended and nothing will be added.
     pub fn is_over(&self) -> bool {
-        self.states.hours() == Hours::Over
+        self.states.phase() == DayPhase::Over
     }
 
     /// Whether orders trade now.

@@ -1,7 +1,7 @@
 //! What all logins share of a day: its names, and the state of the market and of each symbol. Made from events alone.
 
 use super::fix::Date;
-use crate::live::states::{Hours, States};
+use crate::live::states::{DayPhase, States};
 use rialto_base::types::*;
 use rialto_exchange::act::Packed;
 use rialto_exchange::event::{Event, EventBody};
@@ -54,7 +54,7 @@ impl Venue {
         for deed in changes.deeds.as_chunks().0 {
             roster.apply(&Packed(*deed).open()?);
         }
-        let is_over = changes.states.hours() == Hours::Over;
+        let is_over = changes.states.phase() == DayPhase::Over;
         let renamed = genesis.register.history.renamed_today().into_iter();
         let renamed = renamed.map(|(_, [old, new])| (old, new)).collect();
         Some(Venue {

@@ -103,7 +103,8 @@ impl Trading {
         self.refuse_change(account, &old, &order)?;
         // Prevention may have taken shares while the change was under way.
         let same = order.terms.price == price
-            && (total.0.saturating_sub(order.prevented.0.saturating_sub(old.prevented.0))..=total.0)
+            && (total.0.saturating_sub(order.prevented.0.saturating_sub(old.prevented.0))
+                ..=total.0)
                 .contains(&order.terms.shares.0);
         if order.replaces != Some(old.key.urn) || !same {
             return Err(conflict().into());
@@ -112,7 +113,11 @@ impl Trading {
     }
 
     /// What the exchange must be told so that `order` has `shares`.
-    pub(super) fn quantity_for(&self, order: &Order, shares: Quantity) -> Result<Quantity, Problem> {
+    pub(super) fn quantity_for(
+        &self,
+        order: &Order,
+        shares: Quantity,
+    ) -> Result<Quantity, Problem> {
         self.read(|records| order.quantity_for(shares, records.genesis().core_version))
     }
 

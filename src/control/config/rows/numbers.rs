@@ -116,7 +116,7 @@ struct Number<'a> {
 impl<'a> Number<'a> {
     /// Err: what the cell must be.
     fn new(cell: &'a str, unit: Unit) -> Result<Number<'a>, &'static str> {
-        // Most cells are such, and reading them with both decimal signs took a sixth of a table's time.
+        // Most cells are plain digits, which need no reading with both decimal signs.
         if (1..=18).contains(&cell.len()) && cell.bytes().all(|byte| byte.is_ascii_digit()) {
             let reading = Reading::Plain(cell.into());
             return Ok(Number { text: cell, unit, currency: None, reading });

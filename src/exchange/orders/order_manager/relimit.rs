@@ -91,7 +91,8 @@ pub(crate) fn next<S: EventSink>(state: &mut State, out: &mut Output<'_, S>, loc
     *state.books.arena.order_mut(slot) = order;
     state.wallet.hold(&order, true);
     state.aside.add(slot, &order, extra);
-    let shape = Shape { kind: order.kind, extra, group: state.group(slot, order.options), ..Shape::PLAIN };
+    let shape =
+        Shape { kind: order.kind, extra, group: state.group(slot, order.options), ..Shape::PLAIN };
     say_conditions(
         out,
         (order.session, order.urn, order.order_ref(slot)),

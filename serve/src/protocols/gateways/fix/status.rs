@@ -2,7 +2,7 @@
 
 use super::Version;
 use super::message::{Body, Message};
-use crate::live::states::{Hours, TradingState};
+use crate::live::states::{DayPhase, TradingState};
 use crate::protocols::gateways::venue::Venue;
 use rialto_base::types::*;
 use std::collections::BTreeMap;
@@ -47,7 +47,7 @@ impl Subject {
     fn status(self, venue: &Venue) -> Status {
         let states = &venue.changes.states;
         let Subject::Symbol(locate) = self else {
-            return (session_status(states.market(), states.hours()), Alpha::BLANK);
+            return (session_status(states.market(), states.phase()), Alpha::BLANK);
         };
         match states.symbol(locate) {
             TradingState::Halted | TradingState::CancelsOnly => (2, states.reason(locate)),
@@ -72,12 +72,12 @@ impl Subject {
 }
 
 /// TradSesStatus. A call within the market's hours takes orders, so the session is open.
-fn session_status(market: TradingState, hours: Hours) -> u8 {
-    match (market, hours) {
-        (_, Hours::After | Hours::Over) => 3,
+fn session_status(market: TradingState, phase: DayPhase) -> u8 {
+    match (market, phase) {
+        (_, DayPhase::After | DayPhase::Over) => 3,
         (TradingState::Halted | TradingState::CancelsOnly, _) => 1,
-        (_, Hours::Open) => 2,
-        (_, Hours::Before) => 4,
+        (_, DayPhase::Open) => 2,
+        (_, DayPhase::Before) => 4,
     }
 }
 

@@ -36,7 +36,7 @@ pub fn router(trading: Arc<Trading>) -> Router {
         .route("/time", get(market::time));
     let private = Router::new()
         .route("/orders", get(lists::list).post(orders::place).delete(orders::cancel_all))
-        .route("/orders/{id}", get(lists::look_up).delete(orders::cancel))
+        .route("/orders/{*id}", get(lists::look_up).delete(orders::cancel))
         .route("/fills", get(lists::fills))
         .route("/accounts", get(lists::accounts))
         .route("/order-entry", get(entry::order_entry).post(entry::switch_order_entry))
