@@ -127,6 +127,21 @@ impl Naive {
         }
     }
 
+    /// Whether the journal's reserve takes this deed of an operator.
+    fn is_reserved(&self, deed: &Deed) -> bool {
+        let (room, controls) = (usize::from(self.genesis.admin.room.acts), &self.controls);
+        let stoppable = self.genesis.symbols_max() + self.genesis.firms_max() + 1;
+        let reserve = (2 * stoppable).min(65_535 - room);
+        let part = match *deed {
+            Deed::Resume { .. } | Deed::Unblock { .. } => reserve / 2,
+            Deed::Halt { target, .. } if controls.halts.contains_key(&target) => return false,
+            Deed::Block { firm, .. } if controls.blocks.contains(&(firm, false)) => return false,
+            Deed::Halt { .. } | Deed::Block { .. } if self.check_deed(deed).is_ok() => reserve,
+            _ => return false,
+        };
+        self.rules.reserves_stops() && room > 0 && self.records.len() < room + part
+    }
+
     /// Rows 4 to 15. Writes into `record` which request it decides or repeats.
     fn decide(&self, record: &mut Record, lapse_seconds: u32) -> Result<Outcome, Refusal> {
         use Deed::*;
@@ -150,7 +165,8 @@ impl Naive {
             (false, false) => 12,
         };
         let room = usize::from(self.genesis.admin.room.acts);
-        refuse_if(self.records.len() >= room * sixteenths / 16, Refusal::JournalFull)?;
+        let fits = self.records.len() < room * sixteenths / 16;
+        refuse_if(!(fits || member.is_blank() && self.is_reserved(&sent)), Refusal::JournalFull)?;
         let of_member = self.records.iter().filter(|record| record.acted.member == member).count();
         let share = (room / 16).max(32) * if stops { 4 } else { 3 } / 4;
         refuse_if(!member.is_blank() && of_member >= share, Refusal::JournalFull)?;

@@ -12,7 +12,7 @@ use rialto_base::types::{AccountNumbers, Nanos, Seq, Symbol};
 use rialto_control::admin::{
     AccountRow, Client, Error, FirmRow, MeasureRow, SessionRow, SymbolRow, short_test_text,
 };
-use rialto_exchange::act::{Outcome, Record, Recorder, ShortTest};
+use rialto_exchange::act::{Deed, Outcome, Record, Recorder, ShortTest};
 use rialto_exchange::event::Event;
 use rialto_exchange::roster::Roster;
 use rialto_node::say;
@@ -48,7 +48,10 @@ struct Form<'a> {
 pub fn run(look: Look, console: &mut Console) -> anyhow::Result<ExitCode> {
     let client = &mut console.client;
     let venue = client.venue().map_err(|error| match (&look, error) {
-        (Look::History { .. }, error @ (Error::NoPort(_) | Error::NoAnswer(_))) => {
+        (
+            Look::History { .. },
+            error @ (Error::NoPort { .. } | Error::NoAddress | Error::NoAnswer(_)),
+        ) => {
             anyhow!("{error}\n`history --day DAY` reads a stored day; `rialto days` lists them")
         }
         (_, error) => error.into(),
@@ -163,22 +166,22 @@ fn list_symbols(client: &mut Client, form: Form) -> Result<(), Error> {
 
 /// Operators' halts, a breaker's halt, then pauses, calls and holds, and last the price tests.
 fn list_halts(client: &mut Client, form: Form) -> Result<(), Error> {
-    let mut halts = Vec::from_iter(client.halts()?.into_iter().map(|record| form.act(record)));
+    let (holds, halts): (Vec<Record>, Vec<_>) =
+        client.halts()?.into_iter().partition(|record| matches!(record.deed, Deed::Hold { .. }));
+    let mut halts = Vec::from_iter(halts.into_iter().map(|record| form.act(record)));
     let (symbols, measures) = (client.symbols()?, Measures::ask(client)?);
     halts.extend(symbols.iter().find(|row| row.breaker > 0).map(breaker_row));
     let mut short_tests = Vec::new();
-    let mut with_act = |row: Value, number: Seq| -> Result<Value, Error> {
-        let record = if number.0 == 0 { None } else { client.record(number)? };
-        Ok(form.with_act(row, record))
-    };
     for row in &symbols {
         let (held, measure) = (measures.held(row.symbol), measures.of(row.symbol));
         if matches!(row.call, b'P' | b'Q') || held {
-            let act = measure.map_or(Seq(0), |measure| measure.hold_act);
-            halts.push(with_act(call_row(row, held), act)?);
+            let hold = holds.iter().find(|hold| hold.deed == Deed::Hold { symbol: row.symbol });
+            halts.push(form.with_act(call_row(row, held), hold.copied()));
         }
         if let Some(measure) = measure.filter(|measure| measure.short_test != ShortTest::Off) {
-            short_tests.push(with_act(short_test_row(measure), measure.short_test_act)?);
+            let number = measure.short_test_act;
+            let act = if number.0 == 0 { None } else { client.record(number)? };
+            short_tests.push(form.with_act(short_test_row(measure), act));
         }
     }
     if form.json {

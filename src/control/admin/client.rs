@@ -180,7 +180,7 @@ impl<T: Transport> Client<T> {
         self.list(Topic::Requests)
     }
 
-    /// The records of the halts in force, also of earlier days: that of the market, then those of symbols.
+    /// The records of the halts and holds in force, also of earlier days: that of the market, then those of symbols.
     pub fn halts(&mut self) -> Result<Vec<Record>, Error> {
         self.list(Topic::Halts)
     }

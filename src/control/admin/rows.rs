@@ -88,8 +88,8 @@ layout! {
     pub struct MeasureRow: 32 {
         /// Its name.
         0 symbol: Symbol,
-        /// Number of the act that holds it; 0 if it is not held.
-        8 hold_act: Seq,
+        /// Readers ignore it.
+        8 reserved: u64,
         /// Number of today's act that has started its test; 0 if none has.
         16 short_test_act: Seq,
         /// An operator holds it in a call.

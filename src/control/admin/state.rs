@@ -36,7 +36,7 @@ pub struct State {
     /// The last halt of the market and of each symbol.
     halts: BTreeMap<Target, Record>,
     /// The last act that has held each symbol.
-    holds: BTreeMap<Symbol, Seq>,
+    holds: BTreeMap<Symbol, Record>,
     /// The act that has started a symbol's price test, until the test ends.
     short_tests: BTreeMap<Symbol, Seq>,
     /// Who last said whether an account is verified, and when.
@@ -93,7 +93,7 @@ impl State {
         match record.deed {
             _ if !record.is_done() => {}
             Deed::Halt { target, .. } => drop(self.halts.insert(target, *record)),
-            Deed::Hold { symbol } => drop(self.holds.insert(symbol, record.acted.number)),
+            Deed::Hold { symbol } => drop(self.holds.insert(symbol, *record)),
             Deed::ShortTest { symbol, test: ShortTest::Started, .. } => {
                 self.short_tests.insert(symbol, record.acted.number);
             }
@@ -187,12 +187,19 @@ impl State {
         Page::of(shown.map(|record| (record.acted.number.0, *record)).filter(|row| row.0 >= cursor))
     }
 
-    /// The halts in force, from the one with locate `cursor` on; the market's is 0. They are public.
+    /// The acts of the halts and holds in force, from `cursor` on: the market's halt, then two places for each symbol. They are public.
     pub(super) fn halts(&self, cursor: u64) -> Page {
-        let symbols = self.roster.symbols.iter().map(|l| (Target::Symbol(l.spec.symbol), l.halt));
-        let all = (0..).zip([(Target::Market, self.roster.halt)].into_iter().chain(symbols));
-        let halted = all.filter(|&(at, (_, halt))| at >= cursor && halt.is_some());
-        Page::of(halted.filter_map(|(at, (target, _))| Some((at, *self.halts.get(&target)?))))
+        let halt = |target, code: Option<_>| code.and(self.halts.get(&target));
+        let symbols = self.roster.symbols.iter().flat_map(|listing| {
+            let symbol = listing.spec.symbol;
+            let is_held = listing.is_held(self.trading.itch_state(symbol));
+            [
+                halt(Target::Symbol(symbol), listing.halt),
+                self.holds.get(&symbol).filter(|_| is_held),
+            ]
+        });
+        let all = (0..).zip([halt(Target::Market, self.roster.halt)].into_iter().chain(symbols));
+        Page::of(all.skip(cursor as usize).filter_map(|(at, record)| Some((at, *record?))))
     }
 
     pub(super) fn symbols(&self, cursor: u64) -> Page {
@@ -229,11 +236,10 @@ impl State {
         Page::of(from(cursor, &self.roster.symbols).filter_map(|(at, listing)| {
             let symbol = listing.spec.symbol;
             let held = listing.is_held(self.trading.itch_state(symbol));
-            let act = |acts: &BTreeMap<Symbol, Seq>| acts.get(&symbol).copied().unwrap_or(Seq(0));
             let row = MeasureRow {
                 symbol,
-                hold_act: if held { act(&self.holds) } else { Seq(0) },
-                short_test_act: act(&self.short_tests),
+                reserved: 0,
+                short_test_act: self.short_tests.get(&symbol).copied().unwrap_or(Seq(0)),
                 held,
                 short_test: listing.short_test,
                 zero: [0; 6],

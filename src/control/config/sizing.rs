@@ -95,7 +95,9 @@ impl Sizing {
                 symbols,
                 &config.tick_ranges,
                 with(config.sessions.len(), room.sessions),
-            ) + config.capacities.room_bytes(room)
+            ) + config
+                .capacities
+                .room_bytes(room, symbols_max + with(config.firms.len(), room.accounts))
                 + config.capacities.trading_bytes(
                     &config.trading.rules,
                     symbols,

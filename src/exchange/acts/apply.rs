@@ -107,7 +107,9 @@ fn decide<S: EventSink>(
     record: &mut Record,
 ) -> Result<Outcome, Refusal> {
     let (journal, now) = (&state.journal, record.acted.time);
-    if !journal.has_room(act.member, &record.deed) {
+    let has_reserve =
+        || act.member.is_blank() && journal.has_reserve(&record.deed, &state.market.roster);
+    if !journal.has_room(act.member, &record.deed) && !has_reserve() {
         return Err(Refusal::JournalFull);
     }
     permits(state, act, &record.deed)?;

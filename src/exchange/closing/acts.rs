@@ -19,6 +19,8 @@ pub enum Setting {
     Added(Target),
     /// 1 while it is halted.
     Halt(Target),
+    /// 1 from the act that holds it. The register says whether it is held; the act says by whom and why.
+    Hold(Symbol),
     /// 1 while it is blocked.
     Block(FirmName, bool),
     /// The limit's value.
@@ -49,6 +51,8 @@ impl Setting {
             Deed::AddSymbol { symbol, .. } => (Setting::Added(Target::Symbol(symbol)), 1),
             Deed::Halt { target, .. } => (Setting::Halt(target), 1),
             Deed::Resume { target } => (Setting::Halt(target), 0),
+            Deed::Hold { symbol } => (Setting::Hold(symbol), 1),
+            Deed::Uncross { symbol } => (Setting::Hold(symbol), 0),
             Deed::Block { firm, own, .. } => (Setting::Block(firm, own), 1),
             Deed::Unblock { firm, own } => (Setting::Block(firm, own), 0),
             Deed::SetLimit { target, limit, value, own } => {
@@ -73,7 +77,6 @@ impl Setting {
             | Deed::Approve { .. }
             | Deed::Decline { .. }
             | Deed::Call { .. }
-            | Deed::Uncross { .. }
             | Deed::Breaker { .. }
             | Deed::Bust { .. }
             | Deed::BustRange { .. }
@@ -81,7 +84,6 @@ impl Setting {
             | Deed::PriceOfRecord { .. }
             | Deed::NextAuction { .. }
             // The closing file has these in other lines.
-            | Deed::Hold { .. }
             | Deed::Price { .. }
             | Deed::ShortTest { .. }
             | Deed::Rename { .. }
@@ -213,6 +215,7 @@ fn matters(exchange: &Exchange, setting: Setting, value: u64, configured: u64) -
     Some(match setting {
         // Who verified the account stays on record.
         Setting::Verified(_) | Setting::Key(_) => true,
+        Setting::Hold(_) => value == 1 && exchange.rules().carries_hold_acts(),
         // An operator's `Unblock` also ends the firm's own block.
         Setting::Block(firm, own) => {
             roster.firms[usize::from(roster.firm(firm)?)].blocks[usize::from(own)]

@@ -4,7 +4,7 @@
 //! bytes for each, are left out. Must not build the tables: nobody may need the memory to
 //! learn that it is missing.
 
-use crate::act::Record;
+use crate::act::{Journal, Record};
 use crate::book::arena::Order;
 use crate::book::aside::Aside;
 use crate::book::order_book::OrderBook;
@@ -45,11 +45,13 @@ impl Capacities {
     }
 
     /// The books of the spare symbols, each for the widest band, the journal of acts, and the matches of a range of busts, bytes.
-    pub fn room_bytes(&self, room: Room) -> u64 {
+    /// `symbols_and_firms` counts the spare ones too.
+    pub fn room_bytes(&self, room: Room, symbols_and_firms: usize) -> u64 {
         let pages = self.price_pages_max.min(SPARE_PAGES_MAX);
         let book = OrderBook::bytes(&Ladder::new(1, &[]), Price(1), Price(LEVELS_MAX), pages);
         let parts = if room.acts > 0 { Unwinding::parts_max(self.orders_max) } else { 0 };
-        let of_acts = usize::from(room.acts) * size_of::<Record>() + parts * size_of::<Part>();
+        let of_acts = Journal::places(room.acts, symbols_and_firms) * size_of::<Record>()
+            + parts * size_of::<Part>();
         u64::from(room.symbols) * book + of_acts as u64
     }
 

@@ -288,3 +288,25 @@ fn a_full_journal_still_takes_what_stops_trading() {
     case.act("OP", halt, Refused(JournalFull));
     case.act("OP", Deed::Resume { target: Target::Market }, Done);
 }
+
+#[test]
+fn whatever_was_done_before_an_operator_can_halt_and_block_everything() {
+    let mut case = Case::open(&genesis());
+    let halt = |target| Deed::Halt { target, code: Alpha::BLANK };
+    let resume = Deed::Resume { target: Target::Market };
+    let stoppable = genesis().symbols_max() + genesis().firms_max() + 1;
+    for _ in 0..(64 + stoppable) / 2 {
+        case.act("OP", halt(Target::Market), Done);
+        case.act("OP", resume, Done);
+    }
+    case.act("OP", halt(Target::Market), Done);
+    case.act("OP", resume, Refused(JournalFull));
+    case.act("OP", halt(Target::Market), Refused(JournalFull));
+    case.act("OP", halt(Target::Symbol(name("NONE"))), Refused(JournalFull));
+    let block = |firm| Deed::Block { firm, cancel: true, own: false };
+    case.act("ALFA-RISK", block(name("ALFA")), Refused(JournalFull));
+    for spec in genesis().symbols {
+        case.act("OP", halt(Target::Symbol(spec.symbol)), Done);
+    }
+    genesis().firms.into_iter().for_each(|firm| drop(case.act("OP", block(firm), Done)));
+}

@@ -301,6 +301,16 @@ impl Rules {
         self.at_least(7)
     }
 
+    /// An operator can halt and block when the day's acts are used up. Before, the journal had no reserve.
+    pub fn reserves_stops(self) -> bool {
+        self.at_least(7)
+    }
+
+    /// The next day has the act that holds a symbol. Before, it knew only that the symbol is held.
+    pub fn carries_hold_acts(self) -> bool {
+        self.at_least(7)
+    }
+
     /// A market stop that starts the price test is tested as a market order. Before, what was left of it could rest.
     pub fn tests_stops_as_market(self) -> bool {
         self.at_least(7)

@@ -128,6 +128,9 @@ impl Genesis {
         }
         ensure(bands.next().is_none(), "bands by symbol")?;
         let roster = Roster::of(self);
+        let mut held = roster.symbols.iter().filter(|listing| listing.held);
+        let is_registered = held.all(|listing| self.register.held.contains(&listing.spec.symbol));
+        ensure(is_registered, "a standing deed holds what the register does not")?;
         let lengths = [
             roster.symbols.len(),
             roster.firms.len(),

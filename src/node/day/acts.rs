@@ -155,6 +155,7 @@ pub(super) fn keep(
         let stands = match (setting, roster.judge(&record.deed)) {
             (Setting::Added(target), _) if !added.contains(&target) => continue,
             (Setting::Added(_), _) => true,
+            (Setting::Hold(_), _) if genesis.trading.auctions.is_none() => continue,
             // A member's own limit applies again when the venue raises its limit.
             (_, Err(refusal))
                 if refusal != Refusal::AboveVenue && refusal != Refusal::OutsideBook =>

@@ -33,6 +33,7 @@ impl Subject {
             }
             Deed::Price { symbol, .. } => Some(Subject::Price(symbol)),
             Deed::ShortTest { symbol, .. } => Some(Subject::ShortTest(symbol)),
+            Deed::Hold { .. } | Deed::Uncross { .. } => None, // calls also begin without an act
             _ => Setting::set_by(&deed).map(|(setting, _)| Subject::Setting(setting)),
         }
     }

@@ -9,6 +9,8 @@ use super::record::{Outcome, Record};
 use crate::event::{EventBody, Looked};
 use crate::genesis::Genesis;
 use crate::names::Names;
+use crate::roster::{Place, Roster};
+use crate::rules::Rules;
 use crate::state_hash::fold;
 use rialto_base::types::*;
 
@@ -38,7 +40,10 @@ fn transfer_id(deed: &Deed) -> Option<&TransferId> {
 /// The acts of one day.
 pub struct Journal {
     records: Vec<Record>,
+    /// `acts_max`.
     room: usize,
+    /// With the reserve.
+    places: usize,
     seed: u64,
     /// Operator and id -> index of the record.
     ids: Names,
@@ -60,16 +65,30 @@ pub struct Journal {
 }
 
 impl Journal {
+    /// The records that a journal with `acts_max` can have. Its reserve has two for each symbol and firm, and for the market.
+    pub fn places(acts_max: u16, symbols_and_firms: usize) -> usize {
+        let reserve = if acts_max > 0 { 2 * (symbols_and_firms + 1) } else { 0 };
+        (usize::from(acts_max) + reserve).min(u16::MAX.into())
+    }
+
     /// The empty journal of a day. Allocates room for all its acts.
     pub fn of(genesis: &Genesis) -> Journal {
         let (room, earlier) = (usize::from(genesis.admin.room.acts), &genesis.admin.transfers);
+        let places = match genesis.rules().is_ok_and(Rules::reserves_stops) {
+            true => Journal::places(
+                genesis.admin.room.acts,
+                genesis.symbols_max() + genesis.firms_max(),
+            ),
+            false => room,
+        };
         let mut revoked = Vec::from_iter(genesis.admin.standing.iter().filter_map(Record::revoked));
         revoked.reserve_exact(room);
         let mut journal = Journal {
-            records: Vec::with_capacity(room),
+            records: Vec::with_capacity(places),
             room,
+            places,
             seed: genesis.hash_seed,
-            ids: Names::new(room, genesis.hash_seed),
+            ids: Names::new(places, genesis.hash_seed),
             members: Names::new(room, genesis.hash_seed),
             of_members: Vec::with_capacity(room),
             waiting: Vec::with_capacity(WAITING_MAX),
@@ -145,6 +164,26 @@ impl Journal {
         }
     }
 
+    /// True when the reserve takes an operator's act: one that stops what runs, or a Resume or an Unblock. These two get only its
+    /// first half, so the second half can stop everything once. O(1).
+    pub fn has_reserve(&self, deed: &Deed, roster: &Roster) -> bool {
+        let is_stopped = match *deed {
+            Deed::Resume { .. } | Deed::Unblock { .. } => {
+                return self.records.len() < self.room.midpoint(self.places);
+            }
+            Deed::Halt { target, .. } => match roster.place(target) {
+                Ok(Place::Symbol(locate)) => roster.listing(locate).halt.is_some(),
+                _ => roster.halt.is_some(),
+            },
+            Deed::Block { firm, .. } => {
+                roster.firm(firm).is_some_and(|at| roster.firms[usize::from(at)].blocks[0])
+            }
+            _ => return false,
+        };
+        let has_place = self.room < self.places && self.records.len() < self.places;
+        has_place && !is_stopped && roster.judge(deed).is_ok()
+    }
+
     /// Adds a record, except one that found the journal full. O([`WAITING_MAX`]).
     pub fn push(&mut self, record: Record) {
         let Record { acted, deed, .. } = record;
@@ -152,7 +191,7 @@ impl Journal {
         let unrecorded = outcome == Outcome::Refused(Refusal::JournalFull);
         let at = self.records.len() as u16;
         if unrecorded
-            || self.records.len() == self.room
+            || self.records.len() == self.places
             || !self.ids.insert(self.id_key(acted.by, acted.id), at)
         {
             return;

@@ -38,7 +38,8 @@ impl Record {
 
     /// True when Genesis and the closing file can hold it.
     pub fn can_last(&self) -> bool {
-        self.deed.has_kind_of_version_3() || matches!(self.deed, Deed::Revoke { .. })
+        self.deed.has_kind_of_version_3()
+            || matches!(self.deed, Deed::Revoke { .. } | Deed::Hold { .. })
     }
 
     /// True when the deed took effect with this record.

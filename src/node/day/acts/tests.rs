@@ -526,7 +526,14 @@ fn a_hold_lasts_over_night_and_follows_a_rename() {
     let is_held = |day: &Day| day.roster().listing(Locate(1)).is_held(b'Q');
     let later = day.next(&text).next(&text);
     assert!(is_held(&later) && later.roster().locate(name("ALP2")) == Some(Locate(1)));
+    let holds = |day: &Day| {
+        let standing = day.exchange.genesis().admin.standing.iter();
+        let holds = standing.filter(|record| matches!(record.deed, Deed::Hold { .. }));
+        Vec::from_iter(holds.map(|record| (record.deed, record.acted.by.is_blank())))
+    };
+    assert_eq!(holds(&later), [(Deed::Hold { symbol: name("ALP2") }, false)]);
     let without_auctions = later.next(TEXT);
+    assert_eq!(holds(&without_auctions), []);
     assert!(!is_held(&without_auctions));
     assert!(without_auctions.notes.warnings.iter().any(|note| note.contains("trade again: ALP2")));
 }

@@ -20,14 +20,14 @@ fn done(b: &Bench, id: u64, deed: Deed) -> u64 {
     record.acted.number.0
 }
 
-/// In place of an act: the symbol is held since an earlier day.
-const EARLIER: u64 = u64::MAX;
-
 /// Of each row: symbol, the act that holds it, its test, and the act that has started the test.
 fn check(b: &Bench, expected: &[(&str, u64, ShortTest, u64)]) {
     let rows = b.client(ANNA).measures().unwrap();
-    let holds =
-        |row: &MeasureRow| if row.held && row.hold_act.0 == 0 { EARLIER } else { row.hold_act.0 };
+    let acts = b.client(ANNA).halts().unwrap();
+    let holds = |row: &MeasureRow| {
+        let act = acts.iter().find(|act| act.deed == Deed::Hold { symbol: row.symbol });
+        act.map_or(0, |act| act.acted.number.0)
+    };
     assert!(rows.iter().all(|row| row.held == (holds(row) > 0)), "{rows:?}");
     let found =
         rows.iter().map(|row| (row.symbol, holds(row), row.short_test, row.short_test_act.0));
@@ -87,9 +87,9 @@ fn a_hold_and_the_price_test_follow_a_rename() {
     assert!(b.act(BERT, 1, approve(request.acted.number)).record.is_done());
     check_lasts(&b, &[("ALPH", hold, Started, start)]);
     b.world().next_day();
-    check_lasts(&b, &[("ALFX", EARLIER, Continues, 0)]);
+    check_lasts(&b, &[("ALFX", hold, Continues, 0)]);
     b.world().next_day();
-    check(&b, &[("ALFX", EARLIER, Off, 0)]);
+    check(&b, &[("ALFX", hold, Off, 0)]);
     done(&b, 4, Deed::Uncross { symbol: name("ALFX") });
     check_lasts(&b, &[]);
 }
