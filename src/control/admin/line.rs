@@ -57,9 +57,17 @@ pub enum Error {
     /// Nothing came back in time.
     #[error("no answer from the admin port at {0}: is the venue running?")]
     NoAnswer(String),
-    /// There is no address to send to; the text says why.
-    #[error("{0}")]
-    NoPort(String),
+    /// The data directory does not say where the port is.
+    #[error("{}: {why}", data.display())]
+    NoPort {
+        /// The directory.
+        data: PathBuf,
+        /// As the end of a sentence.
+        why: String,
+    },
+    /// There is no address to send to.
+    #[error("no address of an admin port was given")]
+    NoAddress,
     /// The exchange refused a `Deed::Show`.
     #[error("{}", .0.text())]
     Refused(Refusal),
@@ -114,16 +122,17 @@ impl Transport for Socket {
     }
 }
 
-/// What `status.json` of the newest day in `data` says about the port of a venue that runs, or waits for its next day.
+/// What `status.json` of the newest day in `data` says about the port of a venue that runs, or waits for its next day. A cluster may
+/// run without this host's node.
 pub fn running(data: &Path) -> Result<status::Admin, Error> {
-    let fail = |why: &str| Error::NoPort(format!("{}: {why}", data.display()));
-    let (newest, _) = newest_days(&FileStorage, data).map_err(|e| Error::NoPort(e.to_string()))?;
+    let fail = |why: &str| Error::NoPort { data: data.into(), why: why.into() };
+    let (newest, _) = newest_days(&FileStorage, data).map_err(|e| fail(&e.to_string()))?;
     let day = newest.ok_or_else(|| fail("no venue has run here. Start it with `rialto run`"))?;
     let status = Status::read(&day.dir.join(data_dir::STATUS)).map_err(|e| {
         fail(&format!("status.json, which has the admin port, cannot be read: {e}"))
     })?;
-    if !matches!(status.state, status::State::Running | status::State::Over | status::State::Ended)
-    {
+    use status::State::*;
+    if !matches!(status.state, Running | Over | Ended) && status.cluster.is_none() {
         return Err(fail("the venue is not running"));
     }
     status.admin.ok_or_else(|| fail("the venue has no admin port: it was started without [admin]"))
@@ -202,7 +211,7 @@ impl<T: Transport> Line<T> {
             self.addresses = vec![crate::config::reachable(running(data)?.listen)];
         }
         match self.addresses.is_empty() {
-            true => Err(Error::NoPort("no address of an admin port was given".into())),
+            true => Err(Error::NoAddress),
             false => Ok(self.addresses.clone()),
         }
     }

@@ -9,11 +9,16 @@ use super::line::{Caller, Error, Line, Socket, Transport, new_channel, running};
 use super::rows::{self, Row, SessionRow, Venue};
 use super::wire::{Head, Topic, Wish};
 use crate::config::{Config, Roles};
+use crate::status::health::Health;
 use rialto_base::types::parse_hex;
 use rialto_exchange::act::{Deed, Operator, Refusal, Target, Why};
 use rialto_exchange::event::Shown;
 use rialto_replay::guard::signature::SIGNATURE_BYTES;
+use std::net::SocketAddrV4;
 use std::path::PathBuf;
+
+/// How long [`Relay::health`] waits for a node, ns.
+const HEALTH_NS: u64 = 1_000_000_000;
 
 /// A request that waits for its signature. The venue takes it for 30 s, and from one [`Relay`] only.
 #[derive(Clone)]
@@ -72,6 +77,23 @@ impl Relay {
             ),
             None => self.request(operator, Topic::Sessions, None, cursor),
         }
+    }
+
+    /// The request for [`Relay::health`]. All nodes take it.
+    pub fn prepare_health(&self, operator: Operator) -> Result<Prepared, Error> {
+        self.request(operator, Topic::Health, None, 0)
+    }
+
+    /// What the node with this admin port says of itself. Blocks for at most a second.
+    pub fn health(
+        mut self,
+        node: SocketAddrV4,
+        request: &Prepared,
+        signature: [u8; SIGNATURE_BYTES],
+    ) -> Result<Health, Error> {
+        self.line.ask_only(node);
+        self.line.timeout_ns = HEALTH_NS;
+        serde_json::from_slice(&self.ask(request, signature)?.1).or(Err(Error::Unreadable))
     }
 
     /// The id of the day that requests are for. Reads `status.json`.

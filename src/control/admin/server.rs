@@ -14,6 +14,7 @@ use super::unwind::Unwinder;
 use super::wire::*;
 use crate::config::{Config, Roles, Staff, key_mark};
 use crate::status;
+use crate::status::health::Health;
 use rialto_base::agent::Agent;
 use rialto_base::limits;
 use rialto_base::ring::Producer;
@@ -74,6 +75,7 @@ pub struct Summary {
     status: Arc<Mutex<status::Admin>>,
     /// What the port has not taken yet.
     staff: Arc<Mutex<Option<Staff>>>,
+    health: Arc<Mutex<Health>>,
 }
 
 fn locked<T>(shared: &Mutex<T>) -> MutexGuard<'_, T> {
@@ -89,6 +91,11 @@ impl Summary {
     /// These are the operators from the port's next cycle on.
     pub fn set_staff(&self, staff: Staff) {
         *locked(&self.staff) = Some(staff);
+    }
+
+    /// The port says this of its node from now on.
+    pub fn set_health(&self, health: Health) {
+        *locked(&self.health) = health;
     }
 }
 
@@ -117,6 +124,7 @@ pub struct Service {
     /// `None` in a day of core version 3.
     keys: Option<Keys>,
     unwinder: Unwinder,
+    health: Arc<Mutex<Health>>,
     /// By operator and id.
     pending: BTreeMap<(Operator, u64), Pending>,
     /// By operator: ids and their answers, oldest first.
@@ -169,6 +177,7 @@ impl Service {
                 .collect(),
             has_services_key: config.services_key.is_some(),
             unwinder: Unwinder::default(),
+            health: Arc::default(),
             pending: BTreeMap::new(),
             unrecorded: BTreeMap::new(),
             outgoing: Vec::new(),
@@ -184,12 +193,9 @@ impl Service {
     /// The agent that serves at `port`.
     pub fn at<P: Port>(self, port: P) -> Server<P> {
         let summary = self.summary(port.local(), self.links.engine.time());
-        Server {
-            service: self,
-            port,
-            summary: Summary { status: Arc::new(Mutex::new(summary)), staff: Arc::default() },
-            told: Nanos(0),
-        }
+        let (status, health) = (Arc::new(Mutex::new(summary)), self.health.clone());
+        let summary = Summary { status, staff: Arc::default(), health };
+        Server { service: self, port, summary, told: Nanos(0) }
     }
 
     fn summary(&self, listen: SocketAddrV4, now: Nanos) -> status::Admin {
@@ -304,6 +310,7 @@ impl Service {
             _ if request.head.topic == Topic::NextDay as u8 => {
                 (!self.links.engine.day_ended()).then_some(Denial::OtherDay)
             }
+            _ if request.head.topic == Topic::Health as u8 => None,
             true => (!is_of_today).then_some(Denial::OtherDay),
             false => Some(Denial::NotLeader),
         };
@@ -355,6 +362,10 @@ impl Service {
                 let mut page = Page::of([(0, venue)]);
                 page.body.push(request.operator.may.byte());
                 page
+            }
+            Topic::Health if member.is_some() => return Err(Denial::Role.into()),
+            Topic::Health => {
+                Page { body: locked(&self.health).clone().json(BODY_BYTES_MAX), ..Page::default() }
             }
             Topic::History => state.history(member, cursor),
             Topic::Requests => state.requests(member, cursor, now),

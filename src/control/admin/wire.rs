@@ -210,6 +210,8 @@ pub enum Topic {
     Measures,
     /// The shares outstanding of each symbol.
     Outstanding,
+    /// This node's role and alarms. Every node answers, and it needs no [`Head::day`].
+    Health,
 }
 
 impl Topic {
@@ -230,6 +232,7 @@ impl Topic {
             NextDay,
             Measures,
             Outstanding,
+            Health,
         ];
         all.into_iter().find(|topic| *topic as u8 == byte)
     }

@@ -7,6 +7,7 @@
 #![allow(missing_docs)] // a field has a comment only where its name does not say enough
 
 pub mod cluster;
+pub mod health;
 
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -17,6 +18,9 @@ use std::path::Path;
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Status {
     pub state: State,
+    /// What needs an operator now, as sentences; the worst first.
+    #[serde(default)]
+    pub alarms: Vec<String>,
     pub hours: Option<Hours>,
     /// `pre_open`, `opening_call`, `open`, `closing_call` or `closed`.
     #[serde(default, skip_serializing_if = "Option::is_none")]

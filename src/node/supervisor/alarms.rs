@@ -8,6 +8,7 @@ pub(super) mod disk;
 mod feed;
 mod flood;
 mod frames;
+pub(super) mod in_force;
 mod overload;
 mod slow;
 mod tables;

@@ -45,6 +45,7 @@ use rialto_base::types::units::SECOND;
 use rialto_control::config::{CaptureConfig, Config, ConfigError, DayEnd, SandboxPolicy};
 use rialto_control::practice;
 use rialto_control::status::State;
+use rialto_control::status::health::Health;
 use rialto_host::aside::leave_order_path;
 use rialto_host::sandbox::{Sandbox, attempts};
 use rialto_store::{FileStorage, data_dir, newest_days};
@@ -291,7 +292,7 @@ fn serve(
         };
         is_wanted && venue.is_running() && !alarms.must_stop()
     };
-    let started = clock.wall();
+    let (started, mut in_force) = (clock.wall(), alarms::in_force::InForce::default());
     let mut node = venue.cluster.clone().map(node::Node::new);
     // With the operators that the file has now.
     let mut edited = config.clone();
@@ -318,6 +319,8 @@ fn serve(
             services.look(shared);
         }
         run.watcher.report(&venue, &mut now);
+        now.alarms = in_force.look(&now, clock.now());
+        venue.admin.iter().for_each(|port| port.set_health(Health::of(&now)));
         run.alarms.status(write_status(&file, &now));
         run.alarms.look(&venue);
         subscribers.look(config, &venue);

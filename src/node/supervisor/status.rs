@@ -132,6 +132,7 @@ pub(super) fn status(
     };
     Status {
         state,
+        alarms: Vec::new(),
         phase: Some(phase.into()),
         hours: Some(hours),
         halted_before: venue.status.halted_before().map(|seq| seq.0),

@@ -28,6 +28,11 @@ pub(super) struct ActAlarms {
     journal_full: bool,
 }
 
+/// True when three quarters of the day's acts are used.
+pub(super) fn is_filling(admin: &Admin) -> bool {
+    admin.acts_max > 0 && admin.acts >= admin.acts_max * 3 / 4
+}
+
 impl ActAlarms {
     /// The lines that are due at `now`.
     pub(super) fn look(
@@ -49,13 +54,10 @@ impl ActAlarms {
             self.told = (counts, Some(now));
             lines.push(format!("the admin port has turned datagrams away: {}", new.join(", ")));
         }
-        if begins(
-            &mut self.journal_full,
-            admin.acts_max > 0 && admin.acts >= admin.acts_max * 3 / 4,
-        ) {
+        if begins(&mut self.journal_full, is_filling(admin)) {
             lines.push(format!(
                 "the day has {} acts, and room for {}. The last eighth is kept for acts that stop \
-                 something. Raise acts_max for the next day",
+                 something, and an operator can always halt and block. Raise acts_max for the next day",
                 grouped(admin.acts),
                 grouped(admin.acts_max)
             ));

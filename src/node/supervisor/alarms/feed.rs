@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 const TAKEN_NS: u64 = 3_000_000_000;
 
 /// A lag from which the operator is warned: a fifth of that which stops trading.
-const LAG_MS: u64 = 1_000;
+pub(super) const LAG_MS: u64 = 1_000;
 
 /// What was told of the feed.
 #[derive(Default)]
