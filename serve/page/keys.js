@@ -5,7 +5,7 @@ import { decimal } from "./state/numbers.js";
 import { setting } from "./state/settings.js";
 import { get, say, set, setTicket } from "./state/store.js";
 import { span } from "./state/times.js";
-import { cancelAll } from "./trade/send.js";
+import { cancelAll } from "./trade/cancel.js";
 import { focusDrawn } from "./views/parts.js";
 
 function order(side) {

@@ -7,7 +7,7 @@ import { read } from "../net/rest.js";
 import { sign } from "../net/sign.js";
 import { Stream } from "../net/stream.js";
 import { placesOf, units } from "../state/numbers.js";
-import { get, say, set } from "../state/store.js";
+import { get, say, set, setTicket } from "../state/store.js";
 import { serverNow, setZone } from "../state/times.js";
 import { afterChanges, fromSnapshot } from "./book.js";
 import { onCandle, reloadCandles, subscribeWith } from "./candles.js";
@@ -186,8 +186,8 @@ export function show(symbol, again = false) {
   const state = get();
   if (!symbol || !state.symbols.has(symbol) || (symbol === state.symbol && !again)) return;
   if (symbol !== state.symbol) {
-    const ticket = { ...state.ticket, price: "", shares: "", more: null, changing: null, result: null };
-    set({ symbol, book: null, trades: [], ticket, confirm: null });
+    setTicket({ price: "", shares: "", more: null, changing: null });
+    set({ symbol, book: null, trades: [], confirm: null });
     history.replaceState(null, "", `#${encodeURIComponent(symbol)}`);
     document.title = `${symbol} · ${state.venue}`;
   }

@@ -4,6 +4,8 @@ import { learnClock } from "../state/times.js";
 import { sign } from "./sign.js";
 
 const PATIENCE_MS = 8000; // the server answers within 1 s, or says that it does not know
+/** So long after it was signed, a request may still be carried out: the server takes a signature for 30 s, by a clock that is known roughly. */
+export const ARRIVES_MS = 36_000;
 
 /** Where a route is for this page, which a proxy may serve under a path prefix. Signatures cover the route alone. */
 export const located = (target) => new URL(`.${target}`, location.href);

@@ -38,8 +38,9 @@ let state = {
     more: null, // see trade/kinds.js
     changing: null, // the order that is being changed
     sending: null, // the request that has no answer yet
-    result: null, // {kind: "good" | "bad" | "unknown", title, text, fix: {label, ticket}}
+    result: null, // see trade/outcome.js; `fix` is {label, ticket}
   },
+  notice: null, // of a cancel that has failed; see trade/outcome.js
   confirm: null, // {what, until}: an act that waits for its second press
   chosen: null, // id of the order selected in the table
   panel: null, // "help", "about", "account" or "symbols"

@@ -10,6 +10,13 @@ import { elsewhere, levelWords, opening } from "./words.js";
 const SHARES_MAX = 999_999; // the exchange's largest order
 const NO_CEILING = 199_000_0000; // a highest price above this is the exchange's own, not the symbol's
 const UNPRICED_LIMIT = 2_000_0000; // of a market buy for an auction in such a symbol, while it has no price
+/** What the firm's self-match prevention does to an order that meets an own one. */
+const PREVENTIONS = {
+  newest: "cancels the rest of this order",
+  oldest: "cancels that order, and this one goes on",
+  both: "cancels both orders",
+  decrement: "takes the same shares from both orders",
+};
 const strong = (text) => ({ strong: true, text });
 
 /** Why nothing can be sent now: {button, title, text}, or null. */
@@ -54,7 +61,7 @@ export function judge(state) {
   const cost = limit != null && count > 0 ? value(net, count) : null;
   const judged = {
     ...facts, spec, count, limit, best, cost, call, max: most(facts, limit, net, buying, spec),
-    wrong: { shares: wrongShares(ticket.shares, count, spec, buying, cost, facts), price: priceWrong, kind: wrongKind(ticket, count, spec, figures) },
+    wrong: { shares: wrongShares(ticket.shares, count, spec, buying, cost, facts), price: priceWrong, kind: wrongStop(ticket, spec) || wrongKind(ticket, count, spec, figures) },
     complete: count > 0 && (market || limit != null) && !(old && same(old, count, limit)),
   };
   judged.warning = judged.wrong.shares || priceWrong ? "" : warning(state, judged, buying);
@@ -121,26 +128,43 @@ function wrongShares(text, count, spec, buying, cost, { available }) {
   return "";
 }
 
-function wrongPrice(text, limit, spec) {
+/** Why what somebody typed is no price of the symbol, or "". */
+function wrongStep(text, spec) {
   if (!text.trim()) return "";
-  if (limit == null) return text.includes(",") ? "Use a point for decimals, no comma." : "Enter a price.";
-  const tick = tickAt(spec.ticks, limit);
-  if (limit % tick) return `Prices move in steps of ${decimal(tick)}.`;
+  const price = typedPrice(text);
+  if (price == null) return text.includes(",") ? "Use a point for decimals, no comma." : "Enter a price.";
+  const tick = tickAt(spec.ticks, price);
+  return price % tick ? `Prices move in steps of ${decimal(tick)}.` : "";
+}
+
+function wrongStop({ more }, spec) {
+  const wrong = more?.kind === "stop" && wrongStep(more.amount, spec);
+  return wrong ? `Stop price: ${wrong[0].toLowerCase()}${wrong.slice(1)}` : "";
+}
+
+function wrongPrice(text, limit, spec) {
+  const wrong = wrongStep(text, spec);
+  if (wrong || limit == null) return wrong;
   if ((spec.priceMin != null && limit < spec.priceMin) || (spec.priceMax != null && limit > spec.priceMax)) {
     return `Outside the price band, ${decimal(spec.priceMin, spec.places)} to ${decimal(spec.priceMax, spec.places)}.`;
   }
   return "";
 }
 
+/** The first price at which the ticket's order would reach one of the person's own; null if there is none. */
+function ownPrice({ ticket, orders, symbol }, { limit, call }, buying) {
+  if (limit == null || ticket.more?.kind === "stop" || forceOf(ticket, call).startsWith("on_")) return null;
+  const isOpposite = (order) => order.symbol === symbol && order.open && order.side !== ticket.side && (order.hidden || shownShares(order));
+  const prices = [...orders.values()].filter(isOpposite).map((order) => units(order.price));
+  const reached = prices.filter((price) => (buying ? price <= limit : price >= limit));
+  return reached.length ? (buying ? Math.min : Math.max)(...reached) : null;
+}
+
 /** What may surprise but does not close the button. */
-function warning(state, { count, limit, limits, left, call }, buying) {
-  const waits = state.ticket.more?.kind === "stop" || forceOf(state.ticket, call).startsWith("on_");
-  for (const order of waits ? [] : state.orders.values()) {
-    if (!order.hidden && !shownShares(order)) continue;
-    if (order.symbol !== state.symbol || !order.open || order.side === state.ticket.side || limit == null) continue;
-    const price = units(order.price);
-    if (buying ? price <= limit : price >= limit) return `Would trade with your own order at ${decimal(price)}.`;
-  }
+function warning(state, judged, buying) {
+  const { count, limit, limits, left, call } = judged;
+  const own = ownPrice(state, judged, buying);
+  if (own != null) return `${PREVENTIONS[limits?.self_match] ? "Reaches" : "Would trade with"} your own order at ${decimal(own)}.`;
   if (limits?.order_shares && count > limits.order_shares) return `Your limit is ${shares(limits.order_shares)} shares an order.`;
   const most = money(limits?.order_value);
   if (most && limit != null && count > 0 && value(limit, count) > most) return `Your limit is ${decimal(most)} an order.`;
@@ -163,13 +187,19 @@ function most({ available, limits, left }, limit, net, buying, spec) {
 }
 
 /** What will happen, as parts of text. It says only what the visible levels of the book prove. */
-function sentence(state, { count, limit, spec, call }, opposite, buying) {
+function sentence(state, judged, opposite, buying) {
+  const { count, limit, spec, call, limits } = judged;
   const { hours } = state;
   const ticket = state.ticket.more ? { ...state.ticket, force: "day" } : state.ticket;
   const show = (price) => decimal(price, spec.places);
   if (ticket.changing) {
     const keeps = limit === units(ticket.changing.price) && count < ticket.changing.open;
     if (keeps) return [strong("Keeps its place in the queue.")];
+  }
+  const own = call || !PREVENTIONS[limits?.self_match] ? null : ownPrice(state, judged, buying);
+  const ahead = opposite.filter(({ price }) => (buying ? price < own : price > own)).reduce((sum, level) => sum + level.shares, 0);
+  if (own != null && (state.delay || count > ahead)) {
+    return [strong(`Can meet your own order at ${show(own)}.`), { text: ` The two do not trade: self-match prevention ${PREVENTIONS[limits.self_match]}.` }];
   }
   const special = kindWords(ticket, call, spec);
   if (special) return [strong(special[0]), { text: special[1] }];

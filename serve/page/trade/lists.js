@@ -32,8 +32,8 @@ function merge(name, rows) {
   const known = new Set(get()[name].rows.map((row) => row.key));
   const added = rows.filter((row) => !known.has(id(row))).map((row) => ({ ...row, key: id(row), order: sortable(row[time]) }));
   const newest = (a, b) => (a.order < b.order ? 1 : a.order > b.order ? -1 : b.match - a.match || 0);
-  const busted = new Set(rows.filter((row) => row.busted).map(id)); // the only change that a row can have
-  const old = get()[name].rows.map((row) => (busted.has(row.key) ? { ...row, busted: true } : row));
+  const busted = new Map(rows.filter((row) => row.busted).map((row) => [id(row), row])); // the only change that a row can have
+  const old = get()[name].rows.map((row) => (busted.has(row.key) ? { ...row, ...busted.get(row.key) } : row));
   if (added.length || busted.size) change(name, { rows: [...added, ...old].sort(newest) });
   return added;
 }

@@ -1,23 +1,23 @@
-// Acts on the exchange: place, change, cancel. Nothing here is repeated by itself: an order without an answer is asked
-// for by its client order id, never sent again.
+// Places and changes orders. Nothing here is repeated by itself. The outcome of a request without an answer is unknown until the
+// exchange shows it, or until the request can no longer arrive.
 
-import { Problem, read, request } from "../net/rest.js";
+import { ARRIVES_MS, Problem, read, request } from "../net/rest.js";
 import { setting } from "../state/settings.js";
 import { get, say, set, setTicket } from "../state/store.js";
 import { decimal, shares, typedMoney, units } from "../state/numbers.js";
 import { serverNow } from "../state/times.js";
 import { buttonWords, closedBecause, judge } from "./check.js";
 import { fieldsOf } from "./kinds.js";
-import { answer, refresh, takeOrders } from "./session.js";
-import { changedWords, orderWords, outcomeWords, refusalWords, sideWord } from "./words.js";
+import { about, onOrder, report } from "./outcome.js";
+import { answer, known, newest, refresh, takeOrders } from "./session.js";
+import { changedWords, orderWords, outcomeMessage, outcomeWords, refusalWords, sideWord } from "./words.js";
 
 const CONFIRM_MS = 3000;
-const CANCELED_SHOWN_MS = 10_000;
 const ASK_MS = 1000;
-const ABSENT_TIMES = 3; // so often must the server say that there is no such order
+const DAY_ENDED = { kind: "bad", title: "The day ended before an answer came.", text: "That day's records say whether it traded." };
 const CONTENT = ["symbol", "side", "type", "shares", "price", "time_in_force", "stop_price", "peak", "hidden", "seconds", "short"];
 
-let unseen = null; // the last order that was not placed after all
+let unseen = null; // the last order that was called not placed, until the exchange has it
 
 /** Does `act` only when it is asked for a second time within 3 s. */
 export function twice(what, act) {
@@ -54,100 +54,116 @@ async function place(judged) {
   };
   const again = unseen && CONTENT.every((name) => order[name] === unseen[name]);
   order.client_order_id = again ? unseen.client_order_id : crypto.randomUUID();
+  const arrivesUntil = serverNow() + ARRIVES_MS;
   setTicket({ sending: order });
   try {
-    accepted(await request("POST", "/v1/orders", order));
+    placed(await request("POST", "/v1/orders", order));
   } catch (problem) {
     if (!(problem instanceof Problem)) throw problem;
-    if (problem.unknown) return ask(order, day);
-    if (problem.code === "day_ended") return notFound(order, true);
-    refusedOrder(problem, order, judged);
+    // The server has had this request, so it knows the order if there is one.
+    if (problem.unknown) return awaitOrder(order, day, problem.code === "outcome_unknown" ? 0 : arrivesUntil);
+    if (problem.code === "day_ended") return report(DAY_ENDED, { sending: null });
+    // This may answer a copy that the network has made, after the first one was carried out.
+    const found = problem.status !== 422 && known().find((it) => isOf(order, it));
+    if (found) placed(found);
+    else refused(problem, order, judged);
   }
 }
 
-function accepted(order, changed = false) {
+const isOf = (sent, order) => order.client_order_id === sent.client_order_id;
+
+/** The exchange has `order`. `entered`: what becomes of the ticket's entries. */
+function placed(order, entered = { sending: null, shares: "" }) {
   unseen = null;
   takeOrders([order]);
   refresh();
-  if (order.status === "rejected") {
-    return refusedOrder(new Problem(422, "", order.reason ?? "the exchange gave no reason"), order, judge(get()));
-  }
-  const text = changed && order.open ? `${changedWords(order)}.` : outcomeWords(order);
-  setTicket({ sending: null, changing: null, shares: "", result: { kind: "good", title: text, text: "" } });
-  say(text);
+  report(about(newest(order), outcomeMessage), order.status === "rejected" ? { sending: null } : entered);
 }
 
-function refusedOrder(problem, order, judged) {
-  const { title, text, fix } = problem.status === 422
-    ? refusalWords(problem, order, judged)
-    : { title: `Not sent: ${problem.message}`, text: "This order is not in the market." };
-  setTicket({ sending: null, result: { kind: "bad", title, text, fix } });
-  answer(`${order.client_order_id} no`, new Date(serverNow()).toISOString(), `${orderWords(order)} rejected`);
-  say(`${title}. ${text}`, "assertive");
+function refused(problem, order, judged) {
+  const isRejected = problem.status === 422;
+  if (isRejected) unseen = null;
+  const words = isRejected ? refusalWords(problem, order, judged) : { title: `Not sent: ${problem.message}`, text: "This order is not in the market." };
+  report({ kind: "bad", ...words }, { sending: null });
+  answer(`${order.client_order_id} no`, new Date(serverNow()).toISOString(), `${orderWords(order)} ${isRejected ? "rejected" : "not sent"}`);
   refresh();
 }
 
-/** Asks what became of an order of `day` that has no answer yet, until the exchange's server knows. */
-async function ask(order, day) {
-  const title = "No answer yet.";
-  const text = "The order may be in the market. Do not send it again; this page is asking the exchange.";
-  set({ ticket: { ...get().ticket, sending: order, result: { kind: "unknown", title, text } } });
-  say(`${title} ${text}`, "assertive");
-  const target = `/v1/orders/client:${encodeURIComponent(order.client_order_id)}`;
-  for (let absent = 0; absent < ABSENT_TIMES; ) {
-    await new Promise((resolve) => setTimeout(resolve, ASK_MS));
-    try {
-      return accepted(await read(target));
-    } catch (problem) {
-      if (!(problem instanceof Problem)) throw problem;
-      absent = problem.status === 404 ? absent + 1 : 0;
+/**
+ * Waits for an order that `shows` the outcome of a request, from the stream or by reading `target` each second. Gives null if the
+ * server has shown no such order after `arrivesUntil`, while the exchange ran.
+ */
+async function inquire(shows, target, arrivesUntil) {
+  const { promise, resolve } = Promise.withResolvers();
+  const stop = onOrder((order) => shows(order) && resolve(order));
+  let isOpen = true;
+  (async () => {
+    const found = known().find(shows);
+    if (found) return resolve(found);
+    while (isOpen) {
+      await new Promise((later) => setTimeout(later, ASK_MS));
+      const isFinal = serverNow() > arrivesUntil;
+      // A 404 without a code is a proxy's.
+      const isAnswered = await read(target).then((order) => takeOrders([order]) ?? true, (problem) => problem.status === 404 && problem.code);
+      if ((isFinal && isAnswered && get().status?.exchange !== "starting") || !get().session) resolve(null);
     }
-  }
-  const now = await read("/v1/status").catch(() => get().status);
-  notFound(order, now.day !== day);
+  })();
+  return promise.finally(() => {
+    isOpen = false;
+    stop();
+  });
 }
 
-/**
- * The server has no such order today. Sent again with the same content it keeps its id, so that it cannot double. But
- * if its day has `ended`, it may have traded then.
- */
-function notFound(order, ended) {
-  unseen = ended ? null : order;
-  const [title, text] = ended
-    ? ["The day ended before an answer came.", "The order is not in the market. That day's records say whether it traded."]
-    : ["Not placed.", "The exchange did not get this order; it is not in the market. You can send it again."];
-  setTicket({ sending: null, result: { kind: "bad", title, text } });
-  say(`${title} ${text}`, "assertive");
+/** True if `day` is over, also where the stream has not said so yet. */
+const hasEnded = async (day) => (await read("/v1/status").catch(() => get().status)).day !== day;
+
+async function awaitOrder(order, day, arrivesUntil) {
+  report({ kind: "unknown", title: "No answer yet.", text: "The order may be in the market. Do not send it again; this page is asking the exchange." });
+  const found = await inquire((it) => isOf(order, it), `/v1/orders/client:${encodeURIComponent(order.client_order_id)}`, arrivesUntil);
+  if (found) return placed(found);
+  if (!get().session) return setTicket({ sending: null, result: null });
+  if (await hasEnded(day)) return report(DAY_ENDED, { sending: null });
+  // Sent again with the same content it keeps its id, so that it cannot double.
+  unseen = order;
+  report({ kind: "bad", title: "Not placed.", text: "The exchange did not get this order; it is not in the market. You can send it again." }, { sending: null });
 }
+
+// A copy that the network has made may arrive after all.
+onOrder((order) => unseen && isOf(unseen, order) && !get().ticket.sending && placed(order, {}));
 
 async function change(judged) {
-  const { ticket } = get();
-  const old = ticket.changing;
+  const { ticket: { changing: old }, status: { day } } = get();
   const wish = { price: decimal(judged.limit).replaceAll(",", ""), shares: judged.count + old.executed };
-  setTicket({ sending: { changing: old.id } });
-  try {
-    accepted(await request("PATCH", `/v1/orders/${old.id}`, wish), true);
-  } catch (problem) {
-    const now = await read(`/v1/orders/${old.id}`).catch(() => null);
-    if (now) takeOrders([now]);
-    const reason = problem.message.replace(/\. The exchange also.*$|\.$/, "");
-    const title = problem.unknown ? "No answer to the change yet." : `Change refused: ${reason}.`;
-    const words = orderWords(old, old.open);
-    const text = !now ? "Look at your open orders before you go on."
-      : now.status === "open" ? `The old order stands: ${words}.`
-      : now.status === "canceled" ? `The exchange also canceled the old order, ${words}.`
-      : now.status === "filled" ? "The old order has traded." : "The order was changed.";
-    setTicket({ sending: null, changing: null, shares: "", result: { kind: "bad", title, text } });
-    say(`${title} ${text}`, "assertive");
+  const isChanged = (order) => order.replaces === old.id || (order.id === old.id && wish.shares < old.shares && order.shares === wish.shares);
+  const changed = (order) => (order.open && order.executed === old.executed ? { kind: "good", title: `${changedWords(order)}.` } : outcomeMessage(order));
+  const end = (result) => report(result, { sending: null, changing: null, shares: "" });
+  const arrivesUntil = serverNow() + ARRIVES_MS;
+  setTicket({ sending: wish });
+  const problem = await request("PATCH", `/v1/orders/${old.id}`, wish).then((order) => takeOrders([order]), (problem) => problem);
+  if (problem?.unknown) {
+    report({ kind: "unknown", title: "No answer to the change yet.", text: "The order may have its old terms or the new ones; this page is asking the exchange." });
+    await inquire((order) => isChanged(order) || (order.id === old.id && !order.open), `/v1/orders/${old.id}`, arrivesUntil);
+  } else if (problem) {
+    await read(`/v1/orders/${old.id}`).then((order) => takeOrders([order]), () => {});
   }
+  const { replaced_by: next } = newest(old);
+  if (next && !known().some(isChanged)) await read(`/v1/orders/${next}`).then((order) => takeOrders([order]), () => {});
+  refresh();
+  const now = known().find(isChanged) ?? newest(old);
+  if (!problem || (isChanged(now) && now.status !== "rejected")) return end(about(now, changed));
+  if (problem.unknown && (await hasEnded(day))) return end(DAY_ENDED);
+  const title = problem.unknown ? "Not changed." : `Change refused: ${problem.message.replace(/\. The exchange also.*$|\.$/, "")}.`;
+  const stands = (order) => (order.open ? `The old order stands: ${orderWords(order, order.open)}.` : outcomeWords(order));
+  end(about(newest(old), (order) => (isChanged(order) && order.status !== "rejected" ? changed(order) : { kind: "bad", title, text: stands(order) })));
 }
 
 /** Opens an order in the ticket. */
 export function openChange(order) {
   const spec = get().symbols.get(order.symbol);
   set({ screen: "trade" });
+  if (get().ticket.sending) return;
   setTicket({
-    side: order.side, type: "limit", force: "day", more: null, changing: order, sending: null,
+    side: order.side, type: "limit", force: "day", more: null, changing: order,
     shares: shares(order.open), price: decimal(units(order.price), spec?.places),
   });
 }
@@ -157,56 +173,6 @@ export function placeAgain(order, open) {
   set({ screen: "trade" });
   const price = decimal(units(order.price));
   setTicket({ side: order.side, type: "limit", force: "day", more: null, changing: null, shares: shares(open), price });
-}
-
-function act(id, value) {
-  const acts = new Map(get().acts);
-  if (value) acts.set(id, value);
-  else acts.delete(id);
-  set({ acts });
-}
-
-/** Cancels at once. */
-export async function cancel(order) {
-  if (get().acts.has(order.id) || !order.open) return;
-  act(order.id, { state: "canceling", order });
-  try {
-    const now = await request("DELETE", `/v1/orders/${order.id}`);
-    takeOrders([now]);
-    if (now.status === "filled") {
-      const did = now.side === "buy" ? "bought" : "sold";
-      tell(`Too late to cancel: all ${shares(now.shares)} shares were ${did} at ${decimal(units(now.price ?? now.average_price))}.`);
-      return act(order.id, null);
-    }
-    act(order.id, { state: "canceled", order });
-    say(`${orderWords(order, order.open)} canceled.`);
-    setTimeout(() => { act(order.id, null); takeOrders([]); }, CANCELED_SHOWN_MS);
-    refresh();
-  } catch (problem) {
-    act(order.id, null);
-    tell(problem.unknown
-      ? `No answer to the cancel yet. ${orderWords(order, order.open)} may still trade.`
-      : `Not canceled: ${problem.message}`);
-  }
-}
-
-/** Cancels all open orders, at the second press. */
-export const cancelAll = () => twice("cancel all", async () => {
-  try {
-    const { canceled, still_open: left = [] } = await request("DELETE", "/v1/orders");
-    if (left.length) tell(`Canceled: ${canceled.length}. Still open: ${left.length}. Only the program that placed them can cancel them.`);
-    else say(`${canceled.length} orders canceled.`);
-    refresh();
-  } catch (problem) {
-    tell(problem.unknown
-      ? "No answer to the cancel yet. Your orders may still trade."
-      : `Not canceled: ${problem.message}`);
-  }
-});
-
-function tell(title) {
-  setTicket({ result: { kind: "bad", title, text: "" } });
-  say(title, "assertive");
 }
 
 /** Takes a price of the book, with the side that trades with it. Never sends. */

@@ -1,18 +1,24 @@
 // The login and what follows from it: own orders, executions, positions, balances, limits, automatic cancel.
 
 import { addChannel, arrived, loadViewer, logIn, onRefused, reload, removeChannel } from "../market/feed.js";
-import { read, request } from "../net/rest.js";
+import { Problem, read, request } from "../net/rest.js";
 import { dropKey, useKey } from "../net/sign.js";
+import { shares, typedShares } from "../state/numbers.js";
 import { setting } from "../state/settings.js";
 import { get, say, set, setTicket } from "../state/store.js";
 import { serverNow, sortable } from "../state/times.js";
 import { addRows, loadOlder, restart } from "./lists.js";
-import { executionWords, orderWords, takenWords } from "./words.js";
+import { about, follow, followed, report } from "./outcome.js";
+import { canceledWords, executionWords, outcomeMessage, takenWords } from "./words.js";
 
 const KEPT = "rialto-key"; // in sessionStorage, only if the person asked for it
 const ANSWERS_MAX = 50;
 const REFRESH_MS = 5000;
 const CHECK_MS = 1000; // before a refused login is tried again
+const RESUME_MS = 3000; // before a kept login that got no answer is tried again
+const ENDED_KEPT = 2000;
+
+const ended = new Map(); // id -> order, oldest first: an answer that comes late must not open it again
 
 /** Logs in; `keep` until the tab is closed. */
 export async function login(id, secret, keep) {
@@ -23,11 +29,13 @@ export async function login(id, secret, keep) {
     const seesOther = await loadViewer();
     set({ session, answers: [], orders: new Map(), screen: "trade" });
     if (keep) sessionStorage.setItem(KEPT, JSON.stringify({ id: id.trim(), secret: secret.trim() }));
-    await follow();
+    else sessionStorage.removeItem(KEPT);
+    await subscribe();
     if (seesOther) reload();
   } catch (problem) {
     dropKey();
-    sessionStorage.removeItem(KEPT);
+    const isPassing = problem instanceof Problem && problem.status !== 401 && problem.status !== 403;
+    if (!isPassing) sessionStorage.removeItem(KEPT);
     const text = problem.status === 401 ? "The exchange does not know this key, or the secret is wrong." : problem.message;
     set({ loginError: text, session: null });
     say(text, "assertive");
@@ -35,7 +43,7 @@ export async function login(id, secret, keep) {
 }
 
 /** Logs the open connection in, and follows the account on it. */
-async function follow() {
+async function subscribe() {
   await logIn();
   addChannel("orders", onOrders);
   addChannel("executions", onExecutions);
@@ -51,7 +59,7 @@ onRefused(async () => {
   const unknown = await read("/v1/account").then(() => false, (problem) => problem.code === "bad_signature");
   checking = false;
   if (!get().session) return;
-  if (!unknown) return follow();
+  if (!unknown) return subscribe();
   sessionStorage.removeItem(KEPT);
   forget();
   const loginError = "The exchange does not know this key any more. Open orders can still trade.";
@@ -59,12 +67,13 @@ onRefused(async () => {
   say(loginError, "assertive");
 });
 
-/** Logs in with what sessionStorage has kept. */
-export function resume() {
+/** Logs in with what sessionStorage has kept, as soon as the server answers. */
+export async function resume() {
   const kept = sessionStorage.getItem(KEPT);
-  if (!kept) return;
+  if (!kept || get().session) return;
   const { id, secret } = JSON.parse(kept);
-  login(id, secret, true);
+  await login(id, secret, true);
+  setTimeout(resume, RESUME_MS);
 }
 
 /** Forgets the key. Open orders stay; an automatic cancel of this page is taken back. */
@@ -83,8 +92,9 @@ function forget() {
   dropKey();
   restart("executions");
   restart("done");
+  ended.clear();
   set({ session: null, orders: new Map(), positions: new Map(), balances: null, limits: null, fees: null,
-        answers: [], cancelAt: null, panel: null, acts: new Map() });
+        answers: [], cancelAt: null, panel: null, acts: new Map(), notice: null });
   setTicket({ shares: "", more: null, changing: null });
 }
 
@@ -96,23 +106,50 @@ export function answer(id, at, text) {
   set({ answers: answers.slice(0, ANSWERS_MAX) });
 }
 
+/** The open orders, and those that have ended lately. */
+export const known = () => [...get().orders.values(), ...ended.values()];
+
+/** The newest state of `order` that the page has. */
+export const newest = (order) => get().orders.get(order.id) ?? ended.get(order.id) ?? order;
+
+const isOlder = (order, other) => sortable(other.changed) > sortable(order.changed) || (!other.open && order.open) || other.busted > order.busted;
+
 /** Takes the state of orders, from the stream or from an answer. An older state never replaces a newer one. */
 export function takeOrders(list) {
   const orders = new Map(get().orders);
+  const taken = [];
   for (const order of list) {
-    const before = orders.get(order.id);
-    if (before && (sortable(before.changed) > sortable(order.changed) || (!before.open && order.open))) continue;
+    const before = orders.get(order.id) ?? ended.get(order.id);
+    if (before && isOlder(order, before)) continue;
+    taken.push(order);
     orders.set(order.id, order);
+    if (!order.open) ended.set(order.id, order);
+    if (ended.size > ENDED_KEPT) ended.delete(ended.keys().next().value);
     if (!before && order.status === "open") answer(`${order.id} new`, order.created, takenWords(order));
-    if (before?.open && order.status === "canceled") {
-      answer(`${order.id} end`, order.changed, `${orderWords(order, before.open)} canceled`);
-    }
-    const { changing } = get().ticket;
-    if (changing?.id === order.id && !order.open) setTicket({ changing: null, shares: "" });
+    if (before?.open && order.status === "canceled") answer(`${order.id} end`, order.changed, canceledWords(order, before.open));
   }
   for (const [id, order] of orders) if (!order.open && !get().acts.has(id)) orders.delete(id);
   set({ orders });
-  addRows("done", list.filter((order) => !order.open));
+  addRows("done", taken.filter((order) => !order.open));
+  for (const order of taken) {
+    followChange(order);
+    follow(order);
+  }
+}
+
+/** The ticket of a change has its order as it is now. The shares follow it until somebody enters others. */
+function followChange(order) {
+  const { changing, sending, shares: entered } = get().ticket;
+  if (changing?.id !== order.id || sending) return;
+  if (!order.open) return report(about(order, outcomeMessage), { changing: null, shares: "" });
+  setTicket({ changing: order, shares: typedShares(entered) === changing.open ? shares(order.open) : entered });
+}
+
+/** Reads the orders that the page speaks of, after a change that the stream of orders does not bring. */
+function reread() {
+  for (const id of [...followed(), get().ticket.changing?.id].filter(Boolean)) {
+    read(`/v1/orders/${id}`).then((order) => takeOrders([order]), (problem) => problem.unknown && setTimeout(reread, REFRESH_MS));
+  }
 }
 
 function onOrders(message) {
@@ -120,6 +157,7 @@ function onOrders(message) {
     const open = new Set(message.orders.map((order) => order.id));
     set({ orders: new Map([...get().orders].filter(([id]) => open.has(id))) });
     restart("done"); // the stream does not tell what ended without a connection
+    reread();
     remindCancel();
   }
   takeOrders(message.orders);
@@ -139,6 +177,10 @@ function onExecutions(message) {
     const text = `Busted: ${executionWords(entry, entry.shares)}`;
     answer(`${entry.id} busted`, new Date(serverNow()).toISOString(), text);
     say(`${text}. Shares, cash and fee have gone back.`, "assertive");
+  }
+  if (busted.length) {
+    restart("done");
+    reread();
   }
   if (added.length || busted.length) refresh();
   arrived("executions");

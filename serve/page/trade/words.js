@@ -35,11 +35,17 @@ export function changedWords(order) {
   return `Changed to ${words[0].toLowerCase()}${words.slice(1)}`;
 }
 
-/** What the exchange took: a new order, or the change of an old one. */
-export const takenWords = (order) => (order.replaces ? changedWords(order) : `${orderWords(order)} accepted`);
+/** What the exchange took: a new order, one of the day before, or the change of an old one. */
+export const takenWords = (order) => (order.replaces ? changedWords(order) : `${orderWords(order)} ${order.carried ? "carried over from the day before" : "accepted"}`);
 
-/** ": " and the server's words, unless the order only found no more shares, as its sender expects. */
-const because = ({ reason }) => (reason && !reason.startsWith("no more shares") ? `: ${reason}` : "");
+/** Who or what has canceled an order, unless its sender expects it. */
+function because({ reason, reason_code: code }) {
+  const cause = { requested: "", immediate: "", operator: " by an operator", risk_officer: " by your risk officer" }[code];
+  return cause ?? (reason && !reason.startsWith("no more shares") ? `: ${reason}` : "");
+}
+
+/** "Buy 300 ALPH at 47.98 canceled by an operator" */
+export const canceledWords = (order, count) => `${orderWords(order, count)} canceled${because(order)}`;
 
 /** " Reason: News pending." for an operator's halt that has one; else empty. */
 export const haltWords = (halt) => (halt?.reason ? ` Reason: ${halt.reason.replace(/(?<![.!?])$/, ".")}` : "");
@@ -47,10 +53,19 @@ export const haltWords = (halt) => (halt?.reason ? ` Reason: ${halt.reason.repla
 /** True while the exchange has halted itself. During an operator's halt it takes cancels. */
 export const refusesCancels = (status) => status?.market === "halted" && !status.cancels;
 
-/** What became of an order that was just answered: the first sentence is the title. */
+/** What has become of an order, as a result of the ticket. */
+export const outcomeMessage = (order) => ({ kind: order.status === "rejected" || order.busted ? "bad" : "good", title: outcomeWords(order) });
+
+/** What has become of an order. */
 export function outcomeWords(order) {
   const all = shares(order.shares);
   if (order.status === "rejected") return `Rejected: ${order.reason ?? "the exchange gave no reason"}.`;
+  if (order.status === "replaced") return `${orderWords(order)} was changed.`;
+  if (order.busted) {
+    const part = order.busted < order.executed ? `${shares(order.busted)} of the` : "all";
+    const waits = order.open ? ` ${shares(order.open)} are still open.` : "";
+    return `Busted: ${part} ${shares(order.executed)} ${order.symbol} that you ${did[order.side].toLowerCase()} have gone back.${waits}`;
+  }
   if (!order.executed) {
     if (order.open) return `${orderWords(order)} accepted.`;
     return `Nothing traded. ${orderWords(order)} was canceled${because(order)}.`;
@@ -58,7 +73,8 @@ export function outcomeWords(order) {
   if (order.executed === order.shares) return `${did[order.side]} ${all} ${order.symbol} at ${paid(order)}.`;
   const part = `${did[order.side]} ${shares(order.executed)} of ${all} ${order.symbol} at ${paid(order)}.`;
   const rest = shares(order.shares - order.executed);
-  return order.open ? `${part} ${shares(order.open)} wait at ${decimal(units(order.price))}.` : `${part} ${rest} were canceled${because(order)}.`;
+  const waits = order.price == null ? "wait" : `wait at ${decimal(units(order.price))}`;
+  return order.open ? `${part} ${shares(order.open)} ${waits}.` : `${part} ${rest} were canceled${because(order)}.`;
 }
 
 /** "the best prices", "5 levels": what somebody sees of a book. */

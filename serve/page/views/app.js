@@ -9,6 +9,7 @@ import { Chart } from "./chart.js";
 import { Head } from "./head.js";
 import { Help } from "./help.js";
 import { Login } from "./login.js";
+import { Notice } from "./notice.js";
 import { Screens } from "./screens.js";
 import { Status } from "./status.js";
 import { Symbols } from "./symbols.js";
@@ -33,8 +34,8 @@ export function App() {
     <${Chart} candles=${state.candles} resolution=${state.resolution} spec=${state.symbols.get(state.symbol)} orders=${state.orders}
       last=${state.statistics.get(state.symbol)?.last} old=${old} screen=${state.screen} book=${state.book} delay=${state.delay} />
     <${Book} book=${state.book} trades=${state.trades} spec=${state.symbols.get(state.symbol)} orders=${state.orders}
-      delay=${state.delay} depth=${state.depth} />
-    ${kind === "trading" && html`<${Ticket} state=${state} /><${Tables} state=${state} />`}
+      delay=${state.delay} depth=${state.depth} hasTicket=${kind === "trading"} />
+    ${kind === "trading" && html`<${Ticket} state=${state} /><${Tables} state=${state} /><${Notice} state=${state} />`}
     ${kind === "login" && html`<${Login} error=${state.loginError} />`}
     <${Screens} kind=${kind} screen=${state.screen} orders=${state.orders} />
     ${state.panel === "help" && html`<${Help} />`}

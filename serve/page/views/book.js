@@ -12,14 +12,19 @@ import { Delay, memo, moveFocus, Price } from "./parts.js";
 
 const LEVELS = 13; // a side, in a column of 820 px
 const COLUMN = 820;
-const PHONE = matchMedia("(max-width: 699px)");
-const KEYBOARD_OPEN = 600; // a phone lower than this has its keyboard open: best prices and ticket stay in view
+// As in css/phone.css.
+const PHONE = matchMedia("(max-width: 699px), (max-height: 499px)");
+const SIDEWAYS = matchMedia("(min-width: 560px) and (max-height: 499px)");
+const PHONE_PX = { frame: 142, sidewaysFrame: 102, ticket: 356, bestLevels: 121, level: 56 };
 const LOW = 680; // below this height the trades are at their shortest and the book loses levels
 const TAKERS = { buy: ["Buy", "up"], sell: ["Sell", "down"], auction: ["Auction"] }; // word and class
 
 /** Levels a side that fit into a column of this height. */
-function levelsIn(height) {
-  if (PHONE.matches) return innerHeight < KEYBOARD_OPEN ? 1 : 5;
+function levelsIn(height, hasTicket) {
+  if (PHONE.matches) {
+    const taken = SIDEWAYS.matches ? PHONE_PX.sidewaysFrame : PHONE_PX.frame + (hasTicket ? PHONE_PX.ticket : 0);
+    return Math.min(Math.max(Math.floor((innerHeight - taken - PHONE_PX.bestLevels) / PHONE_PX.level), 0) + 1, 5);
+  }
   if (height >= COLUMN) return LEVELS + Math.floor((height - COLUMN) / 80);
   return Math.max(LEVELS - Math.max(Math.ceil((LOW - height) / 40), 0), 3);
 }
@@ -69,16 +74,16 @@ function widths(levels, places = 2) {
   };
 }
 
-export const Book = memo(({ book, trades, spec, orders, delay, depth }) => {
+export const Book = memo(({ book, trades, spec, orders, delay, depth, hasTicket }) => {
   const element = useRef();
-  const [levels, setLevels] = useState(levelsIn(COLUMN));
+  const [levels, setLevels] = useState(levelsIn(COLUMN, hasTicket));
   const [pointed, setPointed] = useState(null);
   useEffect(() => {
-    const observer = new ResizeObserver(() => setLevels(levelsIn(element.current.clientHeight)));
+    const observer = new ResizeObserver(() => setLevels(levelsIn(element.current.clientHeight, hasTicket)));
     observer.observe(element.current);
     observer.observe(document.body);
     return () => observer.disconnect();
-  }, []);
+  }, [hasTicket]);
   const name = spec?.symbol ?? "";
   const known = spec && book;
   const asks = known ? book.asks.slice(0, levels) : [];

@@ -55,6 +55,9 @@ export function Price({ text }) {
 /** Stands beside prices that are `delay` seconds old; nothing for live ones. */
 export const Delay = ({ delay }) => (delay ? html`<span class="mark delay">Delayed ${span(delay)}</span>` : null);
 
+/** A text as a search compares it: in capitals, and without accents. */
+export const folded = (text) => (text ?? "").normalize("NFD").replace(/\p{M}/gu, "").toUpperCase();
+
 /** "up", "down" or nothing: the class of a change. */
 export const direction = (change) => (change > 0 ? "up" : change < 0 ? "down" : "");
 

@@ -46,7 +46,7 @@ function marketWords(state) {
   const { status, hours } = state;
   if (!status) return ["Connecting", ""];
   const { call, held } = state.statistics.get(state.symbol) ?? {};
-  if (call) return [held ? "Call held" : "Call", call.price ? `: ${shares(call.volume)} at ${decimal(call.price)}${state.delay ? ", delayed" : ""}` : ": no price yet"];
+  if (call) return [held ? "Call held" : "Call", call.price ? `: indicative ${shares(call.volume)} at ${decimal(call.price)}${state.delay ? ", delayed" : ""}` : ": no price yet"];
   if (status.market === "call") return ["Market in a call", ""];
   if (status.market === "open") return ["Market open", hours?.closes ? ` until ${hour(hours.closes)}` : ""];
   return [`Market ${status.market}`, opening(state) && `, opens ${opening(state)}`];

@@ -6,11 +6,11 @@ import { set } from "../state/store.js";
 import { haltWords } from "../trade/words.js";
 import { html, useState } from "../vendor/htm-preact.js";
 import { notices } from "./about.js";
-import { Delay, direction, memo, moveFocus, percent } from "./parts.js";
+import { Delay, direction, folded, memo, moveFocus, percent } from "./parts.js";
 
 const SHOWN_MAX = 300; // rows that are drawn; the others are found by typing
 
-const Row = memo(({ spec, statistics: s = {}, chosen, stop }) => {
+const Row = memo(({ spec, statistics: s = {}, chosen, stop, isFound }) => {
   const { symbol, places, company } = spec;
   const told = notices(spec, s.shortTest);
   const halted = s.state === "halted";
@@ -19,7 +19,7 @@ const Row = memo(({ spec, statistics: s = {}, chosen, stop }) => {
   return html`<button type="button" role="option" data-stop class="symbol" aria-selected=${String(chosen)} tabindex=${stop ? 0 : -1}
     onClick=${() => { set({ panel: null }); show(symbol); }}>
     <span class=${told.length ? "noted" : ""} title=${[company, ...told].filter(Boolean).join("\n")}>${symbol}</span>
-    ${company && html`<span class="company narrow">${company}</span>`}
+    ${company && html`<span class="company ${isFound ? "found" : "narrow"}">${company}</span>`}
     <span class="last">${decimal(s.price, places)}</span>
     <span class="change ${halted || s.held || isCall ? "halted" : direction(s.percent)}" title=${haltWords(s.halt).trim()}>${change}</span>
   </button>`;
@@ -27,8 +27,8 @@ const Row = memo(({ spec, statistics: s = {}, chosen, stop }) => {
 
 export const Symbols = memo(({ symbols, statistics, symbol, delay, open }) => {
   const [wanted, setWanted] = useState("");
-  const text = wanted.trim().toUpperCase();
-  const found = [...symbols.values()].filter((spec) => [spec.symbol, spec.nextDay?.symbol, spec.company?.toUpperCase()].some((name) => name?.includes(text)));
+  const text = folded(wanted.trim());
+  const found = [...symbols.values()].filter((spec) => [spec.symbol, spec.nextDay?.symbol, folded(spec.company)].some((name) => name?.includes(text)));
   const rank = ({ symbol }) => (symbol === text) + symbol.startsWith(text) + symbol.includes(text);
   found.sort((a, b) => rank(b) - rank(a));
   const shown = found.slice(0, SHOWN_MAX);
@@ -54,7 +54,7 @@ export const Symbols = memo(({ symbols, statistics, symbol, delay, open }) => {
     <div class="columns" aria-hidden="true"><span>Symbol</span><span>Last</span><span>Change</span></div>
     <div class="list" role="listbox" aria-label="Symbols" onKeyDown=${moveFocus}>
       ${shown.map((spec) => html`<${Row} key=${spec.symbol} spec=${spec}
-        statistics=${statistics.get(spec.symbol)} chosen=${spec.symbol === symbol} stop=${spec.symbol === stop} />`)}
+        statistics=${statistics.get(spec.symbol)} chosen=${spec.symbol === symbol} stop=${spec.symbol === stop} isFound=${Boolean(text)} />`)}
     </div>
     ${symbols.size > 0 && !found.length && html`<p class="hint">No symbol has “${wanted.trim()}” in its name.</p>`}
     ${found.length > shown.length && html`<p class="hint">${found.length - shown.length} more: type a part of the name.</p>`}

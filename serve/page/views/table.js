@@ -6,18 +6,16 @@ import { html, useRef, useState } from "../vendor/htm-preact.js";
 import { moveFocus } from "./parts.js";
 
 const DRAWN = 100; // rows that are drawn at first; each press for more doubles them
-const HOLD_MS = 700; // of a long press
 
 const compare = (a, b) => (a === b ? 0 : a == null ? 1 : b == null ? -1 : a < b ? -1 : 1);
 
 /**
  * `columns`: {id, name, sort(row), view(row), number}; `rows` have an `id`; `onKey(event, row)` gets the keys of a row;
- * `onHold(row)` gets a long press of a finger; `chosen(row)` marks rows; `end(row)` is the last cell, without a head.
+ * `chosen(row)` marks rows; `end(row)` is the last cell, without a head.
  * `more`: what stands below the last row, if the server has older ones. `onPick(row)` gets a click on a row.
  */
-export function Table({ label, columns, rows, first, empty, onKey, onHold, onPick, chosen, end, rowLabel, more }) {
+export function Table({ label, columns, rows, first, empty, onKey, onPick, chosen, end, rowLabel, more }) {
   const [drawn, setDrawn] = useState(DRAWN);
-  const hold = useRef();
   const [order, setOrder] = useState({ by: first, down: true });
   const held = useRef({ in: false, rows: new Map() });
   const [, redraw] = useState(0);
@@ -43,21 +41,15 @@ export function Table({ label, columns, rows, first, empty, onKey, onHold, onPic
     held.current.in = body.contains(blurred ? event.relatedTarget : document.activeElement) || (blurred && body.matches(":hover"));
     redraw((count) => count + 1);
   };
-  const release = () => clearTimeout(hold.current);
-  const press = (event, row) => {
-    release();
-    if (onHold && event.pointerType === "touch" && !event.target.closest("button")) hold.current = setTimeout(() => onHold(row), HOLD_MS);
-  };
   if (!shown.length) return html`<p class="none">${empty} ${more}</p>`;
   return html`<div class="scroll"><table class="rows" aria-label=${label}>
     <thead><tr>${columns.map(({ id, name, number }) => html`<th class="${id} ${number ? "number" : ""}"
         aria-sort=${order.by === id ? (order.down ? "descending" : "ascending") : undefined}>
         <button class="plain" onClick=${() => sortBy(id)}>${name}${order.by === id ? (order.down ? " ↓" : " ↑") : ""}</button></th>`)}
       ${end && html`<th class="end"><span class="unseen">Acts</span></th>`}</tr></thead>
-    <tbody onPointerEnter=${enter} onPointerLeave=${leave} onfocusin=${enter} onfocusout=${leave} onKeyDown=${moveFocus}
-      onPointerUp=${release} onPointerCancel=${release}>
+    <tbody onPointerEnter=${enter} onPointerLeave=${leave} onfocusin=${enter} onfocusout=${leave} onKeyDown=${moveFocus}>
       ${shown.map((row, index) => html`<tr key=${row.id} data-stop tabindex=${index ? -1 : 0} class=${row.gone ? "gone" : chosen?.(row) ? "chosen" : ""}
-          aria-label=${rowLabel?.(row)} onKeyDown=${(event) => row.gone || onKey?.(event, row)} onPointerDown=${(event) => row.gone || press(event, row)}
+          aria-label=${rowLabel?.(row)} onKeyDown=${(event) => row.gone || onKey?.(event, row)}
           onClick=${() => row.gone || onPick?.(row)}>
         ${columns.map(({ id, name, view, number }) => html`<td class="${id} ${number ? "number" : ""}" data-name=${name}>${view(row)}</td>`)}
         ${end && html`<td class="end">${row.gone ? "Not open any more" : end(row)}</td>`}</tr>`)}

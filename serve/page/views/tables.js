@@ -4,10 +4,11 @@ import { show } from "../market/feed.js";
 import { average, decimal, money, shares, units, value } from "../state/numbers.js";
 import { set } from "../state/store.js";
 import { clock, dated, sortable } from "../state/times.js";
+import { cancel, cancelAll } from "../trade/cancel.js";
 import { conditionWords } from "../trade/kinds.js";
 import { loadOlder } from "../trade/lists.js";
 import { openProfit } from "../trade/own.js";
-import { cancel, cancelAll, openChange, placeAgain } from "../trade/send.js";
+import { openChange, placeAgain } from "../trade/send.js";
 import { orderWords, refusesCancels, sideWord } from "../trade/words.js";
 import { html, useEffect } from "../vendor/htm-preact.js";
 import { Delay, focusDrawn, memo, moveFocus, Profit } from "./parts.js";
@@ -65,7 +66,7 @@ function OpenOrders({ state }) {
     if (event.key === "Delete" && !noCancel) cancel(row);
     if (event.key === "Enter" && !noChange(row)) change(row);
   };
-  return html`<${Table} label="Open orders" columns=${columns} rows=${rows} first="time" end=${end} onKey=${onKey} onHold=${(row) => noCancel || cancel(row)}
+  return html`<${Table} label="Open orders" columns=${columns} rows=${rows} first="time" end=${end} onKey=${onKey}
     chosen=${(row) => chosen && row.symbol === state.symbol && row.side === chosen.side && units(row.price) === chosen.price}
     rowLabel=${(row) => `${orderWords(row, row.open)}, ${shares(row.executed)} done`}
     empty="No open orders. Click a price in the book to begin." />`;
@@ -95,7 +96,8 @@ const DoneOrders = memo(({ list, symbols }) => {
     if (list.next === "" && !list.state) loadOlder("done");
   }, [list.next, list.state]);
   const price = (row) => (row.price == null ? "Market" : decimal(units(row.price), symbols.get(row.symbol)?.places));
-  const status = (row) => html`<span title=${row.reason}>${row.status[0].toUpperCase()}${row.status.slice(1)}</span>`;
+  const status = (row) => (row.busted ? html`<b class="mark">${row.busted < row.executed ? `${shares(row.busted)} busted` : "Busted"}</b>`
+    : `${row.status[0].toUpperCase()}${row.status.slice(1)}`);
   const columns = [
     timeColumn("created"), symbolColumn, sideColumn,
     number("asked", "Shares", (row) => row.shares, (row) => shares(row.shares)),
@@ -103,7 +105,7 @@ const DoneOrders = memo(({ list, symbols }) => {
     number("price", "Price", (row) => units(row.price), (row) => html`<b>${price(row)}</b>`),
     number("done", "Average", (row) => units(row.average_price), (row) => average(row.average_price)),
     { id: "result", name: "Result", sort: (row) => row.status, view: status },
-    { id: "valid", name: "Reason", sort: (row) => row.reason, view: (row) => row.reason },
+    { id: "valid", name: "Reason", sort: (row) => row.reason, view: (row) => [conditionWords(row), row.reason].filter(Boolean).join("; ") },
   ];
   return html`<${Table} label="Done orders" columns=${columns} rows=${placed(list)} first="when" more=${older("done", list)}
     empty=${none(list, "No order has ended")} />`;

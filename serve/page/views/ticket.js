@@ -76,7 +76,8 @@ function Costs({ judged, ticket, symbol, fees }) {
 function Message({ state, judged, closed }) {
   const { ticket } = state;
   const { result } = ticket;
-  if (result && (result.kind === "unknown" || !closed)) {
+  // Without a connection, what an order has done may be out of date.
+  if (result && (result.kind !== "good" || state.link.state === "live")) {
     return html`<div class="message ${result.kind}"><div><b>${result.title}</b> ${result.text}
       ${result.fix && html`<button type="button" onClick=${() => setTicket(result.fix.ticket)}>${result.fix.label}</button>`}</div></div>`;
   }
@@ -88,8 +89,8 @@ function Submit({ state, judged, closed }) {
   const { ticket, symbol, confirm } = state;
   const words = buttonWords(ticket, symbol, judged);
   const again = confirm?.what === words;
-  const text = closed?.button ?? (ticket.sending ? (ticket.result ? "Waiting for the answer" : "Sending…")
-    : again ? `Press again: ${words[0].toLowerCase()}${words.slice(1)}` : words);
+  const text = ticket.sending ? (ticket.result ? "Waiting for the answer" : "Sending…")
+    : closed?.button ?? (again ? `Press again: ${words[0].toLowerCase()}${words.slice(1)}` : words);
   const off = Boolean(closed || ticket.sending || !judged.ready);
   return html`<button id="send" type="submit" class="send ${ticket.side} ${closed || ticket.sending ? "closed" : ""}" aria-disabled=${String(off)}>${text}</button>`;
 }
@@ -118,7 +119,7 @@ export function Ticket({ state }) {
     setTicket(force === "more" ? { type, more: more ?? NOTHING_MORE } : { type, more: null, ...(type === "limit" && { force }) });
   };
   return html`<section class="ticket ${more ? "has-more" : ""}" aria-label="New order">
-    <form onSubmit=${onSubmit} autocomplete="off">
+    <form onSubmit=${onSubmit} autocomplete="off"><div class="entries">
       ${changing
         ? html`<div class="changing"><span><b>Change</b> ${orderWords(changing, changing.open)}</span>
             <button type="button" class="small" onClick=${() => setTicket({ changing: null, shares: "" })}>Keep it</button></div>`
@@ -135,7 +136,7 @@ export function Ticket({ state }) {
         onText=${(text) => setTicket({ shares: text })} next=${market ? "send" : "price"} />
       <${Field} id="price" label=${market ? "Price: the market's" : "Limit price"} text=${market ? "" : ticket.price} link=${bestLink} wrong=${judged.wrong.price} closed=${market}
         move=${(count) => movedPrice(judged, get().ticket.price, count)} onText=${(price) => setTicket({ price })} next="send" />
-      <${Costs} judged=${judged} ticket=${ticket} symbol=${symbol} fees=${state.fees} />
+      <${Costs} judged=${judged} ticket=${ticket} symbol=${symbol} fees=${state.fees} /></div>
       <${Message} state=${state} judged=${judged} closed=${closed} />
       <${Submit} state=${state} judged=${judged} closed=${closed} />
     </form>

@@ -52,7 +52,6 @@ pub fn bind(
     };
     let operate = operate?.map(|operate| operate.with_tls(tls));
     let metrics = bind(Service::Metrics, config.metrics)?;
-    let snapshots = if selection.has(Service::Feeds) { bind_snapshots(config)? } else { None };
     let gateways =
         config.tcp.listen.iter().filter(|_| selection.has(Service::Gateways)).map(|listen| {
             let (name, address) = (listen.protocol.name(), listen.address);
@@ -60,6 +59,8 @@ pub fn bind(
                 .with_context(|| format!("serve.{name} = {address}: cannot listen there"))
         });
     let gateways = gateways.collect::<anyhow::Result<_>>()?;
+    // Last, because nobody may have named its address: it gives way to those that are named.
+    let snapshots = if selection.has(Service::Feeds) { bind_snapshots(config)? } else { None };
 
     let (bytes, files) = host::limits();
     let count = public.iter().chain(&trade).count().max(1) as u64;

@@ -175,6 +175,7 @@ async fn limits(
                     used: p.counted(),
                 })
                 .collect(),
+            self_match: records.roster().firms[usize::from(account.firm)].prevention.text(),
             order_kinds: Offers::of(records).words(),
         }
     })?;

@@ -457,6 +457,8 @@ pub struct LimitsAnswer {
     pub firm: Limits,
     /// What counts against the account's `day_shares` by now.
     pub symbols: Vec<DayShares>,
+    /// The firm's self-match prevention, for orders that name none: `none`, `newest`, `oldest`, `both` or `decrement`.
+    pub self_match: &'static str,
     /// What the venue offers today besides limit and market orders: `iceberg`, `hidden`, `stop`, `gtt`, `gtc`, `on_open`,
     /// `on_close`.
     pub order_kinds: Vec<&'static str>,
