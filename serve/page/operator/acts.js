@@ -1,6 +1,7 @@
 // Every act that the page offers: its fields, and what it will do, in words. The exchange decides what is allowed.
 
 import { shares } from "../state/numbers.js";
+import { clock, dated, span } from "../state/times.js";
 import { shortTestEnd } from "../views/parts.js";
 
 /** Kinds of targets: [kind, title, its list in the state]. The kind is also the field of a deed that names the target. */
@@ -12,6 +13,9 @@ export const count = (number, thing) => `${shares(number)} ${thing}${number === 
 
 /** What the auction of a call would be now. */
 export const indicative = ({ price, volume }) => (price == null ? "no match" : `${shares(volume)} at ${price}`);
+
+/** "by OP-1 at 10:31:05: News pending": who has halted or held something. */
+export const authorWords = ({ by, time, why }) => `by ${by} at ${dated(time)}${why && `: ${why}`}`;
 
 /** Whether a symbol is under the price test for short sales. */
 export const isTested = (symbol) => ["started", "continues"].includes(symbol.short_test);
@@ -27,12 +31,41 @@ const TRANSFER = [{ name: "amount", label: "Cash, or shares" }, { name: "symbol"
 const moved = ({ amount, symbol }) => `${amount || "…"} ${symbol ? `shares of ${symbol}` : "in cash"}`;
 const orders = (row) => (row?.open_orders == null ? "open orders" : count(row.open_orders, "open order"));
 
-// `says(target, values, row)` gives what happens, and the rest. `typed`: the target's name confirms it. `second`: it needs a
-// second person where the venue asks for one. `looks`: it changes nothing, and needs no reason. `ends(row)`: if it can end
+const inCall = (seen) => (seen.symbols ?? []).filter((row) => ["call", "pause"].includes(row.state) && !row.held && !row.has_timetable);
+
+/** What follows the end of a halt of `it` on this venue, at this time of its day. */
+function afterHalt(it, { auctions, status, now }) {
+  const phase = status?.phase ?? "open";
+  if (["pre_open", "closed"].includes(phase)) return `The halt of ${it} ends. Nothing trades before the market opens.`;
+  if (phase !== "open") return `The halt of ${it} ends. Orders are collected for the ${phase.replace("_call", "")} auction.`;
+  if (!auctions?.reopening_seconds) return `Trading resumes at once in ${it}.`;
+  const ends = clock(now + auctions.reopening_seconds * 1000);
+  return `A re-opening call of ${span(auctions.reopening_seconds)} begins in ${it}. Nothing trades until its auction, at ${ends} or later.`;
+}
+
+function resumeSymbol(it, _, row, seen) {
+  if (seen.halt || seen.breaker) return [`Nothing trades in ${it} until the market is resumed too.`, "Open orders have kept their places."];
+  if (row?.held) return [`The halt of ${it} ends. It stays held in its call, until Uncross.`, ""];
+  if (row?.has_timetable) return [`The halt of ${it} ends. Orders are collected for its next auction.`, ""];
+  const calls = seen.auctions?.reopening_seconds > 0;
+  if (row?.call && !calls) return [`The halt of ${it} ends, and its call goes on.`, "Uncross ends the call."];
+  return [afterHalt(it, seen), `Open orders have kept their places.${calls ? " Uncross ends the call earlier." : ""}`];
+}
+
+function newKey(it, { overlap }, _, seen) {
+  const old = overlap === "true" ? `The login of ${it} goes on, and its old key works until the day ends.` : `The old key of ${it} stops working, and its login ends at once.`;
+  if (!seen.two_people_keys) return [old, "The new key is shown here once."];
+  return [old, `The new key needs a second operator, who gets it.${overlap === "true" ? "" : " Without that approval the session has no key that works."}`];
+}
+
+// `says(target, values, row, seen)` gives what happens, and the rest. `typed`: the target's name confirms it. `second`: it needs a
+// second person where the venue asks for one. `meanwhile(values)`: what has happened already when it waits for that person.
+// `deeds(seen)`: it is these acts, one after the other. `looks`: it changes nothing, and needs no reason. `ends(row, seen)`: if it can end
 // something of the target now, {what, label, values}, with which the page offers it. `role`: see `formsFor`. `alone`: its deed has no target.
 const halt = { label: "Halt", act: "halt", fields: [{ name: "code", label: "Reason code for the feed", empty: "none" }],
   says: (it) => [`Trading stops at once in ${it}.`, "New orders and changes are refused. Open orders stay, and can be canceled. Traders see the reason."] };
-const resume = { label: "Resume", act: "resume", says: (it) => [`Trading resumes at once in ${it}.`, "Open orders have kept their places."] };
+const resume = { label: "Resume", act: "resume", says: resumeSymbol,
+  ends: (row) => row.halt && { what: `was halted ${authorWords(row.halt)}`, label: "Resume" } };
 const cancel = { label: "Cancel orders", title: "Cancel the orders of", act: "cancel", typed: true,
   says: (it, _, row) => [`This cancels the ${orders(row)} of ${it}.`, "They cannot be brought back. New orders are still accepted."] };
 const limits = (...names) => [
@@ -49,7 +82,12 @@ const add = (rest, ...fields) => ({ label: "Add", act: "add", adds: true, second
   says: (it) => [`This adds ${it}, also for later days.`, rest] });
 
 const ACTS = {
-  market: [{ ...halt, typed: true }, { ...resume, says: () => ["Trading resumes at once.", "This also ends a breaker's halt. Symbols that are halted themselves stay halted."] }, cancel,
+  market: [{ ...halt, typed: true },
+    { ...resume, says: (it, _, __, seen) => [afterHalt(it, seen), "This also ends a breaker's halt. Symbols that are halted themselves stay halted."] },
+    { label: "Uncross", title: "End the calls in", act: "uncross", deeds: (seen) => inCall(seen).map((row) => ({ act: "uncross", symbol: row.name })),
+      ends: (_, seen) => seen.status?.phase === "open" && inCall(seen).length > 0 && { what: `has ${count(inCall(seen).length, "symbol")} in a call`, label: "End the calls" },
+      says: (_, __, ___, seen) => [`The auctions of ${count(inCall(seen).length, "symbol")} take place now, one after the other.`, "Symbols that are held, or have a timetable, stay in their calls."] },
+    cancel,
     ...limits("matches_max"),
     { label: "Breaker", title: "Declare a breaker level for", act: "breaker", typed: true, fields: [choice("level", "Level", "1", "2", "3")],
       says: (_, { level }) => [`Trading stops at once in all symbols, ${level === "3" ? "for the rest of the day" : "for the configured time"}.`,
@@ -62,7 +100,9 @@ const ACTS = {
       says: (it) => [`Orders in ${it} are collected and not matched.`, "The call lasts until Uncross, or until the closing auction. Post-only orders are canceled."] },
     { label: "Hold", title: "Hold the call in", act: "hold",
       says: (it) => [`Orders in ${it} are collected and not matched, until Uncross.`, "This also holds back its opening or closing auction, and lasts over night."] },
-    { label: "Uncross", title: "End the call in", act: "uncross", ends: (row) => row.held && { what: "is held in a call", label: "End the hold" },
+    { label: "Uncross", title: "End the call in", act: "uncross",
+      ends: (row) => (row.held ? { what: `is held in a call${row.hold ? ` ${authorWords(row.hold)}` : ""}`, label: "End the hold" }
+        : ["call", "pause"].includes(row.state) && !row.has_timetable && { what: "is in a call", label: "End the call" }),
       says: (it, _, row) => [`The auction of ${it} takes place at once.`, row?.call ? `As of the last second: ${indicative(row.call)}.` : ""] },
     { label: "Bust", title: "Bust a match in", act: "bust", second: true, typed: true, fields: [{ name: "match", label: "Match number" }],
       says: (it, v) => [`Shares, cash and fees of match ${v.match || "…"} in ${it} go back.`,
@@ -110,11 +150,10 @@ const ACTS = {
   user: [
     { label: "New key", title: "Replace the key of", act: "new_key", typed: true,
       fields: [choice("overlap", "The old one", ["false", "ends at once"], ["true", "works until the day ends"])],
-      says: (it, { overlap }) => [overlap === "true" ? `The login of ${it} goes on, and its old key works until the day ends.`
-        : `The old key of ${it} stops working, and its login ends at once.`, "The new key is shown here once."] },
+      says: newKey, meanwhile: ({ overlap }) => overlap !== "true" && "The old key has stopped working. The session has none" },
     { label: "Disconnect", act: "disconnect", says: (it) => [`The login of ${it} ends at once.`, "It may log in again."] },
     cancel, ...limits("rate", "burst"),
-    add("A broker's key is shown once, when the act is done.", FIRM, { name: "account", label: "Default account" },
+    add("A broker's key is shown once, to the operator whose act or approval adds the session.", FIRM, { name: "account", label: "Default account" },
       choice("services", "It is for", ["false", "a broker with a key"], ["true", "the services (FIX, SoupBinTCP)"]),
       { name: "allow", label: "Networks that may log in" }, ...optional("default", "rate", "burst"))],
 };
@@ -126,7 +165,9 @@ export const formsFor = (kind, me) =>
 /** The second person's answer to a request, as an act whose target is the request's number. */
 export function decision(request, approves) {
   const asked = `${request.by} asked${request.why ? `: ${request.why}` : "."}`;
+  const { kind, user, overlaps } = request.terms ?? {};
+  const [approved, declined] = kind === "key" ? ["You get the new key, once. ", overlaps ? `${user} keeps its old key. ` : `${user} stays without a key that works. `] : ["", ""];
   return approves
-    ? { label: "Approve", act: "approve", request, typed: true, says: () => [`This takes effect at once: ${request.deed}.`, asked] }
-    : { label: "Decline", act: "decline", request, says: () => [`This does not happen: ${request.deed}.`, asked] };
+    ? { label: "Approve", act: "approve", request, typed: true, says: () => [`This takes effect at once: ${request.deed}.`, approved + asked] }
+    : { label: "Decline", act: "decline", request, says: () => [`This does not happen: ${request.deed}.`, declined + asked] };
 }

@@ -1,62 +1,41 @@
-// What needs an operator now, as sentences. The thresholds are those of sysconfig/prometheus/rialto.rules.yml.
+// What needs an operator now, as sentences. Each node has its own in its status; here are those that only the page can see.
 
-import { shares } from "../state/numbers.js";
+import { hour } from "../state/times.js";
+import { clusterOf, current } from "./cluster.js";
 
-const STATUS_OLD_MS = 1000;
-const BEHIND_MS = 1000;
-const BACKLOG_PERCENT = 25;
-const DISK_HOURS = 48;
-const TABLE_PERCENT = 75;
-const FIRMS_NAMED = 5;
 /** 0.01% of a day. */
 export const UNSERVED_MS = 8640;
 
-/** The exchange's status file, unless it says nothing about now. */
-export const current = (seen) => (seen.exchange === "running" && seen.status_age_ms <= STATUS_OLD_MS ? seen.status : null);
-
-export const backlog = (status) => Math.max(status.command_log.backlog_percent, status.event_log.backlog_percent);
-
-const timeLeft = ({ full_in_hours: hours }) => ["less than an hour", "1 hour"][hours] ?? `${hours} hours`;
-
-function tableAlarm([name, { used, places, firm, held, symbol, limit_percent: percent }]) {
-  const state = used >= places ? "is full" : percent >= 100 ? `has no place for ${firm}` : "is filling up";
-  const table = `${name.replace("_", " ")}${symbol ? ` of ${symbol}` : ""}`;
-  return percent >= TABLE_PERCENT && `The table of ${table} ${state}: ${shares(used)} of ${shares(places)} are used, ${shares(held)} by ${firm}.`;
+/** Those of all nodes. One that not all of them have names its nodes. */
+function ofNodes(nodes) {
+  const answered = nodes.filter((node) => !node.fault);
+  const all = (node) => [...node.alarms, ...(node.alarms_left_out ? [`${node.alarms_left_out} more alarms are in status.json.`] : [])];
+  const byText = Map.groupBy(answered.flatMap((node) => all(node).map((text) => ({ text, id: node.id }))), ({ text }) => text);
+  return [...byText].map(([text, of]) => (of.length === answered.length && of.length > 1 ? text : `Node ${of.map(({ id }) => id).join(", ")}: ${text}`));
 }
 
-function allowanceAlarm(allowances) {
-  const limited = Object.entries(allowances).filter(([, firm]) => firm.is_limited);
-  const named = limited.sort(([, a], [, b]) => b.used - a.used).slice(0, FIRMS_NAMED);
-  const others = limited.length > named.length ? `, and ${limited.length - named.length} more` : "";
-  const firms = named.map(([name, { share }]) => `${name} to ${shares(share)}`).join(", ");
-  return limited.length > 0 && `The venue is overloaded. It limits these firms, in messages a second: ${firms}${others}.`;
+/** After the close, a symbol that is held keeps the day from ending. */
+function endWaits(seen, status) {
+  const names = (seen.symbols ?? []).filter((symbol) => symbol.held && symbol.call && symbol.state !== "halted").map((symbol) => symbol.name);
+  if (status?.phase !== "closed" || !names.length) return "";
+  const until = status.hours?.ends && new Date(Date.parse(status.hours.ends) + seen.auctions.end_wait_seconds * 1000).toISOString();
+  return `The day's end waits for the closing auction of ${names.join(", ")}${until ? `, until ${hour(until)} at most` : ""}. Uncross ends the hold.`;
 }
 
 /** The worst first. */
-export function alarms({ seen, silent }) {
-  const status = current(seen);
-  const cluster = status?.cluster;
+export function alarms(state) {
+  const { seen, silent } = state;
+  const [status, cluster] = [current(seen), clusterOf(state)];
   const runs = seen.exchange === "running";
   return [
-    !runs && seen.exchange !== "ended" && `The exchange is ${seen.exchange}${seen.status?.cluster ? " on this host" : ""}.`,
+    !runs && seen.exchange !== "ended" && `The exchange is ${seen.exchange}${seen.node ? " on this host" : ""}.`,
     runs && !status && "The exchange does not write status.json. It may be frozen, or its disk is full.",
-    status?.halted_before && `Command ${status.halted_before} crashed the exchange. It waits for operators.`,
-    status && status.mode !== "normal" && `The exchange ${status.mode === "halt" ? "has halted itself" : "takes cancels only"}.`,
-    cluster && cluster.level !== "full" && `The cluster's level is ${cluster.level}.`,
-    ...(cluster?.members ?? []).map((node) => node.role === "unreachable" && `Node ${node.id} does not answer.`),
-    runs && silent && `No act can be sent: ${silent}`,
-    status?.archive_error && `The archive has failed with error ${status.archive_error}.`,
-    status?.archive_waits && `The archiver cannot write: error ${status.archive_waits}.`,
-    status?.hot_tier_waits && `Shared memory takes no new segment: error ${status.hot_tier_waits}.`,
-    status && backlog(status) > BACKLOG_PERCENT && `${backlog(status)}% of the hot tier is not archived.`,
-    ...Object.entries(status?.tables ?? {}).map(tableAlarm),
-    allowanceAlarm(status?.allowances ?? {}),
-    status?.snapshot.diverged && "The shadow computed other events than the exchange.",
-    status?.agents.nic?.link_down && "The network card has no link.",
-    ...Object.entries(status?.lines ?? {}).map(([name, line]) => !line.is_up && `Line ${name.toUpperCase()} of the feed is down.`),
-    status?.disk?.full_in_hours != null && status.disk.full_in_hours < DISK_HOURS && `The disk is full in ${timeLeft(status.disk)}.`,
-    seen.fault && `The log cannot be read, so tables and record are old: ${seen.fault}`,
-    seen.behind_ms > BEHIND_MS && `Tables and record are ${Math.round(seen.behind_ms / 1000)} s old.`,
+    cluster?.level && cluster.level !== "full" && `The cluster's level is ${cluster.level}.`,
+    ...(cluster?.nodes ?? []).map((node) => node.fault && (runs || node.id !== seen.node) && `Node ${node.id} ${node.fault}.`),
+    (runs || seen.node) && silent && `No act can be sent: ${silent}`,
+    ...(cluster ? ofNodes(cluster.nodes) : status?.alarms ?? []),
+    seen.fault && `The log cannot be read: ${seen.fault}`,
+    endWaits(seen, status),
     ...(seen.symbols ?? []).map((symbol) => symbol.warning && `${symbol.warning}.`),
     seen.unserved_ms > UNSERVED_MS && "The exchange was unavailable for more than 0.01% of a day.",
   ].filter(Boolean);

@@ -90,7 +90,11 @@ const close = ({ seen: { market, status } }) => ({
   facts: [["Open now", status && count(status.open_orders, "order")]],
 });
 
-const KINDS = { price, bust, transfer, next_day: nextDay, add, close };
+const key = ({ terms: { user, overlaps } }) => ({
+  changes: [change(`Keys of ${user} that work`, overlaps ? "the old one" : "none", overlaps ? "both, until the day ends" : "the new one")],
+});
+
+const KINDS = { price, bust, transfer, next_day: nextDay, add, close, key };
 
 /**
  * {changes: [{what, now, after, by}], facts: [[name, value]], note, warning}; each part may be missing. `seen`: the state.

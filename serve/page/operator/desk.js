@@ -3,13 +3,15 @@
 import { shares } from "../state/numbers.js";
 import { draw, get, set } from "../state/store.js";
 import { clock } from "../state/times.js";
-import { html } from "../vendor/htm-preact.js";
+import { html, useEffect, useRef } from "../vendor/htm-preact.js";
 import { Choice, focusDrawn, moveFocus } from "../views/parts.js";
 import { count, decision, formsFor, KINDS } from "./acts.js";
 import { act, newId, refresh } from "./link.js";
 import { Preview } from "./preview.js";
 
 const WHY_BYTES = 120;
+const NAMES = ["symbol", "firm", "account", "to", "operator"]; // fields whose values have no small letters
+const BUSY_MS = 1000; // before an act that the service had no time for is sent again
 const OFFERED = 200; // names that the target's field suggests
 
 /** `sent`: the act as it was sent, until its answer is known. `answer`: {bad, title, text, limits, balances}. */
@@ -39,45 +41,64 @@ function open(form, chosen) {
   focusDrawn(".draft input, .draft .send");
 }
 
-function deedOf({ kind, form, target, values }) {
-  if (form.request) return { act: form.act, request: String(form.request.number) };
-  const entered = Object.entries(values).map(([name, value]) => [name, value.trim()]).filter(([, value]) => value);
-  const subject = form.adds ? { kind, name: target.trim() } : { [kind]: kind === "market" ? "true" : target.trim() };
-  return { act: form.act, ...(form.alone ? {} : subject), ...Object.fromEntries(entered) };
+const asName = (text) => text.trim().toUpperCase();
+
+function deedsOf({ kind, form, target, values }, seen) {
+  if (form.deeds) return form.deeds(seen);
+  if (form.request) return [{ act: form.act, request: String(form.request.number) }];
+  const entered = Object.entries(values).map(([name, value]) => [name, NAMES.includes(name) ? asName(value) : value.trim()]).filter(([, value]) => value);
+  const subject = form.adds ? { kind, name: asName(target) } : { [kind]: kind === "market" ? "true" : asName(target) };
+  return [{ act: form.act, ...(form.alone ? {} : subject), ...Object.fromEntries(entered) }];
 }
 
-function told({ record, limits, canceled, is_canceling, sequel }) {
+/** The answer to several acts. */
+function summed(results) {
+  const refused = results.map(({ record }) => record).filter((record) => record.outcome !== "done");
+  const text = refused.map(({ deed, refusal }) => `Refused: ${deed} (${refusal}).`).join(" ");
+  return { bad: refused.length > 0, title: `Done: ${results.length - refused.length} of ${count(results.length, "act")}.`, text };
+}
+
+function told({ record, limits, canceled, is_canceling, sequel }, { form, values }) {
   if (limits) return { title: limits.length ? "" : "No limits.", limits: limits.filter((row) => row.limit), balances: limits.filter((row) => row.asset) };
   const { outcome, deed, refusal, lapses, request } = record;
   const number = `Log number ${shares(record.number)}.`;
   const orders = is_canceling ? "Orders are still being canceled." : canceled == null ? "" : `${count(canceled, "order")} canceled.`;
   return {
     done: { title: `Done: ${deed}.`, text: `${sequel ?? orders} ${number}` },
-    requested: { title: `Asked: ${deed}.`, text: `Nothing changes until another operator approves it, by ${clock(lapses)}. ${number}` },
+    requested: { title: `Asked: ${deed}.`, text: `${form.meanwhile?.(values) || "Nothing changes"} until another operator approves it, by ${clock(lapses)}. ${number}` },
     declined: { title: `Declined: ${deed}.`, text: number },
     repeated: { title: "Nothing changed.", text: `The same was asked for ${request ? `with log number ${shares(request)}` : "on an earlier day"}.` },
     refused: { bad: true, title: `Refused: ${refusal}.`, text: `Nothing changed. ${sequel ?? ""} ${number}` },
   }[outcome];
 }
 
+/** The service counts requests, and many acts in a row may be too many. */
+const patiently = (wish) => act(wish).catch(async (problem) => {
+  if (problem.status !== 429) throw problem;
+  await new Promise((resolve) => setTimeout(resolve, BUSY_MS));
+  return patiently(wish);
+});
+
 /** Sends the draft. After a lost answer it sends the same again, with the same id. */
 async function send() {
   const { draft, seen } = get();
-  const sent = draft.sent ?? { day: seen.day, wish: { id: newId(), why: draft.why.trim(), deed: deedOf(draft) } };
+  const sent = draft.sent ?? { day: seen.day, wishes: deedsOf(draft, seen).map((deed) => ({ id: newId(), why: draft.why.trim(), deed })) };
   if (sent.day !== seen.day) {
     return put({ answer: { bad: true, title: "Not sent: another day has begun.", text: `It would be a second act. Look in the record of ${sent.day}.` } });
   }
   put({ sent, busy: true, answer: null });
+  const results = [];
   try {
-    const result = await act(sent.wish);
-    const answer = told(result);
-    if (result.key) set({ newKeys: [...get().newKeys, { deed: result.record.deed, key: result.key }] });
+    for (const wish of sent.wishes) results.push(await patiently(wish));
+    const [result] = results;
+    const answer = draft.form.deeds ? summed(results) : told(result, draft);
+    if (result?.key) set({ newKeys: [...get().newKeys, { deed: result.record.deed, key: result.key }] });
     put({ sent: null, busy: false, typed: "", answer, ...(answer.bad || answer.limits ? {} : { form: null }) });
     if (!get().draft.form) focusDrawn(".verbs button");
     refresh().catch(() => {}); // the status line says why
   } catch (problem) {
     // An error of a repeat says nothing about the first attempt.
-    const unknown = problem.unknown || draft.sent;
+    const unknown = problem.unknown || draft.sent || results.length > 0;
     const answer = unknown
       ? { bad: true, title: "No answer. The act may be done.", text: `Sending it again is safe: it is the same act. Cause: ${problem.message}` }
       : { bad: true, title: "Nothing changed:", text: problem.message };
@@ -96,16 +117,17 @@ function Draft({ state: { draft, seen, me, lost } }) {
   const { kind, form, values, why, typed, sent, busy } = draft;
   const [, title, list] = KINDS.find(([name]) => name === kind);
   const named = list && !form.request;
-  const name = form.request ? String(form.request.number) : named ? draft.target.trim() : "MARKET";
+  const name = form.request ? String(form.request.number) : named ? asName(draft.target) : "MARKET";
   const it = form.request ? `request ${name}` : named ? `${title.toLowerCase()} ${name || "…"}` : "the market";
   const rows = seen[list] ?? [];
-  const [main, rest] = form.says(it, values, named ? rows.find((row) => row.name === name) : { open_orders: seen.status?.open_orders });
+  const [main, rest] = form.says(it, values, named ? rows.find((row) => row.name === name) : { open_orders: seen.status?.open_orders }, seen);
   const missing = [
     !name && `Enter the ${title.toLowerCase()}.`,
-    ...(form.fields ?? []).map((field) => !field.empty && !values[field.name].trim() && `Enter: ${field.label}.`),
+    ...(form.fields ?? []).map((field) => !field.empty && !field.options && !values[field.name].trim() && `Enter: ${field.label}.`),
     !form.looks && !form.request && !why.trim() && "Enter the reason.",
     new TextEncoder().encode(why.trim()).length > WHY_BYTES && `The reason has more than ${WHY_BYTES} bytes.`,
-    form.typed && typed.trim() !== name && `Type ${name} to confirm.`,
+    form.deeds?.(seen).length === 0 && "There is nothing to do.",
+    form.typed && asName(typed) !== name && `Type ${name} to confirm.`,
   ].find(Boolean);
   const closed = busy || (missing && !sent);
   const onSubmit = (event) => {
@@ -138,8 +160,21 @@ function Draft({ state: { draft, seen, me, lost } }) {
 const small = (heads, rows) => rows?.length > 0 && html`<table><thead><tr>${heads.map((head) => html`<th>${head}</th>`)}</tr></thead>
   <tbody>${rows.map((row) => html`<tr>${row.map((cell) => html`<td>${cell}</td>`)}</tr>`)}</tbody></table>`;
 
+/** A reference for an element that is scrolled into view whenever `content` is a new one. */
+function useInView(content) {
+  const element = useRef();
+  useEffect(() => void (content && element.current.scrollIntoView({ block: "nearest" })), [content]);
+  return element;
+}
+
+function Secret({ shown }) {
+  const copied = () => set({ newKeys: get().newKeys.filter((other) => other !== shown) });
+  return html`<div class="mark secret" role="alert" ref=${useInView(shown)}><b>${shown.deed}.</b> Copy the key now: it is not shown again.
+    <code>${shown.key}</code><button class="small" onClick=${copied}>I have copied it</button></div>`;
+}
+
 function Answer({ answer }) {
-  return html`<div class="answer" role="status">${answer && html`<p class=${answer.bad ? "mark" : ""}><b>${answer.title}</b> ${answer.text}</p>`}
+  return html`<div class="answer" role="status" ref=${useInView(answer)}>${answer && html`<p class=${answer.bad ? "mark" : ""}><b>${answer.title}</b> ${answer.text}</p>`}
     ${small(["Limit", "Venue", "Own", "Used"], answer?.limits?.map((row) => [`${row.limit} ${row.symbol ?? ""}`, row.venue || "none", row.own, row.used]))}
     ${small(["Asset", "Free", "Held"], answer?.balances?.map((row) => [row.asset, row.free, row.held]))}</div>`;
 }
@@ -149,7 +184,7 @@ function Requests({ state: { seen, me, draft } }) {
   const button = (request, text, approves) => html`<button class="small" disabled=${Boolean(draft.sent)} aria-label="${text} request ${request.number}"
     onClick=${() => open(decision(request, approves))}>${text}…</button> `;
   return html`<section class="requests" aria-label="Requests">
-    <h3>${seen.requests?.length ? "Waiting for approval" : "No request waits"}</h3>
+    <h3>${seen.as_of ? `Requests that waited at ${clock(seen.as_of)}` : seen.requests?.length ? "Waiting for approval" : "No request waits"}</h3>
     ${seen.requests?.map((request) => html`<div key=${request.number}>
       <p>${request.by === me.operator ? "You ask" : `${request.by} asks`}: <b>${request.deed}</b></p>
       <p class="hint">${request.why}</p><p class="hint">Request ${request.number}. Asked at ${clock(request.time)}, lapses at ${clock(request.lapses)}.</p>
@@ -162,10 +197,10 @@ function Requests({ state: { seen, me, draft } }) {
 /** What applies to the target now, each with the act that ends it. */
 function Offers({ state: { draft, seen, me } }) {
   const [, , list] = KINDS.find(([name]) => name === draft.kind);
-  const row = seen[list]?.find((row) => row.name === draft.target.trim());
-  return row && formsFor(draft.kind, me).map((form) => {
-    const offer = form.ends?.(row);
-    return offer && html`<p class="offer"><b>${row.name}</b> ${offer.what}.${" "}
+  const row = list ? seen[list]?.find((row) => row.name === asName(draft.target)) : { name: "The market", halt: seen.halt };
+  return row && !seen.as_of && formsFor(draft.kind, me).map((form) => {
+    const offer = form.ends?.(row, seen);
+    return offer && html`<p class="offer"><b>${row.name}</b> ${offer.what.replace(/(?<![.!?])$/, ".")}${" "}
       <button class="small" onClick=${() => open(form, offer.values)}>${offer.label}…</button></p>`;
   });
 }
@@ -179,8 +214,7 @@ export function Desk({ state }) {
         aria-pressed=${String(form === draft.form)} onClick=${() => open(form)}>${form.label}</button>`)}
     </div>
     <div class="work">
-      ${newKeys.map((shown) => html`<div class="mark secret" role="alert"><b>${shown.deed}.</b> Copy the key now: it is not shown again.
-        <code>${shown.key}</code><button class="small" onClick=${() => set({ newKeys: newKeys.filter((other) => other !== shown) })}>I have copied it</button></div>`)}
+      ${newKeys.map((shown) => html`<${Secret} key=${shown.key} shown=${shown} />`)}
       ${draft.form ? html`<${Draft} state=${state} />` : !draft.answer && html`<p class="hint">Choose an act${draft.target && ` on ${draft.target}`}. A click on a row makes it the target.</p>`}
       <${Answer} answer=${draft.answer} />
       ${!draft.form && html`<${Offers} state=${state} />`}

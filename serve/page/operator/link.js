@@ -6,6 +6,7 @@ import { get, set } from "../state/store.js";
 import { setZone } from "../state/times.js";
 
 const STATE_MS = 1000;
+const NODES_MS = 2000;
 const RENEW_MS = 5000;
 const PKCS8 = "302e020100300506032b657004220420"; // what stands before the 32 bytes of an Ed25519 key: RFC 8410, section 7
 
@@ -62,8 +63,13 @@ async function prove() {
 
 /** Asks where the sessions have logged in from, while their table is shown. Without an answer it shows no address. */
 export async function askWho() {
-  const rows = get().tab === "user" ? await list({ sessions: true }).catch(() => []) : [];
+  const rows = get().tab === "user" ? await list({ list: "sessions" }).catch(() => []) : [];
   set({ who: new Map(rows.map((row) => [row.user, row])) });
+}
+
+/** Asks each node of a cluster for its role and its alarms. */
+async function askNodes() {
+  if (get().me && get().seen?.node) set({ nodes: await list({ list: "nodes" }).catch(() => null) });
 }
 
 /** Reads the state now. */
@@ -106,9 +112,11 @@ export async function signIn(name, text) {
   } catch (problem) {
     return set({ me: null, loginError: problem.message });
   }
+  askNodes();
   if (started) return;
   started = true;
   repeat(RENEW_MS, () => get().me && renew());
+  repeat(NODES_MS, askNodes);
   // A service that was started again knows no earlier pass.
   repeat(STATE_MS, () => get().me && refresh().catch((problem) => problem.status === 401 && renew()));
 }

@@ -4,9 +4,9 @@ import { shares } from "../state/numbers.js";
 import { set } from "../state/store.js";
 import { clock, dated } from "../state/times.js";
 import { html, useState } from "../vendor/htm-preact.js";
-import { focusDrawn, moveFocus } from "../views/parts.js";
+import { focusDrawn, folded, moveFocus } from "../views/parts.js";
 import { Table } from "../views/table.js";
-import { indicative, isTested } from "./acts.js";
+import { authorWords, indicative, isTested } from "./acts.js";
 import { chooseTarget } from "./desk.js";
 import { askWho } from "./link.js";
 
@@ -22,7 +22,12 @@ const REJECTS = figure("rejects", "Rejects");
 
 /** A halt or a mode of the exchange is named before a hold. */
 const stateWord = ({ state, held }) => (!held ? state : ["call", "pause"].includes(state) ? "held" : `${state}, held`);
-const symbolState = (row) => marked(row.held || ["halted", "pause"].includes(row.state), stateWord(row) + (row.call ? `: ${indicative(row.call)}` : ""));
+
+function symbolState(row) {
+  const words = stateWord(row) + (row.call && row.state !== "halted" ? `, indicative: ${indicative(row.call)}` : "");
+  const stop = row.halt ?? row.hold;
+  return html`${marked(row.held || ["halted", "pause"].includes(row.state), words)}${stop && html` <span class="hint">${authorWords(stop)}</span>`}`;
+}
 
 /** Kind of target -> title, list in the state, first column to sort by, columns. */
 const LISTS = {
@@ -48,7 +53,7 @@ export function Lists({ state: { seen, who, tab, draft } }) {
   const columns = all.filter(({ id }) => id !== "short_test" || seen.symbols?.some(isTested)); // the table is narrow
   const [typed, setTyped] = useState({ tab, text: "" });
   const wanted = typed.tab === tab ? typed.text : "";
-  const has = (row) => [row.name, row.letters, row.firm, row.company?.toUpperCase()].some((name) => name?.includes(wanted.trim().toUpperCase()));
+  const has = (row) => [row.name, row.letters, row.firm, folded(row.company)].some((name) => name?.includes(folded(wanted.trim())));
   const rows = (seen[list] ?? []).filter(has).map((row) => ({ ...(tab === "user" && who.get(row.name)), ...row, id: row.name }));
   const onKey = (event, row) => {
     if (event.key !== "Enter") return;
@@ -66,7 +71,7 @@ export function Lists({ state: { seen, who, tab, draft } }) {
   </section>`;
 }
 
-const OUTCOMES = { done: "", requested: "Requested: ", declined: "Declined: ", repeated: "Repeated: ", refused: "Refused: " };
+const OUTCOMES = { done: "", requested: "Requested: ", lapsed: "Lapsed without an answer: ", declined: "Declined: ", repeated: "Repeated: ", refused: "Refused: " };
 const RECORD = [
   text("time", "Time", (row) => dated(row.time)),
   text("by", "By", (row) => (row.asked_by ?? row.by) + (row.member ? ` (${row.member})` : "")),
@@ -77,7 +82,10 @@ const RECORD = [
 ];
 
 export function Record({ state: { seen, actsWanted } }) {
-  const rows = (seen.acts ?? []).map((row) => ({ ...row, id: row.number }));
+  // What has decided a request is newer than it, and so among these acts.
+  const decided = new Set(seen.acts?.filter((act) => act.outcome !== "repeated").map((act) => act.request));
+  const hasLapsed = (act) => act.outcome === "requested" && !decided.has(act.number) && Date.parse(act.lapses) <= (seen.as_of ?? seen.now);
+  const rows = (seen.acts ?? []).map((row) => ({ ...row, id: row.number, outcome: hasLapsed(row) ? "lapsed" : row.outcome }));
   const more = seen.acts_total > rows.length && html`The newest ${shares(rows.length)} of ${shares(seen.acts_total)} acts.${" "}
     <button class="small" onClick=${() => set({ actsWanted: actsWanted * 2 })}>Show more</button>`;
   return html`<section class="record" aria-label="Record of acts"><h3>Record of acts <span>${seen.day}</span></h3>

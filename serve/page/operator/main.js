@@ -7,7 +7,7 @@ import { Panel } from "../views/panel.js";
 import { Choice, focusDrawn } from "../views/parts.js";
 import { KINDS } from "./acts.js";
 import { chooseKind, Desk, NO_DRAFT } from "./desk.js";
-import { Figures, Health, Latency, Stages, Status } from "./glance.js";
+import { Figures, Flow, Health, Latency, Status } from "./glance.js";
 import { signIn } from "./link.js";
 import { Lists, Record } from "./lists.js";
 
@@ -54,8 +54,8 @@ function Help() {
 function App() {
   const state = useStore();
   if (!state.me || !state.seen) return html`<${SignIn} error=${state.loginError} />`;
-  return html`<div class="page operations ${state.lost ? "stale" : ""}">
-    ${[Status, Figures, Latency, Stages, Lists, Health, Record, Desk].map((part) => html`<${part} state=${state} />`)}
+  return html`<div class="page operations ${state.lost ? "stale" : state.seen.as_of ? "behind" : ""}">
+    ${[Status, Figures, Latency, Health, Lists, Flow, Record, Desk].map((part) => html`<${part} state=${state} />`)}
   </div>${state.panel === "help" && html`<${Help} />`}`;
 }
 
@@ -70,11 +70,15 @@ addEventListener("keydown", (event) => {
   event.preventDefault();
 });
 
+// Signing out loads the page anew, so the browser asks then too.
+addEventListener("beforeunload", (event) => get().newKeys.length && event.preventDefault());
+
 // The trader's store, with this page's parts.
 set({
   me: null, // {operator, second, may}: the key is not part of the state
   seen: null, // /v1/state
   lost: "", // why `seen` is old
+  nodes: null, // what each node of a cluster has said of itself
   silent: "", // why the admin port gave no answer
   who: new Map(), // user -> {from, since}
   actsWanted: 100,

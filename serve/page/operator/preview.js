@@ -62,7 +62,7 @@ export function Preview({ number, seen, lost }) {
   const request = seen.requests?.find((request) => request.number === number);
   return html`<section class="preview" aria-label="What an approval changes">
     <h3>What an approval changes</h3>
-    ${lost && html`<p class="mark">These values are from ${clock(seen.now)}.</p>`}
+    ${(lost || seen.as_of) && html`<p class="mark">These values are from ${clock(seen.as_of ?? seen.now)}.</p>`}
     ${request ? html`<${Waiting} key=${number} request=${request} seen=${seen} />` : html`<p class="mark">This request does not wait any more.</p>`}
   </section>`;
 }

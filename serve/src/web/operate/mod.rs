@@ -27,9 +27,6 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use trends::{Counts, Trends};
 
-/// Records that are further behind say nothing about the last second.
-const BEHIND_MS: u64 = 1_000;
-
 /// What the routes share.
 pub struct Desk {
     exchange: rialto_control::config::Config,
@@ -65,13 +62,15 @@ impl Desk {
         let ms = |time: Nanos| time.0 / 1_000_000;
         let recent = state::status(&self.live, &self.exchange.data)
             .and_then(|(status, _)| status.inside_recent_ns);
-        let counts = self.live.read(|records| {
-            (records.day().clone(), Counts::of(&records.tally, ms(self.clock.now())))
-        });
-        let (day, counts) = counts.filter(|_| self.live.standing().behind_ms <= BEHIND_MS).unzip();
+        // Old events must not count as recent ones.
+        let at_ms = ms(self.clock.now()).saturating_sub(self.live.standing().behind_ms);
+        let counts =
+            self.live.read(|records| (records.day().clone(), Counts::of(&records.tally, at_ms)));
         let mut trends = locked(&self.trends);
         trends.note_latency(recent, ms(self.clock.wall()));
-        trends.note_counts(day.as_deref().zip(counts));
+        if let Some((day, counts)) = counts {
+            trends.note_counts(&day, counts);
+        }
     }
 }
 
@@ -115,8 +114,13 @@ async fn state(
     Strict(wanted): Strict<state::Wanted>,
 ) -> Result<Json<Value>, Problem> {
     desk.passes().check_pass(&headers, desk.clock.now())?;
-    let data = &desk.exchange.data;
-    Ok(Json(state::all(&desk.live, data, &locked(&desk.trends), wanted, desk.clock.wall())))
+    Ok(Json(state::all(
+        &desk.live,
+        &desk.exchange,
+        &locked(&desk.trends),
+        wanted,
+        desk.clock.wall(),
+    )))
 }
 
 /// Names a bust.

@@ -33,6 +33,10 @@ pub fn terms(
         Deed::AddAccount { account, .. } => {
             add("The account".to_string(), roster.account(account).is_some())
         }
+        Deed::NewKey { user, .. } | Deed::RotateKey { user, .. } => {
+            let overlaps = matches!(deed, Deed::RotateKey { .. });
+            json!({"kind": "key", "user": user.text(), "overlaps": overlaps})
+        }
         Deed::AddSession { user, .. } => {
             add(format!("Session {user}"), roster.session(user).is_some())
         }

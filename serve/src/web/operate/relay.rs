@@ -20,6 +20,7 @@ use rialto_store::DayView;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use std::collections::VecDeque;
+use std::net::SocketAddrV4;
 use std::sync::Arc;
 
 /// Requests that wait for their signature at most; the oldest makes room. A browser signs within milliseconds.
@@ -35,11 +36,12 @@ pub type Tickets = VecDeque<(String, Topic, Prepared)>;
 pub enum Topic {
     SignIn,
     Sessions,
+    Nodes,
     Limits,
     Act,
 }
 
-/// With neither `deed` nor `sessions` it signs in.
+/// Without `deed` and `list` it signs in.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Wish {
@@ -50,12 +52,20 @@ struct Wish {
     /// Of the act: 16 hexadecimal digits.
     #[serde(default)]
     id: String,
-    /// Asks where the sessions have logged in from.
-    #[serde(default)]
-    sessions: bool,
+    list: Option<List>,
     /// `next` of the list's last page.
     #[serde(default)]
     cursor: u64,
+}
+
+/// What only the admin port knows.
+#[derive(Clone, Copy, Deserialize)]
+#[serde(rename_all = "snake_case")]
+enum List {
+    /// Where the sessions have logged in from.
+    Sessions,
+    /// What each node of the cluster says of itself.
+    Nodes,
 }
 
 #[derive(Deserialize)]
@@ -80,7 +90,7 @@ pub async fn prepare(
     let operator = Operator::new(&wish.operator).ok_or_else(|| {
         Problem::bad_request("an operator's name has 1 to 16 characters of A-Z, 0-9 and -")
     })?;
-    if wish.deed.is_some() || wish.sessions {
+    if wish.deed.is_some() || wish.list.is_some() {
         desk.guard.check_pass(&headers, desk.clock.now())?;
     }
     let relay = Relay::of(&desk.exchange).map_err(problem)?;
@@ -89,10 +99,13 @@ pub async fn prepare(
     let deed = tokio::task::spawn_blocking(read).await.map_err(|_| {
         Problem::new(StatusCode::SERVICE_UNAVAILABLE, "failed", "the service has failed")
     })?;
-    let (topic, prepared) = match (deed, wish.sessions) {
-        (None, false) => (Topic::SignIn, relay.prepare(operator, None)),
-        (None, true) => (Topic::Sessions, relay.prepare_page(operator, None, wish.cursor)),
-        (Some(_), true) => return Err(Problem::bad_request("give deed or sessions, not both")),
+    let (topic, prepared) = match (deed, wish.list) {
+        (None, None) => (Topic::SignIn, relay.prepare(operator, None)),
+        (None, Some(List::Sessions)) => {
+            (Topic::Sessions, relay.prepare_page(operator, None, wish.cursor))
+        }
+        (None, Some(List::Nodes)) => (Topic::Nodes, relay.prepare_health(operator)),
+        (Some(_), Some(_)) => return Err(Problem::bad_request("give deed or list, not both")),
         (Some(Err(fault)), _) => return Err(Problem::bad_request(fault)),
         (Some(Ok(Deed::Show { target })), _) => {
             (Topic::Limits, relay.prepare_page(operator, Some((wish.id()?, target)), wish.cursor))
@@ -115,7 +128,9 @@ pub fn tape(desk: &Desk) -> Result<Tape, String> {
     let known =
         desk.live.read(|records| (records.day().clone(), records.journal().records().to_vec()));
     let (name, acts) = known.ok_or(UNREAD)?;
-    let day = Relay::of(&desk.exchange).and_then(|relay| relay.day()).map_err(|e| e.to_string())?;
+    let day = Relay::of(&desk.exchange)
+        .and_then(|relay| relay.day())
+        .or(Err("the venue is not running"))?;
     let view = DayView::open(&desk.exchange.data.join(&*name)).map_err(|e| e.to_string())?;
     Tape::new(view, day, acts).map_err(|e| e.to_string())
 }
@@ -228,6 +243,7 @@ fn ask(
             let (rows, next) = relay.sessions(request, signature).map_err(problem)?;
             json!({"rows": rows.iter().filter_map(session).collect::<Value>(), "next": next})
         }
+        Topic::Nodes => json!({"rows": nodes(desk, request, signature), "next": 0}),
         Topic::Limits => {
             let (rows, next) = relay.limits(request, signature).map_err(problem)?;
             let rows = rows.iter().map(limit).collect::<Option<Value>>();
@@ -248,6 +264,26 @@ fn ask(
                 "key": answer.key.map(|key| hex(&key)),
             })
         }
+    })
+}
+
+/// Asks all nodes that have an admin port at the same time. One that gives no answer has a `fault`.
+fn nodes(desk: &Desk, request: &Prepared, signature: [u8; 64]) -> Vec<Value> {
+    let row = |id: u8, port: SocketAddrV4| {
+        let health = Relay::of(&desk.exchange).and_then(|it| it.health(port, request, signature));
+        let mut row = match health {
+            Ok(health) => json!(health),
+            Err(Error::NoAnswer(_) | Error::Io(_)) => json!({"fault": "does not answer"}),
+            Err(error) => json!({"fault": format!("gives no status: {error}")}),
+        };
+        (row["id"], row["host"]) = (json!(id), json!(port.ip()));
+        row
+    };
+    let members = desk.exchange.cluster.iter().flat_map(|cluster| &cluster.members);
+    let ports = members.filter_map(|member| Some((member.id, member.admin?)));
+    std::thread::scope(|scope| {
+        let asked = Vec::from_iter(ports.map(|(id, port)| scope.spawn(move || row(id, port))));
+        asked.into_iter().filter_map(|thread| thread.join().ok()).collect()
     })
 }
 
@@ -290,6 +326,9 @@ fn problem(error: Error) -> Problem {
                 "outcome_unknown",
                 why.to_string(),
             );
+        }
+        Error::NoPort { why, .. } => {
+            return Problem::new(StatusCode::SERVICE_UNAVAILABLE, "no_exchange", why.clone());
         }
         Error::Denied(Denial::Key | Denial::Address | Denial::Revoked) | Error::Role(_) => {
             (StatusCode::FORBIDDEN, "denied")

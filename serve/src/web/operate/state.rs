@@ -4,23 +4,31 @@
 use super::preview;
 use super::trends::Trends;
 use crate::common::values::{Money, Time};
-use crate::live::follow::Live;
+use crate::live::follow::{ExchangeState, Live};
 use crate::live::records::market::Call;
 use crate::live::records::{Records, TradingState};
 use rialto_base::types::*;
 use rialto_client::broker::reject_text;
 use rialto_control::admin::{Outstanding, ShareTransfer, short_test_text};
+use rialto_control::config::Config;
 use rialto_control::status::Status;
-use rialto_exchange::act::{Limit, Outcome, Record};
+use rialto_exchange::act::{Deed, Limit, Outcome, Record, Target};
 use rialto_exchange::closing::CorporateAction;
 use rialto_exchange::event::Barred;
 use rialto_exchange::genesis::Genesis;
 use rialto_exchange::roster::{Place, Roster};
+use rialto_path::timer::end_wait_ns;
 use rialto_store::data_dir;
 use serde::Deserialize;
 use serde_json::{Value, json};
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Arc;
+
+/// A status file that is older says nothing about now, ms.
+const STATUS_OLD_MS: u64 = 1_000;
+/// Records that are further behind are old, ms. A quiet market has an event about once a second.
+const RECORDS_OLD_MS: u64 = 2_500;
 
 /// The status file of the day that the records have, and its age in ms.
 pub fn status(live: &Live, data: &Path) -> Option<(Status, u64)> {
@@ -69,14 +77,25 @@ pub struct Wanted {
 }
 
 /// O(names + acts).
-pub fn all(live: &Live, data: &Path, trends: &Trends, wanted: Wanted, now: Nanos) -> Value {
-    let standing = live.standing();
+pub fn all(live: &Live, config: &Config, trends: &Trends, wanted: Wanted, now: Nanos) -> Value {
+    let (standing, (status, age)) = (live.standing(), status(live, &config.data).unzip());
+    let node = status.as_ref().and_then(|status| status.cluster.as_ref());
+    // The other nodes may go on without this one.
+    let is_apart = config.cluster.is_some()
+        && match standing.exchange {
+            ExchangeState::Ended => false,
+            ExchangeState::Running => {
+                age > Some(STATUS_OLD_MS) || node.is_none_or(|it| it.leader.is_none())
+            }
+            _ => true,
+        };
     // Who is behind does not know what has happened since.
-    let is_current = standing.behind_records == 0;
+    let is_current = standing.behind_records == 0 && !is_apart;
     let day = live
         .read(|records| Day::of(records, wanted, if is_current { now } else { records.time() }));
+    let is_old = is_apart || standing.behind_ms > RECORDS_OLD_MS || standing.fault.is_some();
+    let as_of = day.as_ref().filter(|_| is_old).map(|day| day.time.0 / 1_000_000);
     let mut state = day.map_or(json!({}), |day| day.json(trends, wanted));
-    let (status, age) = status(live, data).unzip();
     let reason = |(count, (code, barred))| {
         let reason = Barred::from_byte(barred).map_or(reject_text(code), Barred::text);
         json!({"reason": reason, "code": code, "count": count})
@@ -84,7 +103,9 @@ pub fn all(live: &Live, data: &Path, trends: &Trends, wanted: Wanted, now: Nanos
     for (key, value) in [
         ("now", json!(now.0 / 1_000_000)),
         ("exchange", json!(standing.exchange.text())),
-        ("behind_ms", json!(standing.behind_ms)),
+        ("as_of", json!(as_of)),
+        ("node", json!(config.cluster.as_ref().map(|cluster| cluster.node))),
+        ("two_people_keys", json!(config.admin.as_ref().is_some_and(|it| it.two_people_keys))),
         ("fault", json!(standing.fault)),
         ("status", json!(status)),
         ("status_age_ms", json!(age)),
@@ -110,9 +131,35 @@ struct Trading {
     call: Option<Call>,
 }
 
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Stop {
+    Halt,
+    Hold,
+}
+
+/// [`Day::stops`]. O(acts) while something is stopped.
+fn stops(records: &Records) -> BTreeMap<(Target, Stop), Record> {
+    let roster = records.roster();
+    let is_halted = roster.halt.is_some() || roster.symbols.iter().any(|it| it.halt.is_some());
+    if !is_halted && !records.market.symbols().iter().any(|it| it.held) {
+        return BTreeMap::new();
+    }
+    let acts = records.genesis().admin.standing.iter().chain(records.journal().records());
+    let stop = |act: &Record| match act.deed {
+        Deed::Halt { target, .. } => Some(((target, Stop::Halt), *act)),
+        Deed::Hold { symbol } => Some(((Target::Symbol(symbol), Stop::Hold), *act)),
+        _ => None,
+    };
+    acts.filter(|act| act.is_done()).filter_map(stop).collect()
+}
+
 /// What is copied under the lock of the records.
 struct Day {
     name: Arc<str>,
+    /// Until when the records know the day.
+    time: Nanos,
+    /// The last act that has halted each target, and that has held it; empty if nothing is halted or held.
+    stops: BTreeMap<(Target, Stop), Record>,
     market: TradingState,
     unserved_ns: Option<u64>,
     roster: Arc<Roster>,
@@ -155,6 +202,8 @@ impl Day {
                 .then(|| journal.records().iter().filter(moves_shares).copied().collect()),
             cash,
             name: records.day().clone(),
+            time: now,
+            stops: stops(records),
             market: records.state(),
             unserved_ns: tally.knows_outages().then(|| tally.unserved_ns(now)),
             roster: records.roster().clone(),
@@ -197,6 +246,11 @@ impl Day {
                 TradingState::Call => "call",
             },
             "breaker": self.breaker,
+            "halt": self.stop(self.roster.halt.is_some(), Target::Market, Stop::Halt),
+            "auctions": self.genesis.trading.auctions.map(|auctions| json!({
+                "reopening_seconds": auctions.reopening_seconds,
+                "end_wait_seconds": end_wait_ns(auctions) / 1_000_000_000,
+            })),
             "unserved_ms": self.unserved_ns.map(|ns| ns / 1_000_000),
             "orders_per_second": all.map(|[orders, _]| orders),
             "rejected": all.map(|[_, rejects]| rejects),
@@ -209,6 +263,12 @@ impl Day {
             "acts": self.acts.iter().map(|act| record(act, &self.roster.numbers)).collect::<Value>(),
             "requests": self.requests(),
         })
+    }
+
+    /// The act of a stop that `holds` now.
+    fn stop(&self, holds: bool, target: Target, stop: Stop) -> Option<Value> {
+        let act = self.stops.get(&(target, stop)).filter(|_| holds)?;
+        Some(record(act, &self.roster.numbers))
     }
 
     /// The records that wait, each with its terms.
@@ -286,11 +346,15 @@ impl Day {
     }
 
     fn symbols(&self) -> Value {
+        let timetabled = self.genesis.timetables.all();
+        let timetabled =
+            BTreeSet::from_iter(timetabled.map(|(at, _)| self.roster.listing(at).spec.symbol));
         let rows = self.roster.symbols.iter().zip(&self.symbols).map(
             |(listing, &Trading { state, held, last, previous_close, volume, call })| {
                 let next_day =
                     CorporateAction::waiting(listing.spec.symbol, listing.split, listing.dividend);
                 let price = last.or(Some(listing.reference)).filter(|price| price.0 > 0);
+                let target = Target::Symbol(listing.spec.symbol);
                 json!({
                     "name": listing.spec.symbol.text(),
                     "company": self.genesis.register.companies.get(&listing.spec.symbol),
@@ -303,7 +367,10 @@ impl Day {
                         TradingState::Open => "trading",
                     },
                     "halted": listing.halt.is_some(),
+                    "halt": self.stop(listing.halt.is_some(), target, Stop::Halt),
                     "held": held,
+                    "hold": self.stop(held, target, Stop::Hold),
+                    "has_timetable": timetabled.contains(&listing.spec.symbol),
                     "short_test": short_test_text(listing.short_test),
                     "last": last.map(Money::from),
                     "previous_close": previous_close.map(Money::from),

@@ -15,7 +15,7 @@ const LATENCY_MS: u64 = 3_600_000;
 /// Sums of the event log at one time.
 #[derive(Clone, Default)]
 pub struct Counts {
-    /// By a clock that nobody sets.
+    /// When the last of these events happened, by a clock that nobody sets.
     pub at_ms: u64,
     /// By slot: orders that the exchange has answered, and the rejected ones among them.
     pub sessions: Vec<[u64; 2]>,
@@ -62,13 +62,13 @@ impl Trends {
         self.latency.retain(|point| point[0] + LATENCY_MS > now_ms);
     }
 
-    /// Takes the sums of `day`. `None` while the records are behind: old events must not count as recent ones.
-    pub fn note_counts(&mut self, counts: Option<(&str, Counts)>) {
-        let Some((day, counts)) = counts else {
-            return (self.kept, self.last) = Default::default();
-        };
+    /// Takes the sums of `day`, unless they are no newer than the last ones.
+    pub fn note_counts(&mut self, day: &str, counts: Counts) {
         if day != self.day {
             (self.day, self.kept, self.last) = (day.into(), VecDeque::new(), None);
+        }
+        if self.last.as_ref().is_some_and(|(_, last)| counts.at_ms <= last.at_ms) {
+            return;
         }
         if self.kept.back().is_none_or(|last| counts.at_ms >= last.at_ms + KEPT_EVERY_MS) {
             self.kept.push_back(counts.clone());
@@ -124,14 +124,16 @@ mod tests {
             let reasons = [((1, 0), early), ((7, 0), second)].into();
             Counts { at_ms: second * 1_000, sessions: vec![[second * 10, early + second]], reasons }
         };
-        trends.note_counts(Some(("a", counts(0))));
+        trends.note_counts("a", counts(0));
         assert_eq!((trends.seconds(), trends.of_session(0)), (None, None));
-        (1..=20).for_each(|second| trends.note_counts(Some(("a", counts(second)))));
+        (1..=20).for_each(|second| trends.note_counts("a", counts(second)));
         assert_eq!(trends.reasons().unwrap(), [(100, (1, 0)), (20, (7, 0))]);
-        (21..=400).for_each(|second| trends.note_counts(Some(("a", counts(second)))));
+        (21..=400).for_each(|second| trends.note_counts("a", counts(second)));
         assert_eq!((trends.seconds(), trends.reasons().unwrap()), (Some(300), vec![(300, (7, 0))]));
         assert_eq!((trends.of_session(0), trends.of_session(1)), (Some([10, 300]), Some([0, 0])));
-        trends.note_counts(Some(("b", counts(401))));
+        trends.note_counts("a", counts(399));
+        assert_eq!(trends.of_session(0), Some([10, 300]));
+        trends.note_counts("b", counts(401));
         assert_eq!(trends.reasons(), None);
     }
 }
