@@ -1,4 +1,4 @@
-"""Debian's PostgreSQL with a port and a directory of its own, and a bad connection to it. Needs root."""
+"""PostgreSQL with a port and a directory of its own, and a bad connection to it. Needs root."""
 
 import shutil
 import signal
@@ -19,11 +19,15 @@ AS_POSTGRES = ("setpriv", "--reuid=postgres", "--regid=postgres", "--clear-group
 
 
 class Postgres:
-    """A running server with TLS. The user `rialto` has a password, and owns the database `reports`."""
+    """A running server with TLS. The user `rialto` has a password, and owns the database `reports`.
 
-    def __init__(self, venue: Venue) -> None:
+    `programs` is the directory of another version than Debian's. With `publishes`, it can feed a logical replica.
+    """
+
+    def __init__(self, venue: Venue, programs: Path | None = None, publishes: bool = False) -> None:
         self.venue, self.directory = venue, venue.directory / "postgres"
-        self._programs = max(Path("/usr/lib/postgresql").glob("*/bin"))
+        self._programs = programs or max(Path("/usr/lib/postgresql").glob("*/bin"))
+        self._wal = ["wal_level=logical"] if publishes else ["wal_level=minimal", "max_wal_senders=0"]
         self.directory.mkdir()
         venue.directory.chmod(0o711)
         self.certificate("ca")
@@ -51,7 +55,7 @@ class Postgres:
         """Without `certificate` it has no TLS."""
         # No test cuts the power.
         settings = [f"port={self.port}", f"unix_socket_directories={self.directory}", "fsync=off", "jit=off"]
-        settings += ["listen_addresses=127.0.0.1", "max_wal_size=128MB", "wal_level=minimal", "max_wal_senders=0"]
+        settings += ["listen_addresses=127.0.0.1", "max_wal_size=128MB", *self._wal]
         if certificate:
             settings += ["ssl=on", f"ssl_cert_file=../{certificate}.pem", f"ssl_key_file=../{certificate}.key"]
             settings += ["ssl_ca_file=../ca.pem"]
@@ -88,6 +92,26 @@ class Postgres:
     def sql(self, sql: str, schema: str = "public", database: str = "reports") -> str:
         """Lines with `|` between the values."""
         return run(*self.psql(sql, schema, database)).strip()
+
+    def script(self, text: str) -> None:
+        """Runs a file of `psql`, which may have its own commands, and stops at an error."""
+        file = self.directory / "script.sql"
+        file.write_text(text)
+        run(*self.psql("")[:-2], "-v", "ON_ERROR_STOP=1", "-f", file)
+
+    def schema(self) -> str:
+        """The database `reports` without its rows."""
+        return run(
+            self._programs / "pg_dump",
+            "--schema-only",
+            "-h",
+            self.directory,
+            "-p",
+            self.port,
+            "-U",
+            "postgres",
+            "reports",
+        )
 
     def ask(self, sql: str, schema: str) -> str:
         """The same, but empty while the tables are not there."""

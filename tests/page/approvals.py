@@ -138,6 +138,36 @@ def an_approver_is_told_what_is_missing_or_has_changed(browser: Browser) -> None
         expect(seen).to_contain_text("These values are from")
 
 
+@check
+def the_alarms_of_all_nodes_and_what_the_day_waits_for_are_shown(browser: Browser) -> None:
+    with approver(browser, (1366, 650)) as (shown, answers):
+        state, own = answers["/v1/state"], {"level": "full", "term": 3, "may_lead": True}
+        log = {"written": 0, "archived": 0, "backlog_percent": 0}
+        hours = {"zone": "UTC", "ends": "2026-12-23T17:00:00Z"}
+        status = {"phase": "closed", "mode": "normal", "hours": hours, "agents": {}, "alarms": []}
+        answers["/v1/send"]["rows"] = [
+            own | {"id": 1, "role": "leader", "alarms": ["The venue is overloaded.", "The disk is full in 1 hour."]},
+            own | {"id": 2, "role": "follower", "alarms": ["The disk is full in 1 hour."]},
+        ]
+        state |= {"node": 2, "status": status | {"command_log": log, "event_log": log}, "status_age_ms": 0}
+        state |= {"auctions": {"end_wait_seconds": 1230}, "latency": [[state["now"], 900, 26_140, 1_234_567_890]]}
+        hold = {"by": "OP-1", "time": AT, "why": "Imbalance"}
+        state["symbols"][0] |= {"state": "call", "held": True, "hold": hold, "call": {"price": None}}
+        expect(shown.locator(".health .mark")).to_have_text([
+            "Node 1: The venue is overloaded.",
+            "The disk is full in 1 hour.",
+            "The day's end waits for the closing auction of ALPH, until 17:20 at most. Uncross ends the hold.",
+        ])  # fmt: skip
+        expect(shown.locator(".latency svg")).to_have_attribute(
+            "aria-label", "Latest: 50% 900 ns, 99% 26.1 µs, 99.9% 1.23 s"
+        )
+        expect(shown.locator(".record")).to_contain_text("Lapsed without an answer: Bust 7 matches")
+        shown.get_by_role("tab", name="Symbols").click()
+        expect(shown.locator(".lists td.state")).to_contain_text("by OP-1 at Wed 23 Dec 10:31:05: Imbalance")
+        legible(shown)
+        shot(shown, "operator-alarms")
+
+
 def on_a_real_exchange(browser: Browser) -> None:
     settings = configuration()
     settings["symbol"][0]["company"] = "Alpha Mills"

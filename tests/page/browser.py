@@ -51,7 +51,7 @@ def venue(*options: str) -> Iterator[Venue]:
 def page(browser: Browser, address: str, size: tuple[int, int] = (1440, 900), theme: str = "dark") -> Iterator[Page]:
     """The page in a context of its own. Fails on errors of scripts, on what the policy refused, on other hosts."""
     faults: list[str] = []
-    phone = size[0] < 700
+    phone = size[0] < 700 or size[1] < 500
     context = browser.new_context(
         viewport={"width": size[0], "height": size[1]},
         color_scheme=theme,
@@ -72,9 +72,14 @@ def page(browser: Browser, address: str, size: tuple[int, int] = (1440, 900), th
         context.close()
 
 
+def is_phone(shown: Page) -> bool:
+    """Whether the page shows one part at a time."""
+    return bool(shown.evaluate("innerWidth < 700 || innerHeight < 500"))
+
+
 def log_in(shown: Page, secret: str = SECRET, key: str = KEY) -> None:
     """By keyboard, as everything else here."""
-    if shown.viewport_size["width"] < 700:
+    if is_phone(shown):
         shown.get_by_role("button", name="Log in").click()
     shown.get_by_label("Key", exact=True).fill(key)
     shown.get_by_label("Secret").fill(secret)

@@ -3,7 +3,7 @@
 from collections.abc import Callable
 from pathlib import Path
 
-from playwright.sync_api import Browser, Page
+from playwright.sync_api import Browser, Locator, Page, expect
 
 CHECKS: list[Callable[[Browser], None]] = []
 SHOTS: list[Path] = []
@@ -23,6 +23,12 @@ def legible(shown: Page) -> None:
     """The page is no wider than the window. No text leaves its box, touches another one, or is broken inside a number."""
     found = shown.evaluate((Path(__file__).parent / "legible.js").read_text())
     assert not found, (shown.viewport_size, found)
+
+
+def in_view(part: Locator) -> None:
+    """All of it lies inside the window, and it hides nothing of its own content."""
+    expect(part).to_be_in_viewport(ratio=0.99)
+    assert part.evaluate("(it) => !it.clientHeight || it.scrollHeight <= it.clientHeight + 1"), part.inner_text()
 
 
 def fits(shown: Page) -> None:

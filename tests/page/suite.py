@@ -4,7 +4,7 @@
 
 With `--real`, which tests/run gives, the days of a trader and of two operators are checked on a real exchange. The other checks need
 states that a real exchange seldom has, and use the mock server. `--picture` checks `rialto demo --serve`,
-and makes README's picture of it.
+and makes README's picture of it. `--faults` runs the steps of faults.py, and nothing else.
 """
 
 import argparse
@@ -12,11 +12,12 @@ import re
 import time
 import traceback
 from collections.abc import Callable
-from contextlib import ExitStack
+from contextlib import ExitStack, closing
 from pathlib import Path
 
 import approvals
 import demo
+import faults
 import figures  # noqa: F401 (it adds its checks)
 import names  # noqa: F401 (it adds its checks)
 import operator_day
@@ -400,6 +401,26 @@ def an_order_without_an_answer_is_never_doubled(browser: Browser) -> None:
 
 
 @check
+def what_a_trader_has_entered_outlasts_a_fault(browser: Browser) -> None:
+    with venue("--still") as server, page(browser, server.address) as shown:
+        shown.get_by_label("Stay logged in").check()
+        log_in(shown)
+        server.does(symbol="BETA", company="Nestlé SA")
+        shown.route("**/v1/account", lambda route: route.fulfill(status=502), times=1)
+        shown.reload()
+        expect(shown.locator(".login")).to_contain_text("502")
+        shown.locator("#shares").wait_for()
+
+        shown.route("**/v1/orders", lambda route: route.fulfill(status=502))
+        order(shown, "b", 200, "47.97")
+        expect(shown.locator(".message")).to_contain_text("No answer yet.")
+        shown.locator("#find").fill("nestle")
+        shown.get_by_role("option").get_by_text("Nestlé SA").click()
+        expect(shown.get_by_role("heading", name="BETA")).to_be_visible()
+        expect(shown.locator(".message")).to_contain_text("No answer yet.")
+
+
+@check
 def numbers_and_times_are_exact(browser: Browser) -> None:
     """The page's own modules, in the browser: no floating point for money, ticks by price, the venue's clock."""
     ranges = "[{from: 0, tick: 1}, {from: 10000, tick: 100}]"
@@ -528,6 +549,7 @@ def market(browser: Browser, address: str | None) -> None:
 def main() -> None:
     options = argparse.ArgumentParser()
     options.add_argument("--real", action="store_true")
+    options.add_argument("--faults", action="store_true")
     options.add_argument("--picture", type=Path)
     options.add_argument("--only", default="")
     options.add_argument("--shots", type=Path)
@@ -535,7 +557,7 @@ def main() -> None:
     SHOTS.extend([wanted.shots] if wanted.shots else [])
     failed = []
 
-    def run(name: str, function: Callable[[], None]) -> None:
+    def run(name: str, function: Callable[[], object]) -> None:
         begun = time.monotonic()
         try:
             function()
@@ -547,6 +569,12 @@ def main() -> None:
     with ExitStack() as ends:
         playwright = ends.enter_context(sync_playwright())
         browser = launch(playwright)
+        if wanted.faults:
+            with ExitStack() as opened, closing(faults.steps(browser, opened)) as steps:
+                for name, step in steps:
+                    run(name, step)
+                    assert not failed, "the later steps need this one"
+            return
         for function in CHECKS:
             if wanted.only in function.__name__:
                 run(function.__name__, lambda function=function: function(browser))

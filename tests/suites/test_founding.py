@@ -1,6 +1,5 @@
 """From spreadsheets to a running venue, and its changes over the days (docs/founding.md)."""
 
-import csv
 import json
 import os
 import re
@@ -8,13 +7,13 @@ import shutil
 import signal
 import subprocess
 import time
-import tomllib
 from contextlib import ExitStack, suppress
 from datetime import UTC, datetime
 from pathlib import Path
 
 import pytest
-from harness import Api, Operator, Venue, config, faketime, program, refusal, rialto, run, until
+from harness import Api, Operator, Venue, config, program, refusal, rialto, run, until
+from harness.founded import Founded
 from harness.gateways import Fix, order
 
 NOON = datetime(2027, 3, 1, 12, tzinfo=UTC).timestamp()
@@ -32,49 +31,6 @@ def write_tables(directory, accounts):
     for name, lines in tables.items():
         (directory / f"{name}.csv").write_text("\n".join(lines) + "\n")
     return [word for name in tables for word in (f"--{name}", directory / f"{name}.csv")]
-
-
-class Founded:
-    """What `init` has made, with all its programs on one wrong clock."""
-
-    def __init__(self, venue, *options):
-        self.venue, self.home, self.running, self.env = venue, venue.directory / "v", [], {}
-        self.totals = rialto("init", self.home, *options)
-        self.files = sorted(self.home.glob("**/rialto.toml"))
-        for node, file in enumerate(self.files):
-            file.write_text(file.read_text().replace("[venue]\n", f'[venue]\nhot = "{venue.memory}/{node}"\n'))
-
-    def start(self, now, says="^ready"):
-        """Stops what runs, and starts all nodes at this time."""
-        for process in self.running:
-            process.stop()
-        self.env = faketime(now) if now else {}
-        self.running = [self.spawn(f"node-{node}", "run", file=file) for node, file in enumerate(self.files)]
-        for process in self.running:
-            process.expect(says)
-
-    def spawn(self, log, *arguments, file=None):
-        return self.venue.spawn(log, [program("rialto"), *arguments, "--config", file or self.files[0]], self.env)
-
-    def serve(self, file=None):
-        self.running.insert(0, self.spawn("services", "serve", file=file))
-        self.running[0].expect("^ready")
-
-    def admin(self, *words, operator="OP-1"):
-        key = "--operator", operator, "--key-file", self.home / f"operators/{operator}.key"
-        return run(program("rialto"), "admin", *words, *key, "--config", self.files[0], env=self.env)
-
-    def order(self, firm, *words):
-        return run(program("rialto"), "order", *words, "--sheet", self.home / f"members/{firm}.toml", env=self.env)
-
-    def sheet(self, firm):
-        return tomllib.loads((self.home / f"members/{firm}.toml").read_text())
-
-    def report(self, day, name):
-        directory = self.files[0].parent / "serve/private/reports"
-        summary = until("the report", lambda: next(directory.glob(f"{day}/summary.csv"), None))
-        assert "not reconciled" not in summary.read_text()
-        return list(csv.DictReader((summary.parent / name).read_text().splitlines()))
 
 
 def test_members_trade_with_their_sheets_on_three_nodes():

@@ -3,18 +3,76 @@
 import os
 import sys
 
-from harness import REPOSITORY, Venue, config, program, run
+from harness import REPOSITORY, Venue, config, program, run, until
 
 INTEROP = REPOSITORY / os.environ.get("CARGO_TARGET_DIR", "target") / "debug/rialto-interop"
+
+
+def itchfeed_agrees(day, decoded):
+    dump = REPOSITORY / "interop/python/itchfeed_dump.py"
+    decoded.write_text(run(sys.executable, dump, day, env={"ITCH_NO_CPP": "1"}))
+    print(run(INTEROP, "itchfeed", day, decoded))
+
+
+def messages(day):
+    found, rest = [], day.read_bytes()
+    while len(rest) >= (end := 2 + int.from_bytes(rest[:2])):
+        found, rest = [*found, rest[2:end]], rest[end:]
+    return found
 
 
 def test_itchfeed_reads_a_sample_day_with_auctions(tmp_path):
     """The live venue has none."""
     day, decoded = tmp_path / "sample.day", tmp_path / "sample.jsonl"
     run(INTEROP, "sample-day", day)
-    dump = REPOSITORY / "interop/python/itchfeed_dump.py"
-    decoded.write_text(run(sys.executable, dump, day, env={"ITCH_NO_CPP": "1"}))
-    print(run(INTEROP, "itchfeed", day, decoded))
+    itchfeed_agrees(day, decoded)
+
+
+def test_all_decoders_read_a_day_with_every_kind_of_act(tmp_path):
+    settings = config.with_every_kind(["ALPH", "BETA", "GAMA"])
+    settings["venue"]["end"] = "23:00"
+    settings["auctions"] = {"random_ms": 100}
+    for symbol in settings["symbol"]:
+        symbol["reference"] = "10.00"
+    settings["symbol"][2]["auctions"] = ["15:00"]
+    settings["breakers"] = {"percents": [1, 13, 20], "weights": {"ALPH": 1}}
+    settings["firm"][0]["self_match"] = "none"
+    day, decoded = tmp_path / "own.day", tmp_path / "own.jsonl"
+    with Venue(settings) as venue:
+        (node,) = venue.nodes
+        node.start()
+        recorder = node.spawn("recorder", "feed", "--record", day, "--from", 1, "--quiet")
+
+        def trade(symbol, price, seller="BRVO01"):
+            node.rialto("order", "sell", symbol, 10, price, "--user", seller)
+            node.rialto("order", "buy", symbol, 10, price, "--user", "ALFA01")
+
+        def act(*words):
+            node.rialto("admin", *words, "--why", "test", "--operator", "OP-1")
+
+        trade("ALPH", "10.00")
+        trade("ALPH", "10.01", seller="ALFA01")
+        trade("ALPH", "9.85")  # the index falls by more than 1%
+        until("the breaker", lambda: "breaker" in node.rialto("admin", "list", "halts", "--operator", "OP-1"))
+        act("bust", 3)
+        for words in (
+            "breaker 2",
+            "resume --market",
+            "price BETA 10.10",
+            "short-test BETA",
+            "hold BETA",
+            "uncross BETA",
+        ):
+            act(*words.split())
+        trade("GAMA", "10.00")
+        act("close")
+        until("the last auction", lambda: "Executed" in node.rialto("log", "--symbol", "GAMA"))
+        last = node.fresh_status()["feed_next"] - 1
+        until("the recording", lambda: day.exists() and len(messages(day)) >= last)
+        recorder.stop()
+    assert set(b"BHIKQVWY") <= {message[0] for message in messages(day)}
+    print(run(INTEROP, "compare", day))
+    itchfeed_agrees(day, decoded)
 
 
 def test_all_decoders_agree_around_a_live_venue():

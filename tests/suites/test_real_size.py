@@ -19,7 +19,8 @@ from decimal import Decimal
 from typing import NamedTuple
 
 from harness import REPOSITORY, Api, Venue, faketime, rialto, until
-from test_founding import DAY, HOUR, NOON, Founded
+from harness.founded import Founded
+from test_founding import DAY, HOUR, NOON
 
 SYMBOLS, ACCOUNTS, ORDERS, FIRMS, HOLDINGS = 1_000, 20_000, 50_000, 20, 5
 CASH, SHARES = Decimal(100_000), 500
