@@ -7,7 +7,6 @@ SYMBOL = {
     "open": ("17", "open", True, "trading"),
     "call": ("5", "call", True, "call"),
     "halted": ("2", "halted", False, "halted"),
-    "cancels only": ("2", "cancels only", False, "cancels only"),
     "closed": ("18", "closed", True, "closed"),
 }
 # 340 of FIX, `market` of HTTP and of the operator's page, and `is_open` of Alpaca's clock.
@@ -16,7 +15,6 @@ MARKET = {
     "open": ("2", "open", True),
     "call": ("2", "call", False),
     "halted": ("1", "halted", False),
-    "cancels only": ("1", "cancels only", False),
     "after": ("3", "closed", False),
 }
 
@@ -109,15 +107,23 @@ def test_all_interfaces_wait_for_the_opening():
         Interfaces(venue).say("before", "closed", "closed", "closed")
 
 
-def test_a_slow_feed_leaves_cancels_only_and_the_operator_sees_why():
+def test_the_operator_sees_that_a_slow_feed_leaves_cancels_only_and_who_sends():
+    """Members learn nothing before the feed, so for them this state is over almost as soon as it is told."""
     tables = settings()
     tables["feed"]["line_bytes_per_second"] = 10_000
+    tables["orders"]["icebergs"] = True
     with Venue(tables) as venue:
         clients = Interfaces(venue)
-        soup = gateways.Soup().log_in()
-        for _ in range(20_000):
-            soup.enter("B", 1, 900)
-        alarms = until("the alarm", lambda: [it for it in clients.node.status()["alarms"] if "feed" in it])
-        assert "ms behind, and reports wait for it." in alarms[0]
-        until("cancels only", lambda: "The exchange takes cancels only." in clients.node.status()["alarms"])
-        clients.say("cancels only", *["cancels only"] * 3)
+        clients.say("open", "open", "open", "call")
+        for number in range(40):
+            clients.fix.ask("D", f"iceberg-{number}", gateways.order("S", 50, 1_000) | {111: "1"})
+        for number in range(2):
+            clients.fix.request("D", f"sweep-{number}", gateways.order("B", 1_000, 1_000))
+
+        def takes_cancels_only():
+            state = clients.operator.state()
+            return "The exchange takes cancels only." in state["status"]["alarms"] and state
+
+        state = until("the alarm", takes_cancels_only, 30)
+        assert any(alarm.endswith("ms behind, and reports wait for it.") for alarm in state["status"]["alarms"])
+        assert state["as_of"] and all(firm["orders_per_second"] is not None for firm in state["firms"])
