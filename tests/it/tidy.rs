@@ -374,6 +374,8 @@ const SERVICES: &[&str] = &[
     "path::retransmitter",
     "base::limits::Limits",
     "host::aside",
+    // How long the end of a day waits for a held call.
+    "path::timer::end_wait_ns",
     // The clock's error, as `doctor` reads it.
     "host::kernel_clock",
     // How its readings are stored. A backup merges them.

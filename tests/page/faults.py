@@ -261,6 +261,15 @@ def acts_say_what_happens(first: Page, second: Page) -> None:
     expect(second.locator(".says")).to_contain_text(f"{user} stays without a key that works.")
     expect(second.locator(".preview")).to_contain_text("none → the new one")
     answers(second, "Declined")
+    expect(first.locator(".answer")).to_contain_text("OP-2 has declined it.")
+
+
+def a_blocked_firm_is_told(t: Trader, operator: Operator) -> None:
+    for act, button in (("block", "This account cannot trade"), ("unblock", "Sell")):
+        operator.act("A drill", act=act, firm=t.api.key or "")
+        expect(t.shown.locator("#send")).to_contain_text(button, timeout=15_000)
+        assert ("Your firm is blocked." in t.shown.locator(".status").inner_text()) == (act == "block")
+    until("its session is back", lambda: t.api.ask("DELETE", "/v1/orders")[0] == 200)
 
 
 def a_killed_leader_leaves_no_untruth(browser: Browser, cluster: Cluster, traders: list[Trader]) -> None:
@@ -339,4 +348,5 @@ def steps(browser: Browser, ends: ExitStack) -> Generator[tuple[str, Callable[[]
         desk(browser, cluster, leader, "OP-2", SIZES[0]) as decides,
     ):
         yield "acts_say_what_happens", lambda: acts_say_what_happens(asks, decides)
+    yield "a_blocked_firm_is_told", lambda: a_blocked_firm_is_told(traders[0], first)
     yield "a_killed_leader_leaves_no_untruth", lambda: a_killed_leader_leaves_no_untruth(browser, cluster, traders)

@@ -250,6 +250,8 @@ class Mock:
         if part[0] == "limits":
             used = [{"symbol": symbol, "used": self.used_of(symbol)} for symbol in market.books]
             return 200, {"order_shares": 50000, "order_value": None, "day_shares": DAY_SHARES, "symbols": used}
+        if part[0] == "order-entry":
+            return 200, {"enabled": True, "verified": True, "firm_blocked": False}
         if part[0] == "fees":
             return 200, {"schedule": None}
         if part[0] == "executions":

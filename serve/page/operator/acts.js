@@ -43,7 +43,21 @@ function afterHalt(it, { auctions, status, now }) {
   return `A re-opening call of ${span(auctions.reopening_seconds)} begins in ${it}. Nothing trades until its auction, at ${ends} or later.`;
 }
 
+const refused = (why) => [`This will be refused: ${why}.`, ""];
+
+function resumeMarket(it, _, __, seen) {
+  if (!seen.halt && !seen.breaker) return refused("the market is not halted");
+  return [afterHalt(it, seen), "This also ends a breaker's halt. Symbols that are halted themselves stay halted."];
+}
+
+function uncross(it, _, row) {
+  if (row?.state === "halted") return refused(`${it} is halted. Resume it first`);
+  if (row && !row.call) return refused(`${it} is not in a call`);
+  return [`The auction of ${it} takes place at once.`, row ? `As of the last second: ${indicative(row.call)}.` : ""];
+}
+
 function resumeSymbol(it, _, row, seen) {
+  if (row && !row.halted) return refused(`${it} is not halted itself`);
   if (seen.halt || seen.breaker) return [`Nothing trades in ${it} until the market is resumed too.`, "Open orders have kept their places."];
   if (row?.held) return [`The halt of ${it} ends. It stays held in its call, until Uncross.`, ""];
   if (row?.has_timetable) return [`The halt of ${it} ends. Orders are collected for its next auction.`, ""];
@@ -83,7 +97,7 @@ const add = (rest, ...fields) => ({ label: "Add", act: "add", adds: true, second
 
 const ACTS = {
   market: [{ ...halt, typed: true },
-    { ...resume, says: (it, _, __, seen) => [afterHalt(it, seen), "This also ends a breaker's halt. Symbols that are halted themselves stay halted."] },
+    { ...resume, says: resumeMarket },
     { label: "Uncross", title: "End the calls in", act: "uncross", deeds: (seen) => inCall(seen).map((row) => ({ act: "uncross", symbol: row.name })),
       ends: (_, seen) => seen.status?.phase === "open" && inCall(seen).length > 0 && { what: `has ${count(inCall(seen).length, "symbol")} in a call`, label: "End the calls" },
       says: (_, __, ___, seen) => [`The auctions of ${count(inCall(seen).length, "symbol")} take place now, one after the other.`, "Symbols that are held, or have a timetable, stay in their calls."] },
@@ -101,9 +115,9 @@ const ACTS = {
     { label: "Hold", title: "Hold the call in", act: "hold",
       says: (it) => [`Orders in ${it} are collected and not matched, until Uncross.`, "This also holds back its opening or closing auction, and lasts over night."] },
     { label: "Uncross", title: "End the call in", act: "uncross",
-      ends: (row) => (row.held ? { what: `is held in a call${row.hold ? ` ${authorWords(row.hold)}` : ""}`, label: "End the hold" }
+      ends: (row) => row.state !== "halted" && (row.held ? { what: `is held in a call${row.hold ? ` ${authorWords(row.hold)}` : ""}`, label: "End the hold" }
         : ["call", "pause"].includes(row.state) && !row.has_timetable && { what: "is in a call", label: "End the call" }),
-      says: (it, _, row) => [`The auction of ${it} takes place at once.`, row?.call ? `As of the last second: ${indicative(row.call)}.` : ""] },
+      says: uncross },
     { label: "Bust", title: "Bust a match in", act: "bust", second: true, typed: true, fields: [{ name: "match", label: "Match number" }],
       says: (it, v) => [`Shares, cash and fees of match ${v.match || "…"} in ${it} go back.`,
         "Its orders do not come back. If open orders hold what an account must give back, all orders of that account are canceled."] },

@@ -65,7 +65,7 @@ function told({ record, limits, canceled, is_canceling, sequel }, { form, values
   const orders = is_canceling ? "Orders are still being canceled." : canceled == null ? "" : `${count(canceled, "order")} canceled.`;
   return {
     done: { title: `Done: ${deed}.`, text: `${sequel ?? orders} ${number}` },
-    requested: { title: `Asked: ${deed}.`, text: `${form.meanwhile?.(values) || "Nothing changes"} until another operator approves it, by ${clock(lapses)}. ${number}` },
+    requested: { request: record.number, title: `Asked: ${deed}.`, text: `${form.meanwhile?.(values) || "Nothing changes"} until another operator approves it, by ${clock(lapses)}. ${number}` },
     declined: { title: `Declined: ${deed}.`, text: number },
     repeated: { title: "Nothing changed.", text: `The same was asked for ${request ? `with log number ${shares(request)}` : "on an earlier day"}.` },
     refused: { bad: true, title: `Refused: ${refusal}.`, text: `Nothing changed. ${sequel ?? ""} ${number}` },
@@ -173,8 +173,18 @@ function Secret({ shown }) {
     <code>${shown.key}</code><button class="small" onClick=${copied}>I have copied it</button></div>`;
 }
 
-function Answer({ answer }) {
-  return html`<div class="answer" role="status" ref=${useInView(answer)}>${answer && html`<p class=${answer.bad ? "mark" : ""}><b>${answer.title}</b> ${answer.text}</p>`}
+/** An answer about a request, as it stands now. */
+function following(answer, { acts, requests }) {
+  const isOver = answer?.request && acts?.some((act) => act.number >= answer.request) && !requests.some(({ number }) => number === answer.request);
+  if (!isOver) return answer;
+  const last = acts.find((act) => act.request === answer.request && act.outcome !== "repeated");
+  const end = last ? { done: `${last.by} has approved it.`, declined: `${last.by} has declined it.` }[last.outcome] ?? `It was refused: ${last.refusal}.` : "It does not wait any more.";
+  return { ...answer, text: end };
+}
+
+function Answer({ given, seen }) {
+  const answer = following(given, seen);
+  return html`<div class="answer" role="status" ref=${useInView(given)}>${answer && html`<p class=${answer.bad ? "mark" : ""}><b>${answer.title}</b> ${answer.text}</p>`}
     ${small(["Limit", "Venue", "Own", "Used"], answer?.limits?.map((row) => [`${row.limit} ${row.symbol ?? ""}`, row.venue || "none", row.own, row.used]))}
     ${small(["Asset", "Free", "Held"], answer?.balances?.map((row) => [row.asset, row.free, row.held]))}</div>`;
 }
@@ -216,7 +226,7 @@ export function Desk({ state }) {
     <div class="work">
       ${newKeys.map((shown) => html`<${Secret} key=${shown.key} shown=${shown} />`)}
       ${draft.form ? html`<${Draft} state=${state} />` : !draft.answer && html`<p class="hint">Choose an act${draft.target && ` on ${draft.target}`}. A click on a row makes it the target.</p>`}
-      <${Answer} answer=${draft.answer} />
+      <${Answer} given=${draft.answer} seen=${state.seen} />
       ${!draft.form && html`<${Offers} state=${state} />`}
     </div>
     <${Requests} state=${state} />

@@ -30,6 +30,7 @@ let state = {
   balances: null, // {cash, available, held}
   limits: null,
   fees: null, // /v1/fees
+  entry: null, // /v1/order-entry
   cancelAt: null, // time of the automatic cancel, if this page set one
   acts: new Map(), // order id -> {state: "canceling" | "canceled", at}
   answers: [], // {id, at, text}, newest first

@@ -5,7 +5,7 @@ import { get, say, set } from "../state/store.js";
 import { about, notify } from "./outcome.js";
 import { twice } from "./send.js";
 import { newest, refresh, takeOrders } from "./session.js";
-import { orderWords, outcomeWords } from "./words.js";
+import { causeWords, orderWords, outcomeWords } from "./words.js";
 
 const CANCELED_SHOWN_MS = 10_000;
 
@@ -23,7 +23,7 @@ const failureWords = (problem) => (order) => {
   if (order.status === "filled") return bad("Too late to cancel.", outcomeWords(order));
   if (order.status === "canceled") return null;
   const stands = order.open ? `${orderWords(order, order.open)} may still trade.` : outcomeWords(order);
-  return bad(problem?.unknown ? "No answer to the cancel yet." : `Not canceled: ${problem?.message ?? "the order has changed"}`.replace(/(?<![.!?])$/, "."), stands);
+  return bad(problem?.unknown ? "No answer to the cancel yet." : `Not canceled: ${problem ? causeWords(problem) : "the order has changed"}.`, stands);
 };
 
 /** Cancels at once. */
@@ -52,6 +52,6 @@ export const cancelAll = () => twice("cancel all", async () => {
     else say(`${canceled.length} orders canceled.`);
     refresh();
   } catch (problem) {
-    notify({ ...bad(problem.unknown ? "No answer to the cancel yet." : `Not canceled: ${problem.message}`, "Your orders may still trade."), whileOpen });
+    notify({ ...bad(problem.unknown ? "No answer to the cancel yet." : `Not canceled: ${causeWords(problem)}.`, "Your orders may still trade."), whileOpen });
   }
 });

@@ -5,7 +5,7 @@ import { walk } from "../market/book.js";
 import { decimal, money, shares, step, tickAt, typedPrice, typedShares, units, value } from "../state/numbers.js";
 import { hour, span } from "../state/times.js";
 import { feeOfShare, forceOf, kindWords, shownShares, stopOf, wrongKind } from "./kinds.js";
-import { elsewhere, levelWords, opening } from "./words.js";
+import { barredWords, elsewhere, haltWords, levelWords, opening } from "./words.js";
 
 const SHARES_MAX = 999_999; // the exchange's largest order
 const NO_CEILING = 199_000_0000; // a highest price above this is the exchange's own, not the symbol's
@@ -31,11 +31,14 @@ export function closedBecause(state) {
   const away = elsewhere(status.cluster);
   if (away) return no(status.cluster.level === "no-leader" ? "No leader" : "Not on this host", ` ${away.text}`);
   if (session && session.role !== "trade") return { button: "This key cannot trade", title: "This key can only read.", text: "" };
-  if (status.market === "halted") return no("Market halted", " When trading resumes, nothing is sent until you press the button.");
+  const barred = barredWords(state.entry);
+  if (barred) return { button: "This account cannot trade", ...barred };
+  const reason = haltWords(status.halt ?? state.statistics.get(symbol)?.halt);
+  if (status.market === "halted") return no("Market halted", reason || " When trading resumes, nothing is sent until you press the button.");
   if (status.market === "cancels only") return no("Cancels only", " You can cancel open orders.");
   if (status.market === "closed" && !state.statistics.get(symbol)?.call) return no("Market closed", opening(state) && ` It opens at ${opening(state)}.`);
   if (state.statistics.get(symbol)?.state === "halted") {
-    return no(`${symbol} is halted`, " You can cancel orders, not place or change them.");
+    return no(`${symbol} is halted`, reason || " You can cancel orders, not place or change them.");
   }
   const { auctionsOnly, call } = state.statistics.get(symbol) ?? {};
   if (auctionsOnly && !call) return no("No more auctions today", ` ${symbol} trades only in auctions. You can cancel open orders.`);
@@ -247,8 +250,8 @@ function sentence(state, judged, opposite, buying) {
 
 /** The text of the ticket's button: the order in words. */
 export function buttonWords(ticket, symbol, { count, limit, spec }) {
-  const market = ticket.more?.kind === "stop" ? " on stop" : " at market";
-  const price = ticket.type === "market" ? market : limit == null ? "" : ` at ${decimal(limit, spec.places)}`;
+  const stop = stopOf(ticket) ? `, stop ${decimal(stopOf(ticket), spec.places)}` : "";
+  const price = (ticket.type === "market" ? " at market" : limit == null ? "" : ` at ${decimal(limit, spec.places)}`) + stop;
   const what = ticket.changing ? "Change to" : ticket.side === "buy" ? "Buy" : "Sell";
   return `${what}${count ? ` ${shares(count)}` : ""}${ticket.changing ? "" : ` ${symbol}`}${price}`;
 }

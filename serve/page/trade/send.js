@@ -10,7 +10,7 @@ import { buttonWords, closedBecause, judge } from "./check.js";
 import { fieldsOf } from "./kinds.js";
 import { about, onOrder, report } from "./outcome.js";
 import { answer, known, newest, refresh, takeOrders } from "./session.js";
-import { changedWords, orderWords, outcomeMessage, outcomeWords, refusalWords, sideWord } from "./words.js";
+import { causeWords, changedWords, orderWords, outcomeMessage, outcomeWords, refusalWords, sideWord } from "./words.js";
 
 const CONFIRM_MS = 3000;
 const ASK_MS = 1000;
@@ -83,7 +83,7 @@ function placed(order, entered = { sending: null, shares: "" }) {
 function refused(problem, order, judged) {
   const isRejected = problem.status === 422;
   if (isRejected) unseen = null;
-  const words = isRejected ? refusalWords(problem, order, judged) : { title: `Not sent: ${problem.message}`, text: "This order is not in the market." };
+  const words = isRejected ? refusalWords(problem, order, judged) : { title: `Not sent: ${causeWords(problem)}.`, text: "This order is not in the market." };
   report({ kind: "bad", ...words }, { sending: null });
   answer(`${order.client_order_id} no`, new Date(serverNow()).toISOString(), `${orderWords(order)} ${isRejected ? "rejected" : "not sent"}`);
   refresh();
@@ -152,7 +152,7 @@ async function change(judged) {
   const now = known().find(isChanged) ?? newest(old);
   if (!problem || (isChanged(now) && now.status !== "rejected")) return end(about(now, changed));
   if (problem.unknown && (await hasEnded(day))) return end(DAY_ENDED);
-  const title = problem.unknown ? "Not changed." : `Change refused: ${problem.message.replace(/\. The exchange also.*$|\.$/, "")}.`;
+  const title = problem.unknown ? "Not changed." : `Change refused: ${causeWords(problem)}.`;
   const stands = (order) => (order.open ? `The old order stands: ${orderWords(order, order.open)}.` : outcomeWords(order));
   end(about(newest(old), (order) => (isChanged(order) && order.status !== "rejected" ? changed(order) : { kind: "bad", title, text: stands(order) })));
 }

@@ -93,7 +93,7 @@ function forget() {
   restart("executions");
   restart("done");
   ended.clear();
-  set({ session: null, orders: new Map(), positions: new Map(), balances: null, limits: null, fees: null,
+  set({ session: null, orders: new Map(), positions: new Map(), balances: null, limits: null, fees: null, entry: null,
         answers: [], cancelAt: null, panel: null, acts: new Map(), notice: null });
   setTicket({ shares: "", more: null, changing: null });
 }
@@ -210,7 +210,7 @@ setInterval(() => get().link.state === "live" && !document.hidden && refresh(), 
 let asking = false;
 let again = false;
 
-/** Reads balances, positions, limits and fees; calls during a request become one more. */
+/** Reads balances, positions, limits, fees and whether the account may trade; calls during a request become one more. */
 export async function refresh() {
   again = true;
   if (asking) return;
@@ -218,10 +218,10 @@ export async function refresh() {
   while (again && get().session) {
     again = false;
     try {
-      const [balances, { positions }, limits, fees] = await Promise.all(
-        ["/v1/balances", "/v1/positions", "/v1/limits", "/v1/fees"].map((target) => read(target)),
+      const [balances, { positions }, limits, fees, entry] = await Promise.all(
+        ["/v1/balances", "/v1/positions", "/v1/limits", "/v1/fees", "/v1/order-entry"].map((target) => read(target)),
       );
-      set({ balances, positions: new Map(positions.map((entry) => [entry.symbol, entry])), limits, fees });
+      set({ balances, positions: new Map(positions.map((row) => [row.symbol, row])), limits, fees, entry });
       arrived("account");
     } catch {
       again = true; // the ticket would go on with old balances

@@ -6,6 +6,9 @@ import { conditionWords } from "./kinds.js";
 
 const did = { buy: "Bought", sell: "Sold" };
 
+/** With a full stop, unless it has one. */
+const sentence = (text) => text.replace(/(?<![.!?])$/, ".");
+
 /** "Buy", "Sell" */
 export const sideWord = (side) => (side === "buy" ? "Buy" : "Sell");
 
@@ -48,7 +51,17 @@ function because({ reason, reason_code: code }) {
 export const canceledWords = (order, count) => `${orderWords(order, count)} canceled${because(order)}`;
 
 /** " Reason: News pending." for an operator's halt that has one; else empty. */
-export const haltWords = (halt) => (halt?.reason ? ` Reason: ${halt.reason.replace(/(?<![.!?])$/, ".")}` : "");
+export const haltWords = (halt) => (halt?.reason ? ` Reason: ${sentence(halt.reason)}` : "");
+
+/** Why the account cannot trade: {title, text}, or null. `entry`: /v1/order-entry. */
+export function barredWords(entry) {
+  if (entry?.firm_blocked) return { title: "Your firm is blocked.", text: "You can neither place nor cancel orders. Its risk officer can cancel them." };
+  if (entry?.verified === false) return { title: "This account is not verified.", text: "It can trade when an operator has verified it." };
+  return entry?.enabled === false ? { title: "Order entry is disabled for this account.", text: "You can cancel orders." } : null;
+}
+
+/** The server's words for a refusal, without what it says to programs, and without a full stop. */
+export const causeWords = (problem) => problem.message.replace(/\. The exchange also.*$|; GET \/v1\/.*$|\.$/, "");
 
 /** True while the exchange has halted itself. During an operator's halt it takes cancels. */
 export const refusesCancels = (status) => status?.market === "halted" && !status.cancels;
@@ -119,6 +132,6 @@ export function refusalWords(problem, order, facts) {
         text: `The order needs ${decimal(cost)}; ${decimal(available)} are available. ${gone}`,
       };
   }
-  const reason = problem.message.replace(/\.$/, "").replace(/^rejected:? */i, "");
+  const reason = causeWords(problem).replace(/^rejected:? */i, "");
   return { title: `Rejected: ${reason}`, text: gone };
 }

@@ -33,7 +33,7 @@ function Row({ level, index, sellers, spec, most, mine, onPoint }) {
   const taken = useRef(null); // the price that stood here when the button went down
   if (!level) return html`<li class="level empty"></li>`;
   const price = decimal(level.price, spec.places);
-  const own = mine.get(level.price);
+  const own = Math.min(mine.get(level.price) ?? 0, level.shares) || null; // an iceberg may show less than its peak
   const label = `${sellers ? "Seller" : "Buyer"}, ${price}, ${shares(level.shares)} shares${own ? `, ${shares(own)} are mine` : ""}`;
   const take = () => {
     takePrice(taken.current ?? level.price, sellers);

@@ -4,7 +4,7 @@ import { setting } from "../state/settings.js";
 import { set } from "../state/store.js";
 import { decimal, shares } from "../state/numbers.js";
 import { city, clock, day, hour, span } from "../state/times.js";
-import { elsewhere, haltWords, opening, refusesCancels } from "../trade/words.js";
+import { barredWords, elsewhere, haltWords, opening, refusesCancels } from "../trade/words.js";
 import { html } from "../vendor/htm-preact.js";
 
 const BACK_SHOWN_MS = 5000;
@@ -12,7 +12,7 @@ const CANCELS = "You can cancel orders, not place or change them.";
 const HALT = "Nothing trades. The exchange refuses new orders, changes and cancels until trading resumes.";
 
 /** What is wrong: {title, text}, or null. The first trouble hides the others. */
-function trouble({ link, status, symbol, statistics, orders, session, cancelAt, delay }) {
+function trouble({ link, status, symbol, statistics, orders, session, cancelAt, delay, entry }) {
   const open = [...orders.values()].filter((order) => order.open).length;
   const mine = (text) => (open ? ` Your ${open} open order${open > 1 ? "s" : ""} ${text}` : "");
   if (link.state === "lost") {
@@ -28,6 +28,7 @@ function trouble({ link, status, symbol, statistics, orders, session, cancelAt, 
   const away = elsewhere(status.cluster);
   // Who only reads needs no other host while this one follows a leader.
   if (away && (status.trading || !status.cluster.leader)) return { title: away.title, text: `${away.text}${mine("can still trade.")}` };
+  if (barredWords(entry)) return barredWords(entry);
   const halt = statistics.get(symbol)?.halt;
   const meaning = session ? CANCELS : "Nothing trades.";
   if (status.market === "halted") {

@@ -99,6 +99,24 @@ fn permits(state: &State, act: &Act, deed: &Deed) -> Result<(), Refusal> {
     if ends_prevention && is_binding { Err(Refusal::NotAllowed) } else { Ok(()) }
 }
 
+/// True when the journal's reserve takes an act: an operator stops what runs, or lets something go on.
+fn fits_reserve(state: &State, act: &Act, deed: &Deed) -> bool {
+    let (journal, roster) = (&state.journal, &state.market.roster);
+    let is_stopped = match *deed {
+        _ if !act.member.is_blank() => return false,
+        Deed::Resume { .. } | Deed::Unblock { .. } => return journal.has_reserve(false),
+        Deed::Halt { target, .. } => match roster.place(target) {
+            Ok(Place::Symbol(locate)) => roster.listing(locate).halt.is_some(),
+            _ => roster.halt.is_some(),
+        },
+        Deed::Block { firm, .. } => {
+            roster.firm(firm).is_some_and(|at| roster.firms[usize::from(at)].blocks[0])
+        }
+        _ => return false,
+    };
+    !is_stopped && roster.judge(deed).is_ok() && journal.has_reserve(true)
+}
+
 /// The outcome. Puts into `record` the request that it decides or repeats.
 fn decide<S: EventSink>(
     state: &State,
@@ -107,9 +125,7 @@ fn decide<S: EventSink>(
     record: &mut Record,
 ) -> Result<Outcome, Refusal> {
     let (journal, now) = (&state.journal, record.acted.time);
-    let has_reserve =
-        || act.member.is_blank() && journal.has_reserve(&record.deed, &state.market.roster);
-    if !journal.has_room(act.member, &record.deed) && !has_reserve() {
+    if !journal.has_room(act.member, &record.deed) && !fits_reserve(state, act, &record.deed) {
         return Err(Refusal::JournalFull);
     }
     permits(state, act, &record.deed)?;

@@ -150,7 +150,7 @@ pub fn problem(records: &Records, wish: &Wish, reason: u16, barred: Option<Barre
             format!("{}; GET /v1/limits shows the limits", barred.text())
         }
         (Some(barred), _) => barred.text().into(),
-        (None, Some(halt)) => format!("{}: {halt}", reject_text(reason)),
+        (None, Some(halt)) => format!("{}: {halt}", reject_text(RejectReason::Halted as u16)),
         (None, None) if reason == RejectCode::OVERLOADED.0 => {
             "the venue was overloaded, and has rejected the order. Its client order id is used up: send it again with a new id"
                 .into()

@@ -9,7 +9,6 @@ use super::record::{Outcome, Record};
 use crate::event::{EventBody, Looked};
 use crate::genesis::Genesis;
 use crate::names::Names;
-use crate::roster::{Place, Roster};
 use crate::rules::Rules;
 use crate::state_hash::fold;
 use rialto_base::types::*;
@@ -164,24 +163,11 @@ impl Journal {
         }
     }
 
-    /// True when the reserve takes an operator's act: one that stops what runs, or a Resume or an Unblock. These two get only its
-    /// first half, so the second half can stop everything once. O(1).
-    pub fn has_reserve(&self, deed: &Deed, roster: &Roster) -> bool {
-        let is_stopped = match *deed {
-            Deed::Resume { .. } | Deed::Unblock { .. } => {
-                return self.records.len() < self.room.midpoint(self.places);
-            }
-            Deed::Halt { target, .. } => match roster.place(target) {
-                Ok(Place::Symbol(locate)) => roster.listing(locate).halt.is_some(),
-                _ => roster.halt.is_some(),
-            },
-            Deed::Block { firm, .. } => {
-                roster.firm(firm).is_some_and(|at| roster.firms[usize::from(at)].blocks[0])
-            }
-            _ => return false,
-        };
-        let has_place = self.room < self.places && self.records.len() < self.places;
-        has_place && !is_stopped && roster.judge(deed).is_ok()
+    /// True when the reserve has a place for an act that `stops` something, or else lets it go on. The latter gets only the first
+    /// half, so the second half can stop everything once. O(1).
+    pub fn has_reserve(&self, stops: bool) -> bool {
+        let end = if stops { self.places } else { self.room.midpoint(self.places) };
+        self.room < self.places && self.records.len() < end
     }
 
     /// Adds a record, except one that found the journal full. O([`WAITING_MAX`]).

@@ -33,8 +33,11 @@ impl InForce {
         alarms.extend(of_storage(status));
         alarms.extend(status.tables.iter().filter_map(|(name, table)| of_table(name, table)));
         alarms.extend(status.admin.iter().filter(|admin| acts::is_filling(admin)).map(|admin| {
-            let (acts, room) = (grouped(admin.acts), grouped(admin.acts_max));
-            format!("The day has {acts} acts, and room for {room}. Halt and Block go on working.")
+            let (acts, room) = (grouped(admin.acts), grouped(admin.acts_max * 7 / 8));
+            match admin.acts >= admin.acts_max * 7 / 8 {
+                true => "The day's acts are used up, and most are refused. Halt and Block still work.".into(),
+                false => format!("The day has {acts} acts. From {room} on, only those that stop or resume something are taken."),
+            }
         }));
         alarms
     }
@@ -159,7 +162,12 @@ mod tests {
             (
                 "/admin/acts",
                 json!(10_000),
-                "The day has 10,000 acts, and room for 10,000. Halt and Block go on working.",
+                "The day's acts are used up, and most are refused. Halt and Block still work.",
+            ),
+            (
+                "/admin/acts",
+                json!(7_500),
+                "The day has 7,500 acts. From 8,750 on, only those that stop or resume something are taken.",
             ),
             (
                 "/tables",

@@ -25,7 +25,7 @@ use std::ops::{Range, RangeInclusive};
 pub const FILE: &str = "orders.index";
 /// Raise the number when the layout of a value changes, also that of an order or an execution. A file with another number is not
 /// used: the day is then read from its Parquet file.
-const MAGIC: [u8; 8] = *b"orders 1";
+const MAGIC: [u8; 8] = *b"orders 2";
 
 /// Bytes of the file.
 type Place = Range<u64>;

@@ -141,5 +141,5 @@ fn a_bust_reaches_an_execution_that_was_written_long_before() {
 #[test]
 fn the_rows_have_the_layout_of_this_number() {
     let rows = postcard::to_vec(&(order(1), execution(&order(1), 2))).unwrap();
-    assert_eq!((&MAGIC, crc32c::crc32c(&rows)), (b"orders 1", 3_895_219_366));
+    assert_eq!((&MAGIC, crc32c::crc32c(&rows)), (b"orders 2", 4_107_809_741));
 }
