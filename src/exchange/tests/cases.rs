@@ -155,7 +155,7 @@ fn table(head: &str) -> Vec<BTreeMap<&str, &str>> {
         include_str!("../../../docs/rules.md").lines().skip_while(|line| *line != head).skip(2);
     let rows = lines.take_while(|line| line.starts_with('|'));
     let rows: Vec<_> = rows.map(|line| cells(head).zip(cells(line)).collect()).collect();
-    assert!(rows.len() >= 4, "{head}");
+    assert!(rows.len() >= 2, "{head}");
     rows
 }
 

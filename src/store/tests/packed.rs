@@ -88,7 +88,11 @@ fn a_record_that_is_looked_up_needs_no_block_but_its_own() {
     storage.damage(&path, index_at / 2, 1);
     let mut file = PlainFile::open(&*storage, &path).unwrap();
     let mut unreadable = 0;
-    for &position in positions.iter().take_while(|&&position| position < SEGMENT_BYTES) {
+    // A reader reads ahead from the first record, and from one that crosses the end of a page or a block.
+    let is_within =
+        |[start, end]: &&[u64; 2]| [4_096, 3_000].iter().all(|size| start / size == end / size);
+    let records = positions[1..].array_windows().take_while(|[_, end]| *end < SEGMENT_BYTES);
+    for &[position, _] in records.filter(is_within) {
         let is_sound = file.read_at(&mut [0], position).is_ok();
         let mut reader = on_disk(&store).reader().unwrap();
         reader.seek(position);

@@ -532,7 +532,8 @@ impl Deed {
             Deed::Restrict { target, symbol, .. } => (Some(target), Some(symbol)),
             Deed::AddSymbol { symbol, .. }
             | Deed::Split { symbol, .. }
-            | Deed::Dividend { symbol, .. } => (None, Some(symbol)),
+            | Deed::Dividend { symbol, .. }
+            | Deed::Hold { symbol } => (None, Some(symbol)),
             Deed::Verify { account, .. } => {
                 *account = account_of(*account);
                 (None, None)
