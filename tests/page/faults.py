@@ -238,7 +238,7 @@ def answers(shown: Page, text: str) -> None:
     in_view(shown.locator(".answer p"))
 
 
-def acts_say_what_happens(first: Page, second: Page) -> None:
+def acts_say_what_happens(first: Page, second: Page, user: str) -> None:
     expect(first.locator(".offer")).to_contain_text(re.compile(r"The market was halted by OP-1 at .*: News pending\."))
     prepare(first, "Market", "Resume", Why="News is out")
     expect(first.locator(".says")).to_contain_text("A re-opening call of 5 min begins in the market.")
@@ -252,8 +252,6 @@ def acts_say_what_happens(first: Page, second: Page) -> None:
     prepare(first, "Firm", "Add", Firm="newf", Why="Admitted", Type="newf")
     answers(first, "Asked: Add firm NEWF")
 
-    first.get_by_role("tab", name="Sessions").click()
-    user = first.locator(".lists td.name").first.inner_text()
     prepare(first, "Session", "New key", Session=user, Why="Leaked", Type=user)
     expect(first.locator(".says")).to_contain_text("The new key needs a second operator, who gets it.")
     answers(first, "The old key has stopped working.")
@@ -286,7 +284,9 @@ def a_killed_leader_leaves_no_untruth(browser: Browser, cluster: Cluster, trader
             until("the new host serves", lambda t=t: t.api.ask("GET", "/v1/orders")[0] == 200)
             expect(t.shown.locator(".message")).to_contain_text(re.compile("Not sent|No answer yet"), timeout=15_000)
             t.reads("", "leader-killed")
-            assert not t.orders("10.03")
+            # Until this host has noticed the loss of its node, it may pass an order on to the new leader.
+            said, orders = t.shown.locator(".message").inner_text(), t.orders("10.03")
+            assert len(orders) <= ("No answer yet" in said), (said, orders)
 
         link = shown.get_by_role("link", name=f"Open the page of node {new}")
         expect(link).to_have_attribute("href", f"http://{HOSTS[new - 1]}:8082/", timeout=15_000)
@@ -347,6 +347,6 @@ def steps(browser: Browser, ends: ExitStack) -> Generator[tuple[str, Callable[[]
         desk(browser, cluster, follower, "OP-1", SIZES[3]) as asks,
         desk(browser, cluster, leader, "OP-2", SIZES[0]) as decides,
     ):
-        yield "acts_say_what_happens", lambda: acts_say_what_happens(asks, decides)
+        yield "acts_say_what_happens", lambda: acts_say_what_happens(asks, decides, cluster.founded.sheet("F5")["user"])
     yield "a_blocked_firm_is_told", lambda: a_blocked_firm_is_told(traders[0], first)
     yield "a_killed_leader_leaves_no_untruth", lambda: a_killed_leader_leaves_no_untruth(browser, cluster, traders)

@@ -65,10 +65,9 @@ def test_all_decoders_read_a_day_with_every_kind_of_act(tmp_path):
         ):
             act(*words.split())
         trade("GAMA", "10.00")
+        until("an indicative price", lambda: any(it[:1] == b"I" and b"GAMA" in it for it in messages(day)))
         act("close")
-        until("the last auction", lambda: "Executed" in node.rialto("log", "--symbol", "GAMA"))
-        last = node.fresh_status()["feed_next"] - 1
-        until("the recording", lambda: day.exists() and len(messages(day)) >= last)
+        until("the last auction", lambda: any(it[:1] == b"Q" and b"GAMA" in it for it in messages(day)), 30)
         recorder.stop()
     assert set(b"BHIKQVWY") <= {message[0] for message in messages(day)}
     print(run(INTEROP, "compare", day))
