@@ -454,7 +454,8 @@ def test_an_error_for_tomorrow_stops_no_command(node):
     for command in ("days",), ("admin", "halt", "ALPH"), ("order", "list"), ("backup", "--to", "b"):
         process = node.spawn("command", *command)
         process.wait(0)
-        assert "the next day does not begin until this is corrected" in process.output()
+        # `admin` reads no symbols, so that a halt is fast.
+        assert ("the next day does not begin until this is corrected" in process.output()) == (command[0] != "admin")
     assert (node.directory / "b/config/rialto.toml").read_bytes() == good
     assert (node.directory / "b/config-pending/rialto.toml").read_bytes() == node.file().read_bytes()
 
