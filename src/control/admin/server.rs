@@ -369,7 +369,7 @@ impl Service {
             }
             Topic::History => state.history(member, cursor),
             Topic::Requests => state.requests(member, cursor, now),
-            Topic::Halts => state.halts(cursor),
+            Topic::Halts => state.halts(member, cursor),
             Topic::Symbols => state.symbols(cursor),
             Topic::Measures => state.measures(cursor),
             Topic::Outstanding => state.outstanding(member, cursor),

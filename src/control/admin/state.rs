@@ -187,15 +187,16 @@ impl State {
         Page::of(shown.map(|record| (record.acted.number.0, *record)).filter(|row| row.0 >= cursor))
     }
 
-    /// The acts of the halts and holds in force, from `cursor` on: the market's halt, then two places for each symbol. They are public.
-    pub(super) fn halts(&self, cursor: u64) -> Page {
+    /// The acts of the halts and holds in force, from `cursor` on: the market's halt, then two places for each symbol. That of a
+    /// halt is public, and that of a hold is not for a `member`.
+    pub(super) fn halts(&self, member: Option<FirmName>, cursor: u64) -> Page {
         let halt = |target, code: Option<_>| code.and(self.halts.get(&target));
         let symbols = self.roster.symbols.iter().flat_map(|listing| {
             let symbol = listing.spec.symbol;
-            let is_held = listing.is_held(self.trading.itch_state(symbol));
+            let is_told = member.is_none() && listing.is_held(self.trading.itch_state(symbol));
             [
                 halt(Target::Symbol(symbol), listing.halt),
-                self.holds.get(&symbol).filter(|_| is_held),
+                self.holds.get(&symbol).filter(|_| is_told),
             ]
         });
         let all = (0..).zip([halt(Target::Market, self.roster.halt)].into_iter().chain(symbols));

@@ -57,6 +57,7 @@ fn a_hold_is_listed_until_uncross_and_a_plain_call_is_not() {
     let mut officer = b.client(RISK);
     assert!(officer.measures().unwrap()[0].held);
     assert_eq!(officer.record(Seq(hold)).unwrap(), None);
+    assert_eq!(Vec::from_iter(officer.halts().unwrap().iter().map(|act| act.deed)), [halt()]);
 
     done(&b, 5, Deed::Resume { target: Target::Symbol(symbol) });
     done(&b, 6, Deed::Uncross { symbol });
