@@ -136,6 +136,14 @@ def a_call_ends_in_an_auction(browser: Browser) -> None:
             node.rialto("admin", "short-test", "ALPH", "--why", "test", "--operator", "OP-1")
             expect(shown.locator("#shares-note")).to_have_text("Price test: above the best bid only.")
 
+            shown.get_by_label("Kind").select_option("Iceberg")
+            shown.get_by_label("Shares to show").fill("40")
+            shown.locator("#shares").fill("40")
+            shown.locator("#price").fill("10.00")
+            expect(message).to_have_text("Show fewer shares than the order has.")
+            order(shown, "b", 200, "10.00")
+            expect(shown.get_by_role("button", name="Buyer, 10.00, 20 shares, up to 20 are mine")).to_be_visible()
+
 
 def expect_candle(shown: Page, exchange: Exchange, volume: str, close: str) -> None:
     """The page's candle of the day, and the one that the API tells."""

@@ -71,6 +71,7 @@ export function wrongKind(ticket, count, spec, { call, last } = { call: null, la
   if (more.kind === "iceberg") {
     const peak = typedShares(more.amount);
     if (!peak) return "Enter how many shares to show.";
+    if (count && peak >= count) return "Show fewer shares than the order has.";
     if (peak % spec.lot) return `Show a multiple of ${shares(spec.lot)} shares.`;
     if (peak * PEAKS_MAX < count) return `Show at least ${shares(Math.ceil(count / PEAKS_MAX / spec.lot) * spec.lot)} shares.`;
   }

@@ -3,7 +3,7 @@
 import { money, units, value } from "../state/numbers.js";
 import { shownShares } from "./kinds.js";
 
-/** Shares of the person's orders in the book of a symbol, by side and price. */
+/** Shares of the person's orders in the book of a symbol, by side and price. `atMost`: an iceberg may have used a part of its peak. */
 export function ownLevels(orders, symbol) {
   const levels = new Map();
   for (const order of orders.values()) {
@@ -11,8 +11,9 @@ export function ownLevels(orders, symbol) {
     const open = shownShares(order);
     if (name !== symbol || !open) continue;
     const key = `${side} ${price}`;
-    const level = levels.get(key) ?? { side, price: units(price), open: 0 };
+    const level = levels.get(key) ?? { side, price: units(price), open: 0, atMost: false };
     level.open += open;
+    level.atMost ||= Boolean(order.peak && order.executed);
     levels.set(key, level);
   }
   return [...levels.values()];

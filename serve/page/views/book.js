@@ -33,8 +33,10 @@ function Row({ level, index, sellers, spec, most, mine, onPoint }) {
   const taken = useRef(null); // the price that stood here when the button went down
   if (!level) return html`<li class="level empty"></li>`;
   const price = decimal(level.price, spec.places);
-  const own = Math.min(mine.get(level.price) ?? 0, level.shares) || null; // an iceberg may show less than its peak
-  const label = `${sellers ? "Seller" : "Buyer"}, ${price}, ${shares(level.shares)} shares${own ? `, ${shares(own)} are mine` : ""}`;
+  const own = mine.get(level.price);
+  const ownShares = own && shares(Math.min(own.open, level.shares));
+  const ownWords = own?.atMost ? `up to ${ownShares}` : ownShares;
+  const label = `${sellers ? "Seller" : "Buyer"}, ${price}, ${shares(level.shares)} shares${own ? `, ${ownWords} are mine` : ""}`;
   const take = () => {
     takePrice(taken.current ?? level.price, sellers);
     taken.current = null;
@@ -46,8 +48,8 @@ function Row({ level, index, sellers, spec, most, mine, onPoint }) {
       <${Price} text=${price} /><span class="shares">${shares(level.shares)}</span>
       <span class="depth"><span style=${{ width: `${(level.shares / most) * 100}%` }}></span></span>
     </button>
-    ${own && html`<button type="button" class="mine" tabindex="-1" aria-label="My order at ${price}: ${shares(own)} shares"
-      onClick=${() => set({ tab: "orders", chosen: { side: sellers ? "sell" : "buy", price: level.price }, screen: "orders" })}>${shares(own)}</button>`}
+    ${own && html`<button type="button" class="mine" tabindex="-1" aria-label="My order at ${price}: ${ownWords} shares"
+      onClick=${() => set({ tab: "orders", chosen: { side: sellers ? "sell" : "buy", price: level.price }, screen: "orders" })}>${own.atMost && "≤"}${ownShares}</button>`}
   </li>`;
 }
 
@@ -90,7 +92,7 @@ export const Book = memo(({ book, trades, spec, orders, delay, depth, hasTicket 
   const bids = known ? book.bids.slice(0, levels) : [];
   const most = Math.max(...asks.map((level) => level.shares), ...bids.map((level) => level.shares), 1);
   const own = known ? ownLevels(orders, name) : [];
-  const mineOf = (side) => new Map(own.filter((level) => level.side === side).map((level) => [level.price, level.open]));
+  const mineOf = (side) => new Map(own.filter((level) => level.side === side).map((level) => [level.price, level]));
   const places = Array.from({ length: levels }, (_, index) => index);
   const row = (side, sellers, mine) => (index) => html`<${Row} key=${index} level=${side[index]} index=${index}
     sellers=${sellers} spec=${spec} most=${most} mine=${mine} onPoint=${setPointed} />`;

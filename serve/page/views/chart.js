@@ -107,9 +107,9 @@ async function create(element) {
         candles.removePriceLine(line);
         own.delete(key);
       }
-      for (const [key, { side, price, open }] of wanted) {
+      for (const [key, { side, price, open, atMost }] of wanted) {
         const options = {
-          price: price / UNIT, title: `${side === "buy" ? "Buy" : "Sell"} ${shares(open)}`, color: colour[side],
+          price: price / UNIT, title: `${side === "buy" ? "Buy" : "Sell"} ${atMost ? "≤" : ""}${shares(open)}`, color: colour[side],
           lineWidth: 1, lineStyle: LineStyle.Dashed, axisLabelColor: colour[side], axisLabelTextColor: colour[`on-${side}`],
         };
         if (own.has(key)) own.get(key).applyOptions(options);
