@@ -62,26 +62,41 @@ impl Window {
     }
 }
 
-/// A highest rate, counted in bytes on the wire. After a pause, one packet and the bytes of 2 ms may leave at once.
+/// A highest rate in bytes on the wire, in packets, or in both. After a pause, one packet and what 2 ms allow may leave at once.
 #[derive(Clone, Copy, Debug)]
-pub struct Pace(Bucket);
+pub struct Pace {
+    bytes: Option<Bucket>,
+    packets: Option<Bucket>,
+}
 
 impl Pace {
     /// Panics for a rate of 0.
     pub fn new(bytes_per_second: u64) -> Pace {
-        assert!(bytes_per_second > 0, "a rate lets something through");
-        Pace(Bucket::new(bytes_per_second, bytes_per_second / (1_000_000_000 / WINDOW_NS)))
+        Pace::of(Some(bytes_per_second), None)
+    }
+
+    /// `None` is no limit. Panics for a rate of 0.
+    pub fn of(bytes_per_second: Option<u64>, packets_per_second: Option<u64>) -> Pace {
+        let bucket = |rate: u64| {
+            assert!(rate > 0, "a rate lets something through");
+            Bucket::new(rate, rate / (1_000_000_000 / WINDOW_NS))
+        };
+        Pace { bytes: bytes_per_second.map(bucket), packets: packets_per_second.map(bucket) }
     }
 
     /// True if another packet may leave `now`.
     pub fn allows(&self, now: Nanos) -> bool {
         // Its length is not known yet, so it may go into debt.
-        self.0.at(now).has(0)
+        self.bytes.iter().chain(&self.packets).all(|bucket| bucket.at(now).has(0))
     }
 
     /// A packet with a payload of `bytes` leaves `now`.
     pub fn spend(&mut self, bytes: usize, now: Nanos) {
-        self.0.pass(now).spend(bytes as u64 + FRAMING_BYTES);
+        for (bucket, cost) in
+            [(&mut self.bytes, bytes as u64 + FRAMING_BYTES), (&mut self.packets, 1)]
+        {
+            bucket.iter_mut().for_each(|bucket| bucket.pass(now).spend(cost));
+        }
     }
 }
 

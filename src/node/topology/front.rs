@@ -16,6 +16,7 @@ use rialto_base::ring::{Producer, ring};
 use rialto_base::types::*;
 use rialto_control::config::AgentName;
 use rialto_net::Port;
+use rialto_net::pacing::Pace;
 use rialto_path::board::{FeedStatus, SessionBoard};
 use rialto_path::feed_wait::RELEASED_COUNTER;
 use rialto_path::gateway::{Egress, EgressLinks, GatewayConfig, Ingress, Refusals, Resender};
@@ -31,8 +32,8 @@ pub struct FrontOptions {
     pub gateway: GatewayConfig,
     /// Feed.
     pub feed: PublisherConfig,
-    /// Highest rate of each line, bytes a second on the wire; `None` = that of its link.
-    pub line_bytes_per_second: Option<u64>,
+    /// Highest rate of each line; `None` = that of its link.
+    pub line_pace: Option<Pace>,
     /// Repair of the feed. Its size of packets is that of the lines too.
     pub repair: RetransmitterConfig,
     /// When the market opens and closes.
@@ -86,8 +87,7 @@ impl<P: Port, C: Clock + Clone, K: Commands> Front<P, C, K> {
         switch: &Switch,
         times: &mut StartTimes<C>,
     ) -> Result<Front<P, C, K>, StartError> {
-        let FrontOptions { mut gateway, feed, line_bytes_per_second, repair, schedule, ends } =
-            options;
+        let FrontOptions { mut gateway, feed, line_pace, repair, schedule, ends } = options;
         let NodeLinks { timer_sequencer, receipts, events, control, status, resumed, .. } = links;
         gateway.add_spare_sessions(links.sessions_max, feed.session);
         let board = SessionBoard::new(gateway.sessions.len());
@@ -123,7 +123,7 @@ impl<P: Port, C: Clock + Clone, K: Commands> Front<P, C, K> {
         ingress.watch_feed(released.clone());
         let mut publisher = Publisher::new(feed, ports.feed, None, &events, released.clone())?;
         publisher.set_packet_bytes(repair.packet_bytes);
-        line_bytes_per_second.into_iter().for_each(|rate| publisher.set_line_rate(rate));
+        line_pace.into_iter().for_each(|pace| publisher.set_line_pace(pace));
         if switch.is_on_from_start() {
             publisher.resume()?;
         } else {

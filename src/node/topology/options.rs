@@ -41,7 +41,7 @@ pub(super) fn front_options(
             midnight: genesis.midnight,
             limits: limits.clone(),
         },
-        line_bytes_per_second: config.link.line_bytes_per_second,
+        line_pace: config.link.line_pace(),
         repair,
         // The day's Genesis decides: an exchange without auctions ignores the phases of calls.
         schedule: match genesis.trading.auctions {

@@ -142,9 +142,9 @@ impl<P: Port> Lines<P> {
         self.credit = 0;
     }
 
-    /// From now on each line carries at most so many bytes a second, as the wire counts them.
-    pub(super) fn set_rate(&mut self, bytes_per_second: u64) {
-        self.outlets.iter_mut().for_each(|outlet| outlet.pace = Some(Pace::new(bytes_per_second)));
+    /// From now on each line keeps to `pace`.
+    pub(super) fn set_pace(&mut self, pace: Pace) {
+        self.outlets.iter_mut().for_each(|outlet| outlet.pace = Some(pace));
         self.credit = 0;
     }
 

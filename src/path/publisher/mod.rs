@@ -51,6 +51,7 @@ use rialto_base::wire::itch::FeedMessage;
 use rialto_base::wire::mold::{END_OF_SESSION, HEARTBEAT};
 use rialto_exchange::event::{Event, EventBody, EventHead};
 use rialto_net::Port;
+use rialto_net::pacing::Pace;
 use rialto_store::{Log, LogIndex, ReadError, Reader, Record, StoreError};
 use standby::Recent;
 use std::net::SocketAddrV4;
@@ -172,9 +173,9 @@ impl<P: Port> Publisher<P> {
         self.lines.set_port_b(port);
     }
 
-    /// From now on each line carries at most so many bytes a second, with all that a packet takes on Ethernet. Panics for 0.
-    pub fn set_line_rate(&mut self, bytes_per_second: u64) {
-        self.lines.set_rate(bytes_per_second);
+    /// From now on each line keeps to `pace`. Messages that wait for it leave in full packets.
+    pub fn set_line_pace(&mut self, pace: Pace) {
+        self.lines.set_pace(pace);
     }
 
     /// Packets have at most so many bytes. Call it before the first cycle. Panics as [`FeedPacket::with_size`].

@@ -7,6 +7,7 @@ use rialto::net::{MemoryNetwork, MemoryPort, Port};
 use rialto::wire::mold::Header;
 use rialto_base::types::units::MS;
 use rialto_net::memory::Line;
+use rialto_net::pacing::Pace;
 use rialto_path::publisher::{Publisher, Released};
 use rialto_path::retransmitter::{Rate, Retransmitter, RetransmitterConfig};
 use std::net::{Ipv4Addr, SocketAddrV4};
@@ -193,7 +194,7 @@ fn a_restart_sends_what_the_slower_line_lacks() {
 #[test]
 fn a_rate_and_a_size_bound_each_line_and_a_long_lag_lasts_until_it_has_caught_up() {
     let mut venue = Venue::new(&[1], repair_config());
-    venue.publisher.set_line_rate(50_000);
+    venue.publisher.set_line_pace(Pace::new(50_000));
     venue.publisher.set_packet_bytes(600);
     let status = venue.publisher.status();
     venue.run(20);
@@ -209,6 +210,23 @@ fn a_rate_and_a_size_bound_each_line_and_a_long_lag_lasts_until_it_has_caught_up
     assert_eq!(lagging, [false, false, false, false, true, true, false]);
     assert_eq!(venue.are_complete(), [true; 2]);
     assert!(venue.heard[1].iter().all(|packet| packet.len() <= 600));
+}
+
+#[test]
+fn a_limit_of_packets_fills_them_and_loses_nothing() {
+    let mut venue = Venue::new(&[1], repair_config());
+    venue.publisher.set_line_pace(Pace::of(None, Some(100)));
+    for _ in 0..1_000 {
+        venue.burst(2);
+        venue.run(1);
+    }
+    assert!(
+        venue.heard.iter().all(|line| (95..=102).contains(&line.len())),
+        "{}",
+        venue.heard[0].len()
+    );
+    venue.run(20);
+    assert_eq!(venue.are_complete(), [true; 2]);
 }
 
 #[test]

@@ -282,7 +282,7 @@ impl Venue {
                 midnight: MIDNIGHT,
                 limits: Default::default(),
             },
-            line_bytes_per_second: None,
+            line_pace: None,
             repair: RetransmitterConfig::new(genesis.feed_session(), MIDNIGHT),
             schedule: options.schedule.clone(),
             ends: None,

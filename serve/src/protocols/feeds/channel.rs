@@ -130,7 +130,10 @@ impl<P: Port> Channel<P> {
             lines,
             b_first: false,
             heartbeat: Heartbeat::new(),
-            pace: Pace::new(link.line_bytes_per_second.unwrap_or(u64::MAX).min(BYTES_PER_SECOND)),
+            pace: Pace::of(
+                Some(link.line_bytes_per_second.unwrap_or(u64::MAX).min(BYTES_PER_SECOND)),
+                link.line_packets_per_second,
+            ),
             window: Window::new(128, 256),
             packet_bytes: link.packet_bytes,
             bytes_sent: 0,
