@@ -1,19 +1,21 @@
 //! [`Client`]: a session and a feed on the caller's thread, with one queue of their events.
 //!
 //! Consumes the events of a [`Session`] and a [`Feed`]; gives them out one at a time, so that a program can send between
-//! two of them. It reads the clock and sleeps on the sockets. It has no thread: a program that hangs loses its session.
-//! Must not know a rule of the protocol.
+//! two of them. It reads the clock and sleeps on the sockets, or moves the virtual clock of a backtest. It has no thread: a
+//! program that hangs loses its session. Must not know a rule of the protocol.
 
 #[cfg(feature = "af_xdp")]
 mod open;
+mod time;
 
 #[cfg(feature = "af_xdp")]
 pub use open::ClientSettings;
+pub use time::VirtualTime;
 
 use crate::broker::{OrderFilter, OwnOrders, Sent, SettledBy};
 use crate::{Error, Event, Feed, FeedEvent, Holding, Order, Report, Session, Update};
 use rialto_base::agent::{Agent, Parking};
-use rialto_base::clock::{Clock, SystemClock};
+use rialto_base::clock::{ManualClock, SystemClock};
 use rialto_base::types::units::MS;
 use rialto_base::types::*;
 use rialto_base::wire::session::RefusedCode;
@@ -22,6 +24,7 @@ use std::collections::VecDeque;
 use std::fmt;
 use std::os::fd::RawFd;
 use std::time::Duration;
+use time::Time;
 
 /// Events for which memory is reserved. One poll can bring more, during a replay or a repair.
 const EVENTS: usize = 8_192;
@@ -66,9 +69,8 @@ pub struct Client<P: Port = UdpPort> {
     session: Option<Session<P>>,
     feed: Option<Feed<P>>,
     slow_path: Option<SlowPath>,
-    clock: SystemClock,
+    time: Time,
     fds: Vec<RawFd>,
-    parking: Parking,
     events: VecDeque<ClientEvent>,
     /// When the network was last polled.
     polled: Nanos,
@@ -92,8 +94,7 @@ impl<P: Port> Client<P> {
             session,
             feed,
             slow_path: None,
-            clock: SystemClock::new(),
-            parking: Parking::new(&fds),
+            time: Time::Host { clock: SystemClock::new(), parking: Parking::new(&fds) },
             fds,
             events: VecDeque::with_capacity(EVENTS),
             polled: Nanos(0),
@@ -101,34 +102,54 @@ impl<P: Port> Client<P> {
         }
     }
 
+    /// The same client on the `clock` of a backtest, which `time` moves.
+    pub fn in_virtual_time(self, clock: ManualClock, time: Box<dyn VirtualTime>) -> Client<P> {
+        Client { time: Time::Virtual { clock, time, empty_polls: 0 }, ..self }
+    }
+
     /// Receives, sends what is due, and returns the next event; `None` if none comes within `timeout`. With a timeout of
     /// zero it never blocks. Call it at least every millisecond: only a poll sends repeats and heartbeats.
     pub fn poll(&mut self, timeout: Duration) -> Option<ClientEvent> {
         self.has_listed_orders = false;
-        let mut now = self.clock.now();
+        let mut now = self.time.now();
         if self.events.is_empty() {
-            let end = now.plus(u64::try_from(timeout.as_nanos()).unwrap_or(u64::MAX));
+            let mut end = now.plus(u64::try_from(timeout.as_nanos()).unwrap_or(u64::MAX));
             loop {
                 let work = self.poll_network(now);
                 if !self.events.is_empty() || now >= end {
                     break;
                 } else if work == 0 {
-                    self.parking.wait(end.since(now).min(MS));
+                    let is_idle = self.session.is_none() || self.is_settled();
+                    self.time.wait(now, end, is_idle);
                 }
-                now = self.clock.now();
+                now = self.time.now();
+                if self.time.has_ended() {
+                    end = now;
+                }
             }
         } else if now.since(self.polled) >= BACKLOG_POLL_NS {
             self.poll_network(now);
         } else if let Some(session) = &mut self.session {
             session.flush(now);
         }
+        self.time.end_poll(!self.events.is_empty());
         self.events.pop_front()
+    }
+
+    /// True when a backtest is over, and [`Client::poll`] has given out all events. Never true for a live venue.
+    pub fn has_ended(&self) -> bool {
+        self.events.is_empty() && self.time.has_ended()
+    }
+
+    /// True in a backtest.
+    pub fn is_virtual(&self) -> bool {
+        matches!(self.time, Time::Virtual { .. })
     }
 
     /// Returns the datagrams that were received and sent.
     fn poll_network(&mut self, now: Nanos) -> usize {
         self.polled = now;
-        let Client { session, feed, slow_path, clock, events, .. } = self;
+        let Client { session, feed, slow_path, time, events, .. } = self;
         // With AF_XDP the session's port receives for the feed too, so it comes first.
         let mut work = session.as_mut().map_or(0, |session| {
             session.poll(now, |event| {
@@ -143,7 +164,7 @@ impl<P: Port> Client<P> {
                         return;
                     }
                     Event::LoggedIn(_) => return,
-                    Event::LoginRefused(RefusedCode::Time) => clock.catch_up(),
+                    Event::LoginRefused(RefusedCode::Time) => time.catch_up(),
                     _ => {}
                 }
                 events.push_back(ClientEvent::Session(event));
@@ -167,7 +188,7 @@ impl<P: Port> Client<P> {
     /// Sends the messages that were taken since the last poll or flush.
     pub fn flush(&mut self) {
         if let Some(session) = &mut self.session {
-            session.flush(self.clock.now());
+            session.flush(self.time.now());
         }
     }
 
@@ -280,7 +301,7 @@ impl<P: Port> Client<P> {
     /// That of [`Client::session`].
     pub fn session_mut(&mut self) -> Result<&mut Session<P>, Error> {
         let session = self.session.as_mut().ok_or_else(|| lacks("session"))?;
-        session.note_time(self.clock.now());
+        session.note_time(self.time.now());
         Ok(session)
     }
 
@@ -292,9 +313,9 @@ impl<P: Port> Client<P> {
         self.feed.as_ref().ok_or_else(|| lacks("feed"))
     }
 
-    /// The time by the client's clock.
+    /// The time by the client's clock: in a backtest, the virtual time. An engine's timers must go by it.
     pub fn now(&self) -> Nanos {
-        self.clock.now()
+        self.time.now()
     }
 
     /// The descriptors, for your own `epoll`: 4 at most. Poll until no event is left before you wait on them.
@@ -323,7 +344,7 @@ impl<P: Port> Client<P> {
         }
         self.session_mut()?.logoff();
         let end = self.now().plus(LOGOFF_NS);
-        while !self.session()?.is_logged_off() {
+        while !self.session()?.is_logged_off() && !self.time.has_ended() {
             if self.now() >= end {
                 return Err(Error::Timeout("the exchange has not answered the logoff".into()));
             }

@@ -50,7 +50,7 @@ mod sheet;
 pub use broker::builder::Order;
 #[cfg(feature = "af_xdp")]
 pub use client::ClientSettings;
-pub use client::{Client, ClientEvent};
+pub use client::{Client, ClientEvent, VirtualTime};
 pub use error::Error;
 pub use feed::{Feed, FeedEvent, FeedUpdate};
 pub use holding::Holding;

@@ -1,4 +1,4 @@
-//! A network in memory for tests and simulation: addresses, multicast groups, seeded faults.
+//! A network in memory for backtests, tests and simulation: addresses, multicast groups, seeded faults.
 //!
 //! Consumes what [`MemoryPort`]s flush. A plain network delivers it at once, in order, to the ports
 //! that it is for; loss and cuts are asked for. A simulated one ([`MemoryNetwork::simulated`]) has a
@@ -521,6 +521,12 @@ impl MemoryPort {
         self
     }
 
+    /// True while a datagram waits to be received. O(1), and takes no lock.
+    #[inline]
+    pub fn is_ready(&self) -> bool {
+        self.place.ready.load(Ordering::Acquire)
+    }
+
     /// A second handle on the same endpoint: either may receive what waits there. Always Ok; a
     /// `Result` for likeness with sockets.
     pub fn try_clone(&self) -> Result<MemoryPort> {
@@ -537,7 +543,7 @@ impl Port for MemoryPort {
         &mut self,
         mut on_datagram: impl FnMut(&[u8], SocketAddrV4, Arrival),
     ) -> usize {
-        if !self.place.ready.load(Ordering::Acquire) {
+        if !self.is_ready() {
             return 0;
         }
         {

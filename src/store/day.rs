@@ -50,7 +50,7 @@ pub struct DaySpec {
     pub name: String,
     /// Day, YYYY-MM-DD; a day begun anew has the letter of its incarnation behind it: YYYY-MM-DD-B.
     pub date: String,
-    /// False = the hot tier is all there is (benchmarks).
+    /// False = the hot tier is all there is: for backtests and benchmarks. See [`Day::discard_records`].
     pub archive: bool,
     /// Size of a segment of either log, bytes; a multiple of 4096 (of the huge page on hugetlbfs),
     /// 8 KiB ..= 4 GiB. A day begun keeps its size.
@@ -270,6 +270,19 @@ impl Day {
         remove_sealed_mark(&*self.storage, &self.dir)?;
         self.control.set_boot(self.storage.boot());
         Archiver::new(Arc::clone(&self.control), [&self.logs[0], &self.logs[1]], options)
+    }
+
+    /// Gives up all records so far, so that the preparer uses their segments again. Every reader must have read them.
+    ///
+    /// # Panics
+    /// If the day has an archive.
+    pub fn discard_records(&self) {
+        for log in LogIndex::ALL {
+            assert!(self.log(log).options.archive.is_none(), "only the archiver frees such a log");
+            let mark = self.control.committed(log);
+            self.control.set_archived(log, mark);
+            self.control.set_confirmed(log, mark.position);
+        }
     }
 
     /// What the hot tier lies on.

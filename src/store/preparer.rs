@@ -287,9 +287,7 @@ impl PreparedLog {
     /// The same of any `segment`.
     fn is_history(&self, segment: u64, control: &Control, writing: u64) -> bool {
         let end = (segment + 1) * self.log.options.segment_bytes;
-        self.log.options.archive.is_some()
-            && segment < writing
-            && control.confirmed(self.log.options.log) >= end
+        segment < writing && control.confirmed(self.log.options.log) >= end
     }
 }
 

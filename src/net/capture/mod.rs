@@ -22,6 +22,7 @@ mod writer;
 
 pub use counters::CaptureCounters;
 pub use files::FilesConfig;
+pub use pcapng::made_up as frame_around;
 pub use port::CapturedPort;
 pub use switch::{REQUEST_FILE, Switch};
 pub use tap::{CycleStart, Tap, cycle_starts};

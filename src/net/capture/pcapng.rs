@@ -105,7 +105,7 @@ pub(super) fn statistics(
 
 /// A frame around `payload`, in place of what is in `out`: IPv4 and UDP with good checksums, Ethernet
 /// addresses that say `02:00` and the IPv4 address, or the group's.
-pub(super) fn made_up(out: &mut Vec<u8>, from: SocketAddrV4, to: SocketAddrV4, payload: &[u8]) {
+pub fn made_up(out: &mut Vec<u8>, from: SocketAddrV4, to: SocketAddrV4, payload: &[u8]) {
     let address = Address {
         source_mac: station(*from.ip()),
         destination_mac: MacAddress::of_group(*to.ip()).unwrap_or(station(*to.ip())),

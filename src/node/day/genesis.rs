@@ -12,6 +12,7 @@ use super::plan::{DayPlan, is_repeated};
 use super::{changes, closing, identities, key_changes};
 use crate::day::{Next, keys};
 use crate::{CarryError, StartError};
+use rialto_base::types::text::date_text;
 use rialto_base::types::*;
 use rialto_control::config::Config;
 use rialto_exchange::act::{Deed, Limit, Record, Target};
@@ -128,11 +129,49 @@ pub(crate) fn make(
         genesis.identities = identities::of_day(storage, closed);
     }
     // A day that begins again has its own timetables already.
-    if !plan.repeats() && !config.auction_times.is_empty() {
-        let timetables = as_of_day(config, &genesis).timetables(plan.days, now);
-        genesis.timetables = timetables.not_before(genesis.midnight);
+    if !plan.repeats() {
+        set_timetables(config, &mut genesis, plan.days, now);
     }
     Ok(StoredGenesis::new(genesis)?)
+}
+
+fn set_timetables(config: &Config, genesis: &mut Genesis, days: u64, now: Nanos) {
+    if !config.auction_times.is_empty() {
+        let timetables = as_of_day(config, genesis).timetables(days, now);
+        genesis.timetables = timetables.not_before(genesis.midnight);
+    }
+}
+
+/// A day of a backtest or a rehearsal.
+#[derive(Clone, Copy, Debug)]
+pub struct PlayedDay {
+    /// Its date, days since 1970.
+    pub days: u64,
+    /// When it begins.
+    pub begun: Nanos,
+    /// [`Genesis::hash_seed`].
+    pub seed: u64,
+}
+
+/// The Genesis that `config` gives to a day after `before`, or to a venue's first day, and what became of acts and orders on the
+/// way. It writes nothing, and the day is outside the audit chain. Cost: as [`rehearse_after`].
+pub fn played_genesis(
+    config: &Config,
+    storage: &Arc<dyn Storage>,
+    before: Option<&FoundDay>,
+    PlayedDay { days, begun, seed }: PlayedDay,
+) -> Result<(Genesis, ActNotes), StartError> {
+    let of = |config: &Config| config.genesis_of(days, begun, b'A', seed);
+    let (name, mut notes) = (date_text(days), ActNotes::default());
+    let mut genesis = match before {
+        None => names::first_day(config, DayCode::of_name(&name), of),
+        Some(closed) => {
+            let left = closing::of_day(storage, closed, false)?;
+            continued(config, storage, (closed, left), (&name, of), &mut notes)?
+        }
+    };
+    set_timetables(config, &mut genesis, days, begun);
+    Ok((genesis, notes))
 }
 
 /// A sentence if the day has a price test, and symbols in which no match can start it.

@@ -46,7 +46,9 @@ pub use acts::ActNotes;
 pub use calendar::{Next, next_day, taken_back};
 pub use close::{close_day, close_sealed_day, finish_sealed};
 pub use ending::Ending;
-pub use genesis::{Preview, act_notes, preview, rehearse, rehearse_after};
+pub use genesis::{
+    PlayedDay, Preview, act_notes, played_genesis, preview, rehearse, rehearse_after,
+};
 pub use identities::{Carrier, IDENTITIES_FILE, identities_bytes};
 pub use ignored::ignored_values;
 pub use loss::{AfterLoss, Loss};

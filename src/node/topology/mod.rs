@@ -39,10 +39,11 @@ pub use join::{Joined, Joining};
 pub use notes::{host_notes, missing_address};
 pub use way::gateway_buffer_bytes;
 
-/// The two parts of a venue, for whoever puts them together otherwise than [`assemble()`] does: tests.
+/// The two parts of a venue, for whoever puts them together otherwise than [`assemble()`] does: backtests and tests.
 pub use {
     assemble::assemble_behind,
     front::{Front, FrontOptions, FrontPorts},
+    options::schedule,
     switch::Switch,
 };
 

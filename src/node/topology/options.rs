@@ -43,11 +43,7 @@ pub(super) fn front_options(
         },
         line_pace: config.link.line_pace(),
         repair,
-        // The day's Genesis decides: an exchange without auctions ignores the phases of calls.
-        schedule: match genesis.trading.auctions {
-            Some(auctions) => timer::Schedule::Calls(config.phases(&times, begun), auctions),
-            None => schedule(times.market),
-        },
+        schedule: schedule(config, genesis, times, begun),
         ends: times.ends,
     }
 }
@@ -59,19 +55,13 @@ fn gateway_config(
     acts: &[Record],
     key: [u8; 32],
 ) -> gateway::GatewayConfig {
-    let mut out = gateway::GatewayConfig::new(config.gateway.public, key, genesis.midnight);
+    let mut out = gateway::GatewayConfig::of_day(config.gateway.public, key, genesis);
     out.services_key = config.services_key;
     let own = [config.gateway.listen, config.gateway.public].map(|address| *address.ip());
     out.own_host = own.into_iter().find(|ip| config.cluster.is_some() && !ip.is_unspecified());
     out.epoch = TERM;
     out.packet_bytes = config.link.packet_bytes as u16;
     out.added_need_mac = config.required_macs.by_default;
-    out.tokens_in_log = genesis.core_version == 1;
-    out.long_ids = genesis.rules().is_ok_and(|rules| rules.long_ids());
-    out.acts = genesis.rules().is_ok_and(|rules| rules.acts());
-    out.conditions = genesis.trading.any();
-    out.groups = genesis.rules().is_ok_and(|rules| rules.has_groups());
-    out.queries = genesis.rules().is_ok_and(|rules| rules.answers_queries());
     out.wait_max_ns = config.wait_max_ms.map(|ms| ms * 1_000_000);
     if !genesis.rules().is_ok_and(|rules| rules.refuses_late_orders())
         && out.wait_max_ns.take().is_some()
@@ -82,7 +72,6 @@ fn gateway_config(
     }
     out.weights.clone_from(&config.weights);
     out.reports_kept = config.reports_kept.unwrap_or(out.reports_kept);
-    out.accounts = genesis.accounts.iter().map(|a| a.name).collect();
     let revoked = keys::revoked_sessions(config, acts);
     for (i, spec) in genesis.sessions.iter().enumerate() {
         let name = genesis.downstream_name(SessionSlot(i as u16)).unwrap_or_default();
@@ -131,10 +120,18 @@ fn is_same_firm(
         || account(&config.accounts, configured) == account(&genesis.accounts, today)
 }
 
-fn schedule(market: Option<(Nanos, Nanos)>) -> timer::Schedule {
-    match market {
-        None => timer::Schedule::OpenAtOnce,
-        Some((opens, closes)) => {
+/// The phases of the day of `genesis`, which has these `times` and was `begun` then.
+pub fn schedule(
+    config: &Config,
+    genesis: &Genesis,
+    times: DayTimes,
+    begun: Nanos,
+) -> timer::Schedule {
+    // The day's Genesis decides: an exchange without auctions ignores the phases of calls.
+    match (genesis.trading.auctions, times.market) {
+        (Some(auctions), _) => timer::Schedule::Calls(config.phases(&times, begun), auctions),
+        (None, None) => timer::Schedule::OpenAtOnce,
+        (None, Some((opens, closes))) => {
             timer::Schedule::Times(vec![(opens, Phase::Open), (closes, Phase::Closed)])
         }
     }

@@ -43,6 +43,8 @@ use rialto_base::types::*;
 use rialto_base::wire::mold::PAYLOAD_BYTES_MAX;
 use rialto_base::wire::ouch::Offered;
 use rialto_exchange::act::Allow;
+use rialto_exchange::genesis::Genesis;
+use rialto_exchange::rules::Rules;
 use std::net::{Ipv4Addr, SocketAddrV4};
 
 /// Reports that egress keeps in memory per session, unless configured otherwise (session.md 15).
@@ -132,6 +134,21 @@ impl GatewayConfig {
             replay_packets_max: 64,
             packet_bytes: PAYLOAD_BYTES_MAX as u16,
             limits: Limits::PRODUCT,
+        }
+    }
+
+    /// [`GatewayConfig::new`] with what the day of `genesis` offers, and with its accounts.
+    pub fn of_day(public: SocketAddrV4, gateway_key: [u8; 32], genesis: &Genesis) -> GatewayConfig {
+        let has = |rule: fn(Rules) -> bool| genesis.rules().is_ok_and(rule);
+        GatewayConfig {
+            tokens_in_log: genesis.core_version == 1,
+            long_ids: has(Rules::long_ids),
+            acts: has(Rules::acts),
+            conditions: genesis.trading.any(),
+            groups: has(Rules::has_groups),
+            queries: has(Rules::answers_queries),
+            accounts: genesis.accounts.iter().map(|account| account.name).collect(),
+            ..GatewayConfig::new(public, gateway_key, genesis.midnight)
         }
     }
 

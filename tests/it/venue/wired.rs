@@ -96,12 +96,7 @@ impl Options {
     }
 
     fn gateway(&self, genesis: &Genesis) -> GatewayConfig {
-        let mut config = GatewayConfig::new(GATEWAY, GATEWAY_KEY, MIDNIGHT);
-        config.long_ids = genesis.rules().unwrap().long_ids();
-        config.acts = genesis.rules().unwrap().acts();
-        config.queries = genesis.rules().unwrap().answers_queries();
-        config.conditions = genesis.trading.any();
-        config.tokens_in_log = genesis.core_version == 1;
+        let mut config = GatewayConfig::of_day(GATEWAY, GATEWAY_KEY, genesis);
         config.services_key = self.services_key;
         config.reports_kept = self.reports_kept;
         config.replay_bytes_per_second = self.replay_rate;

@@ -35,6 +35,11 @@ impl<P: Port, C: Commands> Ingress<P, C> {
         self.state.board.set_hours_until(Nanos(0));
     }
 
+    /// Reads at all times: for a venue without a timer, whose phases come from a stored day.
+    pub fn ignore_hours(&self) {
+        self.state.board.set_hours_until(Nanos(u64::MAX));
+    }
+
     /// A turn begins in `epoch`. Messages, logins and logoffs that were under way may be lost: their repeats count as
     /// new. Cost: O(sessions).
     ///
